@@ -1,0 +1,19 @@
+/* tests/world/faults.h - the actions that build the topology, and that disturb machines and networks. */
+#ifndef GN_TESTS_WORLD_FAULTS_H
+#define GN_TESTS_WORLD_FAULTS_H
+
+#include "tests/world/users/users.h"
+
+extern const struct verb fault_verbs[];
+
+/* Borrows `users`, a list that ends with NULL. The users are notified of starts and restores. */
+void faults_init(const struct users *const *users);
+/* Ends the outages and the packet loss, starts every node that has ever run, and corrects bootstrap settings that
+ * lead nowhere. Addresses, address families and MTUs stay as they are. */
+void faults_heal(void);
+/* Returns the time of the most recent action of this module. */
+gn_time_us faults_latest(void);
+/* Returns true if the node is running, and nothing but an MTU obstructs its path to the seed node. */
+bool faults_spare(unsigned node);
+
+#endif

@@ -1,0 +1,334 @@
+/* tests/world/generate.c - chooses a topology, a workload and faults.
+ *
+ * Each seed enables only some kinds of fault and of user, so that one kind does not always hide another. Faults and
+ * user actions are often placed just after each other, because most bugs need such a coincidence. */
+#include "tests/world/generate.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "tests/world/run.h"
+#include "tests/world/users/users.h"
+
+#define PICK(g, ...) \
+    pick(g, (const unsigned[]){__VA_ARGS__}, sizeof((const unsigned[]){__VA_ARGS__}) / sizeof(unsigned))
+#define PICK_WORD(g, ...) \
+    ((const char *const[]){__VA_ARGS__})[below(g, sizeof((const char *const[]){__VA_ARGS__}) / sizeof(char *))]
+#define MOMENTS_MAX 256U
+#define GROUP_MAX 6U
+
+/* C does not define the order in which arguments are evaluated, so no call in this file has two random arguments. */
+struct generator {
+    struct plan *plan;
+    struct gn_rng rng;
+    unsigned nodes, sites, duration_ms;
+    unsigned site_of[MACHINES_MAX], start_ms[MACHINES_MAX];
+    /* The times at which a node does something that a fault could disturb. */
+    struct moment {
+        unsigned at_ms, node;
+    } moments[MOMENTS_MAX];
+    size_t moments_len;
+};
+
+static unsigned below(struct generator *g, size_t bound)
+{
+    return (unsigned)gn_rng_below(&g->rng, bound);
+}
+
+static bool chance(struct generator *g, unsigned percent)
+{
+    return below(g, 100) < percent;
+}
+
+static unsigned pick(struct generator *g, const unsigned *values, size_t len)
+{
+    return values[below(g, len)];
+}
+
+/* Returns a delay of up to `max_ms`. Each order of magnitude is about equally likely. */
+static unsigned delay(struct generator *g, unsigned max_ms)
+{
+    const unsigned bound = max_ms >> below(g, 10);
+    return 1 + below(g, bound + 1);
+}
+
+WORLD_PRINTF(3, 4) static void add(struct generator *g, unsigned at_ms, const char *format, ...)
+{
+    char line[PLAN_LINE_MAX];
+    va_list args;
+    const size_t len = (size_t)snprintf(line, sizeof line, "%u ", at_ms);
+    va_start(args, format);
+    vsnprintf(line + len, sizeof line - len, format, args);
+    va_end(args);
+    GN_CHECK(plan_add(g->plan, run_verbs(), line));
+}
+
+static void add_moment(struct generator *g, unsigned at_ms, unsigned node)
+{
+    if (g->moments_len < MOMENTS_MAX)
+        g->moments[g->moments_len++] = (struct moment){.at_ms = at_ms, .node = node};
+}
+
+static unsigned any_node(struct generator *g)
+{
+    return chance(g, 10) ? SEED_NODE : 1 + below(g, g->nodes - 1);
+}
+
+/* Returns a time after `earliest_ms` at which the node has been started. */
+static unsigned time_for(struct generator *g, unsigned node, unsigned earliest_ms)
+{
+    return (earliest_ms > g->start_ms[node] ? earliest_ms : g->start_ms[node]) + delay(g, g->duration_ms / 2);
+}
+
+/* ---- Topology ---- */
+
+static void add_site(struct generator *g, unsigned site)
+{
+    const char *nat =
+        site == 0 ? "none" : PICK_WORD(g, "none", "full-cone", "address", "port", "port", "symmetric", "carrier");
+    const unsigned delay_ms = PICK(g, 2, 5, 10, 10, 20, 40, 80, 150);
+    const unsigned kbit = site == 0 ? PICK(g, 20000, 100000) : PICK(g, 2000, 5000, 20000, 100000);
+    add(g, 0, "site site=%u nat=%s delay-ms=%u kbit=%u nat-timeout-s=%u", site, nat, delay_ms, kbit,
+        PICK(g, 30, 120, 300));
+}
+
+/* The last two sites are empty at first, so that machines can move to new networks. */
+static void add_topology(struct generator *g)
+{
+    const unsigned homes = 1 + below(g, g->nodes < SITES_MAX - 2 ? g->nodes : SITES_MAX - 3);
+    const bool mixed_families = chance(g, 40), wrong_clocks = chance(g, 20);
+    const char *usual_family = PICK_WORD(g, "v4", "v4", "both");
+    g->sites = 1 + homes + 2;
+    add(g, 0, "network kind=%s", PICK_WORD(g, "open", "key"));
+    for (unsigned site = 0; site < g->sites; site++)
+        add_site(g, site);
+    for (unsigned node = 1; node < g->nodes; node++) {
+        const char *family = mixed_families ? PICK_WORD(g, "v4", "v6", "both", "both") : usual_family;
+        const char *bootstrap = PICK_WORD(g, "name", "name", "name", "name", "address", "address", "none");
+        g->site_of[node] = 1 + below(g, homes);
+        add(g, 0, "machine node=%u site=%u ip=%s bootstrap=%s clock-ahead-s=%u", node, g->site_of[node], family,
+            bootstrap, wrong_clocks ? below(g, 100) : 0);
+    }
+    for (unsigned node = 0; node < g->nodes; node++) {
+        g->start_ms[node] = node == SEED_NODE && chance(g, 85) ? 1 : delay(g, 20000);
+        add(g, g->start_ms[node], "start node=%u", node);
+        add_moment(g, g->start_ms[node], node);
+    }
+}
+
+/* ---- Users ---- */
+
+/* Fills `group` with random nodes, which may repeat, and returns their number. */
+static unsigned choose_group(struct generator *g, unsigned group[GROUP_MAX])
+{
+    const unsigned len = 2 + below(g, g->nodes < GROUP_MAX ? g->nodes - 1 : GROUP_MAX - 1);
+    const unsigned first = below(g, g->nodes);
+    for (unsigned i = 0; i < len; i++)
+        group[i] = chance(g, 80) ? 1 + (first + i) % (g->nodes - 1) : any_node(g);
+    return len;
+}
+
+static void add_write(struct generator *g, unsigned at_ms, unsigned node, unsigned space)
+{
+    const unsigned key = below(g, KEYS_MAX), bytes = PICK(g, 0, 10, 10, 100, 2000, 50000),
+                   wait = PICK(g, 0, 0, 0, 2, 3);
+    if (chance(g, 15))
+        add(g, at_ms, "delete node=%u space=%u key=%u", node, space, key);
+    else
+        add(g, at_ms, "put node=%u space=%u key=%u bytes=%u wait=%u ttl-s=%u", node, space, key, bytes, wait,
+            chance(g, 5) ? 20U : 0U);
+    add_moment(g, at_ms, node);
+}
+
+/* The owner is often offline while the writer writes, and revokes the writer just after its return. */
+static void add_revocation(struct generator *g, unsigned at_ms, unsigned owner, unsigned writer, unsigned space)
+{
+    if (chance(g, 60)) {
+        add(g, at_ms, "stop node=%u by=%s", owner, PICK_WORD(g, "signal", "crash", "suspend"));
+        at_ms += delay(g, 10000);
+        add_write(g, at_ms, writer, space);
+        at_ms += 500 + delay(g, 20000);
+        add(g, at_ms, "start node=%u", owner);
+        at_ms += delay(g, 5000);
+    }
+    const char *erase = PICK_WORD(g, "no", "no", "no", "yes");
+    add(g, at_ms, "revoke node=%u space=%u erase=%s force=%s", writer, space, erase, PICK_WORD(g, "no", "no", "yes"));
+    add_moment(g, at_ms, owner);
+}
+
+/* All members stop and return at new addresses. */
+static void add_exodus(struct generator *g, unsigned at_ms, const unsigned *group, unsigned len, unsigned space)
+{
+    for (unsigned i = 0; i < len; i++) {
+        const unsigned back_ms = at_ms + 6000 + delay(g, 60000);
+        add(g, at_ms, "stop node=%u by=%s", group[i], PICK_WORD(g, "signal", "crash", "suspend"));
+        add(g, at_ms + 5000, "move node=%u site=%u", group[i], 1 + below(g, g->sites - 1));
+        add(g, back_ms, "start node=%u", group[i]);
+        add_write(g, back_ms + delay(g, 5000), group[i], space);
+    }
+}
+
+static void add_space(struct generator *g, unsigned space)
+{
+    unsigned group[GROUP_MAX] = {0}, joined_ms[GROUP_MAX] = {0};
+    const unsigned len = choose_group(g, group), owner = group[0];
+    const char *sealed = PICK_WORD(g, "no", "no", "yes");
+    unsigned latest_ms = joined_ms[0] = g->start_ms[owner] + delay(g, 10000);
+    add(g, latest_ms, "create node=%u space=%u sealed=%s public=%s", owner, space, sealed,
+        PICK_WORD(g, "no", "no", "yes"));
+    for (unsigned i = 1; i < len; i++) {
+        joined_ms[i] = time_for(g, group[i], joined_ms[0] + 50);
+        latest_ms = joined_ms[i] > latest_ms ? joined_ms[i] : latest_ms;
+        add(g, joined_ms[i], "join node=%u space=%u right=%s", group[i], space,
+            PICK_WORD(g, "write", "write", "write", "write", "read", "keep"));
+        add_moment(g, joined_ms[i], group[i]);
+    }
+    for (unsigned writes = 2 + below(g, 16); writes > 0; writes--) {
+        const unsigned i = below(g, len);
+        add_write(g, joined_ms[i] + delay(g, g->duration_ms), group[i], space);
+    }
+    const unsigned other = group[1 + below(g, len - 1)], later_ms = latest_ms + 3000 + delay(g, g->duration_ms / 2);
+    if (chance(g, 40))
+        add_revocation(g, later_ms, owner, other, space);
+    else if (chance(g, 30))
+        add_exodus(g, later_ms, group, len, space);
+    if (chance(g, 10)) {
+        add(g, later_ms, "leave node=%u space=%u", other, space);
+        add(g, later_ms + 100 + delay(g, 30000), "join node=%u space=%u", other, space);
+    }
+}
+
+static void add_file(struct generator *g, unsigned file)
+{
+    unsigned group[GROUP_MAX] = {0};
+    const unsigned len = choose_group(g, group), kib = PICK(g, 0, 3, 20, 70, 70, 300, 300, 1200, 3000);
+    const unsigned shared_ms = time_for(g, group[0], 0);
+    add(g, shared_ms, "share node=%u file=%u kib=%u kind=%s", group[0], file, kib,
+        PICK_WORD(g, "file", "file", "folder", "upload"));
+    for (unsigned i = 1; i < len && (i < 3 || kib < 1000); i++) {
+        const unsigned at_ms = time_for(g, group[i], shared_ms + 400);
+        add(g, at_ms, "fetch node=%u file=%u to=%s", group[i], file, PICK_WORD(g, "path", "path", "data-folder"));
+        add_moment(g, at_ms + 300, group[i]);
+        add_moment(g, at_ms + 300, group[0]);
+        if (chance(g, 10))
+            add(g, at_ms + delay(g, 30000), "fetch node=%u file=%u", group[i], file);
+        if (chance(g, 30)) {
+            const unsigned node = group[chance(g, 80) ? i : 0], manage_ms = at_ms + delay(g, 60000);
+            add(g, manage_ms, "manage node=%u file=%u task=%s", node, file,
+                PICK_WORD(g, "pin", "public", "verify", "read", "unshare", "cancel", "clean", "clean"));
+        }
+    }
+}
+
+static void add_topic(struct generator *g, unsigned topic)
+{
+    const unsigned share = PICK(g, 40, 70, 100);
+    for (unsigned node = 0; node < g->nodes; node++)
+        if (chance(g, share))
+            add(g, time_for(g, node, 0), "subscribe node=%u topic=%u", node, topic);
+    for (unsigned bursts = below(g, 8); bursts > 0; bursts--) {
+        const unsigned node = any_node(g), at_ms = g->start_ms[node] + below(g, g->duration_ms);
+        add(g, at_ms, "publish node=%u topic=%u messages=%u", node, topic, PICK(g, 1, 1, 3, 10));
+        add_moment(g, at_ms, node);
+    }
+}
+
+static void add_operator_action(struct generator *g)
+{
+    const unsigned node = any_node(g), peer = any_node(g), kind = below(g, 10);
+    const unsigned at_ms = g->start_ms[node] + delay(g, g->duration_ms);
+    if (kind < 4)
+        add(g, at_ms, "store node=%u key=%u", node, below(g, 2));
+    else if (kind < 8)
+        add(g, at_ms, "contact node=%u peer=%u by=%s", node, peer,
+            PICK_WORD(g, "connect", "connect", "ping", "find", "forget"));
+    else if (kind < 9)
+        add(g, at_ms, "inspect node=%u", node);
+    else
+        add(g, at_ms, "limit node=%u name=%s kb=300", node, PICK_WORD(g, "up", "down", "peer-up", "peer-down"));
+    add_moment(g, at_ms, node);
+}
+
+/* ---- Faults ---- */
+
+enum fault { OUTAGE, LATE_UPLINK, MTU, LOSS, MOVE, RENUMBER, FAMILIES, RESTART, RESTORE, FAULTS };
+
+static void add_fault(struct generator *g, enum fault fault, unsigned at_ms, unsigned node)
+{
+    const unsigned site = g->site_of[node], end_ms = at_ms + 2 * delay(g, 60000);
+    switch (fault) {
+    case OUTAGE:
+    case LATE_UPLINK:
+        add(g, fault == OUTAGE ? at_ms : 0, "uplink site=%u state=down", site);
+        add(g, end_ms, "uplink site=%u state=up", site);
+        break;
+    case MTU:
+        add(g, at_ms, "mtu site=%u bytes=%u", site, PICK(g, 1280, 1280, 1340, 1420));
+        break;
+    case LOSS:
+        add(g, at_ms, "loss site=%u percent=%u", site, PICK(g, 2, 10, 30));
+        add(g, end_ms, "loss site=%u percent=0", site);
+        break;
+    case MOVE:
+        add(g, at_ms, "move node=%u site=%u", node, 1 + below(g, g->sites - 1));
+        break;
+    case RENUMBER:
+        add(g, at_ms, "renumber site=%u", site);
+        if (site == 0)
+            add(g, end_ms, "dns");
+        break;
+    case FAMILIES:
+        add(g, at_ms, "families node=%u ip=%s", node, PICK_WORD(g, "v4", "v6", "v6", "both"));
+        break;
+    case RESTART:
+        add(g, at_ms, "stop node=%u by=%s", node, PICK_WORD(g, "signal", "crash", "crash", "suspend"));
+        add(g, end_ms, "start node=%u", node);
+        break;
+    case RESTORE:
+    case FAULTS:
+        add(g, at_ms, "backup node=%u", node);
+        add(g, end_ms, "restore node=%u", node);
+        break;
+    }
+    add_moment(g, end_ms, node);
+}
+
+static void add_faults(struct generator *g)
+{
+    enum fault enabled[4];
+    const unsigned kinds = 1 + below(g, GN_ARRAY_LEN(enabled));
+    for (unsigned i = 0; i < GN_ARRAY_LEN(enabled); i++)
+        enabled[i] = (enum fault)below(g, FAULTS);
+    for (unsigned count = 1 + below(g, 6 + g->nodes / 2); count > 0; count--) {
+        struct moment m = g->moments[below(g, g->moments_len)];
+        if (chance(g, 30)) {
+            m.node = any_node(g);
+            m.at_ms = below(g, g->duration_ms);
+        }
+        m.at_ms += delay(g, 8000);
+        add_fault(g, enabled[below(g, kinds)], m.at_ms, m.node);
+    }
+}
+
+void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
+{
+    struct generator generator = {.plan = out}, *g = &generator;
+    out->seed = seed;
+    out->len = 0;
+    gn_rng_init_test(&g->rng, seed, 0);
+    const unsigned size = below(g, 200);
+    g->nodes = 3 + below(g, size == 0 ? MACHINES_MAX - 2 : size < 12 ? 12 : 4);
+    g->nodes = nodes > 0 ? nodes : g->nodes;
+    g->duration_ms = PICK(g, 20000, 60000, 60000, 120000);
+    add_topology(g);
+    for (unsigned i = 0, count = PICK(g, 0, 1, 1, 1, 2); i < count; i++)
+        add_space(g, i);
+    for (unsigned i = 0, count = PICK(g, 0, 0, 1, 1, 2); i < count; i++)
+        add_file(g, i);
+    for (unsigned i = 0, count = PICK(g, 0, 0, 0, 1, 1, 2); i < count; i++)
+        add_topic(g, i);
+    for (unsigned count = PICK(g, 0, 0, 3, 10); count > 0; count--)
+        add_operator_action(g);
+    add_faults(g);
+}

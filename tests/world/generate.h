@@ -1,0 +1,10 @@
+/* tests/world/generate.h - derives a plan from a seed. */
+#ifndef GN_TESTS_WORLD_GENERATE_H
+#define GN_TESTS_WORLD_GENERATE_H
+
+#include "tests/world/plan.h"
+
+/* Fills `out`. If `nodes` is 0, the seed also chooses the number of nodes, which is usually small. */
+void generate_plan(struct plan *out, uint64_t seed, unsigned nodes);
+
+#endif

@@ -1,0 +1,206 @@
+/* tests/world/nodes.c - configures each node and follows the life cycle of node/node.h, as node/daemon does. */
+#include "tests/world/nodes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "node/api/server.h"
+#include "node/state.h"
+#include "rpc/server/server.h"
+#include "tests/world/system/loop.h"
+#include "tests/world/system/streams.h"
+
+#define API_DRAIN_TIMEOUT GN_SECONDS(2)
+#define SHUTDOWN_TIMEOUT GN_MS(4750)
+#define SHUTDOWN_POLL GN_MS(50)
+
+struct instance {
+    struct gn_node *node; /* NULL while the node is not running. */
+    struct gn_rpc_server *api;
+    struct gn_config settings;
+    enum bootstrap bootstrap, bootstrap_in_use;
+    struct gn_addr seed_addr; /* The configured address, with BOOTSTRAP_ADDRESS. */
+    struct event shutdown;    /* Scheduled while the node is stopping. */
+    gn_time_us kill_at;
+    char id[GN_ID_TEXT_LEN + 1];
+};
+
+static struct {
+    const char *root;
+    bool debug_log;
+    enum network_kind network;
+    struct instance instances[MACHINES_MAX];
+} nodes;
+
+void nodes_init(const char *root, bool debug_log)
+{
+    nodes.root = root;
+    nodes.debug_log = debug_log;
+}
+
+void nodes_set_network(enum network_kind kind)
+{
+    nodes.network = kind;
+}
+
+void nodes_path(char out[DISK_PATH_MAX], unsigned node, const char *name)
+{
+    GN_CHECK(snprintf(out, DISK_PATH_MAX, "%s/%02u%s%s", nodes.root, node, *name ? "/" : "", name) <
+             (int)DISK_PATH_MAX);
+}
+
+/* ---- Settings ---- */
+
+void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap)
+{
+    nodes.instances[node].bootstrap = bootstrap;
+}
+
+bool nodes_knows_seed(unsigned node)
+{
+    const struct instance *n = &nodes.instances[node];
+    const struct machine *seed = machine_at(SEED_NODE), *m = machine_at(node);
+    struct gn_addr named[2];
+    if (node == SEED_NODE)
+        return true;
+    if (n->bootstrap_in_use == BOOTSTRAP_NAME)
+        return network_resolve(m, named, NETWORK_SEED_NAME) > 0 &&
+               gn_addr_same_ip(&named[0], &seed->addrs[named[0].family == GN_ADDR_V6]);
+    return n->bootstrap_in_use == BOOTSTRAP_ADDRESS && machine_addr(m, n->seed_addr.family) &&
+           gn_addr_same_ip(&n->seed_addr, &seed->addrs[n->seed_addr.family == GN_ADDR_V6]);
+}
+
+static void set(struct instance *n, enum gn_config_key key, const char *value)
+{
+    char why[GN_CONF_WHY_MAX];
+    if (gn_config_set(&n->settings, why, key, value, GN_CONF_FROM_FLAG))
+        world_fail("start", "the setting %s = %s was rejected: %s", gn_config_row(key)->name, value, why);
+}
+
+static void configure(struct instance *n, unsigned node)
+{
+    char text[DISK_PATH_MAX];
+    gn_config_fini(&n->settings);
+    GN_CHECK(gn_config_init(&n->settings) == GN_OK);
+    set(n, GN_CONF_PORTMAP, "no"); /* miniupnpc and libnatpmp would open real sockets. */
+    if (nodes.network == NETWORK_KEY) {
+        nodes_path(text, node, "network.key");
+        disk_write(text, gn_slice_str("the secret key of the simulated network"));
+        set(n, GN_CONF_NETWORK_KEY, text);
+    }
+    n->bootstrap_in_use = n->bootstrap;
+    if (node == SEED_NODE) { /* These are the settings of docs/recipes/public-node.md. */
+        set(n, GN_CONF_MODE, "server");
+        set(n, GN_CONF_RELAY, "on");
+    } else if (n->bootstrap == BOOTSTRAP_NAME) {
+        set(n, GN_CONF_BOOTSTRAP, NETWORK_SEED_NAME ":4747");
+    } else if (n->bootstrap == BOOTSTRAP_ADDRESS) {
+        n->seed_addr = machine_at(SEED_NODE)->addrs[!machine_addr(machine_at(node), GN_ADDR_V4)];
+        n->seed_addr.port = GN_NAT_PORT;
+        gn_addr_print(text, &n->seed_addr);
+        set(n, GN_CONF_BOOTSTRAP, text);
+    }
+}
+
+/* ---- Life cycle ---- */
+
+static void on_log(void *data, enum gn_log_level level, const char *event, const struct gn_field *fields, size_t len)
+{
+    char line[GN_LOG_LINE_MAX];
+    (void)data;
+    gn_log_format_text(line, "", level, event, fields, len);
+    world_trace("  node %u: %.*s", machine_caller()->index, (int)strcspn(line, "\n"), line);
+}
+
+bool nodes_start(unsigned node)
+{
+    struct instance *n = &nodes.instances[node];
+    char why[GN_WHY_MAX], folder[DISK_PATH_MAX];
+    if (n->shutdown.sequence != 0)
+        nodes_crash(node);
+    if (n->node)
+        return false;
+    configure(n, node);
+    nodes_path(folder, node, "data");
+    const struct gn_node_config config = {
+        .settings = &n->settings,
+        .data_dir = folder,
+        .log = {.level = nodes.debug_log ? GN_LOG_DEBUG : GN_LOG_INFO, .sink = world_is_verbose() ? on_log : NULL}};
+    machine_enter(machine_at(node));
+    if (gn_node_new(&n->node, why, &config) || gn_api_server_open(&n->api, why, n->node) || gn_node_start(n->node, why))
+        world_fail("start", "node %u did not start: %s", node, why);
+    gn_id_print(n->id, gn_host_id(n->node->host));
+    machine_enter(NULL);
+    return true;
+}
+
+void nodes_crash(unsigned node)
+{
+    struct instance *n = &nodes.instances[node];
+    char folder[DISK_PATH_MAX];
+    if (!n->node)
+        return;
+    scheduler_cancel(&n->shutdown);
+    streams_kill(machine_at(node));
+    loop_kill(machine_at(node));
+    machine_set_suspended(machine_at(node), false);
+    nodes_path(folder, node, "");
+    disk_close_all(folder);
+    n->node = NULL;
+}
+
+static void poll_shutdown(struct event *e)
+{
+    struct instance *n = GN_CONTAINER_OF(e, struct instance, shutdown);
+    struct machine *m = machine_at((unsigned)(n - nodes.instances));
+    if (!loop_is_alive(m)) {
+        machine_enter(m);
+        gn_node_free(n->node);
+        gn_rpc_server_free(n->api);
+        machine_enter(NULL);
+        nodes_crash(m->index);
+    } else if (scheduler_now() >= n->kill_at) {
+        world_trace("node %u did not stop in time", m->index);
+        nodes_crash(m->index);
+    } else {
+        scheduler_add(e, scheduler_now() + SHUTDOWN_POLL);
+    }
+}
+
+static void on_api_drained(void *node)
+{
+    gn_node_close(node);
+}
+
+void nodes_stop(unsigned node)
+{
+    struct instance *n = &nodes.instances[node];
+    if (!nodes_is_up(node))
+        return;
+    machine_enter(machine_at(node));
+    uv_update_time(&n->node->loop);
+    gn_node_drain(n->node);
+    gn_rpc_server_drain(n->api, API_DRAIN_TIMEOUT, on_api_drained, n->node);
+    machine_enter(NULL);
+    machine_wake(machine_at(node));
+    n->kill_at = scheduler_now() + SHUTDOWN_TIMEOUT;
+    n->shutdown.run = poll_shutdown;
+    scheduler_add(&n->shutdown, scheduler_now() + SHUTDOWN_POLL);
+}
+
+bool nodes_was_started(unsigned node)
+{
+    return nodes.instances[node].id[0] != '\0';
+}
+
+bool nodes_is_up(unsigned node)
+{
+    const struct instance *n = &nodes.instances[node];
+    return n->node && n->shutdown.sequence == 0 && !machine_at(node)->suspended;
+}
+
+const char *nodes_id(unsigned node)
+{
+    return nodes.instances[node].id;
+}

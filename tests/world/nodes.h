@@ -1,0 +1,37 @@
+/* tests/world/nodes.h - the front end that starts, stops and kills the complete node of each machine. */
+#ifndef GN_TESTS_WORLD_NODES_H
+#define GN_TESTS_WORLD_NODES_H
+
+#include "tests/world/disk.h"
+#include "tests/world/system/network.h"
+
+#define SEED_NODE 0U /* The public bootstrap and relay node. Its machine never leaves site 0. */
+/* clang-format off */
+#define NODE_PARAMETER {"node", MACHINES_MAX - 1, NULL}
+/* clang-format on */
+
+enum bootstrap { BOOTSTRAP_NAME, BOOTSTRAP_ADDRESS, BOOTSTRAP_NONE };
+enum network_kind { NETWORK_OPEN, NETWORK_KEY };
+
+/* Borrows `root`, the folder that receives a subfolder for each machine. */
+void nodes_init(const char *root, bool debug_log);
+void nodes_set_network(enum network_kind kind);
+/* The setting takes effect at the node's next start. */
+void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap);
+/* Returns true if the node's bootstrap setting leads to the seed node's present address. */
+bool nodes_knows_seed(unsigned node);
+
+/* Returns false if the node was already running. A node that fails to start ends the run. */
+bool nodes_start(unsigned node);
+/* Starts an orderly shutdown. As in the daemon, the node is killed if the shutdown takes five seconds. */
+void nodes_stop(unsigned node);
+void nodes_crash(unsigned node);
+bool nodes_was_started(unsigned node);
+/* Returns true if the node has started and is neither stopping nor suspended. */
+bool nodes_is_up(unsigned node);
+/* Returns the node's id as text, which is empty before its first start. */
+const char *nodes_id(unsigned node);
+/* Fills `out` with the path of `name` on the node's machine. The data folder is named "data". */
+void nodes_path(char out[DISK_PATH_MAX], unsigned node, const char *name);
+
+#endif

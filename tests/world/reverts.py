@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""reverts.py BUILD [NAME...] - checks that the whole-node simulator finds known bugs.
+
+Each patch in reverts/ undoes one fix. The script compiles a patched copy of that source file, links it into a copy of
+the simulator, sweeps seeds until one fails only with the patch, and shrinks its plan. The source tree is not changed."""
+import argparse
+import json
+import pathlib
+import re
+import resource
+import shlex
+import subprocess
+import sys
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+CPU_SECONDS_MAX = 600
+BATCH = 50
+
+
+def cpu_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def output_of(*command: object) -> str:
+    return subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, text=True, check=False).stdout
+
+
+def build_patched(build: pathlib.Path, patch: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
+    source = re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)[0]
+    copy, program = folder / "patched.c", folder / "world"
+    subprocess.run(["patch", "--quiet", "-o", copy, ROOT / source, patch], check=True)
+    commands = json.loads((build / "compile_commands.json").read_text())
+    words = shlex.split(next(c["command"] for c in commands if c["file"] == str(ROOT / source)))
+    subprocess.run([*words[:words.index("-o")], "-w", "-c", copy, "-o", folder / "patched.o"], cwd=build, check=True)
+    link = shlex.split(output_of("ninja", "-C", build, "-t", "commands", "world").splitlines()[-1].split("&&")[1])
+    at = link.index("-o")
+    subprocess.run([*link[:at], folder / "patched.o", "-o", program, *link[at + 2:]], cwd=build, check=True)
+    return program
+
+
+def find_failing_seed(patched: pathlib.Path, original: pathlib.Path, seed: int) -> int | None:
+    deadline = cpu_seconds() + CPU_SECONDS_MAX
+    while cpu_seconds() < deadline:
+        failed = re.search(r"^seed (\d+): FAILED", output_of(patched, "sweep", "--first", f"{seed}-{seed + BATCH - 1}"), re.M)
+        if failed and "FAILED" not in output_of(original, "replay", failed[1]):
+            return int(failed[1])
+        seed = int(failed[1]) + 1 if failed else seed + BATCH
+    return None
+
+
+def check(build: pathlib.Path, patch: pathlib.Path, first_seed: int) -> bool:
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name)
+        patched = build_patched(build, patch, folder)
+        started = cpu_seconds()
+        seed = find_failing_seed(patched, build / "world", first_seed)
+        if seed is None:
+            print(f"{patch.stem}: NOT FOUND within {CPU_SECONDS_MAX} CPU s", flush=True)
+            return False
+        print(f"{patch.stem}: found by seed {seed} after {cpu_seconds() - started:.0f} CPU s", flush=True)
+        (folder / "plan").write_text(output_of(patched, "shrink", seed))
+        print((folder / "plan").read_text(), flush=True)
+        if "FAILED" in output_of(build / "world", "replay", folder / "plan"):
+            print(f"{patch.stem}: the shrunk plan also fails without the patch", flush=True)
+            return False
+        return True
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Checks that the whole-node simulator finds known bugs.")
+    parser.add_argument("build", type=pathlib.Path, help="the build folder")
+    parser.add_argument("names", nargs="*", help="the patches to try; the default is all of them")
+    parser.add_argument("--seed", type=int, default=1, help="the first seed of each sweep")
+    args = parser.parse_args()
+    patches = [HERE / "reverts" / f"{name}.patch" for name in args.names] or sorted((HERE / "reverts").glob("*.patch"))
+    return 0 if all([check(args.build.resolve(), patch, args.seed) for patch in patches]) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,174 @@
+/* tests/world/run.c - executes the actions of a plan, ends the faults, and waits for the promises to be fulfilled. */
+#include "tests/world/run.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "tests/world/faults.h"
+#include "tests/world/system/sockets.h"
+
+#define RECOVERY_TIME GN_MINUTES(5) /* All promises must be fulfilled this long after the faults have ended. */
+#define CHECK_INTERVAL GN_SECONDS(5)
+#define RELAY_TIME GN_SECONDS(30) /* An undisturbed node must be reachable this long after the last fault. */
+#define CPU_SECONDS_MAX 300U
+#define TMPFS_FREE_MIN (UINT64_C(2) << 30U)
+
+/* The checks run in this order. Those that only observe are first, because a check that makes a node connect to a
+ * peer could repair the fault that an earlier check would have found. */
+static const struct users *const users[] = {&file_users, &space_users, &topic_users, &network_users, NULL};
+
+const struct verb *const *run_verbs(void)
+{
+    static const struct verb *tables[GN_ARRAY_LEN(users) + 1] = {fault_verbs};
+    for (size_t i = 0; users[i]; i++)
+        tables[i + 1] = users[i]->verbs;
+    return tables;
+}
+
+/* ---- The child process ---- */
+
+static bool has_usable_relay(const struct response *r)
+{
+    const json_t *relays = json_object_get(r->json, "relays");
+    for (size_t i = 0; i < json_array_size(relays); i++)
+        if (machine_addr(machine_at(r->node),
+                         text_field(json_array_get(relays, i), "address")[0] == '[' ? GN_ADDR_V6 : GN_ADDR_V4))
+            return true;
+    return false;
+}
+
+/* A node behind a NAT must have a relay, unless peers have proved that they can reach it directly. */
+static void check_relays(void)
+{
+    for (unsigned node = 0; node < MACHINES_MAX; node++) {
+        if (!faults_spare(node) || network_uplink(network_site_of(machine_at(node)))->nat == GN_NAT_NONE)
+            continue;
+        const struct response *r = client_wait(&(struct call){.node = node}, "GET /v1/nat");
+        if (strcmp(text_field(r->json, "reachability"), "public") != 0 && !has_usable_relay(r))
+            world_fail("relay", "node %u has no usable relay 30 s after the last fault; its reachability is '%s'", node,
+                       text_field(r->json, "reachability"));
+    }
+}
+
+/* Advances the world, and checks the relays once in each quiet period that is long enough. */
+static void advance_to(gn_time_us end)
+{
+    const gn_time_us check_at = faults_latest() + RELAY_TIME;
+    if (scheduler_now() < check_at && check_at <= end) {
+        scheduler_run_until(check_at);
+        check_relays();
+    }
+    scheduler_run_until(end);
+}
+
+static void await_promises(void)
+{
+    const gn_time_us deadline = scheduler_now() + RECOVERY_TIME;
+    struct problem problem;
+    advance_to(scheduler_now() + RELAY_TIME);
+    for (const struct users *const *u = users; *u; u++) {
+        while (!(*u)->check(&problem)) {
+            world_trace("== not yet: %s", problem.detail);
+            if (scheduler_now() >= deadline)
+                world_fail(problem.invariant, "%s", problem.detail);
+            scheduler_run_until(scheduler_now() + CHECK_INTERVAL);
+        }
+    }
+}
+
+static void prepare_process(enum verbosity verbosity)
+{
+    struct rlimit files = {0};
+    setrlimit(RLIMIT_CPU, &(struct rlimit){.rlim_cur = CPU_SECONDS_MAX, .rlim_max = CPU_SECONDS_MAX + 1});
+    setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    getrlimit(RLIMIT_NOFILE, &files);
+    files.rlim_cur = files.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &files);
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (verbosity == SILENT)
+        dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDERR_FILENO);
+    clearenv(); /* Variables such as https_proxy and TZ would change the nodes' behaviour. */
+    setenv("TZ", "UTC0", 1);
+}
+
+static _Noreturn void run_child(struct result *result, const char *folder, enum verbosity verbosity)
+{
+    struct plan *plan = &result->plan;
+    char line[PLAN_LINE_MAX];
+    prepare_process(verbosity);
+    scheduler_init(&result->outcome, verbosity >= TRACE);
+    machine_init_all(plan->seed);
+    network_init(plan->seed, sockets_deliver);
+    nodes_init(folder, verbosity == DEBUG);
+    faults_init(users);
+    for (struct action *a = plan->actions; a < plan->actions + plan->len; a++) {
+        advance_to(GN_MS(a->at_ms));
+        plan_format_action(line, a);
+        world_trace("== %s", line);
+        a->verb->run(a);
+    }
+    advance_to(scheduler_now() + GN_SECONDS(1));
+    faults_heal();
+    await_promises();
+    world_pass();
+}
+
+/* ---- The parent process ---- */
+
+static void create_folder(char out[DISK_PATH_MAX])
+{
+    struct statvfs shm;
+    const bool fits = statvfs("/dev/shm", &shm) == 0 && (uint64_t)shm.f_bavail * shm.f_frsize >= TMPFS_FREE_MIN &&
+                      access("/dev/shm", W_OK) == 0;
+    disk_join(out, fits ? "/dev/shm" : "/tmp", "ghostnet-world-XXXXXX");
+    GN_CHECK(mkdtemp(out));
+}
+
+static double seconds_of(struct timeval t)
+{
+    return (double)t.tv_sec + (double)t.tv_usec / 1e6;
+}
+
+const struct result *run_plan(const struct plan *plan, enum verbosity verbosity)
+{
+    static struct result *result;
+    char folder[DISK_PATH_MAX];
+    struct rusage usage;
+    sigset_t stops, previous;
+    int status = 0;
+    if (!result)
+        result = mmap(NULL, sizeof *result, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    GN_CHECK(result && result != MAP_FAILED);
+    result->outcome = (struct outcome){.finished = false};
+    result->plan = *plan;
+    /* Ctrl-C and SIGTERM take effect in the parent only after it has removed the folder. */
+    sigemptyset(&stops);
+    sigaddset(&stops, SIGINT);
+    sigaddset(&stops, SIGTERM);
+    sigprocmask(SIG_BLOCK, &stops, &previous);
+    create_folder(folder);
+    fflush(NULL);
+    const pid_t child = fork();
+    if (child == 0) {
+        sigprocmask(SIG_SETMASK, &previous, NULL);
+        run_child(result, folder, verbosity);
+    }
+    GN_CHECK(child > 0 && wait4(child, &status, 0, &usage) == child);
+    disk_remove_tree(folder);
+    sigprocmask(SIG_SETMASK, &previous, NULL);
+    result->cpu_s = seconds_of(usage.ru_utime) + seconds_of(usage.ru_stime);
+    if (!result->outcome.finished) {
+        snprintf(result->outcome.invariant, sizeof result->outcome.invariant, "crash");
+        snprintf(result->outcome.detail, sizeof result->outcome.detail, "the process died: %s",
+                 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "it exited by itself");
+    }
+    return result;
+}

@@ -1,0 +1,26 @@
+/* tests/world/run.h - runs one plan in a child process and a temporary folder. */
+#ifndef GN_TESTS_WORLD_RUN_H
+#define GN_TESTS_WORLD_RUN_H
+
+#include "tests/world/plan.h"
+#include "tests/world/system/scheduler.h"
+
+enum verbosity {
+    SILENT, /* Even the message of a failed GN_CHECK is suppressed. */
+    QUIET,
+    TRACE, /* Prints the actions, the API responses and the nodes' logs. */
+    DEBUG, /* The logs include the debug level. */
+};
+
+struct result {
+    struct outcome outcome;
+    struct plan plan; /* A copy of the plan, with the number of packets that each fault dropped. */
+    double cpu_s;
+};
+
+/* Returns the tables of all verbs. The list ends with NULL. */
+const struct verb *const *run_verbs(void);
+/* Returns the result, which is valid until the next call. */
+const struct result *run_plan(const struct plan *plan, enum verbosity verbosity) __attribute__((returns_nonnull));
+
+#endif

@@ -1,0 +1,49 @@
+/* tests/world/system/descriptors.h - the table of virtual file descriptors: sockets, API connections and timers.
+ *
+ * Their numbers are higher than any real descriptor's. Regular files keep their real descriptors.
+ */
+#ifndef GN_TESTS_WORLD_SYSTEM_DESCRIPTORS_H
+#define GN_TESTS_WORLD_SYSTEM_DESCRIPTORS_H
+
+#include "base/buffer.h"
+#include "tests/world/system/network.h"
+
+enum descriptor_kind { DESCRIPTOR_UDP, DESCRIPTOR_NETLINK, DESCRIPTOR_TIMER, DESCRIPTOR_STREAM };
+
+/* A connection to a node's API socket. The client owns the struct. */
+struct connection {
+    struct gn_buffer to_node, to_client;
+    struct event readable; /* Scheduled when the node has sent bytes or closed its end. */
+    bool node_closed, client_closed;
+};
+
+struct descriptor {
+    int fd;
+    enum descriptor_kind kind;
+    struct machine *machine;
+    struct gn_list_node node; /* In the machine's list of descriptors. */
+    /* UDP and NETLINK */
+    struct gn_addr bound, peer; /* The port of `bound` is 0 until the socket is bound. */
+    bool is_subscribed;         /* The netlink socket receives notifications. */
+    struct gn_list packets;
+    size_t queued_bytes;
+    /* TIMER */
+    gn_time_us expires_at, interval;
+    /* STREAM */
+    struct connection *connection;
+};
+
+/* Opens a descriptor of the calling machine. */
+struct descriptor *descriptor_open(enum descriptor_kind kind) __attribute__((returns_nonnull));
+/* Returns NULL if `fd` is a real descriptor. */
+struct descriptor *descriptor_find(int fd);
+struct gn_list *descriptors_of(const struct machine *m) __attribute__((returns_nonnull));
+void descriptor_close(struct descriptor *d);
+/* Takes `p`, appends it to the receive queue and wakes the machine. A full queue drops the packet. */
+void descriptor_enqueue(struct descriptor *d, struct packet *p);
+/* Gives the first packet of the receive queue, or NULL. */
+struct packet *descriptor_dequeue(struct descriptor *d);
+/* Returns the time from which the descriptor is readable, or GN_TIME_NEVER if nothing is pending. */
+gn_time_us descriptor_readable_at(const struct descriptor *d);
+
+#endif

@@ -1,0 +1,60 @@
+/* tests/world/system/network.h - the sites of the virtual internet, and the routing of datagrams between machines.
+ *
+ * A site is a LAN with multicast, a router and an uplink. The router translates IPv4 addresses as sim/world/nat.h
+ * describes, and is a stateful firewall for IPv6. A site without a NAT gives public addresses to its machines.
+ */
+#ifndef GN_TESTS_WORLD_SYSTEM_NETWORK_H
+#define GN_TESTS_WORLD_SYSTEM_NETWORK_H
+
+#include "base/list.h"
+#include "base/slice.h"
+#include "sim/world/nat.h"
+#include "tests/world/system/machine.h"
+
+#define SITES_MAX 50U
+#define NETWORK_LAN_MTU 1500U
+#define NETWORK_SEED_NAME "seed.example.org" /* The only name that the resolver knows. */
+
+enum families { FAMILY_V4 = 1, FAMILY_V6 = 2, FAMILY_BOTH = 3 };
+
+struct packet {
+    struct event arrival;
+    struct gn_list_node node; /* For the receive queue of a socket. */
+    struct gn_addr from, to;
+    unsigned site; /* The site at which the packet arrives next. */
+    size_t len;
+    uint8_t data[];
+};
+
+/* The plan sets these fields directly. Each `..._hits` pointer may be NULL; otherwise the network increments its target
+ * for every packet that the setting drops. */
+struct uplink {
+    enum gn_nat_kind nat;
+    uint32_t nat_timeout_s;
+    uint32_t delay_ms; /* The one-way delay to the core of the internet. */
+    uint32_t kbit;     /* The bandwidth in each direction. */
+    uint32_t loss_ppm, mtu;
+    bool down;
+    uint64_t *loss_hits, *mtu_hits, *down_hits;
+};
+
+/* `deliver` receives every packet that reaches a machine, and takes the packet. */
+void network_init(uint64_t seed, void (*deliver)(struct machine *m, struct packet *p));
+struct uplink *network_uplink(unsigned site) __attribute__((returns_nonnull));
+/* Connects the machine to a site. It keeps its addresses if only `families` changes. Packets for an address that it
+ * loses are counted in `hits`, which may be NULL. */
+void network_attach(struct machine *m, unsigned site, enum families families, uint64_t *hits);
+/* Gives the site a new public IPv4 address and IPv6 prefix, and clears its NAT. */
+void network_renumber(unsigned site, uint64_t *hits);
+unsigned network_site_of(const struct machine *m);
+enum families network_families_of(const struct machine *m);
+/* Sends a datagram. `from` must be an address of `m`. A `ttl` of 0 selects the default. */
+void network_send(struct machine *m, const struct gn_addr *from, const struct gn_addr *to, struct gn_slice data,
+                  unsigned ttl);
+
+/* Points NETWORK_SEED_NAME at the current addresses of `m`. */
+void network_publish_name(const struct machine *m);
+/* Fills `out` with the addresses of `name` that `m` can use. Returns their number, or -1 if the uplink is down. */
+int network_resolve(const struct machine *m, struct gn_addr out[2], const char *name);
+
+#endif

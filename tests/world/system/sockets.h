@@ -1,0 +1,10 @@
+/* tests/world/system/sockets.h - replaces the socket calls, so that no packet of a node reaches a real network. */
+#ifndef GN_TESTS_WORLD_SYSTEM_SOCKETS_H
+#define GN_TESTS_WORLD_SYSTEM_SOCKETS_H
+
+#include "tests/world/system/network.h"
+
+/* Takes `p` and queues it on the machine's socket that is bound to its destination. */
+void sockets_deliver(struct machine *m, struct packet *p);
+
+#endif

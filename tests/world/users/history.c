@@ -1,0 +1,69 @@
+/* tests/world/users/history.c - decides which acknowledged writes docs/guides/spaces.md promises to keep. */
+#include "tests/world/users/history.h"
+
+void history_add_sighting(struct history *h, unsigned node, unsigned key, uint64_t version)
+{
+    if (h->sightings_len < SIGHTINGS_MAX)
+        h->sightings[h->sightings_len++] =
+            (struct sighting){.node = node, .key = key, .version = version, .at = scheduler_now()};
+}
+
+void history_forget(struct history *h, unsigned node, gn_time_us since)
+{
+    for (size_t i = 0; i < h->sightings_len; i++)
+        if (h->sightings[i].node == node && h->sightings[i].at >= since)
+            h->sightings[i].at = GN_TIME_NEVER;
+}
+
+/* A revocation collects entries from the members that the owner knows. The writer's own node counts only if the owner
+ * reported that it had reached that node. */
+static bool is_collected(const struct history *h, const struct write *w, unsigned holder)
+{
+    const struct revocation *r = &h->revocations[w->node];
+    return holder == w->node ? r->reached_writer : holder == h->owner || r->knew_members;
+}
+
+/* A write must be kept if some replica that still exists has held it. If its writer was revoked, that replica must have
+ * held the write before the revocation. */
+static bool must_be_kept(const struct history *h, const struct write *w)
+{
+    const struct revocation *r = &h->revocations[w->node];
+    const bool revoked = r->state != NOT_REVOKED;
+    if (w->state != WRITE_ACKNOWLEDGED || w->expires || (revoked && (r->erase || r->abandoned)))
+        return false;
+    for (size_t i = 0; i < h->sightings_len; i++) {
+        const struct sighting *s = &h->sightings[i];
+        if (s->key == w->key && s->version == w->version && s->at != GN_TIME_NEVER &&
+            (!revoked || (s->at < r->requested_at && is_collected(h, w, s->node))))
+            return true;
+    }
+    return false;
+}
+
+static bool may_replace(const struct write *w, const struct write *kept)
+{
+    return w->state == WRITE_UNCERTAIN || (w->state == WRITE_ACKNOWLEDGED && w->version >= kept->version);
+}
+
+bool history_permits(const struct history *h, struct problem *out, unsigned key, const struct write *found)
+{
+    const struct write *kept = NULL, *end = h->writes + h->writes_len;
+    if (found && found->state == WRITE_REFUSED)
+        return unfulfilled(out, "refused-write", "key k%u has a value whose put was refused", key);
+    if (found && h->revocations[found->node].state == REVOKED && h->revocations[found->node].erase)
+        return unfulfilled(out, "erase", "key k%u still has a value of node %u, whose entries were erased", key,
+                           found->node);
+    for (const struct write *w = h->writes; w < end; w++)
+        if (w->key == key && must_be_kept(h, w) && (!kept || w->version > kept->version))
+            kept = w;
+    if (!kept || (found && may_replace(found, kept)))
+        return true;
+    for (const struct write *w = h->writes; w < end; w++) {
+        /* A later write may have overwritten the value and then have expired or been removed by a revocation. */
+        const bool removable = w->expires || (h->revocations[w->node].state != NOT_REVOKED && !must_be_kept(h, w));
+        if (w->key == key && may_replace(w, kept) && (removable || (w->is_delete && !found)))
+            return true;
+    }
+    return unfulfilled(out, "durability", "node %u acknowledged version %llu of key k%u, but the key %s", kept->node,
+                       (unsigned long long)kept->version, key, found ? "has an older value" : "is absent");
+}

@@ -1,0 +1,143 @@
+/* tests/world/users/topics.c - users who subscribe and publish to topics. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "tests/world/users/users.h"
+
+#define MESSAGES_MAX 8192U /* Further messages are not published. */
+#define BURST_MAX 100U
+#define DELIVERY_TIME GN_SECONDS(5)
+
+struct subscriber {
+    struct topic *topic;
+    unsigned node;
+    bool subscribed, connected;
+    /* These fields describe the current connection. */
+    uint8_t received[MESSAGES_MAX / 8];
+    struct {
+        uint64_t session, number;
+    } latest[MACHINES_MAX];
+};
+
+struct topic {
+    struct subscriber subscribers[MACHINES_MAX];
+    uint8_t publishers[MESSAGES_MAX]; /* The text of a message is its index in this array. */
+    unsigned messages;
+};
+
+static struct topic topics[TOPICS_MAX];
+
+static bool has_received(const struct subscriber *s, size_t message)
+{
+    return s->received[message / 8] >> message % 8 & 1U;
+}
+
+static void on_event(void *context, json_t *line)
+{
+    struct subscriber *s = context;
+    const json_t *data = json_object_get(line, "data");
+    if (strcmp(text_field(line, "type"), "message") != 0)
+        return;
+    const size_t message = strtoul(text_field(data, "text"), NULL, 10);
+    if (message >= s->topic->messages ||
+        strcmp(text_field(data, "publisher"), nodes_id(s->topic->publishers[message])) != 0)
+        world_fail("message", "node %u received a message that its publisher did not send", s->node);
+    if (has_received(s, message))
+        world_fail("at-most-once", "node %u received message %zu twice", s->node, message);
+    s->received[message / 8] |= (uint8_t)(1U << message % 8);
+    if (json_is_true(json_object_get(data, "late")))
+        return;
+    const unsigned publisher = s->topic->publishers[message];
+    if (number_field(data, "session") == s->latest[publisher].session &&
+        number_field(data, "number") <= s->latest[publisher].number)
+        world_fail("message-order", "node %u received message %zu out of order", s->node, message);
+    s->latest[publisher].session = number_field(data, "session");
+    s->latest[publisher].number = number_field(data, "number");
+}
+
+static void on_disconnected(void *context, const struct response *r)
+{
+    (void)r;
+    ((struct subscriber *)context)->connected = false;
+}
+
+static void subscribe(unsigned topic, unsigned node)
+{
+    struct subscriber *s = &topics[topic].subscribers[node];
+    if (s->connected)
+        return;
+    *s = (struct subscriber){.topic = &topics[topic], .node = node, .subscribed = true, .connected = true};
+    client_send(&(struct call){.node = node, .on_line = on_event, .on_done = on_disconnected, .context = s},
+                "GET /v1/topics/topic-%u", topic);
+}
+
+static void publish(unsigned topic, unsigned node)
+{
+    struct topic *t = &topics[topic];
+    char text[16];
+    if (t->messages == MESSAGES_MAX)
+        return;
+    snprintf(text, sizeof text, "%u", t->messages);
+    t->publishers[t->messages++] = (uint8_t)node;
+    client_send(&(struct call){.node = node, .bytes = gn_slice_str(text)}, "POST /v1/topics/topic-%u", topic);
+}
+
+static void run_subscribe(struct action *a)
+{
+    if (nodes_is_up(a->args[0]))
+        subscribe(a->args[1], a->args[0]);
+}
+
+static void run_publish(struct action *a)
+{
+    for (unsigned i = 0; i < a->args[2] && nodes_is_up(a->args[0]); i++)
+        publish(a->args[1], a->args[0]);
+}
+
+/* The first subscriber publishes a message, which every subscriber must receive. */
+static bool check_topic(unsigned topic, struct problem *out)
+{
+    const struct topic *t = &topics[topic];
+    const unsigned message = t->messages;
+    unsigned first = MACHINES_MAX;
+    for (unsigned node = MACHINES_MAX; node-- > 0;) {
+        if (t->subscribers[node].subscribed) {
+            subscribe(topic, node);
+            first = node;
+        }
+    }
+    if (first == MACHINES_MAX || message == MESSAGES_MAX)
+        return true;
+    const gn_time_us deadline = scheduler_now() + DELIVERY_TIME;
+    publish(topic, first);
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        while (t->subscribers[node].subscribed && !has_received(&t->subscribers[node], message))
+            if (!scheduler_step(deadline))
+                return unfulfilled(out, "delivery", "messages of node %u on topic %u do not reach node %u", first,
+                                   topic, node);
+    return true;
+}
+
+static bool check_topics(struct problem *out)
+{
+    for (unsigned i = 0; i < TOPICS_MAX; i++)
+        if (!check_topic(i, out))
+            return false;
+    return true;
+}
+
+static void resubscribe(unsigned node)
+{
+    for (unsigned i = 0; i < TOPICS_MAX; i++)
+        if (topics[i].subscribers[node].subscribed)
+            subscribe(i, node);
+}
+
+static const struct verb verbs[] = {
+    {"subscribe", run_subscribe, {NODE_PARAMETER, {"topic", TOPICS_MAX - 1, NULL}}},
+    {"publish", run_publish, {NODE_PARAMETER, {"topic", TOPICS_MAX - 1, NULL}, {"messages", BURST_MAX, NULL}}},
+    {.name = NULL},
+};
+
+const struct users topic_users = {.verbs = verbs, .node_started = resubscribe, .check = check_topics};

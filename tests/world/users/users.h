@@ -1,0 +1,36 @@
+/* tests/world/users/users.h - the users of each service. They act through the control API, keep a record of the
+ * responses, and check the service's promises against that record. */
+#ifndef GN_TESTS_WORLD_USERS_USERS_H
+#define GN_TESTS_WORLD_USERS_USERS_H
+
+#include "tests/world/client.h"
+#include "tests/world/nodes.h"
+#include "tests/world/plan.h"
+
+#define SPACES_MAX 3U
+#define KEYS_MAX 8U
+#define TOPICS_MAX 2U
+#define FILES_MAX 4U
+#define RECORDS_MAX 4U
+
+/* A promise that has not been fulfilled yet. */
+struct problem {
+    const char *invariant;
+    char detail[400];
+};
+
+struct users {
+    const struct verb *verbs;
+    /* These two functions may be NULL. `backup_at` is the time at which the restored backup was requested. */
+    void (*node_started)(unsigned node);
+    void (*node_restored)(unsigned node, gn_time_us backup_at);
+    /* Called repeatedly after the last fault has ended, until it returns true or the time is up. */
+    bool (*check)(struct problem *out);
+};
+
+extern const struct users space_users, file_users, topic_users, network_users;
+
+/* Fills `out` and returns false. */
+bool unfulfilled(struct problem *out, const char *invariant, const char *format, ...) WORLD_PRINTF(3, 4);
+
+#endif
