@@ -101,7 +101,10 @@ static struct gn_member *find_member_slot(struct gn_members *ms, bool for_candid
 static void add_member(struct gn_members *ms, const struct gn_contact *contact, bool candidate)
 {
     struct gn_member *m = find_member(ms, &contact->id);
-    if (gn_id_eq(&contact->id, gn_host_id(ms->env->host)) || !gn_addr_is_usable(&contact->addr))
+    const bool has_addr = gn_addr_is_usable(&contact->addr);
+    /* A member that is connected through a relay has no address that could be stored. It is dialled by its id. */
+    const bool by_id = gn_addr_is_relayed(&contact->addr) || contact->addr.family == GN_ADDR_NONE;
+    if (gn_id_eq(&contact->id, gn_host_id(ms->env->host)) || (!has_addr && !by_id))
         return;
     if (!m) {
         m = find_member_slot(ms, candidate);
@@ -111,9 +114,11 @@ static void add_member(struct gn_members *ms, const struct gn_contact *contact, 
             .id = contact->id, .behind = true, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
         gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
     }
-    const bool changed = m->candidate || !gn_addr_eq(&m->addr, &contact->addr);
+    const bool changed = m->candidate || (has_addr && !gn_addr_eq(&m->addr, &contact->addr));
     m->candidate &= candidate;
     ms->unsaved |= changed && !m->candidate;
+    if (!has_addr)
+        return;
     m->addr = contact->addr;
     gn_links_hint(gn_host_links(ms->env->host), contact);
 }
@@ -143,7 +148,7 @@ size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_
     size_t len = 0;
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = &ms->items[i];
-        if (m->synced_at && m->failures == 0 && !gn_id_eq(&m->id, but))
+        if (m->synced_at && m->failures == 0 && gn_addr_is_usable(&m->addr) && !gn_id_eq(&m->id, but))
             out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
     }
     return len;
@@ -156,7 +161,10 @@ size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
         char line[GN_CONTACT_TEXT_MAX];
         if (ms->items[i].candidate)
             continue;
-        gn_contact_print(line, &(struct gn_contact){.id = ms->items[i].id, .addr = ms->items[i].addr});
+        if (gn_addr_is_usable(&ms->items[i].addr))
+            gn_contact_print(line, &(struct gn_contact){.id = ms->items[i].id, .addr = ms->items[i].addr});
+        else
+            gn_id_print(line, &ms->items[i].id); /* Earlier releases skip a line without an address. */
         const size_t line_len = strlen(line);
         GN_CHECK(len + line_len < GN_MEMBERS_TEXT_MAX);
         memcpy(text + len, line, line_len);
@@ -172,8 +180,9 @@ void gn_members_load(struct gn_members *ms, struct gn_slice text)
     while (text.len > 0) {
         const uint8_t *end = memchr(text.data, '\n', text.len);
         const size_t len = end ? (size_t)(end - text.data) : text.len;
-        struct gn_contact c;
-        if (gn_contact_parse(&c, (const char *)text.data, len) == GN_OK)
+        struct gn_contact c = {.addr.family = GN_ADDR_NONE};
+        if (gn_id_parse(&c.id, (const char *)text.data, len) == GN_OK ||
+            gn_contact_parse(&c, (const char *)text.data, len) == GN_OK)
             gn_members_add(ms, &c);
         text = gn_slice_of(text.data + len + (end ? 1 : 0), text.len - len - (end ? 1 : 0));
     }

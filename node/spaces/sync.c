@@ -887,7 +887,7 @@ static void ping_member(struct gn_sync *s, const struct gn_member *m)
     (void)gn_host_table_addr(s->env->host, &p->member.addr, &m->id);
     const struct gn_command command = {
         .type = GN_CMD_PING, .contact = p->member, .timeout_us = PING_TIMEOUT + 2U * m->rtt};
-    if (gn_host_command(s->env->host, &op, &command, on_ping_event, p)) {
+    if (!gn_addr_is_usable(&p->member.addr) || gn_host_command(s->env->host, &op, &command, on_ping_event, p)) {
         gn_alloc_free(s->env->alloc, p);
         return;
     }
