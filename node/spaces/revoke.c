@@ -393,8 +393,8 @@ static void finish_collecting(struct revocation *r)
 {
     struct gn_api_space_revoked report = {.writer_unreached = exclude_writers_node(r)};
     report.pending = r->pending_len;
-    /* A member whose key is unknown may be the writer's node, and is excluded when it identifies itself. */
-    report.writer_unreached |= r->writer_unidentified && r->pending_len > 0;
+    /* The writer's node may be a pending member whose key is unknown, or a node that this node has never met. */
+    report.writer_unreached |= r->writer_unidentified;
     begin_step(r, WAITING);
     enum gn_err err = save_revocation(r);
     if (err) {
