@@ -18,6 +18,8 @@
 #define TUNNEL_RATE ((uint64_t)256 * 1024)
 #define TUNNEL_BURST ((uint64_t)4 * 1024 * 1024)
 #define RECORD_BYTES 1024U
+#define RECORD_COPIES_MIN 3U
+#define RECORD_REPEATS_MAX 6U
 #define PEERS_MAX 64U
 
 struct gn_traversal {
@@ -32,7 +34,8 @@ struct gn_traversal {
     struct gn_host_paths paths;
     uv_timer_t timer;
     gn_time_us ticked_at;
-    uint64_t seq; /* The sequence number of the last published address record. */
+    uint64_t seq;             /* The sequence number of the last published address record. */
+    unsigned copies, repeats; /* The record's useful copies, and how often it was repeated for lack of them. */
     bool closing;
     unsigned refs; /* One reference for the owner, the timer, each closing tunnel component and each DHT operation. */
 };
@@ -152,14 +155,40 @@ static void find_node(void *ctx, const struct gn_id *peer)
     (void)start_lookup(ctx, peer, &command, on_node_found);
 }
 
+/* Counts a copy of the address record by its value to other nodes. They cannot query a neighbour on this node's LAN,
+ * but they can query this node's relays. */
+static void count_copy(struct gn_traversal *r, const struct gn_contact *holder)
+{
+    struct gn_traversal_status status;
+
+    gn_traversal_engine_status(r->engine, &status);
+    r->copies += gn_addr_is_usable(&holder->addr) && !gn_addr_is_private(&holder->addr);
+    for (size_t i = 0; i < status.relays_len; i++)
+        if (gn_id_eq(&status.relays[i].id, &holder->id))
+            r->copies += RECORD_COPIES_MIN;
+}
+
+/* Reports a publication with too few copies as a failure, so that the engine repeats it. */
+static enum gn_err publication_result(struct gn_traversal *r, enum gn_err err)
+{
+    if (err)
+        return err;
+    if (r->copies < RECORD_COPIES_MIN && r->repeats++ < RECORD_REPEATS_MAX)
+        return GN_E_AGAIN;
+    r->repeats = 0;
+    return GN_OK;
+}
+
 static void on_published(void *data, const struct gn_op_event *ev)
 {
     struct gn_traversal *r = data;
 
+    if (ev->type == GN_OPEV_STORED && !r->closing)
+        count_copy(r, &ev->stored_by);
     if (ev->type != GN_OPEV_DONE)
         return;
     if (!r->closing) {
-        gn_traversal_engine_published(r->engine, ev->err);
+        gn_traversal_engine_published(r->engine, publication_result(r, ev->err));
         GN_LOG(r->config.log, GN_LOG_DEBUG, "reach.published", GN_F_ERR("err", ev->err), GN_F_U64("nodes", ev->stored));
         arm_timer(r, gn_links_now(r->links));
     }
@@ -188,6 +217,7 @@ static bool publish_candidates(void *ctx, struct gn_slice candidates)
     const struct gn_command command = {
         .type = GN_CMD_PUT, .target = record.target, .record = gn_slice_of(bytes, len), .replies_min = 1};
 
+    r->copies = 0;
     if (gn_host_command(r->config.host, &op, &command, on_published, r))
         return false;
     r->refs++;
