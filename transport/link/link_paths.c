@@ -3,7 +3,7 @@
 
 #include "transport/link/link_stream.h"
 
-#define REPLACE_AFTER GN_SECONDS(8) /* An inbound connection may be replaced after this much silence. */
+#define REPLACE_AFTER GN_SECONDS(8) /* A connection may be replaced after this much silence. */
 /* Minimum time that a new path gets to respond before another one is tried. */
 #define MIGRATION_TIMEOUT GN_SECONDS(2)
 
@@ -13,13 +13,21 @@ void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *ow
     l->finder_owner = owner;
 }
 
-/* Peers move the connections that they dialled. If that does not happen and a stream of this node is waiting, the peer
- * may have restarted elsewhere, and this node has to dial it. */
+/* Returns true if nothing has been received since this node tried to migrate the connection. The peer may have
+ * restarted, or may lack the spare connection id that a migration needs. */
+static bool has_migration_failed(const struct gn_link_conn *c)
+{
+    return c->next_migration_at != 0 && gn_links_now(c->links) >= c->next_migration_at &&
+           gn_link_conn_waits(c, gn_time_sub(c->next_migration_at, gn_link_conn_timeout(c, MIGRATION_TIMEOUT)));
+}
+
+/* Nodes migrate the connections that they dialled. If that does not happen or does not help, and a stream of this node
+ * is waiting, this node has to dial the peer again. */
 static bool needs_replacement(const struct gn_link_conn *c)
 {
     const gn_time_us since = gn_time_sub(gn_links_now(c->links), REPLACE_AFTER);
 
-    if (!c->inbound || !gn_link_conn_is_silent(c) || !gn_link_conn_waits(c, since))
+    if (!(c->inbound || has_migration_failed(c)) || !gn_link_conn_is_silent(c) || !gn_link_conn_waits(c, since))
         return false;
     GN_LIST_FOR (n, &c->streams)
         if (!GN_CONTAINER_OF(n, struct gn_link_stream, node)->inbound)
@@ -86,10 +94,15 @@ bool gn_links_retry(struct gn_links *l)
 {
     bool inbound = false;
     GN_LIST_FOR (n, &l->conns) {
-        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         if (c->closing || c->small || !gn_link_conn_is_silent(c))
             continue;
         inbound = inbound || c->inbound;
+        /* A search ends as soon as any connection to the peer works, so it would never migrate this connection. */
+        if (c->suspected_at == 0 && gn_links_hears(l, &c->peer.id)) {
+            gn_link_conn_suspect(c);
+            gn_links_touch(l);
+        }
         if (l->finder && (!c->inbound || needs_replacement(c)))
             gn_links_search(l, &c->peer, GN_LINK_FILE);
     }

@@ -83,6 +83,8 @@ void gn_links_search(struct gn_links *l, const struct gn_contact *peer, enum gn_
 gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least);
 /* Returns true if the connection is established and an acknowledgement is overdue by several round trips. */
 bool gn_link_conn_is_silent(const struct gn_link_conn *c);
+/* Sends keep-alives on the connection. gn_links_sweep closes it unless the peer acknowledges one. */
+void gn_link_conn_suspect(struct gn_link_conn *c);
 /* Dials for a placeholder connection that was waiting for an address. */
 GN_MUST_CHECK enum gn_err gn_link_conn_dial_placeholder(struct gn_link_conn *c, const struct gn_addr *addr);
 /* Handles a connection that failed or ended. The streams of a failed dial move to another connection to the same

@@ -598,8 +598,7 @@ static void adopt_waiting_streams(struct gn_link_conn *to, struct gn_link_conn *
     conn_end(from, GN_E_CANCELLED);
 }
 
-/* Sends keep-alives on the connection. gn_links_sweep closes it unless the peer acknowledges one. */
-static void suspect_conn(struct gn_link_conn *c)
+void gn_link_conn_suspect(struct gn_link_conn *c)
 {
     c->suspected_at = gn_links_now(c->links);
     (void)gn_quic_set_keep_alive(c->links->quic, c->conn, LIVENESS_INTERVAL);
@@ -617,7 +616,7 @@ static void replace_others(struct gn_links *l, struct gn_link_conn *latest)
         if (!c->connected && (c->small || !latest->small)) {
             adopt_waiting_streams(latest, c);
         } else if (c->connected) {
-            suspect_conn(c);
+            gn_link_conn_suspect(c);
         }
     }
     gn_links_touch(l);
@@ -647,7 +646,7 @@ static void cancel_other_dials(struct gn_links *l, struct gn_link_conn *first)
         if (!c->connected)
             adopt_waiting_streams(first, c);
         else if (gn_link_conn_is_silent(c))
-            suspect_conn(c);
+            gn_link_conn_suspect(c);
     }
 }
 

@@ -294,11 +294,27 @@ static void offer_circuit(struct search *s, gn_time_us now)
     }
 }
 
+/* A target is reported to the links only once. If the connection that was meant to use it has ended since then, a new
+ * dial that joins the search would never be given an address. */
+static void probe_again(struct search *s)
+{
+    struct gn_traversal_io *io = s->dial->env->io;
+    struct gn_traversal_link link;
+
+    if (!s->any || gn_traversal_io_link(io, &link, &s->peer))
+        return;
+    s->any = false;
+    for (size_t i = 0; i < s->targets_len; i++)
+        if (s->targets[i].answered)
+            s->targets[i] = (struct target){.addr = s->targets[i].addr, .verified = s->targets[i].verified};
+}
+
 void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact *peer, enum gn_link_kind kind)
 {
     struct search *s = search_of(f, &peer->id);
 
     if (s) {
+        probe_again(s);
         add_target(s, &peer->addr, false);
         return;
     }

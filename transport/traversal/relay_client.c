@@ -13,6 +13,7 @@
 #define AGAIN_NEVER_HEARD GN_SECONDS(600)
 #define AGAIN_REFUSED GN_SECONDS(15)
 #define AGAIN_LOST GN_SECONDS(5)
+#define AGAIN_LOST_LAST GN_SECONDS(1) /* The node is unreachable while it has no relay at all. */
 
 enum state { FREE, RESERVING, UP };
 
@@ -188,7 +189,14 @@ static void on_closed(void *user, enum gn_err err)
     /* Without any working relay, the silence may be an outage of this node's own uplink. */
     const bool retry_soon = p->refused || gn_traversal_relay_client_relays(client, relays) == 0;
 
-    rest_relay(client, &p->relay.id, was_up ? AGAIN_LOST : retry_soon ? AGAIN_REFUSED : AGAIN_NEVER_HEARD);
+    /* `p` is still counted, and a relay that drops each reservation immediately must not be asked every second. */
+    const bool lost_last = gn_traversal_relay_client_relays(client, relays) == 1 &&
+                           gn_time_sub(gn_traversal_io_now(client->config.env->io), p->since) > AGAIN_LOST;
+
+    if (was_up)
+        rest_relay(client, &p->relay.id, lost_last ? AGAIN_LOST_LAST : AGAIN_LOST);
+    else
+        rest_relay(client, &p->relay.id, retry_soon ? AGAIN_REFUSED : AGAIN_NEVER_HEARD);
     drop_circuits(client, &p->relay.id);
     *p = (struct slot){.client = client};
     if (was_up)
@@ -212,12 +220,28 @@ static void request_reservation(struct gn_traversal_relay_client *client, struct
     send_reserve(p);
 }
 
+/* The connection to a relay migrates when the relay moves, or when this node loses an address family. The circuits and
+ * the published record must follow it. */
+static void follow_relay(struct slot *p)
+{
+    const struct gn_addr addr = gn_traversal_stream_addr(p->stream);
+
+    if (!gn_addr_is_usable(&addr) || gn_addr_is_relayed(&addr) || gn_addr_eq(&addr, &p->relay.addr))
+        return;
+    p->relay.addr = addr;
+    p->renew_at = 0; /* The response reports this node's address on the new path. */
+    gn_circuits_move_relay(p->client->config.env->circuits, &p->relay);
+    p->client->config.changed(p->client->config.owner);
+}
+
 void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, bool wanted)
 {
     const gn_time_us now = gn_traversal_io_now(client->config.env->io);
 
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++) {
         struct slot *p = &client->slots[i];
+        if (p->state == UP)
+            follow_relay(p);
         if (p->state == FREE && wanted)
             request_reservation(client, p);
         else if (p->state == RESERVING && gn_time_sub(now, p->since) > RESERVE_TIMEOUT)

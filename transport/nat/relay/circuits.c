@@ -113,6 +113,19 @@ void gn_circuits_set_limit(struct gn_circuits *c, const struct gn_id *relay, uin
     }
 }
 
+void gn_circuits_move_relay(struct gn_circuits *c, const struct gn_contact *relay)
+{
+    uint32_t cursor = 0;
+    void *value = NULL;
+
+    while (gn_map_next(&c->names, &cursor, NULL, &value)) {
+        struct gn_circuit *circuit = value;
+
+        if (gn_id_eq(&circuit->relay.id, &relay->id))
+            circuit->relay.addr = relay->addr;
+    }
+}
+
 void gn_circuits_remove(struct gn_circuits *c, const struct gn_addr *name)
 {
     const struct gn_circuit *circuit = gn_circuits_get(c, name);

@@ -54,6 +54,8 @@ bool gn_circuits_seen(struct gn_circuits *c, const struct gn_id *relay, uint64_t
 /* Records the limit that a relay announced for a circuit. An unknown token is ignored. */
 void gn_circuits_set_limit(struct gn_circuits *c, const struct gn_id *relay, uint64_t token, uint32_t rate,
                            uint32_t burst);
+/* Sends the packets of all circuits through the relay `relay->id` to `relay->addr` from now on. */
+void gn_circuits_move_relay(struct gn_circuits *c, const struct gn_contact *relay);
 void gn_circuits_remove(struct gn_circuits *c, const struct gn_addr *name);
 /* Iterates over all circuits, starting with `*cursor` set to 0. Returns false at the end. `name` and `circuit` may
  * be NULL. */
