@@ -189,8 +189,7 @@ const struct gn_scenario gn_scenarios[] = {
      .rot_every = GN_MINUTES(20),
      .recover = GN_TIME_NEVER},
     {.name = "home",
-     .line = "home connections with bursts of loss, 20 Mbit/s down, 1 Mbit/s up and small queues; an MTU of 1280 must "
-             "not matter",
+     .line = "home connections with bursts of loss, 20 Mbit/s down, 1 Mbit/s up and small queues",
      USUAL,
      .nodes = 300,
      .duration = GN_MINUTES(30),

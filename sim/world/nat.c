@@ -12,7 +12,7 @@ struct remote {
     gn_time_us used; /* Time of the last outgoing packet to this remote, or 0 if the entry is free. */
     uint32_t ip;
     uint16_t port;
-    uint16_t mapped; /* External port that a symmetric NAT uses for this remote. */
+    uint16_t mapped; /* External port for this remote, or 0 if the NAT uses its single mapping. */
 };
 
 struct gn_nat {
@@ -149,6 +149,9 @@ static uint16_t new_port(struct gn_nat *n, const struct gn_nat_rules *rules)
 {
     uint64_t draw = gn_draw(n->seed, n->place, GN_DRAW_FAULT, COUNTER + n->mappings++);
 
+    if (rules->sequential) {
+        return (uint16_t)(GN_NAT_FIRST_PORT + n->mappings % (65536U - GN_NAT_FIRST_PORT));
+    }
     if (n->kind == GN_NAT_CARRIER) {
         return (uint16_t)(GN_NAT_FIRST_PORT + n->place % GN_NAT_SHARED * GN_NAT_BLOCK +
                           gn_draw_below(draw, GN_NAT_BLOCK));
@@ -178,6 +181,17 @@ static void rebind_when_due(struct gn_nat *n, const struct gn_nat_rules *rules, 
     }
 }
 
+/* Returns the external port of a new mapping of a symmetric NAT. */
+static uint16_t symmetric_port(struct gn_nat *n, uint32_t ip, const struct gn_nat_rules *rules, gn_time_us now)
+{
+    for (uint32_t i = 0; rules->maps_by_address && i < n->cap; i++) {
+        if (n->remotes[i].ip == ip && is_live(n->remotes[i].used, rules, now)) {
+            return n->remotes[i].mapped;
+        }
+    }
+    return new_port(n, rules);
+}
+
 static enum gn_err note_remote(struct gn_nat *n, uint16_t *port, struct gn_nat_remote to,
                                const struct gn_nat_rules *rules, gn_time_us now)
 {
@@ -192,8 +206,10 @@ static enum gn_err note_remote(struct gn_nat *n, uint16_t *port, struct gn_nat_r
             return GN_E_NO_MEMORY;
         }
     }
-    if (n->kind == GN_NAT_SYMMETRIC) {
-        r->mapped = is_live(r->used, rules, now) ? r->mapped : new_port(n, rules);
+    if (!is_live(r->used, rules, now)) {
+        r->mapped = n->kind == GN_NAT_SYMMETRIC ? symmetric_port(n, to.ip, rules, now) : 0;
+    }
+    if (r->mapped != 0) {
         *port = r->mapped;
     }
     GN_CHECK(n->len <= n->cap && n->cap <= GN_NAT_REMOTES_MAX);
@@ -221,6 +237,17 @@ enum gn_err gn_nat_out(struct gn_nat *n, uint16_t *port, struct gn_nat_remote to
     return err;
 }
 
+/* Gives the sender of an unsolicited packet a mapping with a random port. Nothing happens if there is no memory. */
+static void note_clash(struct gn_nat *n, struct gn_nat_remote from, const struct gn_nat_rules *rules, gn_time_us now)
+{
+    uint16_t port = 0;
+    struct remote *r = note_remote(n, &port, from, rules, now) == GN_OK ? find_remote(n, from) : NULL;
+
+    if (r) {
+        r->mapped = new_port(n, &(struct gn_nat_rules){.preserve = false});
+    }
+}
+
 bool gn_nat_in(struct gn_nat *n, struct gn_nat_remote from, uint16_t port, const struct gn_nat_rules *rules,
                gn_time_us now)
 {
@@ -228,12 +255,16 @@ bool gn_nat_in(struct gn_nat *n, struct gn_nat_remote from, uint16_t port, const
         return port == GN_NAT_PORT;
     }
     rebind_when_due(n, rules, now);
-    if (n->kind == GN_NAT_BLOCKED || !is_live(n->used, rules, now)) {
-        return false;
-    }
     if (n->kind == GN_NAT_FULL_CONE) {
-        return port == n->port;
+        return is_live(n->used, rules, now) && port == n->port;
     }
     const struct remote *r = find_remote(n, key_of(n, from));
-    return r && is_live(r->used, rules, now) && port == (n->kind == GN_NAT_SYMMETRIC ? r->mapped : n->port);
+
+    if (r && is_live(r->used, rules, now)) {
+        return port == (r->mapped != 0 ? r->mapped : n->port);
+    }
+    if (rules->clashes) {
+        note_clash(n, key_of(n, from), rules, now);
+    }
+    return false;
 }

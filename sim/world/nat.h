@@ -43,6 +43,11 @@ struct gn_nat_rules {
     uint32_t rebind_us;  /* Interval at which the NAT drops all its mappings, or 0 for never. */
     /* If true, the external port equals the node's port. Symmetric and carrier-grade NATs ignore this. */
     bool preserve;
+    bool sequential;      /* New mappings get consecutive ports instead of random ports. */
+    bool maps_by_address; /* A symmetric NAT uses one external port for all ports of a remote address. */
+    /* An unsolicited packet occupies the usual port for its sender, so that later packets to that sender leave from
+     * another port. Linux does this if its firewall admits packets to the router itself. */
+    bool clashes;
 };
 
 /* An address and port outside the NAT. */

@@ -28,7 +28,8 @@ struct node {
     struct gn_lab *lab;
     uint32_t number;
     gn_time_us line;
-    struct gn_sim_nat nat;
+    const struct gn_sim_router *router;
+    struct gn_nat *nat;
     struct gn_links *links; /* NULL if the node is down. */
     struct gn_traversal_engine *engine;
     struct gn_addr addr; /* The node's public address. */
@@ -76,7 +77,12 @@ static struct gn_addr address_of(uint32_t number)
 {
     return (struct gn_addr){.family = GN_ADDR_V4,
                             .ip = {(uint8_t)(20U + number % 100U), (uint8_t)(number >> 8U), (uint8_t)number, 7},
-                            .port = GN_SIM_NAT_PORT};
+                            .port = GN_NAT_PORT};
+}
+
+static struct gn_nat_remote nat_remote_of(const struct gn_addr *a)
+{
+    return (struct gn_nat_remote){.ip = gn_load_u32(a->ip), .port = a->port};
 }
 
 static struct node *lab_node_at(const struct gn_lab *l, const struct gn_addr *a)
@@ -124,7 +130,8 @@ static void send_lab_datagram(struct node *n, const struct gn_addr *to, uint8_t 
     struct node *there = lab_node_at(l, to);
     uint32_t place = 0;
 
-    if (!gn_sim_nat_out(&n->nat, &from.port, to, l->now) || ttl > 0 || !there || !allocate_in_flight(l, &place)) {
+    if (gn_nat_out(n->nat, &from.port, nat_remote_of(to), &n->router->rules, l->now) != GN_OK || ttl > 0 || !there ||
+        !allocate_in_flight(l, &place)) {
         return;
     }
     struct in_flight *f = &l->in_flight[place];
@@ -183,7 +190,7 @@ static void on_deliver(void *ctx, const struct gn_udp_packet *packet)
 
 static bool is_public(const struct node *n)
 {
-    return n->nat.kind->public && n->nat.kind->lets_in == GN_SIM_NAT_BY_NONE;
+    return n->router->kind == GN_NAT_OPEN;
 }
 
 /* Returns a subset of the public nodes as relay candidates, as a routing table would. */
@@ -206,10 +213,10 @@ static size_t on_addrs(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX
 {
     const struct node *n = ctx;
 
-    if (n->nat.kind->public) {
+    if (n->router->public) {
         *out = n->addr;
     }
-    return n->nat.kind->public;
+    return n->router->public;
 }
 
 static struct gn_addr on_observed(void *ctx)
@@ -438,7 +445,7 @@ enum gn_err gn_lab_fetch(struct gn_lab *l, struct gn_lab_fetch *fetch, uint32_t 
     if (!f) {
         return GN_E_NO_MEMORY;
     }
-    if (l->nodes[from].nat.kind->public) {
+    if (l->nodes[from].router->public) {
         peer.addr = l->nodes[from].addr; /* A provider record would contain the address of a public node. */
     }
     *fetch = (struct gn_lab_fetch){.asked_at = l->now};
@@ -530,7 +537,7 @@ static void handle_event(struct gn_lab *l, const struct gn_event *e)
 
         l->in_flight[place].next_free = l->free;
         l->free = place + 1U;
-        if (n->links && gn_sim_nat_in(&n->nat, &f.from, f.to.port, l->now)) {
+        if (n->links && gn_nat_in(n->nat, nat_remote_of(&f.from), f.to.port, &n->router->rules, l->now)) {
             handle_packet(n, &f);
         }
         gn_alloc_free(l->config.alloc, f.bytes);
@@ -595,7 +602,7 @@ enum gn_err gn_lab_new(struct gn_lab **out, const struct gn_lab_config *config)
     return GN_OK;
 }
 
-enum gn_err gn_lab_start(struct gn_lab *l, uint32_t *number, const struct gn_sim_nat_kind *kind)
+enum gn_err gn_lab_start(struct gn_lab *l, uint32_t *number, const struct gn_sim_router *kind)
 {
     struct node *n = &l->nodes[l->len];
     struct gn_links_config links = {.driver = &driver, .ctx = n};
@@ -607,20 +614,24 @@ enum gn_err gn_lab_start(struct gn_lab *l, uint32_t *number, const struct gn_sim
         engine.sink = l->config.sink;
     *n = (struct node){.lab = l,
                        .number = l->len,
+                       .router = kind,
                        .addr = address_of(l->len),
                        .line = GN_MS(1) + gn_rng_below(&l->rng, l->config.line_most),
                        .wakes_at = GN_TIME_NEVER,
                        .published_at = GN_TIME_NEVER,
                        .found_at = GN_TIME_NEVER,
                        .sweep_at = gn_time_add(l->now, GN_LINKS_SWEEP)};
-    gn_sim_nat_init(&n->nat, kind, l->config.alloc, &l->rng);
     links.quic.alloc = l->config.alloc;
     gn_rng_bytes(&l->rng, links.quic.seed, sizeof links.quic.seed);
     gn_rng_bytes(&l->rng, links.quic.rng_seed, sizeof links.quic.rng_seed);
     gn_rng_bytes(&l->rng, engine.rng_seed, sizeof engine.rng_seed);
-    enum gn_err err = gn_links_new(&n->links, &links);
+    enum gn_err err = gn_nat_new(&n->nat, l->config.alloc, kind->kind, l->config.seed, l->len);
 
+    if (!err) {
+        err = gn_links_new(&n->links, &links);
+    }
     if (err) {
+        gn_nat_free(n->nat);
         return err;
     }
     *number = l->len++;
@@ -651,11 +662,9 @@ void gn_lab_stop(struct gn_lab *l, uint32_t number)
 void gn_lab_roam(struct gn_lab *l, uint32_t number)
 {
     struct node *n = &l->nodes[number];
-    const struct gn_sim_nat_kind *kind = n->nat.kind;
 
     n->addr.ip[3]++;
-    gn_sim_nat_fini(&n->nat);
-    gn_sim_nat_init(&n->nat, kind, l->config.alloc, &l->rng);
+    gn_nat_reset(n->nat);
 }
 
 void gn_lab_free(struct gn_lab *l)
@@ -665,7 +674,7 @@ void gn_lab_free(struct gn_lab *l)
     }
     for (uint32_t i = 0; l->nodes && i < l->len; i++) {
         gn_lab_stop(l, i);
-        gn_sim_nat_fini(&l->nodes[i].nat);
+        gn_nat_free(l->nodes[i].nat);
     }
     while (gn_event_heap_first(&l->events) != GN_TIME_NEVER) {
         const struct gn_event e = gn_event_heap_pop(&l->events);

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "sim/models/traversal/sim_nat.h"
+#include "sim/models/traversal/routers.h"
 #include "transport/traversal/engine.h"
 
 struct gn_lab;
@@ -41,7 +41,7 @@ GN_MUST_CHECK enum gn_err gn_lab_new(struct gn_lab **out, const struct gn_lab_co
 void gn_lab_free(struct gn_lab *l); /* Accepts NULL. */
 
 /* Starts a node behind a NAT of this kind, and stores its number in *number. Nodes are numbered from 0. */
-GN_MUST_CHECK enum gn_err gn_lab_start(struct gn_lab *l, uint32_t *number, const struct gn_sim_nat_kind *kind);
+GN_MUST_CHECK enum gn_err gn_lab_start(struct gn_lab *l, uint32_t *number, const struct gn_sim_router *kind);
 /* Crashes a node without notifying its peers. */
 void gn_lab_stop(struct gn_lab *l, uint32_t number);
 /* Moves a node to a new address behind a NAT of the same kind, as when switching from Wi-Fi to a mobile network. */

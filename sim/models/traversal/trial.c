@@ -35,20 +35,20 @@ struct gn_rtrial {
     struct gn_rtrial_report report;
 };
 
-static const struct gn_sim_nat_kind *draw_kind(struct gn_rtrial *t, uint32_t number)
+static const struct gn_sim_router *draw_kind(struct gn_rtrial *t, uint32_t number)
 {
     uint32_t at = (uint32_t)gn_rng_below(&t->rng, 1000);
 
     if (number < 4) {
-        return gn_sim_nat_kind("none"); /* Ensure that even a small network has relays. */
+        return gn_sim_router_find("none"); /* Ensure that even a small network has relays. */
     }
     for (size_t i = 0; i < sizeof nat_shares / sizeof *nat_shares; i++) {
         if (at < nat_shares[i].permille) {
-            return gn_sim_nat_kind(nat_shares[i].kind);
+            return gn_sim_router_find(nat_shares[i].kind);
         }
         at -= nat_shares[i].permille;
     }
-    return gn_sim_nat_kind("portres");
+    return gn_sim_router_find("portres");
 }
 
 static enum gn_err start_all(struct gn_rtrial *t)
@@ -56,10 +56,10 @@ static enum gn_err start_all(struct gn_rtrial *t)
     enum gn_err err = GN_OK;
 
     for (uint32_t i = 0; i < t->options.nodes && !err; i++) {
-        const struct gn_sim_nat_kind *kind = draw_kind(t, i);
+        const struct gn_sim_router *kind = draw_kind(t, i);
         uint32_t number = 0;
 
-        t->homes += kind->lets_in != GN_SIM_NAT_BY_NONE || !kind->public;
+        t->homes += kind->kind != GN_NAT_OPEN;
         err = gn_lab_start(t->lab, &number, kind);
     }
     return err;

@@ -31,8 +31,8 @@ static uint32_t start(struct gn_lab *l, const char *kind)
 {
     uint32_t number = 0;
 
-    assert_non_null(gn_sim_nat_kind(kind));
-    assert_int_equal(gn_lab_start(l, &number, gn_sim_nat_kind(kind)), GN_OK);
+    assert_non_null(gn_sim_router_find(kind));
+    assert_int_equal(gn_lab_start(l, &number, gn_sim_router_find(kind)), GN_OK);
     return number;
 }
 
