@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "transport/quic/qfallback.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qstream.h"
 #include "transport/quic/qtimer.h"
@@ -444,6 +445,8 @@ static void adopt_path(struct gn_quic_link *link, const ngtcp2_path *path)
         gn_qconn_addr_get(&link->local, &path->local);
         link->q->counters.path_changes++;
         gn_qconn_notify(link, GN_QUIC_WANT_PATH);
+    } else if (link->inbound) {
+        gn_qconn_addr_get(&link->local, &path->local);
     }
 }
 
@@ -469,6 +472,8 @@ static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
          * no call that sends a reliable PING. Granting a stream early sends a MAX_STREAMS frame, which restarts it. */
         ngtcp2_conn_extend_max_streams_bidi(conn, 1);
         link->streams_granted_early++;
+    } else {
+        gn_qfallback_validated(link);
     }
     adopt_path(link, path);
     return 0;

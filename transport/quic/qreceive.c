@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
+#include "transport/quic/qfallback.h"
 #include "transport/quic/qpath.h"
 
 #define REPLIES_MAX 64U /* Maximum queued stateless responses. Dropping more is safe, because peers retransmit. */
@@ -30,14 +31,23 @@ static void queue_reply(struct gn_quic *q, const struct gn_udp_packet *to, const
     q->replies_len++;
 }
 
-/* Returns the local address to report to ngtcp2. An outbound connection keeps the address that it was dialled or
+/* Fills `out` with the path to report to ngtcp2. An outbound connection keeps the local address that it was dialled or
  * migrated with, even if the kernel now uses another, because ngtcp2 drops packets on an unknown path. */
-static const struct gn_addr *local_of(const struct gn_quic_link *link, const struct gn_udp_packet *packet)
+static void choose_path(struct gn_quic_link *link, struct gn_qconn_path *out, const struct gn_udp_packet *packet)
 {
+    struct gn_addr remote = packet->remote;
+    struct gn_addr local = gn_addr_eq(&remote, &link->other_remote) ? link->other_local : link->local;
+
     if (link->inbound) {
-        return &packet->local;
+        gn_qfallback_choose(link, &local, &remote, packet);
     }
-    return gn_addr_eq(&packet->remote, &link->other_remote) ? &link->other_local : &link->local;
+    gn_qconn_path_set(out, &local, &remote);
+}
+
+/* The client of a connection discards packets from any other address, so they do not show that the path works. */
+static bool is_known_remote(const struct gn_quic_link *link, const struct gn_addr *remote)
+{
+    return link->inbound || gn_addr_eq(remote, &link->remote) || gn_addr_eq(remote, &link->other_remote);
 }
 
 /* Passes a packet to its connection. Returns 0, or ngtcp2's error after closing the connection. */
@@ -60,14 +70,16 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     case GN_QUIC_DEAD:
         return 0;
     }
-    gn_qconn_path_set(&path, local_of(link, packet), &packet->remote);
+    choose_path(link, &path, packet);
     const int rv = ngtcp2_conn_read_pkt(link->conn, &path.path, &pi, packet->data, packet->len, gn_quic_ts(now));
 
     if (rv != 0) {
         gn_qend_by(link, rv, now);
         return rv;
     }
-    link->heard_at = now;
+    if (is_known_remote(link, &packet->remote)) {
+        link->heard_at = now;
+    }
     gn_qconn_received_on(link, &path.path);
     gn_qpath_update(link, true);
     if (link->q->config.budget) {

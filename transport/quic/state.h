@@ -123,6 +123,14 @@ struct gn_quic_path {
     uint64_t retransmitted; /* Retransmitted bytes in the current batch. */
 };
 
+/* The paths that ngtcp2 may be keeping as its fallback; see qfallback.h. */
+struct gn_quic_fallback {
+    struct gn_addr local, remote; /* The path that was in use before the current series of migrations. */
+    unsigned paths;               /* The number of paths that were validated since then. */
+    gn_time_us pto;               /* The longest probe timeout of these paths. */
+    gn_time_us until;             /* By this time, the latest validation has certainly ended. */
+};
+
 /* The state of one QUIC connection. */
 struct gn_quic_link {
     gn_quic_conn id;
@@ -141,6 +149,7 @@ struct gn_quic_link {
     struct gn_addr other_local, other_remote;
     bool path_unvalidated; /* A migration was not validated, so `remote` may differ from the path in use. */
     struct gn_quic_path path;
+    struct gn_quic_fallback fallback;
     bool inbound, connected, resumed, half_open;
     bool small; /* True if the connection was dialled with gn_quic_dial_small. */
     bool reset_received;

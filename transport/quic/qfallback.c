@@ -1,0 +1,72 @@
+/* transport/quic/qfallback.c - estimates which paths ngtcp2 may be keeping as its fallback. */
+#include "transport/quic/qfallback.h"
+
+#include "transport/quic/qconn.h"
+
+/* A validation takes at most three probe timeouts. One more and a second are added as a margin. */
+#define VALIDATION_PTOS 4U
+#define VALIDATION_MARGIN GN_SECONDS(1)
+
+static gn_time_us current_pto(const struct gn_quic_link *link)
+{
+    return ngtcp2_conn_get_pto(link->conn) / NGTCP2_MICROSECONDS;
+}
+
+static bool arrived_on(const struct gn_udp_packet *packet, const struct gn_addr *local, const struct gn_addr *remote)
+{
+    return gn_addr_eq(&packet->remote, remote) && gn_addr_eq(&packet->local, local);
+}
+
+void gn_qfallback_choose(struct gn_quic_link *link, struct gn_addr *local, struct gn_addr *remote,
+                         const struct gn_udp_packet *packet)
+{
+    struct gn_quic_fallback *f = &link->fallback;
+    const ngtcp2_path *current = ngtcp2_conn_get_path(link->conn);
+
+    gn_qconn_addr_get(local, &current->local);
+    gn_qconn_addr_get(remote, &current->remote);
+    if (arrived_on(packet, local, remote)) {
+        return;
+    }
+    const bool is_validated = gn_addr_eq(remote, &link->remote) && gn_addr_eq(local, &link->local);
+
+    if (is_validated && link->q->now >= f->until) {
+        /* No validation is running, and this packet may start one. */
+        *f = (struct gn_quic_fallback){.local = *local, .remote = *remote, .pto = current_pto(link)};
+    } else if (f->paths > 1 || arrived_on(packet, &f->local, &f->remote) ||
+               arrived_on(packet, &link->local, &link->remote)) {
+        return;
+    }
+    *local = packet->local;
+    *remote = packet->remote;
+}
+
+/* If the first challenge was a small packet, ngtcp2 reports a success, but validates the path once more and keeps its
+ * fallback meanwhile. A further migration during that time inherits the fallback. */
+void gn_qfallback_validated(struct gn_quic_link *link)
+{
+    struct gn_quic_fallback *f = &link->fallback;
+    const ngtcp2_path *current = ngtcp2_conn_get_path(link->conn);
+    struct gn_addr local, remote;
+
+    gn_qconn_addr_get(&local, &current->local);
+    gn_qconn_addr_get(&remote, &current->remote);
+    f->paths += !gn_addr_eq(&remote, &link->remote) || !gn_addr_eq(&local, &link->local);
+    f->pto = gn_time_max(f->pto, current_pto(link));
+    f->until = gn_time_add(link->q->now, VALIDATION_PTOS * f->pto + VALIDATION_MARGIN);
+}
+
+/* Once a validation has ended for good, ngtcp2 drops its fallback and sends a challenge on that old path. */
+void gn_qfallback_sent(struct gn_quic_link *link, const ngtcp2_path *path)
+{
+    struct gn_quic_fallback *f = &link->fallback;
+    struct gn_qconn_path earlier;
+
+    if (link->q->now >= f->until || f->paths != 1) {
+        return;
+    }
+    gn_qconn_path_set(&earlier, &f->local, &f->remote);
+    if (ngtcp2_path_eq(path, &earlier.path) && !ngtcp2_path_eq(path, ngtcp2_conn_get_path(link->conn))) {
+        f->until = 0;
+    }
+}
