@@ -192,6 +192,58 @@ static void want_outer(struct gn_kad *k, const struct gn_addr *wanted, size_t le
     memcpy(outer, kept, sizeof kept);
 }
 
+static const struct gn_addr *find_own(const struct gn_addr *list, size_t len, uint8_t family)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (list[i].family == family && !gn_addr_is_loopback(&list[i])) {
+            return &list[i];
+        }
+    }
+    return NULL;
+}
+
+/* No peer of a lost address family can be asked for a dial-back, so a test would never disprove that family. */
+static void forget_lost_families(struct gn_probe *p, const struct gn_addr *own, size_t own_len)
+{
+    for (unsigned i = 0; i < GN_PROBE_SEEN; i++) {
+        const uint8_t family = p->proofs[i].addr.family;
+
+        if (own_len > 0 && find_own(p->own, p->own_len, family) && !find_own(own, own_len, family)) {
+            p->proofs[i] = (struct gn_proof){.proved = false};
+        }
+    }
+}
+
+static bool is_own_group(const struct gn_probe *p, uint64_t group)
+{
+    for (size_t i = 0; i < p->own_len; i++) {
+        if (gn_addr_wide_group(&p->own[i]) == group) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A dial-back from this node's own network is accepted only while no other network is known, because it has not passed
+ * the firewall. Returns true if such a proof was withdrawn. */
+static bool withdraw_local_proofs(struct gn_probe *p, const struct gn_addr *from)
+{
+    bool withdrawn = false;
+
+    for (unsigned i = 0; i < GN_PROBE_SEEN; i++) {
+        struct gn_proof *a = &p->proofs[i];
+        const struct gn_addr *own =
+            a->proved && a->groups_len == 1 ? find_own(p->own, p->own_len, a->addr.family) : NULL;
+
+        if (own && a->groups[0] == gn_addr_wide_group(own) && !gn_addr_is_private(from) &&
+            !is_own_group(p, gn_addr_wide_group(from))) {
+            a->proved = false;
+            withdrawn = true;
+        }
+    }
+    return withdrawn;
+}
+
 void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
 {
     size_t own_len = self->own_len < GN_SELF_ADDRS_MAX ? self->own_len : GN_SELF_ADDRS_MAX;
@@ -202,6 +254,7 @@ void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
     if (!p) {
         return;
     }
+    forget_lost_families(p, self->known, own_len);
     p->local = self->local;
     p->own_len = (uint8_t)own_len;
     p->own_private = k->table.allow_private && own_len > 0;
@@ -252,7 +305,7 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
     }
     bool was_private = k->all_private;
     classify_network(k);
-    if (p->alone || was_private != k->all_private) {
+    if (withdraw_local_proofs(p, from) || p->alone || was_private != k->all_private) {
         p->alone = false;
         for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
             restart_proof(k, &p->proofs[i]);
