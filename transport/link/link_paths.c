@@ -3,7 +3,7 @@
 
 #include "transport/link/link_stream.h"
 
-#define REPLACE_AFTER GN_SECONDS(8) /* A connection may be replaced after this much silence. */
+#define REPLACE_AFTER GN_SECONDS(8) /* An inbound connection may be replaced after this much silence. */
 /* Minimum time that a new path gets to respond before another one is tried. */
 #define MIGRATION_TIMEOUT GN_SECONDS(2)
 
@@ -13,21 +13,13 @@ void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *ow
     l->finder_owner = owner;
 }
 
-/* Returns true if nothing has been received since this node tried to migrate the connection. The peer may have
- * restarted, or may lack the spare connection id that a migration needs. */
-static bool has_migration_failed(const struct gn_link_conn *c)
-{
-    return c->next_migration_at != 0 && gn_links_now(c->links) >= c->next_migration_at &&
-           gn_link_conn_waits(c, gn_time_sub(c->next_migration_at, gn_link_conn_timeout(c, MIGRATION_TIMEOUT)));
-}
-
-/* Nodes migrate the connections that they dialled. If that does not happen or does not help, and a stream of this node
- * is waiting, this node has to dial the peer again. */
+/* Peers move the connections that they dialled. If that does not happen and a stream of this node is waiting, the peer
+ * may have restarted elsewhere, and this node has to dial it. */
 static bool needs_replacement(const struct gn_link_conn *c)
 {
     const gn_time_us since = gn_time_sub(gn_links_now(c->links), REPLACE_AFTER);
 
-    if (!(c->inbound || has_migration_failed(c)) || !gn_link_conn_is_silent(c) || !gn_link_conn_waits(c, since))
+    if (!c->inbound || !gn_link_conn_is_silent(c) || !gn_link_conn_waits(c, since))
         return false;
     GN_LIST_FOR (n, &c->streams)
         if (!GN_CONTAINER_OF(n, struct gn_link_stream, node)->inbound)
@@ -35,17 +27,23 @@ static bool needs_replacement(const struct gn_link_conn *c)
     return false;
 }
 
-static void move_to(struct gn_link_conn *c, const struct gn_addr *addr)
+/* Returns false if the connection is dead and cannot migrate to `addr`. QUIC migrates only to another local address,
+ * so a connection cannot follow a peer that moves within one address family. It also needs a confirmed handshake and a
+ * spare connection id. */
+static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
 {
     const struct gn_addr local = gn_addr_relayed_local(addr);
     const gn_time_us now = gn_links_now(c->links);
     const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
     const bool dead = gn_link_conn_is_silent(c);
     if (c->inbound || gn_addr_eq(&c->peer.addr, addr) || (!better && !dead) || now < c->next_migration_at)
-        return; /* Only the dialling side migrates, and only to improve or replace its path. */
-    if (!gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now) && dead)
+        return true; /* Only the dialling side migrates, and only to improve or replace its path. */
+    const enum gn_err err = gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now);
+
+    if (!err && dead)
         /* Without this delay, repeated searches would restart the migration. */
         c->next_migration_at = gn_time_add(now, gn_link_conn_timeout(c, MIGRATION_TIMEOUT));
+    return !dead || !err;
 }
 
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr)
@@ -58,8 +56,7 @@ void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         if (c->closing || c->small || !gn_id_eq(&c->peer.id, peer))
             continue;
-        if (c->connected && !needs_replacement(c)) {
-            move_to(c, addr);
+        if (c->connected && !needs_replacement(c) && move_to(c, addr)) {
             gn_links_touch(l);
             return;
         }

@@ -32,6 +32,7 @@ struct slot {
 struct refused {
     struct gn_id id;
     gn_time_us until;
+    bool was_silent; /* True if the relay never responded to the request. */
 };
 
 struct gn_traversal_relay_client {
@@ -48,6 +49,18 @@ static void rest_relay(struct gn_traversal_relay_client *client, const struct gn
     client->refused[client->refused_next] =
         (struct refused){.id = *id, .until = gn_time_add(gn_traversal_io_now(client->config.env->io), wait)};
     client->refused_next = (client->refused_next + 1) % REFUSED_MAX;
+}
+
+/* One failure may have been caused by a change of this node's own network, so only a second one has the long delay. */
+static void rest_silent_relay(struct gn_traversal_relay_client *client, const struct gn_id *id)
+{
+    struct refused *entry = &client->refused[client->refused_next];
+    bool repeated = false;
+
+    for (size_t i = 0; i < REFUSED_MAX; i++)
+        repeated = repeated || (client->refused[i].was_silent && gn_id_eq(&client->refused[i].id, id));
+    rest_relay(client, id, repeated ? AGAIN_NEVER_HEARD : AGAIN_REFUSED);
+    entry->was_silent = true;
 }
 
 static bool may_ask_relay(const struct gn_traversal_relay_client *client, const struct gn_contact *peer, gn_time_us now)
@@ -195,8 +208,10 @@ static void on_closed(void *user, enum gn_err err)
 
     if (was_up)
         rest_relay(client, &p->relay.id, lost_last ? AGAIN_LOST_LAST : AGAIN_LOST);
+    else if (retry_soon)
+        rest_relay(client, &p->relay.id, AGAIN_REFUSED);
     else
-        rest_relay(client, &p->relay.id, retry_soon ? AGAIN_REFUSED : AGAIN_NEVER_HEARD);
+        rest_silent_relay(client, &p->relay.id);
     drop_circuits(client, &p->relay.id);
     *p = (struct slot){.client = client};
     if (was_up)
