@@ -5,23 +5,28 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "storage/spaces/space_row.h"
 #include "storage/store/lmdb_env.h"
 #include "storage/store/lmdb_format.h"
 
+/* Entries are stored in the order of their change numbers. New entries therefore fill consecutive pages, and only the
+ * small index rows are written to random pages.
+ *
+ * Format 1 stored the row in GN_SPACE_ENTRIES, and the place in GN_SPACE_CHANGES. Such an entry is recognized by the
+ * size of these values, and keeps its layout until it is replaced. An upgrade thus needs no time and no disk space. */
 enum gn_space_table {
     /* Store-wide rows: "format", "change" (the last change number), "gaps", and "horizon" for each space. */
     GN_SPACE_SYSTEM,
     GN_SPACE_INFO,    /* Metadata: space u32, name -> checksum, value */
-    GN_SPACE_ENTRIES, /* Entries: space u32, place 16 -> checksum, header, key, entry */
+    GN_SPACE_ENTRIES, /* Place index: space u32, place 16 -> change u64 */
     GN_SPACE_KEYS,    /* Name index: space u32, key -> place 16 */
-    GN_SPACE_CHANGES, /* Change index: space u32, change u64 -> place 16 */
+    GN_SPACE_CHANGES, /* Entries: space u32, change u64 -> checksum, row (space_row.h) */
     GN_SPACE_EXPIRY,  /* Expiry index: ends u64, space u32, place 16 -> empty value */
     GN_SPACE_SUMS,    /* Range sums: space u32, depth u8, digits u16 -> checksum, sum */
     GN_SPACE_TABLES
 };
 
-/* Bytes reserved for a row header: change u64 | version u64 | ends u64 | hash 32 | key length u8 */
-#define GN_SPACE_HEADER 58U
+#define CHANGE_BYTES 8U
 #define GN_SPACE_SUMMED 4U /* Sums are stored for prefixes of up to this many hex digits. */
 #define GN_SPACE_DUE 28U   /* Size in bytes of a key in the GN_SPACE_EXPIRY table. */
 
@@ -37,7 +42,7 @@ struct gn_space_store {
     struct gn_lmdb_env env;
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
     /* Scratch buffer in which write_row builds a row. */
-    uint8_t row[GN_SPACE_HEADER + GN_SPACE_KEY_MAX + GN_SPACE_BYTES_MAX];
+    uint8_t row[GN_SPACE_ROW_MAX];
 };
 
 /* An LMDB key that starts with the space number (u32). The spare byte lets a search start just after a key of
@@ -56,6 +61,13 @@ static struct gn_space_key space_key_of(uint32_t space, const void *data, size_t
     if (len > 0)
         memcpy(k.bytes + 4, data, len);
     return k;
+}
+
+static struct gn_space_key change_key(uint32_t space, uint64_t change)
+{
+    uint8_t bytes[CHANGE_BYTES];
+    gn_store_u64(bytes, change);
+    return space_key_of(space, bytes, sizeof bytes);
 }
 
 static MDB_val space_key_val(const struct gn_space_key *k)
@@ -90,23 +102,51 @@ static struct gn_slice slice_of(MDB_val v)
     return gn_slice_of(v.mv_data, v.mv_size);
 }
 
-/* Decodes a row of the GN_SPACE_ENTRIES table. The slices in `*out` point into the row. */
-static enum gn_err space_decode(struct gn_space_store *s, struct gn_space_entry *out, MDB_val key, MDB_val value)
+/* Decodes an entry in the GN_SPACE_CHANGES table. The slices in `*out` point into the row. */
+static enum gn_err decode_entry(struct gn_space_store *s, struct gn_space_entry *out, MDB_val key, MDB_val value)
 {
-    struct gn_slice data;
-    struct gn_reader r;
-    if (key.mv_size != 4U + GN_SPACE_PLACE || gn_lmdb_format_unwrap(&data, slice_of(key), slice_of(value)))
+    struct gn_slice row;
+    if (key.mv_size != 4U + CHANGE_BYTES || gn_lmdb_format_unwrap(&row, slice_of(key), slice_of(value)) ||
+        gn_space_row_decode(out, row))
         return space_damaged(s, "an entry");
-    gn_reader_init(&r, data);
-    memcpy(out->place, (const uint8_t *)key.mv_data + 4, GN_SPACE_PLACE);
     out->removed = (gn_load_u32(key.mv_data) & REMOVALS) != 0;
-    out->change = gn_reader_u64(&r);
-    out->version = gn_reader_u64(&r);
-    out->ends = gn_reader_u64(&r);
-    gn_reader_copy(&r, out->hash.b, GN_ID_BYTES);
-    out->key = gn_reader_take(&r, gn_reader_u8(&r));
-    out->bytes = gn_reader_take(&r, gn_reader_left(&r));
-    return r.failed ? space_damaged(s, "an entry") : GN_OK;
+    out->change = gn_load_u64((const uint8_t *)key.mv_data + 4);
+    return GN_OK;
+}
+
+/* Reads the entry for a row of the GN_SPACE_ENTRIES table. */
+static enum gn_err follow_place_row(struct gn_space_store *s, MDB_txn *txn, struct gn_space_entry *out, MDB_val key,
+                                    MDB_val value)
+{
+    struct gn_slice row;
+    if (key.mv_size != 4U + GN_SPACE_PLACE)
+        return space_damaged(s, "an index");
+    const uint32_t space = gn_load_u32(key.mv_data);
+    const uint8_t *place = (const uint8_t *)key.mv_data + 4;
+    if (value.mv_size != CHANGE_BYTES) {
+        if (gn_lmdb_format_unwrap(&row, slice_of(key), slice_of(value)) || gn_space_row_decode_format_1(out, row))
+            return space_damaged(s, "an entry");
+        memcpy(out->place, place, GN_SPACE_PLACE);
+        out->removed = (space & REMOVALS) != 0;
+        return GN_OK;
+    }
+    const struct gn_space_key change = change_key(space, gn_load_u64(value.mv_data));
+    MDB_val at = space_key_val(&change), entry;
+    const int rc = mdb_get(txn, s->env.tables[GN_SPACE_CHANGES], &at, &entry);
+    if (rc)
+        return rc == MDB_NOTFOUND ? space_damaged(s, "an index") : gn_lmdb_env_error(&s->env, rc, "reading");
+    const enum gn_err err = decode_entry(s, out, at, entry);
+    return !err && memcmp(out->place, place, GN_SPACE_PLACE) != 0 ? space_damaged(s, "an index") : err;
+}
+
+/* Reads the entry at `place`. Returns GN_E_NOT_FOUND if there is none. */
+static enum gn_err read_entry(struct gn_space_store *s, MDB_txn *txn, struct gn_space_entry *out, uint32_t space,
+                              const uint8_t place[GN_SPACE_PLACE])
+{
+    const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
+    MDB_val key = space_key_val(&at), value;
+    const int rc = mdb_get(txn, s->env.tables[GN_SPACE_ENTRIES], &key, &value);
+    return rc ? gn_lmdb_env_error(&s->env, rc, "reading") : follow_place_row(s, txn, out, key, value);
 }
 
 /* ---- Reading by place ---- */
@@ -128,7 +168,15 @@ enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn_space_entry *
     }
     if (rc == 0 && (key.mv_size < 4U || gn_load_u32(key.mv_data) != space))
         rc = MDB_NOTFOUND;
-    return rc ? gn_lmdb_env_error(&s->env, rc, "reading") : space_decode(s, out, key, value);
+    return rc ? gn_lmdb_env_error(&s->env, rc, "reading") : follow_place_row(s, txn, out, key, value);
+}
+
+enum gn_err gn_lmdb_space_get(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
+                              const uint8_t place[GN_SPACE_PLACE])
+{
+    MDB_txn *txn = NULL;
+    enum gn_err err = space_read(s, &txn);
+    return err ? err : read_entry(s, txn, out, space, place);
 }
 
 /* Reads the stored sum of a range. A missing row is read as a zero sum. */
@@ -176,7 +224,7 @@ enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space, const 
     while (rc == 0 && key.mv_size == from.len && memcmp(key.mv_data, from.bytes, 4) == 0 &&
            has_same_digits((const uint8_t *)key.mv_data + 4, place, depth)) {
         struct gn_space_entry e;
-        err = space_decode(s, &e, key, value);
+        err = follow_place_row(s, txn, &e, key, value);
         if (err || !visit(data, &e))
             break;
         rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
@@ -229,19 +277,17 @@ struct walk {
     void *data;
 };
 
-/* Reads the entry that an index row points to. Returns GN_E_NOT_FOUND if a row of the name index points to no entry,
+/* Reads the entry that a row holds or points to. Returns GN_E_NOT_FOUND if a row of the name index points to no entry,
  * or to an entry with a different name. Earlier releases left such rows behind when an entry was renamed. */
-static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry *e, MDB_val key, MDB_val place)
+static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry *e, MDB_val key, MDB_val value)
 {
-    const struct gn_space_key at =
-        space_key_of(gn_load_u32(key.mv_data), place.mv_data, place.mv_size == GN_SPACE_PLACE ? GN_SPACE_PLACE : 0);
     const struct gn_slice name = gn_slice_of((const uint8_t *)key.mv_data + 4, key.mv_size - 4U);
     const bool by_name = w->table == GN_SPACE_KEYS;
-    MDB_val entry_key = space_key_val(&at), value;
-    int rc = mdb_get(w->txn, w->s->env.tables[GN_SPACE_ENTRIES], &entry_key, &value);
-    if (rc)
-        return rc == MDB_NOTFOUND && by_name ? GN_E_NOT_FOUND : space_damaged(w->s, "an index");
-    enum gn_err err = space_decode(w->s, e, entry_key, value);
+    if (value.mv_size != GN_SPACE_PLACE)
+        return by_name ? space_damaged(w->s, "an index") : decode_entry(w->s, e, key, value);
+    const enum gn_err err = read_entry(w->s, w->txn, e, gn_load_u32(key.mv_data), value.mv_data);
+    if (err == GN_E_NOT_FOUND && !by_name)
+        return space_damaged(w->s, "an index");
     return !err && by_name && !gn_slice_eq(e->key, name) ? GN_E_NOT_FOUND : err;
 }
 
@@ -372,9 +418,8 @@ enum gn_err gn_lmdb_space_ending(struct gn_space_store *s, struct gn_space_entry
     at->ends = gn_load_u64(due);
     at->space = gn_load_u32(due + 8);
     memcpy(at->place, due + 12, GN_SPACE_PLACE);
-    err = gn_lmdb_space_next(s, out, at->space, at->place);
-    const bool damaged = err == GN_E_NOT_FOUND || (!err && memcmp(out->place, at->place, GN_SPACE_PLACE) != 0);
-    return damaged ? space_damaged(s, "an index") : err;
+    err = read_entry(s, txn, out, at->space, at->place);
+    return err == GN_E_NOT_FOUND ? space_damaged(s, "an index") : err;
 }
 
 uint64_t gn_lmdb_space_last_change(const struct gn_space_store *s)
@@ -431,7 +476,7 @@ static const char *const table_names[GN_SPACE_TABLES] = {"system",  "info",   "e
                                                          "changes", "expiry", "sums"};
 
 static const struct gn_lmdb_schema schema = {
-    .format = "ghostnet spaces", .version = 1, .tables = table_names, .tables_len = GN_SPACE_TABLES};
+    .format = "ghostnet spaces", .version = 2, .oldest = 1, .tables = table_names, .tables_len = GN_SPACE_TABLES};
 
 /* ---- Opening and closing ---- */
 
@@ -565,13 +610,6 @@ static enum gn_err change_sums(struct gn_space_store *s, uint32_t space, const u
     return err;
 }
 
-static struct gn_space_key change_key(uint32_t space, uint64_t change)
-{
-    uint8_t bytes[8];
-    gn_store_u64(bytes, change);
-    return space_key_of(space, bytes, sizeof bytes);
-}
-
 static void due_key(uint8_t out[GN_SPACE_DUE], uint32_t space, const struct gn_space_entry *e)
 {
     struct gn_space_due due = {.ends = e->ends, .space = space};
@@ -592,8 +630,8 @@ static int unindex_name(struct gn_space_store *s, uint32_t space, const struct g
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
-/* Removes an entry from the indexes. Pass false for `with_name` if an entry with the same name is about to replace
- * it. */
+/* Removes an entry and its index rows, except for the row of the place index. Pass false for `with_name` if an entry
+ * with the same name is about to replace it. */
 static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *old, bool with_name)
 {
     const struct gn_space_key change = change_key(space, old->change);
@@ -627,9 +665,10 @@ static int index_name(struct gn_space_store *s, uint32_t space, const struct gn_
 
 static int index_entry(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
 {
-    const struct gn_space_key change = change_key(space, e->change);
-    uint8_t due[GN_SPACE_DUE];
-    int rc = put_row(s, GN_SPACE_CHANGES, space_key_val(&change), gn_lmdb_env_val(e->place, GN_SPACE_PLACE));
+    const struct gn_space_key place = space_key_of(space, e->place, GN_SPACE_PLACE);
+    uint8_t change[CHANGE_BYTES], due[GN_SPACE_DUE];
+    gn_store_u64(change, e->change);
+    int rc = put_row(s, GN_SPACE_ENTRIES, space_key_val(&place), gn_lmdb_env_val(change, sizeof change));
     if (rc == 0)
         rc = index_name(s, space, e);
     if (rc == 0 && e->ends != UINT64_MAX) {
@@ -641,21 +680,12 @@ static int index_entry(struct gn_space_store *s, uint32_t space, const struct gn
 
 static int write_row(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
 {
-    const struct gn_space_key at = space_key_of(space, e->place, GN_SPACE_PLACE);
-    struct gn_writer w;
-    gn_writer_init(&w, s->row, sizeof s->row);
-    gn_writer_u64(&w, e->change);
-    gn_writer_u64(&w, e->version);
-    gn_writer_u64(&w, e->ends);
-    gn_writer_bytes(&w, e->hash.b, GN_ID_BYTES);
-    gn_writer_u8(&w, (uint8_t)e->key.len);
-    gn_writer_bytes(&w, e->key.data, e->key.len);
-    gn_writer_bytes(&w, e->bytes.data, e->bytes.len);
-    GN_CHECK(!w.overflow);
-    MDB_val key = space_key_val(&at), value = {.mv_size = GN_LMDB_FORMAT_SUM + w.len};
-    int rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_ENTRIES], &key, &value, MDB_RESERVE);
+    const struct gn_space_key at = change_key(space, e->change);
+    const size_t len = gn_space_row_encode(s->row, e);
+    MDB_val key = space_key_val(&at), value = {.mv_size = GN_LMDB_FORMAT_SUM + len};
+    int rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_CHANGES], &key, &value, MDB_RESERVE);
     if (rc == 0)
-        gn_lmdb_format_wrap(value.mv_data, gn_slice_of(at.bytes, at.len), gn_slice_of(s->row, w.len));
+        gn_lmdb_format_wrap(value.mv_data, gn_slice_of(at.bytes, at.len), gn_slice_of(s->row, len));
     return rc;
 }
 
@@ -663,13 +693,10 @@ static int write_row(struct gn_space_store *s, uint32_t space, const struct gn_s
 static enum gn_err find_entry_in_batch(struct gn_space_store *s, struct gn_space_entry *old, bool *found,
                                        const struct gn_space_key *at)
 {
-    MDB_val key = space_key_val(at), value;
     GN_CHECK(s->env.write);
-    int rc = mdb_get(s->env.write, s->env.tables[GN_SPACE_ENTRIES], &key, &value);
-    *found = rc == 0;
-    if (rc == MDB_NOTFOUND)
-        return GN_OK;
-    return rc ? gn_lmdb_env_error(&s->env, rc, "reading") : space_decode(s, old, key, value);
+    const enum gn_err err = read_entry(s, s->env.write, old, gn_load_u32(at->bytes), at->bytes + 4);
+    *found = err == GN_OK;
+    return err == GN_E_NOT_FOUND ? GN_OK : err;
 }
 
 enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct gn_space_entry *e)
@@ -677,13 +704,14 @@ enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct g
     const struct gn_space_key at = space_key_of(space, e->place, GN_SPACE_PLACE);
     struct gn_space_entry old;
     bool found = false;
-    GN_CHECK(e->key.len > 0 && e->key.len <= GN_SPACE_KEY_MAX && e->bytes.len <= GN_SPACE_BYTES_MAX);
     enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
     if (err)
         return err;
     const struct gn_id old_hash = found ? old.hash : (struct gn_id){{0}};
     int rc = found ? unindex_entry(s, space, &old, !gn_slice_eq(old.key, e->key)) : 0;
     e->change = ++s->change;
+    if (rc == 0)
+        rc = gn_lmdb_env_upgrade(&s->env);
     if (rc == 0)
         rc = write_row(s, space, e);
     if (rc == 0)
@@ -884,16 +912,33 @@ static enum gn_err drop_info(struct gn_space_store *s, uint32_t space)
     return rc == MDB_NOTFOUND ? GN_OK : gn_lmdb_env_error(&s->env, rc, "writing");
 }
 
-enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space)
+/* Reads the entry of a space that is first in the file's layout. Removing entries in that order changes the fewest
+ * pages, which matters because a full store has only a small reserve. */
+static enum gn_err first_to_drop(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space)
 {
     static const uint8_t first[GN_SPACE_PLACE];
+    const struct gn_space_key from = change_key(space, 0);
+    MDB_val key = space_key_val(&from), value;
+    MDB_cursor *cursor = NULL;
+    int rc = mdb_cursor_open(s->env.write, s->env.tables[GN_SPACE_CHANGES], &cursor);
+    if (rc == 0) {
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+        mdb_cursor_close(cursor);
+    }
+    if (rc == 0 && key.mv_size == from.len && gn_load_u32(key.mv_data) == space && value.mv_size != GN_SPACE_PLACE)
+        return decode_entry(s, out, key, value);
+    return gn_lmdb_space_next(s, out, space, first);
+}
+
+enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space)
+{
     struct gn_space_entry e = {0};
     *done = false;
     for (size_t i = 0; i < GN_SPACE_DROP; i++) {
         uint8_t place[GN_SPACE_PLACE];
-        enum gn_err err = gn_lmdb_space_next(s, &e, space | REMOVALS, first);
+        enum gn_err err = first_to_drop(s, &e, space | REMOVALS);
         if (err == GN_E_NOT_FOUND)
-            err = gn_lmdb_space_next(s, &e, space, first);
+            err = first_to_drop(s, &e, space);
         if (err == GN_E_NOT_FOUND) {
             *done = true;
             return drop_info(s, space);
@@ -903,7 +948,7 @@ enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t sp
         memcpy(place, e.place, sizeof place);
         err = gn_lmdb_space_remove(s, e.removed ? space | REMOVALS : space, place);
         if (err)
-            return err;
+            return err == GN_E_NOT_FOUND ? space_damaged(s, "an index") : err;
     }
     return GN_OK;
 }

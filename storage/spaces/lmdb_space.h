@@ -1,8 +1,8 @@
 /* storage/spaces/lmdb_space.h - stores the replicas of key-value spaces in LMDB.
  *
  * The replicas have their own LMDB folder, so that their writes never wait for a batch of the node's record store.
- * Each space is identified by a number. An entry is stored at its place, which is a hash of its key, and is also
- * indexed by key and by change number. The store maintains a sum of entry hashes for every place prefix of one to
+ * Each space is identified by a number. An entry is stored under its change number. It is indexed by its key and by
+ * its place, which is a hash of the key. The store maintains a sum of entry hashes for every place prefix of one to
  * four hex digits, so that comparing two replicas reads few entries.
  *
  * Writes must be made between gn_lmdb_space_begin and gn_lmdb_space_commit, and are on disk when the commit returns
@@ -68,6 +68,9 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t s
 /* Removes the entry at `place`. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space,
                                                const uint8_t place[GN_SPACE_PLACE]);
+/* Reads the entry at `place`. Returns GN_E_NOT_FOUND if there is none. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_get(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
+                                            const uint8_t place[GN_SPACE_PLACE]);
 /* Reads the first entry of the space whose place is `from` or later. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
                                              const uint8_t from[GN_SPACE_PLACE]);

@@ -170,7 +170,7 @@ static int check_format(struct gn_lmdb_env *env, MDB_txn *txn, enum gn_err *e)
                    found, env->schema->version);
     if (found > env->schema->version)
         *e = fail_env(env, GN_E_VERSION, text);
-    else if (found < env->schema->version)
+    else if (found < (env->schema->oldest ? env->schema->oldest : env->schema->version))
         *e = fail_env(env, GN_E_VERSION, "the store has an older format that this version of ghostnet cannot read");
     return 0;
 }
@@ -203,23 +203,38 @@ static int open_tables(struct gn_lmdb_env *env, bool *fresh, enum gn_err *e)
     return rc;
 }
 
-static int make_tables(struct gn_lmdb_env *env)
+/* Writes the "format" row, unless it is already up to date. */
+static int write_format(struct gn_lmdb_env *env, MDB_txn *txn)
 {
-    MDB_txn *txn = NULL;
     uint8_t format[FORMAT_MAX + 4U];
     const size_t len = strlen(env->schema->format);
     GN_CHECK(len <= FORMAT_MAX);
+    memcpy(format, env->schema->format, len);
+    gn_store_u32(format + len, env->schema->version);
+    MDB_val key = gn_lmdb_env_val("format", 6), value = gn_lmdb_env_val(format, len + 4U), old;
+    if (mdb_get(txn, env->tables[0], &key, &old) == 0 && old.mv_size == value.mv_size &&
+        memcmp(old.mv_data, format, old.mv_size) == 0)
+        return 0;
+    return mdb_put(txn, env->tables[0], &key, &value, 0);
+}
+
+int gn_lmdb_env_upgrade(struct gn_lmdb_env *env)
+{
+    const int rc = env->is_current ? 0 : write_format(env, env->write);
+    env->is_current = rc == 0;
+    return rc;
+}
+
+static int make_tables(struct gn_lmdb_env *env)
+{
+    MDB_txn *txn = NULL;
     int rc = mdb_txn_begin(env->env, NULL, 0, &txn);
     if (rc != 0)
         return rc;
     for (unsigned i = 0; rc == 0 && i < env->schema->tables_len; i++)
         rc = mdb_dbi_open(txn, env->schema->tables[i], MDB_CREATE, &env->tables[i]);
-    memcpy(format, env->schema->format, len);
-    gn_store_u32(format + len, env->schema->version);
-    MDB_val key = gn_lmdb_env_val("format", 6);
-    MDB_val value = gn_lmdb_env_val(format, len + 4U);
     if (rc == 0)
-        rc = mdb_put(txn, env->tables[0], &key, &value, 0);
+        rc = write_format(env, txn);
     if (rc == 0)
         return mdb_txn_commit(txn);
     mdb_txn_abort(txn);
@@ -550,6 +565,7 @@ enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking)
 {
     MDB_txn *snapshot = NULL;
     GN_CHECK(!env->write);
+    env->is_current = false;
     enum gn_err e = env->needs_recovery ? recover_from_lost_write(env) : GN_OK;
     if (e == GN_OK)
         e = gn_lmdb_env_read(env, &snapshot); /* This reopens the environment if a failure has closed it. */

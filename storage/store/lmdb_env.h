@@ -20,6 +20,7 @@
 struct gn_lmdb_schema {
     const char *format; /* Name of the format, up to 32 characters. */
     uint32_t version;
+    uint32_t oldest; /* The oldest version that can be opened, or 0 if only `version` can. */
     const char *const *tables;
     unsigned tables_len;
 };
@@ -44,6 +45,7 @@ struct gn_lmdb_env {
     int error_fd;
     /* True if the disk has lost a write. The file must be synced and reopened before the next write. */
     bool needs_recovery;
+    bool is_current; /* True if the open batch is known to have the current version in its "format" row. */
     char why[GN_LMDB_STORE_WHY_MAX];
 };
 
@@ -68,6 +70,9 @@ void gn_lmdb_env_release(struct gn_lmdb_env *env);
  * the disk's error, and only reads work.
  */
 GN_MUST_CHECK enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking);
+/* Sets the "format" row to the schema's version in the open batch, so that older releases refuse the store. Call this
+ * before writing a row that they cannot read. Returns an LMDB result. */
+int gn_lmdb_env_upgrade(struct gn_lmdb_env *env);
 /* Returns true if the store or the disk is so full that even a removal might fail without the reserve. */
 bool gn_lmdb_env_is_tight(const struct gn_lmdb_env *env);
 /* Commits the write transaction. The data is on disk if the result is GN_OK. */

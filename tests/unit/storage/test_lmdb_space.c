@@ -8,6 +8,7 @@
 
 #include "base/rng.h"
 #include "storage/spaces/lmdb_space.h"
+#include "storage/store/lmdb_format.h"
 #include "tests/support/gn_cmocka.h"
 
 #define KEYS 300U
@@ -440,6 +441,110 @@ static void skipped_change_numbers_are_invalid_after_reopening(void **state)
         assert_int_equal(gn_lmdb_space_check_change(s, change), change == 1 || change == 21 ? GN_OK : GN_E_STALE);
 }
 
+/* Opens the store's file directly. The store must be closed. */
+static MDB_txn *begin_raw(void)
+{
+    MDB_env *env = NULL;
+    MDB_txn *txn = NULL;
+    assert_int_equal(mdb_env_create(&env) | mdb_env_set_maxdbs(env, 8), 0);
+    assert_int_equal(mdb_env_open(env, folder, MDB_NOLOCK | MDB_NOSYNC, 0600), 0);
+    assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
+    return txn;
+}
+
+static void put_raw(MDB_txn *txn, const char *table, MDB_val key, MDB_val value)
+{
+    MDB_dbi dbi = 0;
+    assert_int_equal(mdb_dbi_open(txn, table, 0, &dbi), 0);
+    assert_int_equal(mdb_put(txn, dbi, &key, &value, 0), 0);
+}
+
+/* Commits `txn`, reopens the store, and returns the format number in the file. */
+static unsigned end_raw(MDB_txn *txn)
+{
+    MDB_env *env = mdb_txn_env(txn);
+    MDB_dbi dbi = 0;
+    MDB_val format;
+    assert_int_equal(mdb_dbi_open(txn, "system", 0, &dbi), 0);
+    assert_int_equal(mdb_get(txn, dbi, &(MDB_val){6, (char[]){"format"}}, &format), 0);
+    const unsigned number = ((const uint8_t *)format.mv_data)[format.mv_size - 1U];
+    assert_int_equal(mdb_txn_commit(txn), 0);
+    mdb_env_close(env);
+    open_store(0);
+    return number;
+}
+
+static unsigned stored_format(void)
+{
+    gn_lmdb_space_close(s);
+    return end_raw(begin_raw());
+}
+
+static void put_in_format_1(MDB_txn *txn, struct gn_space_entry *e)
+{
+    uint8_t place[4U + GN_SPACE_PLACE] = {0, 0, 0, 7}, change[12] = {0, 0, 0, 7}, row[128], value[136];
+    struct gn_writer w;
+    memcpy(place + 4, e->place, GN_SPACE_PLACE);
+    gn_store_u64(change + 4, e->change);
+    gn_writer_init(&w, row, sizeof row);
+    gn_writer_u64(&w, e->change);
+    gn_writer_u64(&w, e->version);
+    gn_writer_u64(&w, e->ends);
+    gn_writer_bytes(&w, e->hash.b, GN_ID_BYTES);
+    gn_writer_u8(&w, (uint8_t)e->key.len);
+    gn_writer_bytes(&w, e->key.data, e->key.len);
+    gn_writer_bytes(&w, e->bytes.data, e->bytes.len);
+    gn_lmdb_format_wrap(value, gn_slice_of(place, sizeof place), gn_slice_of(row, w.len));
+    put_raw(txn, "entries", (MDB_val){sizeof place, place}, (MDB_val){GN_LMDB_FORMAT_SUM + w.len, value});
+    put_raw(txn, "changes", (MDB_val){sizeof change, change}, (MDB_val){GN_SPACE_PLACE, e->place});
+}
+
+static void write_every(struct model *m, unsigned step, uint64_t version)
+{
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    for (unsigned k = 0; k < KEYS; k += step) {
+        char text[16];
+        struct gn_space_entry e = entry_of(k, version, text);
+        assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
+        m->version[k] = version;
+        m->change[k] = e.change;
+    }
+}
+
+static void a_store_of_format_1_opens_whole_and_is_upgraded_by_the_first_write(void **state)
+{
+    struct model m = {{0}, {0}}, rolled_back;
+    char format[] = "ghostnet spaces\0\0\0\1";
+    bool done = false;
+    (void)state;
+    write_every(&m, 1, 1); /* The other tables are the same in both formats. */
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    gn_lmdb_space_close(s);
+    MDB_txn *txn = begin_raw();
+    for (unsigned k = 0; k < KEYS; k++) {
+        char text[16];
+        struct gn_space_entry e = entry_of(k, 1, text);
+        e.change = m.change[k];
+        put_in_format_1(txn, &e);
+    }
+    put_raw(txn, "system", (MDB_val){6, (char[]){"format"}}, (MDB_val){sizeof format - 1U, format});
+    assert_int_equal(end_raw(txn), 1);
+    check_all(&m);
+    write_every(&rolled_back, 2, 2);
+    gn_lmdb_space_rollback(s);
+    assert_int_equal(stored_format(), 1);
+    write_every(&m, 3, 2);
+    take_out(1);
+    m.version[1] = 0;
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    assert_int_equal(stored_format(), 2);
+    check_all(&m);
+    assert_int_equal(gn_lmdb_space_begin(s, true), GN_OK);
+    assert_int_equal(gn_lmdb_space_drop(s, &done, 7), GN_OK);
+    assert_true(done);
+    check_all(&(struct model){{0}, {0}});
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -455,6 +560,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_retraction_is_an_event_until_it_expires_and_then_raises_the_horizon, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(skipped_change_numbers_are_invalid_after_reopening, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_store_of_format_1_opens_whole_and_is_upgraded_by_the_first_write, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
