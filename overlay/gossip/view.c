@@ -23,6 +23,10 @@
 #define SCORE_FORGED (-50)
 #define SCORE_UNDELIVERED (-5) /* Penalty for announcing a message and not sending it on request. */
 #define SHUFFLE_EVERY GN_SECONDS(30)
+/* A passive view that stays empty means that every member is a neighbour, so a shuffle has nothing to find. After
+ * SMALL_AFTER such rounds, only one round in SMALL_ONE_IN sends a shuffle. */
+#define SMALL_AFTER 3U
+#define SMALL_ONE_IN 32U
 #define SHUFFLE_ACTIVE 3U
 #define SHUFFLE_PASSIVE 4U
 #define SHUFFLE_AGE GN_SECONDS(30)
@@ -89,6 +93,7 @@ struct gn_gossip_view {
     unsigned refused;         /* Number of consecutive REJECT replies. */
     unsigned tried, failed;   /* Recent NEIGHBOR requests, and how many of them got no reply. */
     unsigned request_backoff; /* The request timeout is doubled this many times because ACCEPTs arrived too late. */
+    unsigned empty_rounds;    /* Number of consecutive shuffle rounds in which the passive view was empty. */
     bool searching, rescue;
     struct gn_gossip_member lost; /* The neighbour that was lost last, possibly because of a network partition. */
     gn_time_us lost_at;           /* Time at which the last neighbour was lost, or 0. */
@@ -622,7 +627,10 @@ static void on_view_timer(struct gn_gossip_view *v)
     expire_requests(v);
     if (now >= v->shuffle_at) {
         v->shuffle_at = gn_time_add(now, gn_rng_jitter(v->core->env->rng, SHUFFLE_EVERY, 50));
-        send_shuffle(v);
+        const bool is_small = count_neighbours(v) > 0 && gn_gossip_passive_len(v->passive) == 0;
+        v->empty_rounds = is_small ? v->empty_rounds + 1U : 0;
+        if (v->empty_rounds <= SMALL_AFTER || v->empty_rounds % SMALL_ONE_IN == 0)
+            send_shuffle(v);
         const struct link *to = pick_neighbour(v, NULL);
         gn_gossip_tree_check(v->tree, to ? index_of(v, to) : GN_GOSSIP_LINKS);
         v->refused = 0;
