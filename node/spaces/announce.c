@@ -88,6 +88,7 @@ static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn
             note_publisher(sp, publisher, entry);
         missing |= err == GN_E_NOT_FOUND; /* The writer is unknown, and a session will deliver its grant. */
     }
+    gn_members_note_activity(sp->members, NULL);
     if (missing)
         gn_members_want(sp->members, publisher, false);
 }
@@ -111,6 +112,8 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
 static void on_topic_neighbour(void *data, const struct gn_contact *peer, bool up)
 {
     struct gn_announce_space *sp = data;
+    if (!up)
+        gn_members_note_activity(sp->members, &peer->id);
     if (!up || sp->leaving)
         return;
     gn_members_add_candidate(sp->members, peer);
@@ -213,6 +216,7 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     if (!sp->wrote || sp->leaving)
         return;
     sp->wrote = false;
+    gn_members_note_activity(sp->members, NULL);
     const bool has_neighbours =
         sp->subscription && gn_gossip_neighbours(gn_topics_gossip(a->env->topics), &sp->topic, NULL, 0) > 0;
     if (!has_neighbours || !publish_written(sp))

@@ -7,9 +7,10 @@
 #include "base/os_clock.h"
 #include "overlay/spaces/version.h"
 
-#define SYNC_INTERVAL GN_SECONDS(60) /* Interval between syncs with a member that appears to be up to date. */
-/* Without a sync for this long, the node assumes that it was offline. This exceeds SYNC_INTERVAL. */
-#define OFFLINE_AFTER GN_SECONDS(90)
+#define SYNC_INTERVAL GN_SECONDS(60)      /* Interval between syncs with a member that appears to be up to date. */
+#define IDLE_SYNC_INTERVAL GN_MINUTES(10) /* The interval grows to this length while the space does not change. */
+/* If every sync is overdue by this long, the node assumes that it was offline. */
+#define OFFLINE_AFTER GN_SECONDS(30)
 #define PAUSE GN_MS(200) /* Minimum pause between two syncs with the same member. */
 /* Delay before a change from another member is forwarded, because the other members probably receive it directly. */
 #define FORWARD_DELAY GN_MS(700)
@@ -221,6 +222,7 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = &ms->items[i];
+        m->active_at = now;
         if (by && gn_id_eq(&m->id, by))
             continue;
         if (by && !m->behind)
@@ -230,6 +232,14 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
     }
     if (!by)
         gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+}
+
+void gn_members_note_activity(struct gn_members *ms, const struct gn_id *id)
+{
+    const gn_time_us now = gn_os_clock_now();
+    for (size_t i = 0; i < ms->len; i++)
+        if (!id || gn_id_eq(&ms->items[i].id, id))
+            ms->items[i].active_at = now;
 }
 
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once)
@@ -295,18 +305,28 @@ size_t gn_members_have(const struct gn_members *ms, uint64_t change)
     return have;
 }
 
+gn_time_us gn_members_sync_interval(const struct gn_member *m)
+{
+    /* The interval is the time for which the space had been idle at the last sync, so it doubles with each sync. */
+    const gn_time_us idle = m->failures == 0 && m->synced_at > m->active_at ? m->synced_at - m->active_at : 0;
+    return gn_time_min(gn_time_max(idle, SYNC_INTERVAL), IDLE_SYNC_INTERVAL);
+}
+
 bool gn_members_were_offline(const struct gn_members *ms)
 {
-    gn_time_us last = 0;
-    for (size_t i = 0; i < ms->len; i++)
-        last = gn_time_max(last, ms->items[i].synced_at);
-    return last == 0 || gn_os_clock_now() - last > OFFLINE_AFTER;
+    const gn_time_us now = gn_os_clock_now();
+    for (size_t i = 0; i < ms->len; i++) {
+        const struct gn_member *m = &ms->items[i];
+        if (m->synced_at && now - m->synced_at <= gn_members_sync_interval(m) + OFFLINE_AFTER)
+            return false;
+    }
+    return true;
 }
 
 bool gn_members_is_due(const struct gn_member *m)
 {
     const gn_time_us now = gn_os_clock_now();
-    return now >= m->after && (m->behind || now - m->synced_at >= SYNC_INTERVAL);
+    return now >= m->after && (m->behind || now - m->synced_at >= gn_members_sync_interval(m));
 }
 
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
@@ -340,6 +360,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     struct gn_member *m = find_member(ms, id);
     if (!m)
         return;
+    const bool was_settled = m->synced_at && m->failures == 0;
     m->behind |= sync->cut;
     m->failures = 0;
     m->silent = false;
@@ -347,6 +368,8 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     m->synced_at = now;
     if (!sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS)
         m->equal_at = now;
+    if (m->equal_at != now || !was_settled)
+        m->active_at = now;
     m->after = now + PAUSE;
     if (m->behind)
         gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);

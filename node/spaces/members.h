@@ -56,6 +56,7 @@ struct gn_member {
     gn_time_us heard_at;        /* When the member last sent data in a session, or 0 if it never has. */
     gn_time_us synced_at;       /* When the last session was completed, or 0 if none was. */
     gn_time_us equal_at;        /* When a session last left both replicas equal, or 0 if none has. */
+    gn_time_us active_at;       /* When the replica last changed, or the member last had a problem. */
     struct gn_member_sync last; /* Outcome of the last completed session. */
     struct gn_id writer; /* The member's writer key. It is zero if the key is unknown or the member is read-only. */
     /* The member has stored all of this node's writes up to this change number, or newer versions of them. */
@@ -105,6 +106,9 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes);
 /* Schedules a sync with all members after the replica has changed. `by` is the member that sent the change and is
  * skipped. It is NULL for a local change. */
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
+/* Returns the periodic syncs to their shortest interval. `id` is a member that may have become unreachable, or NULL
+ * after a change that gossip has carried. */
+void gn_members_note_activity(struct gn_members *ms, const struct gn_id *id);
 /* Schedules a sync with a member that may have entries that this node lacks. If `at_once` is true, the member's
  * back-off is cancelled. */
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once);
@@ -120,6 +124,8 @@ size_t gn_members_have(const struct gn_members *ms, uint64_t change);
 /* Returns true if no sync has completed recently, so that the replica may have a lot to catch up on. */
 bool gn_members_were_offline(const struct gn_members *ms);
 
+/* Returns the time from the last sync to the next periodic sync, which is 1 to 10 minutes. */
+gn_time_us gn_members_sync_interval(const struct gn_member *m);
 bool gn_members_is_due(const struct gn_member *m);
 /* Records that this node is starting a sync with the member. A change after this call schedules another sync. */
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id);

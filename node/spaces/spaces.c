@@ -571,11 +571,12 @@ static const char *describe_problem(struct space *sp)
         [GN_KV_REFUSED_AHEAD] =
             "a member sent entries dated in the future, and this node refused them. Check the clocks",
         [GN_KV_REFUSED_SIGNATURE] = "a member sent entries with invalid signatures, and this node refused them",
-        [GN_KV_REFUSED_SPACE] = (GN_API_SPACE_INCOMPLETE ": the disk is full, or the limit 'spaces-max' is reached"),
     };
     const enum gn_kv_refusal why = gn_members_why_incomplete(sp->members);
     const char *sync_error = gn_sync_error(sp->sync);
-    if (why == GN_KV_REFUSED_SPACE || (why != GN_KV_REFUSALS && !*sync_error))
+    if (why == GN_KV_REFUSED_SPACE)
+        return gn_sync_store_error(sp->sync);
+    if (why != GN_KV_REFUSALS && !*sync_error)
         return incomplete[why];
     return *sync_error ? sync_error : why_unreached(sp);
 }

@@ -13,6 +13,9 @@
 #include "storage/store/commit_pace.h"
 
 #define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
+/* No pause follows a commit that took at most this long. Writes that arrive during a commit still share the next one.
+ */
+#define QUICK_COMMIT GN_MS(5)
 #define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
 #define REPAIR_COST 16U    /* An entry that must be repaired uses this much of CHECK_BUDGET. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
@@ -61,6 +64,7 @@ struct gn_spaces_store {
     bool batch_uses_reserve; /* True if the open batch may use the reserve of a full store. */
     bool watched;
     uint64_t lost;
+    enum gn_err why_lost;
     gn_time_us commit_after; /* Earliest time for the next paced commit. */
     gn_time_us next_expiry;
     /* Position of the last key whose expiry was reported to watches. It is zero until it has been loaded. */
@@ -98,6 +102,7 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
     s->batch_len = 0;
     s->lost += err != GN_OK;
     if (err) {
+        s->why_lost = err;
         GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
                GN_F_STR("why", gn_lmdb_space_error(s->db)));
     }
@@ -110,7 +115,8 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
     const gn_time_us began = gn_os_clock_now();
     enum gn_err err = gn_lmdb_space_commit(s->db);
     decide_batch(s, err);
-    s->commit_after = gn_commit_pace_next(began, gn_os_clock_now());
+    const gn_time_us ended = gn_os_clock_now();
+    s->commit_after = ended - began > QUICK_COMMIT ? gn_commit_pace_next(began, ended) : ended;
     arm_commit(s, true); /* The alarm's callback notifies the waiters. */
     GN_CHECK(gn_list_is_empty(&s->waiting) && !gn_lmdb_space_in_batch(s->db));
     return err;
@@ -162,6 +168,11 @@ bool gn_spaces_store_in_batch(const struct gn_spaces_store *s)
 uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s)
 {
     return s->lost;
+}
+
+enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s)
+{
+    return s->why_lost;
 }
 
 uint64_t gn_spaces_store_last_change(const struct gn_spaces_store *s)
@@ -335,9 +346,7 @@ static enum gn_err find_entry(struct gn_replica *r, struct gn_kv_entry *out, str
     uint8_t place[GN_KV_PLACE];
     struct gn_space_entry e;
     gn_kv_entry_place(place, &r->ticket.space, key, &r->crypto);
-    enum gn_err err = gn_lmdb_space_next(r->store->db, &e, r->number, place);
-    if (!err && memcmp(e.place, place, sizeof place) != 0)
-        err = GN_E_NOT_FOUND;
+    enum gn_err err = gn_lmdb_space_get(r->store->db, &e, r->number, place);
     if (!err && gn_kv_entry_decode(out, e.bytes))
         err = GN_E_CORRUPT;
     if (!err && rank)
@@ -495,7 +504,7 @@ static enum gn_err validate_entry(struct gn_replica *r, struct gn_kv_entry *e, s
         return err;
     err = find_entry(r, &old, &stored, e->key);
     if (err && err != GN_E_NOT_FOUND)
-        return err == GN_E_CORRUPT ? GN_E_IO : err; /* The local store is damaged, so do not blame the peer's entry. */
+        return err;
     return (proved ? gn_kv_judge_unsigned : gn_kv_judge)(rank, e, err ? NULL : &stored, &r->writers, &r->crypto,
                                                          gn_os_clock_wall_ms());
 }

@@ -1,8 +1,8 @@
 /* node/spaces/store.h - the replicas on this node's disk. Every entry enters a replica through this module.
  *
- * Writes are collected in a batch that is committed shortly afterwards. If a caller is waiting, the commit follows
- * the pace in storage/store/commit_pace.h. If any write fails, the entire batch is rolled back and its waiters
- * receive the error.
+ * Writes are collected in a batch that is committed shortly afterwards. If a caller is waiting, the commit is
+ * immediate, or follows the pace in storage/store/commit_pace.h if commits are slow. If any write fails, the entire
+ * batch is rolled back and its waiters receive the error.
  *
  * The entries of a sealed space stay encrypted when they are sent, compared and stored. Only the name index, which
  * is used for listing and is never sent, holds plaintext names.
@@ -58,6 +58,7 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s);
 bool gn_spaces_store_in_batch(const struct gn_spaces_store *s);
 /* Returns the number of batches that failed to reach the disk. */
 uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s);
+enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s); /* Returns the error of the last such batch. */
 /* These two functions return the last change number that was assigned, and the last change number that is on disk. */
 uint64_t gn_spaces_store_last_change(const struct gn_spaces_store *s);
 uint64_t gn_spaces_store_last_durable(const struct gn_spaces_store *s);

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "rpc/api/spaces.h"
 
 #define EXCHANGES_MAX 16U    /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
 #define UNIDENTIFIED_MAX 64U /* Limit on incoming streams that have not identified their space yet. */
@@ -48,6 +49,7 @@ struct gn_sync_space {
     unsigned held; /* Number of exchanges that refer to this space. */
     bool leaving;
     char problem[160];
+    char store_problem[160]; /* The reason why this node last failed to store received entries. */
 };
 
 /* One stream to another member, with its sync session. The exchange lives until the stream is closed and all of its
@@ -346,6 +348,10 @@ static void free_ended_exchange(struct exchange *m)
 static void abort_exchange(struct exchange *m, enum gn_err err)
 {
     GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.gave_up", GN_F_ID("peer", &m->peer.id), GN_F_ERR("err", err));
+    if (m->space && (err == GN_E_CORRUPT || err == GN_E_IO))
+        set_space_problem(m->space, "spaces.store.failed",
+                          err == GN_E_IO ? "cannot sync, because reading the replica from the disk failed"
+                                         : "cannot sync, because the replica contains corrupt data. Restore a backup");
     gn_link_abort(m->stream, gn_err_class(err) == GN_ERR_CLASS_PEER ? GN_LINK_BAD_REQUEST
                              : err == GN_E_FULL                     ? GN_LINK_BUSY
                                                                     : GN_LINK_INTERNAL);
@@ -483,7 +489,7 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
         "a member refused entries from this node, because the write permission was revoked",
         "a member refused entries from this node, because they are dated in the future. Check the clocks",
         "a member refused entries from this node, because their signatures are invalid",
-        "a member could not store entries, because its disk is full or it has reached 'spaces-max'",
+        "a member could not store entries. Its disk may be full or failing, or it may have reached 'spaces-max'",
     };
     const struct gn_replica *replica = m->space->replica;
     const bool is_revoked = gn_kv_writers_is_frozen(gn_replica_writers(replica), gn_replica_writer(replica));
@@ -504,8 +510,20 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
         gn_replica_check_again(m->space->replica);
 }
 
+static void note_store_error(struct gn_sync_space *sp, enum gn_err err)
+{
+    if (err == GN_E_NO_SPACE)
+        (void)snprintf(sp->store_problem, sizeof sp->store_problem,
+                       GN_API_SPACE_INCOMPLETE ": the disk is full, or the limit 'spaces-max' is reached");
+    else
+        (void)snprintf(sp->store_problem, sizeof sp->store_problem,
+                       GN_API_SPACE_INCOMPLETE ": cannot store received entries: %s", gn_err_text(err));
+}
+
 static void record_entry_result(struct exchange *m, enum gn_err verdict)
 {
+    if (gn_kv_refusal_of(verdict) == GN_KV_REFUSED_SPACE)
+        note_store_error(m->space, verdict);
     gn_kv_session_judged(m->session, verdict);
     if (!verdict && m->taken++ == 0)
         gn_members_changed(m->space->members, &m->peer.id);
@@ -665,8 +683,10 @@ static void commit_before_ack(struct exchange *m)
 {
     (void)gn_spaces_store_commit(m->sync->store);
     const uint64_t lost = gn_spaces_store_lost(m->sync->store);
-    if (lost != m->lost)
+    if (lost != m->lost) {
+        note_store_error(m->space, gn_spaces_store_why_lost(m->sync->store));
         gn_kv_session_lost(m->session, m->taken > 0 ? (uint32_t)m->taken : 1U);
+    }
     m->lost = lost;
 }
 
@@ -978,6 +998,11 @@ void gn_sync_remove(struct gn_sync_space *sp)
 const char *gn_sync_error(const struct gn_sync_space *sp)
 {
     return sp->problem;
+}
+
+const char *gn_sync_store_error(const struct gn_sync_space *sp)
+{
+    return sp->store_problem;
 }
 
 struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store)

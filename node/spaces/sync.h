@@ -37,5 +37,7 @@ void gn_sync_remove(struct gn_sync_space *sp); /* Frees `sp`, for which gn_sync_
 bool gn_sync_is_hearing(const struct gn_sync_space *sp);
 /* Returns a message for the user about the space's latest sync problem, or "" if there is no problem. */
 const char *gn_sync_error(const struct gn_sync_space *sp);
+/* Returns why this node last failed to store received entries, or "" if it never has. */
+const char *gn_sync_store_error(const struct gn_sync_space *sp);
 
 #endif

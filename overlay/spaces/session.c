@@ -629,34 +629,37 @@ enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_kv_event *even
     }
 }
 
-void gn_kv_session_judged(struct gn_kv_session *s, enum gn_err verdict)
+enum gn_kv_refusal gn_kv_refusal_of(enum gn_err verdict)
 {
-    GN_CHECK(s->pending_entries > 0);
-    s->pending_entries--;
     switch ((int)verdict) {
     case GN_OK:
     case GN_E_STALE:
     case GN_E_EXPIRED:
-        s->result.taken++;
-        return;
+        return GN_KV_REFUSALS;
     case GN_E_NOT_FOUND:
-        s->result.refused[GN_KV_REFUSED_WRITER]++;
-        return;
+        return GN_KV_REFUSED_WRITER;
     case GN_E_PERMISSION:
-        s->result.refused[GN_KV_REFUSED_REVOKED]++;
-        return;
+        return GN_KV_REFUSED_REVOKED;
     case GN_E_LIMIT:
-        s->result.refused[GN_KV_REFUSED_AHEAD]++;
-        return;
+        return GN_KV_REFUSED_AHEAD;
     case GN_E_AUTH:
     case GN_E_MALFORMED:
     case GN_E_VERSION:
-        s->result.refused[GN_KV_REFUSED_SIGNATURE]++;
-        return;
+        return GN_KV_REFUSED_SIGNATURE;
     default:
-        s->result.refused[GN_KV_REFUSED_SPACE]++;
-        return;
+        return GN_KV_REFUSED_SPACE;
     }
+}
+
+void gn_kv_session_judged(struct gn_kv_session *s, enum gn_err verdict)
+{
+    const enum gn_kv_refusal refusal = gn_kv_refusal_of(verdict);
+    GN_CHECK(s->pending_entries > 0);
+    s->pending_entries--;
+    if (refusal == GN_KV_REFUSALS)
+        s->result.taken++;
+    else
+        s->result.refused[refusal]++;
 }
 
 void gn_kv_session_lost(struct gn_kv_session *s, uint32_t entries)

@@ -90,7 +90,7 @@ enum gn_kv_refusal {
     GN_KV_REFUSED_REVOKED,   /* The entry's writer has been revoked. */
     GN_KV_REFUSED_AHEAD,     /* The entry is dated in the future, so one of the clocks is wrong. */
     GN_KV_REFUSED_SIGNATURE, /* The entry's signature or encoding is invalid. */
-    GN_KV_REFUSED_SPACE,     /* The disk or the store is full. */
+    GN_KV_REFUSED_SPACE,     /* The replica could not store the entry, usually because it is full. */
     GN_KV_REFUSALS
 };
 
@@ -144,14 +144,14 @@ void gn_kv_session_free(struct gn_kv_session *s); /* `s` may be NULL. */
  * GN_E_VERSION for an invalid frame, GN_E_AUTH if the peer's proof or signature is wrong, GN_E_LIMIT if the peer
  * sent too many records, GN_E_NO_MEMORY, or an error from the source. The session must not be used after an error. */
 GN_MUST_CHECK enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_slice *in);
+/* Classifies the outcome for a received entry. GN_OK, GN_E_STALE and GN_E_EXPIRED count as accepted, and give
+ * GN_KV_REFUSALS. The other errors of gn_kv_judge and gn_kv_entry_decode give the matching refusal. Any other error is
+ * a local failure, and gives GN_KV_REFUSED_SPACE. */
+enum gn_kv_refusal gn_kv_refusal_of(enum gn_err verdict);
 /* Reports the outcome for one received entry. Outcomes may be reported later and in any order, and the session does
- * not finish until it has all of them.
- *
- * GN_OK, GN_E_STALE and GN_E_EXPIRED count as accepted. The other errors of gn_kv_judge and gn_kv_entry_decode count
- * as the matching enum gn_kv_refusal. Any other error counts as a full store.
- */
+ * not finish until it has all of them. */
 void gn_kv_session_judged(struct gn_kv_session *s, enum gn_err verdict);
-/* Reports that this many accepted entries could not be written to disk. They count as refused by a full store. */
+/* Reports that this many accepted entries could not be written to disk. They count as GN_KV_REFUSED_SPACE. */
 void gn_kv_session_lost(struct gn_kv_session *s, uint32_t entries);
 /* Writes complete frames to `out`, whose capacity `cap` must be at least GN_KV_FRAME_MAX. Sets `*len` to 0 if there
  * is nothing to send yet. Returns any error from the source. */

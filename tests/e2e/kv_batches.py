@@ -113,6 +113,24 @@ def killing_the_node_never_leaves_half_a_batch():
         check(set(counts.values()) == {700} and set(acknowledged) <= set(counts), f"{counts}")
 
 
+def a_damaged_replica_is_not_reported_as_a_full_disk():
+    with Swarm() as swarm:
+        (a, b), space, _ = team(swarm, 2)
+        put(a, space, "key", "about to be damaged")
+        wait_equal([a, b], space)
+        b.stop()
+        with open(os.path.join(b.dir, "spaces", "data.mdb"), "r+b") as f:
+            data = f.read().replace(b"about to be", b"it has been")
+            f.seek(0)
+            f.write(data)
+        b.id = None
+        b.start().wait_ready()
+        b.json("POST", "/v1/peers", {"address": a.address})
+        check(batch(a, space, [{"key": "key", "value": "new"}])[0] == 200, "the write failed")
+        trouble = wait_for("a warning", lambda: "corrupt data" in (t := b.json("GET", "/v1/spaces")["spaces"][0]["trouble"] or "") and t, 30)
+        check("full" not in trouble, trouble)
+
+
 def exported(node, space):
     done = node.cli("kv", "export", "--space", space)
     check(done.returncode == 0, f"{done}")
@@ -164,4 +182,4 @@ def export_and_import_copy_a_space_of_several_batches():
 if __name__ == "__main__":
     main(a_batch_is_applied_entirely_or_not_at_all, concurrent_batches_leave_equal_replicas_and_one_winner,
          killing_the_node_never_leaves_half_a_batch, import_reads_files_as_people_write_them,
-         export_and_import_copy_a_space_of_several_batches)
+         a_damaged_replica_is_not_reported_as_a_full_disk, export_and_import_copy_a_space_of_several_batches)

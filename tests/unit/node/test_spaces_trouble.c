@@ -536,6 +536,19 @@ static void a_node_put_back_to_a_snapshot_seals_with_other_nonces(void **state)
     assert_memory_not_equal(nonces[0], nonces[1], GN_CIPHER_NONCE);
 }
 
+static void syncs_become_rarer_while_a_space_is_idle(void **state)
+{
+    const gn_time_us minutes[] = {1, 1, 2, 4, 8, 10, 10};
+    struct gn_member m = {.synced_at = GN_HOURS(1), .active_at = GN_HOURS(1)};
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(minutes); i++) {
+        assert_int_equal(gn_members_sync_interval(&m), GN_MINUTES(minutes[i]));
+        m.synced_at += gn_members_sync_interval(&m);
+    }
+    m.active_at = m.synced_at + 1U;
+    assert_int_equal(gn_members_sync_interval(&m), GN_MINUTES(1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -554,6 +567,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_watcher_hears_of_a_key_that_has_expired, start, end),
         cmocka_unit_test_setup_teardown(a_key_that_is_no_text_is_kept_and_not_shown, start, end),
         cmocka_unit_test_setup_teardown(a_node_put_back_to_a_snapshot_seals_with_other_nonces, start, end),
+        cmocka_unit_test(syncs_become_rarer_while_a_space_is_idle),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "overlay/spaces/ticket.h"
+#include "overlay/spaces/write.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/kv_replica.h"
 
@@ -94,6 +95,20 @@ static void versions_grow_even_when_the_clock_stands_or_goes_back(void **state)
     (void)gn_kv_version_next(&seen, UINT64_C(31536000000));
     assert_int_equal(gn_kv_version_ms(gn_kv_version_next(&seen, 6000)), 6000);
     assert_true(gn_kv_version_next(&seen, 6000) > gn_kv_version_at(6000));
+}
+
+static void a_write_wins_over_the_stored_entry_after_the_clock_was_corrected(void **state)
+{
+    const uint64_t wall_ms = 1000000;
+    const struct gn_kv_entry stored = {.version = gn_kv_version_at(wall_ms + 60000U)};
+    const struct gn_kv_entry invalid = {.version = gn_kv_version_at(wall_ms + 3600000U)};
+    struct gn_kv_entry e = {0};
+    uint64_t seen = invalid.version;
+    (void)state;
+    assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, &stored, wall_ms), GN_OK);
+    assert_int_equal(e.version, stored.version + 1U);
+    assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, &invalid, wall_ms), GN_OK);
+    assert_int_equal(e.version, stored.version + 2U);
 }
 
 static void what_is_refused_has_a_reason(void **state)
@@ -199,6 +214,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_entry_reads_back_and_any_changed_byte_is_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(an_entry_has_limits, setup, teardown),
         cmocka_unit_test_setup_teardown(versions_grow_even_when_the_clock_stands_or_goes_back, setup, teardown),
+        cmocka_unit_test(a_write_wins_over_the_stored_entry_after_the_clock_was_corrected),
         cmocka_unit_test_setup_teardown(what_is_refused_has_a_reason, setup, teardown),
         cmocka_unit_test_setup_teardown(only_the_owner_names_writers, setup, teardown),
         cmocka_unit_test_setup_teardown(a_ticket_reads_back, setup, teardown),
