@@ -67,6 +67,10 @@ void gn_api_record_put(void *node, struct gn_api_call *call, const struct gn_api
 void gn_api_record_get(void *node, struct gn_api_call *call, const struct gn_id *key);
 /* Stores a key or, if `tombstone` is true, deletes the key. */
 void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone);
+/* Works like gn_api_kv_write, for a held key. The condition is checked only on this node, because a
+ * compare-and-set in the DHT fails when the nodes that are responsible for the key have changed. */
+void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
+                          bool tombstone);
 void gn_api_share(void *node, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_api_fetch(void *node, struct gn_api_call *call, const struct gn_api_fetch *req);
 void gn_api_transfers(void *node, struct gn_api_call *call);

@@ -47,7 +47,7 @@ static void start_write(struct hold *h, bool del, finish_fn finish)
 {
     h->writing = true;
     h->write = (struct gn_api_call){.finish = finish, .asker = h};
-    gn_api_kv_write(h->node, &h->write, &h->req, del);
+    gn_api_kv_write_held(h->node, &h->write, &h->req, del);
 }
 
 /* A failed deletion is not reported, because the key has been replaced or will expire. */

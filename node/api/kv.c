@@ -79,11 +79,13 @@ static void on_kv_written(struct gn_api_op *op, const struct gn_signed_write_res
         gn_api_op_done(op, &value);
 }
 
-void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone)
+static void write_key(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone,
+                      bool check_locally)
 {
     struct gn_signed_write_write write = {.tombstone = tombstone,
                                           .ttl_s = tombstone ? GN_RECORD_TTL_MAX : req->ttl_s,
                                           .cond = req->cond,
+                                          .check_locally = check_locally,
                                           .version = req->version,
                                           .wait = req->wait};
     if (gn_spaces_has(n->spaces, &req->space)) {
@@ -104,12 +106,23 @@ void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct g
 
 static void kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
-    gn_api_kv_write(node, call, req, false);
+    write_key(node, call, req, false, false);
 }
 
 static void kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
-    gn_api_kv_write(node, call, req, true);
+    write_key(node, call, req, true, false);
+}
+
+void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone)
+{
+    write_key(n, call, req, tombstone, false);
+}
+
+void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
+                          bool tombstone)
+{
+    write_key(n, call, req, tombstone, true);
 }
 
 /* ---- Listing ---- */

@@ -20,6 +20,7 @@ struct gn_mutable_writing {
     bool superseded;  /* A lookup has confirmed that a newer version exists. */
     uint64_t current; /* Sequence number of the newest known version, or 0. */
     bool exists;      /* The newest known version is neither deleted nor expired. */
+    bool expired;     /* The newest known version has expired, so other nodes no longer store it. */
     uint8_t value[];
 };
 
@@ -51,7 +52,8 @@ static void note_current(struct gn_mutable_writing *s, const struct gn_record *r
     if (r->seq < s->current)
         return;
     s->current = r->seq;
-    s->exists = (r->flags & GN_RECORD_TOMBSTONE) == 0 && r->expiry > gn_host_wall(s->op->node->host);
+    s->expired = r->expiry <= gn_host_wall(s->op->node->host);
+    s->exists = (r->flags & GN_RECORD_TOMBSTONE) == 0 && !s->expired;
 }
 
 /* Returns true if a reader could prefer `r` to the record that was just written. */
@@ -167,7 +169,7 @@ static void write_now(struct gn_api_op *op)
     s->result = (struct gn_signed_write_result){.target = r.target, .seq = r.seq, .expires = r.expiry};
     struct gn_command command = {
         .type = GN_CMD_PUT, .flags = GN_CMDF_KEEP, .target = r.target, .record = gn_slice_of(bytes, len)};
-    if (s->w.cond != GN_API_KV_ALWAYS) {
+    if (s->w.cond != GN_API_KV_ALWAYS && !s->w.check_locally && !s->expired) {
         command.flags |= GN_CMDF_CAS;
         command.cas_seq = s->current;
     }

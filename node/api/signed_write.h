@@ -23,6 +23,8 @@ struct gn_signed_write_write {
     bool tombstone;
     uint64_t ttl_s; /* Time to live. 0 selects the default. */
     enum gn_api_kv_if cond;
+    bool check_locally; /* Check `cond` only on this node, without a compare-and-set on the nodes that store the record.
+                         */
     uint64_t version;
     uint64_t wait; /* Fail with GN_E_TIMEOUT unless this many nodes, including this node, acknowledge. */
 };

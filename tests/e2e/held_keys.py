@@ -3,6 +3,7 @@ import json
 import os
 import signal
 import subprocess
+import time
 
 from libswarm import PATIENCE, PROGRAM, Swarm, Unix, check, main, wait_for
 
@@ -42,12 +43,20 @@ def watchers_see_a_key_disappear_with_its_client_or_its_node():
             client.kill()
         await_change(watch, "cli", True)
         held = hold(a, space, "api", 2)
+        own = hold(a, "own", "own", 2)
+        a.ask("PUT", "/v1/kv/own/brief?ttl=1", b"x")
         first = await_change(watch, "api", False)
-        while await_change(watch, "api", False)["expires"] <= first["expires"]:
-            pass
+        a.process.send_signal(signal.SIGSTOP)  # The keys expire, as they do while a laptop sleeps.
+        await_change(watch, "api", True)
+        wait_for("the expiry", lambda: time.time() > first["expires"] + 1)
+        a.process.send_signal(signal.SIGCONT)
+        await_change(watch, "api", False)
+        wait_for("the return of the node's own key", lambda: b.ask("GET", f"/v1/kv/{a.id}/own")[0] == 200)
+        check(a.ask("PUT", "/v1/kv/own/brief", b"y", {"If-None-Match": "*"})[0] == 200, "an expired key still exists")
         a.kill()
         await_change(watch, "api", True)
         held[0].close()
+        own[0].close()
 
 
 def a_hold_ends_when_its_key_is_replaced_and_leaves_the_new_value():
