@@ -63,7 +63,8 @@ struct gn_peer_config {
     const char *data_dir;
     /* UDP address to listen on, such as "127.0.0.1:0". NULL selects a free port on all interfaces. */
     const char *listen;
-    /* NULL-terminated list of options of `ghostnet run`, such as "network=team" or "mode=client". May be NULL. */
+    /* NULL-terminated list of options, or NULL. An option is a flag of `ghostnet run`, such as "network=team", or the
+     * section and name of a setting, such as "limits.up=1MB". */
     const char *const *options;
     unsigned join_timeout_s;  /* Seconds that gn_peer_join waits for a response, at most 60. 0 selects 3. */
     unsigned fetch_timeout_s; /* Seconds that a download may go without receiving data. 0 selects 60. */
@@ -138,7 +139,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[G
  *
  * A space is a key-value store of which every member has a complete replica. Reads and writes use the local replica,
  * so they work offline. If two members write the same key, the later write wins. The data folder remembers the peer's
- * spaces. Functions that take a `space` return GN_E_INVALID if it is malformed. */
+ * spaces. The argument `space` is an id or a name from gn_peer_set_name. Any other text causes GN_E_INVALID. */
 
 /* Flags for gn_peer_space_create. */
 #define GN_PEER_SPACE_PUBLIC 1U /* Also publishes the keys in the DHT, where nodes that are not members read them. */
@@ -180,6 +181,12 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_leave(struct gn_peer *peer, ch
 /* Returns the peer's spaces in `*spaces`, as a NULL-terminated array of pointers that the caller frees. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                        struct gn_peer_space ***spaces);
+
+/* Gives the space or node `id` a local name, which replaces its previous name. A NULL `id` removes the name. A name has
+ * 1 to 32 letters, digits, '.', '_' or '-', and only this peer knows it. Returns GN_E_EXISTS if another id has the
+ * name, GN_E_INVALID if the name or id is malformed, or GN_E_NOT_FOUND if a name to be removed does not exist. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_set_name(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *name,
+                                                     const char *id);
 
 /* ---- Keys ----
  *
@@ -241,6 +248,14 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_write(struct gn_peer *peer, char 
  * if a key appears twice. The peer's own keys cannot be written in batches. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
                                                      const struct gn_peer_write *writes, size_t len, unsigned replicas);
+/* Sets a key that exists only as long as this program does, for example to announce a service. The peer renews the key
+ * until you pass `*hold` to gn_peer_op_free or close the peer, and then deletes it. If the process dies, the key
+ * expires within `write->ttl_s` seconds. That time must be at least 2 seconds, and 0 selects 15. A held key is not a
+ * lock. If another write replaces it, gn_peer_op_wait on `*hold` returns GN_E_CONFLICT. Returns the errors of
+ * gn_peer_kv_write, or GN_E_LIMIT if the peer already holds 1,024 keys. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_hold(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                    struct gn_peer_op **hold, const char *space,
+                                                    const struct gn_peer_write *write);
 /* Lists up to 1,000 keys that start with `prefix` and sort after the key `after`. Both may be NULL. `*entries` is a
  * sorted, NULL-terminated array of pointers that the caller frees. To list more keys, pass the last key as `after`
  * until the array is empty. Returns GN_E_UNSUPPORTED if `space` is neither NULL nor one of the peer's spaces. */

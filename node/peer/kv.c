@@ -1,4 +1,4 @@
-/* node/peer/kv.c - an embedded peer's calls that read, write, list and watch keys. */
+/* node/peer/kv.c - an embedded peer's calls that read, write, hold, list and watch keys. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 
 #define LIST_MAX 1000U
 
-extern const struct gn_api_ops gn_api_kv_ops, gn_api_kv_batch_ops;
+extern const struct gn_api_ops gn_api_kv_ops, gn_api_kv_batch_ops, gn_api_hold_ops;
 
 _Static_assert((int)GN_PEER_ALWAYS == GN_API_KV_ALWAYS && (int)GN_PEER_IF_VERSION == GN_API_KV_IF_VERSION &&
                    (int)GN_PEER_IF_EXISTS == GN_API_KV_IF_EXISTS && (int)GN_PEER_IF_ABSENT == GN_API_KV_IF_ABSENT,
@@ -94,7 +94,7 @@ static void begin_write(struct gn_peer_op *op)
 {
     struct gn_api_kv_write request;
     if (read_write(op, &request))
-        (op->args.writes->deleted ? gn_api_kv_ops.kv_del : gn_api_kv_ops.kv_put)(op->peer->node, &op->call, &request);
+        gn_api_kv_write(op->peer->node, &op->call, &request, op->args.writes->deleted);
 }
 
 static void *copy_version(struct gn_peer_op *op, const void *result)
@@ -141,6 +141,31 @@ enum gn_err gn_peer_kv_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], cons
 enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space, const char *key)
 {
     return gn_peer_kv_write(peer, why, NULL, space, &(struct gn_peer_write){.key = key, .deleted = true}, 0);
+}
+
+/* ---- Held keys ---- */
+
+static void begin_hold(struct gn_peer_op *op)
+{
+    struct gn_api_kv_write request;
+    if (op->args.writes->deleted)
+        gn_api_fail(&op->call, GN_E_INVALID, "a deletion cannot be held");
+    else if (read_write(op, &request))
+        gn_api_hold_ops.kv_hold(op->peer->node, &op->call, &request);
+}
+
+static void on_key_held(struct gn_peer_op *op, const void *part)
+{
+    (void)part;
+    gn_peer_op_establish(op);
+}
+
+enum gn_err gn_peer_kv_hold(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **hold,
+                            const char *space, const struct gn_peer_write *write)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot hold", .begin = begin_hold, .part = on_key_held};
+    const struct gn_peer_args args = write_args(space, write, 0);
+    return gn_peer_op_open(peer, why, hold, &type, &args);
 }
 
 /* ---- Batches ---- */

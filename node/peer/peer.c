@@ -46,17 +46,33 @@ static enum gn_err read_config(struct gn_peer_config *out, char why[GN_PEER_WHY_
     return GN_OK;
 }
 
+/* Finds a setting by its flag, such as "network", or by its section and name, such as "limits.up". */
+static bool find_option(enum gn_config_key *key, const char *name)
+{
+    for (unsigned i = 0; i < GN_CONF_KEYS; i++) {
+        const struct gn_config_row *row = gn_config_row((enum gn_config_key)i);
+        const size_t len = strlen(row->section);
+        if (strncmp(name, row->section, len) == 0 && name[len] == '.' && strcmp(name + len + 1U, row->name) == 0) {
+            *key = (enum gn_config_key)i;
+            return true;
+        }
+    }
+    return gn_config_by_flag(name, key) != NULL;
+}
+
 static enum gn_err set_option(struct gn_config *config, char why[GN_PEER_WHY_MAX], const char *option)
 {
-    static const enum gn_config_key daemon_only[] = {GN_CONF_API, GN_CONF_API_TLS, GN_CONF_LOG_FORMAT};
+    static const enum gn_config_key daemon_only[] = {GN_CONF_API, GN_CONF_API_TLS, GN_CONF_LOG_FORMAT,
+                                                     GN_CONF_LOG_FILE};
     enum gn_config_key key = GN_CONF_KEYS;
     char name[OPTION_MAX] = "", detail[GN_CONF_WHY_MAX];
     const char *value = strchr(option, '=');
     if (value && (size_t)(value - option) < sizeof name)
         memcpy(name, option, (size_t)(value - option));
-    if (!*name || !gn_config_by_flag(name, &key))
-        return gn_peer_explain(why, GN_E_INVALID, "option", option,
-                               "unknown option. Expected NAME=VALUE, with a name from 'ghostnet run --help'");
+    if (!*name || !find_option(&key, name))
+        return gn_peer_explain(
+            why, GN_E_INVALID, "option", option,
+            "unknown option. Expected FLAG=VALUE for a flag of 'ghostnet run', or SECTION.NAME=VALUE for a setting");
     for (size_t i = 0; i < GN_ARRAY_LEN(daemon_only); i++)
         if (key == daemon_only[i])
             return gn_peer_explain(why, GN_E_INVALID, "option", option,

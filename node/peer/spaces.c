@@ -1,4 +1,4 @@
-/* node/peer/spaces.c - an embedded peer's calls that create, join, list and leave replicated spaces. */
+/* node/peer/spaces.c - an embedded peer's calls that create, join, list, name and leave replicated spaces. */
 #include "node/peer/spaces.h"
 
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 
 #include "node/api/api.h"
 
-extern const struct gn_api_ops gn_api_spaces_ops;
+extern const struct gn_api_ops gn_api_spaces_ops, gn_api_names_ops;
 
 _Static_assert((int)GN_PEER_READ == GN_API_SPACE_READ && (int)GN_PEER_WRITE == GN_API_SPACE_WRITE &&
                    (int)GN_PEER_OWN == GN_API_SPACE_OWN && (int)GN_PEER_KEEP == GN_API_SPACE_KEEP,
@@ -15,11 +15,36 @@ _Static_assert((int)GN_PEER_READ == GN_API_SPACE_READ && (int)GN_PEER_WRITE == G
 bool gn_peer_resolve_space(struct gn_peer_op *op, struct gn_id *out)
 {
     const char *text = op->args.space;
+    struct gn_api_name named;
     *out = (struct gn_id){0};
-    if (!text || gn_id_parse(out, text, strlen(text)) == GN_OK)
+    if (!text || strcmp(text, "own") == 0 || gn_id_parse(out, text, strlen(text)) == GN_OK)
         return true;
-    gn_api_fail(&op->call, GN_E_INVALID, "invalid space id: expected 52 letters and digits");
+    if (gn_api_names_ops.name_find(op->peer->node, &named, gn_slice_str(text))) {
+        *out = named.id;
+        return true;
+    }
+    gn_api_fail(&op->call, GN_E_INVALID, "unknown space: expected a 52-character id or a local name");
     return false;
+}
+
+static void begin_set_name(struct gn_peer_op *op)
+{
+    struct gn_node *node = op->peer->node;
+    struct gn_api_name request = {.name = gn_slice_str(op->args.subject)};
+    if (!op->args.text) {
+        gn_api_names_ops.name_remove(node, &op->call, &request.name);
+    } else if (gn_id_parse(&request.id, op->args.text, strlen(op->args.text))) {
+        gn_api_fail(&op->call, GN_E_INVALID, "invalid id: expected 52 letters and digits");
+    } else {
+        request.kind = gn_spaces_has(node->spaces, &request.id) ? GN_API_NAME_SPACE : GN_API_NAME_PEER;
+        gn_api_names_ops.name_set(node, &op->call, &request);
+    }
+}
+
+enum gn_err gn_peer_set_name(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *name, const char *id)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot change the name", .begin = begin_set_name};
+    return gn_peer_op_run(peer, why, NULL, &type, &(struct gn_peer_args){.subject = name, .text = id});
 }
 
 static void *copy_space_id(struct gn_peer_op *op, const void *result)

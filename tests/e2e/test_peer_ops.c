@@ -180,6 +180,31 @@ static void a_slow_watcher_and_a_paged_listing_see_every_key(void **state)
     gn_peer_op_free(watch);
 }
 
+static void a_held_key_is_deleted_when_it_is_released(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_op *watch = NULL, *hold = NULL;
+    struct gn_peer_entry *entry = NULL;
+    const struct gn_peer_write write = {.key = "web", .value = "up", .len = 2, .ttl_s = 3600};
+    assert_ok(gn_peer_set_name(r->one, r->why, "services", r->space));
+    assert_int_equal(gn_peer_set_name(r->one, r->why, "not a name", r->space), GN_E_INVALID);
+    assert_ok(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
+    assert_ok(gn_peer_kv_hold(r->one, r->why, &hold, "services", &write));
+    (void)expect_change(watch, "web", "up");
+    gn_peer_op_free(hold);
+    (void)expect_change(watch, "web", NULL);
+    gn_peer_op_free(watch);
+    assert_int_equal(gn_peer_kv_hold(r->one, r->why, &hold, "unknown", &write), GN_E_INVALID);
+    assert_null(hold);
+
+    assert_ok(gn_peer_kv_hold(r->one, r->why, &hold, "services", &write));
+    assert_ok(gn_peer_close(r->one));
+    assert_int_equal(gn_peer_op_wait(hold, r->why, 0), GN_E_CANCELLED);
+    gn_peer_op_free(hold);
+    r->one = open_peer("one", "127.0.0.1:0");
+    assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, "services", "web"), GN_E_NOT_FOUND);
+}
+
 /* ---- Operations ---- */
 
 static void the_descriptor_reports_each_operation_once(void **state)
@@ -372,6 +397,7 @@ int main(void)
         TEST(keys_replicate_and_a_watch_resumes_at_its_cursor),
         TEST(conditions_and_invalid_arguments_are_reported),
         TEST(a_slow_watcher_and_a_paged_listing_see_every_key),
+        TEST(a_held_key_is_deleted_when_it_is_released),
         TEST(the_descriptor_reports_each_operation_once),
         TEST(operations_can_be_cancelled_and_outlive_their_peer),
         TEST(a_fetch_keeps_its_data_unless_it_is_cancelled),
