@@ -1,0 +1,21 @@
+"""Replicated keys, files and messages between your own machines.
+
+Client controls a running node, and Peer runs a node inside this process. ghostnet.aio has the same classes for asyncio.
+
+    with ghostnet.Client() as node:
+        space = node.create_space()
+        space.put("colour", "blue")
+        print(space.get("colour"))
+"""
+from . import aio
+from ._blocking import Client, Hold, Peer, Space, Stream
+from .errors import Conflict, Denied, Error, Exists, Invalid, NotFound, Stale, Timeout, Unavailable
+from .models import (Change, Delete, Entry, File, KeyInfo, Message, Name, PeerInfo, Put, Revocation, ShareProgress,
+                     SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, Writer, Written)
+
+__all__ = [
+    "aio", "Client", "Hold", "Peer", "Space", "Stream",
+    "Conflict", "Denied", "Error", "Exists", "Invalid", "NotFound", "Stale", "Timeout", "Unavailable",
+    "Change", "Delete", "Entry", "File", "KeyInfo", "Message", "Name", "PeerInfo", "Put", "Revocation", "ShareProgress",
+    "SpaceInfo", "Status", "TokenInfo", "TopicInfo", "Transfer", "Writer", "Written",
+]

@@ -1,0 +1,187 @@
+"""The blocking interface. Each class wraps the class of the same name in ghostnet.aio, and runs its coroutines directly."""
+from __future__ import annotations
+
+import functools
+import ssl
+from typing import Any, Callable, Concatenate, Coroutine, Generic, ParamSpec, TypeVar
+
+from . import aio
+from ._http import BlockingWaiter
+from ._native import Options
+from .models import Change, Message
+
+P = ParamSpec("P")
+T = TypeVar("T")
+R = TypeVar("R")
+ClientT = TypeVar("ClientT", bound="Client")
+
+
+def _run(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Runs a coroutine that waits only through a BlockingWaiter, and therefore never suspends."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
+    raise RuntimeError("a coroutine of the blocking client has suspended")
+
+
+def _wrapping(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
+              wrap: Callable[[T], R]) -> Callable[Concatenate[Any, P], R]:
+    """Converts an asyncio method to a blocking method that passes its result through `wrap`."""
+    @functools.wraps(method)
+    def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> R:
+        return wrap(_run(method(self._aio, *args, **kwargs)))
+    return call
+
+
+def _blocking(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Any, P], T]:
+    """Converts an asyncio method to a blocking method with the same arguments, result and documentation."""
+    return _wrapping(method, lambda result: result)
+
+
+class Stream(Generic[T]):
+    __doc__ = aio.Stream.__doc__
+
+    def __init__(self, stream: aio.Stream[T]) -> None:
+        self._aio = stream
+
+    def next(self, timeout: float | None = None) -> T:
+        """Returns the next item. Raises Timeout after `timeout` seconds, and the stream then stays usable."""
+        return _run(self._aio.next(timeout))
+
+    def close(self) -> None:
+        """Ends the stream. Another thread that is iterating over the stream leaves its loop."""
+        self._aio.close()
+
+    def __iter__(self) -> Stream[T]:
+        return self
+
+    def __next__(self) -> T:
+        try:
+            return _run(self._aio.__anext__())
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+    def __enter__(self) -> Stream[T]:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+class Hold:
+    __doc__ = aio.Hold.__doc__
+
+    def __init__(self, hold: aio.Hold) -> None:
+        self._aio = hold
+        self.written = hold.written
+
+    wait = _blocking(aio.Hold.wait)
+
+    def close(self) -> None:
+        """Releases the key, which the node then deletes."""
+        self._aio.close()
+
+    def __enter__(self) -> Hold:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+class Space:
+    __doc__ = aio.Space.__doc__
+
+    def __init__(self, space: aio.Space) -> None:
+        self._aio = space
+        self.id = space.id
+
+    def __repr__(self) -> str:
+        return repr(self._aio)
+
+    entry = _blocking(aio.Space.entry)
+    get = _blocking(aio.Space.get)
+    put = _blocking(aio.Space.put)
+    delete = _blocking(aio.Space.delete)
+    batch = _blocking(aio.Space.batch)
+    hold = _wrapping(aio.Space.hold, Hold)
+    keys = _blocking(aio.Space.keys)
+    watch = _wrapping(aio.Space.watch, Stream[Change])
+    ticket = _blocking(aio.Space.ticket)
+    writers = _blocking(aio.Space.writers)
+    revoke = _blocking(aio.Space.revoke)
+    leave = _blocking(aio.Space.leave)
+
+
+class Client:
+    __doc__ = aio.Client.__doc__
+
+    def __init__(self, data_dir: aio.Path | None = None, *, url: str | None = None, token: str | None = None,
+                 timeout: float | None = 60, ssl_context: ssl.SSLContext | None = None) -> None:
+        self._adopt(aio.Client(data_dir, url=url, token=token, timeout=timeout, ssl_context=ssl_context))
+
+    def _adopt(self, client: aio.Client) -> None:
+        client._http.waiter = BlockingWaiter()
+        self._aio = client
+
+    def close(self) -> None:
+        """Closes the idle connections. Streams and holds stay open until they are closed themselves."""
+        _run(self._aio.close())
+
+    def __enter__(self: ClientT) -> ClientT:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def space(self, id: str = "own") -> Space:
+        """Returns the space with this id or local name. "own" and the id of a node select that node's own keys."""
+        return Space(self._aio.space(id))
+
+    status = _blocking(aio.Client.status)
+    join = _blocking(aio.Client.join)
+    peers = _blocking(aio.Client.peers)
+    put = _blocking(aio.Client.put)
+    get = _blocking(aio.Client.get)
+    create_space = _wrapping(aio.Client.create_space, Space)
+    join_space = _wrapping(aio.Client.join_space, Space)
+    spaces = _blocking(aio.Client.spaces)
+    set_name = _blocking(aio.Client.set_name)
+    remove_name = _blocking(aio.Client.remove_name)
+    names = _blocking(aio.Client.names)
+    create_token = _blocking(aio.Client.create_token)
+    revoke_token = _blocking(aio.Client.revoke_token)
+    tokens = _blocking(aio.Client.tokens)
+    share = _blocking(aio.Client.share)
+    upload = _blocking(aio.Client.upload)
+    fetch = _blocking(aio.Client.fetch)
+    read_file = _blocking(aio.Client.read_file)
+    files = _blocking(aio.Client.files)
+    unshare = _blocking(aio.Client.unshare)
+    pin = _blocking(aio.Client.pin)
+    set_public = _blocking(aio.Client.set_public)
+    transfers = _blocking(aio.Client.transfers)
+    transfer = _blocking(aio.Client.transfer)
+    cancel_transfer = _blocking(aio.Client.cancel_transfer)
+    publish = _blocking(aio.Client.publish)
+    subscribe = _wrapping(aio.Client.subscribe, Stream[Message])
+    topics = _blocking(aio.Client.topics)
+
+
+class Peer(Client):
+    """A node that runs inside this process until it is closed. It requires libghostnet.
+
+    `listen` is the UDP address, by default a free port on all interfaces. `options` are flags of `ghostnet run` or
+    settings, such as {"bootstrap": ["HOST:PORT"], "limits.up": "1MB"}. Raises Exists if the folder or port is in use.
+    """
+
+    def __init__(self, data_dir: aio.Path, *, listen: str | None = None, options: Options | None = None,
+                 timeout: float | None = 60) -> None:
+        self._peer = aio.Peer(data_dir, listen=listen, options=options, timeout=timeout)
+        self._adopt(self._peer)
+        self._peer._start()
+
+    def close(self) -> None:
+        """Stops the node."""
+        self._peer._stop()

@@ -1,0 +1,337 @@
+"""A small HTTP/1.1 client for the control API, which serves both the asyncio and the blocking interface.
+
+All sockets are non-blocking, and the code waits for them only through a Waiter. The asyncio waiter suspends the task.
+The blocking waiter calls poll(2) and never suspends, so its coroutines run to completion without an event loop.
+"""
+import asyncio
+import contextlib
+import json
+import os
+import select
+import socket
+import ssl
+import time
+import urllib.parse
+from typing import Any, AsyncContextManager, Callable, Mapping, Protocol, TypeVar
+
+from . import errors
+
+T = TypeVar("T")
+
+REQUESTS_MAX = 64  # The node accepts 256 connections from all of its clients together.
+IDLE_SECONDS = 30  # The node closes a connection that has been idle for 60 seconds.
+LINE_MAX = 1 << 20
+
+
+def deadline_after(seconds: float | None) -> float | None:
+    return None if seconds is None else time.monotonic() + seconds
+
+
+class Waiter(Protocol):
+    def slot(self) -> AsyncContextManager[Any]:
+        """Returns a context that limits the number of concurrent requests."""
+
+    async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
+        """Returns when `fd` is ready or the time has passed."""
+
+
+class AsyncioWaiter:
+    def __init__(self) -> None:
+        self._slots = asyncio.Semaphore(REQUESTS_MAX)
+
+    def slot(self) -> AsyncContextManager[Any]:
+        return self._slots
+
+    async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
+        loop = asyncio.get_running_loop()
+        ready = asyncio.Event()
+        (loop.add_writer if write else loop.add_reader)(fd, ready.set)
+        timer = None if seconds is None else loop.call_later(seconds, ready.set)
+        try:
+            await ready.wait()
+        finally:
+            (loop.remove_writer if write else loop.remove_reader)(fd)
+            if timer:
+                timer.cancel()
+
+
+class BlockingWaiter:
+    def slot(self) -> AsyncContextManager[Any]:
+        return contextlib.nullcontext()
+
+    async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
+        poller = select.poll()
+        poller.register(fd, select.POLLOUT if write else select.POLLIN)
+        poller.poll(None if seconds is None else min(seconds, 3600) * 1000)
+
+
+class Connection:
+    """One connection to the node. A read that times out or is cancelled loses no data, and can be repeated."""
+
+    def __init__(self, sock: socket.socket, waiter: Waiter) -> None:
+        sock.setblocking(False)
+        self.status = 0
+        self.headers: dict[str, str] = {}
+        self.closed = False
+        self._socket = sock
+        self._waiter = waiter
+        self._waiting = False
+        self._pid = os.getpid()
+        self._used = time.monotonic()
+        self._input = bytearray()  # Received bytes that have not been parsed yet.
+        self._body = bytearray()  # Bytes of the response body that have not been returned yet.
+        self._complete = False
+
+    def close(self) -> None:
+        """Closes the connection. Another thread or task that is reading from it gets an error."""
+        self.closed = True
+        if self._pid == os.getpid():  # A forked child must not end its parent's connection.
+            with contextlib.suppress(OSError):
+                self._socket.shutdown(socket.SHUT_RDWR)
+        if not self._waiting:
+            self._socket.close()
+
+    def is_reusable(self) -> bool:
+        if self._pid != os.getpid() or time.monotonic() - self._used > IDLE_SECONDS:
+            return False
+        poller = select.poll()
+        poller.register(self._socket, select.POLLIN)
+        return self.headers.get("connection") != "close" and not poller.poll(0)
+
+    async def _retry(self, action: Callable[[], T], write: bool, deadline: float | None) -> T:
+        """Repeats a socket call until it no longer would block."""
+        while True:
+            try:
+                return action()
+            except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError) as blocked:
+                needs_write = isinstance(blocked, ssl.SSLWantWriteError) or (write and isinstance(blocked, BlockingIOError))
+            except OSError as error:
+                raise errors.Unavailable(f"the connection to the node failed: {error}", "CLOSED") from error
+            seconds = None if deadline is None else deadline - time.monotonic()
+            if seconds is not None and seconds <= 0:
+                raise errors.Timeout("timed out while waiting for the node", "TIMEOUT")
+            self._waiting = True
+            try:
+                await self._waiter.wait(self._socket.fileno(), needs_write, seconds)
+            finally:
+                self._waiting = False
+                if self.closed:
+                    self._socket.close()
+
+    async def connect(self, address: Any, deadline: float | None) -> None:
+        await self._retry(lambda: self._socket.connect(address), True, deadline)
+
+    async def start_tls(self, context: ssl.SSLContext, host: str | None, deadline: float | None) -> None:
+        self._socket = secured = context.wrap_socket(self._socket, server_hostname=host, do_handshake_on_connect=False)
+        await self._retry(secured.do_handshake, False, deadline)
+
+    async def _receive(self, deadline: float | None) -> None:
+        data = await self._retry(lambda: self._socket.recv(1 << 16), False, deadline)
+        if not data:
+            raise errors.Unavailable("the node has closed the connection", "CLOSED")
+        self._input += data
+
+    async def exchange(self, request: bytes, deadline: float | None) -> None:
+        """Sends a request and reads the status and headers of the response."""
+        unsent = memoryview(request)
+        with contextlib.suppress(errors.Unavailable):  # The node may refuse a request before it has read the body.
+            while unsent:
+                unsent = unsent[await self._retry(lambda: self._socket.send(unsent), True, deadline):]
+        while (end := self._input.find(b"\r\n\r\n")) < 0 and len(self._input) < LINE_MAX:
+            await self._receive(deadline)
+        first, *lines = self._input[:end].decode("latin-1").split("\r\n")
+        if end < 0 or not first.startswith("HTTP/1.") or not first[9:12].isdecimal():
+            raise errors.Error("the server did not send an HTTP response", "MALFORMED")
+        del self._input[:end + 4]
+        self.status = int(first[9:12])
+        self.headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
+        self._complete = False
+
+    def _parse_body(self) -> bool:
+        """Moves one chunk, or a body of known length, from the input to the body. Returns false if data is missing."""
+        start, trailer = 0, 0
+        if self.headers.get("transfer-encoding") == "chunked":
+            start, trailer = self._input.find(b"\r\n") + 2, 2
+            if start < 2:
+                return False
+            size = int(self._input[:start], 16)
+        else:
+            size = int(self.headers.get("content-length", 0))
+        if len(self._input) < start + size + trailer:
+            return False
+        self._body += self._input[start:start + size]
+        del self._input[:start + size + trailer]
+        self._complete = size == 0 or trailer == 0
+        return True
+
+    async def read_body(self, deadline: float | None) -> bytes:
+        while not self._complete:
+            if not self._parse_body():
+                await self._receive(deadline)
+        body = bytes(self._body)
+        self._body.clear()
+        self._used = time.monotonic()
+        return body
+
+    async def read_object(self, deadline: float | None) -> dict[str, Any]:
+        """Returns the next object of a stream of JSON lines. Raises the error that the line reports, if any."""
+        while (end := self._body.find(b"\n")) < 0:
+            if self._complete or len(self._body) > LINE_MAX:
+                raise errors.Unavailable("the node has ended the stream", "CLOSED")
+            if not self._parse_body():
+                await self._receive(deadline)
+        line: dict[str, Any] = json.loads(self._body[:end])
+        del self._body[:end + 1]
+        if "error" in line:
+            raise errors.from_problem(line["error"])
+        return line
+
+
+class Request:
+    """A request. `route` is a path of /openapi.json, and `segments` are the values of its placeholders.
+
+    A `body` of bytes is sent as it is, and a mapping is sent as JSON. Entries whose value is None are left out.
+    """
+
+    def __init__(self, method: str, route: str, *segments: str, query: Mapping[str, Any] | None = None,
+                 headers: Mapping[str, str | None] | None = None, body: bytes | Mapping[str, Any] | None = None) -> None:
+        if not all(segments):
+            raise errors.Invalid("a key, name or id must not be empty", "INVALID")
+        self.method, self.route, self.segments = method, route, segments
+        self.query, self.headers = without_none(query or {}), without_none(headers or {})
+        self.body = without_none(body) if isinstance(body, Mapping) else body
+
+    def encode(self, more_headers: Mapping[str, str]) -> bytes:
+        values = (urllib.parse.quote(segment, safe="") for segment in self.segments)
+        target = "/".join(next(values) if part.startswith("{") else part for part in self.route.split("/"))
+        if self.query:
+            target += "?" + urllib.parse.urlencode(self.query, quote_via=urllib.parse.quote)
+        headers = {**self.headers, **more_headers}
+        body = json.dumps(self.body, ensure_ascii=False).encode() if isinstance(self.body, dict) else self.body
+        if body is not None:
+            headers["Content-Type"] = "application/json" if isinstance(self.body, dict) else "application/octet-stream"
+            headers["Content-Length"] = str(len(body))
+        for name, value in headers.items():
+            if not value.isprintable():
+                raise errors.Invalid(f"the value for the header {name} contains a control character", "INVALID")
+        lines = [f"{self.method} {target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items()), "", ""]
+        return "\r\n".join(lines).encode() + (body or b"")
+
+
+def without_none(fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def default_data_dir() -> str:
+    base = os.environ.get("XDG_DATA_HOME", "")
+    return os.path.join(base if base.startswith("/") else os.path.expanduser("~/.local/share"), "ghostnet")
+
+
+class Transport:
+    """Sends requests to one node, and keeps idle connections for later requests."""
+
+    def __init__(self, data_dir: str | os.PathLike[str] | None, url: str | None, token: str | None,
+                 timeout: float | None, ssl_context: ssl.SSLContext | None) -> None:
+        self.waiter: Waiter = AsyncioWaiter()
+        self.timeout = timeout
+        self._idle: list[Connection] = []
+        self._headers = {"Host": "localhost"}
+        self._tls: ssl.SSLContext | None = None
+        self._host: str | None = None
+        self._name = url or os.path.abspath(os.path.join(data_dir or default_data_dir(), "api.sock"))
+        self._addresses: list[tuple[int, Any]] = [(socket.AF_UNIX, self._name)]
+        if url:
+            self._use_url(url, ssl_context)
+        elif token is not None:
+            raise errors.Invalid("a token requires a url, because the node's socket does not check tokens", "INVALID")
+        if token is not None:
+            self._headers["Authorization"] = f"Bearer {token.strip()}"
+
+    def _use_url(self, url: str, ssl_context: ssl.SSLContext | None) -> None:
+        parts = urllib.parse.urlsplit(url)
+        if parts.scheme not in ("http", "https") or not parts.hostname or parts.path.strip("/"):
+            raise errors.Invalid(f"invalid url {url!r}: expected http://HOST:PORT or https://HOST:PORT", "INVALID")
+        self._headers["Host"], self._host = parts.netloc, parts.hostname
+        if parts.scheme == "https":
+            self._tls = ssl_context or ssl.create_default_context()
+        try:
+            found = socket.getaddrinfo(parts.hostname, parts.port or (443 if self._tls else 80), type=socket.SOCK_STREAM)
+        except OSError as error:
+            raise errors.Unavailable(f"cannot resolve {parts.hostname}: {error}", "UNREACHABLE") from error
+        self._addresses = [(family, address) for family, _, _, _, address in found]
+
+    def _pop_idle(self) -> Connection | None:
+        try:
+            return self._idle.pop()
+        except IndexError:  # Testing the list first would race with other threads.
+            return None
+
+    def close(self) -> None:
+        while connection := self._pop_idle():
+            connection.close()
+
+    async def _connect(self, deadline: float | None) -> Connection:
+        while connection := self._pop_idle():
+            if connection.is_reusable():
+                return connection
+            connection.close()
+        cause: BaseException | None = None
+        for family, address in self._addresses:
+            with contextlib.ExitStack() as cleanup:
+                connection = Connection(socket.socket(family), self.waiter)
+                cleanup.callback(connection.close)
+                try:
+                    await connection.connect(address, deadline)
+                    if self._tls:
+                        await connection.start_tls(self._tls, self._host, deadline)
+                except errors.Unavailable as error:
+                    cause = error.__cause__
+                    continue
+                cleanup.pop_all()
+                return connection
+        raise errors.Unavailable(f"cannot connect to the node at {self._name}: {cause}", "UNREACHABLE") from cause
+
+    async def _send(self, request: Request, accept: str, deadline: float | None) -> Connection:
+        """Sends a request and returns the connection of a successful response, whose body has not been read."""
+        encoded = request.encode({**self._headers, "Accept": accept})
+        connection = await self._connect(deadline)
+        try:
+            await connection.exchange(encoded, deadline)
+            if connection.status < 300:
+                return connection
+            body = await connection.read_body(deadline)
+            if "problem+json" in connection.headers.get("content-type", ""):
+                raise errors.from_problem(json.loads(body))
+            raise errors.Error(f"the server responded with status {connection.status}")
+        except BaseException:
+            connection.close()
+            raise
+
+    def _deadline_for(self, request: Request) -> float | None:
+        """Adds the time for which the request asks the node to wait to the client's own timeout."""
+        return None if self.timeout is None else deadline_after(self.timeout + request.query.get("timeout", 0))
+
+    async def fetch(self, request: Request) -> tuple[bytes, dict[str, str]]:
+        """Returns the body and headers of the response."""
+        async with self.waiter.slot():
+            deadline = self._deadline_for(request)
+            connection = await self._send(request, "*/*", deadline)
+            try:
+                response = await connection.read_body(deadline), connection.headers
+            except BaseException:
+                connection.close()
+                raise
+            if len(self._idle) < REQUESTS_MAX:
+                self._idle.append(connection)
+            else:
+                connection.close()
+            return response
+
+    async def call(self, request: Request) -> Any:
+        """Returns the JSON body of the response, or None if the response has no body."""
+        body, _ = await self.fetch(request)
+        return json.loads(body) if body else None
+
+    async def stream(self, request: Request) -> Connection:
+        """Returns a connection that delivers JSON lines. The caller must close it."""
+        return await self._send(request, "application/x-ndjson", self._deadline_for(request))

@@ -1,0 +1,507 @@
+"""The asyncio interface. The blocking classes in the top-level package have the same methods and share this code."""
+from __future__ import annotations
+
+import asyncio
+import base64
+import contextlib
+import os
+import ssl
+import time
+import urllib.parse
+from typing import Any, Callable, Generic, Iterable, Literal, TypeVar
+
+from . import errors
+from ._http import Connection, Request, Transport, deadline_after, without_none
+from ._native import NativePeer, Options
+from .models import (Change, Delete, Entry, File, KeyInfo, Message, Name, PeerInfo, Put, Revocation, ShareProgress,
+                     SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, Writer, Written, decode)
+
+__all__ = ["Client", "Hold", "Peer", "Space", "Stream"]
+
+T = TypeVar("T")
+ClientT = TypeVar("ClientT", bound="Client")
+PeerT = TypeVar("PeerT", bound="Peer")
+Path = str | os.PathLike[str]
+
+
+def _to_bytes(value: bytes | str) -> bytes:
+    return value.encode() if isinstance(value, str) else memoryview(value).tobytes()
+
+
+def _condition(if_version: int | None) -> dict[str, str]:
+    if if_version is None:
+        return {}
+    return {"If-Match": f'"{if_version}"'} if if_version else {"If-None-Match": "*"}
+
+
+def _path_fields(path: Path) -> dict[str, Any]:
+    """Escapes the path, so that file names that are not valid UTF-8 can be sent as JSON."""
+    return {"path": urllib.parse.quote(os.fsencode(os.path.abspath(path))), "escaped": True}
+
+
+def _content_id(link: str) -> str:
+    return link.strip().removeprefix("ghost:").partition("?")[0]
+
+
+class Stream(Generic[T]):
+    """The changes of a watch or the messages of a subscription. Iterate over the stream, and close it afterwards.
+
+    Iteration ends only when the stream is closed. If the node ends the stream or stops, an error is raised.
+    """
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+
+    async def _read(self, deadline: float | None) -> T:
+        raise NotImplementedError
+
+    async def _read_event(self, deadline: float | None) -> tuple[str, dict[str, Any]]:
+        event = await self._connection.read_object(deadline)
+        if "type" not in event:
+            raise errors.Unavailable("the node has ended the stream", "CLOSED")
+        if event["type"] == "refused":
+            raise errors.from_code(event["data"]["error"], event["data"]["detail"])
+        return event["type"], event["data"]
+
+    async def next(self, timeout: float | None = None) -> T:
+        """Returns the next item. Raises Timeout after `timeout` seconds, and the stream then stays usable."""
+        if self._connection.closed:
+            raise errors.Unavailable("the stream is closed", "CLOSED")
+        return await self._read(deadline_after(timeout))
+
+    def close(self) -> None:
+        """Ends the stream. Another task or thread that is iterating over the stream leaves its loop."""
+        self._connection.close()
+
+    def __aiter__(self) -> Stream[T]:
+        return self
+
+    async def __anext__(self) -> T:
+        try:
+            return await self.next()
+        except errors.Unavailable:
+            if self._connection.closed:
+                raise StopAsyncIteration from None
+            raise
+
+    async def __aenter__(self) -> Stream[T]:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.close()
+
+
+class _Watch(Stream[Change]):
+    def __init__(self, connection: Connection, space: Space) -> None:
+        super().__init__(connection)
+        self._space = space
+        self._pending: dict[str, Any] | None = None  # Keeps a change if the task is cancelled while reading its value.
+
+    async def _value_of(self, change: dict[str, Any]) -> bytes | None:
+        """Returns the new value, or None if a later change has already replaced it."""
+        if change["deleted"] or change["value"] is not None:
+            return _to_bytes(change["value"] or "")
+        try:  # Events omit binary and long values.
+            entry = await self._space.entry(change["key"])
+        except errors.NotFound:
+            return None
+        return entry.value if entry.version == change["version"] else None
+
+    async def _read(self, deadline: float | None) -> Change:
+        while True:
+            while self._pending is None:
+                kind, data = await self._read_event(deadline)
+                if kind == "dropped":
+                    raise errors.Error(f"the watch was read too slowly and lost {data['events']} changes", "FULL")
+                self._pending = data if kind == "kv.changed" else None
+            value = await self._value_of(self._pending)
+            change, self._pending = self._pending, None
+            if value is not None:
+                return decode(Change, change, value=value)
+
+
+class _Subscription(Stream[Message]):
+    _dropped = 0  # Events that the node has dropped since the last message, because the stream was read too slowly.
+
+    async def _read(self, deadline: float | None) -> Message:
+        while True:
+            kind, data = await self._read_event(deadline)
+            if kind == "dropped":
+                self._dropped += data["events"]
+            elif kind == "message":
+                missed, self._dropped = data["missed"] + self._dropped, 0
+                payload = data["text"].encode() if "text" in data else bytes.fromhex(data["hex"])
+                return decode(Message, data, data=payload, missed=missed)
+
+
+class Hold:
+    """A key that the node renews until this object is closed or garbage-collected. A held key is not a lock."""
+
+    def __init__(self, connection: Connection, written: Written) -> None:
+        self._connection = connection
+        self.written = written
+
+    async def wait(self, timeout: float | None = None) -> None:
+        """Returns when the hold is closed or `timeout` seconds have passed.
+
+        Raises Conflict if another write has replaced the key, and Unavailable if the node has stopped.
+        """
+        deadline = deadline_after(timeout)
+        try:
+            while not self._connection.closed:
+                await self._connection.read_object(deadline)
+        except errors.Timeout:
+            if deadline is None or time.monotonic() < deadline:  # The node has reported that a renewal timed out.
+                raise
+        except errors.Unavailable:
+            if not self._connection.closed:
+                raise
+
+    def close(self) -> None:
+        """Releases the key, which the node then deletes."""
+        self._connection.close()
+
+    async def __aenter__(self) -> Hold:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.close()
+
+
+class Space:
+    """A set of keys. Values are bytes, and a str is stored as UTF-8.
+
+    Writes accept these arguments:
+    - `ttl` is the number of seconds until the key expires.
+    - `if_version` raises Conflict unless the local replica has that version of the key. 0 requires a missing key.
+    - `wait` raises Timeout unless that many replicas store the write within `timeout` seconds. The write is not undone.
+    """
+
+    def __init__(self, client: Client, id: str) -> None:
+        self.id = id
+        self._client = client  # The reference keeps an embedded peer running.
+        self._http = client._http
+
+    def __repr__(self) -> str:
+        return f"Space({self.id!r})"
+
+    async def entry(self, key: str, *, ticket: str | None = None) -> Entry:
+        """Returns a key's value and version, or raises NotFound. `ticket` reads a public, sealed space as a non-member."""
+        value, headers = await self._http.fetch(Request("GET", "/v1/kv/{space}/{key}", self.id, key,
+                                                        headers={"X-Ghost-Ticket": ticket}))
+        return Entry(key, value, int(headers["etag"].strip('"')), int(headers["x-ghost-expires"]))
+
+    async def get(self, key: str) -> bytes | None:
+        """Returns a key's value, or None if the key does not exist."""
+        try:
+            return (await self.entry(key)).value
+        except errors.NotFound:
+            return None
+
+    async def put(self, key: str, value: bytes | str, *, ttl: int | None = None, if_version: int | None = None,
+                  wait: int | None = None, timeout: int | None = None) -> Written:
+        """Sets a key, and returns when the write is on disk."""
+        request = Request("PUT", "/v1/kv/{space}/{key}", self.id, key, query={"ttl": ttl, "wait": wait, "timeout": timeout},
+                          headers=_condition(if_version), body=_to_bytes(value))
+        return decode(Written, await self._http.call(request))
+
+    async def delete(self, key: str, *, if_version: int | None = None, wait: int | None = None,
+                     timeout: int | None = None) -> Written:
+        """Deletes a key. Raises NotFound if a replicated space has no such key."""
+        request = Request("DELETE", "/v1/kv/{space}/{key}", self.id, key, query={"wait": wait, "timeout": timeout},
+                          headers=_condition(if_version))
+        return decode(Written, await self._http.call(request))
+
+    async def batch(self, operations: Iterable[Put | Delete], *, wait: int | None = None,
+                    timeout: int | None = None) -> list[int]:
+        """Applies up to 4,096 operations to the local replica, either all or none. Returns the new versions."""
+        encoded = []
+        for operation in operations:
+            fields: dict[str, Any] = {"key": operation.key, "if_version": operation.if_version}
+            if isinstance(operation, Put):
+                fields.update(value_base64=base64.b64encode(_to_bytes(operation.value)).decode(), ttl=operation.ttl)
+            else:
+                fields.update(delete=True)
+            encoded.append(without_none(fields))
+        request = Request("POST", "/v1/kv/{space}", self.id, query={"wait": wait, "timeout": timeout},
+                          body={"operations": encoded})
+        return list((await self._http.call(request))["versions"])
+
+    async def hold(self, key: str, value: bytes | str, *, ttl: int | None = None, if_version: int | None = None) -> Hold:
+        """Sets a key that exists until the returned Hold is closed. If the node stops, the key expires after `ttl`."""
+        connection = await self._http.stream(Request("PUT", "/v1/kv/{space}/{key}", self.id, key, query={"hold": 1, "ttl": ttl},
+                                                     headers=_condition(if_version), body=_to_bytes(value)))
+        try:
+            first = await connection.read_object(deadline_after(self._http.timeout))
+            return Hold(connection, decode(Written, first["held"]))
+        except BaseException:
+            connection.close()
+            raise
+
+    async def keys(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> list[KeyInfo]:
+        """Returns up to `limit` keys that start with `prefix` and sort after the key `after`, in sorted order."""
+        found: list[KeyInfo] = []
+        more = True
+        while more and (limit is None or len(found) < limit):
+            query = {"prefix": prefix or None, "after": found[-1].key if found else after or None,
+                     "limit": None if limit is None else min(limit - len(found), 1000)}
+            page = await self._http.call(Request("GET", "/v1/kv/{space}", self.id, query=query))
+            found += [decode(KeyInfo, entry) for entry in page["entries"]]
+            more = page["more"]
+        return found
+
+    async def watch(self, prefix: str = "", *, after: int | None = None) -> Stream[Change]:
+        """Starts to report changes to the keys that start with `prefix`.
+
+        By default, only future changes are reported. `after=0` reports all existing keys first. The `cursor` of an
+        earlier change resumes after that change, or raises Stale. A slow reader misses only overwritten values.
+        """
+        request = Request("GET", "/v1/kv/{space}/{key}", self.id, "watch", query={"prefix": prefix or None, "after": after})
+        return _Watch(await self._http.stream(request), self)
+
+    async def ticket(self, right: Literal["read", "write", "owner", "keep"] = "read", *, name: str | None = None) -> str:
+        """Returns a secret with which another node can join the space. `name` labels a new writer."""
+        request = Request("POST", "/v1/spaces/{space}/tickets", self.id, body={"right": right, "name": name})
+        return str((await self._http.call(request))["ticket"])
+
+    async def writers(self) -> list[Writer]:
+        """Returns the writers that the owner has admitted."""
+        response = await self._http.call(Request("GET", "/v1/spaces/{space}/writers", self.id))
+        return [decode(Writer, writer) for writer in response["writers"]]
+
+    async def revoke(self, writer: str, *, erase: bool = False, force: bool = False) -> Revocation:
+        """Revokes a writer by id or name. `erase` deletes its entries. `force` revokes even if they cannot be collected."""
+        request = Request("DELETE", "/v1/spaces/{space}/writers/{writer}", self.id, writer,
+                          query={"erase": int(erase), "force": int(force), "report": 1})
+        return decode(Revocation, await self._http.call(request))
+
+    async def leave(self) -> None:
+        """Leaves the space and deletes the local replica."""
+        await self._http.call(Request("DELETE", "/v1/spaces/{space}", self.id))
+
+
+class Client:
+    """A client for a running node.
+
+    By default, the client uses the socket in `data_dir`, or in the user's default data folder. With `url` and `token`,
+    it uses the node's TCP listener. A request raises Timeout if the node does not respond within `timeout` seconds.
+    """
+
+    def __init__(self, data_dir: Path | None = None, *, url: str | None = None, token: str | None = None,
+                 timeout: float | None = 60, ssl_context: ssl.SSLContext | None = None) -> None:
+        self._http = Transport(data_dir, url, token, timeout, ssl_context)
+
+    async def close(self) -> None:
+        """Closes the idle connections. Streams and holds stay open until they are closed themselves."""
+        self._http.close()
+
+    async def __aenter__(self: ClientT) -> ClientT:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+    # ---- The node and its peers ----
+
+    async def status(self) -> Status:
+        """Returns the node's id, addresses and counters."""
+        return decode(Status, await self._http.call(Request("GET", "/v1/node")))
+
+    async def join(self, address: str, *, timeout: int | None = None) -> PeerInfo:
+        """Joins the network through the node at `address`, which is ID@HOST:PORT or HOST:PORT."""
+        request = Request("POST", "/v1/peers", query={"timeout": timeout}, body={"address": address})
+        return decode(PeerInfo, await self._http.call(request))
+
+    async def peers(self) -> list[PeerInfo]:
+        """Returns the nodes that are in the routing table or connected."""
+        return [decode(PeerInfo, peer) for peer in (await self._http.call(Request("GET", "/v1/peers")))["peers"]]
+
+    # ---- Values ----
+
+    async def put(self, value: bytes | str, *, ttl: int | None = None, wait: int | None = None) -> str:
+        """Stores up to 64 KiB in the DHT and returns the key, which is the hash of the value."""
+        request = Request("POST", "/v1/records", query={"ttl": ttl, "wait": wait}, body=_to_bytes(value))
+        return str((await self._http.call(request))["key"])
+
+    async def get(self, key: str) -> bytes | None:
+        """Returns the value for a key from `put`, or None if no node has the value."""
+        try:
+            return (await self._http.fetch(Request("GET", "/v1/records/{key}", key)))[0]
+        except errors.NotFound:
+            return None
+
+    # ---- Spaces ----
+
+    def space(self, id: str = "own") -> Space:
+        """Returns the space with this id or local name. "own" and the id of a node select that node's own keys."""
+        return Space(self, id)
+
+    async def create_space(self, name: str | None = None, *, public: bool = False, sealed: bool = False) -> Space:
+        """Creates a replicated space. `public` also publishes its keys in the DHT, and `sealed` encrypts them."""
+        request = Request("POST", "/v1/spaces", body={"name": name, "public": public, "sealed": sealed})
+        return self.space((await self._http.call(request))["id"])
+
+    async def join_space(self, ticket: str, name: str | None = None) -> Space:
+        """Joins a space and gives it the local `name`. The keys arrive in the background after this method has returned."""
+        request = Request("POST", "/v1/spaces", body={"ticket": ticket, "name": name})
+        return self.space((await self._http.call(request))["id"])
+
+    async def spaces(self) -> list[SpaceInfo]:
+        """Returns the spaces that the node replicates."""
+        return [decode(SpaceInfo, space) for space in (await self._http.call(Request("GET", "/v1/spaces")))["spaces"]]
+
+    # ---- Local names ----
+
+    async def set_name(self, name: str, kind: Literal["peer", "space"], id: str) -> Name:
+        """Gives a peer or space a name that this node accepts in place of the id."""
+        return decode(Name, await self._http.call(Request("PUT", "/v1/names/{name}", name, body={"kind": kind, "id": id})))
+
+    async def remove_name(self, name: str) -> None:
+        """Removes a local name."""
+        await self._http.call(Request("DELETE", "/v1/names/{name}", name))
+
+    async def names(self) -> list[Name]:
+        """Returns all local names."""
+        return [decode(Name, name) for name in (await self._http.call(Request("GET", "/v1/names")))["names"]]
+
+    # ---- Limited API tokens ----
+
+    async def create_token(self, name: str, *, read_only: bool = False, spaces: list[str] | None = None,
+                           topics: list[str] | None = None) -> str:
+        """Returns a new token for the TCP listener, which is read-only or limited to some spaces and topics."""
+        body = {"name": name, "read_only": read_only, "spaces": spaces, "topics": topics}
+        return str((await self._http.call(Request("POST", "/v1/tokens", body=body)))["token"])
+
+    async def revoke_token(self, name: str) -> None:
+        """Revokes a token, and ends its watches and held keys."""
+        await self._http.call(Request("DELETE", "/v1/tokens/{name}", name))
+
+    async def tokens(self) -> list[TokenInfo]:
+        """Returns all limited tokens."""
+        return [decode(TokenInfo, token) for token in (await self._http.call(Request("GET", "/v1/tokens")))["tokens"]]
+
+    # ---- Files ----
+
+    async def share(self, path: Path, *, progress: Callable[[ShareProgress], object] | None = None) -> File:
+        """Shares a file or folder without copying it. Other nodes download it with the `link` of the result."""
+        request = Request("POST", "/v1/files", body=_path_fields(path))
+        with contextlib.closing(await self._http.stream(request)) as connection:
+            while "result" not in (line := await connection.read_object(None)):
+                if progress:
+                    progress(decode(ShareProgress, line["progress"]))
+        return decode(File, line["result"])
+
+    async def upload(self, name: str, content: bytes | str) -> File:
+        """Stores `content` in the node's data folder and shares it as a file called `name`."""
+        request = Request("POST", "/v1/files", query={"name": name}, body=_to_bytes(content))
+        return decode(File, await self._http.call(request))
+
+    async def fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False, timeout: float | None = 60,
+                    progress: Callable[[Transfer], object] | None = None) -> Transfer:
+        """Downloads and verifies a file or folder. Without `path`, the content is stored in the data folder.
+
+        Raises Timeout if no data arrives for `timeout` seconds. The node continues the download after a timeout, an
+        interrupt or a cancelled task. Use `cancel_transfer` to end the download and delete its partial data.
+        """
+        body = {"link": link, "overwrite": overwrite, **({} if path is None else _path_fields(path))}
+        with contextlib.closing(await self._http.stream(Request("POST", "/v1/transfers", body=body))) as connection:
+            deadline, have, reason = deadline_after(timeout), 0, None
+            while True:
+                try:
+                    line = await connection.read_object(deadline)
+                except errors.Timeout:
+                    raise errors.Timeout(f"the download has stalled: {reason or 'no provider is sending data'}",
+                                         "TIMEOUT") from None
+                transfer = decode(Transfer, line.get("progress") or line["result"])
+                if transfer.error or transfer.state == "cancelled":
+                    raise errors.from_problem(transfer.error or {"code": "CANCELLED", "detail": "the download was cancelled"})
+                if progress:
+                    progress(transfer)
+                if "result" in line:
+                    return transfer
+                if transfer.have != have or transfer.state == "verifying":
+                    deadline = deadline_after(timeout)
+                have, reason = transfer.have, transfer.detail
+
+    async def read_file(self, link: str) -> bytes:
+        """Returns the content of a file that the node has. `link` may also be a content id."""
+        return (await self._http.fetch(Request("GET", "/v1/files/{root}", _content_id(link))))[0]
+
+    async def files(self) -> list[File]:
+        """Returns the files that the node shares or has downloaded."""
+        return [decode(File, file) for file in (await self._http.call(Request("GET", "/v1/files")))["files"]]
+
+    async def unshare(self, link: str) -> None:
+        """Stops sharing a file or folder. Only a copy inside the data folder is deleted."""
+        await self._http.call(Request("DELETE", "/v1/files/{root}", _content_id(link)))
+
+    async def pin(self, link: str, pinned: bool = True) -> File:
+        """Sets whether a download in the data folder is exempt from eviction."""
+        request = Request("POST", "/v1/files/{root}/pin", _content_id(link), body={"pinned": pinned})
+        return decode(File, await self._http.call(request))
+
+    async def set_public(self, link: str, public: bool = True) -> File:
+        """Sets whether the content id is announced, which lets nodes without the link download the content."""
+        request = Request("POST", "/v1/files/{root}/public", _content_id(link), body={"public": public})
+        return decode(File, await self._http.call(request))
+
+    async def transfers(self) -> list[Transfer]:
+        """Returns the running and recently finished downloads."""
+        return [decode(Transfer, item) for item in (await self._http.call(Request("GET", "/v1/transfers")))["transfers"]]
+
+    async def transfer(self, id: int) -> Transfer:
+        """Returns the current state of a download."""
+        return decode(Transfer, await self._http.call(Request("GET", "/v1/transfers/{id}", str(id))))
+
+    async def cancel_transfer(self, id: int) -> Transfer:
+        """Ends a download and deletes its partial data."""
+        return decode(Transfer, await self._http.call(Request("DELETE", "/v1/transfers/{id}", str(id))))
+
+    # ---- Topics ----
+
+    async def publish(self, topic: str, data: bytes | str) -> int:
+        """Sends up to 16 KiB to a topic. Returns the number of neighbours that received it, or 0 if none is subscribed."""
+        return int((await self._http.call(Request("POST", "/v1/topics/{topic}", topic, body=_to_bytes(data))))["neighbours"])
+
+    async def subscribe(self, topic: str) -> Stream[Message]:
+        """Starts to receive the messages of a topic, including those that this node publishes."""
+        return _Subscription(await self._http.stream(Request("GET", "/v1/topics/{topic}", topic)))
+
+    async def topics(self) -> list[TopicInfo]:
+        """Returns the topics that the node has joined."""
+        return [decode(TopicInfo, topic) for topic in (await self._http.call(Request("GET", "/v1/topics")))["topics"]]
+
+
+class Peer(Client):
+    """A node that runs inside this process. It requires libghostnet, and starts on `async with` or `open`.
+
+    `listen` is the UDP address, by default a free port on all interfaces. `options` are flags of `ghostnet run` or
+    settings, such as {"bootstrap": ["HOST:PORT"], "limits.up": "1MB"}.
+    """
+
+    def __init__(self, data_dir: Path, *, listen: str | None = None, options: Options | None = None,
+                 timeout: float | None = 60) -> None:
+        super().__init__(data_dir, timeout=timeout)
+        self._arguments = (os.path.abspath(data_dir), listen, options or {})
+        self._native: NativePeer | None = None
+
+    def _start(self) -> None:
+        self._native = self._native or NativePeer(*self._arguments)
+
+    def _stop(self) -> None:
+        native, self._native = self._native, None
+        self._http.close()
+        if native:
+            native.close()
+
+    async def open(self) -> None:
+        """Starts the node. Raises Exists if another node uses the data folder or the port."""
+        await asyncio.to_thread(self._start)
+
+    async def close(self) -> None:
+        """Stops the node."""
+        await asyncio.to_thread(self._stop)
+
+    async def __aenter__(self: PeerT) -> PeerT:
+        await self.open()
+        return self

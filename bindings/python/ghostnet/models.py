@@ -1,0 +1,217 @@
+"""The arguments and results of the client. Field names are those of the control API.
+
+`expires` and `at` are seconds since 1970. An `expires` of 0 means that a key never expires.
+"""
+from dataclasses import dataclass
+from typing import Any, Mapping, TypeVar
+
+T = TypeVar("T")
+
+
+def decode(model: type[T], document: Mapping[str, Any], **overrides: Any) -> T:
+    """Builds a model from a JSON object. Unknown fields are ignored, so that newer nodes can add fields."""
+    names = model.__annotations__
+    return model(**{**{name: value for name, value in document.items() if name in names}, **overrides})
+
+
+@dataclass(frozen=True)
+class Status:
+    """The state of the node. `peers` counts the nodes in its routing table."""
+    id: str
+    version: str
+    network: str
+    ready: bool
+    listen: list[str]
+    external: list[str]
+    reachability: str
+    peers: int
+    connections: int
+    network_size: int
+    uptime_ms: int
+    bytes_in: int
+    bytes_out: int
+
+
+@dataclass(frozen=True)
+class PeerInfo:
+    """Another node that this node knows. `path` is "direct" or "relayed"."""
+    id: str
+    address: str
+    state: str
+    connected: bool
+    path: str
+    rtt_ms: float | None
+    name: str | None = None
+
+
+@dataclass(frozen=True)
+class SpaceInfo:
+    """A space that the node replicates. `role` is "owner", "writer", "reader" or "keeper"."""
+    id: str
+    role: str
+    public: bool
+    sealed: bool
+    entries: int
+    mark: str
+    members: int
+    reached: int
+    equal_ago_ms: float | None
+    trouble: str | None
+    name: str | None = None
+
+
+@dataclass(frozen=True)
+class Name:
+    """A local name. `kind` is "peer" or "space"."""
+    name: str
+    kind: str
+    id: str
+
+
+@dataclass(frozen=True)
+class TokenInfo:
+    """A limited API token. The node does not store the secret itself."""
+    name: str
+    created: int
+    read_only: bool
+    spaces: list[str]
+    topics: list[str]
+
+
+@dataclass(frozen=True)
+class Writer:
+    """A writer that the owner has admitted to a space."""
+    id: str
+    name: str
+    revoked: bool
+
+
+@dataclass(frozen=True)
+class Revocation:
+    """The outcome of a revocation. `pending` counts the members that could not be reached."""
+    pending: int
+    writer_unreached: bool
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A key with its value."""
+    key: str
+    value: bytes
+    version: int
+    expires: int
+
+
+@dataclass(frozen=True)
+class KeyInfo:
+    """A key in a listing. `size` is the length of its value in bytes."""
+    key: str
+    version: int
+    size: int
+    expires: int
+
+
+@dataclass(frozen=True)
+class Written:
+    """The result of a write. `replicas` counts the nodes that have stored the write so far."""
+    version: int
+    expires: int
+    replicas: int
+
+
+@dataclass(frozen=True)
+class Put:
+    """A write in a batch. The fields have the same meaning as the arguments of Space.put."""
+    key: str
+    value: bytes | str
+    ttl: int | None = None
+    if_version: int | None = None
+
+
+@dataclass(frozen=True)
+class Delete:
+    """A deletion in a batch. Deleting a missing key is not an error."""
+    key: str
+    if_version: int | None = None
+
+
+@dataclass(frozen=True)
+class Change:
+    """A change that a watch reports. If the key was deleted or has expired, `deleted` is true and `value` is empty."""
+    key: str
+    value: bytes
+    deleted: bool
+    version: int
+    expires: int
+    writer: str
+    size: int
+    cursor: int
+
+
+@dataclass(frozen=True)
+class File:
+    """A shared or downloaded file or folder. `root` is its content id, and other nodes download it with `link`."""
+    root: str
+    name: str
+    kind: str
+    state: str
+    path: str | None
+    link: str | None
+    size: int
+    have: int
+    served: int
+    kept: bool
+    pinned: bool
+    public: bool
+
+
+@dataclass(frozen=True)
+class ShareProgress:
+    """The progress of Client.share. `stage` is "scan", "hash", "announce" or "skip"."""
+    stage: str
+    name: str | None
+    done: int
+    total: int
+    files: int
+
+
+@dataclass(frozen=True)
+class Transfer:
+    """A download. `have` of `size` bytes are verified, and `detail` says why the download is waiting."""
+    id: int
+    root: str
+    name: str | None
+    path: str | None
+    state: str
+    detail: str | None
+    size: int
+    have: int
+    rate: int
+    providers: int
+    dropped: int
+    error: dict[str, Any] | None
+
+
+@dataclass(frozen=True)
+class TopicInfo:
+    """A topic that the node has joined. `neighbours` lists the subscribers that the node is connected to."""
+    name: str
+    id: str
+    subscribers: int
+    neighbours: list[dict[str, Any]]
+    known: int
+    published: int
+    delivered: int
+    received: int
+    duplicates: int
+    missed: int
+
+
+@dataclass(frozen=True)
+class Message:
+    """A message in a topic. `missed` counts the messages that were lost just before this one."""
+    data: bytes
+    publisher: str
+    number: int
+    at: int
+    missed: int

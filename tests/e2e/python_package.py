@@ -1,0 +1,290 @@
+"""Tests the Python package in bindings/python against real nodes, and compares it with /openapi.json."""
+import asyncio
+import dataclasses
+import inspect
+import os
+import pathlib
+import re
+import ssl
+import subprocess
+import sys
+import threading
+
+from libswarm import PATIENCE, SANITIZED, Swarm, check, main, wait_for
+
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
+BUILD = pathlib.Path(os.environ.get("GN_BUILD_DIR", "build/dev")).resolve()
+PACKAGE = SOURCE / "bindings" / "python"
+WAIT = 20 * PATIENCE
+sys.path.insert(0, str(PACKAGE))
+os.environ["GHOSTNET_LIB"] = str(BUILD / "libghostnet.so")
+
+import ghostnet  # noqa: E402
+from ghostnet import Delete, Put, _http, aio  # noqa: E402
+
+# The package has a method for every route in these areas.
+COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfers", "topics")
+# For each model, the route whose response contains it, and the path to the object inside the response.
+MODELS = {
+    ghostnet.SpaceInfo: ("get", "/v1/spaces", "spaces"),
+    ghostnet.Writer: ("get", "/v1/spaces/{space}/writers", "writers"),
+    ghostnet.KeyInfo: ("get", "/v1/kv/{space}", "entries"),
+    ghostnet.Written: ("delete", "/v1/kv/{space}/{key}", None),
+    ghostnet.Change: ("get", "/v1/kv/{space}/{key}", "data"),
+    ghostnet.Name: ("get", "/v1/names", "names"),
+    ghostnet.TokenInfo: ("get", "/v1/tokens", "tokens"),
+    ghostnet.File: ("get", "/v1/files", "files"),
+    ghostnet.ShareProgress: ("post", "/v1/files", "progress"),
+    ghostnet.Transfer: ("get", "/v1/transfers", "transfers"),
+    ghostnet.TopicInfo: ("get", "/v1/topics", "topics"),
+    ghostnet.Status: ("get", "/v1/node", None),
+    ghostnet.PeerInfo: ("get", "/v1/peers", "peers"),
+}
+PARTIAL_MODELS = (ghostnet.Status, ghostnet.PeerInfo)
+
+
+def raises(kind, function, *args, **kwargs):
+    try:
+        function(*args, **kwargs)
+    except kind as error:
+        return error
+    return check(False, f"{function.__name__}{args!r:.100} did not raise {kind.__name__}")
+
+
+def keys_conditions_batches_and_watches_work():
+    with Swarm() as swarm, ghostnet.Client(swarm.start(1)[0].dir) as node:
+        space = node.create_space("team")
+        for key in ("a/b", "watch", "..", "50% + ü?#&"):
+            written = space.put(key, b"\0\xff")
+            check(node.space("team").entry(key) == ghostnet.Entry(key, b"\0\xff", written.version, 0), key)
+        check([key.key for key in space.keys("50% + ")] == ["50% + ü?#&"], "the prefix is escaped")
+        check(space.get("missing") is None, "a missing key")
+        raises(ghostnet.Invalid, node.space("unknown").get, "a/b")
+        raises(ghostnet.Invalid, space.put, "", "x")
+        raises(ghostnet.Invalid, space.put, "big", bytes(3 << 20))
+        raises(ghostnet.Conflict, space.put, "a/b", "x", if_version=0)
+        raises(ghostnet.Conflict, space.batch, [Put("new", "x"), Delete("a/b", if_version=1)])
+        check(space.get("new") is None, "a failed batch wrote a key")
+        space.batch(Put(f"n/{i:04}", "") for i in range(1100))
+        check(len(space.keys("n/")) == 1100 and len(space.keys("n/", after="n/0009", limit=1050)) == 1050, "paging")
+
+        with space.watch("w/") as changes:
+            raises(ghostnet.Timeout, changes.next, 0.01)
+            space.put("w/binary", b"\xff" * 9000)
+            first = changes.next(WAIT)
+            check(first.value == b"\xff" * 9000, "the watch reads values that events omit")
+            threading.Timer(0.05, changes.close).start()
+            check(list(changes) == [], "closing ends the iteration")
+        with space.watch("w/", after=first.cursor) as changes:
+            with space.hold("w/held", "here", ttl=3600):
+                check(changes.next(WAIT).value == b"here", "the held key")
+            check(changes.next(WAIT).deleted, "the released key")
+            raises(ghostnet.Stale, space.watch, after=1 << 50)
+            swarm.drain()
+            raises(ghostnet.Unavailable, list, changes)
+        raises(ghostnet.Unavailable, node.status)
+        swarm.nodes[0].start().wait_ready()
+        check(space.get("a/b") == b"\0\xff", "the client reconnects")
+        swarm.drain()
+
+
+async def use_two_nodes(folder, one, two):
+    path = os.path.join(folder, os.fsdecode(b"100%41 \xff"))
+    pathlib.Path(path).write_bytes(content := os.urandom(300_000))
+    check(await two.get(await one.put("value")) == b"value", "a DHT value")
+    space = await one.create_space()
+    replica = await two.join_space(await space.ticket())
+    async with await replica.watch(after=0) as changes:
+        waiting = asyncio.create_task(changes.next())
+        await asyncio.sleep(0.01)
+        waiting.cancel()
+        await asyncio.gather(waiting, *(space.put(f"k{i}", "v") for i in range(300)), return_exceptions=True)
+        check(len({(await changes.next(WAIT)).key for _ in range(300)}) == 300, "300 concurrent writes")
+
+    file = await one.share(path)
+    reports = []
+    transfer = await two.fetch(file.link, path + ".copy", progress=reports.append)
+    check(pathlib.Path(path + ".copy").read_bytes() == content and reports[-1] == transfer, "the download")
+    await one.unshare(file.link)
+    check(await one.read_file((await one.upload("note", "text")).link) == b"text", "an upload")
+
+    async with await two.subscribe("a/b") as messages:
+        await one.publish("a/b", b"\0\1")
+        message = await messages.next(WAIT)
+        check((message.data, message.publisher) == (b"\0\1", (await one.status()).id), message)
+    return file.link
+
+
+def the_asyncio_client_moves_keys_files_and_messages():
+    async def run(swarm):
+        async with aio.Client(swarm.nodes[0].dir) as one, aio.Client(swarm.nodes[1].dir) as two:
+            return await use_two_nodes(swarm.dir, one, two)
+
+    with Swarm() as swarm:
+        swarm.start(2)
+        link = asyncio.run(run(swarm))
+        with ghostnet.Client(swarm.nodes[1].dir) as node:
+            raises(ghostnet.Exists, node.fetch, link, swarm.nodes[0].dir + ".log")
+            raises(ghostnet.Timeout, node.fetch, "ghost:b" + "a" * 51, timeout=0.1)
+            check(node.cancel_transfer(node.transfers()[-1].id).state == "cancelled", "the stalled download")
+        swarm.drain()
+
+
+def tcp_and_https_require_a_token():
+    with Swarm(["--api-tls", "127.0.0.1:0"]) as swarm:
+        node, = swarm.start(1)
+        token = pathlib.Path(node.dir, "api.token").read_text()
+        trusted = ssl.create_default_context(cafile=os.path.join(node.dir, "api.crt"))
+        for url in (node.api, node.api_tls):
+            with ghostnet.Client(url=url, token=token, ssl_context=trusted) as client:
+                check(client.read_file(client.upload("x", bytes(200_000)).root) == bytes(200_000), url)
+        with ghostnet.Client(node.dir) as owner:
+            owner.create_space("app")
+            with ghostnet.Client(url=node.api, token=owner.create_token("app", spaces=["app"])) as limited:
+                raises(ghostnet.Denied, limited.space().put, "key", "value")
+                with limited.space("app").hold("key", "value") as hold:
+                    hold.wait(0.01)
+                    owner.revoke_token("app")
+                    raises(ghostnet.Error, hold.wait, WAIT)
+        raises(ghostnet.Denied, ghostnet.Client(url=node.api, token="wrong").status)
+        raises(ghostnet.Invalid, ghostnet.Client(url=node.api, token="a\r\nb").status)
+        raises(ghostnet.Unavailable, ghostnet.Client(url=node.api_tls, token=token).status)
+        swarm.drain()
+
+
+def the_examples_of_the_guide_run():
+    guide = (SOURCE / "docs/guides/python.md").read_text(encoding="utf-8")
+    script = "\n".join(re.findall(r"^```python\n(.*?)^```", guide, re.S | re.M))
+    # A second subscriber saves the seconds for which `publish` would search for one.
+    with Swarm() as swarm, ghostnet.Client(swarm.start(2)[1].dir) as other, other.subscribe("news"):
+        os.symlink(swarm.nodes[0].dir, os.path.join(swarm.dir, "ghostnet"))
+        pathlib.Path(swarm.dir, "README.md").write_text("text")
+        done = subprocess.run([sys.executable, "-c", script], cwd=swarm.dir, capture_output=True, text=True, timeout=WAIT,
+                              env=dict(os.environ, XDG_DATA_HOME=swarm.dir, PYTHONPATH=str(PACKAGE)))
+        check(done.returncode == 0 and done.stdout.endswith("b'hello'\n"), done.stdout + done.stderr)
+
+
+def an_embedded_peer_opens_closes_and_survives_a_fork():
+    if not os.path.exists(os.environ["GHOSTNET_LIB"]):
+        return "SKIPPED: this build has no shared library"
+
+    async def reopen(folder):
+        async with aio.Peer(folder, listen="127.0.0.1:0") as peer:
+            return await peer.space("kept").get("key")
+
+    with Swarm() as swarm:
+        folder = os.path.join(swarm.dir, "peer")
+        raises(ghostnet.Invalid, ghostnet.Peer, folder, listen="127.0.0.1:0", options={"colour": "red"})
+        with ghostnet.Peer(folder, listen="127.0.0.1:0", options={"network": "team", "nat.mdns": False}) as peer:
+            check(peer.status().network == "team", "the options")
+            raises(ghostnet.Exists, ghostnet.Peer, folder, listen="127.0.0.1:0")
+            space = peer.create_space("kept")
+            if (child := os.fork()) == 0:
+                try:
+                    space.put("key", "from the child")
+                    peer.close()
+                finally:
+                    os._exit(0)
+            os.waitpid(child, 0)
+            check(space.get("key") == b"from the child", "the child uses the parent's peer")
+        check(asyncio.run(reopen(folder)) == b"from the child", "the data folder")
+
+
+def the_registry_examples_see_each_other_come_and_go():
+    if not os.path.exists(os.environ["GHOSTNET_LIB"]):
+        return "SKIPPED: this build has no shared library"
+    env = dict(os.environ, LISTEN="127.0.0.1:0", PYTHONPATH=str(PACKAGE))
+    commands = {"c": [BUILD / "registry"], "python": [sys.executable, SOURCE / "examples/registry/registry.py"]}
+    with Swarm() as swarm, ghostnet.Client(swarm.start(1)[0].dir) as node:
+        space, processes = node.create_space(), {}
+        logs = {name: pathlib.Path(swarm.dir, f"{name}.out") for name in commands}
+        try:
+            for name, command in commands.items():
+                with logs[name].open("w") as log:
+                    arguments = [f"{swarm.dir}/{name}", space.ticket("write"), name, f"{name}:80"]
+                    processes[name] = subprocess.Popen(command + arguments, stdout=log, env=env)
+            wait_for("both services", lambda: "python python:80" in logs["c"].read_text()
+                     and "c c:80" in logs["python"].read_text(), 30)
+            processes["c"].kill()
+            wait_for("the expiry", lambda: logs["python"].read_text().endswith("c is gone\n"), 30)
+        finally:
+            for process in processes.values():
+                process.kill()
+                process.wait()
+
+
+class Recorded(Exception):
+    pass
+
+
+def requests_of_all_methods():
+    """Calls every method of the client with all of its arguments, and returns the requests that it would send."""
+    samples = {"operations": [Put("a", "b", 1, 1), Delete("c", 1)], "progress": None, "kind": "space", "right": "read"}
+    requests = []
+
+    async def record(request):
+        requests.append(request)
+        raise Recorded
+
+    client = aio.Client("/nonexistent")
+    client._http.fetch = client._http.stream = record
+    for owner, blocking in ((client, ghostnet.Client), (client.space(), ghostnet.Space)):
+        for name, method in inspect.getmembers(owner, inspect.iscoroutinefunction):
+            if name.startswith("_") or name == "close":
+                continue
+            check(hasattr(blocking, name), f"the blocking {blocking.__name__} has no method {name}")
+            arguments = {p.name: samples.get(p.name, 1 if re.match("int|float|bool", p.annotation) else "x")
+                         for p in inspect.signature(method).parameters.values()}
+            raises(Recorded, asyncio.run, method(**arguments))
+    return requests
+
+
+def properties_of(api, schema):
+    """Returns the properties of an object schema, or of the items of an array schema."""
+    schema = schema.get("items", schema)
+    if "$ref" in schema:
+        schema = api["components"]["schemas"][schema["$ref"].rpartition("/")[2]]
+    return schema.get("properties", {})
+
+
+def check_request(api, request: _http.Request):
+    route = f"{request.method} {request.route}"
+    operation = api["paths"].get(request.route, {}).get(request.method.lower())
+    check(operation, f"the API has no route {route}")
+    unknown = {*request.query, *request.headers} - {p["name"] for p in operation.get("parameters", [])}
+    if isinstance(request.body, dict):
+        fields = properties_of(api, operation["requestBody"]["content"]["application/json"]["schema"])
+        unknown |= request.body.keys() - fields.keys()
+        for item in request.body.get("operations", []):
+            unknown |= item.keys() - properties_of(api, fields["operations"]).keys()
+    check(not unknown, f"{route} does not accept {unknown}")
+
+
+def the_package_matches_the_openapi_description():
+    with Swarm() as swarm:
+        api = swarm.start(1)[0].json("GET", "/openapi.json")
+    requests = requests_of_all_methods()
+    for request in requests:
+        check_request(api, request)
+    routes = {(method.upper(), path) for path, methods in api["paths"].items() for method in methods
+              if path.startswith("/v1/") and path.split("/")[2] in COVERED_AREAS}
+    missing = routes - {(request.method, request.route) for request in requests}
+    check(not missing, f"bindings/python/ghostnet/aio.py has no method for {missing}")
+
+    for model, (method, path, inner) in MODELS.items():
+        fields = {}
+        for status, response in api["paths"][path][method]["responses"].items():
+            for content in response.get("content", {}).values() if status.startswith("2") else ():
+                outer = properties_of(api, content.get("schema", {}))
+                fields |= properties_of(api, outer.get(inner, {})) if inner else outer
+        ours = {field.name for field in dataclasses.fields(model)}
+        difference = ours - fields.keys() if model in PARTIAL_MODELS else ours ^ fields.keys()
+        check(not difference, f"{model.__name__} in bindings/python/ghostnet/models.py differs from the API in {difference}")
+
+
+if SANITIZED:
+    print("SKIPPED: Python cannot load a sanitized library, and other tests cover the same routes under sanitizers")
+    sys.exit(77)
+main(keys_conditions_batches_and_watches_work, the_asyncio_client_moves_keys_files_and_messages,
+     tcp_and_https_require_a_token, the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
+     the_registry_examples_see_each_other_come_and_go, the_package_matches_the_openapi_description)
