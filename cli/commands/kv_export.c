@@ -1,6 +1,8 @@
 /* cli/commands/kv_export.c - prints the keys and values of a space in a form that `kv import` reads. */
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "cli/commands/kv_bulk.h"
 #include "cli/commands/kv_file.h"
 #include "cli/commands/value.h"
@@ -9,6 +11,7 @@ struct export
 {
     struct gn_cli *cli;
     struct gn_rpc_target space;
+    struct gn_rpc_target listing; /* The route that lists the keys. In a replicated space, it includes the values. */
     bool as_pairs;
     size_t printed;
 };
@@ -38,8 +41,21 @@ static int print_entry(const struct export *ex, const json_t *entry, struct gn_s
     return failed ? gn_cli_fail(GN_EXIT_FAILED, "kv export: out of memory") : GN_EXIT_DONE;
 }
 
-/* Reads the value of a listed key and prints both. Skips a key that was deleted after it was listed. */
-static int export_entry(struct export *ex, const json_t *entry)
+static int export_listed_value(struct export *ex, const json_t *entry)
+{
+    const struct gn_slice text = gn_slice_str(gn_cli_text(entry, "value_base64"));
+    uint8_t *value = malloc(text.len + 1U);
+    size_t len = 0;
+    const enum gn_err err = value ? gn_base64_decode(value, &len, text) : GN_E_NO_MEMORY;
+    const int code = err ? gn_cli_fail(GN_EXIT_FAILED, "kv export: cannot decode a value: %s", gn_err_text(err))
+                         : print_entry(ex, entry, gn_slice_of(value, len));
+    free(value);
+    ex->printed++;
+    return code;
+}
+
+/* Reads the value of one of the node's own keys and prints both. Skips a key that was deleted after it was listed. */
+static int export_own_key(struct export *ex, const json_t *entry)
 {
     struct gn_rpc_target target = ex->space;
     struct gn_rpc_response response;
@@ -58,7 +74,7 @@ static int export_entry(struct export *ex, const json_t *entry)
 /* Replaces `*page` with the next page of the listing. `*page` is NULL for the first page. */
 static int next_page(const struct export *ex, json_t **page, const char *prefix)
 {
-    struct gn_rpc_target target = ex->space;
+    struct gn_rpc_target target = ex->listing;
     const json_t *entries = json_object_get(*page, "entries");
     gn_rpc_target_query(&target, "prefix", gn_slice_str(prefix));
     gn_rpc_target_query(&target, "after",
@@ -76,11 +92,18 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
     if (format && !ex.as_pairs && strcmp(format, "jsonl") != 0)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --format '%.40s': expected jsonl or env", format);
     int code = target_of(cli, &ex.space, NULL);
+    if (code)
+        return code;
+    const char *space = strrchr(ex.space.text, '/') + 1;
+    const bool is_own = strcmp(space, "own") == 0;
+    gn_rpc_target_init(&ex.listing, is_own ? "/v1/kv/" : "/v1/spaces/");
+    gn_rpc_target_raw(&ex.listing, space);
+    gn_rpc_target_raw(&ex.listing, is_own ? "" : "/entries");
     for (bool more = true; more && !code; more = json_is_true(json_object_get(page, "more"))) {
         code = next_page(&ex, &page, prefix);
         const json_t *entries = json_object_get(page, "entries");
         for (size_t i = 0; i < json_array_size(entries) && !code; i++)
-            code = export_entry(&ex, json_array_get(entries, i));
+            code = (is_own ? export_own_key : export_listed_value)(&ex, json_array_get(entries, i));
         if (!code && gn_cli_end_line(cli)) {
             json_decref(page);
             return gn_cli_report_write_error(cli);

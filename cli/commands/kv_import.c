@@ -48,7 +48,7 @@ static int inspect_space(struct import *im)
                                     GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
     json_array_foreach(json_object_get(answer, "spaces"), i, space)
     {
-        if (strcmp(gn_cli_text(space, "id"), wanted) != 0 && strcmp(gn_cli_text(space, "name"), wanted) != 0)
+        if (strcmp(gn_cli_text(space, "id"), wanted) != 0)
             continue;
         im->is_replicated = true;
         im->limits = json_is_true(json_object_get(space, "sealed"))

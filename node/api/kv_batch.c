@@ -1,4 +1,4 @@
-/* node/api/kv_batch.c - passes a batch of writes to the replicated space that it is for. */
+/* node/api/kv_batch.c - passes requests for many keys to the replicated space that they are for. */
 #include "node/api/api.h"
 
 static void kv_batch(void *node, struct gn_api_call *call, const struct gn_api_kv_batch *req)
@@ -12,4 +12,9 @@ static void kv_batch(void *node, struct gn_api_call *call, const struct gn_api_k
         gn_spaces_write_batch(n->spaces, call, req);
 }
 
-const struct gn_api_ops gn_api_kv_batch_ops = {.kv_batch = kv_batch};
+static void kv_page(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    gn_spaces_read_page(((struct gn_node *)node)->spaces, call, req);
+}
+
+const struct gn_api_ops gn_api_kv_batch_ops = {.kv_batch = kv_batch, .kv_page = kv_page};

@@ -19,6 +19,7 @@
 #include "node/spaces/batch.h"
 #include "node/spaces/cipher.h"
 #include "node/spaces/members.h"
+#include "node/spaces/page.h"
 #include "node/spaces/push.h"
 #include "node/spaces/revoke.h"
 #include "node/spaces/store.h"
@@ -189,6 +190,17 @@ void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct 
     else
         gn_api_done(call, &(struct gn_api_kv_entries){.items = l.items, .len = len, .more = l.len > len});
     free(l.items);
+}
+
+void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    const struct space *sp = need_open_space(s, call, &req->space);
+    if (!sp)
+        return;
+    (void)gn_spaces_store_commit(s->store);
+    const enum gn_err err = gn_page_report(call, s->env.alloc, sp->replica, req);
+    if (err)
+        fail_call(s, call, err);
 }
 
 /* ---- Waiting until enough replicas have stored a write ---- */

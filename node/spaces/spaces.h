@@ -76,6 +76,9 @@ void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const 
 /* Lists up to req->limit keys that start with req->prefix and sort after req->after. Finishes `call` with a struct
  * gn_api_kv_entries. */
 void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req);
+/* Works like gn_spaces_list, but finishes `call` with a struct gn_api_kv_page, which includes the values. The page ends
+ * early if its values would exceed 1 MiB. */
+void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req);
 /* Reports each change to a key that starts with req->prefix as a struct gn_api_kv_change, until `call` is cancelled
  * or the space is closed. A zero req->space selects the node's own space. Fails with GN_E_STALE or GN_E_EXPIRED if
  * the watch cannot continue from its cursor, GN_E_UNSUPPORTED if a cursor is given for that space, or GN_E_LIMIT

@@ -1,4 +1,4 @@
-/* rpc/api/kv_batch.h - the request and result for writing several keys of a replicated space in one commit. */
+/* rpc/api/kv_batch.h - requests and results for writing and reading many keys of a replicated space at once. */
 #ifndef GN_RPC_API_KV_BATCH_H
 #define GN_RPC_API_KV_BATCH_H
 
@@ -26,6 +26,17 @@ struct gn_api_kv_batch_result {
     const uint64_t *versions; /* The new version for each operation, or 0 for the deletion of a missing key. */
     size_t len;
     uint32_t replicas; /* Number of nodes that have stored the entire batch. */
+};
+
+struct gn_api_kv_pair {
+    struct gn_slice key, value;
+    uint64_t version;
+    gn_wall_s expires;
+};
+struct gn_api_kv_page { /* The pairs are sorted bytewise by key. */
+    const struct gn_api_kv_pair *items;
+    size_t len;
+    bool more; /* More keys follow the last pair. */
 };
 
 #endif

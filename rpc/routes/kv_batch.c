@@ -1,4 +1,4 @@
-/* rpc/routes/kv_batch.c - the route that writes and deletes several keys of a space in one commit. */
+/* rpc/routes/kv_batch.c - the routes that write and read many keys of a replicated space in one request. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -6,6 +6,7 @@
 #include "rpc/api/kv_batch.h"
 #include "rpc/routes/common.h"
 
+#define PAGE_MAX 1000U
 #define NO_VERSION UINT64_MAX /* A JSON integer cannot have this value. */
 
 /* An operation as the client sends it. The slice of an absent field has a NULL pointer. */
@@ -80,9 +81,40 @@ static void begin_batch(struct gn_rpc_task *t, void *request)
     free(items);
 }
 
+static json_t *write_base64(const void *member)
+{
+    const struct gn_slice *value = member;
+    char *text = malloc(GN_BASE64_SIZE(value->len));
+    if (!text)
+        return NULL;
+    gn_base64_encode(text, *value);
+    json_t *string = json_string_nocheck(text);
+    free(text);
+    return string;
+}
+
+static const char *check_page_limit(const void *member)
+{
+    const size_t *limit = member;
+    return *limit >= 1 && *limit <= PAGE_MAX ? NULL : "invalid query parameter \"limit\": expected 1 to 1000";
+}
+
+static GN_JSON_TABLE(page_request_json, struct gn_api_kv_list, NULL, GN_FIELD(space, GN_IN_PATH),
+                     GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(after, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(limit, GN_IN_QUERY, .default_number = PAGE_MAX, .check = check_page_limit));
+
+static GN_JSON_TABLE(pair_json, struct gn_api_kv_pair, NULL, GN_FIELD(key),
+                     GN_FIELD_AS("value_base64", value, .write = write_base64), GN_FIELD(version), GN_FIELD(expires));
+
+static GN_JSON_TABLE(page_json, struct gn_api_kv_page, NULL, GN_FIELD_LIST("entries", items, len, pair_json),
+                     GN_FIELD(more));
+
 const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
     {GN_HTTP_POST, "/v1/kv/{space}", "Write and delete several keys in one commit, all or nothing",
      .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_batch), .request = batch_json,
      .json_max = GN_API_KV_BATCH_BYTES, .response = batch_result_json, .begin = begin_batch},
+    {GN_HTTP_GET, "/v1/spaces/{space}/entries", "List the keys of a replicated space with their values",
+     .right = GN_RPC_RIGHT_SPACE_READ, GN_RPC_PLAIN(kv_page, page_request_json, page_json)},
     {.pattern = NULL},
 };

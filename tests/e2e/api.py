@@ -108,6 +108,7 @@ def ask_about_spaces(api):
     space = api.ask("POST", "/v1/spaces", {})["id"]
     check(space in [x["id"] for x in api.ask("GET", "/v1/spaces")["spaces"]], "it is not listed")
     check(len(api.ask("POST", "/v1/kv/{space}", {"operations": [{"key": "a", "value": "1"}]}, space=space)["versions"]) == 1, "one version")
+    check(api.ask("GET", "/v1/spaces/{space}/entries", space=space)["entries"][0]["value_base64"] == "MQ==", "another value")
     ticket = api.ask("POST", "/v1/spaces/{space}/tickets", {"right": "write", "name": "a friend"}, space=space)
     check(ticket["writer"] in [w["id"] for w in api.ask("GET", "/v1/spaces/{space}/writers", space=space)["writers"]],
           "the friend may not write")

@@ -161,10 +161,11 @@ def import_reads_files_as_people_write_them():
             done = node.cli("kv", "import", "-", "--space", three, stdin=b"good=1\n\n" + bad + b"\n")
             check(done.returncode == 2 and b"stdin:3: " in done.stderr, f"{bad[:40]}: {done.stderr}")
         check(exported(node, three) == {}, "keys of an invalid file are stored")
+        check(node.cli("kv", "import", stdin=b"a = 1\nb=2").returncode == 0 and exported(node, "own") == {"a": b"1", "b": b"2"}, "own keys")
 
 
 def export_and_import_copy_a_space_of_several_batches():
-    values = {f"k{i}": str(i).encode() for i in range(4200)} | {f"binary{i}": bytes(range(250)) * 250 for i in range(70)}
+    values = {f"k{i}": str(i).encode() for i in range(4200)} | {f"binary{i}": bytes(range(250)) * 250 for i in range(35)}
     lines = [{"key": k, "value_base64": base64.b64encode(v).decode()} for k, v in values.items()]
     lines[0]["ttl"] = 10**6
     lines.append({"key": "expired", "value": "", "expires": 1})

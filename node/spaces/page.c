@@ -1,0 +1,56 @@
+/* node/spaces/page.c - collects one page of keys and values. */
+#include "node/spaces/page.h"
+
+#include "base/os_clock.h"
+#include "base/utf8.h"
+
+#define VALUES_MAX 1048576U
+
+struct collector {
+    struct gn_replica *replica;
+    gn_wall_s wall;
+    struct gn_api_kv_pair *items;
+    size_t limit;
+    struct gn_api_kv_page page;
+    struct gn_writer values; /* The values are copied, because each decryption reuses the same buffer. */
+    enum gn_err err;
+};
+
+/* Adds the same keys that a listing shows. */
+static bool collect_pair(void *data, const struct gn_space_entry *row)
+{
+    struct collector *c = data;
+    struct gn_kv_entry e;
+    const enum gn_err err = gn_replica_read(c->replica, &e, row);
+    if (err == GN_E_CORRUPT)
+        c->err = err;
+    if (err || !gn_kv_entry_is_live(&e, c->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
+        return !c->err;
+    c->page.more = c->page.len == c->limit || c->values.len + e.value.len > VALUES_MAX;
+    if (c->page.more)
+        return false;
+    c->items[c->page.len++] = (struct gn_api_kv_pair){.key = row->key,
+                                                      .value = gn_slice_of(c->values.data + c->values.len, e.value.len),
+                                                      .version = e.version,
+                                                      .expires = e.expires};
+    gn_writer_bytes(&c->values, e.value.data, e.value.len);
+    return true;
+}
+
+enum gn_err gn_page_report(struct gn_api_call *call, const struct gn_alloc *alloc, struct gn_replica *replica,
+                           const struct gn_api_kv_list *req)
+{
+    struct collector c = {.replica = replica, .wall = gn_os_clock_wall(), .limit = req->limit};
+    c.items = gn_alloc_zeroed(alloc, 1, req->limit * sizeof *c.items + VALUES_MAX);
+    if (!c.items)
+        return GN_E_NO_MEMORY;
+    c.page.items = c.items;
+    gn_writer_init(&c.values, (uint8_t *)(c.items + req->limit), VALUES_MAX);
+    enum gn_err err = gn_replica_list(replica, req->prefix, req->after, collect_pair, &c);
+    if (!err)
+        err = c.err;
+    if (!err)
+        gn_api_done(call, &c.page);
+    gn_alloc_free(alloc, c.items);
+    return err;
+}

@@ -1,0 +1,14 @@
+/* node/spaces/page.h - reads consecutive keys of a replica together with their values. */
+#ifndef GN_NODE_SPACES_PAGE_H
+#define GN_NODE_SPACES_PAGE_H
+
+#include "node/spaces/store.h"
+#include "rpc/api/call.h"
+#include "rpc/api/kv_batch.h"
+
+/* Finishes `call` with a struct gn_api_kv_page of at most req->limit keys and 1 MiB of values. After an error, returns
+ * the error of the store or GN_E_NO_MEMORY, and does not finish the call. */
+GN_MUST_CHECK enum gn_err gn_page_report(struct gn_api_call *call, const struct gn_alloc *alloc,
+                                         struct gn_replica *replica, const struct gn_api_kv_list *req);
+
+#endif
