@@ -10,12 +10,12 @@
 #include "node/spaces/cipher.h"
 #include "overlay/sodium_crypto.h"
 #include "overlay/spaces/validate.h"
-#include "storage/store/commit_pace.h"
 
 #define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
-/* No pause follows a commit that took at most this long. Writes that arrive during a commit still share the next one.
- */
+/* A commit blocks the event loop. If it takes longer than QUICK_COMMIT, the next commit waits for the excess time, so
+ * that a slow disk leaves time for other work. Writes that arrive during a commit share the next one. */
 #define QUICK_COMMIT GN_MS(5)
+#define PAUSE_MAX GN_MS(50)
 #define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
 #define REPAIR_COST 16U    /* An entry that must be repaired uses this much of CHECK_BUDGET. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
@@ -116,7 +116,7 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
     enum gn_err err = gn_lmdb_space_commit(s->db);
     decide_batch(s, err);
     const gn_time_us ended = gn_os_clock_now();
-    s->commit_after = ended - began > QUICK_COMMIT ? gn_commit_pace_next(began, ended) : ended;
+    s->commit_after = ended + gn_time_min(gn_time_sub(ended - began, QUICK_COMMIT), PAUSE_MAX);
     arm_commit(s, true); /* The alarm's callback notifies the waiters. */
     GN_CHECK(gn_list_is_empty(&s->waiting) && !gn_lmdb_space_in_batch(s->db));
     return err;

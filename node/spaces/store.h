@@ -1,7 +1,7 @@
 /* node/spaces/store.h - the replicas on this node's disk. Every entry enters a replica through this module.
  *
  * Writes are collected in a batch that is committed shortly afterwards. If a caller is waiting, the commit is
- * immediate, or follows the pace in storage/store/commit_pace.h if commits are slow. If any write fails, the entire
+ * immediate unless the disk is slow. If any write fails, the entire
  * batch is rolled back and its waiters receive the error.
  *
  * The entries of a sealed space stay encrypted when they are sent, compared and stored. Only the name index, which
