@@ -68,10 +68,10 @@ static const char *read_permissions(const struct gn_rpc_task *t, struct gn_id sp
         return "the lists of spaces and topics are empty. Omit them to create a token that can read everything";
     if (!restricted && !req->read_only)
         return "a token must be read-only, or restricted to at least one space or topic";
-    for (size_t i = 0; i < req->topics_len; i++)
+    for (size_t i = 0; req->topics && i < req->topics_len; i++)
         if (req->topics[i].len == 0 || req->topics[i].len > GN_API_TOPIC_MAX)
             return "invalid topic name: expected 1 to 255 bytes of UTF-8";
-    for (size_t i = 0; i < req->spaces_len; i++) {
+    for (size_t i = 0; req->spaces && i < req->spaces_len; i++) {
         if (gn_rpc_request_space(t, &spaces[i], req->spaces[i]))
             continue;
         (void)snprintf(why, GN_API_DETAIL_MAX, "unknown space '%.60s': expected an id, a local name or 'own'",
