@@ -210,6 +210,7 @@ const char *gn_overlay_why(enum gn_query_why why)
 }
 
 #define BOOK_CONTACTS_MAX 65536U
+#define TUNING_K_MAX 20U /* The k of the Kademlia paper. Buckets and replies keep their sizes. */
 #define REFRESH_LEAST_S 60U
 
 _Static_assert(GN_OVERLAY_TABLE_BYTES == GN_TABLE_SAVE_BYTES, "the public size is that of the snapshot");
@@ -320,7 +321,7 @@ static void init_kad(struct gn_kad *k, struct gn_overlay_own *own, const struct 
     k->tuning = config->tuning;
     k->tuning.refresh_s = k->tuning.refresh_s ? k->tuning.refresh_s : GN_TABLE_REFRESH_S;
     k->tuning.refresh_s = k->tuning.refresh_s < REFRESH_LEAST_S ? REFRESH_LEAST_S : k->tuning.refresh_s;
-    GN_CHECK(k->tuning.k <= GN_KAD_K && k->tuning.replicas <= GN_KAD_K && k->tuning.alpha <= GN_KAD_K);
+    GN_CHECK(k->tuning.k <= TUNING_K_MAX && k->tuning.replicas <= TUNING_K_MAX && k->tuning.alpha <= GN_KAD_K);
     GN_CHECK(k->tuning.timeout_us <= GN_TUNING_TIMEOUT_MAX);
     k->lookups_max = config->lookups_max ? config->lookups_max : GN_OPS_MAX;
     gn_rng_bytes(env->rng, hash_key, sizeof hash_key);

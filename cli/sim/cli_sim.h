@@ -5,6 +5,7 @@
  *
  *   common.c        options, interrupts and violations
  *   output.c        output files that are replaced atomically
+ *   settings.c      the option --set
  *   scenario.c      loads scenarios; `sim list` and `sim show`
  *   plan.c          reads and writes plan files
  *   digest.c        writes digest files (--ladder)
@@ -17,6 +18,7 @@
  *   gossip.c, spaces.c, traversal.c   the scenarios for topics, spaces and NAT traversal
  *   scenario_run.c  `sim run`
  *   replay.c, shrink.c, diff.c, sweep.c, merge.c, fork.c, compare.c   the commands with those names
+ *   plot.c, vary.c  the report, CSV file and values of a sweep over one setting
  *   commands.c      the command table and help texts
  */
 #ifndef GN_CLI_SIM_CLI_SIM_H
@@ -174,9 +176,41 @@ const char *gn_cli_sim_unmet_demand(const json_t *doc);
 /* Prints a table with a header and one row per result. */
 void gn_cli_sim_print_results(const json_t *docs);
 
-/* ---- gossip.c ---- */
+/* Runs a sweep for one value of a setting, appends the results to `docs`, and returns the exit code. A `point` other
+ * than 0 becomes part of the names of plan files. */
+int gn_cli_sim_sweep_point(struct gn_cli *cli, unsigned point, json_t *docs);
+/* Implements `sim sweep` without a list of values, --csv or --report. Returns the exit code. */
+int gn_cli_sim_sweep_seeds(struct gn_cli *cli);
+
+/* ---- plot.c ---- */
+
+#define GN_CLI_SIM_POINTS_MAX 32U
+struct gn_cli_sim_point {
+    const char *value; /* The value of the setting. */
+    json_t *docs;      /* The results of the seeds, or NULL if none was run. */
+};
+struct gn_cli_sim_series {
+    const char *name; /* The name of the setting. */
+    struct gn_cli_sim_point points[GN_CLI_SIM_POINTS_MAX];
+    size_t len;
+};
+/* Returns true if any run of the series has measured the metric `f`. */
+bool gn_cli_sim_series_has(const struct gn_cli_sim_series *s, const struct gn_cli_sim_figure *f);
+/* Writes the HTML report of a sweep. The caller checks `file` for errors. */
+void gn_cli_sim_write_plot(FILE *file, const struct gn_cli *cli, const struct gn_cli_sim_series *s);
+
+/* ---- settings.c ---- */
 
 struct gn_gtrial_scenario;
+/* Stores the arguments of all --set options in `out`, and returns their number. */
+size_t gn_cli_sim_changes(const struct gn_cli *cli, const char *out[GN_CLI_GIVEN_MAX]);
+/* Adds the field "set" to the JSON result of a run, if --set was given. */
+void gn_cli_sim_add_changes(json_t *document, const struct gn_cli *cli);
+/* Applies --set to a topic scenario. Returns -1 on success, or prints an error and returns the exit code. */
+int gn_cli_sim_change_topic(const struct gn_cli *cli, struct gn_gtrial_scenario *s);
+
+/* ---- gossip.c ---- */
+
 /* Implements `sim run` for a topic scenario. Returns the exit code. */
 int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scenario);
 
@@ -202,9 +236,9 @@ struct gn_cli_sim_input {
 /* Returns true for the topic, space and NAT traversal scenarios, which have their own models and no settings or
  * plans. */
 bool gn_cli_sim_is_standalone(const char *name);
-/* Loads a built-in scenario or an .ini file. Returns -1 on success, or prints an error and returns the exit code.
- * Call gn_cli_sim_free_input in either case. */
-int gn_cli_sim_load_scenario(struct gn_cli_sim_input *in, const char *name);
+/* Loads a built-in scenario or an .ini file, and applies --set. Returns -1 on success, or prints an error and returns
+ * the exit code. Call gn_cli_sim_free_input in either case. */
+int gn_cli_sim_load_scenario(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *name);
 void gn_cli_sim_free_input(struct gn_cli_sim_input *in);
 /* Loads a latency table. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path);

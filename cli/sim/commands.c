@@ -1,7 +1,13 @@
 /* cli/sim/commands.c - the table of `ghostnet sim` commands, with their options and help texts. */
 #include "cli/sim/cli_sim.h"
 
+static const struct gn_cli_option show_options[] = {
+    {"set", 0, "NAME=VALUE", "change a setting, such as network.loss=1%; repeat the option for more settings"},
+    {0},
+};
+
 static const struct gn_cli_option sim_options[] = {
+    {"set", 0, "NAME=VALUE", "change a setting, such as network.loss=1%; repeat the option for more settings"},
     {"fidelity", 0, "LEVEL",
      "model (default), sealed (real encryption and signatures) or quic (also real QUIC streams)"},
     {"nodes", 0, "N", "number of nodes, 20 to 1048576 (default: set by the scenario)"},
@@ -62,6 +68,9 @@ static const struct gn_cli_option diff_options[] = {
 };
 
 static const struct gn_cli_option sweep_options[] = {
+    {"set", 0, "NAME=A,B,C", "run the seeds with each value of a setting, such as churn.rate=5%/h,20%/h"},
+    {"csv", 0, "FILE", "write the metrics of each run to this CSV file"},
+    {"report", 0, "FILE", "write an HTML page that plots each metric against the values of --set"},
     {"fidelity", 0, "LEVEL", "model (default), sealed or quic; see `sim run`"},
     {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
     {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
@@ -74,6 +83,7 @@ static const struct gn_cli_option sweep_options[] = {
 };
 
 static const struct gn_cli_option compare_options[] = {
+    {"set", 0, "NAME=VALUE", "change a setting in both scenarios, such as network.loss=1%"},
     {"fidelity", 0, "LEVEL", "model (default), sealed or quic; see `sim run`"},
     {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
     {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
@@ -122,7 +132,9 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "Runs the seeds in parallel processes, and prints the outcome, trace hash and main metrics of each seed. If a "
      "seed\n"
      "fails or crashes, its plan is saved as SCENARIO-SEED.plan in the --plans folder, and the exit code is 1.\n"
-     "Ctrl-C stops the runs and prints the results so far.",
+     "One --set option can list up to 32 values. The seeds then run with each value, and the plans of the Nth value "
+     "are\n"
+     "named SCENARIO-N-SEED.plan. Ctrl-C stops the runs and prints the results so far.",
      sweep_options, 1, 1, gn_cli_sim_sweep},
     {"sim compare", "A B", "compare two scenarios or two sets of results",
      "A and B are two scenarios, which are run with the same seeds, or two files with the output of `sim sweep "
@@ -146,6 +158,6 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
     {"sim show", "SCENARIO|FILE.ini", "print a scenario in .ini format",
      "Prints the settings of a scenario. Settings that are not printed are off or have their defaults. To write your\n"
      "own scenario, run `ghostnet sim show churn > mine.ini`, edit the file, and run `ghostnet sim run mine.ini`.",
-     NULL, 1, 1, gn_cli_sim_show},
+     show_options, 1, 1, gn_cli_sim_show},
     {0},
 };

@@ -53,7 +53,7 @@ static void print_report(const struct gn_gtrial_report *r, double wall)
 
 /* Prints the result as JSON. It includes the fields that all scenarios share, so the lookup fields are present but
  * zero. */
-static int print_json(const struct gn_gtrial_report *r, double wall)
+static int print_json(const struct gn_cli *cli, const struct gn_gtrial_report *r, double wall)
 {
     char hash[17];
     (void)snprintf(hash, sizeof hash, "%016" PRIx64, r->trace_hash);
@@ -72,6 +72,7 @@ static int print_json(const struct gn_gtrial_report *r, double wall)
                              (double)r->neighbours_milli / 1e3, "searches", (json_int_t)r->searches, "banned",
                              (json_int_t)r->banned);
     const bool whole = doc && more && json_object_update(doc, more) == 0;
+    gn_cli_sim_add_changes(doc, cli);
     int code = gn_cli_sim_put_json(whole ? doc : NULL);
     json_decref(doc);
     json_decref(more);
@@ -103,11 +104,13 @@ static enum gn_err run_gossip_trial(struct gn_gtrial *t, const struct gn_gtrial_
 
 int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scenario)
 {
-    struct gn_gtrial_options options = {.scenario = scenario};
+    struct gn_gtrial_scenario changed = *scenario;
+    struct gn_gtrial_options options = {.scenario = &changed};
     struct gn_gtrial_report report;
     struct gn_gtrial *t = NULL;
     bool interrupted = false;
     int code = parse_options(cli, &options);
+    code = code < 0 ? gn_cli_sim_change_topic(cli, &changed) : code;
     if (code >= 0)
         return code;
     gn_time_us began = gn_os_clock_now();
@@ -123,7 +126,7 @@ int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scena
     gn_gtrial_free(t);
     double wall = (double)(gn_os_clock_now() - began + 1U) / 1e6;
     if (cli->json)
-        code = print_json(&report, wall);
+        code = print_json(cli, &report, wall);
     else
         print_report(&report, wall);
     gn_cli_sim_print_violations(&report.claims);

@@ -39,7 +39,7 @@ static json_t *sort_results(const json_t *docs)
 }
 
 /* Results belong to the same sweep only if all these fields are equal. */
-static const char *const settings[] = {"scenario", "build", "nodes", "duration_s", "warm", "warm_up_s"};
+static const char *const settings[] = {"scenario", "build", "nodes", "duration_s", "warm", "warm_up_s", "set"};
 
 static const char *first_difference(const json_t *a, const json_t *b)
 {

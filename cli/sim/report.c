@@ -9,7 +9,7 @@
 #include "base/os_file.h"
 #include "base/units.h"
 #include "rpc/json/json.h"
-#include "sim/scenario/scenario.h"
+#include "sim/scenario/parse.h"
 
 #define BASELINE_BYTES_MAX ((size_t)64 << 20U)
 
@@ -105,7 +105,7 @@ int gn_cli_sim_report_open(struct gn_cli_sim_report *r, const struct gn_cli *cli
 /* Returns true for the options, other than --nodes, --seed and --duration, that affect the result of a run. */
 static bool changes_a_run(const char *option)
 {
-    static const char *const names[] = {"warm", "latency", "fidelity", "memory"};
+    static const char *const names[] = {"warm", "latency", "fidelity", "memory", "set"};
     bool found = false;
 
     for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
@@ -134,11 +134,26 @@ static void show_repeat_command(char *out, size_t cap, const struct gn_cli *cli,
     for (size_t i = 0; i < cli->given_len && n > 0 && (size_t)n < cap; i++) {
         const char *value = cli->given[i].value;
         if (changes_a_run(cli->given[i].option->name)) {
-            int more = snprintf(out + n, cap - (size_t)n, " --%s%s%s", cli->given[i].option->name, value ? " " : "",
-                                value ? value : "");
+            int more = snprintf(out + n, cap - (size_t)n, value && strchr(value, ' ') ? " --%s%s'%s'" : " --%s%s%s",
+                                cli->given[i].option->name, value ? " " : "", value ? value : "");
             n = more < 0 ? more : n + more;
         }
     }
+}
+
+/* Returns the settings of the run as the text of a scenario file, or JSON null for a replay. */
+static json_t *settings_json(const struct gn_sim_options *options, const struct gn_sim_report *r)
+{
+    char text[GN_SCENARIO_TEXT_MAX];
+
+    if (options->plan) {
+        return json_null();
+    }
+    struct gn_scenario ran = *options->scenario;
+    ran.nodes = r->nodes;
+    ran.duration = r->duration_us;
+    (void)gn_scenario_print(text, sizeof text, &ran);
+    return gn_json_text(text);
 }
 
 /* Returns a new JSON object with the fields of the --json output plus a "report" field. */
@@ -146,8 +161,8 @@ static json_t *make_document(const struct gn_cli_sim_report *r, const struct gn_
                              const struct gn_sim_options *options, const struct gn_cli_sim_outcome *outcome,
                              const json_t *document)
 {
-    const struct gn_scenario *scenario =
-        options->scenario ? options->scenario : gn_scenario_find(outcome->report.scenario);
+    /* A plan names its scenario, but the plan's settings may differ from the built-in scenario of that name. */
+    const char *about = options->plan ? "a replay of a recorded plan" : options->scenario->line;
     char command[2U * PATH_MAX + 128U];
     const char *ended = outcome->interrupted ? "interrupted" : outcome->err != GN_OK ? gn_err_text(outcome->err) : NULL;
     json_t *report = gn_cli_sim_report_json(r->recorder, outcome->report.virtual_us);
@@ -155,7 +170,8 @@ static json_t *make_document(const struct gn_cli_sim_report *r, const struct gn_
     struct gn_json whole = {.object = json_copy((json_t *)(uintptr_t)document)};
 
     show_repeat_command(command, sizeof command, cli, options, outcome);
-    (void)json_object_set_new(report, "about", gn_json_text(scenario ? scenario->line : NULL));
+    (void)json_object_set_new(report, "about", gn_json_text(about));
+    (void)json_object_set_new(report, "settings", settings_json(options, &outcome->report));
     (void)json_object_set_new(report, "command", gn_json_text(command));
     (void)json_object_set_new(report, "version", gn_json_text("ghostnet " GN_VERSION));
     (void)json_object_set_new(report, "ended_early", gn_json_text(ended));

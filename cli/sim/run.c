@@ -115,6 +115,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     gn_sim_free(s);
     gn_cli_sim_threads_free(threads);
     json_t *document = gn_cli_sim_figures_json(out);
+    gn_cli_sim_add_changes(document, cli);
     if (cli->json) {
         code = gn_cli_sim_put_json(document);
     } else {

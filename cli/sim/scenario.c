@@ -1,4 +1,5 @@
 /* cli/sim/scenario.c - loads scenarios and the files that they refer to, and implements `sim list` and `sim show`. */
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,8 +53,7 @@ static int load_trace(struct gn_churn_trace *out, const char *path)
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, TRACE_MAX);
 
     if (err != GN_OK) {
-        return fail_unreadable(path, err,
-                               "Expected lines with a time in seconds, a node number, and up, new, crash or leave");
+        return fail_unreadable(path, err, "Expected a table of events or sessions, or an AVT file");
     }
     err = gn_churn_trace_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
@@ -97,9 +97,61 @@ static int no_scenario(const char *name)
                        "unknown scenario '%.40s': expected a name from 'ghostnet sim list' or an .ini file", name);
 }
 
-static int load_file(struct gn_cli_sim_input *in, const char *path)
+/* Starts the trace at `trace_from`, and gives the scenario enough nodes for the trace unless their number was set. */
+static int fit_trace(const struct gn_cli *cli, struct gn_cli_sim_input *in, bool has_nodes)
 {
+    struct gn_scenario *s = &in->scenario;
+    struct gn_churn_trace *t = &in->trace;
+    uint64_t nodes = has_nodes || (t->numbered && s->nodes > t->places) ? s->nodes
+                     : t->places > GN_SIM_NODES_MIN                     ? t->places
+                                                                        : GN_SIM_NODES_MIN;
+
+    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_WORLD_PLACES_MAX)) {
+        return GN_EXIT_USAGE;
+    }
+    if (nodes < t->places) {
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "the trace %s needs %" PRIu32 " nodes, but the run has %" PRIu64
+                           ". Omit the number of nodes to take it from the trace",
+                           s->trace_file, t->places, nodes);
+    }
+    if (s->trace_from > 0 && (t->len == 0 || t->steps[t->len - 1U].at < s->trace_from)) {
+        return gn_cli_fail(GN_EXIT_USAGE, "[churn] trace_from is after the last event of the trace %s", s->trace_file);
+    }
+    s->nodes = (uint32_t)nodes;
+    gn_churn_trace_skip(t, s->trace_from);
+    return -1;
+}
+
+static int check_sites(const struct gn_cli_sim_input *in)
+{
+    for (size_t i = 0; in->matrix.spots > 0 && i < GN_REGIONS_MAX; i++) {
+        uint32_t region = in->scenario.net.regions[i];
+        if (gn_regions_is_set(region) && gn_regions_city(region) >= in->matrix.spots) {
+            return gn_cli_fail(GN_EXIT_FAILED, "[regions] places lists site%" PRIu32 ", but %s has %" PRIu32 " rows",
+                               gn_regions_city(region) + 1U, in->scenario.latency_file, in->matrix.spots);
+        }
+    }
+    return -1;
+}
+
+static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *path, struct gn_slice text)
+{
+    const char *list[GN_CLI_GIVEN_MAX];
+    struct gn_scenario_changes changes = {.list = list, .len = gn_cli_sim_changes(cli, list)};
     struct gn_text_error e = {0};
+
+    if (gn_scenario_parse_changed(&in->scenario, &e, text, &changes) != GN_OK) {
+        return changes.failed ? gn_cli_fail(GN_EXIT_USAGE, "%s with --set: %s", path, e.why)
+                              : fail_scenario_text(path, &e);
+    }
+    int code = load_named(in, path);
+    code = code < 0 ? check_sites(in) : code;
+    return code < 0 && in->scenario.trace_file[0] != '\0' ? fit_trace(cli, in, changes.has_nodes) : code;
+}
+
+static int load_file(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *path)
+{
     uint8_t *text = NULL;
     size_t len = 0;
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_SCENARIO_TEXT_MAX);
@@ -107,9 +159,9 @@ static int load_file(struct gn_cli_sim_input *in, const char *path)
     if (err != GN_OK) {
         return fail_unreadable(path, err, "`sim show churn` prints an example scenario");
     }
-    err = gn_scenario_parse(&in->scenario, &e, gn_slice_of(text, len));
+    int code = load_text(cli, in, path, gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
-    return err == GN_OK ? load_named(in, path) : fail_scenario_text(path, &e);
+    return code;
 }
 
 bool gn_cli_sim_is_standalone(const char *name)
@@ -117,17 +169,22 @@ bool gn_cli_sim_is_standalone(const char *name)
     return gn_gtrial_find(name) || strcmp(name, GN_KTRIAL_NAME) == 0 || strcmp(name, GN_RTRIAL_NAME) == 0;
 }
 
-int gn_cli_sim_load_scenario(struct gn_cli_sim_input *in, const char *name)
+int gn_cli_sim_load_scenario(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *name)
 {
     const struct gn_scenario *s = gn_scenario_find(name);
     size_t len = strlen(name);
 
     *in = (struct gn_cli_sim_input){0};
+    if (s && gn_cli_value(cli, "set")) {
+        char text[GN_SCENARIO_NAME_MAX + 32U];
+        (void)snprintf(text, sizeof text, "[scenario]\nlike = %s\n", s->name);
+        return load_text(cli, in, name, gn_slice_str(text));
+    }
     if (s) {
         in->scenario = *s;
         return -1;
     }
-    return len > 4 && strcmp(name + len - 4U, ".ini") == 0 ? load_file(in, name) : no_scenario(name);
+    return len > 4 && strcmp(name + len - 4U, ".ini") == 0 ? load_file(cli, in, name) : no_scenario(name);
 }
 
 void gn_cli_sim_free_input(struct gn_cli_sim_input *in)
@@ -181,10 +238,10 @@ int gn_cli_sim_show(struct gn_cli *cli)
 
     if (gn_cli_sim_is_standalone(cli->args[0])) {
         return gn_cli_fail(GN_EXIT_USAGE,
-                           "%s has no settings to show. `sim run %s` accepts --nodes, --duration and --seed",
-                           cli->args[0], cli->args[0]);
+                           "%s has no settings to show. `sim run %s` accepts --nodes, --duration%s and --seed",
+                           cli->args[0], cli->args[0], gn_gtrial_find(cli->args[0]) ? ", --set" : "");
     }
-    int code = gn_cli_sim_load_scenario(&in, cli->args[0]);
+    int code = gn_cli_sim_load_scenario(cli, &in, cli->args[0]);
 
     gn_cli_sim_free_input(&in);
     if (code >= 0) {

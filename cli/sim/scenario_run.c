@@ -37,7 +37,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
     const char *duration = gn_cli_value(cli, "duration");
     uint64_t nodes = 0;
 
-    int code = gn_cli_sim_load_scenario(in, cli->args[0]);
+    int code = gn_cli_sim_load_scenario(cli, in, cli->args[0]);
     if (code >= 0) {
         return code;
     }
@@ -57,6 +57,45 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
     }
     int refused = parse_fidelity(cli, &in->scenario);
     return refused >= 0 ? refused : gn_cli_sim_parse_limits(cli, &o->memory_max) ? -1 : GN_EXIT_USAGE;
+}
+
+/* ---- Notes before a run ---- */
+
+#define SLOW_JOIN_NODES 20000U
+#define JOIN_MS_PER_NODE 6U /* The processor time that one node's join takes, measured with 100,000 nodes. */
+
+static void describe_trace(const struct gn_cli *cli, const struct gn_sim_options *o, const struct gn_plan_head *head)
+{
+    const struct gn_churn_trace *t = o->trace;
+    uint32_t online = head->nodes;
+    size_t used = 0;
+
+    for (uint32_t i = 0; i < t->places; i++) {
+        online -= t->absent[i];
+    }
+    while (used < t->len && t->steps[used].at < head->work_end - head->begin) {
+        used++;
+    }
+    gn_cli_say(cli, "trace: %u of %u nodes are online at the start, and %zu of %zu events are within the duration",
+               online, head->nodes, used, t->len);
+}
+
+static void print_notes(const struct gn_cli *cli, const struct gn_sim_options *o)
+{
+    struct gn_plan_head head;
+
+    if (gn_sim_head(&head, o) != GN_OK || gn_cli_value(cli, "only-plan")) {
+        return;
+    }
+    if (o->trace) {
+        describe_trace(cli, o, &head);
+    }
+    if (!o->warm && head.nodes >= SLOW_JOIN_NODES) {
+        gn_cli_say(cli,
+                   "joining %u nodes one by one takes roughly %u minutes of processor time before the measurement "
+                   "starts. Use --warm to start with full routing tables instead",
+                   head.nodes, head.nodes * JOIN_MS_PER_NODE / 60000U);
+    }
 }
 
 /* ---- Running ---- */
@@ -123,6 +162,9 @@ int gn_cli_sim_run(struct gn_cli *cli)
     if (gossip) {
         return gn_cli_sim_gossip(cli, gossip);
     }
+    if (gn_cli_value(cli, "set") && gn_cli_sim_is_standalone(cli->args[0])) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--set does not apply to %s, which has no settings", cli->args[0]);
+    }
     if (strcmp(cli->args[0], GN_KTRIAL_NAME) == 0) {
         return gn_cli_sim_kv(cli);
     }
@@ -132,6 +174,7 @@ int gn_cli_sim_run(struct gn_cli *cli)
     int code = parse_options(cli, &options, &in);
 
     if (code < 0) {
+        print_notes(cli, &options);
         code = run_file(cli, &options);
     }
     gn_cli_sim_free_input(&in);

@@ -15,7 +15,7 @@
 
 #define SEEDS_MAX 1000000U
 #define POLL_EVERY GN_MS(200) /* Interval for checking whether Ctrl-C was pressed. */
-#define ARGS_MAX 24U
+#define ARGS_MAX (2U * GN_CLI_GIVEN_MAX + 20U)
 #define FAILED_SHOWN 20U
 #define RANGES_MAX 10000U /* Maximum number of results kept for the summary at the end. */
 
@@ -30,6 +30,7 @@ struct result {
 struct sweep {
     const struct gn_cli *cli;
     const char *scenario, *folder;
+    char plan_name[GN_SCENARIO_NAME_MAX + 16U]; /* The start of the names of plan files. */
     uint64_t first, seeds;
     struct result *results;
     uint64_t started, shown;
@@ -45,9 +46,18 @@ struct sweep {
 
 static void plan_path(const struct sweep *w, char path[PATH_MAX], uint64_t seed)
 {
-    const char *slash = strrchr(w->scenario, '/');
+    (void)snprintf(path, PATH_MAX, "%s/%s-%" PRIu64 ".plan", w->folder, w->plan_name, seed);
+}
 
-    (void)snprintf(path, PATH_MAX, "%s/%s-%" PRIu64 ".plan", w->folder, slash ? slash + 1 : w->scenario, seed);
+/* Names the plans after the scenario, which also checks the scenario once instead of in every child. */
+static int name_plans(struct sweep *w, unsigned point)
+{
+    struct gn_cli_sim_input in = {0};
+    int code = w->has_plans ? gn_cli_sim_load_scenario(w->cli, &in, w->scenario) : -1;
+
+    (void)snprintf(w->plan_name, sizeof w->plan_name, point > 0 ? "%s-%u" : "%s", in.scenario.name, point);
+    gn_cli_sim_free_input(&in);
+    return code;
 }
 
 /* ---- Children ---- */
@@ -55,7 +65,7 @@ static void plan_path(const struct sweep *w, char path[PATH_MAX], uint64_t seed)
 /* Appends the options that `sim run` also accepts to a child's arguments. Returns the new argument count. */
 static size_t copy_run_options(const struct gn_cli *cli, char **argv, size_t len, char options[][32])
 {
-    static const char *const own[] = {"seeds", "jobs", "plans"};
+    static const char *const own[] = {"seeds", "jobs", "plans", "csv", "report"};
 
     for (size_t i = 0; i < cli->given_len && len + 3U < ARGS_MAX; i++) {
         const char *name = cli->given[i].option->name;
@@ -233,7 +243,8 @@ static void print_finished_rows(struct sweep *w)
     }
     for (; w->shown < w->seeds && w->results[w->shown].done; w->shown++) {
         struct result *r = &w->results[w->shown];
-        if (r->doc && json_array_size(w->kept) < RANGES_MAX) {
+        if (r->doc && (w->collects || json_array_size(w->kept) < RANGES_MAX)) {
+            (void)json_object_set_new(r->doc, "outcome", json_string(r->outcome));
             (void)json_array_append(w->kept, r->doc);
         }
         if (w->collects) {
@@ -391,7 +402,7 @@ void gn_cli_sim_print_results(const json_t *docs)
 }
 
 /* Runs a sweep, appends the results to `kept`, and returns the exit code. With `collects`, no table is printed. */
-static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, bool collects)
+static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, bool collects, unsigned point)
 {
     struct sweep *w = calloc(1, sizeof *w);
     uint64_t jobs = 1;
@@ -412,7 +423,8 @@ static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, boo
         return code;
     }
     w->results = calloc(w->seeds, sizeof *w->results);
-    int unusable = gn_cli_sim_make_plan_folder(w->folder);
+    int unusable = name_plans(w, point);
+    unusable = unusable < 0 ? gn_cli_sim_make_plan_folder(w->folder) : unusable;
     if (unusable >= 0) {
         code = unusable;
     } else if (!w->results) {
@@ -426,6 +438,7 @@ static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, boo
             code = gn_cli_fail(GN_EXIT_FAILED, "cannot start a run: %s", gn_err_text(err));
         } else if (!w->refused) {
             code = report_sweep_end(w);
+            code = point > 0 && w->interrupted ? GN_EXIT_INTERRUPTED : code; /* Skip the remaining values, too. */
         }
         if (w->stdout_closed) {
             (void)json_array_clear(kept);
@@ -439,10 +452,10 @@ static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, boo
     return code;
 }
 
-int gn_cli_sim_sweep(struct gn_cli *cli)
+int gn_cli_sim_sweep_seeds(struct gn_cli *cli)
 {
     json_t *kept = json_array();
-    int code = run_sweep(cli, cli->args[0], kept, false);
+    int code = run_sweep(cli, cli->args[0], kept, false, 0);
 
     if (!cli->json && !cli->quiet && json_array_size(kept) > 2U) {
         gn_cli_sim_print_ranges(kept);
@@ -451,9 +464,14 @@ int gn_cli_sim_sweep(struct gn_cli *cli)
     return code;
 }
 
+int gn_cli_sim_sweep_point(struct gn_cli *cli, unsigned point, json_t *docs)
+{
+    return run_sweep(cli, cli->args[0], docs, true, point);
+}
+
 int gn_cli_sim_collect(struct gn_cli *cli, const char *scenario, json_t *docs)
 {
-    int code = run_sweep(cli, scenario, docs, true);
+    int code = run_sweep(cli, scenario, docs, true, 0);
 
     return code == GN_EXIT_DONE || (code == GN_EXIT_FAILED && json_array_size(docs) > 0) ? -1 : code;
 }

@@ -23,6 +23,8 @@ const struct gn_plan_text_field gn_plan_text_fields[] = {
     {"calm", GN_PLAN_TEXT_SWITCH, false, AT(head.calm), 0, 1},
     {"keep-tables", GN_PLAN_TEXT_SWITCH, false, AT(head.keep_tables), 0, 1},
     {"warm", GN_PLAN_TEXT_SWITCH, true, AT(head.warm), 0, 1},
+    {"providers", GN_PLAN_TEXT_SWITCH, true, AT(head.providers), 0, 1},
+    {"publish-once", GN_PLAN_TEXT_SWITCH, true, AT(head.once), 0, 1},
     {"warm-up", GN_PLAN_TEXT_TIME, true, AT(head.warm_up), 0, GN_PLAN_END_MAX},
     {"net", GN_PLAN_TEXT_NET, false, AT(head.net), 0, 0},
     {"hash", GN_PLAN_TEXT_HEX, true, AT(result.hash), 0, 0},

@@ -202,6 +202,8 @@ void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario
                               .net = scenario->net,
                               .recover = scenario->recover,
                               .calm = scenario->calm,
+                              .providers = scenario->providers != 0,
+                              .once = scenario->renew == GN_SCENARIO_ONCE,
                               .keep_tables = gn_generator_keeps_tables(scenario)};
     (void)snprintf(out->scenario, sizeof out->scenario, "%s", scenario->name);
     out->work_end = out->begin + duration;

@@ -205,7 +205,7 @@ static bool next_life(const struct gn_generator_view *v, struct gn_plan_entry *e
         e->at = first_start(v, e->place);
         e->act = GN_ACTION_START;
         e->word = GN_START_FRESH;
-        return true;
+        return !v->trace || e->place >= v->trace->places || !v->trace->absent[e->place];
     }
     if (v->trace) {
         return false;

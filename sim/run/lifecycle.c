@@ -6,6 +6,11 @@
 
 #define RETRY_JOIN_AFTER GN_SECONDS(5)
 #define JOINED_WITHIN GN_MINUTES(1)
+#define RELIST_EVERY_S 5U
+/* These three values are those of node/host/bootstrap.c. */
+#define CHECK_EVERY GN_SECONDS(15)
+#define HEALTHY_PEERS 16U
+#define PEERS_SAMPLED 64U
 
 /* Adds a node to the oracle or removes it. The oracle lists only nodes that a lookup can find, so it excludes DHT
  * clients and sleeping nodes. */
@@ -46,29 +51,122 @@ static void finish_join(struct gn_sim *s, uint32_t place, enum gn_err err)
     s->err = s->err != GN_OK ? s->err : err;
 }
 
+/* ---- The stand-in for node/host/bootstrap.c ----
+ *
+ * A simulated node has one configured bootstrap name. The name resolves to a random reachable node, and to another
+ * one after that node has stopped. A successful join does not prove that the node is connected to the network, because
+ * the bootstrap node may have been the only peer that replied. The node therefore keeps checking its bootstrap node
+ * until it has HEALTHY_PEERS live peers. A real node also resumes the checks if it loses those peers later.
+ */
+
+/* Returns the number of live peers in a sample of the routing table, and stores whether the bootstrap node is among
+ * them. */
+static unsigned count_live_peers(struct gn_sim *s, uint32_t place, bool *has_bootstrap)
+{
+    struct gn_peer_info *peers = s->inspectors[0].peers;
+    size_t len = gn_overlay_peers(gn_world_overlay(s->world, place), peers, PEERS_SAMPLED);
+    unsigned live = 0;
+
+    *has_bootstrap = false;
+    for (size_t i = 0; i < len && i < PEERS_SAMPLED; i++) {
+        live += peers[i].live;
+        *has_bootstrap |= peers[i].live && (uint32_t)gn_sim_id_hash(&peers[i].contact.id) == s->places[place].via_hash;
+    }
+    return live;
+}
+
+static void schedule_check(struct gn_sim *s, uint32_t place)
+{
+    enum gn_err err =
+        gn_sim_alarm(s, gn_world_now(s->world) + CHECK_EVERY, place, GN_SIM_CHECK_BOOTSTRAP, s->places[place].life);
+
+    s->err = s->err != GN_OK ? s->err : err;
+}
+
+static void on_bootstrapped(struct gn_sim *s, uint32_t place, enum gn_err err)
+{
+    const struct gn_sim_place *p = &s->places[place];
+    bool is_first = !p->joined && !p->asleep;
+
+    if (is_first) {
+        finish_join(s, place, err);
+    }
+    if (!is_first || err == GN_OK) {
+        schedule_check(s, place);
+    }
+}
+
+static enum gn_err join_through(struct gn_sim *s, uint32_t place, uint32_t other)
+{
+    struct gn_command c = {.type = GN_CMD_BOOTSTRAP, .contact = *gn_world_contact(s->world, other)};
+    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_JOIN, place, 0);
+
+    if (!op) {
+        return GN_E_NO_MEMORY;
+    }
+    op->on_joined = on_bootstrapped;
+    s->places[place].via = other;
+    s->places[place].via_hash = (uint32_t)gn_sim_id_hash(&c.contact.id);
+    return gn_sim_op_start(s, op, &c);
+}
+
 static enum gn_err bootstrap_node(struct gn_sim *s, uint32_t place)
 {
     uint32_t other = gn_sim_random_node(s, place, true);
-    struct gn_command c = {.type = GN_CMD_BOOTSTRAP};
 
     if (other == place) { /* The first node has no peer to bootstrap from. */
         finish_join(s, place, GN_OK);
         return s->err;
     }
-    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_JOIN, place, 0);
-    if (!op) {
-        return GN_E_NO_MEMORY;
+    return join_through(s, place, other);
+}
+
+enum gn_err gn_sim_check_bootstrap(struct gn_sim *s, uint32_t place, uint32_t life)
+{
+    const struct gn_sim_place *p = &s->places[place];
+    bool has_bootstrap = false;
+
+    if (life != p->life || !gn_world_is_up(s->world, place)) {
+        return GN_OK;
     }
-    op->on_joined = finish_join;
-    c.contact = *gn_world_contact(s->world, other);
-    return gn_sim_op_start(s, op, &c);
+    if (p->joined && count_live_peers(s, place, &has_bootstrap) >= HEALTHY_PEERS) {
+        return GN_OK;
+    }
+    if (p->joined && !has_bootstrap) {
+        bool is_same = gn_world_is_up(s->world, p->via) &&
+                       (uint32_t)gn_sim_id_hash(&gn_world_contact(s->world, p->via)->id) == p->via_hash;
+        uint32_t other = is_same ? p->via : gn_sim_random_node(s, place, true);
+        if (other != place) {
+            return join_through(s, place, other);
+        }
+    }
+    schedule_check(s, place);
+    return s->err;
+}
+
+/* ---- Starting, stopping and sleeping ---- */
+
+enum gn_err gn_sim_relist(struct gn_sim *s)
+{
+    uint32_t first = (uint32_t)(gn_sim_now(s) / GN_SECONDS(1) % RELIST_EVERY_S);
+    enum gn_err err = GN_OK;
+
+    for (uint32_t i = first; err == GN_OK && s->has_nats && i < s->head.nodes; i += RELIST_EVERY_S) {
+        if (s->places[i].joined && gn_world_nat(s->world, i) != GN_NAT_NONE) {
+            bool server = is_server(s, i), hidden = gn_nat_hides(gn_world_nat(s->world, i));
+            (void)gn_sim_holds(s, !server || !hidden, "nat.client",
+                               "node %u acts as a DHT server, but is unreachable behind a NAT", i);
+            err = set_listed(s, i, server && !hidden);
+        }
+    }
+    return err;
 }
 
 enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh)
 {
     GN_CHECK(!s->places[place].joined && !s->places[place].listed && !s->places[place].asleep);
     gn_sim_record_life(s, place, true);
-    enum gn_err err = gn_world_start(s->world, place, fresh);
+    enum gn_err err = gn_world_start(s->world, place, fresh || s->places[place].life == 0);
 
     s->places[place].life++;
     s->places[place].was_open |= !gn_nat_hides(gn_world_nat(s->world, place));

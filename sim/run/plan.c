@@ -37,7 +37,7 @@ const struct gn_plan_net_field gn_plan_net_fields[] = {
     {"disk-spare", offsetof(struct gn_world_net, disk_spare), 1},
     {"fidelity", offsetof(struct gn_world_net, fidelity), GN_WORLD_FIDELITIES - 1U},
     {"k", offsetof(struct gn_world_net, k), GN_WORLD_K_MAX},
-    {"alpha", offsetof(struct gn_world_net, alpha), GN_WORLD_K_MAX},
+    {"alpha", offsetof(struct gn_world_net, alpha), GN_WORLD_ALPHA_MAX},
     {"replicas", offsetof(struct gn_world_net, replicas), GN_WORLD_K_MAX},
     {"slow", offsetof(struct gn_world_net, slow_us), (uint32_t)GN_SECONDS(1)},
     {"timeout", offsetof(struct gn_world_net, timeout_us), (uint32_t)GN_TUNING_TIMEOUT_MAX},

@@ -48,6 +48,8 @@ struct gn_plan_head {
     gn_time_us recover; /* Grace period after a fault in which lookups may fail. */
     bool calm;
     bool keep_tables; /* If true, a node that restarts loads its saved routing table. */
+    bool providers;   /* If true, puts and gets use provider records instead of values. */
+    bool once;        /* If true, a publisher does not renew its records, and losing a record violates no invariant. */
     bool warm;        /* If true, the initial nodes start with full routing tables. */
 };
 

@@ -14,7 +14,11 @@
 static enum gn_err on_tick(struct gn_sim *s)
 {
     gn_time_us now = gn_world_now(s->world);
+    enum gn_err err = gn_sim_relist(s);
 
+    if (err != GN_OK) {
+        return err;
+    }
     gn_sim_op_overdue(s);
     gn_sim_check_tables(s);
     gn_sim_partition_tick(s);
@@ -33,6 +37,8 @@ static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_
     switch (what) {
     case GN_SIM_RETRY_JOIN:
         return gn_sim_retry_join(s, place, argument);
+    case GN_SIM_CHECK_BOOTSTRAP:
+        return gn_sim_check_bootstrap(s, place, argument);
     case GN_SIM_WARM:
         return gn_sim_warm(s);
     case GN_SIM_BEGIN:

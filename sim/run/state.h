@@ -31,12 +31,13 @@
 /* Timers that a run sets in addition to its plan. An alarm stores the kind in its lower 5 bits. The upper bits hold
  * the node's start count or a value index. */
 enum gn_sim_alarm_kind {
-    GN_SIM_WARM,       /* Fills the routing tables for a warm start. */
-    GN_SIM_RETRY_JOIN, /* Retries a failed join. */
-    GN_SIM_BEGIN,      /* Starts the measurement. */
-    GN_SIM_TICK,       /* Runs the checks that are due every virtual second. */
-    GN_SIM_WAKE,       /* Ends a node's freeze or suspend. */
-    GN_SIM_RECHECK,    /* Reads a value again from a random node. */
+    GN_SIM_WARM,            /* Fills the routing tables for a warm start. */
+    GN_SIM_RETRY_JOIN,      /* Retries a failed join. */
+    GN_SIM_BEGIN,           /* Starts the measurement. */
+    GN_SIM_TICK,            /* Runs the checks that are due every virtual second. */
+    GN_SIM_WAKE,            /* Ends a node's freeze or suspend. */
+    GN_SIM_RECHECK,         /* Reads a value again from a random node. */
+    GN_SIM_CHECK_BOOTSTRAP, /* Joins again if the node has few peers and has lost its bootstrap node. */
 };
 #define GN_SIM_WHAT_BITS 5U
 
@@ -73,7 +74,8 @@ struct gn_sim_op {
 
 struct gn_sim_value {
     struct gn_id target;
-    uint32_t number; /* The value's number in the plan. Values are sorted by this number. */
+    struct gn_id provider; /* The node that announced a provider record. It is zero for a value. */
+    uint32_t number;       /* The value's number in the plan. Values are sorted by this number. */
     bool acknowledged, lost;
     bool orphaned;  /* True if the value's last holder crashed, so losing the value violates no invariant. */
     uint8_t misses; /* Number of consecutive reads that did not find the value. */
@@ -82,8 +84,10 @@ struct gn_sim_value {
 
 /* The run's bookkeeping for one node slot. */
 struct gn_sim_place {
-    uint32_t life;  /* Number of times that a node has started in this slot. */
-    uint32_t draws; /* Counter for this slot's random choices. */
+    uint32_t life;     /* Number of times that a node has started in this slot. */
+    uint32_t draws;    /* Counter for this slot's random choices. */
+    uint32_t via;      /* Slot of the node's latest bootstrap node. */
+    uint32_t via_hash; /* The lower bits of gn_sim_id_hash for that bootstrap node. */
     bool joined;
     bool listed;      /* True if the node is in the oracle: it has joined, is awake and is a DHT server. */
     bool asleep;      /* True if the node had joined and is now frozen or suspended. */
@@ -190,6 +194,10 @@ uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed);
 enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh);
 /* Retries the join, unless the node has joined, is asleep, or has stopped or restarted since start number `life`. */
 enum gn_err gn_sim_retry_join(struct gn_sim *s, uint32_t place, uint32_t life);
+/* Handles GN_SIM_CHECK_BOOTSTRAP, unless the node has stopped or restarted since start number `life`. */
+enum gn_err gn_sim_check_bootstrap(struct gn_sim *s, uint32_t place, uint32_t life);
+/* Updates the oracle for nodes that have become DHT servers or clients since they joined. Call it every second. */
+enum gn_err gn_sim_relist(struct gn_sim *s);
 /* Marks a node as joined in a warm start. A sleeping node is marked when it wakes. */
 enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place);
 void gn_sim_begin(struct gn_sim *s);

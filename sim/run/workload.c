@@ -319,7 +319,7 @@ static size_t make_record(struct gn_sim *s, uint8_t *out, size_t cap, uint32_t p
 enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len)
 {
     uint8_t record[GN_SIM_VALUE_MAX + 64U];
-    struct gn_command c = {.type = GN_CMD_PUT, .flags = GN_CMDF_KEEP};
+    struct gn_command c = {.type = GN_CMD_PUT, .flags = s->head.once ? 0 : GN_CMDF_KEEP};
 
     GN_CHECK(len > 0 && len <= GN_SIM_VALUE_MAX);
     if (!s->places[place].joined || (s->values_len > 0 && s->values[s->values_len - 1U].number >= number)) {
@@ -332,7 +332,15 @@ enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t
     }
     v->number = number;
     op->value = s->values_len - 1U;
-    c.record = gn_slice_of(record, make_record(s, record, sizeof record, place, v, len));
+    if (s->head.providers) {
+        make_target(&v->target, gn_draw(s->head.seed, 0, GN_DRAW_WORKLOAD, number));
+        v->provider = gn_world_contact(s->world, place)->id;
+        v->expires_at = gn_world_wall(s->world) + GN_RECORD_TTL_PROVIDER;
+        c.type = GN_CMD_PROVIDE;
+        c.target = v->target;
+    } else {
+        c.record = gn_slice_of(record, make_record(s, record, sizeof record, place, v, len));
+    }
     s->puts_started++;
     return gn_sim_op_start(s, op, &c);
 }
@@ -355,7 +363,9 @@ static bool has_value_ended(const struct gn_sim *s, const struct gn_sim_value *v
 
 static bool holds_value(const struct gn_sim *s, uint32_t place, const struct gn_sim_value *v)
 {
-    return gn_world_is_up(s->world, place) && gn_world_holds(s->world, place, GN_RECORD_IMMUTABLE, &v->target);
+    return gn_world_is_up(s->world, place) &&
+           (s->head.providers ? gn_world_holds_provider(s->world, place, &v->target, &v->provider)
+                              : gn_world_holds(s->world, place, GN_RECORD_IMMUTABLE, &v->target));
 }
 
 /* Returns the slot of a running node other than `except` that stores the value, or NO_PLACE. The closest nodes are
@@ -413,7 +423,9 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
 
 static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value)
 {
-    struct gn_command c = {.type = GN_CMD_GET, .target = s->values[value].target, .kind = GN_RECORD_IMMUTABLE};
+    struct gn_command c = {.type = s->head.providers ? GN_CMD_GET_PROVIDERS : GN_CMD_GET,
+                           .target = s->values[value].target,
+                           .kind = GN_RECORD_IMMUTABLE};
     struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_GET, place, 0);
 
     if (!op) {
@@ -502,7 +514,7 @@ static void count_lost(struct gn_sim *s, struct gn_sim_value *v)
     GN_CHECK(v->acknowledged && !v->lost);
     v->lost = true;
     s->values_lost++;
-    (void)gn_sim_holds(s, false, holders > 0 ? "value.readable" : "value.kept",
+    (void)gn_sim_holds(s, s->head.once, holders > 0 ? "value.readable" : "value.kept",
                        "value %u was acknowledged, but %u consecutive reads did not find it; %u nodes store it",
                        v->number, RECHECKS, holders);
 }

@@ -1,4 +1,4 @@
-/* sim/scenario/churn.h - churn models and recorded churn traces, which decide when nodes leave and return.
+/* sim/scenario/churn.h - churn models, which decide when nodes leave and return.
  *
  * Every result depends only on the random seed, the node slot and the session number (`life`), and not on other
  * events in the run.
@@ -10,10 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/alloc.h"
-#include "base/slice.h"
 #include "sim/scenario/distribution.h"
-#include "sim/text/text.h"
 
 struct gn_churn {
     struct gn_distribution session; /* How long a node stays online. */
@@ -51,35 +48,5 @@ void gn_churn_steady(struct gn_churn_turn *out, const struct gn_churn *c, uint64
 /* Returns how long churn must run before the metrics are stable: half of a session plus half of an offline period,
  * at most six hours. Returns 0 if nodes never leave or never return. */
 gn_time_us gn_churn_warm_up(const struct gn_churn *c);
-
-/* ---- Churn traces ---- */
-
-enum gn_churn_act { GN_CHURN_UP, GN_CHURN_NEW, GN_CHURN_CRASH, GN_CHURN_LEAVE };
-
-struct gn_churn_step {
-    gn_time_us at; /* Time since the start of the measurement. */
-    uint32_t place;
-    enum gn_churn_act act;
-};
-
-struct gn_churn_trace {
-    const struct gn_alloc *alloc;
-    struct gn_churn_step *steps; /* Steps in chronological order. */
-    size_t len;
-    uint32_t places; /* The highest node slot in the trace plus 1. */
-};
-
-#define GN_CHURN_TRACE_MAX 4000000U /* Maximum number of steps in a trace. */
-
-/* Parses a churn trace. Each line of the table (sim/text/csv.h) has a time in seconds, a node slot, and up, new,
- * crash or leave, as in "12.5 17 crash". A header row is optional, and all nodes start as up. Free the result with
- * gn_churn_trace_free.
- *
- * Returns GN_E_INVALID if a line is malformed, is out of order or contradicts the node's state, GN_E_LIMIT if there
- * are too many lines, or GN_E_NO_MEMORY. After an error, `e` describes the problem and `out` is empty.
- */
-GN_MUST_CHECK enum gn_err gn_churn_trace_parse(struct gn_churn_trace *out, struct gn_text_error *e,
-                                               const struct gn_alloc *alloc, struct gn_slice text);
-void gn_churn_trace_free(struct gn_churn_trace *t);
 
 #endif

@@ -32,6 +32,22 @@ static uint64_t draw_pareto(const struct gn_distribution *s, uint64_t draw)
     return gn_fixed_scale(s->scale, (int64_t)gn_draw_bits(draw) * 1000 / (int64_t)s->shape_milli);
 }
 
+/* Returns scale * e^(sigma * z) for a standard normal z. The magnitude of z is drawn by rejection from the exponential
+ * distribution (von Neumann), which needs no trigonometry. */
+static uint64_t draw_lognormal(const struct gn_distribution *s, uint64_t draw)
+{
+    int64_t x, y;
+
+    do {
+        draw = gn_draw_mix(draw + 1U);
+        x = (int64_t)gn_draw_nats(draw);
+        draw = gn_draw_mix(draw + 1U);
+        y = (int64_t)gn_draw_nats(draw);
+    } while (2 * y * GN_FIXED_ONE < (x - GN_FIXED_ONE) * (x - GN_FIXED_ONE));
+    int64_t bits = x * (int64_t)s->shape_milli * 1000 / (int64_t)LN2_MILLIONTHS;
+    return gn_fixed_scale(s->scale, (gn_draw_mix(draw + 1U) & 1U) != 0 ? bits : -bits);
+}
+
 gn_time_us gn_distribution_draw(const struct gn_distribution *s, uint64_t draw)
 {
     switch (s->kind) {
@@ -43,6 +59,8 @@ gn_time_us gn_distribution_draw(const struct gn_distribution *s, uint64_t draw)
         return cap_span(draw_weibull(s, draw));
     case GN_DISTRIBUTION_PARETO:
         return cap_span(draw_pareto(s, draw));
+    case GN_DISTRIBUTION_LOGNORMAL:
+        return cap_span(draw_lognormal(s, draw));
     case GN_DISTRIBUTION_NEVER:
         break;
     }
@@ -57,7 +75,8 @@ struct gn_distribution gn_distribution_median(gn_time_us median)
 /* ---- Parsing and printing ---- */
 
 static const char allowed[] = "never, 'fixed 10m', 'exponential mean 1h', 'exponential median 84s', 'weibull shape "
-                              "0.68 scale 4h' or 'pareto shape 1.5 least 10m' (shape 0.1 to 10, times up to 30d)";
+                              "0.68 scale 4h', 'pareto shape 1.5 least 10m' or 'lognormal sigma 1.5 median 30m' "
+                              "(shape 0.1 to 10, times up to 30d)";
 
 /* Parses all remaining text as a duration, because a duration may consist of several words, as in "1h 30m". */
 static bool parse_time(gn_time_us *out, struct gn_slice *rest, gn_time_us most)
@@ -75,11 +94,11 @@ static bool parse_name(struct gn_slice *rest, const char *name)
     return gn_text_word(&word, rest) && gn_text_is(word, name);
 }
 
-static bool parse_shaped(struct gn_distribution *out, struct gn_slice *rest, const char *scale)
+static bool parse_shaped(struct gn_distribution *out, struct gn_slice *rest, const char *first, const char *scale)
 {
     struct gn_slice word;
     uint64_t shape = 0;
-    bool whole = parse_name(rest, "shape") && gn_text_word(&word, rest) && gn_text_decimal(&shape, word, 3) == GN_OK &&
+    bool whole = parse_name(rest, first) && gn_text_word(&word, rest) && gn_text_decimal(&shape, word, 3) == GN_OK &&
                  parse_name(rest, scale) && parse_time(&out->scale, rest, GN_DISTRIBUTION_SCALE_MAX);
 
     out->shape_milli = (uint32_t)(shape <= GN_DISTRIBUTION_SHAPE_MAX ? shape : 0);
@@ -118,10 +137,13 @@ enum gn_err gn_distribution_parse(struct gn_distribution *out, const char **why,
         whole = parse_exponential(&s, &rest);
     } else if (known && gn_text_is(word, "weibull")) {
         s.kind = GN_DISTRIBUTION_WEIBULL;
-        whole = parse_shaped(&s, &rest, "scale");
+        whole = parse_shaped(&s, &rest, "shape", "scale");
     } else if (known && gn_text_is(word, "pareto")) {
         s.kind = GN_DISTRIBUTION_PARETO;
-        whole = parse_shaped(&s, &rest, "least");
+        whole = parse_shaped(&s, &rest, "shape", "least");
+    } else if (known && gn_text_is(word, "lognormal")) {
+        s.kind = GN_DISTRIBUTION_LOGNORMAL;
+        whole = parse_shaped(&s, &rest, "sigma", "median");
     } else {
         whole = known && gn_text_is(word, "never");
     }
@@ -147,6 +169,10 @@ void gn_distribution_print(char out[GN_DISTRIBUTION_TEXT_MAX], const struct gn_d
         break;
     case GN_DISTRIBUTION_EXPONENTIAL:
         (void)snprintf(out, GN_DISTRIBUTION_TEXT_MAX, "exponential mean %s", scale);
+        break;
+    case GN_DISTRIBUTION_LOGNORMAL:
+        (void)snprintf(out, GN_DISTRIBUTION_TEXT_MAX, "lognormal sigma %" PRIu32 ".%03" PRIu32 " median %s",
+                       s->shape_milli / 1000U, s->shape_milli % 1000U, scale);
         break;
     case GN_DISTRIBUTION_WEIBULL:
     case GN_DISTRIBUTION_PARETO:

@@ -10,6 +10,8 @@
 
 static const char *const latency_words[] = {"cities", "aws", "plane", NULL};
 static const char *const fidelity_words[] = {"model", "sealed", "quic", NULL};
+static const char *const record_words[] = {"values", "providers", NULL};
+static const char *const renew_words[] = {[GN_SCENARIO_RENEW] = "yes", [GN_SCENARIO_ONCE] = "no", NULL};
 static const char *const cut_words[] = {"islands", "one-way", "flapping", "clogged", "chain", NULL};
 static const char *const hostile_words[] = {"dropper", "eclipse", "poison", "replay", "flood", NULL};
 
@@ -30,6 +32,8 @@ const struct gn_param gn_params[] = {
     {"users", "lookup_every", GN_PARAM_TIME, AT(lookup_every), GN_MS(10), DAYS(30), NULL},
     {"users", "put_every", GN_PARAM_TIME, AT(put_every), GN_MS(10), DAYS(30), NULL},
     {"users", "get_every", GN_PARAM_TIME, AT(get_every), GN_MS(10), DAYS(30), NULL},
+    {"users", "records", GN_PARAM_CHOICE, AT(providers), 0, 0, record_words},
+    {"users", "renew", GN_PARAM_CHOICE, AT(renew), 0, 0, renew_words},
 
     {"network", "latency", GN_PARAM_LATENCY, AT(net.latency), 0, GN_SCENARIO_PATH_MAX, latency_words},
     {"network", "jitter", GN_PARAM_WHOLE, AT(net.jitter_percent), 0, 100, NULL},
@@ -49,6 +53,8 @@ const struct gn_param gn_params[] = {
 
     {"churn", "model", GN_PARAM_PRESET, AT(churn), 0, 0, NULL},
     {"churn", "trace", GN_PARAM_TEXT, AT(trace_file), 0, GN_SCENARIO_PATH_MAX, NULL},
+    {"churn", "trace_from", GN_PARAM_TIME, AT(trace_from), 0, DAYS(3650), NULL},
+    {"churn", "rate", GN_PARAM_TURNOVER, AT(churn.session), 0, 0, NULL},
     {"churn", "session", GN_PARAM_SPAN, AT(churn.session), 0, 0, NULL},
     {"churn", "offline", GN_PARAM_SPAN, AT(churn.offline), 0, 0, NULL},
     {"churn", "warm_up", GN_PARAM_AUTO, AT(warm_up), 0, DAYS(14), NULL},
@@ -111,7 +117,7 @@ const struct gn_param gn_params[] = {
     {"hostile", "at", GN_PARAM_WHEN, AT(hostile_at), 0, DAYS(14), NULL},
 
     {"overlay", "k", GN_PARAM_COUNT, AT(net.k), 0, GN_WORLD_K_MAX, NULL},
-    {"overlay", "alpha", GN_PARAM_COUNT, AT(net.alpha), 0, GN_WORLD_K_MAX, NULL},
+    {"overlay", "alpha", GN_PARAM_COUNT, AT(net.alpha), 0, GN_WORLD_ALPHA_MAX, NULL},
     {"overlay", "replicas", GN_PARAM_COUNT, AT(net.replicas), 0, GN_WORLD_K_MAX, NULL},
     {"overlay", "slow", GN_PARAM_TIME32, AT(net.slow_us), 0, GN_SECONDS(1), NULL},
     {"overlay", "timeout", GN_PARAM_TIME32, AT(net.timeout_us), 0, GN_TUNING_TIMEOUT_MAX, NULL},
@@ -242,10 +248,15 @@ static void describe_param(struct words *w, const struct gn_param *k)
         append(w, k->shape == GN_PARAM_AUTO ? "auto, or " : "never, or ");
         describe_times(w, k);
         break;
+    case GN_PARAM_TURNOVER:
+        append(w, "a percentage per s, min, h or d, like 20%%/h, that is 0%%/h or gives mean sessions from 1s to 30d");
+        break;
     case GN_PARAM_REGIONS:
-        append(w,
-               "up to %u cities with percentages, like 'Frankfurt 30%%, Singapore 45%%'. `sim cities` lists the cities",
-               GN_REGIONS_MAX);
+        append(
+            w,
+            "up to %u cities with percentages, like 'Frankfurt 30%%, Singapore 45%%'. `sim cities` lists the cities. "
+            "With a latency table, use site1, site2 and so on for its rows",
+            GN_REGIONS_MAX);
         break;
     case GN_PARAM_REGION:
         append(w, "one of the cities in an earlier `places` line");

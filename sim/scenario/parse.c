@@ -2,9 +2,11 @@
 #include "sim/scenario/parse.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/units.h"
 #include "sim/scenario/params.h"
 #include "sim/world/cities.h"
@@ -13,6 +15,9 @@
 #define TURN_LEAST GN_SECONDS(1) /* Minimum for the typical session and offline period combined. */
 #define EVERY_LEAST GN_MS(10)    /* Minimum interval between recurring faults, the same as for the [users] settings. */
 
+#define PARAMS_MAX 128U
+#define BY_CHANGE UINT_MAX /* The line number of a setting that is not from the file. */
+
 /* ---- Values ---- */
 
 struct reader {
@@ -20,7 +25,8 @@ struct reader {
     struct gn_text_error *e;
     const char *section; /* The current section, or NULL before the first section header. */
     unsigned line;
-    uint64_t set[3]; /* Bitmap of the settings that the file has already set. */
+    unsigned given[PARAMS_MAX]; /* For each setting, the line that set it, BY_CHANGE, or 0. */
+    bool has_sites;             /* True if the regions are rows of a latency table instead of cities. */
     bool any;
     char cause[80]; /* Specific reason why a value is invalid, or an empty string. */
 };
@@ -74,6 +80,30 @@ static bool parse_rate(void *to, struct gn_slice v, const struct gn_param *k)
             v.len -= len;
             return gn_text_decimal(&x, gn_text_trim(v), 0) == GN_OK && x <= GN_WORLD_KBIT_MAX &&
                    parse_u32(to, x * units[i].kbit, k);
+        }
+    }
+    return false;
+}
+
+/* Parses a churn rate such as "20%/h", and stores the exponential session length with which nodes leave that often. */
+static bool parse_turnover(struct gn_distribution *to, struct gn_slice v)
+{
+    static const struct {
+        const char *name;
+        gn_time_us span;
+    } units[] = {{"s", GN_SECONDS(1)},  {"m", GN_MINUTES(1)}, {"min", GN_MINUTES(1)}, {"h", GN_HOURS(1)},
+                 {"hour", GN_HOURS(1)}, {"d", GN_HOURS(24)},  {"day", GN_HOURS(24)}};
+    struct gn_slice share;
+    uint64_t ppm = 0;
+
+    if (!gn_text_piece(&share, &v, '/') || !v.data || !parse_percent(&ppm, share, 4)) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        if (gn_text_is(gn_text_trim(v), units[i].name)) {
+            *to = (struct gn_distribution){.kind = ppm > 0 ? GN_DISTRIBUTION_EXPONENTIAL : GN_DISTRIBUTION_NEVER,
+                                           .scale = ppm > 0 ? units[i].span * 1000U / ppm * 1000U : 0};
+            return ppm == 0 || (to->scale >= TURN_LEAST && to->scale <= GN_DISTRIBUTION_SCALE_MAX);
         }
     }
     return false;
@@ -143,11 +173,21 @@ static bool is_table_file(struct gn_slice path)
     return false;
 }
 
-/* Returns the index of a city, or GN_CITIES if the name is unknown. */
+static bool is_site(struct gn_slice name)
+{
+    return name.len > 4 && memcmp(name.data, "site", 4) == 0;
+}
+
+/* Returns the index of a city, or of the table row for a name such as "site2". Returns GN_CITIES if the name is
+ * unknown. */
 static uint32_t find_city(struct gn_slice name)
 {
     uint32_t city = 0;
+    uint64_t row = 0;
 
+    if (is_site(name) && gn_text_decimal(&row, gn_slice_of(name.data + 4, name.len - 4U), 0) == GN_OK) {
+        return row >= 1 && row <= GN_CITIES ? (uint32_t)row - 1U : GN_CITIES;
+    }
     while (city < GN_CITIES && !gn_text_is(name, gn_cities_names[city])) {
         city++;
     }
@@ -173,6 +213,11 @@ static bool parse_place(struct reader *r, uint32_t *out, struct gn_slice piece)
                        (int)(share.len < 40 ? share.len : 40), (const char *)share.data);
         return false;
     }
+    if (out != r->s->net.regions && r->has_sites != is_site(name)) {
+        (void)snprintf(r->cause, sizeof r->cause, "cities and sites cannot be mixed; ");
+        return false;
+    }
+    r->has_sites = is_site(name);
     *out = gn_regions_make(find_city(name), (uint32_t)percent);
     return true;
 }
@@ -238,13 +283,17 @@ static bool parse_preset(struct gn_churn *to, struct gn_slice v)
     return false;
 }
 
+static void describe_as_modified(struct gn_scenario *s, const struct gn_scenario *original)
+{
+    (void)snprintf(s->line, sizeof s->line, "based on the scenario %s, with modified settings", original->name);
+}
+
 static bool parse_like(struct reader *r, struct gn_slice v)
 {
     for (const struct gn_scenario *s = gn_scenarios; !r->any && s->name[0] != '\0'; s++) {
         if (gn_text_is(v, s->name)) {
             *r->s = *s;
-            /* Replace the description, because it may no longer apply to the modified scenario. */
-            (void)snprintf(r->s->line, sizeof r->s->line, "based on the scenario %s, with modified settings", s->name);
+            describe_as_modified(r->s, s);
             return true;
         }
     }
@@ -281,10 +330,12 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
     case GN_PARAM_AUTO:
         *(gn_time_us *)to = GN_SCENARIO_AUTO;
         return gn_text_is(v, "auto") || parse_time(to, v, k);
+    case GN_PARAM_TURNOVER:
+        return parse_turnover(to, v);
     case GN_PARAM_REGIONS:
         return parse_regions(r, v);
     case GN_PARAM_REGION:
-        return parse_region(to, v, r->s->net.regions);
+        return r->has_sites == is_site(v) && parse_region(to, v, r->s->net.regions);
     case GN_PARAM_SPAN:
         return gn_distribution_parse(to, &why, (const char *)v.data, v.len) == GN_OK;
     case GN_PARAM_WHEN:
@@ -350,15 +401,48 @@ static enum gn_err fail_unknown_param(struct reader *r, struct gn_slice name)
                         (int)(name.len < 40 ? name.len : 40), (const char *)name.data, all);
 }
 
+/* Returns the line on which a setting was given, BY_CHANGE, or 0. */
+static unsigned line_of(const struct reader *r, const char *section, const char *name)
+{
+    for (size_t i = 0; i < gn_params_len; i++) {
+        if (strcmp(gn_params[i].section, section) == 0 && strcmp(gn_params[i].name, name) == 0) {
+            return r->given[i];
+        }
+    }
+    return 0;
+}
+
+/* Returns the name of an earlier setting from the same source that setting `k` would silently replace, or NULL. */
+static const char *find_replaced(const struct reader *r, const struct gn_param *k)
+{
+    for (size_t i = 0; i < gn_params_len; i++) {
+        const struct gn_param *other = &gn_params[i];
+        bool is_same_source = r->given[i] != 0 && (r->given[i] == BY_CHANGE) == (r->line == BY_CHANGE);
+        bool is_replaced =
+            k->shape == GN_PARAM_PRESET
+                ? other->offset >= k->offset && other->offset < k->offset + sizeof(struct gn_churn)
+                : other->offset == k->offset && other->shape != GN_PARAM_PRESET && other->shape != GN_PARAM_LIKE;
+        if (is_same_source && is_replaced) {
+            return other->name;
+        }
+    }
+    return NULL;
+}
+
 static enum gn_err read_param(struct reader *r, size_t i, struct gn_slice value)
 {
     const struct gn_param *k = &gn_params[i];
     char allowed[GN_TEXT_WHY_MAX];
+    const char *replaced = find_replaced(r, k);
 
-    if ((r->set[i / 64U] >> (i % 64U) & 1U) != 0) {
+    if (r->given[i] != 0 && (r->given[i] == BY_CHANGE || r->line != BY_CHANGE)) {
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' is set twice", k->name);
     }
-    r->set[i / 64U] |= UINT64_C(1) << (i % 64U);
+    if (replaced && k->shape != GN_PARAM_LIKE) {
+        return gn_text_fail(r->e, GN_E_INVALID, r->line, "'%s' replaces the earlier '%s', which would have no effect",
+                            k->name, replaced);
+    }
+    r->given[i] = r->line;
     if (!parse_param_value(r, k, value)) {
         gn_params_allowed(allowed, sizeof allowed, k);
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "invalid %s '%.*s': %sexpected %s", k->name,
@@ -391,6 +475,98 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line)
         }
     }
     return fail_unknown_param(r, name);
+}
+
+/* Applies one change of the form "section.name=value". */
+static enum gn_err read_change(struct reader *r, const char *change)
+{
+    const char *dot = strchr(change, '.'), *equals = strchr(change, '=');
+    char header[48];
+
+    if (!dot || !equals || equals < dot || dot[1] == '[') {
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "expected SECTION.NAME=VALUE, like network.loss=1%%, but got '%.40s'", change);
+    }
+    (void)snprintf(header, sizeof header, "[%.*s]", (int)(dot - change < 40 ? dot - change : 40), change);
+    enum gn_err err = read_section(r, gn_slice_str(header));
+    return err == GN_OK ? read_line(r, gn_slice_str(dot + 1)) : err;
+}
+
+/* ---- Settings without an effect ---- */
+
+/* Lets a churn rate keep the network's size constant: unless the scenario says otherwise, a new node immediately
+ * replaces each node that leaves. */
+static void complete_rate(struct reader *r)
+{
+    struct gn_churn *c = &r->s->churn;
+
+    if (line_of(r, "churn", "rate") != 0 && line_of(r, "churn", "offline") == 0) {
+        c->offline = (struct gn_distribution){.kind = GN_DISTRIBUTION_FIXED};
+        c->fresh_percent = line_of(r, "churn", "new_identity") != 0 ? c->fresh_percent : 100U;
+    }
+}
+
+static bool is_switched_off(const struct gn_scenario *s, const struct gn_param *k)
+{
+    char text[GN_SCENARIO_PATH_MAX];
+
+    gn_params_print(text, s, k);
+    return strcmp(text, "0") == 0 || strcmp(text, "0%") == 0 || strcmp(text, "0s") == 0 || strcmp(text, "never") == 0;
+}
+
+/* Rejects a given setting that has no effect. `file` holds the settings before the changes. A change may disable a
+ * setting of the file, so that a sweep can include the value 0. */
+static enum gn_err check_effects(const struct reader *r, const struct gn_scenario *file)
+{
+    for (size_t i = 0; i < gn_params_len; i++) {
+        const struct gn_param *k = &gn_params[i];
+        const char *why = r->given[i] != 0 ? gn_params_why_unused(r->s, k) : NULL;
+        if (why && !is_switched_off(r->s, k) && (r->given[i] == BY_CHANGE || gn_params_why_unused(file, k))) {
+            return gn_text_fail(r->e, GN_E_INVALID, r->given[i], "[%s] %s has no effect %s", k->section, k->name, why);
+        }
+    }
+    return GN_OK;
+}
+
+static size_t size_of_value(const struct gn_param *k)
+{
+    bool is_time = k->shape == GN_PARAM_TIME || k->shape == GN_PARAM_AUTO;
+
+    return is_time                     ? sizeof(gn_time_us)
+           : k->shape == GN_PARAM_SPAN ? sizeof(struct gn_distribution)
+           : k->shape == GN_PARAM_WHEN ? sizeof(struct gn_scenario_time)
+                                       : sizeof(uint32_t);
+}
+
+/* Resets the settings that have no effect, such as inherited ones, so that the scenario shows only the settings that
+ * a run uses. Resetting one setting can disable another. */
+static void reset_unused(struct gn_scenario *s)
+{
+    struct gn_scenario defaults;
+
+    gn_params_begin(&defaults);
+    for (size_t i = 0; i < 2U * gn_params_len; i++) {
+        const struct gn_param *k = &gn_params[i % gn_params_len];
+        if (k->shape != GN_PARAM_PRESET && k->shape != GN_PARAM_TURNOVER && gn_params_why_unused(s, k)) {
+            memcpy(param_value_at(s, k), gn_params_at(&defaults, k), size_of_value(k));
+        }
+    }
+}
+
+/* Replaces the description of a built-in scenario if the settings are no longer those of that scenario. */
+static void correct_description(struct gn_scenario *s)
+{
+    char one[GN_SCENARIO_PATH_MAX], other[GN_SCENARIO_PATH_MAX];
+
+    for (const struct gn_scenario *b = gn_scenarios; b->name[0] != '\0'; b++) {
+        for (size_t i = 0; i < gn_params_len && strcmp(s->line, b->line) == 0; i++) {
+            gn_params_print(one, s, &gn_params[i]);
+            gn_params_print(other, b, &gn_params[i]);
+            if (strcmp(gn_params[i].section, "scenario") != 0 && strcmp(one, other) != 0) {
+                describe_as_modified(s, b);
+            }
+        }
+    }
 }
 
 /* ---- Consistency checks ---- */
@@ -427,6 +603,11 @@ static bool packets_fail(const struct gn_world_net *n)
     return lost || late || n->narrow_ppm > 0;
 }
 
+static bool is_region_listed(const struct gn_scenario *s, uint32_t number)
+{
+    return number == 0 || gn_regions_is_set(s->net.regions[number - 1U]);
+}
+
 static enum gn_err check_network(const struct reader *r)
 {
     const struct gn_scenario *s = r->s;
@@ -437,8 +618,13 @@ static enum gn_err check_network(const struct reader *r)
                             " is too small: nodes need an MTU of at least %u bytes, as IPv6 does, and could never join",
                             s->net.mtu_bytes, GN_WORLD_MTU_LEAST);
     }
-    if (s->net.regions[0] != 0 && s->net.latency != GN_LATENCY_CITIES) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] places requires [network] latency = cities");
+    if (s->net.regions[0] != 0 && s->net.latency != (r->has_sites ? GN_LATENCY_MATRIX : GN_LATENCY_CITIES)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] places requires [network] latency = %s",
+                            r->has_sites ? "FILE.csv, because sites are rows of a latency table" : "cities");
+    }
+    if (!is_region_listed(s, s->gone_region) || !is_region_listed(s, s->severed_region) ||
+        !is_region_listed(s, s->severed_from)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "in [regions], gone, cut and cut_from must be listed in places");
     }
     if ((s->gone_region > 0) != (s->gone_for > 0) || (s->severed_region > 0) != (s->severed_for > 0)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
@@ -511,12 +697,28 @@ static enum gn_err check_consistency(struct reader *r)
     return err == GN_OK ? check_network(r) : err;
 }
 
-enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, struct gn_slice text)
+static enum gn_err finish_scenario(struct reader *r, const struct gn_scenario *file)
+{
+    complete_rate(r);
+    enum gn_err err = check_consistency(r);
+    if (err == GN_OK) {
+        err = check_effects(r, file);
+    }
+    if (err == GN_OK) {
+        reset_unused(r->s);
+        correct_description(r->s);
+    }
+    return err;
+}
+
+enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_error *e, struct gn_slice text,
+                                      struct gn_scenario_changes *changes)
 {
     struct reader r = {.s = out, .e = e};
     struct gn_slice line;
     enum gn_err err = GN_OK;
 
+    GN_CHECK(gn_params_len <= PARAMS_MAX);
     gn_params_begin(out);
     *e = (struct gn_text_error){0};
     if (text.len > GN_SCENARIO_TEXT_MAX) {
@@ -527,5 +729,23 @@ enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, 
         r.line++;
         err = read_line(&r, line);
     }
-    return err == GN_OK ? check_consistency(&r) : err;
+    if (err != GN_OK) {
+        return err;
+    }
+    const struct gn_scenario file = *out;
+    r.line = BY_CHANGE;
+    r.any = true;
+    for (size_t i = 0; err == GN_OK && i < changes->len; i++) {
+        err = read_change(&r, changes->list[i]);
+    }
+    err = err == GN_OK ? finish_scenario(&r, &file) : err;
+    e->line = e->line == BY_CHANGE ? 0 : e->line;
+    changes->failed = err != GN_OK && changes->len > 0 && e->line == 0;
+    changes->has_nodes = line_of(&r, "scenario", "nodes") != 0;
+    return err;
+}
+
+enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, struct gn_slice text)
+{
+    return gn_scenario_parse_changed(out, e, text, &(struct gn_scenario_changes){0});
 }

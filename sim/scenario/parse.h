@@ -21,10 +21,21 @@
 
 #define GN_SCENARIO_TEXT_MAX 16384U
 
-/* Parses a scenario into `out`. Returns GN_E_INVALID if a line is invalid or the settings contradict each other, and
- * GN_E_LIMIT if the text is longer than GN_SCENARIO_TEXT_MAX. After an error, `e` describes the problem and `out`
- * must not be used. */
+/* Parses a scenario into `out`. Returns GN_E_INVALID if a line is invalid, a setting has no effect, or the
+ * settings contradict each other, and GN_E_LIMIT if the text is longer than GN_SCENARIO_TEXT_MAX. After an error, `e`
+ * describes the problem and `out` must not be used. */
 GN_MUST_CHECK enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, struct gn_slice text);
+
+/* Changes to a scenario file, as the option --set makes them. */
+struct gn_scenario_changes {
+    const char *const *list; /* Each change has the form "section.name=value", and replaces the file's setting. */
+    size_t len;
+    bool has_nodes; /* Receives true if the file or a change sets the number of nodes. */
+    bool failed;    /* Receives true if there are changes, and the error is not on a line of the file. */
+};
+/* Works like gn_scenario_parse, and then applies the changes. */
+GN_MUST_CHECK enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_error *e,
+                                                    struct gn_slice text, struct gn_scenario_changes *changes);
 /* Formats a scenario so that gn_scenario_parse returns the same settings. Settings with default values are omitted.
  * Like snprintf, always terminates `out` and returns the full length, even if the text was truncated. `cap` must be
  * positive. */

@@ -93,11 +93,23 @@ static void put_span(struct printer *p, const struct gn_distribution *s)
     put(p, "%s", text);
 }
 
-static void put_regions(struct printer *p, const uint32_t regions[GN_REGIONS_MAX])
+static void put_region(struct printer *p, const struct gn_world_net *net, uint32_t index)
 {
-    for (unsigned i = 0; i < GN_REGIONS_MAX && gn_regions_is_set(regions[i]); i++) {
-        put(p, "%s%s %" PRIu32 "%%", i > 0 ? ", " : "", gn_cities_names[gn_regions_city(regions[i])],
-            gn_regions_percent(regions[i]));
+    uint32_t city = gn_regions_city(net->regions[index]);
+
+    if (net->latency == GN_LATENCY_MATRIX) {
+        put(p, "site%" PRIu32, city + 1U);
+    } else {
+        put(p, "%s", gn_cities_names[city]);
+    }
+}
+
+static void put_regions(struct printer *p, const struct gn_world_net *net)
+{
+    for (unsigned i = 0; i < GN_REGIONS_MAX && gn_regions_is_set(net->regions[i]); i++) {
+        put(p, "%s", i > 0 ? ", " : "");
+        put_region(p, net, i);
+        put(p, " %" PRIu32 "%%", gn_regions_percent(net->regions[i]));
     }
 }
 
@@ -138,10 +150,12 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         put_time(p, GN_SECONDS((gn_time_us)u32_of(at)));
         break;
     case GN_PARAM_REGIONS:
-        put_regions(p, s->net.regions);
+        put_regions(p, &s->net);
         break;
     case GN_PARAM_REGION:
-        put(p, "%s", u32_of(at) > 0 ? gn_cities_names[gn_regions_city(s->net.regions[u32_of(at) - 1U])] : "");
+        if (u32_of(at) > 0) {
+            put_region(p, &s->net, u32_of(at) - 1U);
+        }
         break;
     case GN_PARAM_TIME32:
         put_time(p, u32_of(at));
@@ -164,10 +178,17 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
     case GN_PARAM_LATENCY:
         put(p, "%s", u32_of(at) == GN_LATENCY_MATRIX ? s->latency_file : k->words[u32_of(at)]);
         break;
+    case GN_PARAM_TURNOVER:
     case GN_PARAM_PRESET:
     case GN_PARAM_LIKE:
         break; /* These shortcuts are printed as the individual settings that they expand to. */
     }
+}
+
+void gn_params_print(char out[GN_SCENARIO_PATH_MAX], const struct gn_scenario *s, const struct gn_param *k)
+{
+    out[0] = '\0';
+    put_value(&(struct printer){.out = out, .cap = GN_SCENARIO_PATH_MAX}, s, k);
 }
 
 size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
@@ -180,10 +201,8 @@ size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
     for (size_t i = 0; i < gn_params_len; i++) {
         const struct gn_param *k = &gn_params[i];
         char one[GN_SCENARIO_PATH_MAX], other[GN_SCENARIO_PATH_MAX];
-        struct printer a = {.out = one, .cap = sizeof one}, b = {.out = other, .cap = sizeof other};
-        one[0] = other[0] = '\0';
-        put_value(&a, s, k);
-        put_value(&b, &empty, k);
+        gn_params_print(one, s, k);
+        gn_params_print(other, &empty, k);
         if (k->shape == GN_PARAM_PRESET || k->shape == GN_PARAM_LIKE ||
             (strcmp(one, other) == 0 && strcmp(k->section, "scenario") != 0)) {
             continue;

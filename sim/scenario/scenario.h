@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "sim/adversary/adversary.h"
 #include "sim/scenario/churn.h"
+#include "sim/scenario/trace.h"
 #include "sim/world/world.h"
 
 #define GN_SCENARIO_NAME_MAX 32U
@@ -33,6 +34,8 @@ struct gn_scenario_pass {
     uint32_t traffic; /* Maximum bytes sent per node per second. */
 };
 
+enum gn_scenario_renew { GN_SCENARIO_RENEW, GN_SCENARIO_ONCE };
+
 #define GN_SCENARIO_AUTO GN_TIME_NEVER
 
 struct gn_scenario {
@@ -46,6 +49,8 @@ struct gn_scenario {
     gn_time_us lookup_every; /* Mean time between the lookups of one node, or 0 for no lookups. */
     gn_time_us put_every;    /* Mean time between the puts of one node, or 0 for no puts. */
     gn_time_us get_every;    /* Mean time between the gets of one node, or 0 for no gets. */
+    uint32_t providers;      /* 1 if puts and gets use provider records instead of values. */
+    uint32_t renew;          /* An enum gn_scenario_renew. */
 
     struct gn_world_net net;                 /* Network and disk parameters that apply to all nodes. */
     char latency_file[GN_SCENARIO_PATH_MAX]; /* Path of the latency table, which the caller must load. */
@@ -53,6 +58,7 @@ struct gn_scenario {
     struct gn_churn churn;
     gn_time_us warm_up; /* How long churn runs before the measurement. GN_SCENARIO_AUTO uses gn_churn_warm_up. */
     char trace_file[GN_SCENARIO_PATH_MAX]; /* Path of the churn trace, which the caller must load. */
+    gn_time_us trace_from;                 /* The time in the trace at which the measurement starts. */
     uint32_t cluster_percent;              /* Percentage of nodes that join late, as a flash crowd at `cluster_at`. */
     struct gn_scenario_time cluster_at;
     gn_time_us cluster_over; /* The flash crowd joins within this time. */

@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-#define GN_TEXT_WHY_MAX 240U
+#define GN_TEXT_WHY_MAX 320U
 
 /* A parse error. `why` is a message that says what was expected. */
 struct gn_text_error {

@@ -1,4 +1,7 @@
-/* sim/world/regions.h - geographic regions. A region is named after a city, and includes the cities closest to it. */
+/* sim/world/regions.h - geographic regions. A region is named after a city, and includes the cities closest to it.
+ *
+ * With a latency table, a region is one row of the table, and the row's index takes the place of the city.
+ */
 #ifndef GN_SIM_WORLD_REGIONS_H
 #define GN_SIM_WORLD_REGIONS_H
 

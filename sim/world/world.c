@@ -41,6 +41,9 @@ static void init_place(struct gn_world *w, uint32_t place)
     w->sites[place].spot = (uint16_t)(region < GN_REGIONS_MAX && w->latency.kind == GN_LATENCY_CITIES
                                           ? gn_regions_spot(w->config.net.regions, region, draw)
                                           : gn_latency_spot(&w->latency, draw, place));
+    if (region < GN_REGIONS_MAX && w->latency.kind == GN_LATENCY_MATRIX) { /* The region is a row of the table. */
+        w->sites[place].spot = (uint16_t)(gn_regions_city(w->config.net.regions[region]) % w->latency.spots);
+    }
     w->sites[place].access_us = (uint16_t)(ACCESS_MIN_US + gn_draw_below(gn_draw_mix(draw), ACCESS_SPAN_US));
     n->timer_at = GN_TIME_NEVER;
     n->hash = gn_draw_mix(draw + 1U);

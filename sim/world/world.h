@@ -69,11 +69,12 @@ struct gn_world_net {
     uint32_t disk_spare;      /* 1 if disk faults never destroy the last copy of a record. */
     /* Overlay tuning (struct gn_overlay_tuning), applied when a node next starts. 0 selects the default. */
     uint32_t k, alpha, replicas, slow_us, timeout_us, refresh_s;
-    /* Geographic regions (sim/world/regions.h). They require the city latency model and cannot change after the
-     * world is created. */
+    /* Geographic regions (sim/world/regions.h). They require the city latency model or a latency table, and
+     * cannot change after the world is created. */
     uint32_t regions[GN_REGIONS_MAX];
 };
-#define GN_WORLD_K_MAX 16U       /* Upper limit for k, alpha and replicas. */
+#define GN_WORLD_ALPHA_MAX 16U
+#define GN_WORLD_K_MAX 20U       /* Upper limit for k and replicas. */
 #define GN_WORLD_MTU_LEAST 1280U /* Smallest MTU that the protocol supports (docs/reference/protocol.md). */
 
 /* Returns false if some links would have an MTU that is too small for the protocol. */
@@ -304,6 +305,9 @@ const struct gn_overlay *gn_world_overlay(const struct gn_world *w, uint32_t pla
  * this slot. */
 struct gn_crypto gn_world_crypto(const struct gn_world *w, uint32_t place);
 bool gn_world_holds(const struct gn_world *w, uint32_t place, uint8_t kind, const struct gn_id *target);
+/* Returns true if the slot's disk has the record in which `provider` announces the content `target`. */
+bool gn_world_holds_provider(const struct gn_world *w, uint32_t place, const struct gn_id *target,
+                             const struct gn_id *provider);
 void gn_world_totals(const struct gn_world *w, struct gn_world_totals *out);
 /* Returns the number of lookups that found implausibly many nodes near their target, a sign of a Sybil attack.
  * Requires config.one_count. Without that option, use gn_overlay_counters on each node. */

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/slice.h"
+#include "overlay/msg/record.h"
 #include "sim/engine/draw.h"
 #include "sim/world/sealed.h"
 #include "sim/world/streams.h"
@@ -245,6 +246,14 @@ const struct gn_overlay *gn_world_overlay(const struct gn_world *w, uint32_t pla
 bool gn_world_holds(const struct gn_world *w, uint32_t place, uint8_t kind, const struct gn_id *target)
 {
     return gn_disk_has(&w->nodes[place].disk, kind, target);
+}
+
+bool gn_world_holds_provider(const struct gn_world *w, uint32_t place, const struct gn_id *target,
+                             const struct gn_id *provider)
+{
+    struct gn_store_entry entry = {.kind = GN_RECORD_PROVIDER, .target = *target, .sub = *provider};
+
+    return gn_disk_fetch(&w->nodes[place].disk, &entry);
 }
 
 /* ---- Warm start, clock changes and waking ---- */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "sim/scenario/churn.h"
+#include "sim/scenario/trace.h"
 #include "sim/world/latency.h"
 #include "tests/support/fuzz.h"
 
@@ -34,6 +34,12 @@ static void check_trace(struct gn_slice text)
     }
     for (size_t i = 0; i < t.len; i++) {
         GN_CHECK(t.steps[i].place < t.places && (i == 0 || t.steps[i - 1U].at <= t.steps[i].at));
+    }
+    gn_churn_trace_skip(&t, t.len > 0 ? t.steps[t.len / 2U].at : 0);
+    for (size_t i = 0; i < t.len; i++) { /* The starts and stops of each node must alternate. */
+        bool starts = t.steps[i].act == GN_CHURN_UP || t.steps[i].act == GN_CHURN_NEW;
+        GN_CHECK(t.absent[t.steps[i].place] == starts);
+        t.absent[t.steps[i].place] = !starts;
     }
     gn_churn_trace_free(&t);
 }

@@ -614,6 +614,10 @@ const tables = () => section("tables", "Routing tables",
     traces: [["dead contacts", "s2", share(sums("contacts_dead"), sums("contacts_seen"))]] }),
   buckets(), report.graphs.map(graph));
 
+const settings = () => section("settings", "Settings",
+  wide("c-settings", "The scenario as it ran", "Settings that are not listed were off or had their defaults.", null,
+    scroll("The scenario as it ran", h("pre", {}, h("code", {}, report.settings)))));
+
 /* ---- Invariants ---- */
 
 function checks() {
@@ -645,7 +649,7 @@ function draw(json) {
   document.body.prepend(head(), h("main", {}, glance(), report.baseline && baseline(),
     report.sequences.length > 0 && section("sequence", "Events before the violation", report.sequences.filter((s) => s.events.length > 0).map(sequence)),
     happened(), doc.lookups.judged > 0 && lookups(), doc.values.puts > 0 && stored(), traffic(),
-    doc.sealing.fidelity === "quic" && streams(), tables(), checks()), foot());
+    doc.sealing.fidelity === "quic" && streams(), tables(), report.settings && settings(), checks()), foot());
   for (const scene of document.querySelectorAll(".scene")) scene.scrollTop = scene.scrollHeight;
   requestAnimationFrame(() => setTimeout(fillTables));
   const details = [...document.querySelectorAll("details")];

@@ -7,6 +7,7 @@
 #include "sim/engine/draw.h"
 #include "sim/engine/fixed.h"
 #include "sim/scenario/churn.h"
+#include "sim/scenario/trace.h"
 #include "tests/support/failing_alloc.h"
 
 #define N 40000U
@@ -384,6 +385,44 @@ static void a_trace_is_read(void **state)
     gn_churn_trace_free(&t);
 }
 
+static void published_formats_give_the_same_trace(void **state)
+{
+    static const char *const texts[] = {
+        "0 a up\n0 b up\n10 a crash\n20 c up\n30 a up\n",
+        "node,start,end\nc,1700000020,1700000090\na,1700000030,1700000090\na,1700000000,1700000010\nb,1700000000,"
+        "1700000090\n",
+        "end;country;peer_id;start\n10;de;a;0\n;de;a;30\n50;fr;b;0\n;fr;b;40\n-;us;c;20\n",
+        "a 0 4\na 4 10\nb 0 90\nc 20 90\na 30 90\n",
+        "# AVT\na\t2\t0.0\t10.0000000001\t30\t90\nb 1 0 90\nc 1 20 90\n",
+    };
+    struct gn_churn_trace t;
+    struct gn_text_error e;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        assert_int_equal(parse(&t, &e, texts[i]), GN_OK);
+        gn_churn_trace_skip(&t, 0);
+        assert_true(t.places == 3 && !t.numbered && !t.absent[0] && !t.absent[1] && t.absent[2]);
+        assert_int_equal(t.len, 3);
+        assert_true(t.steps[0].at == GN_SECONDS(10) && t.steps[0].place == 0 && t.steps[0].act == GN_CHURN_CRASH);
+        gn_churn_trace_skip(&t, GN_SECONDS(25));
+        assert_true(t.len == 1 && t.steps[0].at == GN_SECONDS(5) && t.absent[0] && !t.absent[2]);
+        gn_churn_trace_free(&t);
+    }
+}
+
+static void lognormal_sessions_have_the_normal_quantiles(void **state)
+{
+    struct gn_distribution s = parsed("lognormal sigma 1.5 median 1000s");
+
+    (void)state;
+    take_sample(&s);
+    share_up_to(GN_SECONDS(223), 159); /* One sigma below the median is 1000 s * e^-1.5. */
+    share_up_to(GN_SECONDS(1000), 500);
+    share_up_to(GN_SECONDS(4482), 841);
+    share_up_to(GN_SECONDS(20086), 977);
+}
+
 static void bad_traces_are_refused_with_their_line(void **state)
 {
     static const struct {
@@ -393,12 +432,14 @@ static void bad_traces_are_refused_with_their_line(void **state)
     } bad[] = {
         {"1 2 crash\n1 2\n", 2, "seconds, a node number"},
         {"1 2 vanish", 1, "up, new, crash or leave"},
-        {"1 1048576 crash", 1, "1048575"},
-        {"1 -2 crash", 1, "seconds, a node number"},
+        {"a 5 3\n", 1, "ends before it starts"},
+        {"a 1 3\nb soon 3\n", 2, "start and end of a session"},
+        {"a 1 0 3\nb 2 0 3\n", 2, "number of sessions"},
+        {"a 0 1\nb 1700000000000 1700000000001\n", 2, "expected times in seconds"},
         {"1 2 crash now", 1, "expected a time in seconds"},
         {"99999999999 2 crash", 1, "expected a time in seconds"},
         {"\n2 1 crash\n1 2 crash", 3, "sorted by time"},
-        {"1 7 up", 1, "node 7 is already up"},
+        {"1 7 up\n2 7 new", 2, "node 7 is already up"},
         {"1 7 crash\n2 7 leave", 2, "node 7 is already down"},
     };
     struct gn_churn_trace t;
@@ -478,6 +519,8 @@ int main(void)
         cmocka_unit_test(departures_and_returns_have_their_shares),
         cmocka_unit_test(in_the_steady_state_as_many_are_away_as_their_spans_say),
         cmocka_unit_test(a_trace_is_read),
+        cmocka_unit_test(published_formats_give_the_same_trace),
+        cmocka_unit_test(lognormal_sessions_have_the_normal_quantiles),
         cmocka_unit_test(a_trace_is_read_as_spreadsheets_save_it),
         cmocka_unit_test(bad_traces_are_refused_with_their_line),
         cmocka_unit_test(a_trace_without_memory_is_refused_whole),

@@ -1,0 +1,90 @@
+/* sim/scenario/effects.c - the conditions under which a setting has no effect. */
+#include <string.h>
+
+#include "sim/scenario/params.h"
+
+/* A group of settings that has an effect only if `holds` is true. */
+struct rule {
+    const char *section;
+    const char *names; /* Each name is enclosed in spaces. */
+    bool holds;
+    const char *why;
+};
+
+static bool has_nats(const struct gn_scenario *s)
+{
+    uint32_t percent = 0;
+
+    for (size_t i = 0; i < GN_NAT_KINDS; i++) {
+        percent += s->nat_percent[i];
+    }
+    return percent > 0;
+}
+
+static const char *find_broken(const struct rule *rules, size_t len, const struct gn_param *k)
+{
+    size_t name_len = strlen(k->name);
+
+    for (size_t i = 0; i < len; i++) {
+        if (rules[i].holds || strcmp(rules[i].section, k->section) != 0) {
+            continue;
+        }
+        for (const char *at = strstr(rules[i].names, k->name); at; at = strstr(at + 1, k->name)) {
+            if (at[-1] == ' ' && at[name_len] == ' ') {
+                return rules[i].why;
+            }
+        }
+    }
+    return NULL;
+}
+
+static const char *check_churn_effect(const struct gn_scenario *s, const struct gn_param *k)
+{
+    const bool trace = s->trace_file[0] != '\0', leave = s->churn.session.kind != GN_DISTRIBUTION_NEVER;
+    const struct rule rules[] = {
+        {"churn", " model rate session offline warm_up core new_identity day ", !trace,
+         "together with trace, which decides when nodes leave and return"},
+        {"churn", " trace_from ", trace, "without trace"},
+        {"churn", " offline warm_up core new_identity day ", leave, "without session, rate or model"},
+        {"churn", " warm_up new_identity day ", s->churn.offline.kind != GN_DISTRIBUTION_NEVER, "without offline"},
+        {"churn", " graceful ", (leave && !trace) || s->restart_over > 0, "without session, rate or restart_within"},
+        {"churn", " crowd_at crowd_within ", s->cluster_percent > 0, "without crowd"},
+        {"churn", " crash_at ", s->crash_percent > 0, "without crash"},
+        {"churn", " restart_at restart_down ", s->restart_over > 0, "without restart_within"},
+    };
+
+    return find_broken(rules, sizeof rules / sizeof *rules, k);
+}
+
+const char *gn_params_why_unused(const struct gn_scenario *s, const struct gn_param *k)
+{
+    const struct gn_world_net *n = &s->net;
+    const struct rule rules[] = {
+        {"users", " records renew ", s->put_every > 0, "without put_every"},
+        {"network", " burst_loss ", n->burst_us > 0, "without burst_gap and burst_length"},
+        {"network", " burst_gap burst_length ", n->burst_loss_ppm > 0, "without burst_loss"},
+        {"network", " queue ", n->up_kbit > 0 || n->down_kbit > 0, "without up or down"},
+        {"network", " mtu ", n->narrow_ppm > 0, "without mtu_share"},
+        {"partition", " kind groups at time vary ", s->cut_for > 0, "without for"},
+        {"partition", " kind groups time ", !s->cut_varies, "together with vary = yes"},
+        {"partition", " time ", s->cut_kind == GN_GROUPS_FLAPPING || s->cut_kind == GN_GROUPS_CLOGGED,
+         "unless kind is flapping or clogged"},
+        {"nat", " timeout rebind_every preserve_port hairpin ", has_nats(s), "without nodes behind a NAT"},
+        {"clock", " wrong ", s->drift_ppm > 0 || s->jump > 0, "without drift_ppm or jump"},
+        {"clock", " drift_ppm jump jump_at ", s->clock_percent > 0, "without wrong"},
+        {"clock", " jump_at ", s->jump > 0, "without jump"},
+        {"disk", " slow ", n->disk_slow_us > 0, "without slow_by"},
+        {"disk", " slow_by ", n->disk_slow_ppm > 0, "without slow"},
+        {"disk", " torn ", n->disk_forget_ppm > 0, "without forget"},
+        {"disk", " full ", s->full_for > 0, "without full_for"},
+        {"disk", " full_at full_for ", s->full_percent > 0, "without full"},
+        {"hostile", " sybils ", s->sybil_keys > 0 && s->put_every > 0, "without sybil_keys and [users] put_every"},
+        {"hostile", " sybil_keys ", s->sybils > 0, "without sybils"},
+        {"hostile", " kind at ", s->hostile_percent > 0 || s->sybils > 0, "without share or sybils"},
+        {"regions", " gone_at ", s->gone_region > 0, "without gone"},
+        {"regions", " cut_at cut_from ", s->severed_region > 0, "without cut"},
+    };
+    const char *why = check_churn_effect(s, k);
+
+    return why ? why : find_broken(rules, sizeof rules / sizeof *rules, k);
+}
