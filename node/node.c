@@ -20,6 +20,8 @@
 #include "node/host/network_monitor.h"
 #include "node/limits/limits.h"
 #include "node/limits/memory.h"
+#include "node/observe/history.h"
+#include "node/observe/sample.h"
 #include "node/state.h"
 #include "node/topics/topics.h"
 #include "node/traversal/nat.h"
@@ -442,6 +444,8 @@ static void on_upkeep(uv_timer_t *timer)
         gn_files_stats(n->files, &files);
     if (n->limits)
         gn_limits_count(n->limits, files.served_bytes + files.fetched_bytes);
+    if (!n->draining && !n->closing)
+        gn_peer_history_observe(n->peer_history, n->host);
     gn_store_trim(n->store);
     gn_spaces_trim(n->spaces);
     gn_uv_udp_pool_trim(n->pool);
@@ -455,6 +459,9 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
 {
     const uint64_t memory = gn_config_number(n->config, GN_CONF_LIMIT_MEMORY);
     enum gn_err err = gn_datadir_open(&n->dir, why, data_dir);
+    n->peer_history = calloc(1, sizeof *n->peer_history);
+    if (!err && !n->peer_history)
+        err = gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "the peer history", "free some memory");
     if (!err && memory > 0 && gn_memory_new(&n->memory, memory))
         err = gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "limits", "free some memory");
     n->alloc = n->memory ? gn_memory_alloc(n->memory) : gn_alloc_default();
@@ -665,6 +672,7 @@ void gn_node_free(struct gn_node *n)
     GN_CHECK_SLOW(busy == 0);
     (void)busy;
     gn_host_journal_close(n->journal);
+    free(n->peer_history);
     gn_budget_free(n->budget);
     gn_memory_free(n->memory);
     gn_names_free(n->names);

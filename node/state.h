@@ -54,6 +54,7 @@ struct gn_node {
     struct gn_topics *topics;
     struct gn_bootstrap *bootstrap;
     struct gn_network_monitor *monitor;
+    struct gn_peer_history *peer_history;
     struct gn_events *events;          /* NULL unless the front end has opened the API server. */
     struct gn_traversal_nat *nat;      /* NULL once the shutdown has started. */
     struct gn_mutable_writing *writes; /* Signed writes that are running or queued behind a write to the same key. */

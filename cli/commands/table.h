@@ -48,6 +48,7 @@
     X(restore) \
     X(demo) \
     X(network_new_key) \
+    X(network_export) \
     X(config_check) \
     X(config_reload) \
     X(config_show) \

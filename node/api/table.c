@@ -7,6 +7,7 @@ extern const struct gn_api_ops gn_api_limits_ops;
 extern const struct gn_api_ops gn_api_metrics_ops;
 extern const struct gn_api_ops gn_api_events_ops;
 extern const struct gn_api_ops gn_api_peers_ops;
+extern const struct gn_api_ops gn_api_forecast_ops;
 extern const struct gn_api_ops gn_api_connect_ops;
 extern const struct gn_api_ops gn_api_dht_ops;
 extern const struct gn_api_ops gn_api_records_ops;
@@ -25,6 +26,7 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_metrics_ops},
     {.ops = &gn_api_events_ops},
     {.ops = &gn_api_peers_ops},
+    {.ops = &gn_api_forecast_ops},
     {.ops = &gn_api_connect_ops},
     {.ops = &gn_api_dht_ops},
     {.ops = &gn_api_records_ops},

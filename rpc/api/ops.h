@@ -116,7 +116,8 @@
     REQUEST(space_add, struct gn_api_space_add, struct gn_api_space) \
     /* Finds a writer by name. Returns GN_E_NOT_FOUND, or GN_E_INVALID if several writers have the name. */ \
     DIRECT(writer_find, enum gn_err, (void *self, struct gn_id *out, const struct gn_id *space, struct gn_slice name)) \
-    REQUEST(kv_page, struct gn_api_kv_list, struct gn_api_kv_page)
+    REQUEST(kv_page, struct gn_api_kv_list, struct gn_api_kv_page) \
+    PLAIN(network_scenario, struct gn_api_scenario)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -2,6 +2,7 @@
 
 import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
+import { forecastSection } from "./forecast.js";
 import { ago, count, ms, short } from "./format.js";
 import { renameButton } from "./names.js";
 import { Ring, legend } from "./ring.js";
@@ -83,7 +84,7 @@ export default {
     }
     main.append(h("h1", {}, "Peers"), h("div", { class: "ring-and-table" }, h("section", { "aria-label": "Key space" }, ring.element,
       legend({ own: "this node", good: "responsive", connected: "connected", silent: "unresponsive or spare" })),
-      h("section", { "aria-label": "Peers in a table" }, h("div", { class: "tools" }, field("Filter", filter), connectForm()), table.element, none)));
+      h("section", { "aria-label": "Peers in a table" }, h("div", { class: "tools" }, field("Filter", filter), connectForm()), table.element, none)), forecastSection());
     const end = watch("peers node", show), stop = repeat(loadPeers, 5000); // No event reports when a peer was last seen, so poll.
     return () => {
       end();

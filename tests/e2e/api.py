@@ -81,6 +81,7 @@ def ask_about_peers_and_lookups(api, other):
     met = api.ask("POST", "/v1/peers", {"address": other.address})
     check(met["in_table"] and met["rtt_ms"] and met["known_ms"] > 0, f"not as it is listed: {met}")
     api.ask("POST", "/v1/peers/{id}/ping", id=other.id)
+    check(api.ask("GET", "/v1/network/scenario")["peers"] >= 1, "the export has no peer")
     reached = api.ask("POST", "/v1/connect", {"peer": other.id, "explain": True})
     check(reached["path"] == "direct" and reached["steps"], f"{reached}")
     api.ask("POST", "/v1/connect", json.dumps({"peer": other.id, "explain": True}).encode(), {"Accept": "application/x-ndjson", **JSON})
