@@ -16,6 +16,7 @@
 #include "overlay/kad/region.h"
 #include "overlay/kad/server.h"
 #include "overlay/msg/msg.h"
+#include "overlay/warm_start.h"
 
 struct gn_overlay {
     struct gn_server *server;
@@ -574,6 +575,20 @@ void gn_overlay_assume(struct gn_overlay *o, uint32_t contact, gn_time_us rtt_us
 {
     GN_CHECK(!o->kad.own_book);
     (void)gn_table_answered(&o->kad.table, contact, rtt_us, now);
+}
+
+void gn_overlay_assume_size(struct gn_overlay *o, uint32_t nodes, gn_time_us now)
+{
+    struct gn_id target = o->kad.table.self;
+    struct gn_netsize_found found = {.target = &target, .answered = nodes > 0 ? nodes - 1U : 0};
+
+    if (nodes > GN_NETSIZE_RANK) {
+        found.distance = (uint32_t)(((uint64_t)GN_NETSIZE_RANK << 32U) / nodes);
+    }
+    for (unsigned i = 0; i < GN_NETSIZE_SAMPLES; i++) {
+        target.b[0]++; /* Each sample must come from a different region. */
+        gn_netsize_add(&o->kad.size, &found, now);
+    }
 }
 
 void gn_overlay_ripen(struct gn_overlay *o, gn_time_us now)

@@ -76,6 +76,9 @@ static void describe_trace(const struct gn_cli *cli, const struct gn_sim_options
     while (used < t->len && t->steps[used].at < head->work_end - head->begin) {
         used++;
     }
+    if (cli->json && online == head->nodes) {
+        return;
+    }
     gn_cli_say(cli, "trace: %u of %u nodes are online at the start, and %zu of %zu events are within the duration",
                online, head->nodes, used, t->len);
 }

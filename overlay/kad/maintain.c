@@ -95,7 +95,11 @@ static void ping_silent_contacts(struct gn_kad *k, struct gn_maintain *m)
     }
     if (++m->liveness_ticks >= ping_interval_s / k->tuning.refresh_s) {
         /* The scan reads every entry, so it runs less often when the ping interval is long. */
-        m->liveness_ticks = 0;
+        const bool is_warm_start = m->liveness_ticks == UINT8_MAX;
+        /* A simulated node with a warm start acts as if this scan had happened a random number of alarms ago. */
+        m->liveness_ticks =
+            is_warm_start ? (uint8_t)gn_rng_below(k->env->rng, ping_interval_s / k->tuning.refresh_s) : 0;
+        silence.now = gn_time_sub(k->now, m->liveness_ticks * GN_MAINTAIN_LIVENESS_US);
         n = gn_table_silent(&k->table, ask, GN_MAINTAIN_PINGS_MAX, &silence);
         for (size_t i = 0; i < n; i++) {
             (void)gn_candidates_ping(k, ask[i], GN_WHY_LIVENESS);

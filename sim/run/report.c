@@ -29,7 +29,7 @@ static uint64_t traffic_rate(const struct gn_sim *s, const struct gn_world_total
 {
     uint64_t up_s = (totals->up_us - s->up_at_begin) / GN_SECONDS(1);
 
-    return s->measuring && up_s > 0 ? bytes * 1000U / up_s : 0;
+    return s->measuring && totals->up_us > s->up_at_begin && up_s > 0 ? bytes * 1000U / up_s : 0;
 }
 
 const struct gn_sim_claims *gn_sim_claims(const struct gn_sim *s)
@@ -76,6 +76,7 @@ static void report_lookups(const struct gn_sim *s, struct gn_sim_report *out)
 void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
 {
     struct gn_world_totals totals;
+    const struct gn_world_totals *measured = s->has_work_ended ? &s->at_work_end : &totals;
 
     gn_world_totals(s->world, &totals);
     sort_times(&s->latencies);
@@ -95,7 +96,7 @@ void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
     out->read_p50_us = percentile_of(&s->reads, 50);
     out->read_p95_us = percentile_of(&s->reads, 95);
     out->mean_hops_milli = s->hops_of > 0 ? s->hops * 1000U / s->hops_of : 0;
-    out->traffic_bytes_per_node_s = traffic_rate(s, &totals, totals.bytes - s->bytes_at_begin) / 1000U;
+    out->traffic_bytes_per_node_s = traffic_rate(s, measured, measured->bytes - s->bytes_at_begin) / 1000U;
     out->puts_started = s->puts_started;
     out->gets_started = s->gets_started;
     out->gets_succeeded = s->gets_succeeded;
@@ -137,6 +138,6 @@ void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
     report_settings(s, out);
     report_lookups(s, out);
     for (unsigned i = 0; i < GN_WHYS; i++) {
-        out->traffic_for[i] = traffic_rate(s, &totals, totals.bytes_for[i] - s->bytes_for_at_begin[i]);
+        out->traffic_for[i] = traffic_rate(s, measured, measured->bytes_for[i] - s->bytes_for_at_begin[i]);
     }
 }

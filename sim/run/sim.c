@@ -19,6 +19,10 @@ static enum gn_err on_tick(struct gn_sim *s)
     if (err != GN_OK) {
         return err;
     }
+    if (!s->has_work_ended && gn_sim_now(s) + GN_SECONDS(1) > s->head.work_end) {
+        gn_world_totals(s->world, &s->at_work_end);
+        s->has_work_ended = true;
+    }
     gn_sim_op_overdue(s);
     gn_sim_check_tables(s);
     gn_sim_partition_tick(s);

@@ -170,6 +170,10 @@ struct gn_sim {
     uint64_t bytes_at_begin;
     uint64_t bytes_for_at_begin[GN_WHYS];
     gn_time_us up_at_begin;
+    /* The totals at the end of the workload, which are valid if `has_work_ended` is true. The traffic metrics exclude
+     * the rest of the run, in which the last operations finish and all values are read. */
+    struct gn_world_totals at_work_end;
+    bool has_work_ended;
     enum gn_err err; /* First error inside a callback. gn_sim_run returns it after the step. */
     uint64_t lookups_started, lookups_judged, lookups_succeeded, lookups_exact, hops, hops_of;
     uint64_t lookups_failed, lookups_died, lookups_slept, lookups_alone, lookups_unjoined, lookups_early, gets_died;

@@ -110,7 +110,7 @@ static void fill_tables(void *ctx, unsigned shard)
     for (uint32_t i = 0; i < w->s->head.nodes; i++) {
         if (gn_world_shard_of(world, i) == shard && gn_world_is_up(world, i)) {
             fill_table(w, i);
-            gn_world_warm_start(w->s->world, i, w->calm);
+            gn_world_warm_start(w->s->world, i, w->calm, (uint32_t)w->all.len);
         }
     }
 }

@@ -243,8 +243,9 @@ void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, cons
 /* Returns the one-way delay between two node slots, without jitter. */
 gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t to);
 /* Sets a node's maintenance timers to random phases, as if the node had been up for hours. `calm` means that there
- * was no churn in that time. May be called from a gn_world_share job. */
-void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm);
+ * was no churn in that time. May be called from a gn_world_share job. `servers` becomes the node's estimate of the
+ * network size. */
+void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm, uint32_t servers);
 GN_MUST_CHECK enum gn_err gn_world_command(struct gn_world *w, uint32_t place, const struct gn_command *command);
 /* Schedules a call of the `alarm` hook at time `at`. `what` is passed to the hook and must not exceed
  * GN_WORLD_WHAT_MAX. */

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/slice.h"
 #include "overlay/msg/record.h"
+#include "overlay/warm_start.h"
 #include "sim/engine/draw.h"
 #include "sim/world/sealed.h"
 #include "sim/world/streams.h"
@@ -284,12 +285,13 @@ void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, cons
     gn_book_drop(&l->book, handle);
 }
 
-void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm)
+void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm, uint32_t servers)
 {
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];
 
     gn_world_select_node(l, n);
+    gn_overlay_assume_size(n->overlay, servers, gn_world_node_now(l, n));
     if (calm) {
         gn_overlay_ripen_calm(n->overlay, gn_world_node_now(l, n));
     } else {

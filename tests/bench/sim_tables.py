@@ -235,7 +235,7 @@ for what, knobs in (("offline", "gone = Frankfurt\ngone_for = 1h"), ("partitione
     row(f"30 of 100 nodes {what} for one of two hours: successful reads", of(found, *AWAY), "%")
     row(f"30 of 100 nodes {what} for one of two hours: values lost", of(lost, *AWAY), "")
 for nodes, seeds in ((1000, 0), (10000, 3), (100000, 1)):
-    SIZE = ("--nodes", str(nodes), "--duration", "10m", "--warm")  # the last 50 s are without users
+    SIZE = ("--nodes", str(nodes), "--duration", "10m", "--warm")
     row(f"traffic of {nodes:,} nodes: without churn", of(traffic, "lookup", *SIZE, seeds=seeds), "B/s", big=nodes > 1000)
     row(f"traffic of {nodes:,} nodes: with churn", of(traffic, like("churn", churn="warm_up = 10m"), *SIZE, seeds=seeds), "B/s", big=nodes > 1000)
 

@@ -93,9 +93,9 @@ with tempfile.TemporaryDirectory() as folder:
     written("0,1\n1,x\n", "bad.csv")
     run = sim("sim", "run", written("[network]\nlatency = bad.csv\n"))
     check(run.returncode != 0 and "bad.csv:2: latency 2 of 2" in run.stderr, "a bad matrix is told with its line")
-    written("1 2 up\n", "bad.txt")
+    written("1 2 up\n2 2 up\n", "bad.txt")
     run = sim("sim", "run", written("[churn]\ntrace = bad.txt\n"))
-    check(run.returncode != 0 and "bad.txt:1: node 2 is already up" in run.stderr, "a bad trace is told with its line")
+    check(run.returncode != 0 and "bad.txt:2: node 2 is already up" in run.stderr, "a bad trace is told with its line")
     run = sim("sim", "run", os.path.join(folder, "none.ini"))
     check(run.returncode != 0 and "sim show churn" in run.stderr, "a file that is not there: the way out is told")
     plan = os.path.join(folder, "matrix.plan")
@@ -113,7 +113,7 @@ check(people.returncode == 0 and "trace hash" in people.stdout and "0 violated" 
 for arguments, said in ((["nonsense"], "sim list"), (["kv", "--nodes", "19"], "20"), (["kv", "--nodes", "x"], "number"),
                         (["kv", "--nodes", "99999999"], "1048576"), (["kv", "--duration", "59s"], "1m"),
                         (["kv", "--duration", "soon"], "1m"), (["kv", "--seed", "-1"], "number"), (["kv", "--threads", "0"], "64"),
-                        (["kv", "--memory", "0"], "size"), ([], "SCENARIO"), (["kv", "lookup"], "too many")):
+                        (["kv", "--memory", "0"], "size"), ([], "SCENARIO"), (["kv", "lookup"], "unexpected argument")):
     run = sim("sim", "run", *arguments)
     check(run.returncode == 2 and said in run.stderr and run.stdout == "" and run.stderr.count("\n") == 1,
           f"sim run {' '.join(arguments)}: refused in one line")

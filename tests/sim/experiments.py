@@ -47,7 +47,7 @@ write("t.csv", "host,start,end\n" + "".join(f"h{i}.example,{1700000000 + 5000 * 
 write("t.ini", "[scenario]\nlike = churn\nduration = 2m\n[churn]\ntrace = t.csv\n")
 doc = result("run", "t.ini")
 check(doc["nodes"] == 40 and doc["churn"] == {"up": 20, "starts": 25, "crashes": 5}, "a session table decides which nodes run")
-check(result("run", "t.ini", *changes("churn.trace_from=2h"))["churn"]["starts"] == 35, "trace_from skips a part of the trace")
+check(result("run", "t.ini", *changes("churn.trace_from=5000s"))["churn"]["starts"] == 35, "trace_from skips a part of the trace")
 check("needs 40 nodes" in sim("run", "t.ini", "--nodes", "30").stderr, "a run that is smaller than its trace is rejected")
 check("session" not in sim("show", "t.ini").stdout, "an inherited setting without an effect is not shown")
 

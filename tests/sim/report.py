@@ -182,7 +182,7 @@ def check_values(seen, document, name):
 
 
 browser = Browser()
-EVERY = {"time", "traffic", "tables", "checks"}
+EVERY = {"time", "traffic", "tables", "settings", "checks"}
 small = ("--nodes", "60", "--duration", "3m", "--seed", "7")
 for scenario, sections in (("churn", EVERY | {"lookups"}), ("kv", EVERY | {"values"}), ("partition", EVERY | {"lookups"})):
     run = sim("run", scenario, *small, "--json", "--report", "a.html", "--report", "a.json")
@@ -258,7 +258,7 @@ with open("bad.plan", "w", encoding="utf-8") as file:
 run = sim("replay", "bad.plan", "--json", "--report", "f.html", "--report", "f.json")
 document = json.loads(read("f.json"))
 check(run.returncode == 1 and document["invariants"]["violated"] > 0, "a run that fails")
-seen = check_page("f.html", "failed", EVERY | {"lookups", "sequence"})
+seen = check_page("f.html", "failed", EVERY - {"settings"} | {"lookups", "sequence"})
 check_values(seen, document, "failed")
 scene = document["report"]["sequences"][0]
 check(0 < len(scene["events"]) <= 200 and all(e["at_s"] <= scene["at_s"] for e in scene["events"])

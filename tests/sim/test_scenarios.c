@@ -216,7 +216,7 @@ static void a_grown_network_has_its_usual_traffic_from_the_beginning(void **stat
         .scenario = gn_scenario_find("lookup"), .nodes = 300, .seed = 1, .duration = GN_MINUTES(5), .warm = true};
     struct gn_sim_report brief, whole;
 
-    (void)state; /* a run ends with 50 s without users: they make a shorter one look quiet */
+    (void)state;
     run_options(&brief, &o);
     o.duration = GN_HOURS(1);
     run_options(&whole, &o);

@@ -614,9 +614,14 @@ const tables = () => section("tables", "Routing tables",
     traces: [["dead contacts", "s2", share(sums("contacts_dead"), sums("contacts_seen"))]] }),
   buckets(), report.graphs.map(graph));
 
-const settings = () => section("settings", "Settings",
-  wide("c-settings", "The scenario as it ran", "Settings that are not listed were off or had their defaults.", null,
-    scroll("The scenario as it ran", h("pre", {}, h("code", {}, report.settings)))));
+function settings() {
+  const rows = report.settings.split("\n\n").flatMap((part) => {
+    const [header, ...lines] = part.trim().split("\n");
+    return lines.map((row) => [h("code", {}, `${header.slice(1, -1)}.${row.split(" =")[0]}`), prose(row.slice(row.indexOf("=") + 2))]);
+  });
+  return section("settings", "Settings", wide("c-settings", "The scenario as it ran",
+    "Settings that are not listed were off or had their defaults.", null, scroll("The scenario as it ran", table(["setting", "value"], rows))));
+}
 
 /* ---- Invariants ---- */
 

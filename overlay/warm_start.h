@@ -1,0 +1,14 @@
+/* overlay/warm_start.h - gives a simulated overlay the knowledge of a node that has been running for hours. */
+#ifndef GN_OVERLAY_WARM_START_H
+#define GN_OVERLAY_WARM_START_H
+
+#include <stdint.h>
+
+#include "base/time.h"
+
+struct gn_overlay;
+
+/* Sets the estimate of the network size, as if recent lookups had measured `nodes` DHT servers. */
+void gn_overlay_assume_size(struct gn_overlay *o, uint32_t nodes, gn_time_us now);
+
+#endif
