@@ -121,7 +121,8 @@ static void steps_of_a_trace_at_places_that_are_not_there_are_left_out(void **st
                                     {GN_SECONDS(7), 19, GN_CHURN_LEAVE},
                                     {GN_SECONDS(8), 20, GN_CHURN_UP},
                                     {GN_SECONDS(9), 3, GN_CHURN_UP}};
-    struct gn_churn_trace trace = {.steps = steps, .len = sizeof steps / sizeof *steps, .places = 21};
+    bool absent[21] = {[5] = true};
+    struct gn_churn_trace trace = {.steps = steps, .len = sizeof steps / sizeof *steps, .places = 21, .absent = absent};
     const struct gn_scenario *scenario = gn_scenario_find("lookup");
     struct gn_plan_head head;
     struct gn_plan p;
@@ -132,7 +133,7 @@ static void steps_of_a_trace_at_places_that_are_not_there_are_left_out(void **st
     assert_int_equal(gn_expand_all(&p, &head, scenario, &trace), GN_OK);
     assert_int_equal(count(&p, GN_ACTION_CRASH), 1);
     assert_int_equal(count(&p, GN_ACTION_LEAVE), 1);
-    assert_int_equal(count(&p, GN_ACTION_START), 21);
+    assert_int_equal(count(&p, GN_ACTION_START), 20); /* One slot stays empty, and one node restarts. */
     gn_plan_fini(&p);
 }
 
