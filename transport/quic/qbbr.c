@@ -22,6 +22,7 @@
 #define CRUISE_ROUNDS 6U
 #define ROUND_MIN GN_MS(4)   /* shorter rounds would measure the scheduler instead of the path */
 #define TIMER_SLACK GN_MS(8) /* the window also covers late timers and delayed acknowledgements */
+#define RTT_JUMP GN_MS(200)  /* exceeds any acknowledgement delay and the jitter of a radio link */
 #define MIN_RTT_LIFE GN_SECONDS(10)
 #define EPOCH_BYTES (64U * PACKET) /* The loss rate is measured over at least this many bytes. */
 #define HEAVY_LOSS 15U             /* A loss rate above this percentage counts as heavy loss. */
@@ -72,7 +73,8 @@ static uint64_t bytes_in_flight(const struct gn_qbbr *b)
 /* Returns by how much an RTT may exceed min_rtt without indicating a queue. */
 static gn_time_us rtt_tolerance(const struct gn_qbbr *b)
 {
-    return clamp_u64(b->min_rtt / 8, GN_MS(4), GN_MS(16));
+    /* A minimum of over a second usually includes another flow's queue, whose length varies. */
+    return b->min_rtt > GN_SECONDS(1) ? b->min_rtt / 8 : clamp_u64(b->min_rtt / 8, GN_MS(4), GN_MS(16));
 }
 
 static bool shows_queue(const struct gn_qbbr *b, gn_time_us rtt)
@@ -162,6 +164,29 @@ static void sample_rtt(struct gn_qbbr *b, gn_time_us rtt, gn_time_us now)
         b->min_rtt_at = now;
         b->probing_rtt = false;
     }
+}
+
+/* Packets that are sent on an idle connection cannot have waited in a queue of this connection. If their RTT is far
+ * above min_rtt, another flow has filled a queue or the route has changed. The old min_rtt would make every later
+ * sample look like congestion, so the connection starts again as a new one would. */
+static void restart_if_path_changed(struct gn_qbbr *b, gn_time_us rtt, gn_time_us now)
+{
+    if (b->acked_sent_at < b->idle_from || b->acked_sent_at > b->idle_until + GN_MS(1)) {
+        return;
+    }
+    b->idle_from = b->acked_sent_at + GN_MS(1); /* Later packets of the same burst have waited for the first ones. */
+    if (b->min_rtt == 0 || rtt <= b->min_rtt + gn_time_max(RTT_JUMP, b->min_rtt / 8)) {
+        return;
+    }
+    b->min_rtt = 0;
+    b->rates[0] = b->rates[1] = b->rate_before = 0;
+    b->recent_rtt = GN_TIME_NEVER;
+    b->queue_met = false;
+    b->queued_rounds = 0;
+    b->loss_window = 0;
+    b->window = WINDOW_FIRST;
+    enter_state(b, GN_QBBR_STARTUP);
+    begin_round(b, now);
 }
 
 /* ---- Loss ---- */
@@ -350,6 +375,11 @@ void gn_qbbr_sent(struct gn_qbbr *b, uint64_t bytes, uint64_t retransmitted, gn_
 {
     b->totals.lost += retransmitted;
     add_mark(b, now);
+    if (bytes_in_flight(b) < PACKET) {
+        b->idle_from = b->was_busy ? now : b->idle_from;
+        b->idle_until = now;
+    }
+    b->was_busy = bytes_in_flight(b) + bytes >= PACKET;
     b->sent += bytes;
     b->round.in_flight = max_u64(b->round.in_flight, bytes_in_flight(b));
     if (b->pacing_rate == 0) {
@@ -380,6 +410,7 @@ void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_t
     rtt = gn_time_min(rtt, RTT_MAX);
     b->acked_at = now;
     b->acked_sent_at = gn_time_max(b->acked_sent_at, gn_time_sub(now, rtt));
+    restart_if_path_changed(b, rtt, now);
     sample_rtt(b, rtt, now);
     sample_rate(b);
     if (b->acked_sent_at >= b->round.began_at && gn_time_sub(now, b->round.began_at) >= ROUND_MIN) {

@@ -58,6 +58,9 @@ struct gn_qbbr {
     uint64_t sent;
     struct gn_qbbr_totals totals;
     uint64_t app_limited_until; /* samples are application-limited until `settled` exceeds this value */
+    /* The latest period in which packets were sent while less than one full packet was in flight. */
+    gn_time_us idle_from, idle_until;
+    bool was_busy; /* At least one full packet was in flight after the last send. */
     gn_time_us acked_at, acked_sent_at;
     struct gn_qbbr_mark marks[GN_QBBR_MARKS]; /* Ring buffer of the marks that wait for an acknowledgement. */
     uint32_t marks_first, marks_len;

@@ -137,6 +137,21 @@ static void links_are_filled_with_few_retransmissions_and_a_short_queue(void **s
     }
 }
 
+static void an_idle_connection_adapts_to_a_much_longer_round_trip(void **state)
+{
+    struct quic_pair *p = connect_over(GN_QUIC_CC_BBR, 2000, GN_MS(30));
+
+    (void)state;
+    (void)transfer(p, 100000);
+    p->side[1].fin = false;
+    p->side[1].got_len = 0;
+    assert_false(quic_pair_run(p, GN_SECONDS(1), has_fin));
+    p->delay = GN_MS(1000);
+    (void)quic_pair_send(p, 0, 256000);
+    assert_true(quic_pair_run(p, GN_SECONDS(8), has_fin)); /* four round trips */
+    quic_pair_fini(p);
+}
+
 /* This also fails if a version of ngtcp2 applies its own congestion window again. */
 static void random_loss_does_not_slow_a_transfer(void **state)
 {
@@ -190,6 +205,7 @@ int main(void)
         cmocka_unit_test(a_transfer_continues_when_the_mtu_shrinks_and_uses_it_when_it_grows),
         cmocka_unit_test(a_black_hole_is_detected_while_small_messages_still_arrive),
         cmocka_unit_test(links_are_filled_with_few_retransmissions_and_a_short_queue),
+        cmocka_unit_test(an_idle_connection_adapts_to_a_much_longer_round_trip),
         cmocka_unit_test(random_loss_does_not_slow_a_transfer),
         cmocka_unit_test(the_sender_follows_a_rate_that_falls_and_rises),
         cmocka_unit_test(a_backlog_of_retransmissions_is_not_mistaken_for_new_loss),
