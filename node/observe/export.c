@@ -22,8 +22,7 @@ const char *const gn_export_biases[] = {
     "Routing tables prefer long-lived peers, and a departure can go unnoticed for up to an hour, so churn is too low.",
     "Sessions shorter than 30 s are missed. A peer that is evicted, or an outage of this node, counts as a departure.",
     "Peers behind a NAT are seen only while they are connected to this node, so their share is usually too low.",
-    "NAT types are guessed: a relayed peer counts as symmetric, and a peer outside the routing table as "
-    "port-restricted.",
+    "NAT types are guessed: symmetric for relayed peers, and port-restricted for others outside the routing table.",
     "Round-trip times were measured only from this node. The time between two sites is the larger of their two times.",
     "Packet loss, bandwidth and the workload were not measured. The workload in the scenario is an example.",
     NULL,
