@@ -45,6 +45,10 @@ async function peersAreOnRingAndTable() {
   await sees(/responded in \d/);
   await page.getByLabel("Filter").fill("nobody");
   await sees(/^None of/);
+  await button("Export a scenario").click();
+  await sees(/The sample is biased/);
+  const [scenario] = await Promise.all([page.waitForEvent("download"), button("Save swarm.ini").click()]);
+  assert.equal(scenario.suggestedFilename(), "swarm.ini");
 }
 
 async function aLookupIsDrawnHopByHop() {
