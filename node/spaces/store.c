@@ -16,6 +16,8 @@
  * that a slow disk leaves time for other work. Writes that arrive during a commit share the next one. */
 #define QUICK_COMMIT GN_MS(5)
 #define PAUSE_MAX GN_MS(50)
+/* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
+#define BATCH_BYTES_MAX ((size_t)16 << 20U)
 #define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
 #define REPAIR_COST 16U    /* An entry that must be repaired uses this much of CHECK_BUDGET. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
@@ -61,6 +63,7 @@ struct gn_spaces_store {
     struct gn_list waiting;  /* Waiters for the open batch. They move to `decided` when the batch finishes. */
     struct gn_list decided;
     size_t batch_len;        /* Number of writes in the open batch. */
+    size_t batch_bytes;      /* Total size of the entries in the open batch. */
     bool batch_uses_reserve; /* True if the open batch may use the reserve of a full store. */
     bool watched;
     uint64_t lost;
@@ -99,7 +102,7 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
         GN_CONTAINER_OF(n, struct gn_spaces_waiter, node)->err = err;
         gn_list_push_back(&s->decided, n);
     }
-    s->batch_len = 0;
+    s->batch_len = s->batch_bytes = 0;
     s->lost += err != GN_OK;
     if (err) {
         s->why_lost = err;
@@ -130,10 +133,17 @@ static void fail_batch(struct gn_spaces_store *s, enum gn_err err)
     arm_commit(s, true);
 }
 
+/* Returns true if `len` more writes may join the open batch. A batch that uses the reserve is kept smaller. */
+static bool fits_batch(const struct gn_spaces_store *s, size_t len, bool use_reserve)
+{
+    return s->batch_uses_reserve == use_reserve && s->batch_bytes < BATCH_BYTES_MAX &&
+           s->batch_len + len <= (use_reserve ? GN_SPACE_DROP : GN_SPACE_BATCH);
+}
+
 static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
 {
     GN_CHECK(s->batch_len <= GN_SPACE_BATCH);
-    if (s->batch_len >= GN_SPACE_BATCH || s->batch_uses_reserve != use_reserve)
+    if (!fits_batch(s, 1, use_reserve))
         (void)gn_spaces_store_commit(s);
     if (!gn_lmdb_space_in_batch(s->db)) {
         enum gn_err err = gn_lmdb_space_begin(s->db, use_reserve);
@@ -412,6 +422,7 @@ static enum gn_err put_row(struct gn_replica *r, const struct gn_kv_entry *e, co
     struct gn_space_entry row = {.hash = *hash, .version = e->version, .ends = gn_kv_entry_ends(e), .bytes = e->bytes};
     gn_kv_entry_place(row.place, &r->ticket.space, e->key, &r->crypto);
     row.key = unseal_name(r, name, e->key, row.place);
+    r->store->batch_bytes += e->bytes.len;
     enum gn_err err = gn_lmdb_space_put(r->store->db, r->number, &row);
     if (err)
         fail_batch(r->store, err);
@@ -429,7 +440,7 @@ static enum gn_err put_entry(struct gn_replica *r, const struct gn_kv_entry *e, 
 
 void gn_replica_make_room(struct gn_replica *r, size_t len)
 {
-    if (r->store->batch_len + len > GN_SPACE_BATCH || r->store->batch_uses_reserve)
+    if (!fits_batch(r->store, len, false))
         (void)gn_spaces_store_commit(r->store);
 }
 

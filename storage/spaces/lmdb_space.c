@@ -223,7 +223,7 @@ enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space, const 
     rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
     while (rc == 0 && key.mv_size == from.len && memcmp(key.mv_data, from.bytes, 4) == 0 &&
            has_same_digits((const uint8_t *)key.mv_data + 4, place, depth)) {
-        struct gn_space_entry e;
+        struct gn_space_entry e = {0};
         err = follow_place_row(s, txn, &e, key, value);
         if (err || !visit(data, &e))
             break;
@@ -303,7 +303,7 @@ static enum gn_err walk_index(const struct walk *w)
         return gn_lmdb_env_error(&s->env, rc, "reading");
     rc = mdb_cursor_get(cursor, &key, &place, MDB_SET_RANGE);
     for (bool more = true; rc == 0 && !err && more; rc = more ? mdb_cursor_get(cursor, &key, &place, MDB_NEXT) : 0) {
-        struct gn_space_entry e;
+        struct gn_space_entry e = {0};
         if (key.mv_size < w->prefix_len || memcmp(key.mv_data, w->from.bytes, w->prefix_len) != 0)
             break;
         err = follow_index_row(w, &e, key, place);
@@ -702,7 +702,7 @@ static enum gn_err find_entry_in_batch(struct gn_space_store *s, struct gn_space
 enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct gn_space_entry *e)
 {
     const struct gn_space_key at = space_key_of(space, e->place, GN_SPACE_PLACE);
-    struct gn_space_entry old;
+    struct gn_space_entry old = {0};
     bool found = false;
     enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
     if (err)
@@ -723,7 +723,7 @@ enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct g
 enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
 {
     const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
-    struct gn_space_entry old;
+    struct gn_space_entry old = {0};
     bool found = false;
     enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
     if (err || !found)
@@ -828,7 +828,7 @@ enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space, cons
 {
     const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
     uint8_t name[GN_SPACE_KEY_MAX];
-    struct gn_space_entry record;
+    struct gn_space_entry record = {0};
     bool found = false;
     enum gn_err err = find_entry_in_batch(s, &record, &found, &at);
     if (err || !found)
@@ -846,7 +846,7 @@ enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space, cons
 static enum gn_err remove_expired_entry(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
 {
     const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
-    struct gn_space_entry old;
+    struct gn_space_entry old = {0};
     bool found = false;
     enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
     if (!err && found)

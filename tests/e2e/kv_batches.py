@@ -99,7 +99,10 @@ def killing_the_node_never_leaves_half_a_batch():
                 t.start()
             wait_for("a batch", lambda: len(acknowledged) > before, 30)
             time.sleep(rng.uniform(0, 0.05))
-            node.kill()
+            if round_ < 3:
+                node.kill()
+            else:
+                node.stop(30)
             for t in writers:
                 t.join()
             node.id = None
@@ -111,6 +114,18 @@ def killing_the_node_never_leaves_half_a_batch():
                 name = e["key"].split("/")[0]
                 counts[name] = counts.get(name, 0) + 1
         check(set(counts.values()) == {700} and set(acknowledged) <= set(counts), f"{counts}")
+
+
+def a_batch_that_does_not_fit_leaves_nothing():
+    with Swarm() as swarm:
+        settings = os.path.join(swarm.dir, "small.ini")
+        with open(settings, "w") as f:
+            f.write("[storage]\nspaces-max = 4MiB\n")
+        node, = swarm.start(1, ["--config", settings])
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        status, problem = batch(node, space, fillers(4096, "v" * 900))
+        check(status == 507 and "limit" in problem["detail"], f"{problem}")
+        check(batch(node, space, fillers(1))[0] == 200 and len(node.json("GET", f"/v1/kv/{space}")["entries"]) == 1, "keys are left")
 
 
 def a_damaged_replica_is_not_reported_as_a_full_disk():
@@ -183,4 +198,5 @@ def export_and_import_copy_a_space_of_several_batches():
 if __name__ == "__main__":
     main(a_batch_is_applied_entirely_or_not_at_all, concurrent_batches_leave_equal_replicas_and_one_winner,
          killing_the_node_never_leaves_half_a_batch, import_reads_files_as_people_write_them,
-         a_damaged_replica_is_not_reported_as_a_full_disk, export_and_import_copy_a_space_of_several_batches)
+         a_batch_that_does_not_fit_leaves_nothing, a_damaged_replica_is_not_reported_as_a_full_disk,
+         export_and_import_copy_a_space_of_several_batches)

@@ -99,7 +99,7 @@ rule overlay/spaces/validate.c 'gn_kv_rank_cmp(rank, stored) <= 0' 'rank->versio
     "a replica that keeps whichever of two equal versions came first" kv.kept
 rule overlay/spaces/validate.c 'gn_kv_rank_cmp(rank, stored) <= 0' 'gn_kv_rank_cmp(rank, stored) == 0' \
     "a replica that lets an old entry replace a new one" kv.session
-rule overlay/spaces/write.c 'return version == change->version;' 'return version >= change->version;' \
+rule overlay/spaces/write.c 'return current == change->version;' 'return current >= change->version;' \
     "a condition that holds for later versions, too" kv.once
 rule overlay/spaces/write.c 'e->version = gn_kv_version_next(seen, wall_ms);' 'e->version = gn_kv_version_at(wall_ms) + 1;' \
     "a version that follows the clock alone" kv.session
