@@ -16,7 +16,7 @@
 
 #define UNKNOWN_LINK "ghost:baaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define PATIENCE_MS 60000
-#define assert_ok(call) assert_int_equal((call), GN_OK)
+#define ASSERT_OK(call) assert_int_equal((call), GN_OK)
 
 /* Each test runs in a temporary current directory, with one peer that owns one space. */
 struct rig {
@@ -72,7 +72,7 @@ static int tear_down(void **state)
 static uint64_t expect_change(struct gn_peer_op *watch, const char *key, const char *value)
 {
     struct gn_peer_entry *change = NULL;
-    assert_ok(gn_peer_watch_next(watch, NULL, &change, PATIENCE_MS));
+    ASSERT_OK(gn_peer_watch_next(watch, NULL, &change, PATIENCE_MS));
     assert_string_equal(change->key, key);
     assert_string_equal(change->value, value ? value : "");
     assert_int_equal(change->deleted, value == NULL);
@@ -96,25 +96,25 @@ static void keys_replicate_and_a_watch_resumes_at_its_cursor(void **state)
     struct gn_peer_entry *entry = NULL;
     char *ticket = NULL, joined[GN_PEER_KEY_MAX];
     r->two = open_peer("two", "127.0.0.1:0");
-    assert_ok(gn_peer_kv_put(r->one, r->why, r->space, "a/1", "x", 1));
-    assert_ok(gn_peer_space_ticket(r->one, r->why, &ticket, r->space, GN_PEER_READ, NULL));
-    assert_ok(gn_peer_space_join(r->two, r->why, joined, ticket));
+    ASSERT_OK(gn_peer_kv_put(r->one, r->why, r->space, "a/1", "x", 1));
+    ASSERT_OK(gn_peer_space_ticket(r->one, r->why, &ticket, r->space, GN_PEER_READ, NULL));
+    ASSERT_OK(gn_peer_space_join(r->two, r->why, joined, ticket));
     free(ticket);
-    assert_ok(gn_peer_space_list(r->two, r->why, &spaces));
+    ASSERT_OK(gn_peer_space_list(r->two, r->why, &spaces));
     assert_string_equal(spaces[0]->id, r->space);
     assert_int_equal(spaces[0]->right, GN_PEER_READ);
     assert_null(spaces[1]);
     free(spaces);
     assert_int_equal(gn_peer_kv_put(r->two, r->why, joined, "a/1", "y", 1), GN_E_REFUSED);
 
-    assert_ok(gn_peer_kv_watch(r->two, r->why, &watch, joined, "a/", GN_PEER_WATCH_ALL));
+    ASSERT_OK(gn_peer_kv_watch(r->two, r->why, &watch, joined, "a/", GN_PEER_WATCH_ALL));
     const uint64_t cursor = expect_change(watch, "a/1", "x");
     gn_peer_op_free(watch);
-    assert_ok(gn_peer_kv_put(r->one, r->why, r->space, "b", "ignored", 7));
-    assert_ok(gn_peer_kv_delete(r->one, r->why, r->space, "a/1"));
-    assert_ok(gn_peer_kv_watch(r->two, r->why, &watch, joined, "a/", cursor));
+    ASSERT_OK(gn_peer_kv_put(r->one, r->why, r->space, "b", "ignored", 7));
+    ASSERT_OK(gn_peer_kv_delete(r->one, r->why, r->space, "a/1"));
+    ASSERT_OK(gn_peer_kv_watch(r->two, r->why, &watch, joined, "a/", cursor));
     (void)expect_change(watch, "a/1", NULL);
-    assert_ok(gn_peer_space_leave(r->two, r->why, joined));
+    ASSERT_OK(gn_peer_space_leave(r->two, r->why, joined));
     assert_int_equal(gn_peer_watch_next(watch, r->why, &entry, PATIENCE_MS), GN_E_CLOSED);
     gn_peer_op_free(watch);
     assert_int_equal(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, UINT64_MAX / 4U), GN_E_STALE);
@@ -127,14 +127,14 @@ static void conditions_and_invalid_arguments_are_reported(void **state)
     struct gn_peer_entry *entry = NULL;
     struct gn_peer_write write = {.key = "k", .value = "a\0b", .len = 3, .condition = GN_PEER_IF_ABSENT};
     char long_key[2000] = "";
-    assert_ok(gn_peer_kv_write(r->one, r->why, &write.version, r->space, &write, 0));
+    ASSERT_OK(gn_peer_kv_write(r->one, r->why, &write.version, r->space, &write, 0));
     assert_int_equal(gn_peer_kv_write(r->one, r->why, NULL, r->space, &write, 0), GN_E_CONFLICT);
     write.condition = GN_PEER_IF_VERSION;
-    assert_ok(gn_peer_kv_write(r->one, r->why, NULL, r->space, &write, 0));
+    ASSERT_OK(gn_peer_kv_write(r->one, r->why, NULL, r->space, &write, 0));
     const struct gn_peer_write batch[] = {{.key = "new", .value = "1", .len = 1}, write};
     assert_int_equal(gn_peer_kv_batch(r->one, r->why, r->space, batch, 2, 0), GN_E_CONFLICT);
     assert_int_equal(gn_peer_kv_get(r->one, r->why, &entry, r->space, "new"), GN_E_NOT_FOUND);
-    assert_ok(gn_peer_kv_get(r->one, r->why, &entry, r->space, "k"));
+    ASSERT_OK(gn_peer_kv_get(r->one, r->why, &entry, r->space, "k"));
     assert_true(entry->len == 3 && entry->version > write.version);
     assert_memory_equal(entry->value, "a\0b", 4);
     free(entry);
@@ -160,12 +160,12 @@ static void a_slow_watcher_and_a_paged_listing_see_every_key(void **state)
         (void)snprintf(names[i], sizeof names[i], "%04u", i);
         writes[i] = (struct gn_peer_write){.key = names[i], .value = "v", .len = 1};
     }
-    assert_ok(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
+    ASSERT_OK(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
     assert_false(is_readable(r->one, 0));
-    assert_ok(gn_peer_kv_batch(r->one, r->why, r->space, writes, KEYS, 0));
-    assert_ok(gn_peer_kv_list(r->one, r->why, &first, r->space, NULL, NULL));
+    ASSERT_OK(gn_peer_kv_batch(r->one, r->why, r->space, writes, KEYS, 0));
+    ASSERT_OK(gn_peer_kv_list(r->one, r->why, &first, r->space, NULL, NULL));
     assert_null(first[1000]);
-    assert_ok(gn_peer_kv_list(r->one, r->why, &second, r->space, NULL, first[999]->key));
+    ASSERT_OK(gn_peer_kv_list(r->one, r->why, &second, r->space, NULL, first[999]->key));
     assert_string_equal(second[99]->key, "1099");
     assert_null(second[100]);
     free(first);
@@ -186,10 +186,10 @@ static void a_held_key_is_deleted_when_it_is_released(void **state)
     struct gn_peer_op *watch = NULL, *hold = NULL;
     struct gn_peer_entry *entry = NULL;
     const struct gn_peer_write write = {.key = "web", .value = "up", .len = 2, .ttl_s = 3600};
-    assert_ok(gn_peer_set_name(r->one, r->why, "services", r->space));
+    ASSERT_OK(gn_peer_set_name(r->one, r->why, "services", r->space));
     assert_int_equal(gn_peer_set_name(r->one, r->why, "not a name", r->space), GN_E_INVALID);
-    assert_ok(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
-    assert_ok(gn_peer_kv_hold(r->one, r->why, &hold, "services", &write));
+    ASSERT_OK(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
+    ASSERT_OK(gn_peer_kv_hold(r->one, r->why, &hold, "services", &write));
     (void)expect_change(watch, "web", "up");
     gn_peer_op_free(hold);
     (void)expect_change(watch, "web", NULL);
@@ -197,8 +197,8 @@ static void a_held_key_is_deleted_when_it_is_released(void **state)
     assert_int_equal(gn_peer_kv_hold(r->one, r->why, &hold, "unknown", &write), GN_E_INVALID);
     assert_null(hold);
 
-    assert_ok(gn_peer_kv_hold(r->one, r->why, &hold, "services", &write));
-    assert_ok(gn_peer_close(r->one));
+    ASSERT_OK(gn_peer_kv_hold(r->one, r->why, &hold, "services", &write));
+    ASSERT_OK(gn_peer_close(r->one));
     assert_int_equal(gn_peer_op_wait(hold, r->why, 0), GN_E_CANCELLED);
     gn_peer_op_free(hold);
     r->one = open_peer("one", "127.0.0.1:0");
@@ -214,7 +214,7 @@ static void the_descriptor_reports_each_operation_once(void **state)
     for (unsigned i = 0; i < sizeof seen; i++) {
         struct gn_peer_op *op = NULL;
         const char key[] = {(char)('a' + i), '\0'};
-        assert_ok(gn_peer_start_kv_write(r->one, r->why, &op, r->space, &(struct gn_peer_write){.key = key}, 0));
+        ASSERT_OK(gn_peer_start_kv_write(r->one, r->why, &op, r->space, &(struct gn_peer_write){.key = key}, 0));
         gn_peer_op_set_data(op, &seen[i]);
     }
     for (unsigned i = 0; i < sizeof seen; i++) {
@@ -223,7 +223,7 @@ static void the_descriptor_reports_each_operation_once(void **state)
         bool *flag = gn_peer_op_data(op);
         assert_false(*flag);
         *flag = true;
-        assert_ok(gn_peer_op_wait(op, r->why, 0));
+        ASSERT_OK(gn_peer_op_wait(op, r->why, 0));
         assert_int_equal(gn_peer_op_entry(op)->key[0], 'a' + (flag - seen));
         assert_null(gn_peer_op_text(op));
         gn_peer_op_free(op);
@@ -236,13 +236,13 @@ static void operations_can_be_cancelled_and_outlive_their_peer(void **state)
 {
     struct rig *r = *state;
     struct gn_peer_op *cancelled = NULL, *sibling = NULL;
-    assert_ok(gn_peer_start_fetch(r->one, r->why, &cancelled, UNKNOWN_LINK, "copy"));
-    assert_ok(gn_peer_start_fetch(r->one, r->why, &sibling, UNKNOWN_LINK, "copy"));
+    ASSERT_OK(gn_peer_start_fetch(r->one, r->why, &cancelled, UNKNOWN_LINK, "copy"));
+    ASSERT_OK(gn_peer_start_fetch(r->one, r->why, &sibling, UNKNOWN_LINK, "copy"));
     assert_int_equal(gn_peer_op_wait(cancelled, r->why, 20), GN_E_AGAIN);
     gn_peer_op_cancel(cancelled);
     assert_int_equal(gn_peer_op_wait(cancelled, r->why, PATIENCE_MS), GN_E_CANCELLED);
     assert_int_equal(gn_peer_op_wait(sibling, r->why, 20), GN_E_AGAIN);
-    assert_ok(gn_peer_close(r->one));
+    ASSERT_OK(gn_peer_close(r->one));
     r->one = NULL;
     assert_int_equal(gn_peer_op_wait(sibling, r->why, 0), GN_E_CANCELLED);
     gn_peer_op_cancel(sibling);
@@ -272,7 +272,7 @@ static struct gn_peer_op *fetch_partly(struct rig *r, const char *link)
 {
     struct gn_peer_op *op = NULL;
     uint64_t done = 0, total = 0;
-    assert_ok(gn_peer_start_fetch(r->one, r->why, &op, link, "copy"));
+    ASSERT_OK(gn_peer_start_fetch(r->one, r->why, &op, link, "copy"));
     while (done == 0) {
         assert_int_equal(gn_peer_op_wait(op, NULL, 5), GN_E_AGAIN);
         gn_peer_op_progress(op, &done, &total);
@@ -285,7 +285,7 @@ static struct gn_peer_op *fetch_partly(struct rig *r, const char *link)
 static bool close_and_find_partial_file(struct rig *r)
 {
     glob_t found;
-    assert_ok(gn_peer_close(r->one));
+    ASSERT_OK(gn_peer_close(r->one));
     r->one = NULL;
     const bool exists = glob(".copy.*", 0, NULL, &found) == 0;
     globfree(&found);
@@ -301,7 +301,7 @@ static void a_fetch_keeps_its_data_unless_it_is_cancelled(void **state)
     assert_true(file >= 0 && ftruncate(file, 32 << 20) == 0 && close(file) == 0);
     r->two = open_peer("two", "127.0.0.1:0");
     limit_upload_rate_of_two();
-    assert_ok(gn_peer_share(r->two, r->why, &link, "big"));
+    ASSERT_OK(gn_peer_share(r->two, r->why, &link, "big"));
     struct gn_peer_op *op = fetch_partly(r, link);
     gn_peer_op_cancel(op);
     assert_int_equal(gn_peer_op_wait(op, r->why, PATIENCE_MS), GN_E_CANCELLED);
@@ -312,13 +312,13 @@ static void a_fetch_keeps_its_data_unless_it_is_cancelled(void **state)
     gn_peer_op_free(fetch_partly(r, link));
     assert_true(close_and_find_partial_file(r));
 
-    assert_ok(gn_peer_unshare(r->two, r->why, link));
+    ASSERT_OK(gn_peer_unshare(r->two, r->why, link));
     assert_int_equal(gn_peer_unshare(r->two, r->why, link), GN_E_NOT_FOUND);
     gn_peer_config_init(&config);
     config.data_dir = "one";
     config.listen = "127.0.0.1:0";
     config.fetch_timeout_s = 1;
-    assert_ok(gn_peer_new(&r->one, r->why, &config));
+    ASSERT_OK(gn_peer_new(&r->one, r->why, &config));
     assert_int_equal(gn_peer_fetch(r->one, r->why, link, "copy"), GN_E_TIMEOUT);
     assert_true(close_and_find_partial_file(r));
     free(link);
@@ -345,9 +345,9 @@ static void a_forked_child_gets_errors_and_keeps_neither_files_nor_ports(void **
     struct gn_peer_op *watch = NULL;
     struct gn_peer_entry *change = NULL;
     char address[GN_PEER_ADDRESS_MAX], byte = 0;
-    int to_parent[2], to_child[2], status = 0;
-    assert_ok(gn_peer_address(r->one, r->why, address));
-    assert_ok(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
+    int to_parent[2] = {-1, -1}, to_child[2] = {-1, -1}, status = 0;
+    ASSERT_OK(gn_peer_address(r->one, r->why, address));
+    ASSERT_OK(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_NEW));
     assert_true(count_descriptors(r->folder, false) > 0);
     assert_int_equal(count_descriptors(r->folder, true), 0);
     assert_true(pipe(to_parent) == 0 && pipe(to_child) == 0);
@@ -362,10 +362,10 @@ static void a_forked_child_gets_errors_and_keeps_neither_files_nor_ports(void **
     }
     (void)close(to_parent[1]);
     assert_int_equal(read(to_parent[0], &byte, 1), 1);
-    assert_ok(gn_peer_kv_put(r->one, r->why, r->space, "k", "parent", 6));
+    ASSERT_OK(gn_peer_kv_put(r->one, r->why, r->space, "k", "parent", 6));
     (void)expect_change(watch, "k", "parent");
     gn_peer_op_free(watch);
-    assert_ok(gn_peer_close(r->one));
+    ASSERT_OK(gn_peer_close(r->one));
     r->one = open_peer("one", strchr(address, '@') + 1);
     assert_int_equal(write(to_child[1], &byte, 1), 1);
     assert_int_equal(waitpid(child, &status, 0), child);
@@ -378,13 +378,13 @@ static void the_api_socket_exists_while_the_peer_is_open(void **state)
     struct rig *r = *state;
     struct gn_peer_status *status = NULL;
     char address[GN_PEER_ADDRESS_MAX];
-    assert_ok(gn_peer_get_status(r->one, r->why, &status));
-    assert_ok(gn_peer_address(r->one, r->why, address));
+    ASSERT_OK(gn_peer_get_status(r->one, r->why, &status));
+    ASSERT_OK(gn_peer_address(r->one, r->why, address));
     assert_memory_equal(status->id, address, GN_PEER_KEY_MAX - 1);
     assert_true(status->ready);
     free(status);
     assert_int_equal(access("one/api.sock", F_OK), 0);
-    assert_ok(gn_peer_close(r->one));
+    ASSERT_OK(gn_peer_close(r->one));
     r->one = NULL;
     assert_int_equal(access("one/api.sock", F_OK), -1);
 }
