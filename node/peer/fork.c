@@ -1,33 +1,63 @@
-/* node/peer/fork.c - closes the descriptors of embedded peers in a child that was created by fork(). */
+/* node/peer/fork.c - closes the descriptors of embedded peers in a child that was created by fork().
+ *
+ * A handler of pthread_atfork receives no argument, so it has to find the peers by itself. Each peer describes its
+ * resources in a memfd with a known name, and the handler looks for such descriptors in /proc/self/fd. This needs no
+ * global variable and no lock, because fork copies the descriptor table atomically.
+ */
 #include "node/peer/fork.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/list.h"
+#include "base/check.h"
 
+#define GUARD_NAME "ghostnet-peer"
 #define SOCKETS_MAX 32U /* A node that has just started has about ten sockets. */
 
-/* Descriptors are recognized by their path or inode, because the node closes and reuses descriptor numbers. */
-struct gn_peer_fork_guard {
-    struct gn_list_node node;
-    char *data_dir; /* The path without symbolic links, as /proc shows it. */
+/* The content of a guard's memfd. It has paths and inodes, because the node closes and reuses descriptor numbers. */
+struct guard {
+    char data_dir[PATH_MAX]; /* The path without symbolic links, as /proc shows it. */
     ino_t sockets[SOCKETS_MAX];
     size_t sockets_len;
 };
 
-/* The list has to be global, because the handlers of pthread_atfork receive no argument. */
-static pthread_once_t once = PTHREAD_ONCE_INIT;
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static struct gn_list guards;
+/* ---- Functions that run in the child, where only async-signal-safe calls are allowed ---- */
 
-static bool is_node_file(const struct gn_peer_fork_guard *g, const char *path)
+/* Calls `visit` with the number and the path of each open descriptor. */
+static void visit_descriptors(void (*visit)(int fd, const char *path, const struct guard *g), const struct guard *g)
+{
+    _Alignas(struct dirent64) char entries[2048];
+    char path[PATH_MAX];
+    const int folder = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder < 0)
+        return;
+    for (ssize_t len; (len = getdents64(folder, entries, sizeof entries)) > 0;) {
+        for (ssize_t at = 0; at < len;) {
+            const struct dirent64 *entry = (const void *)(entries + at);
+            const ssize_t path_len = readlinkat(folder, entry->d_name, path, sizeof path - 1U);
+            int fd = 0;
+            at += entry->d_reclen;
+            if (path_len <= 0)
+                continue;
+            path[path_len] = '\0';
+            for (const char *digit = entry->d_name; *digit; digit++)
+                fd = fd * 10 + (*digit - '0');
+            visit(fd, path, g);
+        }
+    }
+    (void)close(folder);
+}
+
+static bool is_node_file(const struct guard *g, const char *path)
 {
     static const char *const names[] = {"/lock", "/store", "/spaces", "/blobs"};
     const size_t len = strlen(g->data_dir);
@@ -41,102 +71,67 @@ static bool is_node_file(const struct gn_peer_fork_guard *g, const char *path)
     return false;
 }
 
-static bool is_guarded(const char *path, const struct stat *st)
+static bool is_node_socket(const struct guard *g, int fd)
 {
-    GN_LIST_FOR (n, &guards) {
-        const struct gn_peer_fork_guard *g = GN_CONTAINER_OF(n, struct gn_peer_fork_guard, node);
-        for (size_t i = 0; S_ISSOCK(st->st_mode) && i < g->sockets_len; i++)
-            if (g->sockets[i] == st->st_ino)
-                return true;
-        if (is_node_file(g, path))
+    struct stat st;
+    if (fstat(fd, &st) != 0 || !S_ISSOCK(st.st_mode))
+        return false;
+    for (size_t i = 0; i < g->sockets_len; i++)
+        if (g->sockets[i] == st.st_ino)
             return true;
-    }
     return false;
 }
 
-/* Closes the descriptor that has the entry `name` in the folder /proc/self/fd, if it belongs to a peer. */
-static void close_if_guarded(int folder, const char *name)
+static void close_if_guarded(int fd, const char *path, const struct guard *g)
 {
-    char path[PATH_MAX];
-    struct stat st;
-    int fd = 0;
-    const ssize_t len = readlinkat(folder, name, path, sizeof path - 1U);
-    if (len <= 0)
-        return;
-    path[len] = '\0';
-    for (const char *digit = name; *digit; digit++)
-        fd = fd * 10 + (*digit - '0');
-    if (fstat(fd, &st) == 0 && is_guarded(path, &st))
+    if (is_node_file(g, path) || is_node_socket(g, fd))
         (void)close(fd);
 }
 
-static void lock_guards(void)
+static void apply_if_guard(int fd, const char *path, const struct guard *unused)
 {
-    GN_CHECK(pthread_mutex_lock(&mutex) == 0);
+    struct guard g;
+    (void)unused;
+    if (strcmp(path, "/memfd:" GUARD_NAME " (deleted)") != 0)
+        return;
+    if (pread(fd, &g, sizeof g, 0) == (ssize_t)sizeof g)
+        visit_descriptors(close_if_guarded, &g);
+    (void)close(fd);
 }
 
-static void unlock_guards(void)
-{
-    GN_CHECK(pthread_mutex_unlock(&mutex) == 0);
-}
-
-/* Runs in the child, where only async-signal-safe functions are allowed. It therefore avoids opendir. */
 static void close_inherited(void)
 {
-    _Alignas(struct dirent64) char entries[4096];
-    const int folder = gn_list_is_empty(&guards) ? -1 : open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    for (ssize_t len; folder >= 0 && (len = getdents64(folder, entries, sizeof entries)) > 0;) {
-        for (ssize_t at = 0; at < len;) {
-            const struct dirent64 *entry = (const void *)(entries + at);
-            close_if_guarded(folder, entry->d_name);
-            at += entry->d_reclen;
-        }
-    }
-    if (folder >= 0)
-        (void)close(folder);
-    gn_list_init(&guards);
-    unlock_guards();
+    const int saved_errno = errno;
+    visit_descriptors(apply_if_guard, NULL);
+    errno = saved_errno;
 }
 
-static void install_handlers(void)
+/* ---- Functions that run in the parent ---- */
+
+__attribute__((constructor)) static void install_handler(void)
 {
-    gn_list_init(&guards);
-    (void)pthread_atfork(lock_guards, unlock_guards, close_inherited);
+    (void)pthread_atfork(NULL, NULL, close_inherited);
 }
 
 static void note_socket(uv_handle_t *handle, void *guard)
 {
-    struct gn_peer_fork_guard *g = guard;
+    struct guard *g = guard;
     struct stat st;
     int fd = -1;
     if (g->sockets_len < SOCKETS_MAX && uv_fileno(handle, &fd) == 0 && fstat(fd, &st) == 0 && S_ISSOCK(st.st_mode))
         g->sockets[g->sockets_len++] = st.st_ino;
 }
 
-struct gn_peer_fork_guard *gn_peer_fork_guard_new(uv_loop_t *loop, const char *data_dir)
+enum gn_err gn_peer_fork_guard_open(int *guard, uv_loop_t *loop, const char *data_dir)
 {
-    struct gn_peer_fork_guard *g = calloc(1, sizeof *g);
-    if (g)
-        g->data_dir = realpath(data_dir, NULL);
-    if (!g || !g->data_dir) {
-        free(g);
-        return NULL;
-    }
-    uv_walk(loop, note_socket, g);
-    (void)pthread_once(&once, install_handlers);
-    lock_guards();
-    gn_list_push_back(&guards, &g->node);
-    unlock_guards();
-    return g;
-}
-
-void gn_peer_fork_guard_free(struct gn_peer_fork_guard *guard)
-{
-    if (!guard)
-        return;
-    lock_guards();
-    gn_list_remove(&guard->node);
-    unlock_guards();
-    free(guard->data_dir);
-    free(guard);
+    struct guard g = {.sockets_len = 0};
+    uv_walk(loop, note_socket, &g);
+    *guard = realpath(data_dir, g.data_dir) ? memfd_create(GUARD_NAME, MFD_CLOEXEC) : -1;
+    if (*guard < 0)
+        return gn_err_from_errno(errno);
+    if (write(*guard, &g, sizeof g) == (ssize_t)sizeof g)
+        return GN_OK;
+    (void)close(*guard);
+    *guard = -1;
+    return GN_E_NO_MEMORY;
 }

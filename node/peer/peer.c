@@ -185,7 +185,8 @@ static void free_node(struct gn_peer *p)
     gn_rpc_server_free(p->api);
     (void)fcntl(lock, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
     (void)close(lock);
-    gn_peer_fork_guard_free(p->fork_guard);
+    if (p->fork_guard >= 0)
+        (void)close(p->fork_guard);
 }
 
 static void *run_node(void *peer)
@@ -215,9 +216,9 @@ static bool start_threads(struct gn_peer *p)
 
 static enum gn_err start_loop(struct gn_peer *p, char why[GN_PEER_WHY_MAX])
 {
-    p->fork_guard = gn_peer_fork_guard_new(&p->node->loop, p->node->dir.path);
-    if (!p->fork_guard)
-        return gn_peer_explain(why, GN_E_NO_MEMORY, "cannot open a peer", "", gn_err_text(GN_E_NO_MEMORY));
+    const enum gn_err err = gn_peer_fork_guard_open(&p->fork_guard, &p->node->loop, p->node->dir.path);
+    if (err)
+        return gn_peer_explain(why, err, "cannot open a peer", "", gn_err_text(err));
     /* This cannot fail, because the loop has already created its eventfd. */
     (void)uv_async_init(&p->node->loop, &p->wake, on_wake);
     p->wake.data = p;
@@ -284,6 +285,7 @@ static struct gn_peer *allocate_peer(void)
     for (size_t i = 0; i < GN_ARRAY_LEN(lists); i++)
         gn_list_init(lists[i]);
     p->pid = getpid();
+    p->fork_guard = -1;
     p->refs = 1;
     return p;
 }

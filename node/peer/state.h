@@ -22,7 +22,6 @@
 #include "node/config/config.h"
 #include "node/state.h"
 
-struct gn_peer_fork_guard;
 struct gn_peer_subscription;
 
 struct gn_peer {
@@ -32,9 +31,9 @@ struct gn_peer {
     void (*log)(void *data, const char *line);
     void *log_data;
     pthread_t loop_thread, callback_thread;
-    pid_t pid;    /* The process that opened the peer. */
-    int ready_fd; /* An eventfd that is readable while `ready` is not empty. */
-    struct gn_peer_fork_guard *fork_guard;
+    pid_t pid;      /* The process that opened the peer. */
+    int ready_fd;   /* An eventfd that is readable while `ready` is not empty. */
+    int fork_guard; /* The descriptor from gn_peer_fork_guard_open, or -1. */
 
     /* Only the event loop's thread uses the next four fields. */
     struct gn_node *node;
