@@ -58,6 +58,7 @@ def keys_conditions_batches_and_watches_work():
             written = space.put(key, b"\0\xff")
             check(node.space("team").entry(key) == ghostnet.Entry(key, b"\0\xff", written.version, 0), key)
         check([key.key for key in space.keys("50% + ")] == ["50% + ü?#&"], "the prefix is escaped")
+        check(space.entries("a/") == [space.entry("a/b")], "a listing with values")
         check(space.get("missing") is None, "a missing key")
         raises(ghostnet.Invalid, node.space("unknown").get, "a/b")
         raises(ghostnet.Invalid, space.put, "", "x")

@@ -107,6 +107,7 @@ class Space:
     batch = _blocking(aio.Space.batch)
     hold = _wrapping(aio.Space.hold, Hold)
     keys = _blocking(aio.Space.keys)
+    entries = _blocking(aio.Space.entries)
     watch = _wrapping(aio.Space.watch, Stream[Change])
     ticket = _blocking(aio.Space.ticket)
     writers = _blocking(aio.Space.writers)

@@ -238,17 +238,26 @@ class Space:
             connection.close()
             raise
 
-    async def keys(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> list[KeyInfo]:
-        """Returns up to `limit` keys that start with `prefix` and sort after the key `after`, in sorted order."""
-        found: list[KeyInfo] = []
+    async def _list(self, route: str, prefix: str, after: str, limit: int | None) -> list[dict[str, Any]]:
+        """Requests pages until the listing is complete or has `limit` entries."""
+        found: list[dict[str, Any]] = []
         more = True
         while more and (limit is None or len(found) < limit):
-            query = {"prefix": prefix or None, "after": found[-1].key if found else after or None,
+            query = {"prefix": prefix or None, "after": found[-1]["key"] if found else after or None,
                      "limit": None if limit is None else min(limit - len(found), 1000)}
-            page = await self._http.call(Request("GET", "/v1/kv/{space}", self.id, query=query))
-            found += [decode(KeyInfo, entry) for entry in page["entries"]]
+            page = await self._http.call(Request("GET", route, self.id, query=query))
+            found += page["entries"]
             more = page["more"]
         return found
+
+    async def keys(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> list[KeyInfo]:
+        """Returns up to `limit` keys that start with `prefix` and sort after the key `after`, in sorted order."""
+        return [decode(KeyInfo, item) for item in await self._list("/v1/kv/{space}", prefix, after, limit)]
+
+    async def entries(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> list[Entry]:
+        """Works like `keys`, but also returns the values. Requires a replicated space."""
+        items = await self._list("/v1/spaces/{space}/entries", prefix, after, limit)
+        return [decode(Entry, item, value=base64.b64decode(item["value_base64"])) for item in items]
 
     async def watch(self, prefix: str = "", *, after: int | None = None) -> Stream[Change]:
         """Starts to report changes to the keys that start with `prefix`.
