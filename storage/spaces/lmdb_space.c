@@ -833,6 +833,7 @@ enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space, cons
     enum gn_err err = find_entry_in_batch(s, &record, &found, &at);
     if (err || !found)
         return err ? err : GN_E_NOT_FOUND;
+    GN_CHECK(record.key.data != NULL);
     memcpy(name, record.key.data, record.key.len);
     record.key.data = name;
     record.bytes = gn_slice_of(writer->b, GN_ID_BYTES);
