@@ -53,7 +53,8 @@ static int load_trace(struct gn_churn_trace *out, const char *path)
     enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, TRACE_MAX);
 
     if (err != GN_OK) {
-        return fail_unreadable(path, err, "Expected a table of events or sessions, or an AVT file");
+        return fail_unreadable(path, err,
+                               "Expected a table of events or sessions, or an availability trace in the .avt format");
     }
     err = gn_churn_trace_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);

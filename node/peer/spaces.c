@@ -10,7 +10,7 @@ extern const struct gn_api_ops gn_api_spaces_ops, gn_api_names_ops;
 
 _Static_assert((int)GN_PEER_READ == GN_API_SPACE_READ && (int)GN_PEER_WRITE == GN_API_SPACE_WRITE &&
                    (int)GN_PEER_OWN == GN_API_SPACE_OWN && (int)GN_PEER_KEEP == GN_API_SPACE_KEEP,
-               "the public rights must have the values of the node's rights");
+               "the permission constants of the library and of the control API must match");
 
 bool gn_peer_resolve_space(struct gn_peer_op *op, struct gn_id *out)
 {

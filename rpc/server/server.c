@@ -318,7 +318,7 @@ void gn_rpc_server_drain(struct gn_rpc_server *s, gn_time_us timeout_us, void (*
     GN_LIST_FOR_SAFE (at, after, &s->tasks) {
         struct gn_rpc_task *t = GN_CONTAINER_OF(at, struct gn_rpc_task, node);
         if (t->endless)
-            gn_rpc_task_fail(t, GN_E_CLOSED, "the node has ended the request");
+            gn_rpc_task_fail(t, GN_E_CLOSED, "the node closed this stream because it is stopping");
         else
             gn_rpc_feed_end(t); /* A feed never ends by itself. */
     }

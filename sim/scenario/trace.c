@@ -175,9 +175,10 @@ static enum gn_err read_event(struct reader *r, struct gn_slice rest)
     if (!gn_csv_cell(&r->table, &time, &rest) || !read_time(r, &at, time) || at > GN_DISTRIBUTION_MOST ||
         !gn_csv_cell(&r->table, &name, &rest) || name.len == 0 || !gn_csv_cell(&r->table, &act, &rest) ||
         find_word(act, act_words) < 0 || gn_csv_cell(&r->table, &more, &rest)) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
-                            "expected a time in seconds, a node number or name, and up, new, crash or leave%s",
-                            r->len > 0 ? "" : ". A trace can also have the columns node, start and end, or be in AVT");
+        return gn_text_fail(
+            r->e, GN_E_INVALID, r->table.line,
+            "expected a time in seconds, a node number or name, and up, new, crash or leave%s",
+            r->len > 0 ? "" : ". A trace can also have the columns node, start and end, or use the .avt format");
     }
     if (r->len > 0 && at < r->rows[r->len - 1U].at) {
         return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
@@ -222,9 +223,10 @@ static enum gn_err read_avt_line(struct reader *r, struct gn_slice rest)
         err = good ? add_session(r, name, start, end) : GN_OK;
     }
     if (err == GN_OK && (!good || gn_csv_cell(&r->table, &first, &rest))) {
-        return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
-                            "expected a node, its number of sessions, and the start and end of each session in "
-                            "seconds (AVT). A table of sessions with more than three columns needs a header row");
+        return gn_text_fail(
+            r->e, GN_E_INVALID, r->table.line,
+            "expected a node, its number of sessions, and the start and end of each session in "
+            "seconds (the .avt format). A table of sessions with more than three columns needs a header row");
     }
     return err;
 }

@@ -208,7 +208,7 @@ def connect_reaches_a_peer_and_says_what_was_tried():
         silent.bind(("127.0.0.1", 0))
         nobody = f"127.0.0.1:{silent.getsockname()[1]}"
         text, error = ask("connect", f"{MISSING}@{nobody}", "--explain", code=1)
-        check(f"{nobody}" in text.decode() and "no answer" in text.decode() and "Check that the peer is running" in error, f"{text} {error}")
+        check(f"{nobody}" in text.decode() and "no response" in text.decode() and "Check that the peer is running" in error, f"{text} {error}")
     for target, word in ((me.id, "node's own id"), (f"ghost:{KEY}", "contains no peer address"), ("ghost:x", "invalid peer"), ("a@b", "invalid peer")):
         check(word in ask("connect", target, code=2)[1], target)
 

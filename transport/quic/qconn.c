@@ -122,8 +122,8 @@ static void write_close(struct gn_quic_link *link, const ngtcp2_ccerr *reason, g
     memcpy(link->close_packet, packet, (size_t)n);
     link->close_len = (size_t)n;
     link->close_due = true;
-    gn_qconn_addr_get(&link->remote, &ps.path.remote);
-    gn_qconn_addr_get(&link->local, &ps.path.local);
+    gn_qaddr_get(&link->remote, &ps.path.remote);
+    gn_qaddr_get(&link->local, &ps.path.local);
 }
 
 static void count_conn_end(struct gn_quic_link *link, const struct gn_qend *end)
@@ -437,16 +437,16 @@ static void adopt_path(struct gn_quic_link *link, const ngtcp2_path *path)
     struct gn_addr remote;
 
     link->path_unvalidated = false;
-    gn_qconn_addr_get(&remote, &path->remote);
+    gn_qaddr_get(&remote, &path->remote);
     if (!gn_addr_eq(&remote, &link->remote)) {
         link->other_remote = link->remote;
         link->other_local = link->local;
         link->remote = remote;
-        gn_qconn_addr_get(&link->local, &path->local);
+        gn_qaddr_get(&link->local, &path->local);
         link->q->counters.path_changes++;
         gn_qconn_notify(link, GN_QUIC_WANT_PATH);
     } else if (link->inbound) {
-        gn_qconn_addr_get(&link->local, &path->local);
+        gn_qaddr_get(&link->local, &path->local);
     }
 }
 
@@ -682,50 +682,6 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
 #define DATAGRAM_FRAME_MAX 65535U
 
 /* ---- Address conversion ---- */
-
-static ngtcp2_socklen put_addr(ngtcp2_sockaddr_union *out, const struct gn_addr *a)
-{
-    uint8_t port[2];
-
-    memset(out, 0, sizeof *out);
-    gn_store_u16(port, a->port);
-    if (a->family == GN_ADDR_V4) {
-        out->in.sin_family = AF_INET;
-        memcpy(&out->in.sin_port, port, sizeof port);
-        memcpy(&out->in.sin_addr, a->ip, sizeof out->in.sin_addr);
-        return (ngtcp2_socklen)sizeof out->in;
-    }
-    out->in6.sin6_family = AF_INET6;
-    memcpy(&out->in6.sin6_port, port, sizeof port);
-    memcpy(&out->in6.sin6_addr, a->ip, sizeof out->in6.sin6_addr);
-    return (ngtcp2_socklen)sizeof out->in6;
-}
-
-void gn_qconn_path_set(struct gn_qconn_path *out, const struct gn_addr *local, const struct gn_addr *remote)
-{
-    memset(&out->path, 0, sizeof out->path);
-    out->path.local = (ngtcp2_addr){.addr = &out->local.sa, .addrlen = put_addr(&out->local, local)};
-    out->path.remote = (ngtcp2_addr){.addr = &out->remote.sa, .addrlen = put_addr(&out->remote, remote)};
-}
-
-void gn_qconn_addr_get(struct gn_addr *out, const ngtcp2_addr *a)
-{
-    ngtcp2_sockaddr_union u = {0};
-    uint8_t port[2];
-
-    memset(out, 0, sizeof *out);
-    memcpy(&u, a->addr, a->addrlen < sizeof u ? a->addrlen : sizeof u);
-    if (u.sa.sa_family == AF_INET) {
-        out->family = GN_ADDR_V4;
-        memcpy(port, &u.in.sin_port, sizeof port);
-        memcpy(out->ip, &u.in.sin_addr, sizeof u.in.sin_addr);
-    } else {
-        out->family = GN_ADDR_V6;
-        memcpy(port, &u.in6.sin6_port, sizeof port);
-        memcpy(out->ip, &u.in6.sin6_addr, sizeof u.in6.sin6_addr);
-    }
-    out->port = gn_load_u16(port);
-}
 
 /* ---- Lookup tables ---- */
 
@@ -975,7 +931,7 @@ enum gn_err gn_qconn_dial(struct gn_quic *q, struct gn_quic_link **out, const st
                           const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now)
 {
     struct gn_quic_link *link;
-    struct gn_qconn_path path;
+    struct gn_qaddr_path path;
     ngtcp2_callbacks callbacks;
     ngtcp2_settings settings;
     ngtcp2_transport_params params;
@@ -993,7 +949,7 @@ enum gn_err gn_qconn_dial(struct gn_quic *q, struct gn_quic_link **out, const st
     if (err != GN_OK) {
         goto fail;
     }
-    gn_qconn_path_set(&path, local, remote);
+    gn_qaddr_path_set(&path, local, remote);
     first_id(q, &dcid, &link->peer);
     own_id(q, &scid);
     qcallback_fill(&callbacks, false);
@@ -1028,7 +984,7 @@ enum gn_err gn_qconn_accept(struct gn_quic *q, struct gn_quic_link **out, const 
 {
     const ngtcp2_pkt_hd *hd = first->hd;
     struct gn_quic_link *link;
-    struct gn_qconn_path path;
+    struct gn_qaddr_path path;
     ngtcp2_callbacks callbacks;
     ngtcp2_settings settings;
     ngtcp2_transport_params params;
@@ -1042,7 +998,7 @@ enum gn_err gn_qconn_accept(struct gn_quic *q, struct gn_quic_link **out, const 
     link->local = packet->local;
     link->half_open = true;
     q->half_open++;
-    gn_qconn_path_set(&path, &link->local, &link->remote);
+    gn_qaddr_path_set(&path, &link->local, &link->remote);
     own_id(q, &scid);
     qcallback_fill(&callbacks, true);
     fill_settings(link, &settings, &params, now);

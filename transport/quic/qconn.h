@@ -3,15 +3,9 @@
 #define GN_QUIC_QCONN_H
 
 #include "base/err.h"
+#include "transport/quic/qaddr.h"
 #include "transport/quic/state.h"
 
-/* A local and a remote address in ngtcp2's format. */
-struct gn_qconn_path {
-    ngtcp2_sockaddr_union local, remote;
-    ngtcp2_path path;
-};
-void gn_qconn_path_set(struct gn_qconn_path *out, const struct gn_addr *local, const struct gn_addr *remote);
-void gn_qconn_addr_get(struct gn_addr *out, const ngtcp2_addr *a);
 /* Call after a packet has arrived on `path`. Completes a migration whose path began to work after its validation had
  * failed. */
 void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path);

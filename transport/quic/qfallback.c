@@ -1,7 +1,7 @@
 /* transport/quic/qfallback.c - estimates which paths ngtcp2 may be keeping as its fallback. */
 #include "transport/quic/qfallback.h"
 
-#include "transport/quic/qconn.h"
+#include "transport/quic/qaddr.h"
 
 /* A validation takes at most three probe timeouts. One more and a second are added as a margin. */
 #define VALIDATION_PTOS 4U
@@ -23,8 +23,8 @@ void gn_qfallback_choose(struct gn_quic_link *link, struct gn_addr *local, struc
     struct gn_quic_fallback *f = &link->fallback;
     const ngtcp2_path *current = ngtcp2_conn_get_path(link->conn);
 
-    gn_qconn_addr_get(local, &current->local);
-    gn_qconn_addr_get(remote, &current->remote);
+    gn_qaddr_get(local, &current->local);
+    gn_qaddr_get(remote, &current->remote);
     if (arrived_on(packet, local, remote)) {
         return;
     }
@@ -49,8 +49,8 @@ void gn_qfallback_validated(struct gn_quic_link *link)
     const ngtcp2_path *current = ngtcp2_conn_get_path(link->conn);
     struct gn_addr local, remote;
 
-    gn_qconn_addr_get(&local, &current->local);
-    gn_qconn_addr_get(&remote, &current->remote);
+    gn_qaddr_get(&local, &current->local);
+    gn_qaddr_get(&remote, &current->remote);
     f->paths += !gn_addr_eq(&remote, &link->remote) || !gn_addr_eq(&local, &link->local);
     f->pto = gn_time_max(f->pto, current_pto(link));
     f->until = gn_time_add(link->q->now, VALIDATION_PTOS * f->pto + VALIDATION_MARGIN);
@@ -60,12 +60,12 @@ void gn_qfallback_validated(struct gn_quic_link *link)
 void gn_qfallback_sent(struct gn_quic_link *link, const ngtcp2_path *path)
 {
     struct gn_quic_fallback *f = &link->fallback;
-    struct gn_qconn_path earlier;
+    struct gn_qaddr_path earlier;
 
     if (link->q->now >= f->until || f->paths != 1) {
         return;
     }
-    gn_qconn_path_set(&earlier, &f->local, &f->remote);
+    gn_qaddr_path_set(&earlier, &f->local, &f->remote);
     if (ngtcp2_path_eq(path, &earlier.path) && !ngtcp2_path_eq(path, ngtcp2_conn_get_path(link->conn))) {
         f->until = 0;
     }

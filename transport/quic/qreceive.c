@@ -33,7 +33,7 @@ static void queue_reply(struct gn_quic *q, const struct gn_udp_packet *to, const
 
 /* Fills `out` with the path to report to ngtcp2. An outbound connection keeps the local address that it was dialled or
  * migrated with, even if the kernel now uses another, because ngtcp2 drops packets on an unknown path. */
-static void choose_path(struct gn_quic_link *link, struct gn_qconn_path *out, const struct gn_udp_packet *packet)
+static void choose_path(struct gn_quic_link *link, struct gn_qaddr_path *out, const struct gn_udp_packet *packet)
 {
     struct gn_addr remote = packet->remote;
     struct gn_addr local = gn_addr_eq(&remote, &link->other_remote) ? link->other_local : link->local;
@@ -41,7 +41,7 @@ static void choose_path(struct gn_quic_link *link, struct gn_qconn_path *out, co
     if (link->inbound) {
         gn_qfallback_choose(link, &local, &remote, packet);
     }
-    gn_qconn_path_set(out, &local, &remote);
+    gn_qaddr_path_set(out, &local, &remote);
 }
 
 /* The client of a connection discards packets from any other address, so they do not show that the path works. */
@@ -53,7 +53,7 @@ static bool is_known_remote(const struct gn_quic_link *link, const struct gn_add
 /* Passes a packet to its connection. Returns 0, or ngtcp2's error after closing the connection. */
 static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *packet, gn_time_us now)
 {
-    struct gn_qconn_path path;
+    struct gn_qaddr_path path;
     const ngtcp2_pkt_info pi = {.ecn = packet->ecn};
 
     switch (link->state) {
@@ -159,12 +159,12 @@ static void send_reset(struct gn_quic *q, const ngtcp2_version_cid *vc, const st
 static void send_quic_retry(struct gn_quic *q, const ngtcp2_pkt_hd *hd, const struct gn_udp_packet *packet,
                             gn_time_us now)
 {
-    struct gn_qconn_path path;
+    struct gn_qaddr_path path;
     uint8_t token[NGTCP2_CRYPTO_MAX_RETRY_TOKENLEN];
     uint8_t out[REPLY_BYTES_MAX];
     ngtcp2_cid scid;
 
-    gn_qconn_path_set(&path, &packet->local, &packet->remote);
+    gn_qaddr_path_set(&path, &packet->local, &packet->remote);
     gn_qcid_make_own(&q->cid_keys, &scid, &q->rng);
     const ngtcp2_ssize token_len = ngtcp2_crypto_generate_retry_token(
         token, q->retry_secret, sizeof q->retry_secret, hd->version, path.path.remote.addr, path.path.remote.addrlen,
@@ -184,10 +184,10 @@ static void send_quic_retry(struct gn_quic *q, const ngtcp2_pkt_hd *hd, const st
 static bool retry_token_is_ours(struct gn_quic *q, ngtcp2_cid *original, const ngtcp2_pkt_hd *hd,
                                 const struct gn_udp_packet *packet, gn_time_us now)
 {
-    struct gn_qconn_path path;
+    struct gn_qaddr_path path;
     const struct gn_slice token = gn_compat_token(hd);
 
-    gn_qconn_path_set(&path, &packet->local, &packet->remote);
+    gn_qaddr_path_set(&path, &packet->local, &packet->remote);
     return token.len > 0 &&
            ngtcp2_crypto_verify_retry_token(original, token.data, token.len, q->retry_secret, sizeof q->retry_secret,
                                             hd->version, path.path.remote.addr, path.path.remote.addrlen, &hd->dcid,

@@ -163,8 +163,8 @@ static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, bo
 
 static void train_of(struct gn_udp_train *out, const struct packet *p, size_t len)
 {
-    gn_qconn_addr_get(&out->local, &p->ps.path.local);
-    gn_qconn_addr_get(&out->remote, &p->ps.path.remote);
+    gn_qaddr_get(&out->local, &p->ps.path.local);
+    gn_qaddr_get(&out->remote, &p->ps.path.remote);
     out->ecn = (uint8_t)(p->pi.ecn & 3U);
     out->segment = len;
     out->len = len;
@@ -198,8 +198,8 @@ static size_t begin_train(struct gn_quic_link *link)
     const ngtcp2_path *current = ngtcp2_conn_get_path(link->conn);
     struct gn_addr local, remote;
 
-    gn_qconn_addr_get(&local, &current->local);
-    gn_qconn_addr_get(&remote, &current->remote);
+    gn_qaddr_get(&local, &current->local);
+    gn_qaddr_get(&remote, &current->remote);
     gn_qpath_follow(link, &local, &remote);
     link->paced_until = 0;
     return gn_qpath_begin_train(link);

@@ -369,7 +369,7 @@ enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct g
 {
     const struct gn_addr any = {.family = remote->family};
     struct gn_quic_link *link = find_live_link(q, conn);
-    struct gn_qconn_path path;
+    struct gn_qaddr_path path;
 
     if (!link) {
         return GN_E_CLOSED;
@@ -378,7 +378,7 @@ enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct g
     if (link->inbound || !is_dialable(remote) || local->family != remote->family || gn_addr_eq(local, &link->local)) {
         return GN_E_INVALID;
     }
-    gn_qconn_path_set(&path, local, remote);
+    gn_qaddr_path_set(&path, local, remote);
     const ngtcp2_tstamp ts = gn_quic_ts(advance_clock(q, now));
     const int rv = dead ? ngtcp2_conn_initiate_immediate_migration(link->conn, &path.path, ts)
                         : ngtcp2_conn_initiate_migration(link->conn, &path.path, ts);
