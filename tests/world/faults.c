@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "tests/world/system/interfaces.h"
+#include "transport/nat/relay/relay.h"
 
 #define CLOCK_ERROR_MAX_S 120U
 #define MTU_MIN 1280U
@@ -41,6 +42,15 @@ static void attach(unsigned node, unsigned site, enum families families, uint64_
     interfaces_notify(machine_at(node));
 }
 
+/* A relay accepts only a limited number of reservations from one address, so nothing is promised for larger sites. */
+static bool has_room(unsigned site)
+{
+    unsigned machines = 0;
+    for (unsigned i = 0; i < MACHINES_MAX; i++)
+        machines += network_families_of(machine_at(i)) != 0 && network_site_of(machine_at(i)) == site;
+    return machines < GN_RELAY_PER_CLIENT_MAX;
+}
+
 void faults_init(const struct users *const *users)
 {
     faults.users = users;
@@ -74,7 +84,7 @@ static enum families families_of(unsigned choice)
 static void run_machine(struct action *a)
 {
     const unsigned node = a->args[0];
-    if (node == SEED_NODE || nodes_was_started(node))
+    if (node == SEED_NODE || nodes_was_started(node) || !has_room(a->args[1]))
         return;
     attach(node, a->args[1], families_of(a->args[2]), NULL);
     nodes_set_bootstrap(node, (enum bootstrap)a->args[3]);
@@ -169,7 +179,8 @@ static void run_restore(struct action *a)
 static void run_move(struct action *a)
 {
     const struct machine *m = machine_at(a->args[0]);
-    if (m->index != SEED_NODE && network_families_of(m) != 0 && network_site_of(m) != a->args[1])
+    if (m->index != SEED_NODE && network_families_of(m) != 0 && network_site_of(m) != a->args[1] &&
+        has_room(a->args[1]))
         attach(m->index, a->args[1], network_families_of(m), begin_packet_fault(a));
 }
 

@@ -96,7 +96,7 @@ static void add_site(struct generator *g, unsigned site)
 /* The last two sites are empty at first, so that machines can move to new networks. */
 static void add_topology(struct generator *g)
 {
-    const unsigned homes = 1 + below(g, g->nodes < SITES_MAX - 2 ? g->nodes : SITES_MAX - 3);
+    const unsigned homes = 1 + g->nodes / 8 + below(g, g->nodes < 36 ? g->nodes : 36);
     const bool mixed_families = chance(g, 40), wrong_clocks = chance(g, 20);
     const char *usual_family = PICK_WORD(g, "v4", "v4", "both");
     g->sites = 1 + homes + 2;
@@ -211,6 +211,8 @@ static void add_file(struct generator *g, unsigned file)
         add(g, at_ms, "fetch node=%u file=%u to=%s", group[i], file, PICK_WORD(g, "path", "path", "data-folder"));
         add_moment(g, at_ms + 300, group[i]);
         add_moment(g, at_ms + 300, group[0]);
+        if (kib >= 1000 && chance(g, 30)) /* Only bulk transfers send packets that are large enough to notice this. */
+            add(g, at_ms + 500 + delay(g, 4000), "mtu site=%u bytes=1280", g->site_of[group[i]]);
         if (chance(g, 10))
             add(g, at_ms + delay(g, 30000), "fetch node=%u file=%u", group[i], file);
         if (chance(g, 30)) {

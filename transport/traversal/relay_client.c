@@ -52,15 +52,26 @@ static void rest_relay(struct gn_traversal_relay_client *client, const struct gn
 }
 
 /* One failure may have been caused by a change of this node's own network, so only a second one has the long delay. */
-static void rest_silent_relay(struct gn_traversal_relay_client *client, const struct gn_id *id)
+static void rest_silent_relay(struct gn_traversal_relay_client *client, const struct gn_id *id, bool has_relay)
 {
     struct refused *entry = &client->refused[client->refused_next];
     bool repeated = false;
 
     for (size_t i = 0; i < REFUSED_MAX; i++)
         repeated = repeated || (client->refused[i].was_silent && gn_id_eq(&client->refused[i].id, id));
-    rest_relay(client, id, repeated ? AGAIN_NEVER_HEARD : AGAIN_REFUSED);
+    /* Without any working relay, the silence may be an outage of this node's own uplink. */
+    if (has_relay)
+        rest_relay(client, id, repeated ? AGAIN_NEVER_HEARD : AGAIN_REFUSED);
+    else
+        rest_relay(client, id, repeated ? AGAIN_REFUSED : AGAIN_LOST_LAST);
     entry->was_silent = true;
+}
+
+static void forget_silence(struct gn_traversal_relay_client *client, const struct gn_id *id)
+{
+    for (size_t i = 0; i < REFUSED_MAX; i++)
+        if (gn_id_eq(&client->refused[i].id, id))
+            client->refused[i].was_silent = false;
 }
 
 static bool may_ask_relay(const struct gn_traversal_relay_client *client, const struct gn_contact *peer, gn_time_us now)
@@ -128,6 +139,7 @@ static void on_reserved(struct slot *p, const struct gn_relay_frame *f)
     p->seen = f->addr;
     if (!fresh)
         return;
+    forget_silence(p->client, &p->relay.id);
     p->relay.addr = gn_traversal_stream_addr(p->stream);
     gn_traversal_stream_keep_alive(p->stream, KEEP_ALIVE);
     GN_LOG(p->client->config.env->log, GN_LOG_INFO, "reach.relay.reserved", GN_F_ID("relay", &p->relay.id),
@@ -199,19 +211,17 @@ static void on_closed(void *user, enum gn_err err)
 
     GN_LOG(client->config.env->log, was_up ? GN_LOG_INFO : GN_LOG_DEBUG,
            was_up ? "reach.relay.lost" : "reach.relay.refused", GN_F_ID("relay", &p->relay.id), GN_F_ERR("err", err));
-    /* Without any working relay, the silence may be an outage of this node's own uplink. */
-    const bool retry_soon = p->refused || gn_traversal_relay_client_relays(client, relays) == 0;
-
+    const size_t relays_len = gn_traversal_relay_client_relays(client, relays);
     /* `p` is still counted, and a relay that drops each reservation immediately must not be asked every second. */
-    const bool lost_last = gn_traversal_relay_client_relays(client, relays) == 1 &&
-                           gn_time_sub(gn_traversal_io_now(client->config.env->io), p->since) > AGAIN_LOST;
+    const bool lost_last =
+        relays_len == 1 && gn_time_sub(gn_traversal_io_now(client->config.env->io), p->since) > AGAIN_LOST;
 
     if (was_up)
         rest_relay(client, &p->relay.id, lost_last ? AGAIN_LOST_LAST : AGAIN_LOST);
-    else if (retry_soon)
+    else if (p->refused)
         rest_relay(client, &p->relay.id, AGAIN_REFUSED);
     else
-        rest_silent_relay(client, &p->relay.id);
+        rest_silent_relay(client, &p->relay.id, relays_len > 0);
     drop_circuits(client, &p->relay.id);
     *p = (struct slot){.client = client};
     if (was_up)
