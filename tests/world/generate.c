@@ -211,8 +211,10 @@ static void add_file(struct generator *g, unsigned file)
         add(g, at_ms, "fetch node=%u file=%u to=%s", group[i], file, PICK_WORD(g, "path", "path", "data-folder"));
         add_moment(g, at_ms + 300, group[i]);
         add_moment(g, at_ms + 300, group[0]);
-        if (kib >= 1000 && chance(g, 30)) /* Only bulk transfers send packets that are large enough to notice this. */
-            add(g, at_ms + 500 + delay(g, 4000), "mtu site=%u bytes=1280", g->site_of[group[i]]);
+        if (kib >= 1000 && chance(g, 50)) { /* Only a running bulk transfer has packets that are large enough. */
+            add(g, at_ms, "limit node=%u name=up kb=200", group[0]);
+            add(g, at_ms + 2000 + below(g, kib * 3), "mtu site=%u bytes=1280", g->site_of[group[i]]);
+        }
         if (chance(g, 10))
             add(g, at_ms + delay(g, 30000), "fetch node=%u file=%u", group[i], file);
         if (chance(g, 30)) {
