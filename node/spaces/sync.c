@@ -318,6 +318,9 @@ static void end_needless_exchanges(const struct exchange *m)
         struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
         if (o == m || !is_exchange_with(o, m->space, &m->peer.id) || !is_exchange_needless(o, m))
             continue;
+        /* `o` may have been started for a write that `m`, which has already finished, was too early to include. */
+        if (o->begins && !is_exchange_active(m) && m->change < gn_spaces_store_last_change(m->sync->store))
+            gn_members_want(m->space->members, &m->peer.id, false);
         o->superseded = true;
         gn_link_abort(o->stream, GN_LINK_DONE);
     }
