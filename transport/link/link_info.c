@@ -12,6 +12,7 @@ void gn_link_info_moved(struct gn_link_conn *c, const struct gn_addr *addr, gn_t
     if (c->since == now || gn_addr_is_relayed(&c->peer.addr) != gn_addr_is_relayed(addr))
         c->path_since = now;
     c->peer.addr = *addr;
+    c->away = false;
 }
 
 static bool fill_link_info(const struct gn_links *l, struct gn_link_info *out, const struct gn_link_conn *c)

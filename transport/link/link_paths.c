@@ -27,17 +27,76 @@ static bool needs_replacement(const struct gn_link_conn *c)
     return false;
 }
 
+/* ---- Connections with held streams ----
+ *
+ * Each migration uses up one of the peer's eight connection ids, and new ids arrive only on a working path. During an
+ * outage, each address therefore gets one attempt, and the connection then returns to its last working path. The return
+ * also makes QUIC send immediately, whereas its next retransmission may be due after the idle timeout.
+ */
+
+/* Periods of silence after which a connection returns to its last working path. */
+static const gn_time_us return_after[] = {GN_SECONDS(12), GN_SECONDS(22)};
+
+static bool restart_path(struct gn_link_conn *c, const struct gn_addr *addr)
+{
+    const struct gn_addr local = gn_addr_relayed_local(addr);
+    const gn_time_us now = gn_links_now(c->links);
+    if (gn_quic_restart_path(c->links->quic, c->conn, addr, gn_addr_is_relayed(addr) ? &local : NULL, now))
+        return false;
+    c->away = !gn_addr_eq(addr, &c->peer.addr);
+    c->next_migration_at = gn_time_add(now, gn_link_conn_timeout(c, MIGRATION_TIMEOUT));
+    gn_links_touch(c->links);
+    return true;
+}
+
+/* Returns false if the connection cannot migrate. */
+static bool try_path(struct gn_link_conn *c, const struct gn_addr *addr)
+{
+    struct gn_link_outage *o = &c->outage;
+    bool tried = o->tried_len == GN_ARRAY_LEN(o->tried);
+    for (size_t i = 0; i < o->tried_len; i++)
+        tried = tried || gn_addr_eq(&o->tried[i], addr);
+    if (tried)
+        return true;
+    o->tried[o->tried_len++] = *addr;
+    return restart_path(c, addr);
+}
+
+static void watch_held(struct gn_link_conn *c)
+{
+    struct gn_link_outage *o = &c->outage;
+    struct gn_quic_info info;
+    const gn_time_us now = gn_links_now(c->links);
+    if (now < c->next_migration_at || gn_quic_conn_info(c->links->quic, &info, c->conn))
+        return;
+    if (info.heard_at != o->heard_at) {
+        *o = (struct gn_link_outage){.heard_at = info.heard_at};
+        if (c->away) /* The new path would be validated by now, so the packet arrived on the old path. */
+            (void)restart_path(c, &c->peer.addr);
+    } else if (o->returns < GN_ARRAY_LEN(return_after) && gn_time_sub(now, o->heard_at) >= return_after[o->returns]) {
+        (void)restart_path(c, &c->peer.addr);
+        if (++o->returns == GN_ARRAY_LEN(return_after))
+            o->tried_len = 0; /* The remaining connection ids are of no use after the idle timeout. */
+    }
+}
+
+/* ---- Migration ---- */
+
 /* Returns false if the connection is dead and cannot migrate to `addr`. QUIC migrates only to another local address,
- * so a connection cannot follow a peer that moves within one address family. It also needs a confirmed handshake and a
- * spare connection id. */
+ * so a connection without held streams cannot follow a peer that moves within one address family. It also needs a
+ * confirmed handshake and a spare connection id. */
 static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
 {
     const struct gn_addr local = gn_addr_relayed_local(addr);
     const gn_time_us now = gn_links_now(c->links);
     const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
     const bool dead = gn_link_conn_is_silent(c);
-    if (c->inbound || gn_addr_eq(&c->peer.addr, addr) || (!better && !dead) || now < c->next_migration_at)
+    if (c->inbound || (!better && !dead) || now < c->next_migration_at)
         return true; /* Only the dialling side migrates, and only to improve or replace its path. */
+    if (dead && c->held_len > 0)
+        return try_path(c, addr);
+    if (gn_addr_eq(&c->peer.addr, addr))
+        return true;
     const enum gn_err err = gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now);
 
     if (!err && dead)
@@ -46,12 +105,23 @@ static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     return !dead || !err;
 }
 
+/* Held streams cannot change to another connection, so each connection that carries them must follow the peer. */
+static void move_held(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr)
+{
+    GN_LIST_FOR (n, &l->conns) {
+        struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (!c->closing && c->held_len > 0 && gn_id_eq(&c->peer.id, peer))
+            (void)move_to(c, addr);
+    }
+}
+
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr)
 {
     const struct gn_contact to = {.id = *peer, .addr = *addr};
     struct gn_link_conn *placeholder = NULL, *added = NULL;
     if (l->stopped || l->draining)
         return;
+    move_held(l, peer, addr);
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         if (c->closing || c->small || !gn_id_eq(&c->peer.id, peer))
@@ -87,16 +157,30 @@ void gn_links_ways_over(struct gn_links *l, const struct gn_id *peer)
     }
 }
 
+/* Moves a connection with held streams to the path of a working connection to the same peer. */
+static void follow_other_conn(struct gn_link_conn *c)
+{
+    GN_LIST_FOR (n, &c->links->conns) {
+        const struct gn_link_conn *other = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (c->held_len > 0 && other->connected && !other->closing && gn_id_eq(&other->peer.id, &c->peer.id) &&
+            !gn_link_conn_is_silent(other))
+            (void)move_to(c, &other->peer.addr);
+    }
+}
+
 bool gn_links_retry(struct gn_links *l)
 {
     bool inbound = false;
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (c->held_len > 0 && !c->inbound && !c->closing)
+            watch_held(c);
         if (c->closing || c->small || !gn_link_conn_is_silent(c))
             continue;
         inbound = inbound || c->inbound;
         /* A search ends as soon as any connection to the peer works, so it would never migrate this connection. */
         if (c->suspected_at == 0 && gn_links_hears(l, &c->peer.id)) {
+            follow_other_conn(c);
             gn_link_conn_suspect(c);
             gn_links_touch(l);
         }

@@ -10,6 +10,7 @@
 
 /* Bytes that a stream buffers before it opens: enough for one query with a value. */
 #define GN_LINK_EARLY_MAX (80U * 1024U)
+#define GN_LINK_KINDS_ALL 8U /* The kinds of enum gn_link_kind, and GN_LINK_SERVICE. */
 
 struct gn_links {
     const struct gn_alloc *alloc;
@@ -29,7 +30,15 @@ struct gn_links {
     struct {
         gn_link_accept_fn accept;
         void *owner;
-    } served[GN_LINK_KINDS];
+    } served[GN_LINK_KINDS_ALL];
+};
+
+/* The attempts to revive a connection with held streams since its last packet arrived. */
+struct gn_link_outage {
+    gn_time_us heard_at;     /* Time of that packet. */
+    struct gn_addr tried[4]; /* The addresses that the connection has migrated to. */
+    size_t tried_len;
+    unsigned returns; /* Number of times that the connection has returned to its last working path. */
 };
 
 struct gn_link_conn {
@@ -48,9 +57,13 @@ struct gn_link_conn {
     gn_time_us path_since;        /* Time at which the path last changed between direct and relayed. */
     gn_time_us next_migration_at; /* No further migration is attempted before this time. */
     gn_time_us suspected_at;      /* Time at which a liveness check started, or 0 if no check is running. */
-    gn_time_us received_at[GN_LINK_KINDS]; /* Time at which an outbound stream of each kind last received data. */
+    gn_time_us received_at[GN_LINK_KINDS_ALL]; /* Time at which an outbound stream of each kind last received data. */
+    struct gn_link_outage outage;
+    bool away;        /* True if a connection with held streams has migrated to a path that is not validated yet. */
+    bool relays_held; /* True if the connection leads to a relay that held streams may depend on. */
     struct gn_list streams;
     size_t streams_len;
+    size_t held_len; /* Number of streams that were passed to gn_link_hold. */
 };
 
 struct gn_link_stream {
@@ -59,9 +72,11 @@ struct gn_link_stream {
     int64_t id; /* The QUIC stream id, or -1 if the stream is not open yet. */
     const struct gn_link_stream_ops *ops;
     void *user;
-    bool ended;       /* True if the stream is in links->ended and waits for its `closed` callback. */
-    enum gn_err why;  /* The reason that the `closed` callback will report. */
-    bool bad_request; /* True if the peer reset or stopped the stream with GN_LINK_BAD_REQUEST. */
+    bool ended;         /* True if the stream is in links->ended and waits for its `closed` callback. */
+    enum gn_err why;    /* The reason that the `closed` callback will report. */
+    bool bad_request;   /* True if the peer reset or stopped the stream with GN_LINK_BAD_REQUEST. */
+    uint64_t peer_code; /* The code with which the peer aborted the stream, or 0. */
+    bool held;
     bool inbound;
     bool kind_known; /* True if the first byte of an inbound stream has arrived. */
     uint8_t kind;    /* The stream's enum gn_link_kind, once it is known. */

@@ -1,6 +1,7 @@
 /* transport/link/links.c - dials, shares and closes connections, and dispatches QUIC events to streams. */
 #include "transport/link/links.h"
 
+#include <sodium.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,12 @@
 #include "base/check.h"
 #include "transport/link/link_info.h"
 #include "transport/link/link_stream.h"
+
+/* Keep-alive interval of a connection with held streams. It is shorter than SILENCE_TIMEOUT, so that a keep-alive in
+ * flight does not look like an outage. */
+#define HELD_KEEP_ALIVE GN_SECONDS(2)
+/* Unacknowledged bytes per connection above which every stream gets only a small send buffer. */
+#define CONN_SEND_BUFFER (UINT64_C(64) << 20)
 
 /* ---- Streams ----
  *
@@ -34,6 +41,12 @@ enum gn_err gn_link_stream_new(struct gn_link_stream **out, struct gn_link_conn 
     return GN_OK;
 }
 
+static void apply_keep_alive(struct gn_link_conn *c)
+{
+    const bool held = (c->held_len > 0 || c->relays_held) && (c->keep_alive == 0 || c->keep_alive > HELD_KEEP_ALIVE);
+    (void)gn_quic_set_keep_alive(c->links->quic, c->conn, held ? HELD_KEEP_ALIVE : c->keep_alive);
+}
+
 static void detach_stream(struct gn_link_stream *s, enum gn_link_code code)
 {
     struct gn_link_conn *c = s->conn;
@@ -45,6 +58,8 @@ static void detach_stream(struct gn_link_stream *s, enum gn_link_code code)
     }
     gn_list_remove(&s->node);
     c->streams_len--;
+    if (s->held && --c->held_len == 0 && c->suspected_at == 0)
+        apply_keep_alive(c);
     c->idle_since = gn_links_now(c->links);
     s->conn = NULL;
     gn_list_push_back(&c->links->ended, &s->node);
@@ -64,7 +79,8 @@ static void end_stream_with(struct gn_link_stream *s, enum gn_err err, enum gn_l
 
 void gn_link_stream_end(struct gn_link_stream *s, enum gn_err err)
 {
-    end_stream_with(s, err, GN_LINK_DONE);
+    /* For a service, the code 0 would let the peer mistake the failure for a complete exchange. */
+    end_stream_with(s, err, s->kind == GN_LINK_SERVICE ? GN_LINK_INTERNAL : GN_LINK_DONE);
 }
 
 void gn_link_drop(struct gn_link_stream *s, enum gn_link_code code)
@@ -180,8 +196,28 @@ void gn_link_keep_alive(struct gn_link_stream *s, gn_time_us interval)
 {
     if (s->conn) {
         s->conn->keep_alive = interval;
-        (void)gn_quic_set_keep_alive(quic_of(s), s->conn->conn, interval);
+        apply_keep_alive(s->conn);
     }
+}
+
+void gn_link_hold(struct gn_link_stream *s)
+{
+    if (s->held || !gn_link_stands(s))
+        return;
+    s->held = true;
+    if (s->conn->held_len++ == 0 && s->conn->suspected_at == 0)
+        apply_keep_alive(s->conn);
+}
+
+void gn_link_hand_over(struct gn_link_stream *s, const struct gn_link_stream_ops *ops, void *user)
+{
+    s->ops = ops;
+    s->user = user;
+}
+
+uint64_t gn_link_peer_code(const struct gn_link_stream *s)
+{
+    return s->peer_code;
 }
 
 /* Passes an inbound stream to the service for `kind`, which is the stream's first byte. Returns false if the stream
@@ -191,7 +227,7 @@ static bool dispatch_stream(struct gn_link_stream *s, uint8_t kind)
     struct gn_links *l = s->conn->links;
     s->kind_known = true;
     gn_link_consume(s, 1);
-    if (kind < GN_LINK_KINDS && l->served[kind].accept) {
+    if (kind < GN_LINK_KINDS_ALL && l->served[kind].accept) {
         const struct gn_link_stream_ops *ops = NULL;
         void *user = l->served[kind].accept(l->served[kind].owner, s, &s->peer, &ops);
         if (user) {
@@ -339,7 +375,7 @@ static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out
     (*out)->peer = *peer;
     (*out)->dialled_at = gn_links_now(l);
     (*out)->searching = true;
-    gn_links_search(l, peer, kind);
+    gn_links_search(l, peer, kind == GN_LINK_SERVICE ? GN_LINK_FILE : kind);
     return GN_OK;
 }
 
@@ -433,6 +469,24 @@ static void abandon_conn(struct gn_link_conn *c)
     (void)gn_quic_close(l->quic, c->conn, GN_LINK_DONE, gn_links_now(l));
 }
 
+/* Gives up on a connection that has stopped responding. If the connection has held streams, only its other streams
+ * end, because their owners can start them again. */
+static void time_out_conn(struct gn_link_conn *c)
+{
+    if (c->held_len == 0) {
+        abandon_conn(c);
+        conn_end(c, GN_E_TIMEOUT);
+        return;
+    }
+    GN_LIST_FOR_SAFE (n, after, &c->streams) {
+        struct gn_link_stream *s = GN_CONTAINER_OF(n, struct gn_link_stream, node);
+        if (!s->held)
+            end_stream_with(s, GN_E_TIMEOUT, GN_LINK_INTERNAL);
+    }
+    c->suspected_at = 0;
+    apply_keep_alive(c);
+}
+
 static void redial(struct gn_link_conn *c, const struct gn_contact *peer)
 {
     gn_quic_conn conn = 0;
@@ -474,12 +528,10 @@ bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_u
         if (c->closing || !gn_id_eq(&c->peer.id, &peer->id) || !gn_link_conn_waits(c, since))
             continue;
         any = true;
-        if (c->connected) {
-            abandon_conn(c);
-            conn_end(c, GN_E_TIMEOUT);
-        } else {
+        if (c->connected)
+            time_out_conn(c);
+        else
             redial(c, peer);
-        }
     }
     gn_links_touch(l);
     return any;
@@ -531,7 +583,7 @@ static size_t count_waiting_streams(const struct gn_link_conn *c)
 
 struct inbound_conn {
     uint64_t group;
-    size_t at; /* Position in the list of connections, which is ordered from oldest to newest. */
+    size_t at; /* Position in the list of connections, from oldest to newest, or 0 if it has held streams. */
     struct gn_link_conn *conn;
 };
 
@@ -552,7 +604,7 @@ static size_t list_inbound(const struct gn_links *l, struct inbound_conn *conns_
         if (!c->inbound || c->closing)
             continue;
         if (conns_in)
-            conns_in[len] = (struct inbound_conn){.group = c->group, .at = len, .conn = c};
+            conns_in[len] = (struct inbound_conn){.group = c->group, .at = c->held_len > 0 ? 0 : len + 1, .conn = c};
         len++;
     }
     return len;
@@ -629,7 +681,7 @@ static bool conn_still_lives(struct gn_link_conn *c, gn_time_us now)
         return true;
     if (heard_at(c) > c->suspected_at) {
         c->suspected_at = 0;
-        (void)gn_quic_set_keep_alive(c->links->quic, c->conn, c->keep_alive);
+        apply_keep_alive(c);
         return true;
     }
     return gn_time_sub(now, c->suspected_at) < gn_link_conn_timeout(c, LIVENESS_TIMEOUT);
@@ -724,11 +776,14 @@ static void on_stream_event(const struct gn_quic_event *ev)
         return; /* The stream's owner has already ended it. */
     if (ev->type == GN_QUIC_STREAM_RESET || ev->type == GN_QUIC_STREAM_STOPPED)
         s->bad_request = ev->app_error == GN_LINK_BAD_REQUEST;
+    if (ev->type != GN_QUIC_STREAM_DATA && ev->type != GN_QUIC_WRITABLE)
+        s->peer_code = ev->app_error;
     if (ev->type == GN_QUIC_STREAM_DATA)
         gn_link_stream_data(s, ev->data, ev->fin);
     else if (ev->type == GN_QUIC_WRITABLE)
         gn_link_stream_writable(s);
-    else if (ev->type == GN_QUIC_STREAM_CLOSED)
+    /* If the peer stops a stream on which nothing is being sent, the only sign is the code in STREAM_CLOSED. */
+    else if (ev->type == GN_QUIC_STREAM_CLOSED && (s->kind != GN_LINK_SERVICE || ev->app_error == 0))
         gn_link_stream_end(s, GN_OK);
     else
         gn_link_stream_end(s, GN_E_REFUSED);
@@ -813,13 +868,34 @@ static struct gn_link_conn *first_dead(struct gn_links *l, gn_time_us now)
     return NULL;
 }
 
+/* A relayed path ends with the connections to its relay, so those connections must outlast an outage too. */
+static void keep_relays_alive(struct gn_links *l)
+{
+    bool needed = false;
+    GN_LIST_FOR (n, &l->conns) {
+        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        needed = needed || (c->held_len > 0 && gn_addr_is_relayed(&c->peer.addr));
+    }
+    GN_LIST_FOR (n, &l->conns) {
+        struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        const bool before = c->relays_held;
+        c->relays_held = false;
+        for (struct gn_list_node *at = needed ? gn_list_first(&c->streams) : NULL; at;
+             at = gn_list_next(&c->streams, at)) {
+            const struct gn_link_stream *s = GN_CONTAINER_OF(at, struct gn_link_stream, node);
+            c->relays_held = c->relays_held || (s->kind == GN_LINK_RELAY && !s->inbound);
+        }
+        if (c->relays_held != before && c->suspected_at == 0)
+            apply_keep_alive(c);
+    }
+}
+
 void gn_links_sweep(struct gn_links *l)
 {
+    keep_relays_alive(l);
     gn_time_us now = gn_links_now(l);
-    for (struct gn_link_conn *dead; (dead = first_dead(l, now));) {
-        abandon_conn(dead);
-        conn_end(dead, GN_E_TIMEOUT);
-    }
+    for (struct gn_link_conn *dead; (dead = first_dead(l, now));)
+        time_out_conn(dead);
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         if (c->connected && !c->closing && gn_list_is_empty(&c->streams) &&
@@ -846,7 +922,11 @@ enum gn_err gn_links_new(struct gn_links **out, const struct gn_links_config *co
     l->inbound_max = max - max / 4U;
     gn_list_init(&l->conns);
     gn_list_init(&l->ended);
-    enum gn_err err = gn_quic_new(&l->quic, &config->quic, gn_links_now(l));
+    struct gn_quic_config quic = config->quic;
+    if (quic.conn_send_buffer == 0)
+        quic.conn_send_buffer = CONN_SEND_BUFFER;
+    enum gn_err err = gn_quic_new(&l->quic, &quic, gn_links_now(l));
+    sodium_memzero(&quic, sizeof quic);
     if (err) {
         gn_alloc_free(l->alloc, l);
         return err;
@@ -857,7 +937,7 @@ enum gn_err gn_links_new(struct gn_links **out, const struct gn_links_config *co
 
 void gn_links_serve(struct gn_links *l, enum gn_link_kind kind, gn_link_accept_fn accept, void *owner)
 {
-    GN_CHECK(kind < GN_LINK_KINDS && (!accept || !l->served[kind].accept));
+    GN_CHECK((unsigned)kind < GN_LINK_KINDS_ALL && (!accept || !l->served[kind].accept));
     l->served[kind].accept = accept;
     l->served[kind].owner = owner;
 }

@@ -43,6 +43,9 @@ enum gn_link_kind {
     GN_LINK_PUNCH = 6,  /* Coordination of hole punching. See docs/reference/protocol.md, "Opening a direct path". */
     GN_LINK_KINDS = 7
 };
+/* Bytes to and from a named service. See docs/reference/protocol.md, "Services". This kind is outside the enum
+ * because the value of GN_LINK_KINDS is part of the library's binary interface. */
+#define GN_LINK_SERVICE ((enum gn_link_kind)7)
 
 /* Application error codes for the QUIC frames RESET_STREAM, STOP_SENDING and CONNECTION_CLOSE. */
 enum gn_link_code {
@@ -177,6 +180,14 @@ gn_time_us gn_link_rtt(const struct gn_link_stream *s);
 gn_time_us gn_link_pto(const struct gn_link_stream *s);
 /* Makes the stream's connection send a keep-alive after `interval` of silence. The setting outlasts the stream. */
 void gn_link_keep_alive(struct gn_link_stream *s, gn_time_us interval);
+/* Marks an open stream that cannot be restarted, such as a login session. Until the stream ends, its connection sends
+ * keep-alives and is not replaced when it falls silent, so only QUIC's idle timeout ends the stream in an outage. */
+void gn_link_hold(struct gn_link_stream *s);
+/* Passes the stream to another owner, which receives all further callbacks. Borrows `ops`. */
+void gn_link_hand_over(struct gn_link_stream *s, const struct gn_link_stream_ops *ops, void *user);
+/* Returns the code with which the peer aborted the stream, or 0 if no code is known. Call this function from the
+ * `closed` callback. */
+uint64_t gn_link_peer_code(const struct gn_link_stream *s);
 /* Returns true if both streams use the same connection. */
 bool gn_link_is_beside(const struct gn_link_stream *s, const struct gn_link_stream *other);
 

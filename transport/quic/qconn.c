@@ -445,7 +445,7 @@ static void adopt_path(struct gn_quic_link *link, const ngtcp2_path *path)
         gn_qaddr_get(&link->local, &path->local);
         link->q->counters.path_changes++;
         gn_qconn_notify(link, GN_QUIC_WANT_PATH);
-    } else if (link->inbound) {
+    } else {
         gn_qaddr_get(&link->local, &path->local);
     }
 }

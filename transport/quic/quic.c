@@ -1,4 +1,5 @@
 #include "transport/quic/quic.h"
+#include "transport/quic/qaddr.h"
 
 #include <sodium.h>
 #include <string.h>
@@ -393,6 +394,23 @@ enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct g
     link->other_local = *local;
     gn_qconn_wake(link);
     return GN_OK;
+}
+
+enum gn_err gn_quic_restart_path(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
+                                 const struct gn_addr *local, gn_time_us now)
+{
+    const struct gn_quic_link *link = find_live_link(q, conn);
+    struct gn_addr next = local ? *local : (struct gn_addr){.family = remote->family}, current;
+
+    if (!link) {
+        return GN_E_CLOSED;
+    }
+    /* ngtcp2 migrates only to another local address. The driver ignores the local port when it sends. */
+    gn_qaddr_get(&current, &ngtcp2_conn_get_path(link->conn)->local);
+    do {
+        next.port++;
+    } while (next.port == current.port || next.port == link->local.port);
+    return gn_quic_migrate(q, conn, remote, &next, true, now);
 }
 
 uint32_t gn_quic_conns(const struct gn_quic *q)

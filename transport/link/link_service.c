@@ -1,0 +1,82 @@
+/* transport/link/link_service.c - encodes and decodes service requests, and computes the proofs of tickets. */
+#include "transport/link/link_service.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "base/check.h"
+
+#define VERSION 1U
+#define FLAG_PROOF 1U
+#define FIXED_BYTES 3U /* The version, the flags and the length of the name. */
+
+bool gn_link_service_is_name(struct gn_slice name)
+{
+    for (size_t i = 0; i < name.len; i++) {
+        const uint8_t c = name.data[i];
+        const bool alnum = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+        if (!alnum && (i == 0 || (c != '.' && c != '_' && c != '-')))
+            return false;
+    }
+    return name.len >= 1 && name.len <= GN_SERVICE_NAME_MAX;
+}
+
+size_t gn_link_service_encode(uint8_t out[GN_SERVICE_REQUEST_MAX], const struct gn_service_request *request)
+{
+    const struct gn_slice name = gn_slice_str(request->name);
+    GN_CHECK(gn_link_service_is_name(name));
+    out[0] = VERSION;
+    out[1] = request->has_proof ? FLAG_PROOF : 0;
+    out[2] = (uint8_t)name.len;
+    memcpy(out + FIXED_BYTES, name.data, name.len);
+    if (!request->has_proof)
+        return FIXED_BYTES + name.len;
+    memcpy(out + FIXED_BYTES + name.len, request->proof, GN_SERVICE_PROOF_BYTES);
+    return FIXED_BYTES + name.len + GN_SERVICE_PROOF_BYTES;
+}
+
+enum gn_err gn_link_service_decode(struct gn_service_request *out, size_t *len, struct gn_slice data)
+{
+    *out = (struct gn_service_request){.has_proof = false};
+    *len = 0;
+    if (data.len < FIXED_BYTES)
+        return GN_E_AGAIN;
+    if (data.data[0] != VERSION || (data.data[1] & ~FLAG_PROOF) != 0)
+        return GN_E_VERSION;
+    const struct gn_slice name = gn_slice_of(data.data + FIXED_BYTES, data.data[2]);
+    const size_t proof_len = data.data[1] ? GN_SERVICE_PROOF_BYTES : 0;
+    if (name.len > GN_SERVICE_NAME_MAX)
+        return GN_E_MALFORMED;
+    if (data.len < FIXED_BYTES + name.len + proof_len)
+        return GN_E_AGAIN;
+    if (!gn_link_service_is_name(name))
+        return GN_E_MALFORMED;
+    memcpy(out->name, name.data, name.len);
+    memcpy(out->proof, name.data + name.len, proof_len);
+    out->has_proof = proof_len > 0;
+    *len = FIXED_BYTES + name.len + proof_len;
+    return GN_OK;
+}
+
+void gn_link_service_prove(struct gn_service_request *request, const uint8_t key[GN_SERVICE_KEY_BYTES],
+                           const struct gn_id *caller, const struct gn_id *server)
+{
+    static const char label[] = "ghostnet service ticket 1";
+    crypto_generichash_state state;
+    (void)crypto_generichash_init(&state, key, GN_SERVICE_KEY_BYTES, sizeof request->proof);
+    (void)crypto_generichash_update(&state, (const uint8_t *)label, sizeof label - 1);
+    (void)crypto_generichash_update(&state, (const uint8_t *)caller, sizeof *caller);
+    (void)crypto_generichash_update(&state, (const uint8_t *)server, sizeof *server);
+    (void)crypto_generichash_update(&state, (const uint8_t *)request->name, strlen(request->name));
+    (void)crypto_generichash_final(&state, request->proof, sizeof request->proof);
+    sodium_memzero(&state, sizeof state);
+    request->has_proof = true;
+}
+
+bool gn_link_service_verify(const struct gn_service_request *request, const uint8_t key[GN_SERVICE_KEY_BYTES],
+                            const struct gn_id *caller, const struct gn_id *server)
+{
+    struct gn_service_request expected = *request;
+    gn_link_service_prove(&expected, key, caller, server);
+    return request->has_proof && sodium_memcmp(expected.proof, request->proof, sizeof expected.proof) == 0;
+}
