@@ -23,6 +23,7 @@
 #include "node/observe/history.h"
 #include "node/observe/sample.h"
 #include "node/state.h"
+#include "node/streams/streams.h"
 #include "node/topics/topics.h"
 #include "node/traversal/nat.h"
 #include "node/traversal/traversal.h"
@@ -381,6 +382,18 @@ static enum gn_err open_topics(struct gn_node *n, char why[GN_WHY_MAX])
     return err ? gn_why_fail(why, err, "cannot set up", "topics", "free some memory") : GN_OK;
 }
 
+static enum gn_err open_streams(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    const struct gn_node_streams_config config = {.loop = &n->loop,
+                                                  .host = n->host,
+                                                  .store = n->store,
+                                                  .alloc = n->alloc,
+                                                  .log = &n->log,
+                                                  .data_dir = n->dir.path};
+    const enum gn_err err = gn_node_streams_new(&n->streams, &config);
+    return err ? gn_why_fail(why, err, "cannot read the tickets of services in", n->dir.path, NULL) : GN_OK;
+}
+
 static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
 {
     char path[PATH_MAX], detail[GN_LMDB_STORE_WHY_MAX] = "";
@@ -486,6 +499,8 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
         err = open_files(n, why);
     if (!err)
         err = open_topics(n, why);
+    if (!err)
+        err = open_streams(n, why);
     return err ? err : open_spaces(n, why);
 }
 
@@ -575,7 +590,9 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
     if (err)
         return gn_why_fail(why, err, "cannot start", "the network monitor",
                            "check the limit on open files (ulimit -n)");
-    err = open_nat(n, why);
+    err = gn_node_streams_configure(n->streams, why, n->config);
+    if (!err)
+        err = open_nat(n, why);
     if (err)
         return err;
     err = gn_bootstrap_new(&n->bootstrap, &bootstrap);
@@ -646,6 +663,8 @@ void gn_node_close(struct gn_node *n)
         activity->close(activity);
     }
     stop_joining(n);
+    gn_node_streams_close(n->streams);
+    n->streams = NULL;
     gn_network_monitor_close(n->monitor);
     n->monitor = NULL;
     gn_events_close(n->events);

@@ -41,6 +41,10 @@
     X(publish) \
     X(subscribe) \
     X(topics) \
+    X(expose) \
+    X(forward) \
+    X(pipe) \
+    X(streams) \
     X(doctor) \
     X(top) \
     X(logs) \

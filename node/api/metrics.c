@@ -5,6 +5,7 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/events/events.h"
+#include "node/streams/streams.h"
 #include "node/system/os_process.h"
 #include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
@@ -130,6 +131,29 @@ static void emit_gauge(gn_api_metric_fn emit, void *data, const char *name, cons
 static void emit_counter(gn_api_metric_fn emit, void *data, const char *name, const char *help, double value)
 {
     emit(data, &(struct gn_api_metric){.name = name, .help = help, .type = GN_API_COUNTER, .value = value});
+}
+
+static const struct row stream_rows[] = {
+    ROW(gn_bridge_counters, received, "ghostnet_stream_bytes_total", "Payload of streams to and from services.",
+        "direction", "in"),
+    ROW(gn_bridge_counters, sent, "ghostnet_stream_bytes_total", "Payload of streams to and from services.",
+        "direction", "out"),
+    ROW(gn_bridge_counters, completed, "ghostnet_streams_ended_total", "Streams to and from services that have ended.",
+        "outcome", "complete"),
+    ROW(gn_bridge_counters, failed, "ghostnet_streams_ended_total", "Streams to and from services that have ended.",
+        "outcome", "failed"),
+};
+
+static void emit_streams(const struct gn_node_streams *s, gn_api_metric_fn emit, void *data)
+{
+    if (!s)
+        return;
+    emit_rows(stream_rows, GN_ARRAY_LEN(stream_rows), &s->bridges.counters, emit, data);
+    emit_counter(emit, data, "ghostnet_streams_denied_total", "Requests for a service that failed the access check.",
+                 (double)s->services.denied);
+    emit_gauge(emit, data, "ghostnet_streams", "Open streams to and from services.", (double)s->bridges.len);
+    emit_gauge(emit, data, "ghostnet_services", "Services that this node exposes.", (double)s->services.len);
+    emit_gauge(emit, data, "ghostnet_forwards", "Local ports that lead to a peer's service.", (double)s->forwards.len);
 }
 
 static void emit_limits(const struct gn_node *n, gn_api_metric_fn emit, void *data)
@@ -343,6 +367,7 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     emit_rows(seal_rows, GN_ARRAY_LEN(seal_rows), gn_host_seal_counters(n->host), emit, data);
     emit_rows(host_rows, GN_ARRAY_LEN(host_rows), &host, emit, data);
     emit_reach(n, emit, data);
+    emit_streams(n->streams, emit, data);
     if (n->files) {
         struct gn_files_stats files;
         gn_files_stats(n->files, &files);

@@ -17,6 +17,7 @@ extern const struct gn_api_ops gn_api_hold_ops;
 extern const struct gn_api_ops gn_api_names_ops;
 extern const struct gn_api_ops gn_api_spaces_ops;
 extern const struct gn_api_ops gn_api_topics_ops;
+extern const struct gn_api_ops gn_api_streams_ops;
 extern const struct gn_api_ops gn_api_files_ops;
 
 const struct gn_api_service gn_api_services[] = {
@@ -36,6 +37,7 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_names_ops},
     {.ops = &gn_api_spaces_ops},
     {.ops = &gn_api_topics_ops},
+    {.ops = &gn_api_streams_ops},
     {.ops = &gn_api_files_ops, .self = gn_api_files_of},
     {.ops = NULL},
 };

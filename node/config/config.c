@@ -13,6 +13,7 @@
 #include "base/units.h"
 #include "node/config/addr_defaults.h"
 #include "node/config/schedule.h"
+#include "node/streams/spec.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define TIB (UINT64_C(1) << 40)
@@ -330,6 +331,16 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
          .default_text = "0",
          .max = 1024 * TIB,
          .help = "most bytes of files uploaded to the data folder through the API; 0 means no limit"},
+    [GN_CONF_EXPOSE] = {.section = "expose",
+                        .name = "service",
+                        .type = GN_CONF_SERVICE,
+                        .repeatable = true,
+                        .help = "local socket to offer to peers, such as ssh 127.0.0.1:22 allow=ID"},
+    [GN_CONF_FORWARD] = {.section = "forward",
+                         .name = "port",
+                         .type = GN_CONF_PORT,
+                         .repeatable = true,
+                         .help = "local port that leads to a peer's service, such as 2222 ID ssh"},
 };
 
 const struct gn_config_row *gn_config_row(enum gn_config_key key)
@@ -383,6 +394,8 @@ void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_ro
         [GN_CONF_COUNT] = "number",
         [GN_CONF_BOOL] = "yes|no",
         [GN_CONF_SCHEDULE] = "[DAY[-DAY] ]HH:MM-HH:MM up=SIZE down=SIZE",
+        [GN_CONF_SERVICE] = "NAME TARGET, then allow=ID, ticket or anyone",
+        [GN_CONF_PORT] = "PORT ID SERVICE or PORT file:PATH",
     };
     char min[GN_UNITS_TEXT_MAX], max[GN_UNITS_TEXT_MAX];
     if (row->type == GN_CONF_CHOICE) {
@@ -539,6 +552,10 @@ static enum gn_err check_value(char why[GN_CONF_WHY_MAX], const struct gn_config
         return gn_schedule_parse(&slot, text)
                    ? reject_value(why, text, "hours and rates such as mon-fri 08:00-18:00 up=200kB down=1MB")
                    : GN_OK;
+    case GN_CONF_SERVICE:
+        return gn_spec_service_line(&(struct gn_service_spec){.anyone = false}, why, text);
+    case GN_CONF_PORT:
+        return gn_spec_forward_line(&(struct gn_forward_spec){.listen.port = 0}, why, text, false);
     }
     return GN_E_INVALID;
 }

@@ -59,6 +59,8 @@ enum gn_config_key {
     GN_CONF_LIMIT_NEW_PEERS,
     GN_CONF_LIMIT_FETCHED,
     GN_CONF_LIMIT_UPLOADED,
+    GN_CONF_EXPOSE,
+    GN_CONF_FORWARD,
     GN_CONF_KEYS
 };
 
@@ -74,6 +76,8 @@ enum gn_config_type {
     GN_CONF_COUNT,
     GN_CONF_BOOL,     /* One of yes, no, true, false, on, off, 1 and 0. */
     GN_CONF_SCHEDULE, /* A time slot with rates, as defined in node/config/schedule.h. */
+    GN_CONF_SERVICE,  /* A service with its target and access rules, as defined in node/streams/spec.h. */
+    GN_CONF_PORT,     /* A forwarded port with its remote service, as defined in node/streams/spec.h. */
 };
 
 /* The origin of a value, in order of increasing precedence. */

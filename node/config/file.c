@@ -251,7 +251,8 @@ static void report_section(struct parser *r)
     else
         (void)snprintf(
             label, sizeof label,
-            "unknown section '%.64s': expected [node], [api], [log], [dht], [storage], [transport], [nat] or [limits]",
+            "unknown section '%.64s': expected [node], [api], [log], [dht], [storage], [transport], [nat], [limits], "
+            "[expose] or [forward]",
             r->section);
     report_line(r, label, "");
 }

@@ -319,6 +319,23 @@ static enum gn_err check_port_conflicts(char why[GN_WHY_MAX], const struct gn_co
     return GN_OK;
 }
 
+/* Rejects two services with the same name, because only the access rules of the first would apply. */
+static enum gn_err check_service_names(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    for (size_t i = 0; i < gn_config_len(c, GN_CONF_EXPOSE); i++) {
+        const char *line = gn_config_text_at(c, GN_CONF_EXPOSE, i);
+        line += strspn(line, " \t");
+        const size_t len = strcspn(line, " \t");
+        for (size_t j = 0; j < i; j++) {
+            const char *other = gn_config_text_at(c, GN_CONF_EXPOSE, j);
+            other += strspn(other, " \t");
+            if (strcspn(other, " \t") == len && memcmp(line, other, len) == 0)
+                return reject_value(why, "the service", line, "another service in [expose] has the same name");
+        }
+    }
+    return GN_OK;
+}
+
 enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
 {
     if (key == GN_CONF_NETWORK_KEY)
@@ -329,6 +346,8 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
         return check_certificate(why, c);
     if (key == GN_CONF_ANNOUNCE)
         return check_announce(why, c);
+    if (key == GN_CONF_EXPOSE)
+        return check_service_names(why, c);
     if (key == GN_CONF_RECORD)
         return check_record(why, gn_config_text(c, key));
     if (key == GN_CONF_TURN_LOGIN)

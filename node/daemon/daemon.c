@@ -18,6 +18,7 @@
 #include "node/daemon/https.h"
 #include "node/daemon/reload.h"
 #include "node/state.h"
+#include "node/streams/streams.h"
 #include "node/system/os_notify.h"
 
 #define API_DRAIN_TIMEOUT GN_MS(2000) /* How long a shutdown waits for pending API requests. */
@@ -234,6 +235,7 @@ static enum gn_err open_api(struct gn_daemon *d, char why[GN_WHY_MAX])
     if (err)
         return gn_why_fail(why, err, "cannot listen on", text,
                            "choose another address with --api (port 0 picks a free port)");
+    gn_services_protect_port(&n->streams->services, bound.port);
     gn_addr_print(bound_text, &bound);
     (void)snprintf(n->api_url, sizeof n->api_url, "http://%s", bound_text);
     if (!gn_addr_is_loopback(&bound))

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/state.h"
+#include "node/streams/streams.h"
 #include "transport/tls/tls_cred.h"
 #include <ghostnet/http.h>
 #include <ghostnet/tls.h>
@@ -82,6 +83,7 @@ enum gn_err gn_https_open(struct gn_https *h, char why[GN_WHY_MAX], struct gn_no
                        text, gn_err_text(err));
         return err;
     }
+    gn_services_protect_port(&n->streams->services, bound.port);
     gn_addr_print(bound_text, &bound);
     (void)snprintf(h->url, sizeof h->url, "https://%s", bound_text);
     return GN_OK;

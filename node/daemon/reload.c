@@ -11,6 +11,7 @@
 #include "node/config/validate.h"
 #include "node/limits/limits.h"
 #include "node/state.h"
+#include "node/streams/streams.h"
 
 /* One version of the settings. Services keep pointers to strings in the settings, so no version is freed before the
  * node. Each reload that changes a setting therefore costs a few kilobytes. */
@@ -72,6 +73,8 @@ static const struct {
 } appliers[] = {
     {GN_CONF_LOG_LEVEL, apply_log_level},
     {GN_CONF_BOOTSTRAP, apply_bootstrap},
+    {GN_CONF_EXPOSE, apply_when_used}, /* apply_streams runs after every reload. */
+    {GN_CONF_FORWARD, apply_when_used},
     {GN_CONF_RECORD_TTL, apply_when_used},
     {GN_CONF_API_CERT, apply_when_used}, /* The daemon reloads the certificate and its key after every reload. */
     {GN_CONF_API_KEY, apply_when_used},
@@ -204,6 +207,19 @@ static void apply_changes(struct gn_node *n, const struct gn_reload_change *chan
     }
 }
 
+/* Applies [expose] and [forward] even if they are unchanged, because a port may have become free or a ticket file may
+ * have new content. */
+static enum gn_err apply_streams(struct gn_node *n, char why[GN_RELOAD_WHY_MAX])
+{
+    char detail[GN_SPEC_WHY_MAX];
+    const enum gn_err err = n->streams ? gn_node_streams_configure(n->streams, detail, n->config) : GN_OK;
+    if (!err)
+        return GN_OK;
+    (void)snprintf(why, GN_RELOAD_WHY_MAX, "the settings were reloaded, except for one entry: %s", detail);
+    GN_LOG(&n->log, GN_LOG_WARN, "streams.not_applied", GN_F_ERR("err", err), GN_F_STR("why", detail));
+    return err;
+}
+
 enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS],
                                size_t *len, char why[GN_RELOAD_WHY_MAX])
 {
@@ -230,7 +246,7 @@ enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn
     }
     if (err)
         GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err), GN_F_STR("why", why));
-    return err;
+    return err ? err : apply_streams(n, why);
 }
 
 void gn_reload_init(struct gn_reload *r, const struct gn_config *settings)

@@ -23,7 +23,8 @@ void gn_reload_init(struct gn_reload *r, const struct gn_config *settings);
 void gn_reload_fini(struct gn_reload *r);
 /* Reads the configuration file again, applies the changes that need no restart, and lists all changes in `out`.
  * Command-line flags still override the file. On failure, no setting changes and `why` describes the first error.
- * Returns GN_E_INVALID if the file contains errors, GN_E_NO_MEMORY, or the error from reading the file. */
+ * Returns GN_E_INVALID if the file contains errors, GN_E_NO_MEMORY, or the error from reading the file. If only
+ * a service or a forward cannot start, its error is returned, and all other changes are applied. */
 enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS],
                                size_t *len, char why[GN_RELOAD_WHY_MAX]);
 

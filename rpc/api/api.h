@@ -13,6 +13,7 @@
 #include "rpc/api/node.h"
 #include "rpc/api/ops.h"
 #include "rpc/api/peers.h"
+#include "rpc/api/streams.h"
 #include "rpc/api/topics.h"
 
 #endif

@@ -117,7 +117,19 @@
     /* Finds a writer by name. Returns GN_E_NOT_FOUND, or GN_E_INVALID if several writers have the name. */ \
     DIRECT(writer_find, enum gn_err, (void *self, struct gn_id *out, const struct gn_id *space, struct gn_slice name)) \
     REQUEST(kv_page, struct gn_api_kv_list, struct gn_api_kv_page) \
-    PLAIN(network_scenario, struct gn_api_scenario)
+    PLAIN(network_scenario, struct gn_api_scenario) \
+    PLAIN(streams, struct gn_api_streams) \
+    /* Exposes a service, and reports struct gn_api_stream_event until the call is cancelled. */ \
+    REQUEST(expose, struct gn_api_expose, void) \
+    /* Forwards a port, and reports struct gn_api_stream_event until the call is cancelled. */ \
+    REQUEST(forward, struct gn_api_forward_request, void) \
+    REQUEST(service_issue, struct gn_api_service_access, struct gn_api_service_ticket) \
+    REQUEST(service_revoke_ticket, struct gn_api_service_access, void) \
+    REQUEST(service_revoke_peer, struct gn_api_service_access, void) \
+    /* Reports struct gn_api_stream_part, and succeeds when both directions of the stream are complete. */ \
+    REQUEST(stream_open, struct gn_api_stream_open, void) \
+    /* Sends on a pending stream_open call. Returns false if the caller must wait for GN_API_STREAM_WRITABLE. */ \
+    DIRECT(stream_send, bool, (void *self, struct gn_api_call *stream, struct gn_slice data, bool fin))
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

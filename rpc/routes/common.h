@@ -40,6 +40,9 @@ void gn_rpc_name_respond(struct gn_rpc_task *t, const void *result);
 /* Streams the changes of a space. GET /v1/kv/{space}/{key} calls this function for the key "watch". */
 void gn_rpc_watch_begin(struct gn_rpc_task *t);
 
+/* Upgrades the request to a WebSocket, and carries a stream over it. `request` is a struct gn_api_stream_open. */
+void gn_rpc_stream_socket_begin(struct gn_rpc_task *t, void *request);
+
 /* A local file path in a request. */
 struct gn_rpc_path {
     const char *path;

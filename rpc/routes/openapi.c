@@ -96,7 +96,7 @@ static json_t *responses_of(json_t *named, const struct gn_rpc_route *r)
     (void)snprintf(name, sizeof name, "%u", status);
     gn_json_begin(&all);
     gn_json_set(&all, name, response_json(gn_http_reason(status), success_content(named, r)));
-    if (status == 101)
+    if (status == 101 && r->feed)
         gn_json_set(&all, "200",
                     response_json("A stream of JSON lines, if the request has no Upgrade header",
                                   json_pack("{s:o}", NDJSON, media_of(named, r->feed()))));

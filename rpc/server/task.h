@@ -57,6 +57,7 @@ struct gn_rpc_task {
     void (*on_fail)(struct gn_rpc_task *t, enum gn_err err, const char *detail);
     void (*on_free)(struct gn_rpc_task *t); /* Called before the task is freed, when no call is pending. */
     json_t *parts;                          /* Progress reports collected for a response that is not streamed. */
+    void *route_state;                      /* State that the route allocates, and frees in `on_free`. */
     struct gn_rpc_stream stream;
     struct gn_rpc_feed feed;
     struct gn_router_match match;

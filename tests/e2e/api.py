@@ -11,6 +11,7 @@ import socket
 import subprocess
 import time
 
+from libstreams import Echo, echoes, expose, forward
 from libswarm import PATIENCE, Swarm, check, main
 
 BYTES = {"Content-Type": "application/octet-stream"}
@@ -120,6 +121,21 @@ def ask_about_spaces(api):
     api.ask("DELETE", "/v1/spaces/{space}", space=space)
 
 
+def ask_about_streams(api, other):
+    echo = Echo()
+    with expose(api.node, "echo", echo.target, "--allow", other.id, "--ticket"), expose(other, "echo", echo.target, "--anyone"), \
+            forward(api.node, "0", other.id, "echo") as port, port.connect() as conn:
+        check(echoes(conn), "no echo")
+        api.ask("POST", "/v1/services/{service}/tickets", {"name": "bob", "ttl_s": 60}, service="echo")
+        check(all(api.ask("GET", "/v1/streams").values()), "one of the lists is empty")
+        api.ask("DELETE", "/v1/services/{service}/tickets/{name}", service="echo", name="bob")
+        api.ask("DELETE", "/v1/services/{service}/peers/{name}", service="echo", name=other.id)
+    # These responses never end if they succeed, so the requests ask for problem documents.
+    api.ask("POST", "/v1/services", {"name": "closed", "target": echo.target})
+    api.ask("POST", "/v1/forwards", {"listen": "0", "peer": other.id})
+    api.ask("GET", "/v1/streams/{peer}/{service}", peer=other.id, service="echo")
+
+
 def ask_about_topics(api):
     api.ask("POST", "/v1/spaces", {})
     check(api.ask("POST", "/v1/topics/{topic}", b"anybody?", BYTES, topic="talk")["neighbours"] == 0, "nobody is there")
@@ -159,6 +175,7 @@ def every_answer_is_as_the_description_says():
         ask_about_values(api)
         ask_about_spaces(api)
         ask_about_topics(api)
+        ask_about_streams(api, other)
         ask_about_files(api, other)
         api.ask("POST", "/v1/passes", {"for": "session"})
         api.ask("POST", "/v1/tokens", {"name": "app", "spaces": ["own"], "topics": ["talk"]})

@@ -269,7 +269,7 @@ async function logsAreFiltered() {
 async function everyPageFitsAPhoneAndHasNames() {
   await page.setViewportSize(PHONE);
   await page.emulateMedia({ colorScheme: "dark" });
-  for (const name of ["Overview", "Peers", "Lookup", "Values", "Spaces", "Topics", "Files", "Limits", "Tokens", "Logs"]) {
+  for (const name of ["Overview", "Peers", "Lookup", "Values", "Spaces", "Topics", "Files", "Streams", "Limits", "Tokens", "Logs"]) {
     await open(name);
     await page.locator("h1").waitFor();
     const [wide, nameless] = await page.evaluate(() => [document.scrollingElement.scrollWidth > innerWidth,

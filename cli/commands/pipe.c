@@ -1,0 +1,341 @@
+/* cli/commands/pipe.c - the command `pipe`, which connects stdin and stdout to a peer's service.
+ *
+ * The command uses the API's stream WebSocket with credit. stdin and stdout can be files, terminals or pipes that other
+ * processes share, so they are left in blocking mode, and worker threads read and write them.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/buffer.h"
+#include "base/check.h"
+#include "cli/commands/cmd.h"
+#include "cli/commands/streams.h"
+#include "rpc/api/streams.h"
+#include "transport/ws/uv_ws.h"
+
+#define PIECE_MAX ((size_t)65536)
+
+struct pipe {
+    struct gn_cli *cli;
+    uv_loop_t loop;
+    uv_timer_t timeout; /* Limits the time until the stream opens. */
+    struct gn_http_client *http;
+    struct gn_uv_ws *ws; /* NULL unless the WebSocket is open. */
+    int code;            /* The exit code of the first failure. */
+    /* From stdin to the node. */
+    uv_work_t reader;
+    int cancel; /* An eventfd that interrupts the reader. */
+    bool reading, input_ended, skip_input;
+    uint8_t input[PIECE_MAX];
+    ssize_t input_len; /* The result of the last read, or a negative errno. */
+    size_t unacknowledged;
+    /* From the node to stdout. */
+    uv_work_t writer;
+    bool writing, fin_received, output_closed;
+    struct gn_buffer queued, flight; /* The writer's thread uses `flight` while `writing` is set. */
+    int write_error;
+};
+
+static void fail(struct pipe *p, int code, const char *message, const char *detail)
+{
+    if (!p->code)
+        p->code = message ? gn_cli_fail(code, "pipe: %s%s", message, detail) : code;
+    if (p->ws)
+        gn_uv_ws_close(p->ws, GN_WS_CODE_GOING_AWAY, "");
+}
+
+/* Sends a message. The window is smaller than the send queue, so an error means that the WebSocket is closing. */
+static void send_message(struct pipe *p, bool text, struct gn_slice data)
+{
+    const enum gn_err err = p->ws ? gn_uv_ws_send(p->ws, text, data, true, true) : GN_E_CLOSED;
+    if (err == GN_E_FULL || err == GN_E_NO_MEMORY)
+        fail(p, GN_EXIT_FAILED, "cannot send to the node: ", gn_err_text(err));
+}
+
+/* ---- stdin ---- */
+
+static void read_input(uv_work_t *work)
+{
+    struct pipe *p = work->data;
+    struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.fd = p->cancel, .events = POLLIN}};
+    do {
+        const int ready = poll(fds, GN_ARRAY_LEN(fds), -1);
+        p->input_len = ready < 0 ? -1 : fds[1].revents ? 0 : read(STDIN_FILENO, p->input, sizeof p->input);
+    } while (p->input_len < 0 && (errno == EINTR || errno == EAGAIN));
+    if (p->input_len < 0)
+        p->input_len = -errno;
+}
+
+static void on_input(uv_work_t *work, int status);
+
+static void start_reader(struct pipe *p)
+{
+    if (p->reading || p->input_ended || !p->ws || p->code || p->unacknowledged + PIECE_MAX > GN_API_STREAM_WINDOW)
+        return;
+    p->reading = true;
+    (void)uv_queue_work(&p->loop, &p->reader, read_input, on_input);
+}
+
+static void on_input(uv_work_t *work, int status)
+{
+    struct pipe *p = work->data;
+    (void)status;
+    p->reading = false;
+    p->input_ended = p->input_len <= 0;
+    if (p->input_len < 0) {
+        fail(p, GN_EXIT_FAILED, "cannot read from stdin: ", strerror((int)-p->input_len));
+        return;
+    }
+    p->unacknowledged += (size_t)p->input_len;
+    send_message(p, false, gn_slice_of(p->input, (size_t)p->input_len));
+    start_reader(p);
+}
+
+/* Makes the reader report the end of the input. */
+static void end_input(struct pipe *p)
+{
+    (void)eventfd_write(p->cancel, 1);
+}
+
+/* ---- stdout ---- */
+
+static void write_output(uv_work_t *work)
+{
+    struct pipe *p = work->data;
+    struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
+    for (struct gn_slice rest = gn_buffer_slice(&p->flight); rest.len > 0 && !p->write_error;) {
+        const ssize_t len = write(STDOUT_FILENO, rest.data, rest.len);
+        if (len >= 0)
+            rest = gn_slice_of(rest.data + len, rest.len - (size_t)len);
+        else if (errno == EAGAIN)
+            (void)poll(&out, 1, -1);
+        else if (errno != EINTR)
+            p->write_error = errno;
+    }
+}
+
+/* Lets the reader of stdout see the end of the data while this process continues to send. */
+static void close_output(struct pipe *p)
+{
+    struct stat in, out;
+    p->output_closed = true;
+    if (fstat(STDIN_FILENO, &in) == 0 && fstat(STDOUT_FILENO, &out) == 0 && in.st_ino == out.st_ino)
+        (void)shutdown(STDOUT_FILENO, SHUT_WR); /* Closing is not enough if stdin is the same socket. */
+    if (close(STDOUT_FILENO) != 0)
+        fail(p, GN_EXIT_FAILED, "cannot write to stdout: ", strerror(errno));
+    (void)open("/dev/null", O_WRONLY | O_CLOEXEC); /* No other file may get the number of stdout. */
+    if (isatty(STDIN_FILENO))
+        end_input(p);
+}
+
+static void on_output(uv_work_t *work, int status);
+
+static void start_writer(struct pipe *p)
+{
+    if (p->writing || p->write_error)
+        return;
+    if (gn_buffer_slice(&p->queued).len > 0) {
+        const struct gn_buffer empty = p->flight;
+        p->flight = p->queued;
+        p->queued = empty;
+        p->writing = true;
+        (void)uv_queue_work(&p->loop, &p->writer, write_output, on_output);
+    } else if (p->fin_received && !p->output_closed) {
+        close_output(p);
+    }
+}
+
+static void on_output(uv_work_t *work, int status)
+{
+    struct pipe *p = work->data;
+    const size_t len = gn_buffer_slice(&p->flight).len;
+    char count[24];
+    (void)status;
+    p->writing = false;
+    gn_buffer_consume(&p->flight, len);
+    (void)snprintf(count, sizeof count, "%zu", len);
+    if (p->write_error)
+        fail(p, GN_EXIT_FAILED, p->write_error == EPIPE ? NULL : "cannot write to stdout: ", strerror(p->write_error));
+    else
+        send_message(p, true, gn_slice_str(count));
+    start_writer(p);
+}
+
+/* ---- The WebSocket ---- */
+
+static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
+{
+    struct pipe *p = gn_uv_ws_app(ws);
+    uint64_t count = 0;
+    if (message->text && gn_http_number(&count, message->data) == GN_OK) {
+        p->unacknowledged -= count < p->unacknowledged ? (size_t)count : p->unacknowledged;
+        start_reader(p);
+    } else if (message->text) {
+        (void)uv_timer_stop(&p->timeout);
+    } else if (p->code) {
+        return;
+    } else if (message->data.len == 0) {
+        p->fin_received = true;
+    } else if (!gn_buffer_append(&p->queued, gn_alloc_default(), message->data.data, message->data.len)) {
+        fail(p, GN_EXIT_FAILED, "out of memory", "");
+    }
+    start_writer(p);
+}
+
+static void on_http_closed(void *data)
+{
+    (void)data;
+}
+
+static void finish(struct pipe *p)
+{
+    p->ws = NULL;
+    end_input(p);
+    uv_close((uv_handle_t *)&p->timeout, NULL);
+    gn_http_client_close(p->http, on_http_closed, NULL);
+}
+
+static void on_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
+{
+    struct pipe *p = gn_uv_ws_app(ws);
+    char text[GN_WS_REASON_MAX + 1];
+    (void)snprintf(text, sizeof text, "%.*s", (int)reason.len, reason.len ? (const char *)reason.data : "");
+    finish(p);
+    if (code > GN_API_STREAM_CLOSE_BASE)
+        fail(p, gn_cli_exit_of((enum gn_err)(code - GN_API_STREAM_CLOSE_BASE)), text, "");
+    else if (code != GN_WS_CODE_NORMAL || !p->fin_received)
+        fail(p, GN_EXIT_FAILED, "the node stopped before the stream was complete", "");
+}
+
+static void on_timeout(uv_timer_t *timer)
+{
+    fail(timer->data, GN_EXIT_TIMEOUT, "timed out before the stream opened", "");
+}
+
+static void on_open(struct gn_uv_ws *ws)
+{
+    struct pipe *p = gn_uv_ws_app(ws);
+    p->ws = ws;
+    if (p->cli->timeout_us > 0)
+        (void)uv_timer_start(&p->timeout, on_timeout, p->cli->timeout_us / 1000U, 0);
+    if (p->skip_input)
+        end_input(p);
+    start_reader(p);
+}
+
+static void on_refused(void *app, enum gn_err err, unsigned status, const char *why)
+{
+    (void)err;
+    finish(app);
+    fail(app, GN_EXIT_FAILED, "the node did not open the stream: ",
+         status == 404 ? "the running node is too old for streams. Restart it" : why);
+}
+
+static enum gn_err open_socket(struct pipe *p, const char *peer, const char *service, const char *ticket)
+{
+    static const struct gn_uv_ws_handler handler = {.on_message = on_message, .on_close = on_close};
+    const struct gn_http_header header = gn_http_header_of("Ghostnet-Ticket", ticket);
+    struct gn_rpc_target url;
+    gn_rpc_target_init(&url, "unix:");
+    gn_rpc_target_segment(&url, gn_slice_str(p->cli->data_dir));
+    gn_rpc_target_raw(&url, "/api.sock:/v1/streams/");
+    gn_rpc_target_segment(&url, gn_slice_str(peer));
+    gn_rpc_target_raw(&url, "/");
+    gn_rpc_target_segment(&url, gn_slice_str(service));
+    gn_rpc_target_raw(&url, "?credit=1");
+    const struct gn_uv_ws_client_config config = {
+        .url = url.text,
+        .headers = {.items = &header, .len = *ticket ? 1 : 0},
+        .ws = {.message_max = GN_API_STREAM_MESSAGE_MAX, .out_max = 4 * GN_API_STREAM_WINDOW},
+        .handler = &handler,
+        .on_open = on_open,
+        .on_fail = on_refused,
+        .app = p};
+    return gn_uv_ws_client_open(NULL, p->http, &config);
+}
+
+static void run_loop(struct pipe *p, const char *peer, const char *service, const char *ticket)
+{
+    enum gn_err err = gn_http_client_new(&p->http, &(struct gn_http_client_config){.loop = &p->loop});
+    if (!err) {
+        (void)uv_timer_init(&p->loop, &p->timeout);
+        p->timeout.data = p->reader.data = p->writer.data = p;
+        err = open_socket(p, peer, service, ticket);
+        if (err)
+            finish(p);
+    }
+    if (err)
+        fail(p, GN_EXIT_FAILED, "cannot connect to the node: ", gn_err_text(err));
+    (void)uv_run(&p->loop, UV_RUN_DEFAULT);
+    gn_http_client_free(p->http);
+    gn_buffer_fini(&p->queued, gn_alloc_default());
+    gn_buffer_fini(&p->flight, gn_alloc_default());
+}
+
+static int run_pipe(struct gn_cli *cli, const char *peer, const char *service, const char *ticket)
+{
+    struct pipe p = {.cli = cli, .cancel = eventfd(0, EFD_CLOEXEC)};
+    /* Nobody types at a terminal while the output is redirected, and the stream would otherwise never end. */
+    p.skip_input = gn_cli_value(cli, "recv-only") || (isatty(STDIN_FILENO) && !isatty(STDOUT_FILENO));
+    if (p.cancel >= 0 && uv_loop_init(&p.loop) == 0) {
+        run_loop(&p, peer, service, ticket);
+        (void)uv_loop_close(&p.loop);
+    } else {
+        fail(&p, GN_EXIT_FAILED, "cannot start the event loop. Check the limit on open files", "");
+    }
+    if (p.cancel >= 0)
+        (void)close(p.cancel);
+    return p.code;
+}
+
+static int cmd_pipe(struct gn_cli *cli)
+{
+    char peer[GN_SPEC_TICKET_MAX], id[GN_ID_TEXT_LEN + 1], why[GN_SPEC_WHY_MAX];
+    struct gn_service_remote remote;
+    const char *service = cli->args_len > 1 ? cli->args[1] : NULL;
+    int code = gn_cli_stream_peer(peer, cli->args[0], service);
+    if (code)
+        return code;
+    const bool has_ticket = gn_cli_stream_is_ticket(peer);
+    const struct gn_slice name = gn_slice_str(service ? service : "");
+    if (has_ticket ? gn_spec_remote(&remote, why, gn_slice_str(peer), name)
+                   : gn_spec_name(remote.name, why, "service name", name))
+        return gn_cli_fail(GN_EXIT_USAGE, "%s", why);
+    code = gn_cli_expect_stdin(cli, NULL);
+    if (code)
+        return code;
+    gn_rpc_client_free(cli->client); /* The node limits the number of API connections. */
+    cli->client = NULL;
+    if (has_ticket)
+        gn_id_print(id, &remote.peer);
+    return run_pipe(cli, has_ticket ? id : peer, remote.name, has_ticket ? peer : "");
+}
+
+static const struct gn_cli_option pipe_options[] = {
+    {"recv-only", 0, NULL, "send nothing, and do not read stdin"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_pipe = {
+    .name = "pipe",
+    .args = "PEER [SERVICE]",
+    .summary = "connect stdin and stdout to a peer's service",
+    .help = "Sends stdin to the service of PEER, and writes the service's output to stdout. Each direction ends\n"
+            "separately. The exit code is 0 only if both directions were complete. If stdin is a terminal and\n"
+            "stdout is not, nothing is sent. --timeout limits the time to open the stream.\n\n"
+            "PEER is a name, a complete id or ID@HOST:PORT. A ticket, or file:PATH for a file that contains one,\n"
+            "replaces both arguments. For ssh, use -o ProxyCommand='ghostnet pipe %h ssh'.",
+    .options = pipe_options,
+    .args_min = 1,
+    .args_max = 2,
+    .run = cmd_pipe,
+};

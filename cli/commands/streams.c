@@ -1,0 +1,366 @@
+/* cli/commands/streams.c - the commands `expose`, `forward` and `streams`. */
+#include "cli/commands/streams.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+
+#define REQUEST_TIMEOUT GN_SECONDS(10)
+#define DEFAULT_TICKET "default"
+
+bool gn_cli_stream_is_ticket(const char *peer)
+{
+    return strncmp(peer, GN_SPEC_TICKET_PREFIX, sizeof GN_SPEC_TICKET_PREFIX - 1) == 0;
+}
+
+int gn_cli_stream_peer(char out[GN_SPEC_TICKET_MAX], const char *peer, const char *service)
+{
+    char why[GN_SPEC_WHY_MAX];
+    if (strncmp(peer, GN_SPEC_FILE_PREFIX, sizeof GN_SPEC_FILE_PREFIX - 1) != 0)
+        (void)snprintf(out, GN_SPEC_TICKET_MAX, "%s", peer);
+    else if (gn_spec_read_ticket(out, why, peer + sizeof GN_SPEC_FILE_PREFIX - 1))
+        return gn_cli_fail(GN_EXIT_USAGE, "%s", why);
+    if (!*out)
+        return gn_cli_fail(GN_EXIT_USAGE, "the peer is empty: expected a name, an id or a ticket");
+    if (!service && !gn_cli_stream_is_ticket(out))
+        return gn_cli_fail(GN_EXIT_USAGE, "missing service name: expected PEER SERVICE, or a ticket");
+    return GN_EXIT_DONE;
+}
+
+/* Returns the peer's local name if the object has one, and its id otherwise. */
+static const char *peer_label(const json_t *object)
+{
+    return gn_cli_text(object, *gn_cli_text(object, "peer_name") ? "peer_name" : "peer");
+}
+
+/* Serializes and releases `body`, and returns the text, which the caller frees. Prints an error and returns NULL if
+ * `body` is NULL. */
+static char *print_body(json_t *body)
+{
+    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    if (!text)
+        (void)gn_cli_fail(GN_EXIT_USAGE, "invalid argument: expected UTF-8 text");
+    return text;
+}
+
+/* ---- Tickets ---- */
+
+static void access_target(struct gn_rpc_target *target, const char *service, const char *collection)
+{
+    gn_rpc_target_init(target, "/v1/services/");
+    gn_rpc_target_segment(target, gn_slice_str(service));
+    gn_rpc_target_raw(target, collection);
+}
+
+static int parse_ttl(const struct gn_cli *cli, json_int_t *seconds)
+{
+    const char *text = gn_cli_value(cli, "ttl");
+    gn_time_us ttl = 0;
+    if (text && (gn_units_parse_duration(&ttl, text, strlen(text)) || ttl == 0 || ttl > GN_SECONDS(UINT32_MAX)))
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.60s': expected a duration such as 30m or 7d", text);
+    *seconds = (json_int_t)gn_cli_whole_seconds(ttl);
+    return GN_EXIT_DONE;
+}
+
+static int print_ticket(struct gn_cli *cli, const char *service, const char *name)
+{
+    struct gn_rpc_target target;
+    json_t *response = NULL;
+    json_int_t ttl = 0;
+    if (parse_ttl(cli, &ttl))
+        return GN_EXIT_USAGE;
+    char *body = print_body(json_pack("{s:s, s:I}", "name", name, "ttl_s", ttl));
+    if (!body)
+        return GN_EXIT_USAGE;
+    access_target(&target, service, "/tickets");
+    struct gn_rpc_request request = {.method = "POST", .target = target.text, .body = gn_slice_str(body)};
+    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &response);
+    if (!code && cli->json)
+        gn_cli_print_json(response);
+    else if (!code)
+        (void)puts(gn_cli_text(response, "ticket"));
+    json_decref(response);
+    free(body);
+    return code;
+}
+
+/* ---- expose and forward ---- */
+
+struct session {
+    struct gn_cli *cli;
+    bool exposes;
+    int code; /* The exit code of a failure that has already been reported. */
+};
+
+/* Prints the ticket of a service that has just been exposed. The request needs its own connection, because the
+ * command's connection is carrying the service's events. */
+static int print_default_ticket(struct gn_cli *cli)
+{
+    struct gn_rpc_client *events = cli->client;
+    cli->client = NULL;
+    const int code = print_ticket(cli, cli->args[0], DEFAULT_TICKET);
+    gn_rpc_client_free(cli->client);
+    cli->client = events;
+    return code;
+}
+
+static void print_event(const struct session *s, const char *type, const json_t *data)
+{
+    const char *service = gn_cli_text(data, "service"), *peer = peer_label(data);
+    char local[GN_SPEC_TARGET_MAX];
+    gn_cli_sanitize(local, sizeof local, gn_cli_text(data, "local"));
+    if (strcmp(type, "ready") == 0 && s->exposes) {
+        gn_cli_say(s->cli, "exposing %s as '%s'%s. Press Ctrl-C to stop", local, service,
+                   gn_cli_value(s->cli, "anyone") ? " to every peer of the network" : "");
+    } else if (strcmp(type, "ready") == 0) {
+        const bool loopback = strncmp(local, "127.", 4) == 0 || strncmp(local, "[::1]", 5) == 0;
+        (void)puts(local);
+        gn_cli_say(s->cli, "forwarding %s to '%s' of %s%s. Press Ctrl-C to stop", local, service, peer,
+                   loopback ? "" : ", for every machine that can reach this port");
+    } else if (*gn_cli_text(data, "detail")) {
+        gn_cli_say(s->cli, "%s: %s", peer, gn_cli_text(data, "detail"));
+    } else if (s->cli->verbose && *peer) {
+        gn_cli_say(s->cli, "%s: stream %s", peer, type);
+    }
+}
+
+static enum gn_err on_event(void *data, struct gn_slice line)
+{
+    struct session *s = data;
+    json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
+    if (!event)
+        return GN_E_MALFORMED;
+    const char *type = gn_cli_text(event, "type");
+    if (strcmp(type, "ready") == 0 && s->exposes && gn_cli_value(s->cli, "ticket"))
+        s->code = print_default_ticket(s->cli);
+    if (!s->code && s->cli->json)
+        gn_cli_print_json(event);
+    else if (!s->code)
+        print_event(s, type, json_object_get(event, "data"));
+    json_decref(event);
+    s->cli->stream_complete = s->code != GN_EXIT_DONE;
+    return s->code ? GN_E_CANCELLED : gn_cli_end_line(s->cli);
+}
+
+/* Posts `body`, which this function releases, and prints the events until Ctrl-C. */
+static int run_session(struct gn_cli *cli, const char *target, json_t *body, bool exposes)
+{
+    struct session s = {.cli = cli, .exposes = exposes};
+    char *text = print_body(body);
+    if (!text)
+        return GN_EXIT_USAGE;
+    struct gn_rpc_request request = {
+        .method = "POST", .target = target, .body = gn_slice_str(text), .on_line = on_event, .data = &s};
+    cli->listening = true;
+    const int code = gn_cli_request(cli, &request, 0, NULL, NULL);
+    free(text);
+    if (s.code || code == GN_EXIT_INTERRUPTED || cli->write_error)
+        return s.code ? s.code : code == GN_EXIT_INTERRUPTED ? GN_EXIT_DONE : code;
+    return code ? code : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has stopped", cli->command->name);
+}
+
+static int cmd_expose(struct gn_cli *cli)
+{
+    char target[PATH_MAX + 5] = "unix:";
+    const bool tickets = gn_cli_value(cli, "ticket") != NULL, anyone = gn_cli_value(cli, "anyone") != NULL;
+    json_int_t ttl = 0;
+    if (!tickets && !anyone && !gn_cli_value(cli, "allow"))
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "the service would admit nobody: expected --allow PEER, --ticket or --anyone");
+    if (!tickets && gn_cli_value(cli, "ttl"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--ttl is the lifetime of a ticket, so it requires --ticket");
+    int code = parse_ttl(cli, &ttl);
+    if (strncmp(cli->args[1], "unix:", 5) != 0)
+        (void)snprintf(target, sizeof target, "%s", cli->args[1]);
+    else if (!code)
+        code = gn_cli_absolute(target + 5, cli->args[1] + 5);
+    if (code)
+        return code;
+    json_t *allow = json_array();
+    for (size_t i = 0; i < cli->given_len; i++)
+        if (strcmp(cli->given[i].option->name, "allow") == 0 &&
+            json_array_append_new(allow, json_string(cli->given[i].value)) != 0) {
+            json_decref(allow);
+            return gn_cli_fail(GN_EXIT_USAGE, "invalid --allow: expected a peer's name or its complete id");
+        }
+    return run_session(cli, "/v1/services",
+                       json_pack("{s:o, s:s, s:s, s:b, s:b}", "allow", allow, "name", cli->args[0], "target", target,
+                                 "tickets", tickets, "anyone", anyone),
+                       true);
+}
+
+static const struct gn_cli_option expose_options[] = {
+    {"allow", 0, "PEER", "admit the peer with this name or complete id (repeatable)"},
+    {"ticket", 0, NULL, "admit the holders of the service's tickets, and print the ticket called 'default'"},
+    {"ttl", 0, "TIME", "let the printed ticket expire after this time"},
+    {"anyone", 0, NULL, "admit every peer of the network"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_expose = {
+    .name = "expose",
+    .args = "NAME TARGET",
+    .summary = "offer a local TCP or Unix socket to chosen peers",
+    .help = "Offers TARGET as the service NAME until you press Ctrl-C. TARGET is PORT, a numeric HOST:PORT or\n"
+            "unix:PATH. Peers connect with 'ghostnet forward' or 'ghostnet pipe'. The section [expose] of\n"
+            "config.ini makes a service permanent.\n\n"
+            "The service admits nobody without --allow, --ticket or --anyone. The target sees every caller as a\n"
+            "local connection from the node, so do not expose a program that trusts local connections to peers\n"
+            "that you do not trust. The node's own API cannot be exposed.",
+    .options = expose_options,
+    .args_min = 2,
+    .args_max = 2,
+    .run = cmd_expose,
+};
+
+static int cmd_forward(struct gn_cli *cli)
+{
+    char peer[GN_SPEC_TICKET_MAX];
+    const char *service = cli->args_len > 2 ? cli->args[2] : NULL;
+    const int code = gn_cli_stream_peer(peer, cli->args[1], service);
+    if (code)
+        return code;
+    return run_session(
+        cli, "/v1/forwards",
+        json_pack("{s:s, s:s, s:s}", "listen", cli->args[0], "peer", peer, "service", service ? service : ""), false);
+}
+
+const struct gn_cli_command gn_cli_cmd_forward = {
+    .name = "forward",
+    .args = "PORT PEER [SERVICE]",
+    .summary = "give a peer's service a local TCP port",
+    .help = "Listens on 127.0.0.1:PORT until you press Ctrl-C, and connects each client to the service of PEER.\n"
+            "Prints the listening address. Port 0 picks a free port, and HOST:PORT listens on another address.\n"
+            "Everyone who can connect to the port uses this node's access to the service.\n\n"
+            "PEER is a name, a complete id or ID@HOST:PORT. A ticket, or file:PATH for a file that contains one,\n"
+            "replaces both PEER and SERVICE. The section [forward] of config.ini makes a forward permanent.",
+    .args_min = 2,
+    .args_max = 3,
+    .run = cmd_forward,
+};
+
+/* ---- streams ---- */
+
+static const char *permanence(const json_t *item)
+{
+    return json_is_true(json_object_get(item, "permanent")) ? " (permanent)" : "";
+}
+
+static void print_service(const json_t *service)
+{
+    char target[GN_SPEC_TARGET_MAX];
+    json_t *peer = NULL;
+    size_t i = 0;
+    gn_cli_sanitize(target, sizeof target, gn_cli_text(service, "target"));
+    (void)printf("service  %s -> %s%s\n", gn_cli_text(service, "name"), target, permanence(service));
+    json_array_foreach(json_object_get(service, "allow"), i, peer)
+    {
+        (void)printf("         allows %s\n", json_string_value(peer));
+    }
+    if (json_is_true(json_object_get(service, "tickets")))
+        (void)puts("         allows the holders of its tickets");
+    if (json_is_true(json_object_get(service, "anyone")))
+        (void)puts("         allows anyone");
+}
+
+static void print_issued(const json_t *ticket)
+{
+    char expiry[GN_CLI_EXPIRY_MAX] = "never expires";
+    if (json_is_integer(json_object_get(ticket, "expires")))
+        gn_cli_format_expiry(expiry, json_integer_value(json_object_get(ticket, "expires")));
+    (void)printf("ticket   %s for %s, %s\n", gn_cli_text(ticket, "name"), gn_cli_text(ticket, "service"), expiry);
+}
+
+static void print_forward(const json_t *forward)
+{
+    (void)printf("forward  %s -> %s of %s%s\n", gn_cli_text(forward, "listen"), gn_cli_text(forward, "service"),
+                 peer_label(forward), permanence(forward));
+}
+
+static void print_stream(const json_t *stream)
+{
+    char sent[GN_UNITS_TEXT_MAX], received[GN_UNITS_TEXT_MAX], age[GN_UNITS_TEXT_MAX];
+    gn_units_show_size(sent, (uint64_t)gn_cli_number(stream, "sent"));
+    gn_units_show_size(received, (uint64_t)gn_cli_number(stream, "received"));
+    gn_units_show_duration(age, (gn_time_us)(gn_cli_number(stream, "age_ms") * 1000));
+    (void)printf("stream   %s %s %s, %s, %s sent, %s received, open for %s\n", gn_cli_text(stream, "service"),
+                 json_is_true(json_object_get(stream, "inbound")) ? "called by" : "of", peer_label(stream),
+                 gn_cli_text(stream, "path"), sent, received, age);
+}
+
+static size_t print_each(const json_t *response, const char *field, void (*print)(const json_t *item))
+{
+    const json_t *items = json_object_get(response, field);
+    for (size_t i = 0; i < json_array_size(items); i++)
+        print(json_array_get(items, i));
+    return json_array_size(items);
+}
+
+static int list_streams(struct gn_cli *cli)
+{
+    json_t *response = NULL;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/streams"},
+                                    REQUEST_TIMEOUT, NULL, &response);
+    if (!code && cli->json) {
+        gn_cli_print_json(response);
+    } else if (!code) {
+        size_t len = print_each(response, "services", print_service);
+        len += print_each(response, "tickets", print_issued);
+        len += print_each(response, "forwards", print_forward);
+        len += print_each(response, "streams", print_stream);
+        if (len == 0)
+            gn_cli_say(cli, "this node has no services, forwards or streams. See 'ghostnet help expose'");
+    }
+    json_decref(response);
+    return code;
+}
+
+static int revoke_access(struct gn_cli *cli, const char *collection)
+{
+    struct gn_rpc_target target;
+    access_target(&target, cli->args[0], collection);
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
+                                    REQUEST_TIMEOUT, NULL, NULL);
+    if (!code)
+        gn_cli_say(cli, "revoked %s for the service '%s'", cli->args[1], cli->args[0]);
+    return code;
+}
+
+static int cmd_streams(struct gn_cli *cli)
+{
+    const bool invite = gn_cli_value(cli, "invite") != NULL, peer = gn_cli_value(cli, "revoke") != NULL;
+    const int actions = invite + peer + (gn_cli_value(cli, "revoke-ticket") != NULL);
+    if (actions > 1 || cli->args_len != 2 * actions || (actions > 0 && (!*cli->args[0] || !*cli->args[1])))
+        return gn_cli_fail(GN_EXIT_USAGE, "expected no arguments, --invite SERVICE NAME, --revoke SERVICE PEER or "
+                                          "--revoke-ticket SERVICE NAME");
+    if (!invite && gn_cli_value(cli, "ttl"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--ttl is the lifetime of a ticket, so it requires --invite");
+    if (actions == 0)
+        return list_streams(cli);
+    return invite ? print_ticket(cli, cli->args[0], cli->args[1]) : revoke_access(cli, peer ? "/peers/" : "/tickets/");
+}
+
+static const struct gn_cli_option streams_options[] = {
+    {"invite", 0, NULL, "print the ticket NAME of SERVICE, and create it if necessary"},
+    {"ttl", 0, "TIME", "with --invite, let the ticket expire after this time"},
+    {"revoke", 0, NULL, "stop allowing the peer NAME to use SERVICE"},
+    {"revoke-ticket", 0, NULL, "delete the ticket NAME of SERVICE"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_streams = {
+    .name = "streams",
+    .args = "[SERVICE NAME]",
+    .summary = "list services, forwards and open streams, and manage access",
+    .help = "Lists this node's services, tickets and forwards, and each open stream with its peer, path and\n"
+            "traffic. The options create tickets and revoke access. A revocation ends the streams that\n"
+            "depended on that access. Tickets stay valid across restarts until they expire or are revoked.",
+    .options = streams_options,
+    .args_max = 2,
+    .run = cmd_streams,
+};

@@ -1,0 +1,136 @@
+/* node/streams/forwards.c - listens on the local ports of forwards, and opens a stream for each connection. */
+#include "node/streams/forwards.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "node/streams/socket.h"
+#include "transport/udp/os_sockaddr.h"
+
+#define RETRY_MS 500U
+
+static void on_connection(uv_poll_t *poll, int status, int events);
+
+static void on_retry(uv_timer_t *timer)
+{
+    struct gn_forward *f = timer->data;
+    (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
+}
+
+static void on_connection(uv_poll_t *poll, int status, int events)
+{
+    struct gn_forward *f = poll->data;
+    struct gn_bridge *b = NULL;
+    (void)events;
+    if (!gn_bridges_has_capacity(f->bridges, &f->spec.remote.peer, false)) {
+        (void)uv_poll_stop(poll);
+        return;
+    }
+    const int fd = accept4(f->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (status < 0 || (fd < 0 && errno != EAGAIN && errno != EINTR && errno != ECONNABORTED)) {
+        (void)uv_poll_stop(poll);
+        (void)uv_timer_start(&f->retry, on_retry, RETRY_MS, 0);
+    }
+    if (fd < 0)
+        return;
+    const enum gn_err err = gn_bridge_dial(f->bridges, &b, &f->spec.remote, &f->observer);
+    if (!err) {
+        gn_bridge_socket_adopt(b, fd);
+        return;
+    }
+    gn_bridge_socket_reset_on_close(fd, true);
+    (void)close(fd);
+    if (f->observer.notify)
+        f->observer.notify(f->observer.data, GN_BRIDGE_FAILED, &f->spec.remote.peer, gn_err_text(err));
+}
+
+void gn_forwards_resume(struct gn_forwards *all)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct gn_forward *f = GN_CONTAINER_OF(n, struct gn_forward, node);
+        if (!uv_is_active((uv_handle_t *)&f->poll))
+            (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
+    }
+}
+
+/* Opens the listening socket and its poll handle. Returns 0 or an errno value. */
+static int open_listener(struct gn_forward *f)
+{
+    struct sockaddr_storage addr;
+    const int on = 1;
+    socklen_t len = gn_os_sockaddr_set(&addr, &f->spec.listen);
+    f->fd = socket(addr.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (f->fd < 0)
+        return errno;
+    const bool listening = setsockopt(f->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                           bind(f->fd, (struct sockaddr *)&addr, len) == 0 && listen(f->fd, SOMAXCONN) == 0 &&
+                           getsockname(f->fd, (struct sockaddr *)&addr, &len) == 0;
+    const int error = listening ? -uv_poll_init(f->bridges->loop, &f->poll, f->fd) : errno;
+    if (error)
+        (void)close(f->fd);
+    else
+        (void)gn_os_sockaddr_get(&f->bound, &addr);
+    return error;
+}
+
+static void free_forward(struct gn_forward *f)
+{
+    sodium_memzero(&f->spec, sizeof f->spec);
+    gn_alloc_free(f->alloc, f);
+}
+
+enum gn_err gn_forwards_add(struct gn_forwards *all, struct gn_forward **out, char why[GN_SPEC_WHY_MAX],
+                            const struct gn_forward_spec *spec)
+{
+    char text[GN_ADDR_TEXT_MAX];
+    gn_addr_print(text, &spec->listen);
+    if (gn_id_eq(&spec->remote.peer, &all->bridges->self)) {
+        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot forward %s: the peer is this node itself", text);
+        return GN_E_INVALID;
+    }
+    if (all->len == GN_FORWARDS_MAX) {
+        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot forward %s: a node can have at most 128 forwards", text);
+        return GN_E_FULL;
+    }
+    struct gn_forward *f = gn_alloc_zeroed(all->bridges->alloc, 1, sizeof *f);
+    if (f)
+        *f = (struct gn_forward){.spec = *spec, .bridges = all->bridges, .alloc = all->bridges->alloc};
+    const int error = f ? open_listener(f) : ENOMEM;
+    if (!f || error) {
+        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot listen on %s: %s", text, uv_strerror(-error));
+        if (f)
+            free_forward(f);
+        return gn_err_from_errno(error);
+    }
+    (void)uv_timer_init(all->bridges->loop, &f->retry);
+    f->poll.data = f->retry.data = f;
+    (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
+    gn_list_push_back(&all->list, &f->node);
+    all->len++;
+    *out = f;
+    return GN_OK;
+}
+
+static void on_retry_closed(uv_handle_t *handle)
+{
+    free_forward(handle->data);
+}
+
+static void on_poll_closed(uv_handle_t *handle)
+{
+    struct gn_forward *f = handle->data;
+    uv_close((uv_handle_t *)&f->retry, on_retry_closed);
+}
+
+void gn_forwards_remove(struct gn_forwards *all, struct gn_forward *f)
+{
+    gn_bridges_abort_owned(all->bridges, &f->observer, "the forward was closed");
+    gn_list_remove(&f->node);
+    all->len--;
+    (void)uv_timer_stop(&f->retry);
+    uv_close((uv_handle_t *)&f->poll, on_poll_closed);
+    (void)close(f->fd);
+}

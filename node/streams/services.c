@@ -1,0 +1,349 @@
+/* node/streams/services.c - reads the requests of callers, checks their access, and connects them to targets. */
+#include "node/streams/services.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "node/streams/socket.h"
+#include "transport/udp/os_sockaddr.h"
+
+#define TICK_MS 1000U
+#define CALLER_TIMEOUT GN_SECONDS(10) /* Time that a caller has to send its request and to receive a rejection. */
+
+/* An inbound stream that has no bridge. QUIC's limits on connections and streams bound the number of callers. */
+struct caller {
+    struct gn_list_node node;
+    struct gn_services *all;
+    struct gn_link_stream *link;
+    gn_time_us started;
+    bool rejected;
+    uint8_t request[GN_SERVICE_REQUEST_MAX];
+    size_t len;
+};
+
+/* ---- Access ---- */
+
+struct gn_service *gn_services_find(const struct gn_services *all, const char *name)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct gn_service *service = GN_CONTAINER_OF(n, struct gn_service, node);
+        if (strcmp(service->spec.name, name) == 0)
+            return service;
+    }
+    return NULL;
+}
+
+/* Returns the time until which `peer` may use the service, or 0 if the peer has no access. `service` may be NULL. */
+static gn_wall_s access_until(const struct gn_services *all, const struct gn_service *service, const struct gn_id *peer,
+                              const struct gn_service_request *request)
+{
+    if (!service)
+        return 0;
+    if (service->spec.anyone)
+        return UINT64_MAX;
+    for (size_t i = 0; i < service->spec.allow_len; i++)
+        if (gn_id_eq(&service->spec.allow[i], peer))
+            return UINT64_MAX;
+    const gn_wall_s now = gn_os_clock_wall();
+    for (size_t i = 0; service->spec.tickets && request->has_proof && i < all->tickets.len; i++) {
+        const struct gn_service_ticket *ticket = &all->tickets.items[i];
+        if (ticket->expires > now && strcmp(ticket->service, service->spec.name) == 0 &&
+            gn_link_service_verify(request, ticket->key, peer, &all->bridges->self))
+            return ticket->expires;
+    }
+    return 0;
+}
+
+static void recheck_streams(struct gn_services *all)
+{
+    GN_LIST_FOR (n, &all->bridges->list) {
+        struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
+        if (!b->inbound)
+            continue;
+        b->expires = access_until(all, gn_services_find(all, b->request.name), &b->peer, &b->request);
+        if (b->expires == 0)
+            gn_bridge_abort(b, GN_E_PERMISSION, "the caller's access was revoked");
+    }
+}
+
+/* Returns false only if the kernel confirms that the IP address does not belong to this machine. */
+static bool may_be_local(struct gn_addr addr)
+{
+    struct sockaddr_storage local;
+    addr.port = 0;
+    const socklen_t len = gn_os_sockaddr_set(&local, &addr);
+    const int fd = socket(local.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return true;
+    const bool foreign = bind(fd, (struct sockaddr *)&local, len) != 0 && errno == EADDRNOTAVAIL;
+    (void)close(fd);
+    return !foreign;
+}
+
+static bool is_control_api(const struct gn_services *all, const struct gn_service_target *target)
+{
+    char path[PATH_MAX];
+    struct stat api, other;
+    if (target->addr.family == GN_ADDR_NONE) {
+        (void)snprintf(path, sizeof path, "%s/api.sock", all->data_dir);
+        return stat(path, &api) == 0 && stat(target->path, &other) == 0 && api.st_dev == other.st_dev &&
+               api.st_ino == other.st_ino;
+    }
+    for (size_t i = 0; i < all->api_ports_len; i++)
+        if (all->api_ports[i] == target->addr.port)
+            return may_be_local(target->addr);
+    return false;
+}
+
+void gn_services_protect_port(struct gn_services *all, uint16_t port)
+{
+    GN_CHECK(all->api_ports_len < GN_SERVICES_API_LISTENERS);
+    all->api_ports[all->api_ports_len++] = port;
+}
+
+/* ---- Callers ---- */
+
+static void free_caller(struct caller *c)
+{
+    gn_list_remove(&c->node);
+    gn_alloc_free(c->all->bridges->alloc, c);
+}
+
+static void reject_caller(struct caller *c, enum gn_service_status status)
+{
+    const uint8_t response = (uint8_t)status;
+    c->rejected = true;
+    if (gn_link_write(c->link, gn_slice_of(&response, 1), true))
+        gn_link_abort(c->link, GN_LINK_INTERNAL);
+}
+
+/* Checks the caller's access, and passes its stream to a bridge. `payload` holds the bytes after the request. */
+static void admit_caller(struct caller *c, const struct gn_service_request *request, struct gn_slice payload, bool fin)
+{
+    struct gn_services *all = c->all;
+    const struct gn_id *peer = &gn_link_peer(c->link)->id;
+    struct gn_service *service = gn_services_find(all, request->name);
+    const gn_wall_s until = access_until(all, service, peer, request);
+    struct gn_bridge *b = NULL;
+    if (!service || until == 0) {
+        all->denied++;
+        GN_LOG(all->bridges->log, GN_LOG_DEBUG, "stream.denied", GN_F_STR("service", request->name),
+               GN_F_ID("peer", peer));
+        reject_caller(c, GN_SERVICE_DENIED);
+        if (service && service->observer.notify)
+            service->observer.notify(service->observer.data, GN_BRIDGE_DENIED, peer, "access denied");
+        return;
+    }
+    /* Unknown peers must not be able to lock the allowed peers out of other services. */
+    const bool crowded = service->spec.anyone && all->bridges->len >= all->bridges->max / 2;
+    if (crowded || gn_bridge_accept(all->bridges, &b, c->link, request, &service->observer)) {
+        reject_caller(c, GN_SERVICE_BUSY);
+        return;
+    }
+    free_caller(c);
+    b->expires = until;
+    if (is_control_api(all, &service->spec.target)) /* Addresses and paths can change while a service is exposed. */
+        gn_bridge_respond(b, "the target is the node's control API");
+    else
+        gn_bridge_socket_connect(b, &service->spec.target);
+    gn_bridge_receive(b, payload, fin);
+}
+
+static void on_caller_data(void *user, struct gn_slice data, bool fin)
+{
+    struct caller *c = user;
+    struct gn_service_request request;
+    const size_t earlier = c->len, space = sizeof c->request - earlier;
+    size_t len = 0;
+    if (c->rejected)
+        return;
+    c->len += data.len < space ? data.len : space;
+    if (c->len > earlier)
+        memcpy(c->request + earlier, data.data, c->len - earlier);
+    const enum gn_err err = gn_link_service_decode(&request, &len, gn_slice_of(c->request, c->len));
+    if (err == GN_E_AGAIN && !fin)
+        return;
+    if (err) {
+        reject_caller(c, GN_SERVICE_UNSUPPORTED);
+        return;
+    }
+    gn_link_consume(c->link, len);
+    admit_caller(c, &request, gn_slice_of(data.data + (len - earlier), data.len - (len - earlier)), fin);
+}
+
+static void on_caller_closed(void *user, enum gn_err err)
+{
+    (void)err;
+    free_caller(user);
+}
+
+static void drop_callers(struct gn_services *all, gn_time_us started_before)
+{
+    GN_LIST_FOR_SAFE (n, after, &all->callers) {
+        struct caller *c = GN_CONTAINER_OF(n, struct caller, node);
+        if (c->started >= started_before)
+            return;
+        gn_link_drop(c->link, GN_LINK_BUSY);
+        free_caller(c);
+    }
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct gn_services *all = timer->data;
+    drop_callers(all, gn_time_sub(gn_os_clock_now(), CALLER_TIMEOUT));
+    if (gn_list_is_empty(&all->callers))
+        (void)uv_timer_stop(timer);
+}
+
+static void *accept_caller(void *owner, struct gn_link_stream *link, const struct gn_contact *peer,
+                           const struct gn_link_stream_ops **ops)
+{
+    static const struct gn_link_stream_ops caller_ops = {.data = on_caller_data, .closed = on_caller_closed};
+    struct gn_services *all = owner;
+    struct caller *c = gn_alloc_zeroed(all->bridges->alloc, 1, sizeof *c);
+    (void)peer;
+    if (!c) {
+        gn_link_abort(link, GN_LINK_BUSY); /* The default code would tell the caller that this node is too old. */
+        return NULL;
+    }
+    *c = (struct caller){.all = all, .link = link, .started = gn_os_clock_now()};
+    gn_list_push_back(&all->callers, &c->node);
+    if (!uv_is_active((uv_handle_t *)&all->timer))
+        (void)uv_timer_start(&all->timer, on_tick, TICK_MS, TICK_MS);
+    *ops = &caller_ops;
+    return c;
+}
+
+/* ---- Services ---- */
+
+static enum gn_err fail(char why[GN_SPEC_WHY_MAX], enum gn_err err, const char *service, const char *reason)
+{
+    (void)snprintf(why, GN_SPEC_WHY_MAX, "service '%.63s': %s", service, reason);
+    return err;
+}
+
+enum gn_err gn_services_add(struct gn_services *all, struct gn_service **out, char why[GN_SPEC_WHY_MAX],
+                            const struct gn_service_spec *spec)
+{
+    if (gn_spec_check_access(why, spec))
+        return GN_E_INVALID;
+    if (gn_services_find(all, spec->name))
+        return fail(why, GN_E_EXISTS, spec->name, "a service with this name is already exposed");
+    if (is_control_api(all, &spec->target))
+        return fail(why, GN_E_PERMISSION, spec->name, "the node's own control API cannot be exposed");
+    if (all->len == GN_SERVICES_MAX)
+        return fail(why, GN_E_FULL, spec->name, "a node can expose at most 128 services");
+    *out = gn_alloc_zeroed(all->bridges->alloc, 1, sizeof **out);
+    if (!*out)
+        return fail(why, GN_E_NO_MEMORY, spec->name, gn_err_text(GN_E_NO_MEMORY));
+    (*out)->spec = *spec;
+    gn_list_push_back(&all->list, &(*out)->node);
+    all->len++;
+    GN_LOG(all->bridges->log, GN_LOG_INFO, "service.exposed", GN_F_STR("service", spec->name),
+           GN_F_STR("target", spec->target.text), GN_F_BOOL("anyone", spec->anyone));
+    return GN_OK;
+}
+
+void gn_services_update(struct gn_services *all, struct gn_service *service, const struct gn_service_spec *spec)
+{
+    service->spec = *spec;
+    recheck_streams(all);
+}
+
+void gn_services_remove(struct gn_services *all, struct gn_service *service)
+{
+    GN_LOG(all->bridges->log, GN_LOG_INFO, "service.withdrawn", GN_F_STR("service", service->spec.name));
+    gn_bridges_abort_owned(all->bridges, &service->observer, "the service was withdrawn");
+    gn_list_remove(&service->node);
+    all->len--;
+    gn_alloc_free(all->bridges->alloc, service);
+}
+
+enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket *out, char why[GN_SPEC_WHY_MAX],
+                              const char *service, const char *name, gn_time_us ttl)
+{
+    const struct gn_service *exposed = gn_services_find(all, service);
+    const gn_wall_s now = gn_os_clock_wall();
+    const struct gn_service_ticket *existing = gn_service_tickets_find(&all->tickets, service, name, now);
+    if (!exposed)
+        return fail(why, GN_E_NOT_FOUND, service, "no service with this name is exposed");
+    if (!exposed->spec.tickets)
+        return fail(why, GN_E_INVALID, service, "the service does not admit tickets. Expose it with 'ticket'");
+    *out = existing ? *existing : (struct gn_service_ticket){.expires = GN_SERVICE_TICKET_NEVER};
+    if (existing && ttl == 0)
+        return GN_OK;
+    if (!existing) {
+        (void)snprintf(out->service, sizeof out->service, "%s", service);
+        (void)snprintf(out->name, sizeof out->name, "%s", name);
+        randombytes_buf(out->key, sizeof out->key);
+    }
+    if (ttl > 0)
+        out->expires = now + (ttl - 1U) / GN_SECONDS(1) + 1U;
+    const enum gn_err err = gn_service_tickets_put(&all->tickets, out, now);
+    if (err == GN_E_FULL)
+        return fail(why, err, service, "a node can have at most 256 tickets. Revoke an unused ticket");
+    if (err)
+        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot store the ticket: %s", gn_err_text(err));
+    recheck_streams(all);
+    return err;
+}
+
+enum gn_err gn_services_revoke_ticket(struct gn_services *all, char why[GN_SPEC_WHY_MAX], const char *service,
+                                      const char *name)
+{
+    const enum gn_err err = gn_service_tickets_delete(&all->tickets, service, name, gn_os_clock_wall());
+    if (err == GN_E_NOT_FOUND)
+        (void)snprintf(why, GN_SPEC_WHY_MAX, "service '%.63s' has no ticket called '%.63s'", service, name);
+    else if (err)
+        (void)snprintf(why, GN_SPEC_WHY_MAX,
+                       "cannot store the revocation: %s. The ticket is still valid until the service is withdrawn",
+                       gn_err_text(err));
+    recheck_streams(all);
+    return err;
+}
+
+enum gn_err gn_services_revoke_peer(struct gn_services *all, char why[GN_SPEC_WHY_MAX], const char *service,
+                                    const struct gn_id *peer)
+{
+    struct gn_service *exposed = gn_services_find(all, service);
+    if (!exposed)
+        return fail(why, GN_E_NOT_FOUND, service, "no service with this name is exposed");
+    struct gn_service_spec *spec = &exposed->spec;
+    size_t i = 0;
+    while (i < spec->allow_len && !gn_id_eq(&spec->allow[i], peer))
+        i++;
+    if (i == spec->allow_len)
+        return fail(why, GN_E_NOT_FOUND, service, "this peer is not in the list of allowed peers");
+    if (exposed->permanent)
+        return fail(why, GN_E_REFUSED, service,
+                    "the configuration file allows this peer. Remove the peer there, and run 'ghostnet config reload'");
+    spec->allow[i] = spec->allow[--spec->allow_len];
+    recheck_streams(all);
+    return GN_OK;
+}
+
+void gn_services_init(struct gn_services *all)
+{
+    gn_list_init(&all->list);
+    gn_list_init(&all->callers);
+    (void)uv_timer_init(all->bridges->loop, &all->timer);
+    all->timer.data = all;
+    gn_links_serve(all->bridges->links, GN_LINK_SERVICE, accept_caller, all);
+}
+
+void gn_services_close(struct gn_services *all, uv_close_cb closed)
+{
+    gn_links_serve(all->bridges->links, GN_LINK_SERVICE, NULL, NULL);
+    drop_callers(all, GN_TIME_NEVER);
+    for (struct gn_list_node *n; (n = gn_list_first(&all->list));)
+        gn_services_remove(all, GN_CONTAINER_OF(n, struct gn_service, node));
+    gn_service_tickets_fini(&all->tickets);
+    uv_close((uv_handle_t *)&all->timer, closed);
+}

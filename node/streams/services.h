@@ -1,0 +1,70 @@
+/* node/streams/services.h - the services that a node exposes, and the access check for their callers.
+ *
+ * A caller is identified by the id that its TLS handshake has proved. The node connects to a service's target only
+ * after the check. Every change to a service or a ticket repeats the check for the open streams.
+ *
+ * All functions must be called on the event loop's thread. After an error, `why` holds a message for the user.
+ */
+#ifndef GN_NODE_STREAMS_SERVICES_H
+#define GN_NODE_STREAMS_SERVICES_H
+
+#include "node/streams/bridge.h"
+#include "node/streams/tickets.h"
+
+#define GN_SERVICES_MAX 128U
+#define GN_SERVICES_API_LISTENERS 2U
+
+struct gn_service {
+    struct gn_list_node node;
+    struct gn_service_spec spec;
+    struct gn_bridge_observer observer;
+    bool permanent; /* True if the service is defined in the configuration file. */
+};
+
+/* The owner sets the first three fields before gn_services_init, and may read the others. */
+struct gn_services {
+    struct gn_bridges *bridges;
+    const char *data_dir;
+    struct gn_service_tickets tickets;
+    struct gn_list list;
+    size_t len;
+    struct gn_list callers; /* Inbound streams that are still sending their request, or were rejected. */
+    uv_timer_t timer;
+    uint16_t api_ports[GN_SERVICES_API_LISTENERS];
+    size_t api_ports_len;
+    uint64_t denied; /* Number of requests that failed the access check. */
+};
+
+void gn_services_init(struct gn_services *all);
+/* Removes all services and closes the timer. The struct must stay valid until `closed` has run. */
+void gn_services_close(struct gn_services *all, uv_close_cb closed);
+/* Records a TCP port of the control API, which no service may have as its target on this machine. */
+void gn_services_protect_port(struct gn_services *all, uint16_t port);
+
+/* Returns the service called `name`, or NULL. */
+struct gn_service *gn_services_find(const struct gn_services *all, const char *name);
+/* Exposes a service until gn_services_remove. Returns GN_E_EXISTS if the name is in use, GN_E_PERMISSION if the
+ * target is the control API, GN_E_INVALID if the access rules are invalid, GN_E_FULL or GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_services_add(struct gn_services *all, struct gn_service **out, char why[GN_SPEC_WHY_MAX],
+                                          const struct gn_service_spec *spec);
+/* Replaces the access rules of a service. `spec` must have the same name and target. */
+void gn_services_update(struct gn_services *all, struct gn_service *service, const struct gn_service_spec *spec);
+/* Aborts the streams of the service, and frees it. The service's tickets stay stored. */
+void gn_services_remove(struct gn_services *all, struct gn_service *service);
+
+/* Fills `out` with the ticket called `name` of a service that admits tickets, and creates the ticket if necessary. If
+ * `ttl` is not 0, the ticket expires that long from now. The caller must commit the store's open batch first. Returns
+ * GN_E_NOT_FOUND, GN_E_INVALID, GN_E_FULL or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket *out,
+                                            char why[GN_SPEC_WHY_MAX], const char *service, const char *name,
+                                            gn_time_us ttl);
+/* Deletes a ticket, even if its service is not exposed at present. The caller must commit the store's open batch
+ * first. Returns GN_E_NOT_FOUND or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_services_revoke_ticket(struct gn_services *all, char why[GN_SPEC_WHY_MAX],
+                                                    const char *service, const char *name);
+/* Removes a peer from the peers that a service allows. Returns GN_E_NOT_FOUND, or GN_E_REFUSED for a permanent
+ * service, which would allow the peer again after a restart. */
+GN_MUST_CHECK enum gn_err gn_services_revoke_peer(struct gn_services *all, char why[GN_SPEC_WHY_MAX],
+                                                  const char *service, const struct gn_id *peer);
+
+#endif

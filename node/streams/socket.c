@@ -1,0 +1,196 @@
+/* node/streams/socket.c - reads and writes the local socket of a bridge.
+ *
+ * The socket is polled directly. libuv's streams report a write error in a later callback, and a read in between
+ * would see a reset connection as a normal end of the data.
+ */
+#include "node/streams/socket.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "transport/udp/os_sockaddr.h"
+
+#define READ_BYTES 65536U
+#define READS_PER_EVENT 4U /* More reads would delay the other sockets of the event loop. */
+
+struct local_socket {
+    uv_poll_t poll;
+    const struct gn_alloc *alloc;
+    struct gn_bridge *bridge;
+    int fd;
+    int events; /* The events that `poll` is waiting for. */
+    bool connecting;
+    bool blocked; /* The kernel has not accepted all bytes of the last write. */
+};
+
+void gn_bridge_socket_reset_on_close(int fd, bool reset)
+{
+    const struct linger linger = {.l_onoff = reset, .l_linger = 0};
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
+}
+
+static void fail(struct local_socket *s, int error)
+{
+    char why[GN_BRIDGE_WHY_MAX];
+    (void)snprintf(why, sizeof why, "the local connection failed: %s", uv_strerror(-error));
+    gn_bridge_abort(s->bridge, GN_E_IO, why);
+}
+
+static void on_poll(uv_poll_t *poll, int status, int events);
+
+static void update_events(struct local_socket *s)
+{
+    const int writable = s->connecting || s->blocked ? UV_WRITABLE : 0;
+    const int events = s->bridge->ended ? 0 : writable | (gn_bridge_room(s->bridge) > 0 ? UV_READABLE : 0);
+    if (events != s->events)
+        (void)uv_poll_start(&s->poll, events, on_poll);
+    s->events = events;
+}
+
+static void read_socket(struct local_socket *s)
+{
+    uint8_t data[READ_BYTES];
+    for (unsigned i = 0; i < READS_PER_EVENT && gn_bridge_room(s->bridge) > 0; i++) {
+        const ssize_t len = recv(s->fd, data, sizeof data, 0);
+        if (len >= 0)
+            gn_bridge_send(s->bridge, gn_slice_of(data, (size_t)len), len == 0);
+        else if (errno != EAGAIN && errno != EINTR)
+            fail(s, errno);
+        if (len < (ssize_t)sizeof data)
+            return;
+    }
+}
+
+static int pending_error(int fd)
+{
+    int error = 0;
+    socklen_t len = sizeof error;
+    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 && error ? error : ECONNRESET;
+}
+
+static void on_poll(uv_poll_t *poll, int status, int events)
+{
+    struct local_socket *s = poll->data;
+    if (status < 0)
+        s->events = 0; /* libuv has stopped polling. */
+    if (s->connecting) {
+        s->connecting = false;
+        gn_bridge_respond(s->bridge, status < 0 ? uv_strerror(-pending_error(s->fd)) : NULL);
+    } else if (status < 0) {
+        fail(s, pending_error(s->fd));
+    } else {
+        if (events & UV_WRITABLE) {
+            s->blocked = false;
+            gn_bridge_flush(s->bridge);
+        }
+        if (events & UV_READABLE)
+            read_socket(s);
+    }
+    update_events(s);
+}
+
+static size_t write_socket(void *end, struct gn_slice data)
+{
+    struct local_socket *s = end;
+    const ssize_t len = send(s->fd, data.data, data.len, MSG_NOSIGNAL);
+    if (len < 0 && errno != EAGAIN && errno != EINTR)
+        fail(s, errno);
+    s->blocked = len < (ssize_t)data.len;
+    update_events(s);
+    return len < 0 ? 0 : (size_t)len;
+}
+
+static bool finish_socket(void *end)
+{
+    struct local_socket *s = end;
+    if (shutdown(s->fd, SHUT_WR) != 0)
+        fail(s, pending_error(s->fd));
+    return true;
+}
+
+static void resume_socket(void *end)
+{
+    update_events(end);
+}
+
+static void on_poll_closed(uv_handle_t *handle)
+{
+    struct local_socket *s = handle->data;
+    gn_alloc_free(s->alloc, s);
+}
+
+static void close_socket(void *end, const struct gn_bridge *b)
+{
+    struct local_socket *s = end;
+    if (!b->err)
+        gn_bridge_socket_reset_on_close(s->fd, false);
+    uv_close((uv_handle_t *)&s->poll, on_poll_closed);
+    (void)close(s->fd);
+}
+
+static void attach_socket(struct gn_bridge *b, int fd, bool connecting)
+{
+    static const struct gn_bridge_end ops = {
+        .write = write_socket, .finish = finish_socket, .resume = resume_socket, .closed = close_socket};
+    const int on = 1;
+    struct local_socket *s = gn_alloc_zeroed(b->all->alloc, 1, sizeof *s);
+    gn_bridge_socket_reset_on_close(fd, true);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    if (!s || uv_poll_init(b->all->loop, &s->poll, fd) != 0) {
+        gn_alloc_free(b->all->alloc, s);
+        (void)close(fd);
+        gn_bridge_abort(b, GN_E_NO_MEMORY, "the node is out of memory");
+        return;
+    }
+    s->poll.data = s;
+    s->alloc = b->all->alloc;
+    s->bridge = b;
+    s->fd = fd;
+    s->connecting = connecting;
+    gn_bridge_attach(b, &ops, s);
+    update_events(s);
+}
+
+void gn_bridge_socket_adopt(struct gn_bridge *b, int fd)
+{
+    attach_socket(b, fd, false);
+}
+
+static bool leads_to_this_process(int fd)
+{
+    struct ucred listener;
+    socklen_t len = sizeof listener;
+    return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &len) != 0 || listener.pid == getpid();
+}
+
+void gn_bridge_socket_connect(struct gn_bridge *b, const struct gn_service_target *target)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_storage ip;
+        struct sockaddr_un local;
+    } to = {.local.sun_family = AF_UNIX};
+    const bool is_unix = target->addr.family == GN_ADDR_NONE;
+    const socklen_t len = is_unix ? sizeof to.local : gn_os_sockaddr_set(&to.ip, &target->addr);
+    const char *failure = NULL;
+    if (is_unix)
+        memcpy(to.local.sun_path, target->path, sizeof to.local.sun_path);
+    const int fd = socket(to.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0 || (connect(fd, &to.any, len) != 0 && errno != EINPROGRESS))
+        failure = uv_strerror(-errno);
+    else if (is_unix && leads_to_this_process(fd))
+        failure = "the socket belongs to the node itself";
+    if (!failure) {
+        attach_socket(b, fd, true);
+        return;
+    }
+    if (fd >= 0)
+        (void)close(fd);
+    gn_bridge_respond(b, failure);
+}

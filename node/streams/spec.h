@@ -1,0 +1,81 @@
+/* node/streams/spec.h - describes services and forwards, and parses their text forms.
+ *
+ * The command line, the API and config.ini share these parsers. After an error, a parser returns GN_E_INVALID and
+ * explains the error in `why`.
+ */
+#ifndef GN_NODE_STREAMS_SPEC_H
+#define GN_NODE_STREAMS_SPEC_H
+
+#include "base/addr.h"
+#include "transport/link/link_service.h"
+
+#define GN_SPEC_WHY_MAX 256U
+#define GN_SPEC_ALLOW_MAX 64U
+#define GN_SPEC_HINTS_MAX 8U
+#define GN_SPEC_PATH_MAX 108U   /* The size of a Unix socket's path, including the NUL. */
+#define GN_SPEC_TARGET_MAX 120U /* The size of a target as text. */
+#define GN_SPEC_TICKET_MAX 512U /* The size of a ticket as text. */
+#define GN_SPEC_TICKET_PREFIX "ghostservice:"
+#define GN_SPEC_FILE_PREFIX "file:"
+
+/* The local socket that a service leads to. */
+struct gn_service_target {
+    struct gn_addr addr; /* The family is GN_ADDR_NONE for a Unix socket. */
+    char path[GN_SPEC_PATH_MAX];
+    char text[GN_SPEC_TARGET_MAX]; /* The canonical text form. */
+};
+
+struct gn_service_spec {
+    char name[GN_SERVICE_NAME_MAX + 1];
+    struct gn_service_target target;
+    struct gn_id allow[GN_SPEC_ALLOW_MAX];
+    size_t allow_len;
+    bool tickets; /* If true, the service admits the holders of its tickets. */
+    bool anyone;
+};
+
+/* A service of another node, with the information that is needed to reach it. */
+struct gn_service_remote {
+    struct gn_id peer;
+    char name[GN_SERVICE_NAME_MAX + 1];
+    struct gn_addr hints[GN_SPEC_HINTS_MAX];
+    size_t hints_len;
+    bool has_key;
+    uint8_t key[GN_SERVICE_KEY_BYTES]; /* The key of a ticket. */
+};
+
+struct gn_forward_spec {
+    struct gn_addr listen;
+    struct gn_service_remote remote;
+};
+
+/* Copies the name of a service or a ticket. `what` names the kind for the error message. */
+GN_MUST_CHECK enum gn_err gn_spec_name(char out[GN_SERVICE_NAME_MAX + 1], char why[GN_SPEC_WHY_MAX], const char *what,
+                                       struct gn_slice text);
+/* Parses PORT, localhost:PORT or a numeric HOST:PORT. The first two forms mean 127.0.0.1. */
+GN_MUST_CHECK enum gn_err gn_spec_listen(struct gn_addr *out, char why[GN_SPEC_WHY_MAX], struct gn_slice text);
+/* Parses the forms of gn_spec_listen, or unix:PATH with an absolute path. */
+GN_MUST_CHECK enum gn_err gn_spec_target(struct gn_service_target *out, char why[GN_SPEC_WHY_MAX],
+                                         struct gn_slice text);
+/* Adds a complete id to the peers that the service admits. */
+GN_MUST_CHECK enum gn_err gn_spec_allow(struct gn_service_spec *spec, char why[GN_SPEC_WHY_MAX], struct gn_slice text);
+/* Checks that the service either names its callers or admits anyone. */
+GN_MUST_CHECK enum gn_err gn_spec_check_access(char why[GN_SPEC_WHY_MAX], const struct gn_service_spec *spec);
+/* Parses `peer`, which is an id, ID@HOST:PORT or a ticket. With a ticket, `service` may be empty. */
+GN_MUST_CHECK enum gn_err gn_spec_remote(struct gn_service_remote *out, char why[GN_SPEC_WHY_MAX], struct gn_slice peer,
+                                         struct gn_slice service);
+/* Writes the ticket for a remote service that has a key. */
+void gn_spec_print_ticket(char out[GN_SPEC_TICKET_MAX], const struct gn_service_remote *remote);
+/* Reads the ticket in the file `path`. Can also return the error from reading the file. */
+GN_MUST_CHECK enum gn_err gn_spec_read_ticket(char out[GN_SPEC_TICKET_MAX], char why[GN_SPEC_WHY_MAX],
+                                              const char *path);
+
+/* Parses the setting "NAME TARGET [allow=ID]... [ticket] [anyone]". */
+GN_MUST_CHECK enum gn_err gn_spec_service_line(struct gn_service_spec *out, char why[GN_SPEC_WHY_MAX],
+                                               const char *line);
+/* Parses the setting "PORT PEER SERVICE" or "PORT file:PATH". The file of the second form contains a ticket, and is
+ * read only if `read_file` is true. */
+GN_MUST_CHECK enum gn_err gn_spec_forward_line(struct gn_forward_spec *out, char why[GN_SPEC_WHY_MAX], const char *line,
+                                               bool read_file);
+
+#endif

@@ -1,0 +1,168 @@
+/* node/streams/streams.c - creates the stream module, and applies its settings. */
+#include "node/streams/streams.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* ---- Settings ---- */
+
+/* Fills `out` with the configured service that has the name and the target of `current`. Returns false if the settings
+ * have no such service. */
+static bool find_configured_service(struct gn_service_spec *out, const struct gn_config *settings,
+                                    const struct gn_service_spec *current)
+{
+    char why[GN_SPEC_WHY_MAX];
+    for (size_t i = 0; i < gn_config_len(settings, GN_CONF_EXPOSE); i++)
+        if (gn_spec_service_line(out, why, gn_config_text_at(settings, GN_CONF_EXPOSE, i)) == GN_OK &&
+            strcmp(out->name, current->name) == 0)
+            return strcmp(out->target.text, current->target.text) == 0;
+    return false;
+}
+
+static bool is_same_forward(const struct gn_forward_spec *a, const struct gn_forward_spec *b)
+{
+    return gn_addr_eq(&a->listen, &b->listen) && gn_id_eq(&a->remote.peer, &b->remote.peer) &&
+           strcmp(a->remote.name, b->remote.name) == 0 &&
+           memcmp(a->remote.key, b->remote.key, sizeof a->remote.key) == 0;
+}
+
+static bool is_configured_forward(const struct gn_config *settings, const struct gn_forward_spec *current)
+{
+    char why[GN_SPEC_WHY_MAX];
+    struct gn_forward_spec spec;
+    for (size_t i = 0; i < gn_config_len(settings, GN_CONF_FORWARD); i++)
+        if (gn_spec_forward_line(&spec, why, gn_config_text_at(settings, GN_CONF_FORWARD, i), true) == GN_OK &&
+            is_same_forward(&spec, current))
+            return true;
+    return false;
+}
+
+static void update_existing(struct gn_node_streams *s, const struct gn_config *settings)
+{
+    GN_LIST_FOR_SAFE (n, after, &s->services.list) {
+        struct gn_service *service = GN_CONTAINER_OF(n, struct gn_service, node);
+        struct gn_service_spec spec;
+        if (service->permanent && find_configured_service(&spec, settings, &service->spec))
+            gn_services_update(&s->services, service, &spec);
+        else if (service->permanent)
+            gn_services_remove(&s->services, service);
+    }
+    GN_LIST_FOR_SAFE (n, after, &s->forwards.list) {
+        struct gn_forward *f = GN_CONTAINER_OF(n, struct gn_forward, node);
+        if (f->permanent && !is_configured_forward(settings, &f->spec))
+            gn_forwards_remove(&s->forwards, f);
+    }
+}
+
+static enum gn_err add_service(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX], const char *line)
+{
+    struct gn_service_spec spec;
+    enum gn_err err = gn_spec_service_line(&spec, why, line);
+    struct gn_service *service = err ? NULL : gn_services_find(&s->services, spec.name);
+    if (err || (service && service->permanent))
+        return err;
+    err = gn_services_add(&s->services, &service, why, &spec);
+    if (!err)
+        service->permanent = true;
+    return err;
+}
+
+static enum gn_err add_forward(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX], const char *line)
+{
+    struct gn_forward_spec spec;
+    struct gn_forward *f = NULL;
+    enum gn_err err = gn_spec_forward_line(&spec, why, line, true);
+    if (err)
+        return err;
+    GN_LIST_FOR (n, &s->forwards.list) {
+        f = GN_CONTAINER_OF(n, struct gn_forward, node);
+        if (f->permanent && is_same_forward(&f->spec, &spec)) {
+            f->spec = spec; /* The address hints may have changed. */
+            return GN_OK;
+        }
+    }
+    err = gn_forwards_add(&s->forwards, &f, why, &spec);
+    if (!err)
+        f->permanent = true;
+    return err;
+}
+
+enum gn_err gn_node_streams_configure(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX],
+                                      const struct gn_config *settings)
+{
+    const size_t services = gn_config_len(settings, GN_CONF_EXPOSE);
+    char later[GN_SPEC_WHY_MAX];
+    enum gn_err first = GN_OK;
+    update_existing(s, settings);
+    for (size_t i = 0; i < services + gn_config_len(settings, GN_CONF_FORWARD); i++) {
+        char *message = first ? later : why;
+        const enum gn_err err =
+            i < services ? add_service(s, message, gn_config_text_at(settings, GN_CONF_EXPOSE, i))
+                         : add_forward(s, message, gn_config_text_at(settings, GN_CONF_FORWARD, i - services));
+        first = first ? first : err;
+    }
+    return first;
+}
+
+/* ---- Lifetime ---- */
+
+static void on_capacity(void *data)
+{
+    gn_forwards_resume(data);
+}
+
+enum gn_err gn_node_streams_new(struct gn_node_streams **out, const struct gn_node_streams_config *config)
+{
+    struct gn_node_streams *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
+    *out = NULL;
+    if (!s)
+        return GN_E_NO_MEMORY;
+    s->bridges = (struct gn_bridges){.loop = config->loop,
+                                     .alloc = config->alloc,
+                                     .log = config->log,
+                                     .links = gn_host_links(config->host),
+                                     .self = *gn_host_id(config->host),
+                                     .on_capacity = on_capacity,
+                                     .data = &s->forwards};
+    s->services = (struct gn_services){.bridges = &s->bridges,
+                                       .data_dir = config->data_dir,
+                                       .tickets = {.alloc = config->alloc, .store = config->store}};
+    const enum gn_err err = gn_service_tickets_load(&s->services.tickets);
+    if (err) {
+        gn_alloc_free(config->alloc, s);
+        return err;
+    }
+    gn_bridges_init(&s->bridges);
+    gn_services_init(&s->services);
+    s->forwards.bridges = &s->bridges;
+    gn_list_init(&s->forwards.list);
+    *out = s;
+    return GN_OK;
+}
+
+/* Frees the module when the second of its two timers has closed. */
+static void count_closed(struct gn_node_streams *s)
+{
+    if (++s->timers_closed == 2)
+        gn_alloc_free(s->bridges.alloc, s);
+}
+
+static void on_bridges_closed(uv_handle_t *timer)
+{
+    count_closed(GN_CONTAINER_OF(timer->data, struct gn_node_streams, bridges));
+}
+
+static void on_services_closed(uv_handle_t *timer)
+{
+    count_closed(GN_CONTAINER_OF(timer->data, struct gn_node_streams, services));
+}
+
+void gn_node_streams_close(struct gn_node_streams *s)
+{
+    if (!s)
+        return;
+    gn_bridges_close(&s->bridges, on_bridges_closed);
+    for (struct gn_list_node *n; (n = gn_list_first(&s->forwards.list));)
+        gn_forwards_remove(&s->forwards, GN_CONTAINER_OF(n, struct gn_forward, node));
+    gn_services_close(&s->services, on_services_closed);
+}

@@ -1,0 +1,42 @@
+/* node/streams/streams.h - byte streams between local sockets and the named services of peers.
+ *
+ * This module owns a node's services, forwards and bridges, and applies the sections [expose] and [forward] of the
+ * configuration. All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_STREAMS_STREAMS_H
+#define GN_NODE_STREAMS_STREAMS_H
+
+#include "node/config/config.h"
+#include "node/host/host.h"
+#include "node/streams/forwards.h"
+#include "node/streams/services.h"
+
+struct gn_node_streams {
+    struct gn_bridges bridges;
+    struct gn_services services;
+    struct gn_forwards forwards;
+    unsigned timers_closed;
+};
+
+/* Every pointer must stay valid until gn_node_streams_close. */
+struct gn_node_streams_config {
+    uv_loop_t *loop;
+    struct gn_host *host;
+    struct gn_store *store;
+    const struct gn_alloc *alloc;
+    const struct gn_log *log;
+    const char *data_dir;
+};
+
+/* Creates the module without any service. Returns GN_E_NO_MEMORY or an error of gn_service_tickets_load. */
+GN_MUST_CHECK enum gn_err gn_node_streams_new(struct gn_node_streams **out,
+                                              const struct gn_node_streams_config *config);
+/* Aborts all streams. The event loop frees the module later. `s` may be NULL. */
+void gn_node_streams_close(struct gn_node_streams *s);
+/* Makes the permanent services and forwards match `settings`. Streams stay open if their entry is unchanged and their
+ * caller still has access. An entry that fails does not stop the others. Returns the first error and explains it in
+ * `why`. */
+GN_MUST_CHECK enum gn_err gn_node_streams_configure(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX],
+                                                    const struct gn_config *settings);
+
+#endif

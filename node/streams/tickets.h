@@ -1,0 +1,45 @@
+/* node/streams/tickets.h - the tickets that a node has issued for its services, which persist in the node's store.
+ *
+ * A change is written to the store before it takes effect. After an error, the tickets are unchanged.
+ */
+#ifndef GN_NODE_STREAMS_TICKETS_H
+#define GN_NODE_STREAMS_TICKETS_H
+
+#include "base/alloc.h"
+#include "storage/store/store.h"
+#include "transport/link/link_service.h"
+
+#define GN_SERVICE_TICKETS_MAX 256U
+#define GN_SERVICE_TICKET_NEVER UINT64_MAX
+
+struct gn_service_ticket {
+    char service[GN_SERVICE_NAME_MAX + 1];
+    char name[GN_SERVICE_NAME_MAX + 1];
+    uint8_t key[GN_SERVICE_KEY_BYTES];
+    gn_wall_s expires; /* GN_SERVICE_TICKET_NEVER if the ticket does not expire. */
+};
+
+/* The owner sets `alloc` and `store`, and may read the other fields. */
+struct gn_service_tickets {
+    const struct gn_alloc *alloc;
+    struct gn_store *store;
+    struct gn_service_ticket *items;
+    size_t len;
+};
+
+/* Reads the stored tickets. Returns GN_E_VERSION for a newer format, GN_E_CORRUPT, or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_service_tickets_load(struct gn_service_tickets *t);
+void gn_service_tickets_fini(struct gn_service_tickets *t);
+/* Returns the ticket with these names, or NULL if it does not exist or has expired. The next change invalidates the
+ * result. */
+const struct gn_service_ticket *gn_service_tickets_find(const struct gn_service_tickets *t, const char *service,
+                                                        const char *name, gn_wall_s now);
+/* Stores a copy of `ticket`, replacing a ticket with the same names, and deletes the expired tickets. Returns
+ * GN_E_FULL if GN_SERVICE_TICKETS_MAX tickets are valid. */
+GN_MUST_CHECK enum gn_err gn_service_tickets_put(struct gn_service_tickets *t, const struct gn_service_ticket *ticket,
+                                                 gn_wall_s now);
+/* Deletes a ticket. Returns GN_E_NOT_FOUND if it does not exist or has expired. */
+GN_MUST_CHECK enum gn_err gn_service_tickets_delete(struct gn_service_tickets *t, const char *service, const char *name,
+                                                    gn_wall_s now);
+
+#endif

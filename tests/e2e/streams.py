@@ -1,0 +1,276 @@
+#!/usr/bin/env python3
+"""streams.py - expose, forward, pipe and streams between real nodes: access, endings and flow control."""
+import asyncio
+import functools
+import http.client
+import http.server
+import importlib.util
+import json
+import os
+import select
+import socket
+import struct
+import subprocess
+import threading
+
+from libstreams import WAIT, Command, Echo, accept, echoes, expose, forward, is_reset, listener, read_all
+from libswarm import PROGRAM, Swarm, check, main, wait_for
+
+
+def fails(done, code, text):
+    check(done.returncode == code and text in done.stderr.decode() and not done.stdout,
+          f"expected exit code {code} and {text!r}, got {done}")
+
+
+def succeeds(done):
+    check(done.returncode == 0, f"exit code {done.returncode}: {done.stderr!r}")
+    return done.stdout
+
+
+def open_streams(node):
+    return node.json("GET", "/v1/streams")["streams"]
+
+
+def configure(node, text):
+    with open(os.path.join(node.dir, "config.ini"), "w") as file:
+        file.write(text)
+
+
+def only_allowed_peers_reach_the_target():
+    with Swarm() as swarm:
+        server, friend, other = swarm.start(3)
+        echo = Echo(os.path.join(swarm.dir, "echo.sock"))
+        fails(server.cli("expose", "echo", echo.target), 2, "would admit nobody")
+        fails(server.cli("expose", "echo", echo.target, "--allow", friend.id[:8]), 2, "complete id")
+        fails(server.cli("expose", "echo", echo.target, "--allow", friend.id, "--anyone"), 2, "cannot be combined")
+        server.json("POST", "/v1/services", {"name": "echo", "target": echo.target}, expect=(400,))
+        succeeds(server.cli("peers", "name", "laptop", friend.id))
+        succeeds(friend.cli("peers", "name", "server", server.id))
+        with expose(server, "echo", echo.target, "--allow", "laptop") as exposed:
+            fails(server.cli("expose", "echo", echo.target, "--anyone"), 1, "already exposed")
+            succeeds(server.cli("peers", "name", "old-laptop", friend.id))
+            succeeds(server.cli("peers", "name", "laptop", other.id))  # The rule holds the id, not the name.
+            forbidden, unknown = other.cli("pipe", server.id, "echo", stdin=b"x"), other.cli("pipe", server.id, "none")
+            fails(forbidden, 6, "access denied")
+            check(forbidden.stderr == unknown.stderr, "a caller can tell a forbidden service from an unknown one")
+            exposed.says("access denied")
+            check(echo.connections == 0, "a denied caller reached the target")
+            data = os.urandom(3 << 20)
+            check(succeeds(friend.cli("pipe", "server", "echo", stdin=data)) == data, "the echo differs")
+            with forward(friend, "0", "server", "echo") as port, port.connect() as conn:
+                check(echoes(conn), "no echo")
+                check(b"echo called by old-laptop, direct" in succeeds(server.cli("streams")), "the stream is not listed")
+                succeeds(server.cli("streams", "--revoke", "echo", friend.id))
+                check(is_reset(conn), "the revoked stream ended normally")
+                port.says("revoked")
+            fails(friend.cli("pipe", "server", "echo"), 6, "access denied")
+        wait_for("the service to end with its command", lambda: not server.json("GET", "/v1/streams")["services"])
+        check(b"ghostnet_streams_denied_total 3" in server.ask("GET", "/metrics")[2], "denials are not counted")
+        swarm.drain()
+
+
+def tickets_are_limited_to_their_service_and_can_be_revoked():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        echo = Echo()
+        with expose(server, "a", echo.target, "--ticket") as a, expose(server, "b", echo.target, "--ticket"):
+            ticket = a.line
+            check(succeeds(client.cli("pipe", ticket, stdin=b"hi")) == b"hi", "no echo")
+            fails(client.cli("pipe", server.id, "a"), 6, "access denied")
+            fails(client.cli("pipe", ticket, "b"), 2, "only for the service 'a'")
+            fails(client.cli("pipe", ticket[:-9]), 2, "invalid ticket")
+            check(ticket[20:].encode() not in server.ask("GET", "/v1/streams")[2], "the listing shows a ticket")
+            bob = succeeds(server.cli("streams", "--invite", "a", "bob")).decode().strip()
+            with forward(client, "0", bob) as port, port.connect() as revoked, forward(client, "0", ticket) as kept_port, \
+                    kept_port.connect() as kept:
+                check(echoes(revoked) and echoes(kept), "no echo")
+                succeeds(server.cli("streams", "--revoke-ticket", "a", "bob"))
+                check(is_reset(revoked) and echoes(kept), "the revocation must end exactly the streams of its ticket")
+                succeeds(server.cli("streams", "--invite", "a", "default", "--ttl", "1s"))
+                check(is_reset(kept), "the stream of an expired ticket ended normally")
+            fails(client.cli("pipe", ticket), 6, "has expired")
+            carol = succeeds(server.cli("streams", "--invite", "a", "carol")).decode().strip()
+            server.kill()
+        server.options += ["--listen", server.listen]
+        server.start().wait_ready()
+        client.stop()
+        client.start().wait_ready()
+        with expose(server, "a", echo.target, "--allow", server.id):
+            fails(client.cli("pipe", carol), 6, "access denied")
+        wait_for("the service to end", lambda: not server.json("GET", "/v1/streams")["services"])
+        with expose(server, "a", echo.target, "--ticket"):
+            check(succeeds(client.cli("pipe", carol, stdin=b"hi")) == b"hi", "the ticket did not survive a crash")
+            fails(client.cli("pipe", bob), 6, "was revoked")
+
+
+def the_api_is_no_target_and_a_token_creates_none():
+    with Swarm() as swarm:
+        server, client = swarm.start(2, ["--api-tls", "127.0.0.1:0"])
+        link = os.path.join(swarm.dir, "link.sock")
+        with expose(server, "later", f"unix:{link}", "--anyone"):
+            os.symlink(os.path.join(server.dir, "api.sock"), link)
+            fails(client.cli("pipe", server.id, "later", stdin=b"GET /v1/node HTTP/1.0\r\n\r\n"), 1, "cannot connect")
+        port, tls_port = server.api.rsplit(":", 1)[1], server.api_tls.rsplit(":", 1)[1]
+        for target in (port, f"localhost:{tls_port}", f"[::ffff:127.0.0.1]:{port}", f"unix:{link}", f"unix:{server.dir}/./api.sock"):
+            fails(server.cli("expose", "api", target, "--anyone"), 6, "control API cannot be exposed")
+        fails(server.cli("expose", "api", f"0.0.0.0:{port}", "--anyone"), 2, "invalid target")
+        with open(os.path.join(server.dir, "api.token")) as file:
+            headers = {"Authorization": f"Bearer {file.read().strip()}", "Content-Type": "application/json"}
+        echo = Echo()
+        with expose(server, "echo", echo.target, "--ticket"):
+            for path, body in (("/v1/services", {"name": "x", "target": echo.target, "anyone": True}),
+                               ("/v1/forwards", {"listen": "0", "peer": client.id, "service": "x"}),
+                               ("/v1/services/echo/tickets", {"name": "x"})):
+                conn = http.client.HTTPConnection("127.0.0.1", int(port), timeout=WAIT)
+                conn.request("POST", path, json.dumps(body), headers)
+                check(conn.getresponse().status == 403, f"the token may use {path}")
+                conn.close()
+        swarm.drain()
+
+
+def each_direction_ends_separately_and_failures_are_resets():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        sock, target = listener()
+        with expose(server, "raw", target, "--anyone"), forward(client, "0", server.id, "raw") as port:
+            for swap in (False, True):
+                near = port.connect()
+                first, second = (accept(sock), near) if swap else (near, accept(sock))
+                first.sendall(b"question")
+                first.shutdown(socket.SHUT_WR)
+                check(read_all(second) == b"question", "the first direction is incomplete")
+                second.sendall(b"response")
+                second.close()
+                check(read_all(first) == b"response", "the second direction is incomplete")
+                first.close()
+                near = port.connect()
+                first, second = (accept(sock), near) if swap else (near, accept(sock))
+                first.sendall(b"half")
+                check(second.recv(4) == b"half", "no data")
+                first.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                first.close()
+                check(is_reset(second), "a reset arrived as a normal end")
+            with Command(client, "pipe", server.id, "raw", stdin=subprocess.PIPE), accept(sock) as far:
+                far.sendall(b"x")
+                wait_for("the stream", lambda: [s for s in open_streams(client) if s["received"]])
+                killed = far.dup()
+            check(is_reset(killed), "the target took a killed pipe for a complete one")
+            wait_for("all streams to end", lambda: not open_streams(server) and not open_streams(client))
+            with Command(client, "pipe", server.id, "raw") as pipe, accept(sock) as far:
+                check(read_all(far) == b"", "stdin was empty")
+                far.sendall(b"half\n")
+                check(pipe.line == "half", "no data")
+                server.stop()
+                check(pipe.process.wait(WAIT) != 0, "a truncated pipe exited with 0")
+        server.start().wait_ready()
+        with expose(server, "raw", target, "--anyone"), forward(client, "0", server.address, "raw") as port, \
+                port.connect() as near, accept(sock) as far:
+            far.sendall(b"x")
+            check(near.recv(1) == b"x", "no data")
+            client.kill()
+            server.kill()
+            check(is_reset(near) and is_reset(far), "a crash of the node looks like a normal end")
+
+
+def a_stalled_reader_stops_only_its_own_direction():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        sock, target = listener()
+        with expose(server, "raw", target, "--anyone"):
+            pipe = subprocess.Popen([PROGRAM, "--data-dir", client.dir, "pipe", server.id, "raw"], stdin=subprocess.PIPE,
+                                    stdout=subprocess.PIPE)
+            with accept(sock) as far:
+                block, sent = bytes(1 << 16), 0
+                while sent < 200 << 20 and select.select([], [far], [], 0.5)[1]:
+                    sent += far.send(block)
+                check(sent < 64 << 20, f"{sent} bytes were accepted although nobody reads")
+                pipe.stdin.write(b"still moving")
+                pipe.stdin.close()
+                check(read_all(far) == b"still moving", "the other direction is blocked")
+            check(len(pipe.stdout.read()) == sent and pipe.wait(WAIT) == 0, "bytes were lost")
+        swarm.drain()
+
+
+def connections_beyond_the_limit_wait_their_turn():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        with expose(server, "echo", Echo().target, "--anyone"), forward(client, "0", server.id, "echo") as port:
+            conns = [port.connect() for _ in range(220)]
+            check(all(echoes(conn) for conn in conns[:192]), "no echo")
+            check(len(open_streams(client)) == 192, "the limit is not applied")
+            for conn in conns[:100]:
+                conn.close()
+            check(all(echoes(conn) for conn in conns[192:]), "the waiting connections were not served")
+            swarm.drain()
+
+
+def settings_make_services_permanent_and_curl_works():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        data = os.urandom(2 << 20)
+        with open(os.path.join(swarm.dir, "file"), "wb") as file:
+            file.write(data)
+        http.server.SimpleHTTPRequestHandler.log_message = lambda *_: None
+        web = http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=swarm.dir))
+        threading.Thread(target=web.serve_forever, daemon=True).start()
+        echo = Echo()
+        services = f"[expose]\nservice = web {web.server_port} ticket\nservice = echo {echo.target} allow="
+        configure(server, services + client.id)
+        succeeds(server.cli("config", "reload"))
+        with open(os.path.join(swarm.dir, "ticket"), "wb") as file:
+            file.write(succeeds(server.cli("streams", "--invite", "web", "client")))
+        configure(client, f"[forward]\nport = 0 file:{swarm.dir}/ticket\nport = 0 {server.id} echo\n")
+        client.stop()
+        client.start().wait_ready()
+        ports = {f["service"]: f["listen"] for f in client.json("GET", "/v1/streams")["forwards"]}
+        curl = subprocess.run(["curl", "-sS", "--noproxy", "*", f"http://{ports['web']}/file"], capture_output=True, timeout=WAIT)
+        check(succeeds(curl) == data, "curl received other data")
+        with socket.create_connection(ports["echo"].split(":"), timeout=WAIT) as conn:
+            check(echoes(conn), "no echo")
+            fails(server.cli("streams", "--revoke", "echo", client.id), 6, "config reload")
+            for node in (server, client):
+                succeeds(node.cli("config", "reload"))
+            for wrong in ("service = x 1", "service = x 1 allow=abcdef", "service = web 1 anyone"):
+                configure(server, f"{services}{server.id}\n{wrong}\n")
+                check(server.cli("config", "reload").returncode != 0, f"accepted: {wrong}")
+            check(echoes(conn), "a reload without a valid change ended the stream")
+            configure(server, services + server.id)
+            succeeds(server.cli("config", "reload"))
+            check(is_reset(conn), "the stream outlived its access")
+        configure(client, f"[forward]\nport = {echo.target} {server.id} echo\n")
+        fails(client.cli("config", "reload"), 1, "address already in use")
+        swarm.drain()
+
+
+def a_plain_websocket_carries_a_stream():
+    if not importlib.util.find_spec("websockets"):
+        return "SKIPPED: Python's websockets is missing (Debian package python3-websockets)"
+    import websockets
+
+    async def exchange(node, path, messages):
+        received = []
+        async with websockets.unix_connect(os.path.join(node.dir, "api.sock"), f"ws://localhost{path}") as ws:
+            try:
+                for message in messages:
+                    await ws.send(message)
+                while True:
+                    received.append(await asyncio.wait_for(ws.recv(), WAIT))
+            except websockets.ConnectionClosed:
+                return received, ws.close_code
+
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        with expose(server, "echo", Echo().target, "--allow", client.id):
+            path = f"/v1/streams/{server.id}/echo"
+            result = asyncio.run(exchange(client, path, [b"hello", b""]))
+            check(result == (["open", b"hello", b""], 1000), f"unexpected exchange: {result}")
+            check(asyncio.run(exchange(client, path, ["text"]))[1] == 4001, "a text message was accepted")
+            check(asyncio.run(exchange(client, path + "2", [])) == ([], 4006), "expected the close code of 'refused'")
+        swarm.drain()
+
+
+if __name__ == "__main__":
+    main(only_allowed_peers_reach_the_target, tickets_are_limited_to_their_service_and_can_be_revoked,
+         the_api_is_no_target_and_a_token_creates_none, each_direction_ends_separately_and_failures_are_resets,
+         a_stalled_reader_stops_only_its_own_direction, connections_beyond_the_limit_wait_their_turn,
+         settings_make_services_permanent_and_curl_works, a_plain_websocket_carries_a_stream)

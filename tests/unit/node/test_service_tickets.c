@@ -1,0 +1,83 @@
+/* tests/unit/node/test_service_tickets.c - the proofs and the stored format of service tickets. */
+#include <stdio.h>
+#include <string.h>
+
+#include "node/streams/tickets.h"
+#include "storage/store/mem_store.h"
+#include "tests/support/gn_cmocka.h"
+
+static void a_proof_is_valid_only_for_its_key_nodes_and_service(void **state)
+{
+    (void)state;
+    const uint8_t key[GN_SERVICE_KEY_BYTES] = {1}, other_key[GN_SERVICE_KEY_BYTES] = {2};
+    const struct gn_id caller = {{3}}, server = {{4}}, other = {{5}};
+    struct gn_service_request request = {.name = "ssh"};
+    assert_false(gn_link_service_verify(&request, key, &caller, &server));
+    gn_link_service_prove(&request, key, &caller, &server);
+    assert_true(gn_link_service_verify(&request, key, &caller, &server));
+    assert_false(gn_link_service_verify(&request, other_key, &caller, &server));
+    assert_false(gn_link_service_verify(&request, key, &other, &server));
+    assert_false(gn_link_service_verify(&request, key, &caller, &other));
+    request.name[0] = 'r';
+    assert_false(gn_link_service_verify(&request, key, &caller, &server));
+}
+
+static struct gn_service_tickets empty_tickets(void)
+{
+    struct gn_service_tickets t = {.alloc = gn_alloc_default()};
+    assert_int_equal(gn_mem_store_new(&t.store, t.alloc, 1U << 20), GN_OK);
+    return t;
+}
+
+static enum gn_err load_value(struct gn_service_tickets *t, const uint8_t *value, size_t len)
+{
+    gn_service_tickets_fini(t);
+    assert_int_equal(gn_store_meta_put(t->store, "service-tickets", gn_slice_of(value, len)), GN_OK);
+    return gn_service_tickets_load(t);
+}
+
+static void format_1_loads_and_other_values_are_refused(void **state)
+{
+    (void)state;
+    struct gn_service_tickets t = empty_tickets();
+    uint8_t value[169] = {[0] = 1, [1] = 's', [65] = 'b', [129] = 7, [168] = 100};
+    assert_int_equal(load_value(&t, value, sizeof value), GN_OK);
+    const struct gn_service_ticket *ticket = gn_service_tickets_find(&t, "s", "b", 99);
+    assert_true(ticket && ticket->key[0] == 7);
+    assert_null(gn_service_tickets_find(&t, "s", "b", 100));
+    assert_int_equal(load_value(&t, value, sizeof value - 1), GN_E_CORRUPT);
+    memset(value + 1, 's', 64);
+    assert_int_equal(load_value(&t, value, sizeof value), GN_E_CORRUPT);
+    value[0] = 2;
+    assert_int_equal(load_value(&t, value, sizeof value), GN_E_VERSION);
+    gn_store_close(t.store);
+}
+
+static void expired_tickets_make_room_in_a_full_table(void **state)
+{
+    (void)state;
+    struct gn_service_tickets t = empty_tickets();
+    struct gn_service_ticket ticket = {.service = "s"};
+    for (unsigned i = 0; i <= GN_SERVICE_TICKETS_MAX; i++) {
+        (void)snprintf(ticket.name, sizeof ticket.name, "t%u", i);
+        ticket.expires = 10U + i;
+        assert_int_equal(gn_service_tickets_put(&t, &ticket, 1), i < GN_SERVICE_TICKETS_MAX ? GN_OK : GN_E_FULL);
+    }
+    assert_int_equal(gn_service_tickets_put(&t, &ticket, 10), GN_OK);
+    gn_service_tickets_fini(&t);
+    assert_int_equal(gn_service_tickets_load(&t), GN_OK);
+    assert_int_equal(t.len, GN_SERVICE_TICKETS_MAX);
+    assert_non_null(gn_service_tickets_find(&t, "s", ticket.name, 10));
+    gn_service_tickets_fini(&t);
+    gn_store_close(t.store);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_proof_is_valid_only_for_its_key_nodes_and_service),
+        cmocka_unit_test(format_1_loads_and_other_values_are_refused),
+        cmocka_unit_test(expired_tickets_make_room_in_a_full_table),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
