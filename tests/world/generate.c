@@ -211,10 +211,6 @@ static void add_file(struct generator *g, unsigned file)
         add(g, at_ms, "fetch node=%u file=%u to=%s", group[i], file, PICK_WORD(g, "path", "path", "data-folder"));
         add_moment(g, at_ms + 300, group[i]);
         add_moment(g, at_ms + 300, group[0]);
-        if (kib >= 1000 && chance(g, 50)) { /* Only a running bulk transfer has packets that are large enough. */
-            add(g, at_ms, "limit node=%u name=up kb=200", group[0]);
-            add(g, at_ms + 2000 + below(g, kib * 3), "mtu site=%u bytes=1280", g->site_of[group[i]]);
-        }
         if (chance(g, 10))
             add(g, at_ms + delay(g, 30000), "fetch node=%u file=%u", group[i], file);
         if (chance(g, 30)) {
@@ -298,6 +294,21 @@ static void add_fault(struct generator *g, enum fault fault, unsigned at_ms, uns
     add_moment(g, end_ms, node);
 }
 
+/* Some faults matter only to a running bulk transfer between two sites, which the ordinary workload rarely has. */
+static void add_disturbed_transfer(struct generator *g)
+{
+    const unsigned source = any_node(g), receiver = any_node(g);
+    const unsigned at_ms = 3000 + time_for(g, source, g->start_ms[receiver]);
+    const enum fault fault = (enum fault)PICK(g, MTU, MTU, MTU, MOVE, RENUMBER, OUTAGE, LOSS, RESTART);
+    const unsigned node = chance(g, 50) ? source : receiver;
+    if (g->site_of[source] == g->site_of[receiver])
+        return;
+    add(g, at_ms, "site site=%u nat=port delay-ms=10 kbit=2000 nat-timeout-s=120", g->site_of[receiver]);
+    add(g, at_ms, "share node=%u file=%u kib=1500", source, FILES_MAX - 1);
+    add(g, at_ms + 500, "fetch node=%u file=%u", receiver, FILES_MAX - 1);
+    add_fault(g, fault, at_ms + 2500 + below(g, 4000), node);
+}
+
 static void add_faults(struct generator *g)
 {
     enum fault enabled[4];
@@ -335,4 +346,6 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
     for (unsigned count = PICK(g, 0, 0, 3, 10); count > 0; count--)
         add_operator_action(g);
     add_faults(g);
+    if (chance(g, 25))
+        add_disturbed_transfer(g);
 }
