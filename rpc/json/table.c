@@ -69,6 +69,7 @@ static json_t *write_value(const struct gn_json_field *f, const void *member)
     const bool zero_is_null = f->null == GN_NULL_ZERO;
     const char *const *text = member;
     const int64_t *number = member;
+    const struct gn_slice *slice = member;
     if (f->write)
         return f->write(member);
     switch (f->type) {
@@ -81,7 +82,7 @@ static json_t *write_value(const struct gn_json_field *f, const void *member)
     case GN_TYPE_STRING:
         return zero_is_null && *text && **text == '\0' ? json_null() : gn_json_text(*text);
     case GN_TYPE_SLICE:
-        return gn_json_bytes(*(const struct gn_slice *)member);
+        return zero_is_null && slice->len == 0 ? json_null() : gn_json_bytes(*slice);
     case GN_TYPE_ID:
         return zero_is_null && gn_id_is_zero(member) ? json_null() : gn_json_id(member);
     case GN_TYPE_ADDR:

@@ -127,7 +127,9 @@ def ask_about_streams(api, other):
             forward(api.node, "0", other.id, "echo") as port, port.connect() as conn:
         check(echoes(conn), "no echo")
         api.ask("POST", "/v1/services/{service}/tickets", {"name": "bob", "ttl_s": 60}, service="echo")
-        check(all(api.ask("GET", "/v1/streams").values()), "one of the lists is empty")
+        lists = api.ask("GET", "/v1/streams")
+        check(all(lists.values()), "one of the lists is empty")
+        check(lists["streams"][0]["peer_name"] != "", "a peer without a name must have the name null")
         api.ask("DELETE", "/v1/services/{service}/tickets/{name}", service="echo", name="bob")
         api.ask("DELETE", "/v1/services/{service}/peers/{name}", service="echo", name=other.id)
     # These responses never end if they succeed, so the requests ask for problem documents.

@@ -68,7 +68,7 @@ def bash_completes_commands_options_and_values():
     check(tool("bash", "-n", data=run("help", "--completion").stdout).returncode == 0, "bash -n refuses it")
     firsts = list(dict.fromkeys(name.split()[0] for name in NAMES))
     check(complete("") == firsts, f"{complete('')}")
-    check(complete("st") == ["stop", "status"], f"{complete('st')}")
+    check(complete("st") == ["stop", "status", "streams"], f"{complete('st')}")
     check(complete("kv", "") == [n.split()[1] for n in NAMES if n.startswith("kv ")], f"{complete('kv', '')}")
     check(complete("config", "s") == ["show"], "config s")
     check(complete("kv", "space", "l") == ["list", "leave"], f"{complete('kv', 'space', 'l')}")
