@@ -69,7 +69,9 @@ static uint64_t prefix_number(const struct gn_addr *a, unsigned bytes)
 static const uint8_t relayed_prefix[8] = {0x01};
 #define GROUP_AT 8U
 #define NUMBER_AT 12U
-#define RELAYED_FAMILY UINT64_C(0xff) /* A family value that keeps relayed groups distinct from all real groups. */
+/* Used in place of the address family in the subnet number of a relayed address, so that it never equals the number
+ * of a real subnet. */
+#define RELAYED_FAMILY UINT64_C(0xff)
 
 struct gn_addr gn_addr_relayed(uint32_t group, uint32_t number)
 {
@@ -135,7 +137,7 @@ uint64_t gn_addr_client(const struct gn_addr *a)
         return a->family == GN_ADDR_V4 ? prefix_number(a, 4) : 0;
     }
     if (memcmp(a->ip, mapped_prefix, sizeof mapped_prefix) == 0) {
-        /* Unmap the address, because all IPv4-mapped addresses share one /64. */
+        /* Convert an IPv4-mapped address to IPv4, because all such addresses would otherwise count as one IPv6 /64. */
         struct gn_addr v4 = {.family = GN_ADDR_V4};
         memcpy(v4.ip, a->ip + sizeof mapped_prefix, 4);
         return prefix_number(&v4, 4);

@@ -23,25 +23,27 @@ size_t gn_addr_to_wire(uint8_t out[GN_ADDR_WIRE_MAX], const struct gn_addr *a);
 /* Decodes the format of gn_addr_to_wire. An IPv4-mapped IPv6 address is converted to IPv4, so that it cannot bypass
  * checks on IPv4 addresses. Returns GN_E_INVALID unless `len` is 6 or 18. */
 GN_MUST_CHECK enum gn_err gn_addr_from_wire(struct gn_addr *out, const uint8_t *data, size_t len);
-/* Returns a number that identifies the address's group, which is its /24 for IPv4 or its /48 for IPv6. Diversity
- * limits count peers per group. Groups of different families are never equal. */
+/* Returns a number that identifies the address's subnet, which is its /24 for IPv4 or its /48 for IPv6. The code
+ * calls such a subnet an address group, and uses it to limit the peers from one network. IPv4 and IPv6 subnets never
+ * have the same number. */
 uint64_t gn_addr_group(const struct gn_addr *a);
-/* Returns the next wider IPv6 group: the /40 for a /48, and the /32 for a /40. Returns 0 for any other group. Wider
- * groups are needed because one party can easily own many adjacent /48 prefixes. */
+/* Converts an IPv6 subnet number from gn_addr_group to the next wider subnet: the /40 for a /48, and the /32 for a
+ * /40. Returns 0 for any other subnet. Wider subnets are needed because one party can easily own many adjacent /48
+ * prefixes. */
 uint64_t gn_addr_group_wider(uint64_t group);
 /* Returns a number that identifies one client. This is the entire address for IPv4, and the /64 for IPv6, because a
  * machine can use any address in its /64. */
 uint64_t gn_addr_client(const struct gn_addr *a);
-/* Returns a number that identifies the address's /16 for IPv4 or its /32 for IPv6. Peers that confirm an address by
- * dialling back must be in different wide groups. */
+/* Returns a number that identifies the address's /16 for IPv4 or its /32 for IPv6. Peers that confirm that a node is
+ * reachable must be in different networks of this size. */
 uint64_t gn_addr_wide_group(const struct gn_addr *a);
 /* Returns true for an address in 127.0.0.0/8 and for ::1. */
 bool gn_addr_is_loopback(const struct gn_addr *a);
 /* Returns true for an RFC 1918, RFC 6598 (100.64/10), link-local, unique local or loopback address. */
 bool gn_addr_is_private(const struct gn_addr *a);
-/* Returns true if packets may be sent to the address. Returns false for port 0, for unspecified, multicast,
- * reserved, broadcast and relayed addresses, and for link-local IPv6 addresses, which need a zone that struct
- * gn_addr cannot hold. */
+/* Returns true if packets may be sent to the address. Returns false for port 0, and for unspecified, multicast,
+ * reserved, broadcast and relayed addresses. Link-local IPv6 addresses are also unusable, because they need a zone
+ * that struct gn_addr cannot hold. */
 bool gn_addr_is_usable(const struct gn_addr *a);
 
 /* Returns a pseudo-address for a path through a relay (transport/nat/relay/circuits.h), so that connection tables

@@ -14,9 +14,10 @@
 
 /* Returns true for an address in fe80::/64. */
 bool gn_addr_zone_is_needed(const struct gn_addr *a);
-/* Replaces an address in fe80::/64 with its alias. Does nothing for other addresses, or if `zone` is 0. */
+/* Replaces a link-local address in fe80::/64 with a unique local address (its alias) that also encodes `zone`. Does
+ * nothing for other addresses, or if `zone` is 0. */
 void gn_addr_zone_pack(struct gn_addr *a, uint32_t zone);
-/* Replaces an alias with its link-local address and returns the zone. Returns 0 for other addresses. */
+/* Reverses gn_addr_zone_pack: restores the link-local address and returns its zone. Returns 0 for any other address. */
 uint32_t gn_addr_zone_unpack(struct gn_addr *a);
 
 #endif

@@ -12,7 +12,8 @@ enum gn_err gn_base64_decode(uint8_t *out, size_t *len, struct gn_slice text)
 {
     *len = 0;
     for (size_t i = 0; i < text.len; i++)
-        if (text.data[i] > 0x7fU) /* Some versions of libsodium decode such a byte as '/'. */
+        /* Non-ASCII bytes are rejected here, because some versions of libsodium decode them as '/'. */
+        if (text.data[i] > 0x7fU)
             return GN_E_MALFORMED;
     if (text.len > 0 && sodium_base642bin(out, text.len, (const char *)text.data, text.len, NULL, len, NULL,
                                           sodium_base64_VARIANT_ORIGINAL) != 0)

@@ -13,7 +13,8 @@
 struct gn_contact {
     struct gn_id id; /* The node's Ed25519 public key, or all zeros if it is unknown. */
     struct gn_addr addr;
-    uint8_t epk[32]; /* A hint of the node's current X25519 epoch key, or all zeros if it is unknown. */
+    /* The last known value of the node's rotating X25519 encryption key (epoch key), or all zeros if it is unknown. */
+    uint8_t epk[32];
 };
 
 /* Parses `len` characters of the form "ID@HOST:PORT", where HOST is a numeric address. Sets out->epk to zero.

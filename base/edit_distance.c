@@ -44,7 +44,7 @@ void gn_similar_try(struct gn_similar *s, const char *name)
     unsigned d = edit_distance(s->word, name);
     if (len > 1 && strncmp(s->word, name, len) == 0 && d > 1)
         d = 1;
-    /* Reject the name if at least half of the word would have to change. */
+    /* Reject the name if it is no closer than the best so far, or if at least half of the word would have to change. */
     if (d >= s->least || d >= len || (d > 1 && 2U * (size_t)d >= len))
         return;
     s->least = d;

@@ -13,7 +13,7 @@
 #include "base/check.h"
 
 struct gn_list_node {
-    struct gn_list_node *prev; /* NULL if the node is not in a list. */
+    struct gn_list_node *prev; /* The previous node, or NULL if this node is not in a list. */
     struct gn_list_node *next;
 };
 

@@ -121,7 +121,8 @@ void *gn_map_get(const struct gn_map *m, const void *key)
     return m->index[at] ? slot_at(m, m->index[at] - 1U) : NULL;
 }
 
-/* Fills an empty index from the slots. The map grows only when all slots are in use, so no slot is free. */
+/* Fills an empty hash index from the entry array. No entry of that array is free, because the map grows only when
+ * all entries are in use. */
 static void rebuild_index(struct gn_map *m)
 {
     GN_CHECK(m->len == m->slots_used);

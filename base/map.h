@@ -29,7 +29,7 @@ struct gn_map {
     uint32_t index_cap; /* Number of elements in `index`, which is a power of two or 0. */
     uint32_t slots_cap;
     uint32_t slots_used; /* Number of slots that have ever been used. */
-    uint32_t free_head;  /* Number + 1 of the most recently freed slot, or 0 if no slot is free. */
+    uint32_t free_head;  /* The number of the most recently freed slot plus 1, or 0 if no slot is free. */
     uint32_t len;
     uint32_t limit;
 };
@@ -49,8 +49,8 @@ uint32_t gn_map_len(const struct gn_map *m);
  * that the key is present. */
 void *gn_map_get(const struct gn_map *m, const void *key);
 /* Adds a copy of `key`, and points `*value` at its zeroed value. If the key is already present, returns GN_E_EXISTS
- * and points `*value` at the existing value. Returns GN_E_FULL if the map has reached its limit, or GN_E_NO_MEMORY.
- * After these two errors, the map is unchanged and `*value` is NULL. */
+ * and points `*value` at the existing value. Other errors are GN_E_FULL (the map has reached its limit) and
+ * GN_E_NO_MEMORY. After these two errors, the map is unchanged and `*value` is NULL. */
 GN_MUST_CHECK enum gn_err gn_map_add(struct gn_map *m, void **value, const void *key);
 /* Stores copies of `key` and `value`, replacing any existing value. After GN_E_FULL or GN_E_NO_MEMORY, the map is
  * unchanged. */

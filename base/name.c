@@ -88,7 +88,8 @@ static struct piece next_piece(struct gn_slice s)
     return p;
 }
 
-/* Appends a piece and a NUL to `out`. Returns false if they do not fit. */
+/* Appends one character of a name, percent-encoded if necessary, and a NUL to `out`. Returns false if they do not
+ * fit. */
 static bool append_piece(char *out, size_t *used, size_t cap, const uint8_t *data, struct piece p)
 {
     size_t need = p.plain ? p.len : p.len * 3U;

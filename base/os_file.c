@@ -157,7 +157,8 @@ static enum gn_err sync_parent(const char *path)
     if (len == 0) {
         return gn_os_file_sync_dir("/");
     }
-    memcpy(parent, path, len); /* This fits, because the longer path of the temporary file fitted. */
+    /* The parent folder's path fits into the buffer, because the longer path of the temporary file fitted. */
+    memcpy(parent, path, len);
     parent[len] = '\0';
     return gn_os_file_sync_dir(parent);
 }

@@ -14,8 +14,9 @@
 #include "base/err.h"
 
 /* Reads the entire file at `path` into a new buffer `*data`, which the caller frees with gn_alloc_free. The contents
- * are followed by a NUL that `*len` does not count. Returns GN_E_LIMIT if the file is longer than `max_len`,
- * GN_E_INVALID if it is not a regular file, or GN_E_NO_MEMORY. After an error, `*data` is NULL and `*len` is 0. */
+ * are followed by a NUL that `*len` does not count. Returns GN_E_LIMIT if the file is longer than `max_len`, and
+ * GN_E_INVALID if it is not a regular file. It can also return GN_E_NO_MEMORY. After an error, `*data` is NULL and
+ * `*len` is 0. */
 GN_MUST_CHECK enum gn_err gn_os_file_read(const struct gn_alloc *alloc, uint8_t **data, size_t *len, const char *path,
                                           size_t max_len);
 /* Works like gn_os_file_read, for a text file that any editor may have saved. Converts the text to UTF-8 without a

@@ -10,7 +10,8 @@
 #include "base/plain.h"
 
 #define ROUNDS_MAX 3U /* Limit on the rounds of percent-decoding that are tried on a link. */
-#define LONG_WORD 20U /* A word of this many base32 characters is not prose. */
+/* A word of at least this many base32 characters is taken to be part of a link rather than ordinary text. */
+#define LONG_WORD 20U
 
 static char lower_letter(char c)
 {
@@ -89,7 +90,8 @@ struct body {
     bool joined;  /* True if whitespace inside the link has been removed, which shows that the text was wrapped. */
 };
 
-/* Skips the rest of an HTML entity for '&', such as "amp;". Also skips repeats, which come from double escaping. */
+/* Skips the rest of an HTML entity for '&', such as "amp;". Also skips a repeated "amp;", which comes from double
+ * escaping. */
 static const char *skip_entity(const char *at)
 {
     static const char *const entities[] = {"amp;", "#38;", "#038;", "#x26;"};
@@ -215,7 +217,9 @@ static bool is_quoted(const char *text)
             return false;
         }
     }
-    return quoted > 1; /* A single "=3D" could be a file name that starts with "3D". */
+    /* Quoted-printable encoding is assumed only if "=3D" occurs more than once. A single "=3D" could be a file name
+     * that starts with "3D". */
+    return quoted > 1;
 }
 
 static bool read_link_char(struct body *b)

@@ -8,8 +8,9 @@
 #include "base/check.h"
 
 #define MILLION UINT64_C(1000000)
-#define WAYS 8U         /* Number of slots in a set. A group can occupy any slot of its set. */
-#define PLACES_FIRST 1U /* Initial number of slots. Most tables track only one group. */
+/* The table is set-associative, with this many entries per set. A client group can occupy any entry of its set. */
+#define WAYS 8U
+#define PLACES_FIRST 1U /* Initial table size. Most tables track only one client group. */
 
 void gn_ratelimit_init(struct gn_ratelimit *r, uint64_t rate_per_s, uint64_t burst, gn_time_us now)
 {
@@ -68,7 +69,8 @@ uint64_t gn_ratelimit_level(struct gn_ratelimit *r, gn_time_us now)
 
 /* ---- The table, a set-associative cache in which the hash of a group selects a set of eight slots ---- */
 
-/* One slot of the table. The slot is free if `missing` is 0, because a full bucket is the same as a new bucket. */
+/* One entry of the rate limit table. The entry is free if `missing` is 0, because a full token bucket is the same as
+ * a new one. */
 struct gn_ratelimit_place {
     uint64_t group;
     uint64_t missing; /* Amount by which the bucket is below full, in millionths of a token. */
@@ -116,8 +118,8 @@ static struct gn_ratelimit_place *places_of_group(const struct gn_ratelimit_tabl
     return t->cap <= WAYS ? t->places : &t->places[(x >> 32U & (t->cap / WAYS - 1U)) * WAYS];
 }
 
-/* Returns the slot of `group`. If the group has none, returns a free slot in its set, or otherwise the slot with the
- * fullest bucket. Returns NULL if the table has no slots yet. */
+/* Returns the table entry of the client group `group`. If the group has none, returns a free entry in its set, or
+ * otherwise the entry with the most tokens. Returns NULL if the table has no entries yet. */
 static struct gn_ratelimit_place *find_place(const struct gn_ratelimit_table *t, uint64_t group, gn_time_us now)
 {
     struct gn_ratelimit_place *set = places_of_group(t, group), *least = NULL;

@@ -14,7 +14,8 @@
 #include "base/alloc.h"
 #include "base/time.h"
 
-/* Maximum rate and burst. Larger values are clamped to this value, which is about one terabyte per second. */
+/* Maximum rate and burst. Larger values are clamped to this value. If a token is a byte, this rate is about one
+ * terabyte per second. */
 #define GN_RATELIMIT_MAX (UINT64_C(1) << 40)
 
 struct gn_ratelimit {
@@ -34,8 +35,8 @@ bool gn_ratelimit_take(struct gn_ratelimit *r, uint64_t tokens, gn_time_us now);
 gn_time_us gn_ratelimit_ready(struct gn_ratelimit *r, uint64_t tokens, gn_time_us now);
 /* Returns the number of tokens that are available, rounded down. */
 uint64_t gn_ratelimit_level(struct gn_ratelimit *r, gn_time_us now);
-/* Works like gn_ratelimit_take on the bucket of `group`. If the table cannot grow, another bucket is evicted. Also
- * returns false if not even one slot can be allocated. */
+/* Works like gn_ratelimit_take on the token bucket of `group`. If the table cannot grow, another group's bucket is
+ * evicted. Also returns false if there is no memory for even one bucket. */
 bool gn_ratelimit_table_take(struct gn_ratelimit_table *t, uint64_t group, uint64_t tokens, gn_time_us now);
 /* Returns the number of tokens that are available to `group`, rounded down. */
 uint64_t gn_ratelimit_table_level(const struct gn_ratelimit_table *t, uint64_t group, gn_time_us now);

@@ -21,7 +21,7 @@ struct gn_slab_objects {
     uint32_t chunks_cap;
     uint32_t used; /* Number of slots that have ever been used. */
     uint32_t len;
-    uint32_t free_first; /* Number + 1 of the slot that has been free for longest, or 0. */
+    uint32_t free_first; /* One plus the number of the slot that has been free for longest, or 0 if no slot is free. */
     uint32_t free_last;
 };
 
@@ -144,7 +144,8 @@ enum gn_err gn_slab_take(struct gn_slab *s, uint32_t *handle, void **object)
 
 static struct header *live_header(const struct gn_slab *s, uint32_t handle)
 {
-    uint32_t place = (handle & PLACE_MASK) - 1U; /* For handle 0 this wraps around to an invalid slot. */
+    /* For handle 0, the subtraction wraps around and gives an invalid slot number. */
+    uint32_t place = (handle & PLACE_MASK) - 1U;
     struct header *h;
 
     if (!s->objects || place >= s->objects->used) {

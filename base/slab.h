@@ -24,8 +24,8 @@ struct gn_slab {
     uint32_t object_len;             /* Size of an object including its header, rounded up to a multiple of 8. */
     uint32_t chunk_objects;
     uint32_t limit;
-    uint8_t age;  /* Generation with which a new slot starts. */
-    uint8_t span; /* How far the highest generation in use is above `age`. */
+    uint8_t age;  /* The initial value of a new slot's generation counter, which detects stale handles. */
+    uint8_t span; /* The highest generation counter in use, minus `age`. */
 };
 
 /* Initializes an empty slab that borrows `alloc`. Objects are aligned to 8 bytes, and are allocated in chunks of
@@ -36,7 +36,8 @@ void gn_slab_init(struct gn_slab *s, const struct gn_alloc *alloc, size_t object
 /* Frees all objects. The slab can be used again, but may then issue the same handles as before. */
 void gn_slab_fini(struct gn_slab *s);
 /* Allocates a zeroed object, and returns it in `*handle` and `*object`. `object` may be NULL. Returns GN_E_FULL if
- * the slab has reached its limit, or GN_E_NO_MEMORY. After an error, `*handle` is 0 and `*object` is NULL. */
+ * the slab has reached its limit. The only other error is GN_E_NO_MEMORY. After an error, `*handle` is 0 and
+ * `*object` is NULL. */
 GN_MUST_CHECK enum gn_err gn_slab_take(struct gn_slab *s, uint32_t *handle, void **object);
 /* Returns the object for `handle`, or NULL if the handle is 0, stale or otherwise invalid. */
 void *gn_slab_get(const struct gn_slab *s, uint32_t handle);

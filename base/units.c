@@ -35,7 +35,7 @@ static const struct unit duration_words[] = {
     {"m min mins minute minutes", 60000000},
     {"s sec secs second seconds", 1000000},
     {"ms msec millisecond milliseconds", 1000},
-    /* The escapes are the micro sign and the Greek letter mu. */
+    /* The escape sequences are the UTF-8 encodings of the micro sign and the Greek letter mu. */
     {"us usec microsecond microseconds \xc2\xb5s \xce\xbcs", 1},
 };
 /* A single-letter unit is a power of 1024, as in most tools that report memory and disk sizes. */

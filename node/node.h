@@ -30,7 +30,7 @@ struct gn_node_hooks {
 };
 
 struct gn_node_config {
-    const struct gn_config *settings; /* Must stay valid until gn_node_free. */
+    const struct gn_config *settings; /* The node's settings, which must stay valid until gn_node_free. */
     const char *data_dir;
     struct gn_log log; /* The destination of log events. The sink may be NULL. */
     struct gn_node_hooks hooks;

@@ -23,7 +23,8 @@
 #include "rpc/api/api.h"
 #include "storage/store/store.h"
 
-/* A call that would run forever unless gn_node_close ended it. `close` may remove only its own list entry. */
+/* An API call that runs until it is cancelled, and that gn_node_close must therefore end. The `close` callback may
+ * remove only its own list entry. */
 struct gn_node_activity {
     struct gn_list_node node;
     void (*close)(struct gn_node_activity *activity);
@@ -41,12 +42,12 @@ struct gn_node {
     struct gn_recent_errors recent_errors; /* The problems that `ghostnet doctor` lists. */
     struct gn_store *store;
     struct gn_uv_udp_pool *pool;
-    struct gn_host_journal *journal; /* NULL unless the node records its inputs for replay. */
+    struct gn_host_journal *journal; /* The journal, or NULL unless the node records its inputs for replay. */
     struct gn_budget *budget;        /* The bandwidth budget that all connections share. */
-    struct gn_memory *memory;        /* NULL if no memory limit is set. */
+    struct gn_memory *memory;        /* The allocator that enforces the memory limit, or NULL if no limit is set. */
     const struct gn_alloc *alloc;    /* The allocator of the host and the services. It enforces the memory limit. */
     struct gn_host *host;
-    struct gn_limits *limits; /* NULL in the last phase of the shutdown. */
+    struct gn_limits *limits; /* The resource limits. NULL in the last phase of the shutdown. */
     struct gn_traversal *reach;
     struct gn_files *files;
     struct gn_spaces *spaces;
@@ -56,11 +57,11 @@ struct gn_node {
     struct gn_bootstrap *bootstrap;
     struct gn_network_monitor *monitor;
     struct gn_peer_history *peer_history;
-    struct gn_events *events;          /* NULL unless the front end has opened the API server. */
-    struct gn_traversal_nat *nat;      /* NULL once the shutdown has started. */
+    struct gn_events *events;          /* The event service, or NULL unless the front end has opened the API server. */
+    struct gn_traversal_nat *nat;      /* LAN discovery, port mapping and STUN. NULL once the shutdown has started. */
     struct gn_mutable_writing *writes; /* Signed writes that are running or queued behind a write to the same key. */
     struct gn_list activities;
-    size_t holds_len; /* The number of held keys. */
+    size_t holds_len; /* Number of keys that kv_hold calls are currently renewing. */
     uint8_t net_id[16];
     struct gn_crypto crypto; /* Signs records with the node's identity key. */
     struct gn_sodium_identity identity;

@@ -18,7 +18,8 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-/* Maximum body of a query datagram without a sender contact. Longer queries need a stream. */
+/* Maximum size in bytes of a query body in a datagram that does not include the sender's contact details. Longer
+ * queries need a stream. */
 #define GN_DATAGRAM_BODY_MAX 1135U
 #define GN_VALUE_INLINE_MAX 1000U /* Largest value in bytes that is sent in a datagram. */
 #define GN_VALUE_MAX 65536U       /* Largest value in bytes that is sent on a QUIC stream. */
@@ -45,20 +46,24 @@ enum gn_command_type {
     /* Announces that this node provides the content `target`. The overlay signs and renews the record. */
     GN_CMD_PROVIDE,
     GN_CMD_UNPROVIDE, /* Stops announcing the content `target`. */
-    GN_CMD_REPUBLISH, /* Republishes all owned records now, and finishes when each has been attempted once. */
-    GN_CMD_FORGET,    /* Removes `contact.id` from the routing table. */
+    /* Republishes all records that this node has published. The command finishes when each record has been attempted
+     * once. */
+    GN_CMD_REPUBLISH,
+    GN_CMD_FORGET, /* Removes `contact.id` from the routing table. */
 };
 
 enum gn_command_flags {
     GN_CMDF_EXPLAIN = 1U << 0, /* Report every step of the lookup as a GN_OPEV_HOP event. */
-    /* For PUT and PROVIDE: own the record, which means storing it locally and republishing it until it expires. */
+    /* For PUT and PROVIDE: also store the record locally, and republish it until it expires. */
     GN_CMDF_KEEP = 1U << 1,
     /* For a PUT of a mutable record: write only if the stored sequence number equals `cas_seq`. */
     GN_CMDF_CAS = 1U << 2,
     GN_CMDF_BACKGROUND = 1U << 3, /* Use 3 concurrent queries instead of the usual 6. */
     GN_CMDF_FAST = 1U << 4,       /* Use 10 concurrent queries, which is slightly faster and sends more packets. */
-    GN_CMDF_SECURE = 1U << 5,  /* For FIND, GET and GET_PROVIDERS: use disjoint paths, as PUT and PROVIDE always do. */
-    GN_CMDF_STRETCH = 1U << 6, /* The default timeout grows to at most 28 s on a slow network. */
+    /* For FIND, GET and GET_PROVIDERS: look up the key along disjoint paths (S/Kademlia), as PUT and PROVIDE always
+     * do. */
+    GN_CMDF_SECURE = 1U << 5,
+    GN_CMDF_STRETCH = 1U << 6, /* Extend the operation's default timeout on a slow network, to at most 28 s. */
 };
 
 struct gn_command {
@@ -73,7 +78,8 @@ struct gn_command {
     uint8_t replies_min;
     uint64_t cas_seq;
     struct gn_slice record; /* For PUT, the encoded and signed record (overlay/msg/record.h). */
-    /* 0 selects 10 s, which is extended with GN_CMDF_STRETCH and while the operation waits for peers' rate limits. */
+    /* Timeout of the operation. 0 selects 10 s. That default is extended on a slow network if GN_CMDF_STRETCH is
+     * set, and also while the operation waits for peers' rate limits. */
     gn_time_us timeout_us;
     uint32_t ttl_s; /* For PROVIDE without GN_CMDF_KEEP, the lifetime of the record. 0 selects the maximum of 24 h. */
 };
@@ -90,7 +96,7 @@ enum gn_store_op {
      * record. */
     GN_STORE_SCAN,
     GN_STORE_EXPIRE,     /* Deletes up to `limit` records that expired before `wall`. */
-    GN_STORE_USAGE,      /* Counts the stored bytes and records, both in total and for `group`. */
+    GN_STORE_USAGE,      /* Counts the stored bytes and records, both in total and for the writer subnet `group`. */
     GN_STORE_SAVE_TABLE, /* Saves `data` as the snapshot of the routing table. */
 };
 
@@ -102,7 +108,9 @@ struct gn_store_entry {
     uint64_t seq;
     gn_wall_s expires_at;
     gn_wall_s stored_at;
-    uint64_t group; /* Address group of the writer (gn_addr_group), which is used for quotas. */
+    /* The subnet (/24 or /48) of the node that wrote the record, as returned by gn_addr_group. Quotas apply per
+     * subnet. */
+    uint64_t group;
     struct gn_slice record;
 };
 
@@ -114,19 +122,21 @@ struct gn_store_request {
     uint64_t group;
     struct gn_store_entry entry; /* PUT uses the whole entry. GET, DELETE, LIST and SCAN use only its key. */
     struct gn_slice data;        /* The snapshot for GN_STORE_SAVE_TABLE. */
-    /* For PUT, the bytes to evict first from address groups that store more than the writer's group would. See
-     * gn_store_make_room. */
+    /* For PUT, the number of bytes to free before writing. Records are evicted only from subnets that store more
+     * than the writer's subnet would. See gn_store_make_room. */
     uint64_t room;
 };
 
 struct gn_store_answer {
     uint32_t req;
-    enum gn_err err; /* GN_E_NOT_FOUND if a GET finds no record. */
+    enum gn_err err; /* The result of the store request. It is GN_E_NOT_FOUND if a GET finds no record. */
     const struct gn_store_entry *entries;
     size_t entries_len;
-    /* Totals for USAGE. For EXPIRE, `records_total` is the number of deleted records. */
+    /* For USAGE, the total bytes and records in the store. For EXPIRE, `records_total` is the number of deleted
+     * records. */
     uint64_t bytes_total, records_total;
-    uint64_t bytes_group, records_group; /* For USAGE, the amounts that the requested address group stores. */
+    /* For USAGE, the bytes and records that are stored for the requested subnet. */
+    uint64_t bytes_group, records_group;
 };
 
 /* ---- Inputs ---- */
@@ -139,7 +149,7 @@ enum gn_input_type {
     GN_IN_STORE,        /* The response to a store request. */
     GN_IN_COMMAND,
     GN_IN_CANCEL, /* Cancels the operation `cancel`, which finishes with GN_E_CANCELLED. */
-    GN_IN_SELF,   /* This node's epoch key or addresses have changed. */
+    GN_IN_SELF,   /* This node's addresses or its rotating encryption key (epoch key) have changed. */
     GN_IN_TABLE,  /* A saved snapshot of the routing table. It is supplied once after the start. */
     GN_IN_STOP,   /* The node is about to stop, so the overlay saves the routing table and notifies its neighbours. */
     GN_IN_NET_CHANGED, /* Addresses or routes changed, or the machine resumed from suspend. All contacts are pinged. */
@@ -153,18 +163,21 @@ struct gn_input_query {
      * query. */
     bool addr_proved;
     bool is_acquainted; /* The driver recently sent other traffic, such as QUIC packets, to this IP address. */
-    /* The sender claims to be a DHT server, and its signed contact `self` has been verified as current. */
+    /* The sender claims to be a DHT server. It attached its signed contact details, `self`, which were verified as
+     * current. */
     bool has_self;
     struct gn_contact self;
-    /* The sender's ephemeral key, or its node id on a stream. Write tokens are bound to this key. */
+    /* Identifies the sender: its ephemeral public key for a datagram, or its node id on a stream. Write tokens are
+     * bound to this value. */
     uint8_t client_key[32];
-    size_t reply_max; /* Maximum length of the reply body on this path. */
+    size_t reply_max; /* Maximum length in bytes of the reply body that can be sent for this query. */
     struct gn_slice body;
 };
 
 struct gn_input_reply {
     uint64_t txid;
-    struct gn_contact from;  /* The authenticated id and epoch key of the peer, and the address that it replied from. */
+    /* The peer's authenticated id and rotating encryption key, and the address that it replied from. */
+    struct gn_contact from;
     struct gn_addr observed; /* This node's address as the peer sees it. */
     enum gn_via via;
     struct gn_slice body;
@@ -174,7 +187,8 @@ struct gn_input_reply {
 #define GN_SELF_OUTER_MAX 4U
 
 struct gn_input_self {
-    /* This node's id, epoch key and preferred address. The address family is GN_ADDR_NONE if unknown. */
+    /* This node's id, rotating encryption key and preferred address. The address family is GN_ADDR_NONE if the
+     * address is unknown. */
     struct gn_contact contact;
     const struct gn_addr *addrs; /* The addresses to publish in provider records, at most GN_SELF_ADDRS_MAX. */
     size_t addrs_len;
@@ -241,12 +255,12 @@ enum gn_op_event_type {
     GN_OPEV_DONE,   /* The last event of an operation. It carries the result in `err`, and the totals. */
 };
 
-/* Progress of a round, in which all owned records are republished. */
+/* Progress of one pass that republishes all records that this node has published. */
 struct gn_publish_round {
     uint32_t published;  /* Number of keys that at least one node stored. */
     uint32_t failed;     /* Number of keys that no node stored. They are retried after a minute or more. */
     uint32_t left;       /* Number of keys that have not been attempted yet. */
-    uint32_t copies_min; /* The lowest number of acknowledgements that any published key received. */
+    uint32_t copies_min; /* The smallest number of nodes that acknowledged any one published key. */
     uint64_t copies;     /* Total number of acknowledgements for all keys. */
 };
 
@@ -272,17 +286,19 @@ struct gn_op_event {
 
 /* The purpose of a query, by which traffic is counted. */
 enum gn_query_why {
-    GN_WHY_USER,      /* An operation that the application started. */
-    GN_WHY_PUBLISH,   /* Republishing owned records, or replicating records that are stored for other nodes. */
-    GN_WHY_JOIN,      /* Bootstrapping, including lookups of this node's id until enough contacts are known. */
-    GN_WHY_SELF,      /* The periodic lookup of this node's id. */
-    GN_WHY_REFRESH,   /* Refreshing a bucket. */
-    GN_WHY_LIVENESS,  /* Pinging a contact that has been idle. */
-    GN_WHY_SUSPECT,   /* Pinging a contact that failed to reply. */
-    GN_WHY_CHECK,     /* Pinging all contacts after a network change, or saved contacts after a start. */
+    GN_WHY_USER,     /* An operation that the application started. */
+    GN_WHY_PUBLISH,  /* Republishing owned records, or replicating records that are stored for other nodes. */
+    GN_WHY_JOIN,     /* Bootstrapping, including lookups of this node's id until enough contacts are known. */
+    GN_WHY_SELF,     /* The periodic lookup of this node's id. */
+    GN_WHY_REFRESH,  /* Refreshing a bucket. */
+    GN_WHY_LIVENESS, /* Pinging a contact that has been idle. */
+    GN_WHY_SUSPECT,  /* Pinging a contact that failed to reply. */
+    /* Pinging all contacts after a network change, or pinging the saved contacts after this node has started. */
+    GN_WHY_CHECK,
     GN_WHY_CANDIDATE, /* Pinging a candidate for the routing table. */
-    GN_WHY_PROBE,     /* Requesting or performing a dial-back. */
-    GN_WHY_LEAVE,     /* Notifying neighbours that this node is stopping. */
+    /* Requesting or performing a dial-back, in which a peer tests whether a node is reachable from outside. */
+    GN_WHY_PROBE,
+    GN_WHY_LEAVE, /* Notifying neighbours that this node is stopping. */
     GN_WHYS,
 };
 
@@ -302,8 +318,10 @@ struct gn_effect {
             struct gn_contact to;
             enum gn_via via;
             enum gn_query_why why;
-            bool brief;     /* The query and its reply are short, so the query needs less padding. */
-            bool introduce; /* Attach this node's id and epoch record, so that the peer can contact it. */
+            bool brief; /* The query and its reply are short, so the query needs less padding. */
+            /* Attach this node's id and signed encryption key to the query, so that the receiver can send its own
+             * queries to this node. */
+            bool introduce;
             /* Send from an otherwise unused port, so that the packet arrives only if the peer accepts unsolicited
              * traffic. */
             bool is_dial_back;

@@ -23,7 +23,7 @@ enum gn_journal_kind { GN_JOURNAL_HEAD = 1, GN_JOURNAL_INPUT, GN_JOURNAL_END, GN
 
 struct gn_journal_head {
     uint8_t seed[32];                /* Seed of the overlay's random number generator. */
-    struct gn_overlay_config config; /* The configuration without its pointer fields. */
+    struct gn_overlay_config config; /* The overlay's configuration. Its pointer fields are not recorded. */
     gn_time_us now;
     gn_wall_s wall;
 };

@@ -5,13 +5,15 @@
 
 #include "base/check.h"
 
-/* A step of a busy node produces tens of effects, so this limit lets a driver collect many steps. */
+/* Maximum number of effects in an outbox. One step of a busy node produces tens of effects, so the caller can
+ * collect many steps. */
 #define EFFECTS_MAX 8192U
 #define ARENA_MAX ((size_t)8 << 20)
 /* gn_outbox_clear retains memory up to these sizes, so that a typical step allocates nothing. */
 #define EFFECTS_KEPT 64U
 #define ARENA_KEPT ((size_t)16 << 10)
-#define CHUNK_BYTES ((size_t)4 << 10) /* A chunk holds several queries. A larger value gets a chunk of its own. */
+/* Size of an arena chunk. It holds several queries, and a larger value gets a chunk of its own. */
+#define CHUNK_BYTES ((size_t)4 << 10)
 
 /* A block of the arena. Chunks never move, so slices remain valid while the arena grows. */
 struct chunk {

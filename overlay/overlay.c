@@ -21,7 +21,7 @@
 struct gn_overlay {
     struct gn_server *server;
     gn_time_us skew; /* Offset that is added to the driver's time to compensate for backward jumps of its clock. */
-    bool started;    /* The scan of the store for owned records has been started. */
+    bool started;    /* The scan of the store for this node's own records has been started. */
     struct gn_kad kad;
     struct gn_observed *observed; /* Votes on this node's public address. NULL if the address is not tracked. */
     struct gn_maintain maintain;
@@ -227,7 +227,9 @@ static size_t view_closest(void *ctx, struct gn_contact *out, size_t cap, const 
     size_t wanted = cap < GN_KAD_K ? cap : GN_KAD_K;
     size_t n = gn_table_closest(&k->table, handles, wanted, &filter);
 
-    if (n < wanted / 2U) { /* The requester may know no other node, so older contacts are better than too few. */
+    if (n < wanted / 2U) {
+        /* The requester may know no other node, so it is better to include contacts that have been idle for longer
+         * than to return too few. */
         filter.which = GN_TABLE_LIVE;
         n = gn_table_closest(&k->table, handles, wanted, &filter);
     }
@@ -426,7 +428,8 @@ static void note_timeout(struct gn_kad *k, const struct gn_contact *to)
     gn_failed_peers_note(k, to, false);
 }
 
-/* Notifies the owner of a call that the call has become slow, late or dead. A dead call is also freed. */
+/* Notifies the module that sent a query that the reply is overdue, or that the query has timed out. A timed-out
+ * query is also freed. */
 static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
 {
     struct gn_kad *k = &o->kad;
@@ -496,7 +499,8 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
     }
 }
 
-/* A reply that arrives after its call has timed out shows that the peer is alive and that the timeout was too short. */
+/* A reply that arrives after its query has timed out shows that the peer is alive and that the timeout was too
+ * short. */
 static void learn_from_overdue_reply(struct gn_overlay *o, const struct gn_input_reply *in)
 {
     struct gn_kad *k = &o->kad;
@@ -675,7 +679,8 @@ static enum gn_err on_query(struct gn_overlay *o, const struct gn_input *in)
         }
         gn_failed_peers_heard(k, &self);
         if (q.method == GN_MSG_RECORDS && !view_is_live(o, &self.id, &self.addr)) {
-            gn_candidates_ping_now(k, &self); /* The query was refused, so verify the sender before it retries. */
+            /* The query was refused, so ping the sender to verify it before it retries. */
+            gn_candidates_ping_now(k, &self);
         } else {
             gn_candidates_offer(k, &self, true);
         }

@@ -36,23 +36,27 @@ struct gn_overlay_tuning {
     uint8_t replicas;    /* A value is written to exactly this many of the closest nodes (1 to 20). */
     uint32_t slow_us;    /* Soft timeout, after which a lookup queries another node. At most one second. */
     uint32_t timeout_us; /* Hard timeout of a datagram query. At most GN_TUNING_TIMEOUT_MAX. */
-    uint16_t refresh_s;  /* Interval of bucket refreshes, self-lookups and pings of idle contacts (60 to 3,600). */
+    /* Seconds between bucket refreshes, lookups of this node's own id, and pings of idle contacts (60 to 3,600). */
+    uint16_t refresh_s;
 };
-#define GN_TUNING_TIMEOUT_MAX GN_MS(2900) /* The transport accepts late replies for only three seconds. */
+/* Largest configurable query timeout. The transport accepts replies for only three seconds. */
+#define GN_TUNING_TIMEOUT_MAX GN_MS(2900)
 
 struct gn_overlay_config {
     struct gn_id self;
     struct gn_overlay_tuning tuning;
     enum gn_overlay_mode mode;
-    /* Accept peers with loopback and private addresses. On a private network they are exempt from the diversity
-     * limits. */
+    /* Accept peers with loopback and private addresses. On a private network they are exempt from the limits on
+     * nodes per subnet. */
     bool allow_private;
-    uint64_t store_bytes_max;       /* Maximum size of the record store. 0 selects 64 MiB. */
-    uint32_t keys_per_group_max;    /* Maximum number of records from one /24 or /48. 0 selects 1,000. */
-    uint32_t providers_per_key_max; /* At most 512, and 0 selects 500. One /24 or /48 may use an eighth of them. */
-    uint32_t lookups_max;           /* Maximum number of concurrent operations. 0 selects 256. */
-    uint8_t paths;                  /* Disjoint paths for writes and secure lookups. At most 8, and 0 selects 4. */
-    uint8_t without;                /* Bits of enum gn_overlay_without. */
+    uint64_t store_bytes_max;    /* Maximum size of the record store. 0 selects 64 MiB. */
+    uint32_t keys_per_group_max; /* Maximum number of records from one /24 or /48. 0 selects 1,000. */
+    /* Maximum number of provider records per key, at most 512. 0 selects 500. One /24 or /48 subnet may use an
+     * eighth of them. */
+    uint32_t providers_per_key_max;
+    uint32_t lookups_max; /* Maximum number of concurrent operations. 0 selects 256. */
+    uint8_t paths;        /* Number of disjoint lookup paths for writes and secure lookups, at most 8. 0 selects 4. */
+    uint8_t without;      /* Bits of enum gn_overlay_without. */
     /* An address book that simulated nodes share, or NULL for a private one. It must outlive the overlay. */
     struct gn_book *book;
     /* Counters that simulated nodes share, or NULL for private counters. They must outlive the overlay. */
@@ -103,7 +107,8 @@ GN_MUST_CHECK enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox
  * must be at least GN_OVERLAY_TABLE_BYTES. */
 size_t gn_overlay_table(const struct gn_overlay *o, uint8_t *out, size_t cap);
 
-/* Returns `timeout` if the peers reply within about half a second, and up to six times as much on a slower network. */
+/* Scales a timeout to the network's latency. Returns `timeout` unchanged if peers reply within about half a second,
+ * and up to six times as much on a slower network. */
 gn_time_us gn_overlay_stretch(const struct gn_overlay *o, gn_time_us timeout);
 
 /* Returns the time at which the next GN_IN_TIMER input is due, or GN_TIME_NEVER if no timer is set. */

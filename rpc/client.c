@@ -19,7 +19,7 @@
 struct gn_rpc_client {
     const struct gn_alloc *alloc;
     struct gn_uv_http_call *call;
-    const struct gn_rpc_request *req; /* Set only during a call. */
+    const struct gn_rpc_request *req; /* The request that is being sent. Set only during a call. */
     unsigned status;
     bool is_lines;
     bool no_node;
@@ -27,7 +27,7 @@ struct gn_rpc_client {
     struct gn_http_fields fields;
     struct gn_buffer body;
     struct gn_buffer line;
-    enum gn_err stream_err; /* The error from the last line of a stream. */
+    enum gn_err stream_err; /* The error that the server reported in the last line of a streamed response. */
     char detail[GN_RPC_DETAIL_MAX];
 };
 

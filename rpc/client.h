@@ -29,10 +29,11 @@ struct gn_rpc_client;
 #define GN_RPC_BODY_MAX 16777216U
 
 struct gn_rpc_request {
-    const char *method;                   /* The HTTP method, such as "GET". */
-    const char *target;                   /* Percent-encoded path and query (see struct gn_rpc_target). */
-    const char *content_type;             /* If NULL, `body` is sent as JSON and `source` as raw bytes. */
-    struct gn_slice body;                 /* Ignored if `source` is set. */
+    const char *method; /* The HTTP method, such as "GET". */
+    const char *target; /* Percent-encoded path and query (see struct gn_rpc_target). */
+    /* The Content-Type of the request. If NULL, `body` is sent as JSON and `source` as raw bytes. */
+    const char *content_type;
+    struct gn_slice body;                 /* The request body. It is ignored if `source` is set. */
     const struct gn_http_header *headers; /* Additional request headers. Borrowed. */
     size_t headers_len;
     gn_time_us timeout_us;      /* Timeout for the entire call, or 0 for none. */
@@ -57,8 +58,8 @@ struct gn_rpc_response {
     const char *detail;   /* Human-readable error message. Empty on success, and never NULL. */
 };
 
-/* Creates a client, which connects on its first call. Returns GN_E_INVALID if the path is too long for a socket
- * address, or GN_E_NO_MEMORY. */
+/* Creates a client, which connects on its first call. Returns GN_E_INVALID if the path is empty or too long for a
+ * socket address. Other errors are GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_SYSTEM. */
 GN_MUST_CHECK enum gn_err gn_rpc_client_new(struct gn_rpc_client **out, const struct gn_alloc *alloc,
                                             const char *socket_path);
 void gn_rpc_client_free(struct gn_rpc_client *c);
@@ -82,7 +83,7 @@ bool gn_rpc_client_interrupted(const struct gn_rpc_client *c);
 
 /* Builds a percent-encoded request target from a path, further segments and query parameters. */
 struct gn_rpc_target {
-    char text[GN_RPC_TARGET_MAX]; /* Always NUL-terminated. */
+    char text[GN_RPC_TARGET_MAX]; /* The request target so far. It is always NUL-terminated. */
     size_t len;
     bool overflow; /* The target is too long, so gn_rpc_call returns GN_E_LIMIT. */
 };

@@ -48,7 +48,7 @@ struct gn_cli {
     /* The command's own options, in the order in which the user gave them. */
     struct {
         const struct gn_cli_option *option;
-        const char *value; /* NULL if the option takes no value. */
+        const char *value; /* The option's value, or NULL if the option takes no value. */
     } given[GN_CLI_GIVEN_MAX];
     size_t given_len;
     char paths[4 * PATH_MAX]; /* Storage for option values whose leading tilde was expanded. */
@@ -67,9 +67,10 @@ struct gn_cli_command {
     const char *name; /* One word, or two words for a subcommand such as "kv put". */
     const char *args; /* The arguments as the usage line shows them, such as "KEY VALUE|-". */
     const char *summary;
-    const char *help;                    /* The description, in paragraphs with lines of up to 100 characters. */
-    const struct gn_cli_option *options; /* Terminated by a NULL name. NULL if the command has no options. */
-    int args_min, args_max;              /* The allowed number of arguments. An args_max of -1 means no limit. */
+    const char *help; /* The description, in paragraphs with lines of up to 100 characters. */
+    /* The command's options, terminated by a NULL name. NULL if the command has no options. */
+    const struct gn_cli_option *options;
+    int args_min, args_max; /* The allowed number of arguments. An args_max of -1 means no limit. */
     int (*run)(struct gn_cli *cli);
 };
 
@@ -130,7 +131,7 @@ const struct gn_cli_command *gn_cli_group(const struct gn_cli_command *commands,
 void gn_cli_help_all(FILE *out, const struct gn_cli_command *commands);
 void gn_cli_help_group(FILE *out, const struct gn_cli_command *commands, const char *word);
 void gn_cli_help_command(FILE *out, const struct gn_cli_command *command);
-void gn_cli_help_settings(FILE *out); /* Prints the reference of config.ini. */
+void gn_cli_help_settings(FILE *out); /* Prints the documentation of all settings in config.ini. */
 /* Returns the name of the action of `kv space` at `index`, or NULL if `index` is past the last action. */
 const char *gn_cli_space_action(size_t index);
 /* Prints the man page of `command` in roff format, or ghostnet(1) if `command` is NULL. */

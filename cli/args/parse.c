@@ -16,7 +16,9 @@
 #include "rpc/client.h"
 
 #define OPTIONS_MAX 64U
-#define FIRST_CODE 1000 /* getopt returns this number plus the index for a long option, which exceeds every letter. */
+/* For a long option, getopt returns this number plus the option's index. The number is higher than the code of any
+ * short option letter. */
+#define FIRST_CODE 1000
 
 /* ---- Options --------------------------------------------------------------------------------------------------- */
 
@@ -88,7 +90,7 @@ static int expand_tilde(struct gn_cli *cli, const struct gn_cli_option *option, 
         home = account ? account->pw_dir : NULL;
     }
     if (!home && *user && !*rest)
-        return 0; /* This is a file name such as "~draft.txt". */
+        return 0; /* The tilde does not name a user, so the value is an ordinary file name such as "~draft.txt". */
     if (!home)
         return gn_cli_fail(GN_EXIT_USAGE, "--%s: cannot find the home folder in '%.80s'. Use an absolute path",
                            option->name, path);
@@ -272,7 +274,7 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
     char version[] = "version";
     char *version_argv[] = {argv[0], version, NULL};
     reserve_standard_streams();
-    (void)signal(SIGPIPE, SIG_IGN); /* A closed pipe is handled through EPIPE instead. */
+    (void)signal(SIGPIPE, SIG_IGN); /* A closed pipe is detected through EPIPE, so SIGPIPE is ignored. */
     if (argc == 2 &&
         (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0 || strcmp(argv[1], "-version") == 0))
         argv = version_argv;
@@ -292,7 +294,7 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
     if (!cli.command)
         return report_unknown_command(commands, typed.len, typed.at);
     if (!cli.data_dir[0] && gn_datadir_default(cli.data_dir))
-        cli.data_dir[0] = '\0'; /* A command that needs the data folder reports the error. */
+        cli.data_dir[0] = '\0'; /* There is no default data folder. A command that needs one reports the error. */
     /* Pass the last word of the command as argv[0], because getopt skips it as the program name. */
     return run_command(&cli, typed.len - words + 1, typed.at + words - 1);
 }

@@ -13,9 +13,12 @@
 #define OPTION_MAX 60U
 
 struct alias {
-    const char *typed;   /* The one or two words that the user typed. */
-    const char *command; /* The real command, possibly with an option, or NULL to print `hint`. */
-    const char *hint;    /* Placeholders such as {FILE} are replaced with the user's arguments, if there are any. */
+    const char *typed; /* The one or two words that the user typed. */
+    /* The command to run in place of `typed`, possibly with an option. If NULL, `hint` is printed and nothing is
+     * run. */
+    const char *command;
+    /* The advice to print. Placeholders such as {FILE} are replaced with the user's arguments, if there are any. */
+    const char *hint;
 };
 
 static const struct alias aliases[] = {
@@ -161,7 +164,8 @@ static int report_hint(const struct alias *g, int argc, char **argv)
         const size_t name = *p == '{' ? strcspn(p, "}") : 0;
         int n = 0;
         if (strncmp(p, "ghostnet ", 9) == 0)
-            at = 0; /* Each suggested command starts again with the first argument. */
+            /* The placeholders of each suggested command are filled starting from the user's first argument again. */
+            at = 0;
         if (name == 0)
             n = snprintf(text + len, sizeof text - len, "%c", *p);
         else if (at < argc && argv[at][0] != '-')
@@ -275,7 +279,8 @@ const char *gn_cli_similar_option(const struct gn_cli_command *command, const ch
 
 const char *gn_cli_mistyped_dashes(const struct gn_cli_command *command, const char *argument)
 {
-    static const char *const dashes[] = {"\xe2\x80\x94", "\xe2\x80\x93", "-"}; /* em dash, en dash and hyphen */
+    /* The em dash and the en dash in UTF-8, and the ASCII hyphen. */
+    static const char *const dashes[] = {"\xe2\x80\x94", "\xe2\x80\x93", "-"};
     const char *name = argument;
     for (size_t i = 0; i < GN_ARRAY_LEN(dashes); i++)
         if (strncmp(name, dashes[i], strlen(dashes[i])) == 0) {

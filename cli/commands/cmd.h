@@ -26,12 +26,10 @@ int gn_cli_storage(struct gn_cli *cli);
 int gn_cli_require_data_dir(const struct gn_cli *cli);
 /* Returns true if a node is running on the data folder. A missing node is not reported as an error. */
 bool gn_cli_has_node(struct gn_cli *cli);
-/* Sends a request to the node on the data folder, and returns an exit code. Waits for a node that is still starting.
- *
- * If request->timeout_us is 0, the call uses --timeout, or `default_timeout` if that option is missing. For a
- * streamed response (on_line or on_bytes), `default_timeout` limits the time between two pieces. If `body` is not
- * NULL, *body receives the parsed JSON response, which the caller releases with json_decref.
- */
+/* Sends a request to the node that is running on the data folder, and returns an exit code. Waits for a node that is
+ * still starting. If request->timeout_us is 0, the call uses --timeout, or `default_timeout` if that option is
+ * missing. For a streamed response (on_line or on_bytes), `default_timeout` limits the time without any data. If
+ * `body` is not NULL, *body receives the parsed JSON response, which the caller releases with json_decref. */
 int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us default_timeout,
                    struct gn_rpc_response *response, json_t **body);
 /* Sends a request with an endless response, and passes each line to request->on_line. Ctrl-C ends it successfully. */
@@ -75,7 +73,8 @@ void gn_cli_sanitize(char *out, size_t cap, const char *text);
 
 /* ---- short_id.c ---- */
 
-/* Describes an API response that lists ids: `target` returns an `array` of objects that have the id in `member`. */
+/* Describes where to get a list of ids. A GET of the API path `target` returns objects in the field `array`, and
+ * each object has its id in the field `member`. */
 struct gn_cli_ids {
     const char *target, *array, *member;
     const char *what, *command; /* For error messages: the kind of id, and the command that lists such ids. */

@@ -8,12 +8,13 @@
 #include "cli/commands/ticket.h"
 #include "overlay/files/link.h"
 
-#define CONNECT_TIMEOUT GN_SECONDS(30) /* This exceeds the node's own timeout of 25 s. */
+/* The command's default timeout. It exceeds the node's own connection timeout of 25 s. */
+#define CONNECT_TIMEOUT GN_SECONDS(30)
 
 struct connect_state {
     struct gn_cli *cli;
     json_t *result;
-    bool steps_printed; /* True once the table of steps has been started. */
+    bool steps_printed; /* True once the command has started to print the table of connection steps. */
 };
 
 static void print_step(struct connect_state *r, const json_t *step)

@@ -17,18 +17,21 @@
 #include "cli/term/table.h"
 #include "overlay/files/link.h"
 
-#define STDOUT_ATTEMPTS 3U /* A concurrent `fetch -o -` can delete the node's copy, so the fetch is retried. */
-#define NAME_SHOWN 256U    /* The most bytes of a file name that are printed. */
-#define WHY_SHOWN 320U     /* The most bytes of a stall reason that are printed. */
-#define IDLE_TIMEOUT GN_SECONDS(120)      /* A transfer fails if the node sends nothing for this long. */
-#define SEARCH_NOTICE_DELAY GN_SECONDS(8) /* Without a progress bar, a search is reported after this time. */
+/* Number of attempts to fetch a file to stdout. A concurrent `fetch -o -` can delete the node's copy, which makes a
+ * retry necessary. */
+#define STDOUT_ATTEMPTS 3U
+#define NAME_SHOWN 256U              /* The most bytes of a file name that are printed. */
+#define WHY_SHOWN 320U               /* The most bytes that are printed of the reason why a transfer is stalled. */
+#define IDLE_TIMEOUT GN_SECONDS(120) /* A transfer fails if the node sends nothing for this long. */
+/* If there is no progress bar, the command prints a notice after it has searched for providers for this long. */
+#define SEARCH_NOTICE_DELAY GN_SECONDS(8)
 
 /* The state of a request whose response is a stream of progress events, followed by one result. */
 struct progress_stream {
     struct gn_cli *cli;
     struct gn_progress bar;
     bool search_reported;
-    char why[WHY_SHOWN]; /* The stall reason that was printed last. */
+    char why[WHY_SHOWN]; /* The most recently printed reason why the transfer is stalled. */
     json_t *result;
 };
 
@@ -257,7 +260,8 @@ static int fetch_into_node(struct gn_cli *cli, bool *here, bool *folder, const c
     if (!code && !*here)
         code = post_stream(cli, "/v1/transfers", json_pack("{s:s}", "link", link), &done);
     json_decref(done);
-    if (!code && !*here) /* A truncated link may not reveal that it names a folder, so check again. */
+    /* A truncated link may not reveal that it names a folder, so check the content's type again after the download. */
+    if (!code && !*here)
         code = check_local_copy(cli, &now, folder, root);
     return code;
 }

@@ -14,7 +14,9 @@
 #include "cli/term/table.h"
 
 #define TICKET "ghostspace:"
-#define KEY_SHOWN 768U /* The longest key in a response. An invalid UTF-8 byte expands to three bytes. */
+/* Maximum length in bytes of a key in a response. Each invalid UTF-8 byte of the original key expands to three
+ * bytes. */
+#define KEY_SHOWN 768U
 
 /* Returns the value of --space if it is a ticket, and NULL otherwise. */
 static const char *ticket_of(struct gn_cli *cli)
@@ -140,7 +142,7 @@ static enum gn_err on_held(void *data, struct gn_slice line)
     return held ? gn_cli_end_line(cli) : GN_E_MALFORMED;
 }
 
-/* Holds a key until the command is interrupted, which counts as success. */
+/* Stores a key and keeps renewing it until the command is interrupted. The interrupt counts as success. */
 static int hold_key(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_target *target, const char *value)
 {
     gn_rpc_target_query(target, "hold", gn_slice_str("1"));
@@ -351,7 +353,8 @@ static void print_key(const struct gn_cli *cli, struct gn_listing *list, const j
         gn_cli_print_json(entry);
         return;
     }
-    gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key")); /* Keys can come from other members. */
+    /* Keys can come from other members of the space, so control characters are replaced before printing. */
+    gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key"));
     gn_cli_format_expiry(left, json_integer_value(json_object_get(entry, "expires")));
     if (list) {
         (void)snprintf(version, sizeof version, "%.0f", gn_cli_number(entry, "version"));

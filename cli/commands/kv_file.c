@@ -206,7 +206,8 @@ static enum gn_err parse_object(struct gn_kv_file *f, struct gn_kv_file_item *ou
 enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_file_item *out)
 {
     for (;; next_line(f)) {
-        if (has_prefix(f->at, f->end, BYTE_ORDER_MARK)) /* Concatenated files have a mark at the start of each part. */
+        /* Concatenated files can have a byte order mark at the start of each original file. */
+        if (has_prefix(f->at, f->end, BYTE_ORDER_MARK))
             f->at += strlen(BYTE_ORDER_MARK);
         f->at = skip_spaces(f->at, f->end);
         if (f->at == f->end)

@@ -15,8 +15,8 @@
 
 struct gn_kv_file_item {
     struct gn_slice key, value; /* The key is non-empty UTF-8 text without NUL. */
-    uint64_t ttl_s;             /* The field "ttl", or 0. */
-    gn_wall_s expires;          /* The field "expires", or 0. */
+    uint64_t ttl_s;             /* The value of the JSON field "ttl", or 0 if it is absent. */
+    gn_wall_s expires;          /* The value of the JSON field "expires", or 0 if it is absent. */
     unsigned line;              /* The line on which the item starts. */
     bool keeps_hash;            /* The value includes a '#' that the author may have meant as a comment. */
 };

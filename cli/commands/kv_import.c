@@ -9,7 +9,8 @@
 #include "node/spaces/cipher.h"
 #include "rpc/api/kv_batch.h"
 
-#define OPERATION_OVERHEAD 64U /* Upper bound on the JSON of an operation, without its key and value. */
+/* Upper bound on the JSON size in bytes of one batch operation, without its key and value. */
+#define OPERATION_OVERHEAD 64U
 #define BATCH_TIMEOUT GN_SECONDS(60)
 
 struct limits {
@@ -169,7 +170,8 @@ static void drop_repeated_keys(struct import *im)
 
 /* ---- Storing the keys ---- */
 
-/* Stores the next key with its own request. The node's own keys are separate DHT records, so they have no batches. */
+/* Stores the next key with its own request. Keys outside a replicated space are separate DHT records, so they cannot
+ * be written in batches. */
 static int store_one(struct import *im)
 {
     const struct gn_kv_file_item *item = &im->items[im->stored];

@@ -163,7 +163,7 @@ static int cmd_status(struct gn_cli *cli)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(5), NULL,
                               &nat);
     if (!code && !cli->json) {
-        cli->allow_not_found = true; /* Older nodes do not have the limits route. */
+        cli->allow_not_found = true; /* Older nodes do not have the API route for limits, so a 404 is not an error. */
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/limits"}, GN_SECONDS(5),
                               NULL, &limits);
         code = code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;

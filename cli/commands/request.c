@@ -21,8 +21,8 @@
 
 #define START_GRACE GN_MS(300) /* How long to wait for a new node to lock its data folder. */
 #define ID_START_GRACE \
-    GN_SECONDS(2)                    /* `id` waits longer, because scripts often call it right after starting a node. \
-                                      */
+    GN_SECONDS(2) /* How long the `id` command waits for a new node to lock its data folder. It is longer than \
+                     START_GRACE, because scripts often call `id` right after starting a node. */
 #define READY_TIMEOUT GN_SECONDS(10) /* How long to wait for a starting node to open its socket. */
 #define JOIN_TIMEOUT GN_SECONDS(5)   /* How long after its start a node may still be looking for its first peers. */
 #define TEXT_MAX ((size_t)256 << 20)
@@ -274,7 +274,8 @@ int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t 
 int gn_cli_expect_stdin(struct gn_cli *cli, const char *what)
 {
     struct gn_rpc_request alive = {.method = "GET", .target = "/v1/node"};
-    int code = gn_cli_request(cli, &alive, GN_SECONDS(5), NULL, NULL); /* Fail before the user types any input. */
+    /* Check that the node is running now, so that the command fails before the user types any input. */
+    int code = gn_cli_request(cli, &alive, GN_SECONDS(5), NULL, NULL);
     if (!code && what && isatty(STDIN_FILENO))
         gn_cli_say(cli, "Type %s, then press Ctrl-D on an empty line. Press Ctrl-C to cancel.", what);
     return code;

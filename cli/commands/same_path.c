@@ -41,7 +41,8 @@ static int compare_with_node(struct gn_cli *cli, bool *same, const char *path, c
     cli->allow_not_found = false;
     free(text);
     (void)snprintf(identity, sizeof identity, "%" PRIu64 ":%" PRIu64, (uint64_t)st->st_dev, (uint64_t)st->st_ino);
-    /* Accept the path if an older node lacks this route, or if access is denied, which the operation itself reports. */
+    /* Accept the path if the node is too old to have this API route. Also accept it if access is denied, because the
+     * actual operation reports that error. */
     *same = code == GN_EXIT_NOT_FOUND || json_is_true(json_object_get(response, "denied")) ||
             strcmp(gn_cli_text(response, "identity"), identity) == 0;
     json_decref(response);

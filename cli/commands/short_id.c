@@ -7,7 +7,8 @@
 #include "cli/commands/names.h"
 #include "node/names/names.h"
 
-#define PREFIX_MIN 6U /* Six characters are 30 bits, so collisions among thousands of ids are rare. */
+/* Minimum length of an id prefix. Six characters are 30 bits, so collisions among thousands of ids are rare. */
+#define PREFIX_MIN 6U
 
 const struct gn_cli_ids gn_cli_peer_ids = {.target = "/v1/peers",
                                            .array = "peers",

@@ -324,8 +324,8 @@ static int space_revoke(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
-/* Leaves a space. Leaving deletes the owner key, which may be the last copy, so an owner is first given an owner
- * ticket. */
+/* Leaves a space. Leaving deletes this node's copy of the owner key, which may be the last copy. If this node owns
+ * the space, the user is therefore first given a ticket that contains the owner key. */
 static int space_leave(struct gn_cli *cli)
 {
     struct gn_rpc_target target;

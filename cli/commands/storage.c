@@ -67,7 +67,8 @@ static int collect_garbage(struct gn_cli *cli)
     if (cli->json) {
         gn_cli_print_json(answer);
     } else {
-        const char *planned = isatty(STDOUT_FILENO) ? "to remove" : "would go"; /* Scripts read the second form. */
+        /* Output to a pipe keeps the wording "would go", because scripts read it. */
+        const char *planned = isatty(STDOUT_FILENO) ? "to remove" : "would go";
         print_list(json_object_get(answer, "removed"), dry ? planned : "removed");
         print_list(only_here, "only here");
     }

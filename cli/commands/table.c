@@ -5,7 +5,8 @@
 
 #include "base/check.h"
 
-/* A flag without a value turns a setting off, so its help is the negated help of the setting. */
+/* Formats the help of an option of `run`. An option without a value turns its setting off, so its help is the
+ * negation of the setting's help. */
 static void format_help(char out[GN_CLI_OPTION_HELP_MAX], const struct gn_config_row *row)
 {
     const char *repeat = row->repeatable ? "; can be repeated" : "";

@@ -69,7 +69,7 @@ GN_CLI_COMMANDS(X)
 
 /* The table contains pointers into itself, so it must not be copied. */
 struct gn_cli_table {
-    struct gn_cli_command commands[GN_CLI_COMMANDS_MAX]; /* The last entry has a NULL name. */
+    struct gn_cli_command commands[GN_CLI_COMMANDS_MAX]; /* The commands. The last entry has a NULL name. */
     /* The options of `run`: --config, one option for each setting that has a flag, and a terminator. */
     struct gn_cli_option run_options[GN_CONF_KEYS + 2];
     char run_help[GN_CONF_KEYS][GN_CLI_OPTION_HELP_MAX];

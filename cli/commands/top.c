@@ -16,7 +16,7 @@
 #include "cli/term/table.h"
 
 #define PIPE_WIDTH 80U     /* The line width to use when stdout is not a terminal. */
-#define UNKNOWN_RTT_MS 1e9 /* Sorts peers without a measured round-trip time last. */
+#define UNKNOWN_RTT_MS 1e9 /* Stands in for an unmeasured round-trip time, so that such peers are sorted last. */
 
 /* The node's responses at one point in time. */
 struct snapshot {
@@ -269,7 +269,8 @@ static int watch_node(struct gn_cli *cli, gn_time_us interval)
 {
     struct screen screen;
     struct snapshot before = {.node = NULL}, now;
-    int code = take_snapshot(cli, &now); /* Do this before switching screens, so that an error stays visible. */
+    /* Fetch the first snapshot before switching to the alternate screen, so that an error message stays visible. */
+    int code = take_snapshot(cli, &now);
     bool ended = false;
     if (code) {
         free_snapshot(&now);

@@ -7,8 +7,9 @@
 #include "node/topics/topics.h"
 #include "overlay/gossip/gossip.h"
 
-#define PUBLISH_TIMEOUT GN_SECONDS(20) /* This includes the time to find the topic's members. */
-#define SHOWN_MAX 4096U                /* The most bytes of a message that are printed without --json. */
+/* Default timeout of `publish`. It includes the time to find the topic's members. */
+#define PUBLISH_TIMEOUT GN_SECONDS(20)
+#define SHOWN_MAX 4096U /* The most bytes of a message that are printed without --json. */
 #define NAME_SHOWN 256U
 #define ID_SHOWN 8 /* The number of characters of the publisher's id that are printed. */
 

@@ -38,7 +38,8 @@ struct demo {
     /* The state of the second download, during which the sharing node is killed. */
     bool killed;
     char transfer_error[256];
-    uint64_t have_at_kill; /* The bytes received at the time of the kill. UINT64_MAX requests the kill. */
+    /* The bytes received when the sharing node was killed. UINT64_MAX means that the node is still to be killed. */
+    uint64_t have_at_kill;
 };
 
 static const char value_text[] = "hello from a swarm of ghosts";

@@ -60,7 +60,7 @@ static _Noreturn void exec_node(const struct gn_swarm *s, const struct gn_swarm_
     char log[PATH_MAX], first[GN_ID_TEXT_LEN + 80];
     mask_signals(SIG_UNBLOCK);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    /* The log is outside the data folder, because a node rejects a folder with foreign files. */
+    /* The log is outside the data folder, because a node rejects a folder that contains unrelated files. */
     (void)snprintf(log, sizeof log, "%s.log", node->dir);
     int log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND, 0600);
     if (getppid() != parent || log_fd < 0 || dup2(out, STDOUT_FILENO) < 0 || dup2(log_fd, STDERR_FILENO) < 0)

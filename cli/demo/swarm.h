@@ -17,10 +17,12 @@
 #include "rpc/client.h"
 
 #define GN_SWARM_MAX 64U
-#define GN_SWARM_DIR_MAX 64U /* Kept short because the path of a Unix socket is limited to 107 bytes. */
+/* Buffer size for the path of the temporary folder. It is small because the path of a Unix socket is limited to 107
+ * bytes. */
+#define GN_SWARM_DIR_MAX 64U
 
 struct gn_swarm_node {
-    pid_t pid; /* 0 if the node is not running. */
+    pid_t pid; /* The node's process id, or 0 if the node is not running. */
     int out;   /* The read end of the node's stdout. */
     char dir[GN_SWARM_DIR_MAX + 16U];
     char id[GN_ID_TEXT_LEN + 1];

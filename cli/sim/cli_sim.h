@@ -35,7 +35,8 @@
 #include "sim/run/sim.h"
 #include "sim/world/latency.h"
 
-extern const struct gn_cli_command gn_cli_sim_commands[]; /* The last row has a NULL name. */
+/* The `ghostnet sim` commands. The last row has a NULL name. */
+extern const struct gn_cli_command gn_cli_sim_commands[];
 
 /* ---- common.c ---- */
 
@@ -65,7 +66,7 @@ int gn_cli_sim_put_json(const json_t *document);
  * never left truncated. Pipes and devices are written directly. */
 struct gn_cli_sim_output {
     const char *path;    /* The final path, which the caller owns. */
-    FILE *file;          /* NULL if the file is not open. */
+    FILE *file;          /* The open stream, or NULL if the file is not open. */
     char part[PATH_MAX]; /* The temporary path, or an empty string if `path` is written directly. */
 };
 
@@ -77,7 +78,7 @@ enum gn_err gn_cli_sim_close_output(struct gn_cli_sim_output *o, enum gn_err err
 
 /* ---- threads.c ---- */
 
-/* A thread pool that runs the shards of a simulation. The calling thread acts as one of the workers. */
+/* A thread pool that runs groups of simulated nodes in parallel. The calling thread acts as one of the workers. */
 struct gn_cli_sim_threads;
 /* Starts the threads requested by --threads, or a default number based on `nodes`. *out is NULL if only one thread
  * is used. Prints an error and returns false if the option is invalid. */
@@ -88,7 +89,7 @@ void gn_cli_sim_threads_free(struct gn_cli_sim_threads *c);
 
 /* ---- run.c ---- */
 
-/* The virtual time, real time, CPU time and events of a part of a run. */
+/* The virtual time, real time, CPU time and number of events of one phase of a run. */
 struct gn_cli_sim_pace {
     gn_time_us virtual_us;
     gn_time_us took_us; /* Elapsed real time. */
@@ -100,7 +101,7 @@ struct gn_cli_sim_pace {
 struct gn_cli_sim_outcome {
     struct gn_sim_report report;
     gn_time_us took; /* Elapsed real time, which is positive once the run has started. */
-    /* Cost of the run after the joining phase, or all zero if that point was not reached. */
+    /* Time and events of the phase after all nodes had joined. All zero if the run did not reach that phase. */
     struct gn_cli_sim_pace measured;
     enum gn_err err;
     bool interrupted;
@@ -148,9 +149,11 @@ enum gn_cli_sim_better {
     GN_CLI_SIM_NONE, /* Lower is better, and any difference is significant. */
 };
 struct gn_cli_sim_figure {
-    const char *name;             /* Name of the metric in JSON output. */
-    const char *label;            /* Name of the metric in tables on the terminal. */
-    const char *object, *name_in; /* The JSON object (NULL for the top level) and the field that hold the value. */
+    const char *name;  /* Name of the metric in JSON output. */
+    const char *label; /* Name of the metric in tables on the terminal. */
+    /* Where the metric is in a JSON result: the name of the enclosing object (NULL for the top level) and the name
+     * of the field. */
+    const char *object, *name_in;
     /* Field that holds the denominator of a percentage, in `object` or at the top level. May be NULL. */
     const char *whole;
     const char *unit; /* Unit to print. With "%" and no denominator, the JSON value is a fraction of 1. */
@@ -168,8 +171,8 @@ int gn_cli_sim_load_results(json_t *docs, const char *path);
 
 /* ---- sweep.c ---- */
 
-/* Runs a sweep and appends its results to `docs` in seed order instead of printing them. Returns -1 on success, or
- * prints an error and returns the exit code. */
+/* Runs a scenario once for each random seed (a sweep), and appends the results to `docs` in seed order instead of
+ * printing them. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_collect(struct gn_cli *cli, const char *scenario, json_t *docs);
 /* Returns the name of the first pass criterion that a JSON result did not meet, or NULL if it met all criteria. */
 const char *gn_cli_sim_unmet_demand(const json_t *doc);
@@ -271,7 +274,7 @@ int gn_cli_sim_load_plan_matrix(const struct gn_cli *cli, struct gn_sim_options 
 
 /* The digest that --ladder and --events-of request, and its output file. */
 struct gn_cli_sim_digest {
-    struct gn_cli_sim_output to; /* to.path is NULL if no digest was requested. */
+    struct gn_cli_sim_output to; /* The digest's output file. Its path is NULL if no digest was requested. */
     struct gn_digest digest;
 };
 

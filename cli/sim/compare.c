@@ -16,7 +16,7 @@
 
 struct comparison {
     size_t pairs;
-    double a, b; /* Mean of the metric on each side. */
+    double a, b; /* Mean of the metric in each of the two result sets that are compared. */
     double low, high;
 };
 
@@ -170,7 +170,8 @@ static int refuse_repeated_seeds(const json_t *docs, const char *name)
     return -1;
 }
 
-/* Gets the results for one side, by sweeping `name` if it is a scenario, or by loading it as a file. */
+/* Gets one of the two result sets. If `name` is a scenario, runs it for each seed. Otherwise loads `name` as a file
+ * of results. */
 static int load_side(struct gn_cli *cli, json_t *docs, const char *name)
 {
     size_t len = strlen(name);

@@ -22,12 +22,12 @@
 #define SLICE GN_SECONDS(1)   /* Virtual time between two checks for violations. */
 #define POLL_EVERY GN_MS(200) /* Interval for checking whether Ctrl-C was pressed. */
 
-/* The results of all branches from one point in time. */
+/* The results of all runs that were forked from one point in virtual time. */
 struct tally {
     uint64_t ended, failed;
-    uint64_t first; /* Lowest number of a failed branch, or 0 if none failed. */
+    uint64_t first; /* The lowest number among the forked runs that failed, or 0 if none failed. */
     char why[GN_PLAN_NAME_MAX];
-    gn_time_us failed_at; /* Time of that branch's violation, or 0 if its process crashed. */
+    gn_time_us failed_at; /* Time of the invariant violation in the forked run `first`, or 0 if its process crashed. */
 };
 
 struct forks {
@@ -39,7 +39,7 @@ struct forks {
     gn_time_us moments[MOMENTS_MAX];
     size_t moments_len;
     struct gn_children children;
-    uint64_t failed; /* Failed branches over all points in time. */
+    uint64_t failed; /* Number of forked runs that failed, summed over all fork points. */
     bool interrupted;
 };
 
@@ -50,8 +50,8 @@ static struct gn_plan_entry reseed_entry(gn_time_us at, uint64_t branch)
     return (struct gn_plan_entry){.at = at, .act = GN_ACTION_RESEED, .args = {branch}};
 }
 
-/* Copies a plan and inserts `more` after all entries up to the same time, because those had been executed before the
- * fork. */
+/* Copies a plan and inserts the entry `more`. It is placed after all entries with the same or an earlier time,
+ * because those had been executed before the fork. */
 static enum gn_err copy_plan_with(struct gn_plan *out, const struct gn_plan *plan, const struct gn_plan_entry *more)
 {
     enum gn_err err = GN_OK;

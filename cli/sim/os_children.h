@@ -20,7 +20,7 @@
 
 struct gn_child {
     uint64_t number; /* An identifier that the caller chose. */
-    pid_t pid;       /* 0 if this entry is unused. */
+    pid_t pid;       /* The child's process id, or 0 if this entry is unused. */
     int out, err;    /* Pipes from stdout and stderr, or -1 after end of file. */
     char *text;      /* Buffer of GN_CHILDREN_OUT_MAX bytes for stdout. */
     size_t text_len;
@@ -45,7 +45,7 @@ void gn_children_init(struct gn_children *c);
 /* Kills all remaining children, waits for them, and frees the buffers. */
 void gn_children_end(struct gn_children *c);
 /* Starts this program with the NULL-terminated arguments `argv`, where argv[0] is the program name. Returns
- * GN_E_FULL if GN_CHILDREN_MAX children are running, or the error from allocating, pipe(2) or fork(2). */
+ * GN_E_FULL if GN_CHILDREN_MAX children are running. Other errors are from allocation, pipe(2) or fork(2). */
 GN_MUST_CHECK enum gn_err gn_children_start(struct gn_children *c, uint64_t number, char *const *argv);
 /* Forks this process, which must be single-threaded. The child exits with the result of run(ctx, number). Returns
  * the same errors as gn_children_start. */

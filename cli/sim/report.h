@@ -24,7 +24,7 @@ struct gn_cli_sim_report_file {
 struct gn_cli_sim_report {
     struct gn_cli_sim_report_file files[GN_CLI_SIM_REPORTS];
     size_t files_len;
-    struct gn_recorder *recorder; /* NULL if no report was requested. */
+    struct gn_recorder *recorder; /* Collects data for the report. NULL if no report was requested. */
     json_t *baseline; /* The baseline run's JSON without its "report" field, or NULL if there is no baseline. */
 };
 

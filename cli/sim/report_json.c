@@ -23,8 +23,8 @@ static json_t *integers_json(const uint64_t *values, size_t len)
 
 /* ---- Time series ---- */
 
-/* Returns a lookup latency percentile for each run of `group` windows. A remainder shorter than half a group is
- * merged into the last group. */
+/* Returns a JSON array with one lookup latency percentile for every `group` consecutive time windows. A remainder
+ * shorter than half a group is merged into the last group. */
 static json_t *latencies_json(const struct gn_series *s, unsigned permille, uint32_t group, gn_time_us end)
 {
     json_t *list = json_array();

@@ -33,7 +33,8 @@ static bool get_number(const json_t *at, const char *name, double *out)
     return json_is_number(value);
 }
 
-/* Gets the total number of lost values: those that reads could not find, plus those whose holders all crashed. */
+/* Gets the total number of lost values: those that reads could not find, plus those that were stored only on nodes
+ * that crashed. */
 static bool get_lost_values(const json_t *values, double *out)
 {
     double orphaned = 0;
@@ -44,8 +45,8 @@ static bool get_lost_values(const json_t *values, double *out)
     return known;
 }
 
-/* Gets the denominator of a percentage. Reads whose node stopped are excluded. Returns false unless the result is
- * positive. */
+/* Gets the denominator for a metric that is a percentage. Reads whose node stopped are excluded from it. Returns
+ * false unless the denominator is positive. */
 static bool get_denominator(const json_t *at, const char *name, double *out)
 {
     double died = 0;

@@ -38,10 +38,12 @@ struct sweep {
     struct gn_children children;
     bool interrupted;
     bool stdout_closed; /* True once writing to stdout has failed, for example because the reader closed the pipe. */
-    bool has_plans;     /* False for the standalone scenarios, which have no plans and are repeated by seed. */
-    json_t *kept;       /* Results kept for the summary or for the caller. */
-    bool collects;      /* If true, the results are only collected, and no table is printed. */
-    bool refused;       /* True once a child has reported a usage error, which all other children would repeat. */
+    /* False for the topic, space and NAT traversal scenarios. They have no plan files, so a run is reproduced from
+     * its seed. */
+    bool has_plans;
+    json_t *kept;  /* Results kept for the summary or for the caller. */
+    bool collects; /* If true, the results are only collected, and no table is printed. */
+    bool refused;  /* True once a child has reported a usage error, which all other children would repeat. */
 };
 
 static void plan_path(const struct sweep *w, char path[PATH_MAX], uint64_t seed)
@@ -193,8 +195,8 @@ static void print_head(void)
                  "correct %", "p95 ms", "lost", "wall s");
 }
 
-/* Returns the number of lost values, including values whose holders all crashed. Losses of that kind do not fail the
- * seed. */
+/* Returns the number of lost values, including values that were stored only on nodes that crashed. Losses of that
+ * kind do not make the run fail. */
 static double count_lost(const struct result *r)
 {
     return number_at(r->doc, "values", "lost") + number_at(r->doc, "values", "orphaned");

@@ -12,9 +12,11 @@
 
 #include "cli/sim/cli_sim.h"
 
-#define THREADED_NODES_MIN 20000U /* Smaller networks have too little work per window to benefit from threads. */
-#define SPINS 4000U               /* Spin iterations before sleeping, which take some tens of microseconds. */
-#define TRIAL 64U                 /* Number of jobs for which the other mode is timed. */
+/* Minimum number of nodes for using threads by default. Smaller networks have too little work between
+ * synchronizations to benefit. */
+#define THREADED_NODES_MIN 20000U
+#define SPINS 4000U /* Spin iterations before sleeping, which take some tens of microseconds. */
+#define TRIAL 64U   /* Number of jobs for which the currently unused mode (parallel or serial) is tried and timed. */
 #define PERIOD_FIRST 1024U
 #define PERIOD_LAST 65536U
 
@@ -29,11 +31,11 @@ struct worker {
 struct choice {
     bool together;
     bool trying;
-    uint32_t left; /* Jobs remaining until the next decision. */
+    uint32_t left; /* Jobs remaining until the next choice between parallel and serial execution. */
     uint32_t period;
     uint32_t jobs;
-    uint64_t took_ns;  /* Total time of the jobs since the last decision. */
-    uint64_t usual_ns; /* Mean time per job in the mode that has been faster so far. */
+    uint64_t took_ns;  /* Total time of the jobs since the last choice between parallel and serial execution. */
+    uint64_t usual_ns; /* Mean time per job in the mode (parallel or serial) that has been faster so far. */
 };
 
 struct gn_cli_sim_threads {
@@ -133,7 +135,8 @@ static void choose_threading(struct choice *c)
 {
     uint64_t each_ns = c->jobs > 0 ? c->took_ns / c->jobs : 0;
 
-    if (!c->trying) { /* A period has ended, so start timing the other mode. */
+    if (!c->trying) {
+        /* The period in the faster mode has ended, so start timing the other mode (parallel or serial). */
         c->usual_ns = each_ns;
         c->trying = true;
         c->together = !c->together;

@@ -13,7 +13,7 @@
 #define ID_HEAD 8U        /* The length of a shortened id, as in the dashboard. */
 #define CUT_MIN 12U       /* A column is never truncated below this width. */
 #define WIDTH_MAX 500U    /* Wider terminals are treated as having this width. */
-#define HEADINGS SIZE_MAX /* The special row number of the heading row. */
+#define HEADINGS SIZE_MAX /* A row index that selects the heading row instead of a data row. */
 
 struct layout {
     size_t widths[GN_LISTING_COLUMNS_MAX];
@@ -51,7 +51,7 @@ void gn_listing_add(struct gn_listing *l, const char *const *cells)
         l->cap = cap;
     }
     for (size_t i = 0; i < l->columns_len; i++) {
-        l->cells[l->rows * l->columns_len + i] = strdup(cells[i]); /* A failed copy is printed as an empty cell. */
+        l->cells[l->rows * l->columns_len + i] = strdup(cells[i]); /* If strdup fails, the cell is printed as empty. */
         l->incomplete |= !l->cells[l->rows * l->columns_len + i];
     }
     l->rows++;

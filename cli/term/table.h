@@ -13,15 +13,18 @@
 
 struct gn_listing_column {
     const char *title;
-    bool right;    /* Align the column to the right, as for numbers. */
-    bool id;       /* The column holds ids, which are shortened instead of dropped. */
-    unsigned drop; /* Columns with higher values are reduced first. A column with 0 is never dropped. */
+    bool right; /* Align the column to the right, as for numbers. */
+    bool id;    /* The column holds ids, which are shortened instead of dropped. */
+    /* If the table is too wide, columns with higher values are dropped or shortened first. A column with 0 is never
+     * dropped. */
+    unsigned drop;
 };
 
 #define GN_LISTING_COLUMNS_MAX 8U
 
 struct gn_listing {
-    const struct gn_listing_column *columns; /* Borrowed, and terminated by a NULL title. */
+    /* The table's columns. The array is borrowed, and is terminated by a NULL title. */
+    const struct gn_listing_column *columns;
     size_t columns_len;
     char **cells; /* Copies of the cell texts, row by row. */
     size_t rows, cap;

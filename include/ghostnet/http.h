@@ -78,11 +78,12 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_number(uint64_t *out, struct gn_slic
  */
 
 enum gn_http_version {
-    /* Negotiate: HTTP/3 if the server advertises it and QUIC works, otherwise HTTP/2 if ALPN selects it, otherwise
-     * HTTP/1.1. */
+    /* Uses the best available version. That is HTTP/3 if the server advertises it and QUIC works. Otherwise it is
+     * HTTP/2 if ALPN selects it, or else HTTP/1.1. */
     GN_HTTP_ANY,
     GN_HTTP_1, /* HTTP/1.1 only. */
-    GN_HTTP_2, /* HTTP/2 only. Without TLS, the client uses prior knowledge. */
+    /* HTTP/2 only. Without TLS, the client starts HTTP/2 directly, without negotiating it ("prior knowledge"). */
+    GN_HTTP_2,
     GN_HTTP_3, /* HTTP/3 over QUIC, for https URLs only. */
 };
 

@@ -81,12 +81,14 @@ GN_EXPORT void gn_cookie_jar_clear(struct gn_cookie_jar *j);
 
 /* Client configuration. Only `loop` is required. Every other field has a default for 0 or NULL. */
 struct gn_http_client_config {
-    const struct gn_alloc *alloc;  /* Borrowed, and must outlive the client. NULL selects the C library's allocator. */
-    struct uv_loop_s *loop;        /* Borrowed. It must outlive the object that uses it. */
-    struct gn_cookie_jar *cookies; /* Borrowed cookie jar (see cookie_jar.h), or NULL to ignore cookies. */
+    /* The allocator, which must outlive the client. NULL selects the C library's allocator. */
+    const struct gn_alloc *alloc;
+    struct uv_loop_s *loop;        /* The libuv event loop, which must outlive the client. */
+    struct gn_cookie_jar *cookies; /* The cookie jar, or NULL to ignore cookies. The caller keeps ownership. */
     const char *user_agent; /* Value of User-Agent, at most 127 bytes, or NULL to omit it. The string is copied. */
     /* TLS settings. */
-    /* PEM certificates of the trusted authorities, which are copied. Empty selects the system's. */
+    /* PEM certificates of the trusted certificate authorities. They are copied. If this is empty, the system's
+     * authorities are used. */
     struct gn_slice trust;
     bool insecure; /* Disables certificate verification. Use this only in tests. */
     /* Proxy settings in the format of the environment variables with the same names, such as
@@ -98,7 +100,7 @@ struct gn_http_client_config {
      */
     const char *http_proxy;
     const char *https_proxy;
-    const char *no_proxy; /* Hosts that are contacted directly. At most 1,023 bytes. */
+    const char *no_proxy; /* List of the hosts that are contacted without a proxy. It can be up to 1,023 bytes long. */
     /* Limits. */
     uint32_t links_per_origin;     /* Maximum connections to one origin, up to 64. 0 means 8. */
     uint32_t links_max;            /* Maximum connections in total. 0 means 256. */
@@ -108,13 +110,17 @@ struct gn_http_client_config {
     size_t write_queue_max;        /* Size of a request body's send queue in bytes. 0 means 256 KiB. */
     gn_time_us connect_timeout_us; /* Time limit for name lookup, TCP and TLS together. 0 means 10 s. */
     gn_time_us idle_timeout_us;    /* Time after which an idle connection is closed. 0 means 60 s. */
-    uint32_t failures_max;         /* Consecutive failures after which requests to a server are suspended. 0 means 5. */
+    /* Number of consecutive failures after which requests to a server are suspended. 0 means 5. */
+    uint32_t failures_max;
 };
 
 struct gn_http_request {
-    const char *method; /* NULL means GET, or POST if the request has a body. */
-    const char *url;    /* An absolute URL, as described in transport/http/url.h. */
-    /* A Host field overrides the URL's host. Framing fields such as Content-Length are not allowed. */
+    const char *method; /* The request method. NULL means GET, or POST if the request has a body. */
+    /* An absolute URL, such as "https://example.org/a?b". A Unix socket is written as
+     * "unix:/run/node.sock:/v1/status". transport/http/url.h has the details. */
+    const char *url;
+    /* The request's header fields. A Host field overrides the URL's host. Fields that control message framing, such
+     * as Content-Length, are not allowed. */
     struct gn_http_headers headers;
     struct gn_slice body;
     /* The body is supplied through gn_http_transfer_write. The request is retried only if the connection fails
@@ -129,7 +135,9 @@ struct gn_http_request {
     enum gn_http_version version;
     gn_time_us timeout_us;      /* Time limit for the entire request, including redirects and retries. 0 means 60 s. */
     gn_time_us idle_timeout_us; /* Maximum time without sending or receiving a byte. 0 means no limit. */
-    size_t body_max; /* Maximum size of a collected response body. 0 means 16 MiB. It does not apply with on_data. */
+    /* Maximum size of a response body that is collected in memory. 0 means 16 MiB. The limit does not apply if
+     * on_data is set. */
+    size_t body_max;
     uint32_t redirects_max; /* Maximum number of redirects to follow. 0 means 10. */
     uint32_t tries_max;     /* Maximum number of attempts for a request that can be retried. 0 means 3. */
     bool decompress;   /* Accept gzip, br and zstd, and decompress the body. The response fields are not changed. */
@@ -174,8 +182,8 @@ struct gn_http_transfer {
     void *app;
 };
 
-/* Creates a client. Returns GN_E_INVALID if user_agent or a proxy setting is invalid, GN_E_MALFORMED if `trust` is
- * not valid PEM, or GN_E_NO_MEMORY. */
+/* Creates a client. Returns GN_E_INVALID if user_agent or a proxy setting is invalid, or GN_E_MALFORMED if `trust`
+ * is not valid PEM. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_new(struct gn_http_client **out,
                                                        const struct gn_http_client_config *config);
 /* Starts a request and copies everything in `request`. Callbacks run from the event loop, never inside a function of
@@ -193,7 +201,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_get(struct gn_http_client *c,
                                                        void (*on_done)(struct gn_http_transfer *a, enum gn_err err),
                                                        void *app);
 /* Overrides name resolution for `host`, written as in a URL. The addresses are copied and their ports are ignored. A
- * `len` of 0 removes the override. Returns GN_E_LIMIT for more than 16 addresses or 64 hosts, or GN_E_NO_MEMORY. */
+ * `len` of 0 removes the override. Returns GN_E_LIMIT for more than 16 addresses or 64 hosts. Returns GN_E_NO_MEMORY
+ * if allocation fails. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_resolve(struct gn_http_client *c, const char *host,
                                                            const struct gn_addr *addrs, size_t len);
 /* Returns the client's configuration with its defaults filled in. The client owns the result. */
@@ -207,8 +216,8 @@ GN_EXPORT void gn_http_client_free(struct gn_http_client *c);
 
 /* Copies a piece of a streamed request body, or tunnel data, into the send queue. Returns GN_E_FULL if `data` does
  * not fit, and calls on_room later. Returns GN_E_CLOSED if the server accepts no more data or the connection is
- * lost, in which case on_done reports the outcome. Returns GN_E_LIMIT if `data` exceeds the declared length, or
- * GN_E_NO_MEMORY. */
+ * lost, in which case on_done reports the outcome. Returns GN_E_LIMIT if `data` exceeds the declared length. Returns
+ * GN_E_NO_MEMORY if allocation fails. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_slice data);
 /* Returns the number of bytes that gn_http_transfer_write accepts now. */
 GN_EXPORT size_t gn_http_transfer_room(const struct gn_http_transfer *transfer);

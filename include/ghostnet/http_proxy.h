@@ -39,21 +39,26 @@ struct gn_uv_proxy;
 #define GN_UV_PROXY_SERVERS_MAX 64U
 
 struct gn_uv_proxy_server {
-    /* For example "http://10.0.0.1:8080", "https://app.example" or "unix:/run/app.sock". The string is copied. */
+    /* The upstream server's URL, such as "http://10.0.0.1:8080", "https://app.example" or "unix:/run/app.sock". The
+     * string is copied. */
     const char *origin;
-    enum gn_http_version version; /* GN_HTTP_ANY, or GN_HTTP_2 for a server that supports HTTP/2 without TLS. */
+    /* The HTTP version to use. Normally GN_HTTP_ANY. Use GN_HTTP_2 for a server that supports HTTP/2 without TLS. */
+    enum gn_http_version version;
 };
 
 struct gn_uv_proxy_config {
-    const struct gn_alloc *alloc;             /* Borrowed. It must outlive the proxy. */
-    const struct gn_log *log;                 /* Borrowed log for upstream servers going down and up, or NULL. */
-    struct uv_loop_s *loop;                   /* Borrowed. It must outlive the object that uses it. */
-    const struct gn_uv_proxy_server *servers; /* The upstream servers, from 1 to GN_UV_PROXY_SERVERS_MAX. */
+    const struct gn_alloc *alloc; /* The allocator, which must outlive the proxy. */
+    /* Log that reports when an upstream server fails or recovers, or NULL. The caller keeps ownership. */
+    const struct gn_log *log;
+    struct uv_loop_s *loop; /* The libuv event loop, which must outlive the proxy. */
+    /* The upstream servers. There must be between 1 and GN_UV_PROXY_SERVERS_MAX of them. */
+    const struct gn_uv_proxy_server *servers;
     size_t servers_len;
     /* The token that names this proxy in Via. It is copied and must be unique. NULL generates a random name. */
     const char *name;
     bool behind; /* Another proxy is in front of this one, so incoming Forwarded fields are trusted and passed on. */
-    struct gn_slice trust;         /* PEM certificates of the trusted authorities. Empty selects the system's. */
+    /* PEM certificates of the trusted certificate authorities. If this is empty, the system's authorities are used. */
+    struct gn_slice trust;
     bool insecure;                 /* Disables verification of upstream certificates. Use this only in tests. */
     uint64_t body_max;             /* Maximum size of a request body in bytes. 0 means no limit. */
     uint32_t requests_max;         /* Maximum concurrent requests. 0 means 4,096. */

@@ -57,7 +57,8 @@ struct gn_exchange_request {
     bool has_body;
     uint64_t body_len;      /* Body length in bytes, or GN_EXCHANGE_UNKNOWN if the client did not declare it. */
     struct gn_slice tunnel; /* Protocol requested in Upgrade or :protocol (RFC 8441), or empty if there is none. */
-    /* The request is an extended CONNECT. `method` is still GET, so that the same routes match. */
+    /* True if the request is an HTTP/2 or HTTP/3 extended CONNECT (RFC 8441). `method` is then GET, so that the same
+     * routes match as in HTTP/1.1. */
     bool tunnel_is_connect;
     const char *version;  /* The HTTP version: "1.0", "1.1", "2" or "3". */
     bool from_unix;       /* The request arrived through a Unix socket. */
@@ -89,7 +90,7 @@ struct gn_exchange {
     const struct gn_exchange_handler *handler;
     void *app;        /* Free for the handler's use. */
     void *server_app; /* The `app` pointer from the server's configuration. */
-    /* The remaining fields are private to exchange.c and the carrier. */
+    /* The remaining fields are private to the library. */
     const struct gn_exchange_carrier *carrier;
     bool started;
     bool ended;
@@ -119,7 +120,7 @@ GN_EXPORT void gn_exchange_pause(struct gn_exchange *x, bool paused);
 
 /* Sends an interim (1xx) response, such as 103 with Link fields (RFC 8297). The response is silently dropped for
  * HTTP/1.0 clients and after 16 interim responses. Never invokes a callback. Returns GN_E_INVALID if a field cannot
- * be sent, or GN_E_NO_MEMORY. */
+ * be sent. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_inform(struct gn_exchange *x, unsigned status,
                                                        struct gn_http_headers headers);
 
@@ -149,8 +150,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_start(struct gn_exchange *x, uns
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_tunnel(struct gn_exchange *x, struct gn_http_headers headers);
 /* Copies `data` into the send queue. Never invokes a callback. Returns GN_E_FULL if `data` does not fit (see
- * gn_exchange_room), and calls on_room later. Returns GN_E_LIMIT if `data` exceeds the declared length, or
- * GN_E_NO_MEMORY. After an error, nothing was queued. */
+ * gn_exchange_room), and calls on_room later. Returns GN_E_LIMIT if `data` exceeds the declared length. Returns
+ * GN_E_NO_MEMORY if allocation fails. After an error, nothing was queued. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_write(struct gn_exchange *x, struct gn_slice data);
 /* Sends the rest of a response of known length directly from a file: `len` bytes of `fd`, starting at offset `at`.
  * On success, the exchange owns and closes `fd`, and the next call must be gn_exchange_end.
@@ -229,11 +230,13 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_conditional_one_tag(struct gn_slice *tag,
 GN_EXPORT bool gn_conditional_names_tag(struct gn_http_headers headers, const char *name, struct gn_slice tag,
                                         bool weak);
 
-/* The validators of the representation that the server would send now. */
+/* The entity tag and modification time of the content that the server would send now. */
 struct gn_validators {
     struct gn_slice tag; /* Strong entity tag without quotes, or empty if there is none. */
     gn_wall_s modified;  /* Last-Modified time, or 0 if it is unknown. */
-    bool dated;          /* `modified` is a strong validator: the content cannot have changed twice in that second. */
+    /* True if the content cannot have changed twice within the second `modified`, which makes that time a strong
+     * validator (RFC 9110). */
+    bool dated;
 };
 
 enum gn_condition {
@@ -253,7 +256,8 @@ struct gn_range {
 };
 
 enum gn_range_result {
-    /* Range is absent, malformed, not in bytes or has several ranges. Respond with 200 and the full content. */
+    /* The request has no usable Range field: it is absent, malformed, in a unit other than bytes, or lists several
+     * ranges. Respond with 200 and the full content. */
     GN_RANGE_NONE,
     GN_RANGE_OK,    /* The range can be satisfied. Respond with 206. */
     GN_RANGE_UNMET, /* The range cannot be satisfied. Respond with 416. */
@@ -425,10 +429,11 @@ struct gn_uv_app_route {
 };
 
 struct gn_uv_app_config {
-    struct uv_loop_s *loop; /* Borrowed, like every pointer in this struct. */
+    /* The libuv event loop. The caller keeps ownership of it and of everything else that this struct points to. */
+    struct uv_loop_s *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    const struct gn_middle *chain; /* Middleware for every request, including requests without a route, or NULL. */
+    const struct gn_middle *chain; /* Middleware that runs for every request, even if no route matches. May be NULL. */
     const struct gn_uv_app_route *routes;
     size_t routes_len;
     void *data; /* Application pointer, returned by gn_uv_app_data. */
@@ -462,7 +467,8 @@ GN_EXPORT void gn_uv_app_close(struct gn_uv_app *a);
 /* ---- Request size limits ---- */
 
 struct gn_h1_limits {
-    size_t head_max;   /* Maximum size of a head or a trailer section in bytes. 0 means 16 KiB. */
+    /* Maximum size in bytes of the start line plus headers, and of a trailer section. 0 means 16 KiB. */
+    size_t head_max;
     size_t target_max; /* Maximum length of the request target in bytes. 0 means 8 KiB. */
     uint64_t body_max; /* Maximum body size in bytes. 0 means no limit. gn_h1_body_max overrides it for one message. */
 };
@@ -486,9 +492,9 @@ struct gn_h1_limits {
 #define GN_UV_HTTP_STASH_MAX 65536U
 
 struct gn_uv_http_server_config {
-    const struct gn_alloc *alloc; /* Borrowed. It must outlive the server. */
-    const struct gn_log *log;     /* Borrowed. NULL disables logging. */
-    struct uv_loop_s *loop;       /* Borrowed. It must outlive the object that uses it. */
+    const struct gn_alloc *alloc; /* The allocator, which must outlive the server. */
+    const struct gn_log *log;     /* The log, or NULL to disable logging. The caller keeps ownership. */
+    struct uv_loop_s *loop;       /* The libuv event loop, which must outlive the server. */
     struct gn_h1_limits limits;
     const char *server; /* Value of the Server field, at most 63 bytes, or NULL to omit it. The string is copied. */
     /* Maximum number of connections. 0 means 10,000. Further connections get 503 and are closed. TCP and Unix
@@ -496,7 +502,8 @@ struct gn_uv_http_server_config {
     size_t connections_max;
     bool share_ports;       /* Lets other servers of this user listen on the same ports (SO_REUSEPORT). */
     size_t write_queue_max; /* Size of a response's send queue in bytes. 0 means 256 KiB. */
-    /* Maximum bytes of an unwanted request body to discard in order to keep the connection. 0 means 64 KiB. */
+    /* Maximum number of unwanted request body bytes that are read and discarded so that the connection can be
+     * reused. 0 means 64 KiB. */
     uint64_t drop_max;
     /* Time limit from a request's first byte to the end of its header section. 0 means 10 s. */
     gn_time_us head_timeout_us;
@@ -518,7 +525,7 @@ struct gn_uv_http_server_counters {
     uint64_t rejected; /* Connections turned away, usually because connections_max was reached. */
     uint64_t requests;
     uint64_t refused;     /* Requests rejected as malformed or too large. */
-    uint64_t timeouts;    /* Header, body, write and idle timeouts. */
+    uint64_t timeouts;    /* Number of header, body, write and idle timeouts that have occurred. */
     uint64_t gone;        /* Exchanges that ended before the response was complete. */
     uint64_t connections; /* Connections that are currently open. */
     uint64_t bytes_in;
@@ -556,11 +563,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_server_listen_https(struct gn_uv_
 GN_EXPORT void gn_uv_http_server_set_tls(struct gn_uv_http_server *s, struct gn_tls_cred *cred);
 /* Enables batched I/O with io_uring, which reads or writes up to 32 ready connections per system call. This saves
  * about 25% of CPU time for small messages on many connections. Batching is off by default because a system call
- * filter may kill a process that uses io_uring.
- *
- * Returns GN_E_UNSUPPORTED if the kernel refuses io_uring, GN_E_DESCRIPTORS or GN_E_NO_MEMORY. After an error, the
- * server works as before.
- */
+ * filter may kill a process that uses io_uring. Returns GN_E_UNSUPPORTED if the kernel refuses io_uring. Other
+ * errors are GN_E_DESCRIPTORS and GN_E_NO_MEMORY. After an error, the server works as before. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_server_batch(struct gn_uv_http_server *s);
 /* Shuts the server down gracefully. The server stops accepting and closes connections that are idle or have an
  * incomplete request. Responses in progress may finish, and WebSockets are closed with code 1001. Connections that
@@ -596,7 +600,8 @@ struct gn_uv_http_thread {
 };
 
 struct gn_uv_http_listen {
-    struct gn_addr addr; /* Port 0 selects a free port, which gn_uv_http_threads_start stores here. */
+    /* The address to listen on. Port 0 selects a free port, which gn_uv_http_threads_start stores here. */
+    struct gn_addr addr;
     bool tls;
     /* With `tls`, also serve HTTP/3 on the UDP port with the same number. The kernel distributes datagrams by
      * address, so a client whose address changes may reach a thread that does not know its connection. That
@@ -613,8 +618,8 @@ struct gn_uv_http_threads_config {
 };
 
 /* Starts the threads and stores the bound addresses in `listen`. Returns GN_E_LIMIT for more than
- * GN_UV_HTTP_THREADS_MAX threads, GN_E_DESCRIPTORS, GN_E_NO_MEMORY, or an error of gn_uv_http_server_listen_tcp or
- * gn_tls_cred_new. */
+ * GN_UV_HTTP_THREADS_MAX threads. Other errors are GN_E_DESCRIPTORS, GN_E_NO_MEMORY and those of
+ * gn_uv_http_server_listen_tcp and gn_tls_cred_new. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_threads_start(struct gn_uv_http_threads **out,
                                                              const struct gn_uv_http_threads_config *config,
                                                              struct gn_uv_http_listen *listen, size_t listen_len);
@@ -644,7 +649,7 @@ GN_EXPORT void gn_uv_http_threads_stop(struct gn_uv_http_threads *t, gn_time_us 
  */
 
 struct gn_uv_http_files {
-    const struct gn_alloc *alloc; /* Borrowed. It must outlive every response. */
+    const struct gn_alloc *alloc; /* The allocator, which must outlive every response. */
     const char *folder;           /* Path of the folder to serve. The string is borrowed. */
     bool pack;                    /* Compress text files on the fly if they have no precompressed version. */
 };

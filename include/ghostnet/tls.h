@@ -30,11 +30,8 @@ struct gn_tls_cert {
 
 /* Generates a key and a self-signed certificate. The key uses P-256 because browsers reject Ed25519. `names` holds 1
  * to GN_TLS_CERT_NAMES_MAX DNS names or IP addresses, such as "localhost" and "::1". The certificate is valid from
- * one day before `now` until `days` days after `now`.
- *
- * Returns GN_E_INVALID for an invalid name or number of names, GN_E_NO_MEMORY or GN_E_CRYPTO. Call gn_tls_cert_fini
- * only after success.
- */
+ * one day before `now` until `days` days after `now`. Returns GN_E_INVALID for an invalid name or number of names.
+ * Other errors are GN_E_NO_MEMORY and GN_E_CRYPTO. Call gn_tls_cert_fini only after success. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_tls_cert_make(struct gn_tls_cert *out, const struct gn_alloc *alloc,
                                                      const char *const *names, size_t names_len, gn_wall_s now,
                                                      unsigned days);
@@ -78,7 +75,7 @@ enum gn_tls_cred_clients {
 };
 
 struct gn_tls_cred_config {
-    const struct gn_alloc *alloc; /* Borrowed. It must outlive the credentials. */
+    const struct gn_alloc *alloc; /* The allocator, which must outlive the credentials. */
     bool server;
     /* The certificates, which are copied. A server needs at least one. The client's SNI selects among them, and the
      * first is the default. */
@@ -93,8 +90,8 @@ struct gn_tls_cred_config {
      * empty, an HTTP server fills in its own protocols, and other users do not use ALPN. */
     const char *const *alpn;
     size_t alpn_len;
-    /* Server only: GN_TLS_CRED_TICKET_KEY secret random bytes, which keep session tickets valid across threads,
-     * reloads and restarts. If empty, a key is generated. */
+    /* Server only: a secret key of GN_TLS_CRED_TICKET_KEY random bytes. Using the same key keeps session tickets
+     * valid across threads, reloads and restarts. If this is empty, a key is generated. */
     struct gn_slice ticket_key;
 };
 

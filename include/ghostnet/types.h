@@ -47,7 +47,8 @@ GN_EXPORT bool gn_slice_eq(struct gn_slice a, struct gn_slice b);
 
 /* ---- Memory allocation ---- */
 
-/* The three functions behave like those of the C library, and receive `ctx` as their first argument. */
+/* A custom allocator. Its three functions behave like the C library's allocation functions, and receive `ctx` as
+ * their first argument. */
 struct gn_alloc {
     void *(*calloc)(void *ctx, size_t n, size_t size);
     void *(*realloc)(void *ctx, void *p, size_t size);

@@ -75,17 +75,17 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_os_random_seed(struct gn_rng *r);
 /* ---- Exponential back-off ---- */
 
 struct gn_backoff {
-    gn_time_us first_us; /* Ceiling of the first delay. */
+    gn_time_us first_us; /* Upper bound of the first random delay. */
     gn_time_us cap_us;
     uint32_t tries; /* Number of delays returned since the last reset. */
 };
 
-/* Initializes `b` with the first ceiling `first_us` and the highest ceiling `cap_us`. Both must be at least 1. A cap
- * below `first_us` is raised to `first_us`. */
+/* Initializes `b`. `first_us` is the upper bound of the first delay, and `cap_us` is the upper bound of all delays.
+ * Both must be at least 1. If `cap_us` is less than `first_us`, it is raised to `first_us`. */
 GN_EXPORT void gn_backoff_init(struct gn_backoff *b, gn_time_us first_us, gn_time_us cap_us);
-/* Returns a random delay before the next attempt, and doubles the ceiling. */
+/* Returns a random delay before the next attempt, and doubles the upper bound for the following delay. */
 GN_EXPORT gn_time_us gn_backoff_next(struct gn_backoff *b, struct gn_rng *rng);
-/* Resets the ceiling to its initial value. Call this after a successful attempt. */
+/* Resets the upper bound of the delay to its initial value. Call this after a successful attempt. */
 GN_EXPORT void gn_backoff_reset(struct gn_backoff *b);
 
 /* ---- Rate limits for each client ---- */

@@ -32,8 +32,9 @@ struct gn_ws_deflate_params {
 /* The options that the local endpoint is willing to negotiate. */
 struct gn_ws_terms {
     const char *const *protocols; /* NULL-terminated list of subprotocols in order of preference, or NULL. */
-    /* `on` enables permessage-deflate. The bits fields limit each side's window to 9 to 15 bits, and 0 means 15. A
-     * no_takeover flag that is set is required of the connection. */
+    /* The compression options. `on` enables permessage-deflate. The window size fields limit each side's window to
+     * between 9 and 15 bits, and 0 means 15. Setting a no_takeover flag requires that side to reset its compression
+     * context after every message. */
     struct gn_ws_deflate_params deflate;
 };
 
@@ -55,7 +56,7 @@ struct gn_ws_terms {
 enum gn_ws_event_type {
     GN_WS_MORE,    /* All input was consumed. Call again when more input arrives. */
     GN_WS_MESSAGE, /* A message or a piece of one arrived. See `data`, `text`, `first` and `last`. */
-    GN_WS_PINGED,  /* A Ping with the payload `data` arrived. The engine queues the Pong. */
+    GN_WS_PINGED,  /* A Ping with the payload `data` arrived. The Pong is queued automatically. */
     GN_WS_PONGED,  /* A Pong with the payload `data` arrived. */
     /* The peer sent a Close frame with `code` and the reason `data`. This event repeats on every later call. */
     GN_WS_CLOSED,
@@ -67,8 +68,11 @@ enum gn_ws_event_type {
 struct gn_ws_event {
     enum gn_ws_event_type type;
     bool text;
-    bool first, last;     /* Mark the first and last piece of a message. Both are true unless config.pieces is set. */
-    struct gn_slice data; /* Valid until the next call. A piece of a text message may end inside a UTF-8 character. */
+    /* Whether this is the first and the last piece of a message. Both are true unless config.pieces is set. */
+    bool first, last;
+    /* The event's payload, which is valid until the next call. A piece of a text message may end inside a UTF-8
+     * character. */
+    struct gn_slice data;
     unsigned code;
 };
 
@@ -147,23 +151,23 @@ GN_EXPORT void gn_uv_ws_close(struct gn_uv_ws *ws, unsigned code, const char *re
 
 /* Opens ws, wss and Unix socket WebSockets through the HTTP client.
  *
- * gn_uv_ws_client_open leads to either on_fail or on_open. After on_open, use the WebSocket as uv_ws.h describes.
- * All functions must be called on the event loop's thread.
+ * gn_uv_ws_client_open leads to either on_fail or on_open. After on_open, use the WebSocket with the gn_uv_ws
+ * functions above. All functions must be called on the event loop's thread.
  *
- * The client does not reconnect automatically. Call gn_uv_ws_client_open again after a delay from base/backoff.h, as
- * examples/ws-client does. Reset the backoff only after a connection has lasted a while, because a busy server may
- * accept a client and then close with 1013 (try again later).
+ * The client does not reconnect automatically. Call gn_uv_ws_client_open again after a delay from gn_backoff_next in
+ * <ghostnet/util.h>, as examples/ws-client does. Reset the backoff only after a connection has lasted a while,
+ * because a busy server may accept a client and then close with 1013 (try again later).
  */
 
 struct gn_uv_ws_client; /* A connection attempt, which ends with on_fail or on_open. */
 
 struct gn_uv_ws_client_config {
-    const char *url;                        /* For example "wss://example.org/chat" or "unix:/run/x.sock:/events". */
+    const char *url; /* The URL to open, such as "wss://example.org/chat" or "unix:/run/x.sock:/events". */
     struct gn_http_headers headers;         /* Additional request fields, such as Origin and Authorization. */
     gn_time_us timeout_us;                  /* Time limit for opening the WebSocket. 0 means 60 s. */
     struct gn_uv_ws_config ws;              /* WebSocket options. `alloc` and `loop` are taken from the HTTP client. */
     const struct gn_uv_ws_handler *handler; /* Borrowed. It must outlive the object that uses it. */
-    /* Called when the WebSocket is open. The callback may call any function in uv_ws.h. */
+    /* Called when the WebSocket is open. The callback may call any gn_uv_ws function on `ws`. */
     void (*on_open)(struct gn_uv_ws *ws);
     /* Called if the attempt fails. GN_E_REFUSED means that the server responded with `status` instead of 101.
      * GN_E_MALFORMED means that its handshake was invalid. Other errors are those of gn_http_request.on_done, with

@@ -54,7 +54,8 @@ void gn_api_describe_nat(struct gn_node *n, struct gn_api_nat *out, struct gn_ap
 struct gn_peer_info *gn_api_table_peers(struct gn_node *n, size_t *len);
 /* Works like gn_api_table_peers, but also lists connected peers that are not in the routing table. */
 struct gn_api_peer *gn_api_list_peers(struct gn_node *n, size_t *len);
-/* Describes a peer from its connection alone. Clients and unreachable nodes are never in the routing table. */
+/* Describes a peer using only the information from its connection. This is needed for DHT clients and unreachable
+ * nodes, which are never in the routing table. */
 struct gn_api_peer gn_api_linked_peer(struct gn_node *n, const struct gn_link_info *link, gn_time_us now);
 /* Copies the routing table's contact for `id` to `out`. Returns false if the table has no such contact. */
 bool gn_api_find_peer(struct gn_node *n, struct gn_contact *out, const struct gn_id *id);

@@ -14,23 +14,27 @@
 #define TIMEOUT_S_MAX 60U
 #define POLL_MS 25U
 #define RESOLVE_TIMEOUT GN_SECONDS(3)
-/* Longer than a hole punch takes. After this time, a relayed connection is reported. */
+/* Time to wait for a direct path before reporting a relayed connection. It is longer than hole punching normally
+ * takes. */
 #define HOLE_PUNCH_WAIT GN_SECONDS(12)
-#define PORT_SEARCH_WAIT GN_SECONDS(22) /* Replaces HOLE_PUNCH_WAIT while hole punching tries many ports. */
-#define TRACE_LOOKBACK GN_SECONDS(15)   /* How much of the trace before an existing connection is reported. */
+/* Time to wait for a direct path while hole punching tries many ports. It is used instead of HOLE_PUNCH_WAIT. */
+#define PORT_SEARCH_WAIT GN_SECONDS(22)
+/* If the peer is already connected, the connection steps from this long before the connection was established are
+ * reported too. */
+#define TRACE_LOOKBACK GN_SECONDS(15)
 
 struct attempt {
     struct gn_node *node;
-    struct gn_api_call *call; /* NULL after the call has finished. */
+    struct gn_api_call *call; /* The API call, or NULL after it has finished. */
     uv_timer_t timer;
-    unsigned refs; /* References held by the timer, the lookup and the name resolution. */
+    unsigned refs; /* Reference count. The timer, the DHT lookup and the name resolution each hold one reference. */
     struct gn_id peer;
     struct gn_addr addrs[GN_FILE_LINK_PEERS_MAX]; /* Addresses of the peer from the request or the routing table. */
     size_t addrs_len;
-    struct gn_link_stream *stream; /* Opens the connection and keeps it alive. */
+    struct gn_link_stream *stream; /* A stream that makes the connection open and keeps it alive. */
     gn_op_id lookup;               /* The running lookup, or 0. */
     gn_time_us started, deadline;
-    gn_time_us from; /* Trace steps before this time are ignored. */
+    gn_time_us from; /* Entries of the NAT traversal trace from before this time are ignored. */
     uint64_t next;   /* Position of the next step to read in the traversal trace. */
     const char *direct_error, *relay_error;
     struct gn_addr seen; /* The peer's address as the first relay sees it. */
@@ -124,7 +128,8 @@ static void read_trace(struct attempt *c)
         if (s.what == GN_TRAVERSAL_RELAY_FAILED)
             c->relay_error = s.why;
         if (s.what == GN_TRAVERSAL_PROBED)
-            c->direct_error = NULL; /* A new hole punch has started. */
+            /* A new hole punching attempt has started, so clear the error of the previous attempt. */
+            c->direct_error = NULL;
         c->searches = s.what == GN_TRAVERSAL_SEARCH || (c->searches && s.what != GN_TRAVERSAL_CLOSED);
         if (s.what == GN_TRAVERSAL_CLOSED)
             c->direct_error = s.why;
@@ -184,7 +189,8 @@ static enum gn_err open_stream(struct attempt *c, const struct gn_addr *addr)
 }
 
 /* Returns true if the connection should be reported now. A relayed connection is reported when no direct path is
- * expected soon. A caller that wants every step also waits for the end of the port search. */
+ * expected soon. If the caller asked for every step, the report also waits until hole punching has finished trying
+ * random ports. */
 static bool is_settled(const struct attempt *c, const struct gn_link_info *link, gn_time_us now)
 {
     const gn_time_us wait = c->searches && c->call->part ? PORT_SEARCH_WAIT : HOLE_PUNCH_WAIT;

@@ -18,7 +18,9 @@
 /* ---- Lookups ---- */
 
 struct find_state {
-    struct gn_id key; /* The DHT key, which differs from the target in a provider lookup. */
+    /* The key that is looked up in the DHT. In a search for providers of private content, it is a hash of the
+     * requested id. Otherwise it is the requested id itself. */
+    struct gn_id key;
     struct gn_contact providers[64];
     size_t providers_len;
     bool value_found;
@@ -29,7 +31,7 @@ static void report_hop(struct gn_api_op *op, const struct gn_hop *h)
 {
     struct find_state *f = op->extra;
     if (h->status == GN_HOP_ASKED)
-        return; /* The hop is reported when its query finishes. */
+        return; /* The query has only been sent. This step of the lookup is reported when the query finishes. */
     struct gn_api_hop hop = gn_events_hop_of(h);
     hop.seq = f->hops++;
     gn_api_part(op->call, &hop);
@@ -115,7 +117,8 @@ static void dht_find(void *node, struct gn_api_call *call, const struct gn_api_f
         command.type = GN_CMD_GET;
         command.kind = GN_RECORD_IMMUTABLE;
     } else if (req->want && strcmp(req->want, "providers") == 0) {
-        /* Look up the discovery key instead of a private content id, because a lookup reveals its target. */
+        /* For private content, look up the discovery key, which is a hash of the content id. A lookup reveals its
+         * target to other nodes, and the id must stay secret. */
         command.type = GN_CMD_GET_PROVIDERS;
         if (!gn_files_announce_is_exposed(op->node->store, &req->target))
             gn_discovery_key(&command.target, &req->target);

@@ -10,7 +10,8 @@
 #include "node/api/api.h"
 
 #define HOLDS_MAX 1024U
-#define RENEWALS_PER_TTL 3U /* A key survives one lost renewal. */
+/* Number of renewals within one time to live, chosen so that the key survives one failed renewal. */
+#define RENEWALS_PER_TTL 3U
 
 struct hold {
     struct gn_node_activity activity;
@@ -20,10 +21,10 @@ struct hold {
     struct gn_api_kv_write req;
     uv_timer_t timer;
     uint64_t write_began_ms; /* The event loop's time at the start of the last put. */
-    uint64_t version;        /* The version that this hold wrote last, or 0 before the first write. */
+    uint64_t version; /* The version of the key that this call wrote most recently, or 0 before the first write. */
     gn_wall_s expires;
     bool writing;
-    enum gn_err stop; /* The reason to release the key, or GN_OK while the hold continues. */
+    enum gn_err stop; /* The reason for which the key is being released, or GN_OK while it is still being renewed. */
     uint8_t bytes[];  /* The key, followed by the value. */
 };
 
@@ -78,7 +79,9 @@ static void stop_hold(struct hold *h, enum gn_err reason)
     h->stop = reason;
     if (!h->writing) {
         release_key(h);
-    } else if (h->req.wait > 1) { /* Other writes finish soon, and their version is needed to delete the key. */
+    } else if (h->req.wait > 1) {
+        /* Cancel only a write that waits for other replicas. Any other write finishes soon, and its version is
+         * needed to delete the key. */
         h->write.gone = true;
         if (h->write.cancel)
             h->write.cancel(&h->write);
@@ -104,7 +107,8 @@ static void schedule_renewal(struct hold *h)
     (void)uv_timer_start(&h->timer, on_renewal_due, due_ms > now_ms ? due_ms - now_ms : 1U, 0);
 }
 
-/* Handles a failed renewal. A key can expire during a hold if the machine was suspended or its clock was set. */
+/* Handles a failed renewal of the key. The key can expire between renewals if the machine was suspended or its clock
+ * was changed. */
 static void retry_or_end(struct hold *h, enum gn_err err, const char *detail)
 {
     const bool expired = h->expires <= gn_os_clock_wall();

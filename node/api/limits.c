@@ -75,8 +75,9 @@ static enum gn_err read_value(uint64_t *out, char why[GN_CONF_WHY_MAX], enum gn_
 static const char *similar_limit(const char *word)
 {
     struct gn_similar similar = gn_similar_to(word);
-    const char *prefix = NULL;       /* The longest name that `word` starts with, such as "up" for "upload-rate". */
-    if (strcmp(word, "upload") == 0) /* This word is closer to the disk limit "uploaded", but usually means the rate. */
+    const char *prefix = NULL; /* The longest name that `word` starts with, such as "up" for "upload-rate". */
+    /* "upload" is spelled most like the disk limit "uploaded", but users usually mean the upload rate. */
+    if (strcmp(word, "upload") == 0)
         return gn_limits_name(GN_LIMIT_UP);
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++) {
         const char *name = gn_limits_name((enum gn_query_limit)i);

@@ -9,7 +9,7 @@
 static void read_nat(const struct gn_node *n, struct gn_traversal_nat_report *out)
 {
     *out = (struct gn_traversal_nat_report){.mapping = {.state = GN_PORTMAP_NOT_NEEDED}};
-    if (n->nat) /* The field is NULL while the node shuts down. */
+    if (n->nat) /* n->nat is NULL while the node shuts down. */
         gn_traversal_nat_report(n->nat, out);
 }
 
@@ -68,7 +68,7 @@ static void print_relays(char *out, size_t cap, const struct gn_traversal_status
     }
 }
 
-/* Classifies the reachability of a node that no dial-back has reached yet. */
+/* Classifies the reachability of a node that no peer has managed to contact in a reachability test (dial-back) yet. */
 static const char *check_unproved(struct gn_node *n, struct gn_machine_report *r, const struct gn_addr *observed,
                                   const char *advice)
 {
@@ -93,7 +93,8 @@ static const char *check_unproved(struct gn_node *n, struct gn_machine_report *r
     return "behind-nat";
 }
 
-/* Only a dial-back proves that the node is public. A configured server mode says nothing about incoming packets. */
+/* Only a successful reachability test by a peer (dial-back) proves that the node is public. Configuring the node as
+ * a DHT server does not show that incoming packets arrive. */
 const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r)
 {
     static const char *const name = "reachability";

@@ -109,7 +109,8 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
 static void list_settings(void *node, struct gn_api_call *call)
 {
     struct gn_node *n = node;
-    struct gn_api_setting items[GN_CONF_KEYS + 2 * GN_CONF_VALUES_MAX]; /* Two settings can have several values. */
+    /* The array has extra space for two settings that can each have many values. */
+    struct gn_api_setting items[GN_CONF_KEYS + 2 * GN_CONF_VALUES_MAX];
     size_t len = 0;
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {
         enum gn_config_key key = (enum gn_config_key)k;

@@ -65,7 +65,7 @@ static void op_free(struct gn_api_op *op)
 void gn_api_op_done(struct gn_api_op *op, const void *result)
 {
     struct gn_api_call *call = op->call;
-    void *extra = op->extra; /* `result` may point into this memory. */
+    void *extra = op->extra; /* Free op->extra only after the call has finished, because `result` may point into it. */
     if (op->on_end)
         op->on_end(op);
     op->on_end = NULL;

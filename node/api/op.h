@@ -22,7 +22,8 @@ struct gn_api_op {
     void (*on_end)(struct gn_api_op *op); /* Optional cleanup, called just before the call finishes. */
 };
 
-/* Creates an op for `call`. If memory runs out, fails the call and returns NULL. */
+/* Creates the state for running DHT commands on behalf of `call`. If memory runs out, fails the call and returns
+ * NULL. */
 struct gn_api_op *gn_api_op_new(struct gn_node *n, struct gn_api_call *call);
 /* Starts an overlay command and passes its events to `fn`. On GN_OPEV_DONE, `fn` must finish the op or run another
  * command. Fails the op if the command cannot start. If the call is cancelled, the command ends with GN_E_CANCELLED. */

@@ -100,9 +100,9 @@ struct get_state {
     struct gn_space_reader *reader; /* Decrypts the value. NULL if the value is not encrypted. */
     struct gn_record best;
     uint8_t *bytes;
-    bool kv;                /* The result is a struct gn_api_kv_value instead of a record. */
-    bool tried_mutable;     /* No immutable record was found, so the lookup is trying a mutable one. */
-    enum gn_err peer_error; /* The error of a peer that could not read its store. */
+    bool kv;            /* The result is a struct gn_api_kv_value instead of a record. */
+    bool tried_mutable; /* True if no immutable record was found, so that the lookup is now trying a mutable record. */
+    enum gn_err peer_error; /* The error that a peer reported because it could not read its record store. */
 };
 
 static void free_get_state(struct gn_api_op *op)

@@ -11,7 +11,9 @@
 struct gn_mutable_writing {
     struct gn_mutable_writing *next; /* The next write in the node's queue, for any key. */
     struct gn_api_op *op;
-    bool waits; /* Waits for an earlier write to the same key, so that the two get different versions. */
+    /* True while this write waits for an earlier write to the same key, so that the two writes get different
+     * versions. */
+    bool waits;
     struct gn_signed_write_write w;
     gn_signed_write_fn done;
     struct gn_signed_write_result result;
@@ -84,7 +86,9 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
     s->result.replicas = ev->stored;
     s->stored = ev->conflicts > 0 && !s->queried_network;
     if (s->stored)
-        query_network(op); /* Either the data folder was restored from a backup, or those nodes are lying. */
+        /* Other nodes report a newer version, so look it up. Either the data folder was restored from a backup, or
+         * those nodes are lying. */
+        query_network(op);
     else
         s->done(op, &s->result);
 }

@@ -19,14 +19,16 @@
 struct gn_signed_write_write {
     uint8_t salt[GN_RECORD_SALT_MAX];
     size_t salt_len;
-    struct gn_slice value; /* The write copies the value. */
+    struct gn_slice value; /* The value to store, which is copied. */
     bool tombstone;
     uint64_t ttl_s; /* Time to live. 0 selects the default. */
     enum gn_api_kv_if cond;
     bool check_locally; /* Check `cond` only on this node, without a compare-and-set on the nodes that store the record.
                          */
     uint64_t version;
-    uint64_t wait; /* Fail with GN_E_TIMEOUT unless this many nodes, including this node, acknowledge. */
+    /* Minimum number of nodes, including this node, that must acknowledge the write. With fewer, the write fails
+     * with GN_E_TIMEOUT. */
+    uint64_t wait;
 };
 
 /* Makes `command` wait for `wait` acknowledgements. Fails the op and returns false if that is more than GN_KAD_K. */
@@ -46,10 +48,11 @@ struct gn_signed_write_result {
 /* Called after a successful write. The callback must finish `op`. */
 typedef void (*gn_signed_write_fn)(struct gn_api_op *op, const struct gn_signed_write_result *result);
 
-/* Starts a write. The call fails with GN_E_LIMIT if the value or the time to live is too large, with GN_E_CONFLICT
- * if the condition is not met, and with GN_E_NOT_FOUND if a deleted key does not exist. It fails with
- * GN_E_UNREACHABLE if no node stored the record, which is then kept locally and published later. Errors of the store
- * are passed on. */
+/* Starts a write. The call can fail with these errors, or with an error of the store:
+ * - GN_E_LIMIT: the value or the time to live is too large.
+ * - GN_E_CONFLICT: the condition is not met.
+ * - GN_E_NOT_FOUND: the key to be deleted does not exist.
+ * - GN_E_UNREACHABLE: no node stored the record. It is then kept locally and published later. */
 void gn_signed_write_write(struct gn_node *n, struct gn_api_call *call, const struct gn_signed_write_write *write,
                            gn_signed_write_fn done);
 /* Returns the write that `op` has completed. Valid only inside a gn_signed_write_fn. */

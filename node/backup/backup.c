@@ -102,7 +102,8 @@ static enum gn_err copy_database(const char *folder, enum gn_entry entry)
         return err;
     const int in = open(from, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (in < 0)
-        /* A node that has never had a space has no spaces database. */
+        /* A missing file is not an error, because a node that has never joined a key-value space has no spaces
+         * database. */
         return errno == ENOENT ? GN_OK : gn_err_from_errno(errno);
     *strrchr(to, '/') = '\0';
     err = gn_os_file_mkdirs(to, 0700);
@@ -194,7 +195,8 @@ static enum gn_err seal_all(struct gn_sealed *out, char path[PATH_MAX], const ch
     enum gn_err err = GN_OK;
     for (unsigned i = GN_ENTRY_IDENTITY; !err && i < GN_ENTRY_COUNT; i++) {
         const bool database = i == GN_ENTRY_STORE || i == GN_ENTRY_SPACES;
-        /* A running node always copies its store. If that copy is missing, it was deleted during the backup. */
+        /* A backup of a running node always includes a copy of its record store. If that copy is missing, it was
+         * deleted during the backup. */
         const bool required = i == GN_ENTRY_IDENTITY || (i == GN_ENTRY_STORE && strcmp(databases, folder) != 0);
         err = seal_entry(out, path, database ? databases : folder, (enum gn_entry)i, required);
     }
@@ -232,7 +234,9 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
     if (close(fd) != 0 && !err)
         err = gn_err_from_errno(errno);
     if (!err)
-        err = sync_folder_of(file); /* The backup must be durable, because the user may delete the node next. */
+        /* Also sync the folder that contains the backup, because the user may delete the original node right
+         * afterwards. */
+        err = sync_folder_of(file);
     if (err) {
         (void)unlink(file);
         return fail_backup(why, err, "cannot back up", path, "");

@@ -33,7 +33,7 @@ struct gn_entries_reader {
 struct gn_entries_part {
     enum gn_entry entry;
     bool begins, ends;
-    struct gn_slice bytes; /* Points into the caller's input. */
+    struct gn_slice bytes; /* The next piece of the file's content. It points into the caller's input. */
 };
 
 /* Consumes the next part of a file from the start of `in`. If `part->entry` is GN_ENTRY_END, either more input is

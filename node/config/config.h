@@ -67,15 +67,16 @@ enum gn_config_key {
 enum gn_config_type {
     GN_CONF_TEXT,
     GN_CONF_PATH,
-    GN_CONF_CHOICE, /* One of the words in the row's `choices`, which are separated by '|'. */
-    GN_CONF_ADDR,   /* HOST:PORT with a numeric IP address. */
-    GN_CONF_HOST,   /* HOST:PORT, where HOST may be a name. */
-    GN_CONF_PEER,   /* ID@HOST:PORT or HOST:PORT, where HOST may be a name. */
+    /* The value is one of the words in the setting's `choices` string, where they are separated by '|'. */
+    GN_CONF_CHOICE,
+    GN_CONF_ADDR, /* HOST:PORT with a numeric IP address. */
+    GN_CONF_HOST, /* HOST:PORT, where HOST may be a name. */
+    GN_CONF_PEER, /* ID@HOST:PORT or HOST:PORT, where HOST may be a name. */
     GN_CONF_DURATION,
     GN_CONF_SIZE,
     GN_CONF_COUNT,
     GN_CONF_BOOL,     /* One of yes, no, true, false, on, off, 1 and 0. */
-    GN_CONF_SCHEDULE, /* A time slot with rates, as defined in node/config/schedule.h. */
+    GN_CONF_SCHEDULE, /* The value is a time period with rate limits, as defined in node/config/schedule.h. */
     GN_CONF_SERVICE,  /* A service with its target and access rules, as defined in node/streams/spec.h. */
     GN_CONF_PORT,     /* A forwarded port with its remote service, as defined in node/streams/spec.h. */
 };
@@ -88,21 +89,26 @@ enum gn_config_source { GN_CONF_FROM_DEFAULT, GN_CONF_FROM_PROFILE, GN_CONF_FROM
 
 struct gn_config_row {
     const char *section, *name;
-    const char *flag;    /* The option of `run` without dashes, or NULL if only the file can set the value. */
+    /* The name of the `ghostnet run` option without dashes, or NULL if the setting can be given only in the
+     * configuration file. */
+    const char *flag;
     const char *metavar; /* The name of the option's value in the help. NULL marks a --no-NAME switch that sets "no". */
     enum gn_config_type type;
     const char *choices;
     const char *default_text; /* The default, or NULL. The defaults of a repeatable setting are separated by spaces. */
     bool repeatable;
-    unsigned values_max; /* The most values of a repeatable setting. 0 means GN_CONF_VALUES_MAX. */
-    uint64_t min, max;   /* The range of a count, size or duration (microseconds), or the length limit of a text. */
+    unsigned values_max; /* Maximum number of values of a repeatable setting. 0 means GN_CONF_VALUES_MAX. */
+    /* The allowed range of the value. Durations are in microseconds. For a text setting, the range limits its
+     * length. */
+    uint64_t min, max;
     const char *help;
 };
 
 struct gn_config_value {
     char **texts;
     size_t len;
-    unsigned line; /* The last line of the file that gave this setting, or 0 if the file did not give it. */
+    /* Number of the last line in the configuration file that set this value, or 0 if the file did not set it. */
+    unsigned line;
     enum gn_config_source source;
 };
 
@@ -115,7 +121,8 @@ struct gn_config {
 GN_MUST_CHECK enum gn_err gn_config_init(struct gn_config *c);
 void gn_config_fini(struct gn_config *c);
 const struct gn_config_row *gn_config_row(enum gn_config_key key);
-/* Returns the row whose option is `flag` and sets *key, or returns NULL if there is no such row. */
+/* Returns the description of the setting whose command-line option is `flag`, and sets *key. Returns NULL if there
+ * is no such setting. */
 const struct gn_config_row *gn_config_by_flag(const char *flag, enum gn_config_key *key);
 
 /* The buffer size for an error message about a value, or for a description such as "size from 1MiB to 1TiB". */
@@ -123,8 +130,8 @@ const struct gn_config_row *gn_config_by_flag(const char *flag, enum gn_config_k
 void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_row *row);
 
 /* Sets a setting, or adds a value to a repeatable setting. A source with higher precedence replaces the earlier
- * values. Returns GN_E_INVALID or GN_E_LIMIT for a rejected value and explains the reason in `why`, or returns
- * GN_E_NO_MEMORY. */
+ * values. Returns GN_E_INVALID or GN_E_LIMIT for a rejected value and explains the reason in `why`. Returns
+ * GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_config_set(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum gn_config_key key,
                                         const char *text, enum gn_config_source source);
 
@@ -157,7 +164,7 @@ GN_MUST_CHECK enum gn_err gn_config_copy(struct gn_config *to, const struct gn_c
 const char *gn_config_text(const struct gn_config *c, enum gn_config_key key);
 size_t gn_config_len(const struct gn_config *c, enum gn_config_key key);
 const char *gn_config_text_at(const struct gn_config *c, enum gn_config_key key, size_t index);
-/* The unit is bytes for a size and microseconds for a duration. */
+/* Returns the value of a numeric setting. A size is in bytes, and a duration is in microseconds. */
 uint64_t gn_config_number(const struct gn_config *c, enum gn_config_key key);
 bool gn_config_bool(const struct gn_config *c, enum gn_config_key key);
 const char *gn_config_source_name(enum gn_config_source source);

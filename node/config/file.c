@@ -11,9 +11,11 @@
 #include "base/utf8.h"
 #include "node/config/config.h"
 
-#define FILE_MAX ((size_t)1 << 20) /* The size limit in bytes. A realistic file has a few thousand bytes. */
+/* Maximum size of the configuration file in bytes. A realistic file is a few thousand bytes long. */
+#define FILE_MAX ((size_t)1 << 20)
 #define NAME_SHOWN 64
-/* Longer than the longest valid path, so that an overlong value is reported instead of truncated. */
+/* Buffer size for one value. It exceeds the longest valid path, so that an overlong value is reported instead of
+ * truncated. */
 #define VALUE_LEN_MAX 4200U
 
 struct parser {
@@ -22,8 +24,9 @@ struct parser {
     const char *path;
     unsigned line, error_count;
     char section[NAME_SHOWN + 1];
-    enum gn_config_key last; /* The repeatable setting that indented lines continue, or GN_CONF_KEYS. */
-    unsigned valueless_line; /* The line of `last` while that setting has no value yet, and 0 otherwise. */
+    /* The repeatable setting to which indented lines add values, or GN_CONF_KEYS if there is none. */
+    enum gn_config_key last;
+    unsigned valueless_line; /* Line number of the setting `last` if it has no value yet, and 0 otherwise. */
     bool no_memory;
 };
 
@@ -163,8 +166,8 @@ static bool is_address_row(const struct gn_config_row *row)
     return row->repeatable && (row->type == GN_CONF_ADDR || row->type == GN_CONF_HOST || row->type == GN_CONF_PEER);
 }
 
-/* Returns true if `text` contains comment or variable syntax of another format. Accepting it as part of a network
- * name would silently select a different network. */
+/* Returns true if `text` contains a comment or variable in the syntax of a different file format. If such text were
+ * accepted as part of a network name, the node would silently join a different network. */
 static bool looks_like_foreign_syntax(const char *text)
 {
     return strchr("=>$%", text[0]) ? *text != '\0' : strstr(text, " //") || strstr(text, " --") || strstr(text, "/*");

@@ -9,9 +9,13 @@
 #include "transport/budget/budget.h"
 
 struct gn_schedule_slot {
-    uint8_t days;               /* A bit mask of the days on which the slot starts. Bit 0 is Monday. */
-    uint16_t from, to;          /* Minutes since midnight. If `to` is less than `from`, the slot ends the next day. */
-    bool given[GN_BUDGET_WAYS]; /* False for a direction that keeps its normal rate limit. */
+    uint8_t days; /* A bit mask of the days on which the time period starts. Bit 0 is Monday. */
+    /* Start and end of the time period, in minutes since midnight. If `to` is less than `from`, the period ends on
+     * the next day. */
+    uint16_t from, to;
+    /* For upload and download, whether this schedule entry sets a rate. If it does not, the normal rate limit
+     * applies. */
+    bool given[GN_BUDGET_WAYS];
     uint64_t rate[GN_BUDGET_WAYS]; /* Bytes per second, or 0 for no limit. */
 };
 

@@ -10,7 +10,8 @@
 struct gn_setting_files {
     struct {
         enum gn_config_key key;
-        /* All zeros if the setting is empty, or if the file is unreadable or not a regular file. */
+        /* Hash of the file's content. It is all zeros if the setting is empty, or if the file is unreadable or not a
+         * regular file. */
         struct gn_id digest;
     } files[GN_SETTING_FILES];
 };

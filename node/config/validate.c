@@ -87,7 +87,7 @@ static const char *find_damage(const uint8_t *data, size_t len)
     if (is_utf16(data, len))
         return "the file was saved as UTF-16";
     if (!is_plain_text(data, len))
-        return NULL; /* In a binary key, every byte is part of the key. */
+        return NULL; /* The key is binary, so any byte can be part of it and damage cannot be detected. */
     if (memchr(data, '\r', len))
         return "the file contains Windows line endings";
     if (memchr(data, '\n', len) && len <= LINE_MAX_LEN)

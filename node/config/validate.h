@@ -21,7 +21,7 @@ GN_MUST_CHECK enum gn_err gn_settings_check_start(char why[GN_WHY_MAX], const st
 
 /* Reads a network key into *out, which the caller wipes and frees. Only trailing line endings are removed, because
  * changing any other byte would select a different network. Returns GN_E_INVALID if the key is too short or looks
- * damaged by an editor, or a file error. */
+ * damaged by an editor. Errors from reading the file are passed on. */
 GN_MUST_CHECK enum gn_err gn_settings_read_secret(uint8_t **out, size_t *len, char why[GN_WHY_MAX], const char *path);
 
 #endif

@@ -22,7 +22,8 @@
 #include "node/system/os_notify.h"
 
 #define API_DRAIN_TIMEOUT GN_MS(2000) /* How long a shutdown waits for pending API requests. */
-#define SHUTDOWN_TIMEOUT_MS 4750U     /* The process must exit within five seconds of a stop request. */
+/* Time limit for the shutdown, chosen so that the process exits within five seconds of a stop request. */
+#define SHUTDOWN_TIMEOUT_MS 4750U
 
 static const int signal_numbers[] = {SIGINT, SIGTERM, SIGHUP};
 
@@ -150,7 +151,8 @@ static void on_reload_request(void *data, struct gn_api_call *call)
     gn_api_done(call, &(struct gn_api_changes){.items = items, .len = len});
 }
 
-/* Reloads after SIGHUP. Between RELOADING and READY, systemd delays the jobs that depend on the new settings. */
+/* Reloads the settings after SIGHUP. It sends RELOADING and then READY to systemd, which meanwhile delays the jobs
+ * that depend on the new settings. */
 static void reload_on_signal(struct gn_daemon *d)
 {
     struct gn_reload_change changes[GN_CONF_KEYS];
@@ -159,7 +161,8 @@ static void reload_on_signal(struct gn_daemon *d)
     (void)snprintf(state, sizeof state, "RELOADING=1\nMONOTONIC_USEC=%llu", (unsigned long long)gn_os_clock_now());
     notify_manager(d, state);
     reopen_log(d);
-    (void)gn_reload_settings(&d->reload, d->node, changes, &len, why); /* The function logs its errors. */
+    /* The result is ignored, because gn_reload_settings logs its own errors. */
+    (void)gn_reload_settings(&d->reload, d->node, changes, &len, why);
     gn_https_reload(&d->https);
     notify_manager(d, "READY=1");
 }
@@ -176,7 +179,8 @@ static void on_upkeep(void *data)
 static void on_deadline(uv_timer_t *timer)
 {
     struct gn_daemon *d = timer->data;
-    /* Acknowledged writes are already on disk. Exiting now only leaves peers without a notice of the shutdown. */
+    /* It is safe to exit now, because acknowledged writes are already on disk. Peers are merely not notified of the
+     * shutdown. */
     GN_LOG_PLAIN(&d->node->log, GN_LOG_WARN, "node.drain.late");
     gn_store_close(d->node->store);
     _exit(0);
@@ -266,7 +270,7 @@ static enum gn_err serve(struct gn_daemon *d, char why[GN_WHY_MAX])
     (void)uv_timer_init(&d->node->loop, &d->deadline);
     for (size_t i = 0; i < GN_ARRAY_LEN(handles); i++) {
         handles[i]->data = d;
-        uv_unref(handles[i]); /* The event loop must end as soon as the node is closed. */
+        uv_unref(handles[i]); /* These handles must not keep the event loop running after the node has closed. */
     }
     enum gn_err err = open_api(d, why);
     if (!err)

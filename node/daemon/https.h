@@ -8,7 +8,8 @@
 struct gn_https {
     struct gn_node *node;
     struct gn_rpc_server *server;
-    char url[GN_ADDR_TEXT_MAX + 8]; /* Empty unless the `api-tls` setting is used. */
+    /* The HTTPS URL of the control API. It is empty unless the `api-tls` setting is used. */
+    char url[GN_ADDR_TEXT_MAX + 8];
     gn_wall_s cert_read_at;
 };
 

@@ -76,9 +76,12 @@ static const struct {
     {GN_CONF_EXPOSE, apply_when_used}, /* apply_streams runs after every reload. */
     {GN_CONF_FORWARD, apply_when_used},
     {GN_CONF_RECORD_TTL, apply_when_used},
-    {GN_CONF_API_CERT, apply_when_used}, /* The daemon reloads the certificate and its key after every reload. */
+    /* No action is needed here, because the daemon reads the certificate and its key again after every reload of the
+     * settings. */
+    {GN_CONF_API_CERT, apply_when_used},
     {GN_CONF_API_KEY, apply_when_used},
-    /* The limits that the profile sets are reported as changes of their own. */
+    /* No action is needed for the profile itself, because each limit that it changes is reported as a separate
+     * change. */
     {GN_CONF_LIMIT_PROFILE, apply_when_used},
     {GN_CONF_LIMIT_UP, apply_limit},
     {GN_CONF_LIMIT_DOWN, apply_limit},

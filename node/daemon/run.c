@@ -33,8 +33,10 @@ enum gn_err gn_run(const struct gn_config *config, const char *data_dir)
 {
     char why[GN_WHY_MAX];
     (void)signal(SIGPIPE, SIG_IGN);
-    (void)signal(SIGUSR1, SIG_IGN); /* Many logrotate scripts send SIGUSR1. This daemon reopens its log on SIGHUP. */
-    /* A write beyond `ulimit -f` then fails with EFBIG and is handled like a full disk. */
+    /* Ignore SIGUSR1, which many logrotate scripts send and which would kill the process. This daemon reopens its
+     * log on SIGHUP. */
+    (void)signal(SIGUSR1, SIG_IGN);
+    /* With SIGXFSZ ignored, a write beyond `ulimit -f` fails with EFBIG and is handled like a full disk. */
     (void)signal(SIGXFSZ, SIG_IGN);
     raise_descriptors();
     refuse_core_dumps();

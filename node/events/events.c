@@ -12,23 +12,24 @@
 #include "overlay/msg/record.h"
 #include "rpc/api/events.h"
 
-#define GN_EVENTS_SAMPLES 720U /* One hour of history, at one sample every 5 seconds. */
-#define GN_EVENTS_TIMES 13U    /* The number of buckets in the histogram of lookup durations. */
+/* Number of samples in the history. At one sample every 5 seconds, they cover one hour. */
+#define GN_EVENTS_SAMPLES 720U
+#define GN_EVENTS_TIMES 13U /* The number of buckets in the histogram of lookup durations. */
 
 struct gn_events_peer {
     struct gn_api_peer published;
-    uint32_t poll; /* The number of the latest poll that included this peer. */
+    uint32_t poll; /* Sequence number of the most recent state poll in which this peer was present. */
 };
 
 struct gn_events_first_seen {
     gn_time_us since;
-    uint64_t sample; /* The number of the latest sample that included this peer. */
+    uint64_t sample; /* Sequence number of the most recent history sample in which this peer was present. */
 };
 
 struct gn_events_transfer {
     uint64_t have;
     uint64_t rate;
-    const char *state; /* A string literal, so the pointer stays valid. */
+    const char *state; /* The name of the transfer's state. It is a string literal, so the pointer stays valid. */
     uint64_t detail;   /* A hash of the text that explains what the transfer is waiting for. */
     uint32_t providers;
     uint32_t poll;
@@ -53,7 +54,7 @@ struct gn_events {
     struct gn_map first_seen; /* Maps the id of each peer in the routing table to a struct gn_events_first_seen. */
 
     /* The remaining fields hold the state that was last published to the listeners. */
-    uint32_t poll;           /* The number of the latest poll. */
+    uint32_t poll;           /* Sequence number of the most recent poll of the node's state. */
     struct gn_map peers;     /* Maps a peer id to a struct gn_events_peer. */
     struct gn_map transfers; /* Maps a transfer id to a struct gn_events_transfer. */
     struct gn_api_brief brief;

@@ -17,7 +17,7 @@
 
 struct gn_events;
 
-/* All pointers must stay valid until gn_events_close. */
+/* The configuration of the event service. All pointers must stay valid until gn_events_close. */
 struct gn_events_config {
     uv_loop_t *loop;
     struct gn_host *host;
@@ -40,7 +40,7 @@ GN_MUST_CHECK enum gn_err gn_events_new(struct gn_events **out, const struct gn_
 /* Ends all subscriptions. The memory is freed later by the event loop. `e` may be NULL. */
 void gn_events_close(struct gn_events *e);
 
-/* Sends each event as a part of `call`, until the call is cancelled or `e` is closed. */
+/* Streams each event to the client of `call`, until the call is cancelled or `e` is closed. */
 void gn_events_subscribe(struct gn_events *e, struct gn_api_call *call);
 /* Finishes `call` with the samples of the last hour. If `e` is NULL, the history is empty. */
 void gn_events_history(const struct gn_events *e, struct gn_api_call *call);

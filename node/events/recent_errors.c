@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 
-/* Advice for log events. The first row whose `event` is a prefix of the event's name applies. */
+/* Advice for each kind of log event. The first row whose `event` string is a prefix of the event's name is used. */
 static const struct {
     const char *event, *advice;
 } advice_table[] = {

@@ -12,7 +12,8 @@
 #define STALE_PATIENCE GN_MINUTES(2)
 
 struct announcement {
-    struct gn_files_announcer *announcer; /* NULL if the slot is free. */
+    /* The announcer that started this announcement, or NULL if this entry is unused. */
+    struct gn_files_announcer *announcer;
     struct gn_id key;
     bool withdrawn;
 };
@@ -22,8 +23,9 @@ struct gn_files_announcer {
     struct gn_files_pool *pool;
     struct gn_map queued; /* The set of keys that wait to be announced. */
     uint32_t cursor;
-    /* Ids that were announced before the start and must be withdrawn. The overlay can withdraw a record only after it
-     * has read the record from the store, so the withdrawal is repeated until the record is deleted. */
+    /* Content ids that were announced before the node started and must now be withdrawn. The DHT layer can withdraw
+     * a record only after it has loaded the record from the store, so the withdrawal is repeated until the record is
+     * deleted. */
     struct gn_map stale;
     gn_time_us stale_until;
     struct announcement in_flight[IN_FLIGHT_MAX];

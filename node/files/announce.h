@@ -18,10 +18,11 @@ void gn_files_announcer_free(struct gn_files_announcer *a);
 /* Starts queued announcements. Returns true while any announcement or withdrawal is pending. */
 bool gn_files_announcer_tick(struct gn_files_announcer *a);
 
-/* Announces the discovery key. The id itself is announced if `is_public`, and withdrawn otherwise. */
+/* Announces the content in the DHT under its discovery key, which is a hash of its id. The id itself is announced
+ * too if `is_public` is true, and is withdrawn otherwise. */
 void gn_files_announce(struct gn_files_announcer *a, const struct gn_id *content, bool is_public);
-/* Like gn_files_announce, but skips the records that the overlay already renews after a restart. It also converts
- * the records of earlier releases, which announced every id. */
+/* Like gn_files_announce, but for use after a restart. It skips the records that the DHT layer already renews. It
+ * also corrects the records of earlier releases, which announced every content id publicly. */
 void gn_files_announce_restore(struct gn_files_announcer *a, const struct gn_id *content, bool is_public);
 void gn_files_announce_withdraw(struct gn_files_announcer *a, const struct gn_id *content);
 /* Returns true if this node stores another node's provider record for the id itself. The DHT then knows the id

@@ -26,7 +26,7 @@ struct gn_files_catalog {
     struct gn_files_pool *pool;
     bool closing;
     struct gn_files_announcer *announcer;
-    struct gn_map items; /* Maps a discovery key to a struct gn_files_item pointer. */
+    struct gn_map items; /* Maps a content's discovery key (a hash of its id) to a struct gn_files_item pointer. */
     size_t listed;
     uint64_t manifests;     /* Number of times that a manifest was put into the index since the node started. */
     struct gn_list pending; /* Entries that wait to be written to the store. */
@@ -366,8 +366,8 @@ enum gn_err gn_files_items_flush(struct gn_files_catalog *c)
     if (err)
         GN_LOG(c->env->log, GN_LOG_ERROR, "files.index.failed", GN_F_ERR("err", err),
                GN_F_STR("detail", gn_store_error_text(c->env->store)));
-    /* Writes are dropped so that a full store cannot exhaust memory. Their files are hashed again when they are next
-     * shared. */
+    /* Drop pending index writes, so that a full store cannot exhaust memory. The affected files are hashed again
+     * when they are next shared. */
     while (c->pending_len > PENDING_MAX || (c->closing && c->pending_len > 0)) {
         gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(gn_list_pop_front(&c->pending), struct pending_write, node));
         c->pending_len--;
@@ -480,7 +480,7 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
 void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out, char link[GN_FILE_LINK_MAX + 1U],
                             const struct gn_files_item *item)
 {
-    bool shared = !item->lost; /* A suspect file is still reported as shared. */
+    bool shared = !item->lost; /* A file that has changed and is still being checked is reported as shared. */
     if (shared)
         gn_files_item_link(c, link, item);
     *out = (struct gn_api_file){
@@ -618,7 +618,8 @@ void gn_files_item_served(struct gn_files_catalog *c, const struct gn_id *id, ui
     if (!item->name || now < item->used_at + USED_EVERY)
         return;
     item->used_at = now;
-    (void)!gn_files_item_rewrite(c, item); /* After an error, the next start merely sees an older time of last use. */
+    /* An error is ignored. The only effect is that the item has an older time of last use after a restart. */
+    (void)!gn_files_item_rewrite(c, item);
 }
 
 void gn_files_item_sent(struct gn_files_catalog *c, const struct gn_id *id, uint64_t members)
@@ -725,7 +726,7 @@ static void delete_content(struct gn_files_catalog *c, const struct gn_id *id, u
     struct gn_blob_entry entry = {.id = *id, .flags = flags};
     if (!item)
         gn_blob_forget(c->env->dir, &entry);
-    /* The content was shared again from another path, so only the cached copy is deleted. */
+    /* The content has been shared again from a different path, so delete only its copy in the data folder. */
     else if (!(item->flags & GN_BLOB_OWN_FILE))
         gn_blob_forget_copy(c->env->dir, &entry);
 }
@@ -768,7 +769,8 @@ void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32
 {
     struct discard *d = gn_alloc_zeroed(c->env->alloc, 1, sizeof *d);
     if (!d) {
-        /* Without memory the files are deleted immediately, even though a running job may then have to be repeated. */
+        /* Memory ran out, so delete the files immediately instead of queuing them. A running job may then have to be
+         * repeated. */
         delete_content(c, id, flags);
         return;
     }
@@ -843,7 +845,7 @@ static void on_orphans_listed(struct gn_files_work *w)
         if (gn_files_item_edit(c, id) || gn_map_get(&s->loading, id))
             continue;
         orphans++;
-        /* Only the tree is deleted, because it can be rebuilt. The data file may be the only copy. */
+        /* Delete only the Merkle tree, which can be rebuilt. Keep the data file, which may be the only copy. */
         gn_files_discard(c, id, 0);
     }
     if (orphans > 0)
@@ -855,11 +857,12 @@ static void on_orphans_listed(struct gn_files_work *w)
 
 static void discard_orphans(struct gn_files_catalog *c)
 {
-    /* An empty or damaged index may be restored from a backup, and would then need the trees. */
+    /* Do not delete any Merkle trees if the index is empty or damaged, because the index may be restored from a
+     * backup and would then need them. */
     struct orphans *s =
         c->index_broken || gn_map_len(&c->items) == 0 ? NULL : gn_alloc_zeroed(c->env->alloc, 1, sizeof *s);
     if (!s)
-        return; /* The next start searches for orphans again. */
+        return; /* The search for unused Merkle trees is repeated at the next start. */
     s->catalog = c;
     gn_map_init(&s->found, c->env->alloc, GN_ID_BYTES, 0, 0);
     gn_map_init(&s->loading, c->env->alloc, GN_ID_BYTES, 0, 0);

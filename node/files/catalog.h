@@ -11,7 +11,7 @@
 #include "overlay/files/manifest.h"
 #include "rpc/api/api.h"
 
-#define GN_FILES_ITEMS_MAX (1U << 20U) /* Maximum number of items, including the members of folders. */
+#define GN_FILES_ITEMS_MAX (1U << 20U) /* Maximum number of items, including the files inside shared folders. */
 #define GN_FILES_OTHER_PATHS 4U
 /* The modification time that marks the entry of a damaged file. No real file has this time. */
 #define GN_FILES_DAMAGED_MTIME INT64_MIN
@@ -32,28 +32,37 @@ struct gn_files_item {
     uint64_t sent_members; /* Bytes of a folder's files that were sent to peers. */
     gn_wall_s used_at;     /* When the item was last shared, fetched, read or served, accurate to an hour. */
     bool pinned;           /* The item is never evicted. */
-    gn_time_us promised; /* A peer that has evicted its copy relies on this item until this time (gn_os_clock_boot). */
-    gn_time_us withheld; /* No peer gets a promise for this item before this time. */
+    /* Time (gn_os_clock_boot) until which this node has promised a peer to keep the item, so that the peer could
+     * delete its own copy. */
+    gn_time_us promised;
+    gn_time_us withheld; /* Before this time, the node does not promise any peer to keep this item. */
     uint32_t flags;      /* A combination of enum gn_blob_flag values. */
     enum gn_files_state state;
     uint32_t changed; /* Number of a folder's files that have changed since the folder was shared. */
-    char *name;       /* NULL for a member of a folder, which is not listed. */
+    /* The item's name. It is NULL for a file that is only part of a shared folder and is not listed by itself. */
+    char *name;
     /* The path that the user shared or fetched to, or NULL if the content is in the data folder. The string is
      * followed by up to GN_FILES_OTHER_PATHS other NUL-terminated paths with the same content, and then by an empty
      * string. */
     char *path;
-    char *copy;          /* A path to which the user has also fetched this cached item, or NULL. */
-    char *private_files; /* A folder's private files in the format of overlay/files/private.h, or NULL. */
-    bool spare;          /* The copy in the data folder is deleted as soon as another copy is found. */
-    bool needed;         /* A folder lists this spare item, so it stays if no other copy is found. */
-    bool lost;           /* The last search found no copy, so the item is not announced. */
-    /* When the item became suspect, and the earliest time for another search for a lost item. */
+    char *copy; /* A path to which the user has also fetched this cached item, or NULL. */
+    /* The list of a folder's files that only their owner may read, in the format of overlay/files/private.h. May be
+     * NULL. */
+    char *private_files;
+    bool spare; /* True if the copy in the data folder should be deleted as soon as a different copy is found. */
+    /* Used together with `spare`. True if a folder contains this file, so the copy in the data folder must stay if
+     * no other copy is found. */
+    bool needed;
+    bool lost; /* True if the last search found no copy of the content. The item is then not announced in the DHT. */
+    /* Time at which the item's file was found to have changed, and the earliest time to search for the content again
+     * if it is lost. */
     gn_time_us suspected_at, look_after;
 };
 
 struct gn_files_catalog;
 
-/* Called when an item's file no longer matches its index entry. Returns the error for the requests that need it. */
+/* Called when an item's file no longer matches its index entry. Returns the error to report to the requests that
+ * need the file. */
 typedef enum gn_err (*gn_files_suspect_fn)(void *data, struct gn_files_item *item);
 
 /* ---- life cycle ---- */
@@ -61,11 +70,12 @@ typedef enum gn_err (*gn_files_suspect_fn)(void *data, struct gn_files_item *ite
 /* Loads the index. Returns the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_files_env *env,
                                                struct gn_files_pool *pool, gn_files_suspect_fn suspect, void *data);
-/* Restores the announcements, and deletes the Merkle trees that belong to no item. */
+/* Restores the DHT announcements of all items, and deletes the Merkle trees that belong to no item. */
 void gn_files_catalog_start(struct gn_files_catalog *c);
 /* Writes the pending entries. No search or announcement starts afterwards. */
 void gn_files_catalog_close(struct gn_files_catalog *c);
-/* Does the final flush and the final deletions. No job may be running. */
+/* Writes the remaining index entries and deletes the remaining unused files at shutdown. No worker job may be
+ * running. */
 void gn_files_catalog_finish(struct gn_files_catalog *c);
 void gn_files_catalog_free(struct gn_files_catalog *c);
 /* Writes pending entries, deletes some unused files and starts announcements. Returns true if work remains. */
@@ -77,7 +87,7 @@ size_t gn_files_catalog_len(const struct gn_files_catalog *c);
 size_t gn_files_catalog_listed(const struct gn_files_catalog *c); /* Returns the number of items that have a name. */
 /* Returns the item, or NULL if it is unknown. The pointer is valid until the catalog changes. */
 const struct gn_files_item *gn_files_item_get(struct gn_files_catalog *c, const struct gn_id *id);
-/* Returns the item whose id has this discovery key, or NULL. */
+/* Returns the item with this discovery key (the hash of its content id), or NULL. */
 const struct gn_files_item *gn_files_item_by_key(const struct gn_files_catalog *c, const struct gn_id *key);
 /* Returns true if the item was fetched into the data folder, and can therefore be evicted. */
 bool gn_files_item_is_cached(const struct gn_files_item *item);
@@ -108,8 +118,9 @@ void gn_files_catalog_describe(struct gn_files_catalog *c, struct gn_api_file *o
 
 /* ---- changing items ---- */
 
-/* Adds a file to the index, or updates its item. `name` is NULL for a member of a folder. The next flush writes the
- * entry to the store. Returns GN_E_FULL if the catalog has GN_FILES_ITEMS_MAX items, or GN_E_NO_MEMORY. */
+/* Adds a file to the index, or updates its item. `name` is NULL for a file that is only part of a folder. The next
+ * flush writes the entry to the store. Returns GN_E_FULL if the catalog has GN_FILES_ITEMS_MAX items. Returns
+ * GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
                                             const char *name, const char *path, uint64_t total);
 /* Copies the list of a folder's private files (overlay/files/private.h). The next gn_files_item_put stores the list. */
@@ -120,16 +131,17 @@ GN_MUST_CHECK enum gn_err gn_files_item_private(struct gn_files_catalog *c, cons
 GN_MUST_CHECK enum gn_err gn_files_item_copied(struct gn_files_catalog *c, const struct gn_id *id, const char *path);
 /* Protects the item from eviction, or ends that protection. Returns GN_E_NOT_FOUND if the item is not listed. */
 GN_MUST_CHECK enum gn_err gn_files_item_pin(struct gn_files_catalog *c, const struct gn_id *id, bool pinned);
-/* Sets the item's `promised` time. */
+/* Sets the time until which this node has promised a peer to keep the item. */
 void gn_files_item_promise(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until);
-/* Sets the item's `withheld` time. */
+/* Sets the time before which this node makes no new promise to keep the item. */
 void gn_files_item_withhold(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until);
-/* Sets the item's `sent_members` counter. */
+/* Sets the number of bytes of a folder's files that were sent to peers. */
 void gn_files_item_sent(struct gn_files_catalog *c, const struct gn_id *id, uint64_t members);
 void gn_files_item_served(struct gn_files_catalog *c, const struct gn_id *id, uint64_t bytes);
 /* Writes all pending entries durably. Returns the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_items_flush(struct gn_files_catalog *c);
-/* Removes the item from the index immediately. Its Merkle tree is deleted once no claim can need it. */
+/* Removes the item from the index immediately. Its Merkle tree is deleted once no running download or share can need
+ * it. */
 void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id);
 /* Announces the content in the DHT, or withdraws it (node/files/announce.h). */
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide);
@@ -157,7 +169,7 @@ size_t gn_files_catalog_lost(const struct gn_files_catalog *c);
 struct gn_files_item *gn_files_item_edit(struct gn_files_catalog *c, const struct gn_id *id);
 /* Queues the item's name, paths, pin and time of last use for the next flush. Returns the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_item_rewrite(struct gn_files_catalog *c, const struct gn_files_item *item);
-/* Removes the item's name and announcement. The item stays in the index as a member of a folder. */
+/* Removes the item's name and its DHT announcement. The item stays in the index as part of a shared folder. */
 void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item);
 /* Returns a counter that grows whenever a manifest is put into the index. */
 uint64_t gn_files_catalog_manifests(const struct gn_files_catalog *c);

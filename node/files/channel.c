@@ -11,31 +11,35 @@
 #include "base/os_clock.h"
 #include "transport/budget/budget.h"
 
-#define PUMP_EVERY GN_MS(5) /* Minimum interval between runs of the scheduler in the middle of a reply. */
-#define RECENT GN_MS(500)   /* A connection that has delivered data within this time counts as active. */
+/* Minimum interval between runs of the download scheduler while a reply is still arriving. */
+#define PUMP_EVERY GN_MS(5)
+#define RECENT GN_MS(500) /* A connection that has delivered data within this time counts as active. */
 /* Flow-control credit is withheld once more than BACKLOG_FREE bytes of a channel wait for worker threads, or more
  * than BACKLOG_ALL bytes of all channels. */
 #define BACKLOG_FREE (UINT64_C(2) * 1024U * 1024U)
 #define BACKLOG_ALL (UINT64_C(32) * 1024U * 1024U)
 /* When more buffers than this are in use, each buffer is written as soon as it is full, which limits memory use. */
 #define CROWDED_BUFS 64U
-#define PREFETCH_ALL ((size_t)16 * 1024U * 1024U) /* Maximum memory for the unclaimed replies of all channels. */
+/* Maximum memory, over all channels, for prefetched data that the download has not asked for yet. */
+#define PREFETCH_ALL ((size_t)16 * 1024U * 1024U)
 
 struct gn_files_channels {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
     struct gn_files_parts *parts;
     size_t len;
-    size_t prefetch_bytes; /* Total capacity of the buffers for unclaimed replies. */
-    uint64_t backlog;      /* Received bytes of all channels that wait for worker threads. */
+    /* Total capacity of the buffers that hold prefetched data which the download has not asked for yet. */
+    size_t prefetch_bytes;
+    uint64_t backlog; /* Received bytes of all channels that wait for worker threads. */
 };
 
 enum step {
-    STEP_REPLY,    /* The header of a reply is expected. */
-    STEP_INFO,     /* The body of an INFO reply is expected. */
-    STEP_REFERRAL, /* The body of an ELSEWHERE reply is expected. */
-    STEP_PROOF,    /* The fixed part of a proof is expected. */
-    STEP_HASHES,   /* The hashes of a proof are expected. */
+    STEP_REPLY, /* The header of a reply is expected. */
+    STEP_INFO,  /* The body of an INFO reply is expected. */
+    /* The parser expects the body of an ELSEWHERE reply, which names a different peer that has the data. */
+    STEP_REFERRAL,
+    STEP_PROOF,  /* The parser expects the fixed-size header of a Merkle proof. */
+    STEP_HASHES, /* The parser expects the hashes of a Merkle proof. */
     STEP_DATA,
     STEP_SKIP, /* The bytes of a range that is no longer needed are being skipped. */
 };
@@ -43,51 +47,57 @@ enum step {
 /* A request whose reply has not been received completely. */
 struct expect {
     uint8_t op, flags;
-    bool unclaimed;        /* The request is a prefetch that no request of the owner has matched. */
-    uint32_t file, range;  /* The owner's numbers for the file and the range. */
-    uint32_t first, count; /* The requested leaves. */
-    uint64_t serial;       /* The serial of the part that the leaves belong to. */
+    bool unclaimed;        /* True if this request is a prefetch that the download has not asked for yet. */
+    uint32_t file, range;  /* The numbers by which the caller identifies the file and the range. */
+    uint32_t first, count; /* Index of the first requested leaf (16 KiB piece of the file), and the number of leaves. */
+    uint64_t serial; /* Serial number of the file download (struct gn_files_part) that the requested data belongs to. */
 };
 
-/* Buffers the reply to a prefetch, which is always the newest pending request, until the owner's next request. */
+/* Holds the reply to a prefetch request until the caller's next request shows whether the data is needed. The
+ * prefetch is always the newest pending request. */
 struct prefetch {
     struct gn_id content;
-    uint8_t *bytes; /* NULL if no prefetch is waiting. */
+    uint8_t *bytes; /* The buffered bytes, or NULL if no prefetch is pending. */
     size_t len, cap;
 };
 
 struct group {
-    uint64_t serial; /* The serial of the group's part, or 0 for no group. */
+    /* Serial number of the file download (struct gn_files_part) that this 4 MiB group of leaves belongs to, or 0 if
+     * the struct is unused. */
+    uint64_t serial;
     uint64_t number;
 };
 
-/* Consecutive leaves that one job verifies and writes. */
+/* Consecutive leaves (16 KiB pieces of a file) that one worker job verifies and writes. */
 struct piece {
     struct gn_files_write write;
     struct gn_list_node node; /* The node in range->waiting. */
     struct range *range;
     size_t bytes;
-    bool submitted; /* The piece's bytes are counted in the backlog. */
+    bool submitted; /* True if this piece's bytes are included in the count of bytes that wait for worker threads. */
 };
 
 /* A range that is being received, verified and written. */
 struct range {
     struct gn_files_channel *channel;
-    uint64_t serial; /* The serial of the part that the range belongs to. */
+    uint64_t serial; /* Serial number of the file download (struct gn_files_part) that the range belongs to. */
     uint32_t file, range;
-    uint64_t length;       /* Length of the whole file. */
-    uint64_t first, count; /* The leaves that the reply contains. */
-    uint64_t next;         /* The next leaf that will arrive. */
+    uint64_t length; /* Length of the whole file. */
+    /* Index of the first leaf (16 KiB piece of the file) in the reply, and the number of leaves. */
+    uint64_t first, count;
+    uint64_t next; /* Index of the next leaf (16 KiB piece of the file) that will arrive. */
     uint64_t group_first, group_count;
     size_t uncles;
     bool accepted, accepting, complete, reported;
-    bool is_short;   /* The file is short, so one job handles both the proof and the only piece. */
+    /* True if the file is so small that one worker job both verifies its Merkle proof and writes its data. */
+    bool is_short;
     unsigned pieces; /* Number of pieces that are being filled, waiting for the proof, or being written. */
     enum gn_err err;
     struct gn_list waiting;
     struct piece *filling; /* The piece that is collecting buffers, or NULL. */
     struct gn_files_accept accept;
-    struct gn_merkle_hash hashes[]; /* The proof's uncle hashes, followed by the group's leaf hashes. */
+    /* The sibling hashes of the Merkle proof, followed by the hashes of the leaves that the proof covers. */
+    struct gn_merkle_hash hashes[];
 };
 
 struct gn_files_channel {
@@ -95,12 +105,13 @@ struct gn_files_channel {
     gn_files_channel_fn fn;
     void *owner;
     uint32_t provider;
-    struct gn_link_stream *stream; /* NULL once the stream has closed. */
+    struct gn_link_stream *stream; /* The stream to the provider, or NULL once it has closed. */
     unsigned ranges;               /* Number of ranges that are still being received or written. */
-    bool up, closed;               /* `closed` is set once the owner has closed the channel. */
-    bool reveal;                   /* Requests carry the content id instead of the discovery key. */
-    uint64_t backlog;              /* Received bytes that wait for worker threads. */
-    uint64_t owed;                 /* Received bytes for which the provider has not been given flow-control credit. */
+    /* `up` is true once the connection is established. `closed` is true once gn_files_channel_close has been called. */
+    bool up, closed;
+    bool reveal;      /* True if requests carry the content id itself instead of its hash (the discovery key). */
+    uint64_t backlog; /* Received bytes that wait for worker threads. */
+    uint64_t owed;    /* Received bytes for which the provider has not been given flow-control credit. */
     enum step step;
     struct expect expects[GN_FILE_WIRE_BLIND_PENDING_MAX];
     unsigned expects_first, expects_len;
@@ -113,9 +124,10 @@ struct gn_files_channel {
     uint64_t left;            /* Bytes of the current range's data that have not arrived yet. */
     gn_time_us pumped_at;
     struct prefetch prefetch;
-    /* A proof covers a whole group, so it is requested once for consecutive blocks of that group. */
+    /* The 4 MiB group of leaves whose Merkle proof was last requested, and the group whose proof was last received.
+     * A proof covers a whole group, so consecutive requests within a group need it only once. */
     struct group requested, proved;
-    struct gn_merkle_hash *proof; /* The hashes of the group `proved`, or NULL. */
+    struct gn_merkle_hash *proof; /* The Merkle proof for the group of leaves in `proved`, or NULL. */
 };
 
 static void send_channel_event(struct gn_files_channel *c, struct gn_files_channel_event ev)
@@ -292,12 +304,13 @@ static void add_leaves(struct range *r, struct gn_files_buf *buf)
 /* Records that no more data of the range will arrive. The range ends when its last job has finished. */
 static void complete_range(struct range *r, enum gn_err err)
 {
-    /* The piece is submitted before the error is set, so that the received leaves are still written. */
+    /* Submit the data before setting the error, so that the leaves that have arrived are still written. */
     submit_piece(r);
     r->complete = true;
     if (err && !r->err) {
         r->err = err;
-        r->reported = r->reported || err == GN_E_CANCELLED; /* The owner already knows that the channel is closed. */
+        /* Do not report a cancelled range, because the caller already knows that the channel is closed. */
+        r->reported = r->reported || err == GN_E_CANCELLED;
     }
     check_range(r, 0);
 }
@@ -442,7 +455,8 @@ static size_t proof_bytes(const struct range *r)
     return (r->uncles + (size_t)r->group_count) * sizeof r->hashes[0];
 }
 
-/* Keeps the proof that has just arrived for the following blocks of its group. */
+/* Keeps the Merkle proof that has just arrived, because later requests in the same 4 MiB group of leaves need it
+ * too. */
 static void remember_proof(struct gn_files_channel *c)
 {
     const struct range *r = c->range;
@@ -453,7 +467,7 @@ static void remember_proof(struct gn_files_channel *c)
         memcpy(c->proof, r->hashes, proof_bytes(r));
 }
 
-/* Skips the reply's leaves. They cannot be verified, because the request for their group's proof was refused. */
+/* Skips the data in the reply. It cannot be verified, because the request for its Merkle proof was refused. */
 static void skip_unproved_range(struct gn_files_channel *c)
 {
     const struct expect *e = expected_reply(c);
@@ -605,8 +619,8 @@ static enum gn_err buffer_prefetched(struct prefetch *p, struct gn_slice data, u
     return GN_OK;
 }
 
-/* Parses `data`, and adds the number of parsed bytes to *consumed. An error of the peer class means that the
- * provider has broken the protocol. */
+/* Parses `data`, and adds the number of parsed bytes to *consumed. An error of class GN_ERR_CLASS_PEER means that
+ * the provider has violated the protocol. */
 static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice data, uint64_t *consumed)
 {
     enum gn_err err = GN_OK;
@@ -637,11 +651,13 @@ static void report_read(struct gn_files_channel *c, enum gn_err err, bool idle)
                               .type = GN_FILES_CHANNEL_READ, .err = err, .moving = c->range != NULL, .idle = idle});
 }
 
-/* Parses the buffered reply to the prefetch like any other reply. The reply is skipped if it is still unclaimed. */
+/* Parses the buffered reply to the prefetch request like any other reply. The data is skipped if the download has
+ * not asked for it. */
 static void replay_prefetched(struct gn_files_channel *c)
 {
     const struct prefetch prefetch = take_prefetch(c);
-    uint64_t credited = 0; /* The provider received flow-control credit when the bytes were buffered. */
+    /* This count is ignored, because the flow control window was already extended when the bytes were buffered. */
+    uint64_t credited = 0;
     if (prefetch.bytes && prefetch.len > 0)
         report_read(c, receive_bytes(c, gn_slice_of(prefetch.bytes, prefetch.len), &credited), false);
     gn_alloc_free(c->all->env->alloc, prefetch.bytes);
@@ -709,7 +725,8 @@ void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *c
     c->all->prefetch_bytes += cap;
 }
 
-/* Lets the pending prefetch stand in for the request `e`. Returns GN_E_CANCELLED if it requested other leaves. */
+/* Uses the pending prefetch request in place of the request `e`. Returns GN_E_CANCELLED if the prefetch was for a
+ * different range. */
 static enum gn_err claim_prefetch(struct gn_files_channel *c, const struct expect *e, const struct gn_id *content)
 {
     struct expect *sent = &c->expects[(c->expects_first + c->expects_len - 1U) % GN_FILE_WIRE_BLIND_PENDING_MAX];
@@ -797,7 +814,8 @@ static void on_channel_closed(void *user, enum gn_err err)
             c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_LOST, .err = err, .too_old = too_old});
     c->range = NULL;
     if (r && c->buf && c->buf->len >= GN_MERKLE_LEAF) {
-        /* The complete leaves in the buffer are kept, because they took long to arrive on a slow connection. */
+        /* Keep the complete leaves in the buffer, because downloading them again would take long on a slow
+         * connection. */
         c->buf->len -= c->buf->len % GN_MERKLE_LEAF;
         add_leaves(r, c->buf);
         c->buf = NULL;

@@ -16,8 +16,9 @@ struct gn_files_channel;
 enum gn_files_channel_event_type {
     GN_FILES_CHANNEL_UP,      /* The connection is established, and requests may be sent. */
     GN_FILES_CHANNEL_ARRIVED, /* `bytes` bytes have arrived and are about to be parsed. */
-    /* The received bytes were parsed. `err` is a protocol violation if it is of the peer class, and a local failure
-     * otherwise. `moving` is set in the middle of a range. `idle` is set if the scheduler need not run now. */
+    /* The received bytes were parsed. An `err` of class GN_ERR_CLASS_PEER is a protocol violation, and any other
+     * error is a local failure. `moving` is set while a range is still arriving. `idle` is set if the download
+     * scheduler need not run now. */
     GN_FILES_CHANNEL_READ,
     GN_FILES_CHANNEL_INFO,    /* `info` describes the ranges of `file` that the provider has. */
     GN_FILES_CHANNEL_REFUSED, /* The provider has refused the request `op` for `file` and `range` with `status`. */
@@ -31,14 +32,18 @@ enum gn_files_channel_event_type {
 
 struct gn_files_channel_event {
     enum gn_files_channel_event_type type;
-    uint32_t provider, file, range; /* The numbers that the owner passed with the channel and the request. */
+    /* The numbers by which the caller identified the provider, the file and the range. */
+    uint32_t provider, file, range;
     uint64_t bytes;
     enum gn_err err;
     bool moving, idle, ended;
-    bool too_old;       /* For LOST: the provider runs an earlier release that does not understand blind requests. */
+    /* For GN_FILES_CHANNEL_LOST: true if the provider runs an earlier release that needs the content id itself in
+     * requests. */
+    bool too_old;
     uint8_t op, status; /* The operation and the status of a reply, as defined in overlay/files/wire.h. */
     const struct gn_file_wire_info *info;
-    const struct gn_contact *other; /* For REFUSED with the status ELSEWHERE: the downloader that has the range. */
+    /* For GN_FILES_CHANNEL_REFUSED with the status ELSEWHERE: a different downloader that has the range. */
+    const struct gn_contact *other;
 };
 
 /* Receives a channel's events. The callback may call any channel function, but must not free the owner. */
@@ -48,13 +53,14 @@ GN_MUST_CHECK enum gn_err gn_files_channels_new(struct gn_files_channels **out, 
                                                 struct gn_files_pool *pool, struct gn_files_parts *parts);
 void gn_files_channels_free(struct gn_files_channels *all); /* Frees the shared state. No channel may be left. */
 
-/* Opens a stream to `peer`. Returns GN_E_UNSUPPORTED if the host has no QUIC connections, GN_E_NO_MEMORY, or an
- * error of gn_links_open. */
+/* Opens a stream to `peer`. Returns GN_E_UNSUPPORTED if QUIC is disabled on the host. Other errors are
+ * GN_E_NO_MEMORY and those of gn_links_open. */
 GN_MUST_CHECK enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_channels *all,
                                                const struct gn_contact *peer, uint32_t provider, gn_files_channel_fn fn,
                                                void *owner);
 /* Makes later requests carry the content id itself, as providers of earlier releases require. Call it only for a
- * provider that is known to have the id. By default requests are blind (overlay/files/discovery.h). */
+ * provider that is known to have the id. By default, requests carry only a hash of the id
+ * (overlay/files/discovery.h). */
 void gn_files_channel_reveal(struct gn_files_channel *c);
 /* Closes the stream. Only RANGE events for data that has already arrived, and the FREED event, can follow. */
 void gn_files_channel_close(struct gn_files_channel *c);
@@ -65,7 +71,8 @@ bool gn_files_channel_owes_data(const struct gn_files_channel *c);
 /* Returns true if a delay is not the provider's fault. That is the case if its data waits for worker threads or for
  * the bandwidth limit, or if its connection is busy with other transfers. */
 bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us now);
-/* Like gn_files_channel_query, but the availability is reported by block if the provider supports that. */
+/* Like gn_files_channel_query, but asks for the availability in smaller units (blocks) if the provider supports
+ * that. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query_blocks(struct gn_files_channel *c, uint32_t file,
                                                         const struct gn_id *content);
 /* Asks which ranges of the content the provider has. Returns GN_E_FULL if too many requests are pending, or an error

@@ -9,7 +9,7 @@
 
 #include "node/files/env.h"
 
-/* A zeroed struct is an empty list. */
+/* A list of the index entries of damaged files. A zeroed struct is an empty list. */
 struct gn_files_damage {
     uint8_t *bytes;
     size_t len;
@@ -20,7 +20,8 @@ struct gn_files_damage {
 void gn_files_damage_load(struct gn_files_damage *out, const struct gn_files_env *env);
 /* Fills `out` with the next entry. Returns false at the end of the list. */
 bool gn_files_damage_next(struct gn_files_damage *list, struct gn_blob_entry *out);
-/* Appends a copy of `entry`. Returns GN_E_FULL if the list would exceed GN_STORE_META_MAX bytes, or GN_E_NO_MEMORY. */
+/* Appends a copy of `entry`. Returns GN_E_FULL if the list would exceed GN_STORE_META_MAX bytes. Returns
+ * GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_files_damage_add(struct gn_files_damage *list, const struct gn_files_env *env,
                                               const struct gn_blob_entry *entry);
 /* Replaces the stored list. Returns the errors of the store. */

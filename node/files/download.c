@@ -9,7 +9,8 @@
 #include "overlay/sodium_crypto.h"
 
 #define WINDOW (UINT64_C(64) * 1024U * 1024U) /* Maximum number of requested bytes for all transfers together. */
-#define LISTED_MAX 256U                       /* In a longer list, the oldest transfers that have ended are removed. */
+/* Maximum number of listed transfers. Beyond this number, the oldest finished transfers are removed from the list. */
+#define LISTED_MAX 256U
 
 struct entry {
     struct gn_list_node node;
@@ -254,7 +255,8 @@ static void forget_ended_transfers(struct gn_files_download *d)
     }
 }
 
-/* Starts the entry's transfer, unless a running transfer has the same content and target. Returns the one that runs. */
+/* Starts the entry's transfer, unless a running transfer has the same content and target. Returns the transfer that
+ * is now running. */
 static const struct gn_files_transfer *start_or_join(struct gn_files_download *d, struct entry *e)
 {
     GN_LIST_FOR (n, &d->transfers) {

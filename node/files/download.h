@@ -17,7 +17,7 @@ struct gn_files_download_config {
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
     struct gn_files_parts *parts;
-    gn_time_us stuck_after; /* A transfer that receives nothing for this long reports the reason. */
+    gn_time_us stuck_after; /* If a transfer receives no data for this long, its status explains why it has stalled. */
 };
 
 GN_MUST_CHECK enum gn_err gn_files_download_new(struct gn_files_download **out,
@@ -25,7 +25,8 @@ GN_MUST_CHECK enum gn_err gn_files_download_new(struct gn_files_download **out,
 /* Resumes the transfers that were running when the node stopped. */
 void gn_files_download_load(struct gn_files_download *d);
 bool gn_files_download_tick(struct gn_files_download *d); /* Returns true while any transfer is running. */
-/* Runs the deferred schedulers. Call it whenever a job or a batch of jobs has finished. */
+/* Runs the download schedulers whose work was postponed. Call it whenever a worker job or a batch of jobs has
+ * finished. */
 void gn_files_download_settle(struct gn_files_download *d);
 void gn_files_download_close(struct gn_files_download *d); /* Ends all transfers. They continue at the next start. */
 void gn_files_download_free(struct gn_files_download *d);

@@ -22,11 +22,11 @@ struct gn_limits;
 struct gn_files_env {
     uv_loop_t *loop;
     struct gn_host *host;
-    struct gn_links *links; /* NULL if the host has no QUIC connections. */
+    struct gn_links *links; /* The QUIC connection manager, or NULL if QUIC is disabled on the host. */
     struct gn_store *store; /* The store may be used only on the event loop's thread. */
     struct gn_blob_dir *dir;
     const char *path;         /* Absolute path of `dir`, without symbolic links. */
-    struct gn_limits *limits; /* NULL if the node has no resource limits. */
+    struct gn_limits *limits; /* The node's resource limits, or NULL if it has none. */
     struct gn_budget *budget; /* The bandwidth budget of the connections, or NULL. */
     const char *never;        /* A folder that must never be shared, or NULL. */
     const struct gn_alloc *alloc;

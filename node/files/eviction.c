@@ -12,9 +12,10 @@
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
 
-#define PROVIDERS_MAX 8U             /* Maximum number of providers that are asked about one candidate. */
+/* Maximum number of providers that are asked whether they have a file that this node wants to evict. */
+#define PROVIDERS_MAX 8U
 #define REPLY_TIMEOUT GN_SECONDS(10) /* A provider that sends nothing for this long is skipped. */
-#define TICK_SLICE GN_MS(10)         /* Time that each tick may spend on choosing candidates. */
+#define TICK_SLICE GN_MS(10)         /* Maximum time per tick that is spent on choosing files to evict. */
 
 struct gn_files_eviction {
     const struct gn_files_env *env;
@@ -26,27 +27,31 @@ struct gn_files_eviction {
     struct gn_sodium_identity dummy_identity;
     struct gn_list waiting; /* The queue of struct gn_files_clean. Only its first entry is processed. */
     bool working;           /* The first clean-up in the queue has started. */
-    bool deciding;          /* A candidate is being examined. */
+    bool deciding;          /* True while a file is being considered for eviction. */
     bool dry;               /* The current clean-up is a dry run. */
     uint64_t remaining;     /* Cached bytes that remain once the evictions decided so far are complete. */
-    /* `used_at` and `id` identify the current candidate. All items that sort before it have been examined. */
+    /* `used_at` and `id` identify the item that is being considered for eviction. All items that sort before it have
+     * been examined. */
     gn_wall_s used_at;
     struct gn_id id;
-    bool begun; /* The current clean-up has had a candidate, so `used_at` and `id` are valid. */
-    /* The following fields describe the search for a peer that has the candidate. */
+    bool begun; /* True if the current clean-up has already chosen an item, so `used_at` and `id` are valid. */
+    /* The following fields describe the search for a peer that has the item to be evicted. */
     bool reading;
     unsigned searches; /* Number of provider lookups in flight. */
-    bool is_public;    /* The DHT knows the candidate's id, so the id may be sent to providers of earlier releases. */
-    bool reveal;       /* The current provider runs an earlier release, and needs the content id in its requests. */
+    /* True if the item's content id is already public in the DHT, so it may be sent to providers that run earlier
+     * releases. */
+    bool is_public;
+    bool reveal; /* The current provider runs an earlier release, and needs the content id in its requests. */
     struct gn_files_work work;
     enum gn_err work_err;
-    struct gn_id *contents; /* The sorted ids of the candidate and of the files in it. */
+    struct gn_id *contents; /* The sorted ids of the item to be evicted and, for a folder, of its files. */
     size_t contents_len, requested, confirmed;
     struct gn_contact providers[PROVIDERS_MAX];
     size_t providers_len, provider;
     struct gn_files_channel *channel;
     gn_time_us received_at;
-    gn_time_us promised_from; /* When the first promise was requested from the current provider (gn_os_clock_boot). */
+    /* Time (gn_os_clock_boot) at which the current provider was first asked to promise to keep the content. */
+    gn_time_us promised_from;
 };
 
 static void try_next_provider(struct gn_files_eviction *k);
@@ -118,7 +123,8 @@ bool gn_files_eviction_promise(struct gn_files_eviction *k, const struct gn_id *
     return true;
 }
 
-/* Returns true if this node has promised to keep any file of the candidate. New promises are then withheld. */
+/* Returns true if this node has promised a peer to keep any file of the item to be evicted. In that case, it stops
+ * making new promises for these files, so that they can be evicted later. */
 static bool is_held_back(const struct gn_files_eviction *k)
 {
     gn_time_us until = 0;
@@ -158,7 +164,8 @@ static void end_clean(struct gn_files_eviction *k, struct gn_files_clean *c, enu
         c->done(c, err);
 }
 
-/* Reports the result for the current candidate, and evicts the candidate if the result allows it. */
+/* Reports the decision about the item that was considered for eviction, and evicts the item if the decision allows
+ * it. */
 static void decide_candidate(struct gn_files_eviction *k, enum gn_files_eviction_result result)
 {
     struct gn_files_clean *c = current_clean(k);
@@ -166,7 +173,7 @@ static void decide_candidate(struct gn_files_eviction *k, enum gn_files_eviction
     forget_search(k);
     k->deciding = false;
     if (c && item && gn_files_item_is_cached(item) && !item->pinned) {
-        /* The item may have been removed, shared or pinned during the search. */
+        /* This point is reached only if the item was not removed, shared or pinned during the search. */
         if (c->decided)
             c->decided(c, item, result);
         if (result == GN_FILES_REMOVED)
@@ -199,11 +206,13 @@ static void give_up_provider(struct gn_files_eviction *k)
     try_next_provider(k);
 }
 
-/* Decides on the candidate after the current provider has confirmed all of its files. */
+/* Decides whether to evict the item after the current provider has promised to keep all of its files. */
 static void finish_provider(struct gn_files_eviction *k)
 {
     if (gn_os_clock_boot() - k->promised_from > GN_FILE_WIRE_PROMISE / 2U)
-        give_up_provider(k); /* The provider's first promise could expire before the eviction is complete. */
+        /* Do not rely on this provider, because its first promise to keep the content could expire before the
+         * eviction is complete. */
+        give_up_provider(k);
     else
         decide_candidate(k, is_held_back(k) ? GN_FILES_ONLY_HERE : GN_FILES_REMOVED);
 }
@@ -224,7 +233,9 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
     } else if (ev->type == GN_FILES_CHANNEL_LOST) {
         k->channel = NULL;
         k->reveal = ev->too_old && k->is_public;
-        k->provider -= k->reveal; /* The same provider is dialled again. */
+        /* If the provider needs the content id in its requests, step back so that the same provider is dialled
+         * again. */
+        k->provider -= k->reveal;
         try_next_provider(k);
     } else if (ev->type == GN_FILES_CHANNEL_REFUSED || (ev->type == GN_FILES_CHANNEL_INFO && !is_enough(k, ev->info)) ||
                (ev->type == GN_FILES_CHANNEL_READ && ev->err)) {
@@ -264,7 +275,7 @@ static void on_provider_record(void *data, const struct gn_op_event *ev)
     struct gn_files_eviction *k = data;
     struct gn_record r;
     if (ev->type == GN_OPEV_DONE && ev->err == GN_E_CANCELLED)
-        return; /* The cancelled lookup belonged to an earlier candidate. */
+        return; /* The cancelled lookup was for an item that was considered earlier. */
     if (ev->type == GN_OPEV_DONE) {
         if (k->searches == 0 || --k->searches > 0)
             return;
@@ -345,7 +356,8 @@ static void begin_candidate(struct gn_files_eviction *k, struct gn_files_clean *
     search_providers(k);
 }
 
-/* Processes candidates and clean-ups until one must wait for peers, the time slice is over, or the queue is empty. */
+/* Works through the queued clean-ups and their items. Stops when an item must wait for peers, the time limit of this
+ * tick is reached, or the queue is empty. */
 static void try_next_candidates(struct gn_files_eviction *k)
 {
     const gn_time_us until = gn_os_clock_now() + TICK_SLICE;

@@ -24,10 +24,11 @@ struct gn_files_clean {
     uint64_t max_bytes; /* Eviction stops when the cached files take at most this many bytes. */
     bool dry;           /* Only report the items that would be evicted. */
     bool force;         /* Also evict items that no peer has. */
-    /* Called with the result for each candidate. `item` is valid only during the call. The callback may be NULL. */
+    /* Called with the decision about each item that was considered for eviction. `item` is valid only during the
+     * call. The callback may be NULL. */
     void (*decided)(struct gn_files_clean *c, const struct gn_files_item *item, enum gn_files_eviction_result result);
-    /* Called last, unless it is NULL. `err` is GN_OK, GN_E_QUOTA if too little could be evicted, GN_E_CLOSED or
-     * GN_E_NO_MEMORY. */
+    /* Called when the clean-up ends. May be NULL. `err` is GN_OK on success, and GN_E_QUOTA if too little could be
+     * evicted. Other errors are GN_E_CLOSED and GN_E_NO_MEMORY. */
     void (*done)(struct gn_files_clean *c, enum gn_err err);
 };
 

@@ -10,7 +10,8 @@
 #include "base/os_clock.h"
 #include "node/files/state.h"
 
-/* The service uses a quarter of the descriptor limit. A served file needs two descriptors, and a fetched file three. */
+/* Bounds on the number of files that are open for serving (OPENS) and for fetching (PARTS). The service uses a
+ * quarter of the descriptor limit. A served file needs two descriptors, and a fetched file needs three. */
 #define OPENS_MIN 4U
 #define OPENS_MAX 64U
 #define PARTS_MIN 2U
@@ -87,7 +88,7 @@ static void on_files_tick(void *data, bool rested)
 {
     struct gn_files *f = data;
     const gn_time_us now = gn_os_clock_now();
-    if (rested) { /* The disk of the lost files may be mounted again. */
+    if (rested) { /* Check the missing files again, because their disk may have been mounted in the meantime. */
         gn_files_recheck_start(f->relocator);
         gn_files_tick_start(f->pool);
         return;
@@ -259,7 +260,8 @@ void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data)
     f->closed = closed;
     f->closed_data = data;
     f->closing = true;
-    gn_files_begun(f->pool); /* This count keeps the pool busy until every module has been told to close. */
+    /* Count an extra activity, so that the pool does not become idle before every module has been told to close. */
+    gn_files_begun(f->pool);
     gn_files_catalog_close(f->catalog);
     gn_files_pool_wind_down(f->pool);
     send_listings_before(f, GN_TIME_NEVER);

@@ -30,9 +30,9 @@ struct gn_files_config {
     const char *never;      /* The node's data folder, which must never be shared, or NULL. The string is borrowed. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_limits *limits; /* `limits` and `budget` may be NULL. */
+    struct gn_limits *limits; /* The node's resource limits. This pointer and `budget` may be NULL. */
     struct gn_budget *budget;
-    /* A transfer that receives nothing for this long reports the reason. 0 means five seconds. */
+    /* If a transfer receives no data for this long, its status explains why it has stalled. 0 means five seconds. */
     gn_time_us stuck_after;
 };
 
@@ -44,7 +44,7 @@ void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data);
 
 struct gn_files_stats {
     uint64_t files;     /* Number of shared and fetched files and folders. */
-    uint64_t members;   /* Number of files that are only members of folders. */
+    uint64_t members;   /* Number of files that are shared only as part of a folder. */
     uint64_t transfers; /* Number of running transfers. */
     uint64_t streams;   /* Number of streams on which peers are being served. */
     uint64_t served_bytes, fetched_bytes;

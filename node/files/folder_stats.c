@@ -6,7 +6,8 @@
 /* The bytes of one file that were sent to peers. */
 struct sent {
     uint64_t bytes;
-    /* The 1-based number of the last folder that counted this file. A folder can list the same content twice. */
+    /* The 1-based number of the last folder that counted this file. It prevents double counting when a folder lists
+     * the same content twice. */
     size_t folder;
 };
 

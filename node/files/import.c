@@ -46,14 +46,17 @@ struct share;
 struct hasher {
     struct gn_files_work work;
     struct share *share;
-    size_t index;     /* Index of the current file in the walk. */
-    size_t end;       /* End of the run of small files that this hasher handles, as an index in the walk. */
+    size_t index; /* Index of the current file in the list of files to share. */
+    /* Index, in the list of files to share, at which the sequence of small files that this worker handles ends. */
+    size_t end;
     size_t run_files; /* Number of small files that the last job completed before the current file. */
     uint64_t run_bytes;
-    struct gn_blob_hash *hash; /* While `busy` is set, only the worker thread may use this pointer. */
-    struct gn_blob_hash *open; /* A copy of `hash` that the event loop and a helper may read. */
-    struct hasher *helps;      /* The hasher whose file this hasher is helping with, or NULL. */
-    unsigned helpers;          /* Number of other hashers that are working on this hasher's file. */
+    /* The state of hashing the current file. While `busy` is set, only the worker thread may use this pointer. */
+    struct gn_blob_hash *hash;
+    /* A copy of the pointer `hash`, which the event loop and a second worker that helps with the file may read. */
+    struct gn_blob_hash *open;
+    struct hasher *helps; /* The hasher whose file this hasher is helping with, or NULL. */
+    unsigned helpers;     /* Number of other hashers that are working on this hasher's file. */
     bool busy, finished;
     /* The reason why the current file cannot be shared. The folder is then shared without the file. */
     enum gn_err unreadable;
@@ -67,7 +70,7 @@ struct share {
     struct gn_list_node node;
     struct gn_files_claim claim;
     struct gn_files_import *import;
-    struct gn_api_call *call; /* NULL if no caller is waiting. */
+    struct gn_api_call *call; /* The API call that waits for the result, or NULL if there is none. */
     char *path;
     struct gn_walk walk;
     atomic_bool stop;
@@ -83,7 +86,8 @@ struct share {
     bool indexing; /* Indexing has started, so a folder's manifest is already in the index. */
     bool was_listed;
     struct gn_blob_entry manifest;
-    char private_files[GN_PRIVATE_MAX + 1U]; /* The folder's private files in the format of overlay/files/private.h. */
+    /* The list of the folder's files that only their owner may read, in the format of overlay/files/private.h. */
+    char private_files[GN_PRIVATE_MAX + 1U];
     enum gn_err err;
     char detail[256];
 };
@@ -103,7 +107,7 @@ static void free_share(struct share *s)
     struct gn_files_import *import = s->import;
     GN_CHECK(is_share_idle(s));
     gn_list_remove(&s->node);
-    /* Dropping the claim allows unused trees to be deleted, unless another share is running. */
+    /* Releasing this claim allows unused Merkle trees to be deleted again, unless another share is running. */
     gn_files_claim_drop(&s->claim);
     if (s->err && s->indexing && !s->was_listed)
         gn_files_unshare(import->unsharer, NULL, &s->manifest.id);
@@ -217,8 +221,8 @@ static void on_pause_over(struct gn_files_work *w)
         index_some_files(s);
 }
 
-/* Indexes the manifest before its files. Unsharing then sees that the files are needed, and the next start can find
- * the remains of an interrupted share. */
+/* Adds the folder's manifest to the index before its files. A concurrent unshare then sees that the files are
+ * needed, and the next start can clean up after an interrupted share. */
 static enum gn_err begin_indexing(struct share *s)
 {
     const struct gn_files_item *item = gn_files_item_get(s->import->catalog, &s->manifest.id);
@@ -303,7 +307,7 @@ static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b
     struct gn_blob_entry e;
     struct gn_slice last = {0};
     enum gn_err err = GN_OK;
-    bool before = false; /* True if the previous entry is private. */
+    bool before = false; /* True if only its owner may read the previous entry. */
     for (size_t i = 0; !err && i < s->walk.len; i++) {
         struct gn_manifest_entry m = {.type = GN_MANIFEST_FOLDER, .path = listed_path(s, i)};
         if (!s->found[i] && !s->walk.files[i].folder && !leaves_empty(s, &m.path, last, i))
@@ -540,7 +544,9 @@ static bool choose_next_file(struct hasher *h)
 {
     struct share *s = h->share;
     h->tries = 0;
-    if (h->index + 1U < h->end) { /* An error has interrupted the hasher's run of small files, so the run continues. */
+    if (h->index + 1U < h->end) {
+        /* An error interrupted this worker's sequence of small files, so continue with the next file in that
+         * sequence. */
         h->index++;
         return true;
     }
@@ -678,7 +684,7 @@ static void close_shares(struct gn_files_import *import)
 
 struct upload {
     struct gn_list_node node;
-    struct gn_files_claim claim; /* Held while the upload is being hashed and renamed. */
+    struct gn_files_claim claim; /* Protects the uploaded content from deletion while it is being hashed and renamed. */
     struct gn_files_import *import;
     uint64_t handle;
     char name[GN_NAME_COMPONENT_MAX + 1U];
@@ -880,7 +886,9 @@ static void close_uploads(struct gn_files_import *import)
     GN_LIST_FOR_SAFE (n, after, &import->uploads) {
         struct upload *u = GN_CONTAINER_OF(n, struct upload, node);
         if (!u->call)
-            free_upload(u); /* An upload with a call in progress ends with its commit, or is aborted by its owner. */
+            /* Free only idle uploads. An upload with a call in progress is ended later, when it is committed or
+             * aborted. */
+            free_upload(u);
     }
 }
 

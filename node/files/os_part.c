@@ -245,8 +245,8 @@ static enum gn_err check_target(struct gn_os_part *g, int folder)
     return has_content(g, open_target(g, folder)) ? GN_OK : GN_E_EXISTS;
 }
 
-/* Returns true if a resumed download finds an empty or all-zero file, which a power cut can leave of an unsynced
- * file. */
+/* Returns true if a resumed download finds an empty or all-zero file at the target. A power cut can leave such a
+ * file if its data was not synced. */
 static bool is_left_over(const struct gn_os_part *g, int folder)
 {
     struct stat st;
@@ -271,15 +271,15 @@ static void distrust_index(struct gn_os_part *g)
         g->overwrite = true;
 }
 
-/* Checks a small file after a failed sync. The file may read correctly without being on the disk, or its lost blocks
- * may read as zeros. Returns GN_E_NOT_FOUND if the file must be written again, GN_OK if the user has replaced it, and
- * GN_E_EXISTS if damage cannot be distinguished from an edit. */
+/* Checks a small file after fsync has failed. The file may read correctly without being on the disk, or its lost
+ * blocks may read as zeros. Returns GN_E_NOT_FOUND if the file must be written again, and GN_OK if the user has
+ * replaced it. Returns GN_E_EXISTS if damage cannot be distinguished from an edit. */
 static enum gn_err distrust_target(struct gn_os_part *g, int folder)
 {
     struct stat st;
     const bool indexed = strcmp(g->entry.path, g->what.target) == 0;
     if (indexed)
-        g->copied = false; /* The file cannot be restored by copying it from itself. */
+        g->copied = false; /* The indexed copy is the target file itself, so it cannot be used to restore the target. */
     if (!stat_target(g, folder, &st))
         return GN_E_NOT_FOUND;
     if (!S_ISREG(st.st_mode) || (uint64_t)st.st_size != g->what.length)
@@ -360,14 +360,16 @@ static enum gn_err recheck_part(struct gn_blob_part *p)
     return err;
 }
 
-/* Resumes the part that an earlier attempt has left. Returns GN_E_NOT_FOUND if there is no usable part. */
+/* Resumes the incomplete download that an earlier attempt has left on disk. Returns GN_E_NOT_FOUND if there is no
+ * usable data. */
 static enum gn_err resume_part(struct gn_os_part *g)
 {
     struct gn_blob_state what;
     struct gn_blob_part *p = NULL;
     enum gn_err err = gn_blob_part_find(&what, g->dir, &g->what.id);
     if (!err && strcmp(what.target, g->what.target) != 0) {
-        gn_blob_part_forget(g->dir, &g->what.id); /* The earlier attempt had a different target. */
+        /* Discard the earlier attempt's data, because it was downloading to a different path. */
+        gn_blob_part_forget(g->dir, &g->what.id);
         return GN_E_NOT_FOUND;
     }
     if (!err)
@@ -498,6 +500,7 @@ enum gn_err gn_os_part_finish(struct gn_os_part *g)
     err = finish_part(g, folder);
     gn_blob_part_lend_folder(g->part, -1);
     leave_folder(g, folder);
-    /* GN_E_CORRUPT makes the caller fetch the leaves that a failed sync has lost, unless the disk keeps failing. */
+    /* If a failed fsync has lost some data, return GN_E_CORRUPT so that the caller fetches that data again. This is
+     * not done if the disk keeps failing. */
     return err && !gn_blob_part_complete(g->part) && !gn_blob_part_is_broken(g->part) ? GN_E_CORRUPT : err;
 }

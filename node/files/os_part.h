@@ -13,20 +13,25 @@
 
 struct gn_os_part {
     struct gn_blob_dir *dir;
-    struct gn_blob_state what; /* The content's id, root, length, flags and target path. */
+    struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
     bool folder;               /* Only an empty folder is created at the target. */
     bool overwrite;
-    /* Together with `overwrite`, replaces only a file that is unmodified since known_at, and keeps a backup. */
+    /* If set together with `overwrite`, an existing file is replaced only if it has not been modified since
+     * known_at, and a backup of it is kept. */
     bool repair;
     gn_wall_s known_at; /* When the content was added to the index, or 0 if it is not indexed. */
-    bool quick;   /* The file is a small member of a folder. The owner syncs all such files together at the end. */
+    /* True if this is a small file within a folder. The caller syncs all such files to disk together at the end. */
+    bool quick;
     bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
-    bool single;  /* The content is fetched as a single file, but may turn out to be a manifest. */
-    bool maybe_file; /* The content is fetched as a manifest, but may turn out to be a single file. */
+    /* True if the content is fetched as a single file, although it may turn out to be a folder's manifest. */
+    bool single;
+    /* True if the content is fetched as a folder's manifest, although it may turn out to be a single file. */
+    bool maybe_file;
     bool other_kind; /* The content is not of the expected kind (file or manifest), and was not moved to the target. */
     bool copied;     /* The index has a local copy of the content, which `entry` describes. */
     bool have_entry; /* `entry` describes the finished file, and must be put into the index. */
-    struct gn_blob_folder_held *held; /* A cache of the last opened folder, shared with neighbouring jobs, or NULL. */
+    /* A cache of the most recently opened folder, which the jobs of one batch share. May be NULL. */
+    struct gn_blob_folder_held *held;
     /* The index entry of the local copy at first, and later the entry of the finished file. */
     struct gn_blob_entry entry;
     struct gn_blob_part *part;
@@ -36,8 +41,8 @@ struct gn_os_part {
  * copied there. Sets g->have_entry if the file at the target must be indexed. Returns GN_E_EXISTS if a different
  * file is at the target, or an error of storage/blob/os_blob_part.h. */
 GN_MUST_CHECK enum gn_err gn_os_part_open(struct gn_os_part *g);
-/* Moves the complete part to its target, and fills g->entry. Returns GN_E_UNSUPPORTED if it sets g->other_kind, or
- * an error of gn_blob_part_finish. */
+/* Moves the completely downloaded file to its target, and fills g->entry. Returns GN_E_UNSUPPORTED and sets
+ * g->other_kind if a supposed file is a manifest, or the reverse. Other errors are those of gn_blob_part_finish. */
 GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);
 /* Creates a folder and its parents. Returns GN_E_EXISTS if something other than a folder is in the way. */
 GN_MUST_CHECK enum gn_err gn_os_part_mkdirs(const char *path);

@@ -41,9 +41,10 @@ struct gn_walk {
     char detail[256]; /* A message that explains why the walk failed. */
 };
 
-/* Fills `w`, which must be zeroed except for `alloc` and `never`. Returns GN_E_CANCELLED once *stop is true,
- * GN_E_PERMISSION for an unreadable path or a path in `never`, GN_E_INVALID for a special file, and GN_E_LIMIT for
- * too many files or an overlong path. Can also return GN_E_NOT_FOUND, GN_E_NO_MEMORY, GN_E_DESCRIPTORS or GN_E_IO. */
+/* Lists the files under `path` in `w`, which must be zeroed except for `alloc` and `never`. Returns GN_E_CANCELLED
+ * once *stop is true, and GN_E_PERMISSION for an unreadable path or a path in `never`. Returns GN_E_INVALID for a
+ * special file, and GN_E_LIMIT for too many files or an overlong path. Other errors are GN_E_NOT_FOUND,
+ * GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop);
 /* Records that `path` is skipped for the reason `why`. */
 void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why);

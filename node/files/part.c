@@ -11,7 +11,8 @@
 #define SAVE_EVERY GN_SECONDS(5)
 #define RETRY_AFTER GN_MS(500)
 #define TRIES_MAX 60U
-#define SHORT_MAX 1024U /* Maximum number of active short files. They are held in memory and need no descriptor. */
+/* Maximum number of small files that are downloaded concurrently. They are held in memory and need no descriptor. */
+#define SHORT_MAX 1024U
 /* Number of worker threads per file. The kernel serializes writes to a file, so one thread hashes while the other
  * writes. */
 #define WRITERS 2U
@@ -21,9 +22,12 @@ struct gn_files_parts {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_list list;
-    size_t active, max; /* The number of active parts that are not short, and its limit. */
+    /* Number of active file downloads, not counting small files that are held in memory, and the limit on that
+     * number. */
+    size_t active, max;
     size_t short_active, waiting;
-    struct gn_map by_key; /* Maps a discovery key to the active part for that content. */
+    /* Maps a content's discovery key (a hash of its id) to the active download of that content. */
+    struct gn_map by_key;
     uint64_t next_serial;
     bool closing;
 };
@@ -32,18 +36,23 @@ struct gn_files_part {
     struct gn_list_node node;
     struct gn_files_parts *all;
     struct gn_files_part_config config;
-    struct gn_id key; /* The content's discovery key. */
+    struct gn_id key; /* The content's discovery key, which is a hash of its id. */
     uint64_t serial;
     enum gn_files_part_state state;
-    struct gn_os_part disk; /* While `busy` is set, only the worker thread may use this struct, except for disk.part. */
-    struct gn_files_claim claim; /* Protects the content from deletion while the part is active. */
-    unsigned works;              /* Number of unfinished jobs that verify, write or checkpoint the part. */
-    unsigned pins;               /* Number of streams that are serving the part. */
-    unsigned writers;            /* Number of worker threads that are writing to the part. */
+    /* The download's state on disk. While `busy` is set, only the worker thread may use this struct, except for
+     * disk.part. */
+    struct gn_os_part disk;
+    struct gn_files_claim claim; /* Protects the content from deletion while it is being downloaded. */
+    unsigned works;              /* Number of unfinished worker jobs that verify, write or checkpoint this file. */
+    unsigned pins;               /* Number of streams that are serving this incomplete file to peers. */
+    unsigned writers;            /* Number of worker threads that are writing to this file. */
     struct gn_list writes;       /* Writes that wait for a worker thread. */
-    bool busy;                   /* A worker thread is opening, finishing or finally saving the part. */
+    /* True while a worker thread is opening the file, moving it to its target, or saving its state for the last
+     * time. */
+    bool busy;
     bool want_finish, discard, saved;
-    /* A short file was finished together with its last write. `err` holds the result, which is not reported yet. */
+    /* True if the job that wrote a small file also moved it to its target. `err` holds the result, which has not
+     * been reported yet. */
     bool placed;
     bool checkpointing;
     uint64_t unsaved; /* Bytes written since the last checkpoint. */
@@ -139,7 +148,7 @@ const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g)
 struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g)
 {
     const bool opened = g->state == GN_FILES_PART_RUNNING || g->state == GN_FILES_PART_FINISHING;
-    return opened ? g->disk.part : NULL; /* A worker thread owns disk.part until the part is open. */
+    return opened ? g->disk.part : NULL; /* Until the file is open, only a worker thread may use disk.part. */
 }
 
 const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g)
@@ -168,8 +177,8 @@ uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
     return gn_files_part_is_in_blocks(g) ? gn_file_wire_block_leaves(g->config.what.length) : GN_MERKLE_GROUP_LEAVES;
 }
 
-/* Starts a job that opens or finishes the part. For a long file this is a heavy job, because it may read the whole
- * file. */
+/* Starts a worker job that opens or finishes the download. For a large file it is queued as a long-running job,
+ * because it may read the whole file. */
 static void start_disk_work(struct gn_files_part *g, void (*run)(struct gn_files_work *),
                             void (*done)(struct gn_files_work *))
 {
@@ -203,7 +212,8 @@ static struct gn_files_part *find_by_key(const struct gn_files_parts *all, const
     return g ? *g : NULL;
 }
 
-/* Returns the active part with the same content, or NULL. Two parts must not write the same content concurrently. */
+/* Returns the active download of the same content, or NULL. Two downloads must not write the same content
+ * concurrently. */
 static struct gn_files_part *find_same_content(const struct gn_files_part *g)
 {
     return g->config.folder ? NULL : find_by_key(g->all, &g->key);
@@ -472,12 +482,13 @@ static void run_finish(struct gn_files_work *w)
         g->err = gn_os_part_finish(&g->disk);
 }
 
-/* Reports the result of finishing the part to the owner, or retries later if no descriptor was available. */
+/* Reports the result of moving the file to its target, or retries later if no descriptor was available. */
 static void end_finish(struct gn_files_part *g)
 {
     g->placed = false;
     if (g->err == GN_E_DESCRIPTORS && ++g->tries < TRIES_MAX) {
-        /* A short file needs a descriptor only at this point, when it is created. */
+        /* Retry later. A small file is held in memory, so it first needs a descriptor here, when it is created on
+         * disk. */
         g->state = GN_FILES_PART_RUNNING;
         g->want_finish = true;
         g->retry_at = gn_time_add(gn_os_clock_now(), RETRY_AFTER);
@@ -523,7 +534,8 @@ void gn_files_part_finish(struct gn_files_part *g)
 static void run_save(struct gn_files_work *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
-    /* After an error, the unsaved leaves are hashed again when the download resumes. */
+    /* An error is ignored. The data written since the last checkpoint is then hashed again when the download
+     * resumes. */
     (void)!gn_blob_part_checkpoint(g->disk.part);
 }
 
@@ -547,7 +559,7 @@ static void free_if_idle(struct gn_files_part *g)
         gn_files_work_heavy(all->pool, &g->work, run_save, on_saved);
         return;
     }
-    /* A quick part has no state file, so it cannot be resumed. */
+    /* A small file within a folder has no state file, so its download cannot be resumed. */
     if (part && (g->discard || g->config.quick) && !g->disk.have_entry)
         gn_blob_part_discard(part);
     gn_blob_part_close(part);
@@ -583,7 +595,8 @@ struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct
     gn_discovery_key(&key, id);
     struct gn_files_part *g = find_by_key(all, &key);
     const struct gn_blob_part *part = g ? gn_files_part_blob(g) : NULL;
-    /* An empty part is served only if it is fetched in blocks, because other downloaders then follow its progress. */
+    /* A download without any data yet is served only if it is fetched in blocks, because other downloaders then
+     * track its progress. */
     if (!part || (gn_blob_part_leaves_done(part) == 0 && !gn_files_part_is_in_blocks(g)))
         return NULL;
     g->pins++;

@@ -10,34 +10,39 @@
 #include "node/files/catalog.h"
 #include "storage/blob/os_blob_part.h"
 
-struct gn_files_parts; /* The set of all parts. */
+struct gn_files_parts; /* The set of all files that are being downloaded. */
 struct gn_files_part;
 
 GN_MUST_CHECK enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env,
                                              struct gn_files_pool *pool, struct gn_files_catalog *catalog, size_t max);
-void gn_files_parts_free(struct gn_files_parts *all);  /* Frees the set, which must be empty. */
-void gn_files_parts_close(struct gn_files_parts *all); /* Prevents waiting parts from being started. */
-/* Returns the maximum number of active parts that are not short. */
+void gn_files_parts_free(struct gn_files_parts *all); /* Frees the set, which must be empty. */
+/* Prevents the downloads that are still waiting from being started. */
+void gn_files_parts_close(struct gn_files_parts *all);
+/* Returns the maximum number of concurrent file downloads, not counting small files that are held in memory. */
 size_t gn_files_parts_max(const struct gn_files_parts *all);
-/* Starts the waiting parts for which a slot is free. */
+/* Starts as many waiting file downloads as the limits allow. */
 void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now);
-/* Starts waiting parts and due checkpoints. Returns true while any part exists. */
+/* Starts waiting file downloads, and saves the checkpoints that are due. Returns true while any download exists. */
 bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now);
 
 struct gn_files_part_config {
-    struct gn_blob_state what; /* The content's id, root, length, flags and target path. */
-    bool folder;               /* The part only creates an empty folder at the target. */
+    struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
+    bool folder;               /* If true, nothing is downloaded and only an empty folder is created at the target. */
     bool overwrite;
-    bool repair;     /* Together with `overwrite`, replaces only a damaged file. See os_part.h. */
-    bool single;     /* The content is fetched as a single file, but may turn out to be a manifest. */
-    bool maybe_file; /* The content is fetched as a manifest, but may turn out to be a single file. */
-    bool quick;      /* The file is a small member of a folder. The owner syncs all such files together at the end. */
+    /* If set together with `overwrite`, an existing file is replaced only if it is damaged. See os_part.h. */
+    bool repair;
+    /* True if the content is fetched as a single file, although it may turn out to be a folder's manifest. */
+    bool single;
+    /* True if the content is fetched as a folder's manifest, although it may turn out to be a single file. */
+    bool maybe_file;
+    /* True if this is a small file within a folder. The caller syncs all such files to disk together at the end. */
+    bool quick;
     bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
     void *owner;
-    /* Both callbacks run on the event loop. `opened` reports that the part is ready for data; after GN_E_AGAIN (the
-     * disk is not mounted) the owner may call gn_files_part_retry. `finished` reports that the file is at its
-     * target; after GN_E_CORRUPT some leaves must be fetched again. After any other error the owner must call
-     * gn_files_part_end. */
+    /* Both callbacks run on the event loop. `opened` reports that the file is ready for data. If it reports
+     * GN_E_AGAIN, the disk is not mounted and the owner may call gn_files_part_retry. `finished` reports that the
+     * file is at its target. If it reports GN_E_CORRUPT, some data must be fetched again. After any other error, the
+     * owner must call gn_files_part_end. */
     void (*opened)(void *owner, struct gn_files_part *g, enum gn_err err);
     void (*finished)(void *owner, struct gn_files_part *g, enum gn_err err);
 };
@@ -50,38 +55,41 @@ enum gn_files_part_state {
     GN_FILES_PART_ENDED,
 };
 
-/* Creates a waiting part, which gn_files_parts_start opens. Copies `config`. Returns GN_E_NO_MEMORY on failure. */
+/* Creates a file download in the waiting state, which gn_files_parts_start later opens. Copies `config`. Returns
+ * GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
                                             const struct gn_files_part_config *config);
 /* Moves the complete file to its target as soon as its last job has finished. */
 void gn_files_part_finish(struct gn_files_part *g);
-/* Puts a part that could not be opened back into the waiting state until the time `at`. */
+/* Puts a file download that could not be opened back into the waiting state until the time `at`. */
 void gn_files_part_retry(struct gn_files_part *g, gn_time_us at);
-/* Releases the part, after which no callback is called. With `discard`, the unfinished data is deleted from the
- * disk. */
+/* Releases the file download, after which no callback is called. With `discard`, the unfinished data is deleted from
+ * the disk. */
 void gn_files_part_end(struct gn_files_part *g, bool discard);
 
 enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g);
-/* Returns true if the part is being finished, or will be after its last job. */
+/* Returns true if the file is being moved to its target, or will be moved after its last worker job. */
 bool gn_files_part_is_finishing(const struct gn_files_part *g);
 /* Returns true if `finished` reported GN_E_UNSUPPORTED because a supposed file is a manifest, or the reverse. */
 bool gn_files_part_is_other_kind(const struct gn_files_part *g);
 const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g);
-/* Returns the part's data on disk, or NULL if the part is not open. */
+/* Returns the incomplete file on disk, or NULL if it is not open. */
 struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g);
 /* Returns the index entry of a finished file, or NULL if the index already has the content. */
 const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g);
-/* Returns the owner of the part that `g` waits for because it has the same content, or NULL if there is none. */
+/* If `g` is waiting for another download of the same content, returns the owner of that download. Otherwise returns
+ * NULL. */
 void *gn_files_part_blocker(const struct gn_files_part *g);
 
 /* ---- for channels, whose data may arrive after the part has ended ---- */
 
-/* Returns a number that identifies the part and is never reused. */
+/* Returns a serial number that identifies this file download and is never reused. */
 uint64_t gn_files_part_serial(const struct gn_files_part *g);
-/* Returns the part with this serial, or NULL if the part no longer accepts data. */
+/* Returns the file download with this serial number, or NULL if it no longer accepts data. */
 struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t serial);
 
-/* A job that verifies a proof. gn_files_part_accept sets `part`, and `err` is set before `done` is called. */
+/* A worker job that verifies a Merkle proof. gn_files_part_accept sets `part`, and `err` is set before `done` is
+ * called. */
 struct gn_files_accept {
     struct gn_files_work work;
     struct gn_files_part *part;
@@ -92,16 +100,17 @@ struct gn_files_accept {
     void (*done)(struct gn_files_accept *a);
 };
 void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a);
-/* Returns true if the file is requested in blocks (overlay/files/wire.h). The files of a folder are requested in
- * groups. */
+/* Returns true if the file is requested in blocks, which can be smaller than the usual 4 MiB groups
+ * (overlay/files/wire.h). The files of a folder are always requested in whole groups. */
 bool gn_files_part_is_in_blocks(const struct gn_files_part *g);
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g);
-/* Returns true if the part is so small that one job verifies its proof and writes its data. */
+/* Returns true if the file is so small that one worker job verifies its Merkle proof and writes its data. */
 bool gn_files_part_is_short(const struct gn_files_part *g);
 
 #define GN_FILES_WRITE_BUFS \
-    4U /* A job writes up to 1 MiB, because waking a thread costs as much as hashing half a buffer. */
-/* A job that verifies and writes consecutive leaves. */
+    4U /* Maximum number of buffers that one job writes, 1 MiB in total. They are batched because waking a thread \
+          costs as much as hashing half a buffer. */
+/* A worker job that verifies and writes consecutive leaves (16 KiB pieces of a file). */
 struct gn_files_write {
     struct gn_files_work work;
     struct gn_list_node node;
@@ -120,9 +129,9 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w);
 
 /* ---- for the server ---- */
 
-/* Returns the id of the content with this discovery key if it is being fetched, or NULL. */
+/* Returns the id of the content that is being fetched and has this discovery key (a hash of the id), or NULL. */
 const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key);
-/* Returns the open part with this content, or NULL. The part stays readable until gn_files_part_unpin, even if its
+/* Returns the open download of this content, or NULL. Its data stays readable until gn_files_part_unpin, even if the
  * download ends. */
 struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct gn_id *id);
 void gn_files_part_unpin(struct gn_files_part *g);

@@ -11,14 +11,15 @@
 #define OPEN_IDLE_FOR GN_SECONDS(2)
 
 #define BATCHES 2U /* Number of worker threads that run short jobs. */
-/* Maximum number of jobs in a batch. No job of a batch is reported before the last one has finished. */
+/* Maximum number of jobs in a batch. The results of a batch are reported only after its last job has finished. */
 #define BATCH_MAX 32U
 
 struct batch {
     uv_work_t req;
     struct gn_files_pool *pool;
     bool busy;
-    struct gn_list works; /* While `busy` is set, only the worker thread may use `works` and `held`. */
+    /* The jobs of this batch. While `busy` is set, only the worker thread may use `works` and `held`. */
+    struct gn_list works;
     struct gn_blob_folder_held held;
 };
 
@@ -447,7 +448,7 @@ void gn_files_buf_trim_idle(struct gn_files_pool *p, gn_time_us now)
 struct gn_files_open {
     struct gn_list_node node; /* The node in pool->opens. */
     struct gn_files_pool *pool;
-    struct gn_blob *blob; /* NULL while the file is being opened. */
+    struct gn_blob *blob; /* The open file, or NULL while it is being opened. */
     struct gn_blob_entry entry;
     enum gn_err err;
     unsigned refs;

@@ -13,10 +13,12 @@
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_folder.h"
 
-#define GN_FILES_BUF ((size_t)256 * 1024U) /* Size of a buffer, which holds 16 leaves. */
-/* Maximum number of concurrent heavy jobs. The other worker threads stay free for reading and verifying. */
+/* Size of a data buffer, which holds 16 Merkle tree leaves of 16 KiB each. */
+#define GN_FILES_BUF ((size_t)256 * 1024U)
+/* Maximum number of concurrent long-running jobs. The other worker threads stay free for reading and verifying. */
 #define GN_FILES_HEAVY 2U
-#define GN_FILES_SHORT ((size_t)64 * 1024U) /* Maximum size of a file that is handled by short jobs. */
+/* Files up to this size count as small, and are processed by short jobs that run in batches. */
+#define GN_FILES_SHORT ((size_t)64 * 1024U)
 #define GN_FILES_TICK_MS 100U
 
 struct gn_files_pool;
@@ -26,10 +28,11 @@ struct gn_files_pool_owner {
     void *data;
     /* Called after a job has finished, and soon after gn_files_ended. */
     void (*ended)(void *data);
-    /* Called every GN_FILES_TICK_MS after gn_files_tick_start. `rested` is true for the single tick after
-     * gn_files_tick_rest. */
+    /* Called every GN_FILES_TICK_MS after gn_files_tick_start. `rested` is true if this is the single delayed tick
+     * that gn_files_tick_rest has scheduled. */
     void (*tick)(void *data, bool rested);
-    /* Called when a file or its Merkle tree no longer matches its entry. Returns the error for the file's waiters. */
+    /* Called when a file or its Merkle tree no longer matches its index entry. Returns the error to report to the
+     * requests that wait for the file. */
     enum gn_err (*lost)(void *data, const struct gn_id *id, enum gn_err err);
 };
 
@@ -37,7 +40,7 @@ GN_MUST_CHECK enum gn_err gn_files_pool_new(struct gn_files_pool **out, const st
                                             const struct gn_files_pool_owner *owner, size_t opens_max);
 /* Initializes the pool's timers. Afterwards the pool must be closed before it is freed. */
 void gn_files_pool_start(struct gn_files_pool *p);
-/* Refuses new overlay operations, and keeps stopped ticks from starting again. */
+/* Starts the shutdown. New DHT operations are refused, and the periodic timer is not restarted once it has stopped. */
 void gn_files_pool_wind_down(struct gn_files_pool *p);
 /* Returns true if no job or other activity is outstanding. */
 bool gn_files_pool_is_idle(const struct gn_files_pool *p);
@@ -60,7 +63,8 @@ struct gn_files_work {
     struct gn_list_node node; /* The node in the queue of waiting heavy or short jobs. */
     struct gn_files_pool *pool;
     bool heavy;
-    /* While a short job runs, the folder cache that it shares with its batch. NULL otherwise. */
+    /* While a short job runs, the cache of the most recently opened folder, which all jobs of its batch share.
+     * Otherwise NULL. */
     struct gn_blob_folder_held *held;
     void (*run)(struct gn_files_work *w); /* Runs on a worker thread. */
     /* Runs on the event loop afterwards. It may free the memory that contains `w`. */
@@ -92,7 +96,7 @@ void gn_files_ops_cancel(struct gn_files_pool *p, const void *data);
 struct gn_files_buf {
     struct gn_list_node node;
     struct gn_link_lend lend;
-    void *owner;   /* The stream that has lent the buffer to QUIC. */
+    void *owner;   /* The stream that has passed this buffer to QUIC for sending without a copy. */
     void *memory;  /* The allocation that contains `data`. */
     uint8_t *data; /* GN_FILES_BUF bytes, aligned to a page. */
     size_t len;
@@ -115,8 +119,8 @@ struct gn_files_waiter {
     void (*ready)(struct gn_files_waiter *w, struct gn_files_open *o, enum gn_err err);
 };
 
-/* Returns true if the content's file is open or being opened. Sets *out in the first case, and notifies `w` later in
- * the second. */
+/* Returns true if the content's file is open or is being opened. If it is open, sets *out. If it is being opened,
+ * notifies `w` later. */
 bool gn_files_open_find(struct gn_files_pool *p, struct gn_files_open **out, struct gn_files_waiter *w,
                         const struct gn_id *id);
 /* Starts to open the entry's file, and notifies `w` later. Returns GN_E_DESCRIPTORS or GN_E_NO_MEMORY on failure. */

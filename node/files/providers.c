@@ -12,7 +12,7 @@
 #include "overlay/files/discovery.h"
 #include "overlay/msg/record.h"
 
-/* File number of the INFO request with which a provider proves that it knows the content id. */
+/* Special file number for the INFO request that checks whether a provider knows the content id. */
 #define PROOF_FILE (UINT32_MAX - 1U)
 #define PROOF_TIMEOUT GN_SECONDS(15)
 #define PEER_SHOWN 8 /* Number of characters of a peer's id in a message. `ghostnet ping` accepts this prefix. */
@@ -33,9 +33,10 @@ enum stall {
 struct provider {
     bool used;
     struct gn_addr addr; /* The first address learned for the provider. Its family is NONE if no address is known. */
-    struct gn_files_channel *channel; /* NULL if the provider is not connected. */
-    bool knows_id;       /* The link names the provider, or the provider has proved that it knows the content id. */
-    bool too_old;        /* The provider runs an earlier release that does not understand blind requests. */
+    struct gn_files_channel *channel; /* The channel to the provider, or NULL if the provider is not connected. */
+    /* True if the ghost: link names the provider, or if the provider has proved that it knows the content id. */
+    bool knows_id;
+    bool too_old; /* True if the provider runs an earlier release that needs the content id itself in requests. */
     gn_time_us prove_by; /* Deadline for the proof that the provider knows the id, or 0 if no proof is pending. */
     enum stall stall;
     uint32_t stall_file; /* The scheduler's number of the file that `stall` applies to, or UINT32_MAX for all files. */
@@ -44,8 +45,9 @@ struct provider {
 struct gn_files_providers {
     struct gn_files_providers_config config;
     struct gn_fetch *fetch; /* The transfer's scheduler, or NULL after gn_files_providers_stop. */
-    struct provider table[GN_FETCH_PROVIDERS_MAX]; /* Indexed by the scheduler's provider number. */
-    bool exposed;      /* The DHT knows the content id itself, so looking it up reveals nothing. */
+    /* The providers, indexed by the number that the download scheduler gives them. */
+    struct provider table[GN_FETCH_PROVIDERS_MAX];
+    bool exposed;      /* True if the content id is already public in the DHT, so looking it up reveals nothing. */
     unsigned searches; /* Number of provider lookups in flight. */
     unsigned channels; /* Number of channels that can still report an event, including closed channels. */
     gn_time_us rtt;    /* The shortest round trip measured to any provider, or 0 if none was measured. */
@@ -204,7 +206,8 @@ static void look_up_providers(struct gn_files_providers *all, const struct gn_id
         GN_LOG(all->config.env->log, GN_LOG_DEBUG, "files.search.failed", GN_F_ERR("err", err));
 }
 
-/* A lookup shows its key to the nodes on its path, so the content id itself is looked up only if it is not secret. */
+/* A lookup reveals its key to every node that it queries, so the content id itself is looked up only if it is not
+ * secret. */
 void gn_files_providers_search(struct gn_files_providers *all)
 {
     struct gn_id key;
@@ -365,7 +368,7 @@ static void lose_channel(struct gn_files_providers *all, const struct gn_files_c
     p->channel = NULL;
     p->prove_by = 0;
     if (ev->too_old && p->knows_id && all->fetch) {
-        /* Nodes of earlier releases announce the id of everything that they have. */
+        /* Earlier releases announce every content id in the DHT, so this id is already public. */
         p->too_old = all->exposed = true;
         gn_fetch_reconnect(all->fetch, ev->provider);
         return;

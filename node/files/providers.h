@@ -13,7 +13,7 @@
 
 struct gn_files_providers;
 
-/* All pointers are borrowed. */
+/* The configuration of a transfer's set of providers. The caller keeps ownership of everything that it points to. */
 struct gn_files_providers_config {
     const struct gn_files_env *env;
     struct gn_files_pool *pool;
@@ -26,7 +26,7 @@ struct gn_files_providers_config {
     void *owner;
 };
 
-/* Borrows `fetch` until gn_files_providers_stop. */
+/* Creates the set of providers for one transfer. `fetch` must stay valid until gn_files_providers_stop. */
 GN_MUST_CHECK enum gn_err gn_files_providers_new(struct gn_files_providers **out,
                                                  const struct gn_files_providers_config *config,
                                                  struct gn_fetch *fetch);
@@ -38,7 +38,7 @@ void gn_files_providers_free(struct gn_files_providers *all);
 void gn_files_providers_tick(struct gn_files_providers *all, gn_time_us now);
 
 void gn_files_providers_add_link(struct gn_files_providers *all, const struct gn_file_link *link);
-/* Adds the link's providers again, and starts a lookup in the DHT unless one is running. */
+/* Re-adds the providers that are named in the ghost: link, and starts a lookup in the DHT unless one is running. */
 void gn_files_providers_search(struct gn_files_providers *all);
 /* Adds every provider of `all` to `other`. */
 void gn_files_providers_copy(const struct gn_files_providers *all, struct gn_files_providers *other);
@@ -55,7 +55,8 @@ void gn_files_providers_reconnect(struct gn_files_providers *all, uint32_t provi
 /* Records that the provider has proved that it knows the content id. */
 void gn_files_providers_confirm(struct gn_files_providers *all, uint32_t provider);
 bool gn_files_providers_knows_id(const struct gn_files_providers *all, uint32_t provider);
-/* Reconnects the providers that were accepted without a proof while the content was assumed to be a single file. */
+/* Reconnects the providers that have not proved that they know the content id. They were accepted without that proof
+ * while the content was assumed to be a single file. */
 void gn_files_providers_require_proofs(struct gn_files_providers *all);
 /* Records why the scheduler has dropped the provider. */
 void gn_files_providers_dropped(struct gn_files_providers *all, uint32_t provider, enum gn_fetch_reason reason);

@@ -31,7 +31,7 @@ struct reader {
     uint64_t offset;
     enum gn_err err;
     bool closed; /* The client has closed the reader, which is freed when its last job has finished. */
-    bool waits;  /* The open call waits for a suspect file to be verified. */
+    bool waits;  /* True if the open call is waiting for a changed file to be verified. */
     gn_time_us requested_at, tried_at;
 };
 
@@ -122,8 +122,8 @@ void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call,
     open_for_reader(r);
 }
 
-/* Returns a waiting reader that was not retried at `now`. The search starts over because a retry can free any
- * reader. */
+/* Returns a waiting reader that has not been retried at the time `now`. It searches from the start of the list each
+ * time, because a retry can free any reader. */
 static struct reader *next_waiting(const struct gn_files_reader *all, gn_time_us now)
 {
     GN_LIST_FOR (n, &all->readers) {

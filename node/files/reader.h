@@ -11,7 +11,7 @@ struct gn_files_reader;
 
 GN_MUST_CHECK enum gn_err gn_files_reader_new(struct gn_files_reader **out, const struct gn_files_env *env,
                                               struct gn_files_pool *pool, struct gn_files_catalog *catalog);
-/* Retries the open calls that wait for a suspect file. Returns true while any reader exists. */
+/* Retries the open calls that are waiting for a changed file to be verified. Returns true while any reader exists. */
 bool gn_files_reader_tick(struct gn_files_reader *all);
 /* Closes all readers. A busy reader is freed when its job has finished. */
 void gn_files_reader_close(struct gn_files_reader *all);

@@ -12,20 +12,24 @@
 #include "overlay/files/manifest_path.h"
 
 #define RETRY_MIN GN_MS(500) /* Minimum time before a request for a lost file starts another search. */
-/* The pause after a search is this many times its duration, because a large file may change constantly. */
+/* After searching for a file, wait this many times the search's duration before searching again. This limits the
+ * work for a large file that changes constantly. */
 #define RETRY_FACTOR 20U
 #define FRESH GN_SECONDS(2)
 #define LOST_AGAIN_MS 30000U
 #define SEARCH_AGAIN GN_SECONDS(10)              /* Minimum time between two searches of all folders for a lost file. */
 #define HASH_STEP (UINT64_C(64) * 1024U * 1024U) /* Bytes that one job hashes. */
-#define WRONG_MAX 65536U /* Maximum number of remembered mismatches. The set is cleared when it is full. */
+/* Maximum number of files that are remembered as not having the wanted content. The set is cleared when it is full. */
+#define WRONG_MAX 65536U
 #define WRONG_KEY 16U
 
 /* A file whose content is to be searched for. */
 struct wanted {
     struct gn_list_node node;
     struct gn_id id;
-    bool last;    /* The folders were searched already, so these paths are the last candidates. */
+    /* True if the shared folders have already been searched, so the content is lost unless one of these paths has
+     * it. */
+    bool last;
     char paths[]; /* A list of NUL-terminated candidate paths that ends with an empty string. */
 };
 
@@ -52,8 +56,10 @@ struct gn_files_relocator {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct places places;
-    bool members_changed; /* A file has been missed, lost or found since the last search of the folders. */
-    bool searching;       /* A worker thread is searching the folders. */
+    /* True if a file has gone missing, was given up as lost or was found again since the shared folders were last
+     * searched. */
+    bool members_changed;
+    bool searching; /* A worker thread is searching the folders. */
     gn_time_us searched_at;
     bool rechecking;
     gn_time_us rechecked_at, recheck_took;
@@ -75,7 +81,8 @@ void gn_files_relocate_spare(struct gn_files_relocator *r, struct gn_files_item 
     item->needed = needed;
     item->suspected_at = gn_os_clock_now();
     item->state = GN_FILES_MISSED;
-    r->members_changed = true; /* gn_files_relocate_search looks for the other copy. */
+    /* This flag makes gn_files_relocate_search look for a different copy in the shared folders. */
+    r->members_changed = true;
 }
 
 void gn_files_relocate_to_copy(struct gn_files_relocator *r, struct gn_files_item *item)
@@ -83,8 +90,8 @@ void gn_files_relocate_to_copy(struct gn_files_relocator *r, struct gn_files_ite
     item->path = item->copy;
     item->copy = NULL;
     if (item->flags & GN_BLOB_MANIFEST) {
-        (void)!gn_files_item_rewrite(
-            r->catalog, item); /* After an error, the next start lists the item in the data folder again. */
+        /* An error is ignored. After a restart, the item is then listed in the data folder again. */
+        (void)!gn_files_item_rewrite(r->catalog, item);
         return;
     }
     gn_files_relocate_spare(r, item, false);
@@ -116,7 +123,7 @@ enum gn_err gn_files_relocate_suspect(struct gn_files_relocator *r, struct gn_fi
 static void settle_found(struct gn_files_relocator *r, struct gn_files_item *item, const struct gn_blob_entry *entry)
 {
     const bool was_lost = item->lost;
-    /* A single file is listed at its new path. A folder and its members keep their listing. */
+    /* A single file is listed at its new path. A folder and the files in it keep their listed paths. */
     const bool moved = item->name && item->path && !(entry->flags & GN_BLOB_MANIFEST);
     enum gn_err err =
         gn_files_item_put(r->catalog, entry, moved ? item->name : NULL, moved ? entry->path : NULL, item->total);
@@ -419,7 +426,8 @@ static void search_free(struct search *s)
     gn_alloc_free(alloc, s);
 }
 
-/* Queues the missed files that have candidate paths for hashing, and marks the other missed files as lost. */
+/* Queues each missing file that has candidate paths, so that those paths are hashed. Marks the other missing files
+ * as lost. */
 static void settle_hits(struct search *s)
 {
     const void *id = NULL;
@@ -497,7 +505,8 @@ static enum gn_err collect_search(struct search *s)
 
 void gn_files_relocate_search(struct gn_files_relocator *r)
 {
-    /* A running recheck may find more missed files, and starts the search when it ends. */
+    /* Do not search while all files are being rechecked. The recheck may find more missing files, and starts the
+     * search when it ends. */
     if (!r->members_changed || r->searching || r->rechecking || gn_files_catalog_is_closing(r->catalog))
         return;
     struct search *s = gn_alloc_zeroed(r->env->alloc, 1, sizeof *s);
@@ -560,7 +569,8 @@ static void apply_check_result(struct recheck *check, size_t i)
     if (!check->bad[i])
         settle_found(r, item, &check->entries[i]); /* The file's disk is mounted again. */
     else if (check->missing[i] && !item->name)
-        /* A disk with a million files may be unmounted, so one search of the folders handles all missing members. */
+        /* An unmounted disk can make a million files go missing, so the files of shared folders are not searched for
+         * individually. One search of all folders handles them. */
         settle_missed(r, item, false);
     else
         (void)gn_files_relocate_suspect(r, item);
@@ -608,7 +618,7 @@ void gn_files_recheck_start(struct gn_files_relocator *r)
         return;
     struct recheck *check = gn_alloc_zeroed(r->env->alloc, 1, sizeof *check);
     if (!check)
-        return; /* A modified file is also detected when it is read. */
+        return; /* Giving up here is harmless, because a modified file is also detected when it is read. */
     check->relocator = r;
     check->began = gn_os_clock_now();
     r->rechecking = true;

@@ -20,20 +20,22 @@ bool gn_files_relocator_is_busy(const struct gn_files_relocator *r);
 /* Starts a search for the item's content, unless one is running. Returns GN_E_FULL during the search, and GN_E_CHANGED
  * if the last search found no copy. */
 enum gn_err gn_files_relocate_suspect(struct gn_files_relocator *r, struct gn_files_item *item);
-/* Marks the item's copy in the data folder for deletion, if the next search finds the file in one of the user's
- * folders. If the search finds nothing, the item is removed, unless `needed` is set. */
+/* Marks the item's copy in the data folder for deletion. It is deleted if the next search finds the file in one of
+ * the user's folders. If the search finds nothing, the item is removed, unless `needed` is set. */
 void gn_files_relocate_spare(struct gn_files_relocator *r, struct gn_files_item *item, bool needed);
-/* Lists the item at item->copy, and deletes its copy in the data folder once the file at that path is verified. */
+/* Changes the item's path to the user's own copy, item->copy. The copy in the data folder is deleted once the user's
+ * file has been verified. */
 void gn_files_relocate_to_copy(struct gn_files_relocator *r, struct gn_files_item *item);
-/* Searches the shared folders for missed files, and counts the changed files of each folder. Does nothing if no file
- * has changed its state since the last search. */
+/* Searches the shared folders for missing files, and counts the changed files of each folder. Does nothing if no
+ * file has changed its state since the last search. */
 void gn_files_relocate_search(struct gn_files_relocator *r);
 
 /* Starts to compare every file's size, time and inode with its index entry. */
 void gn_files_recheck_start(struct gn_files_relocator *r);
-/* Returns true if the last recheck is so recent that a listing need not start another. */
+/* Returns true if all files were checked for changes so recently that listing them need not start another check. */
 bool gn_files_recheck_is_fresh(const struct gn_files_relocator *r);
-/* Returns the delay before lost files are checked again, or 0 if no file is lost. Their disk may be mounted again. */
+/* Returns the delay before lost files are checked again, in case their disk has been mounted. Returns 0 if no file
+ * is lost. */
 uint64_t gn_files_recheck_delay_ms(const struct gn_files_relocator *r);
 
 #endif

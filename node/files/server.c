@@ -19,7 +19,8 @@
 
 #define READ_BUFS 4U /* Number of buffers that one job fills, 1 MiB in total. */
 
-/* Requests for blocks beyond this number (16 GiB) are never referred to other downloaders. */
+/* Maximum number of blocks of a file, 16 GiB in total, for which the server remembers who received them. Requests
+ * for later blocks are never redirected to other downloaders. */
 #define SENT_BLOCKS_MAX 4096U
 
 #define BUNDLE_MAX 16U /* Maximum number of replies that one job reads. */
@@ -36,20 +37,27 @@ struct stream {
     struct gn_list_node node;    /* The node in server->streams. */
     struct gn_list_node starved; /* The node in server->starved or server->held_back. */
     struct gn_id peer;
-    /* The stream was just taken from server->starved, and may take buffers before the other waiting streams. */
+    /* True if the stream was just removed from server->starved, so it may get buffers before the other waiting
+     * streams. */
     bool fed;
-    bool turn;     /* The stream was just taken from server->held_back, and goes before its peer's other streams. */
+    /* True if the stream was just removed from server->held_back, so it may get buffers before the other streams of
+     * its peer. */
+    bool turn;
     uint64_t room; /* Free space in the stream's send buffer at the last tick. */
-    gn_time_us active_at; /* When the peer last read any data, or sent a request while no buffer was lent. */
-    /* Like active_at, but small reads do not count until they add up to PACE bytes per lent buffer. */
+    /* Time at which the peer last read any data, or sent a request while none of its data was waiting to be sent. */
+    gn_time_us active_at;
+    /* Time at which the peer last read fast enough. Unlike for active_at, reads count only once they add up to PACE
+     * bytes for each buffer that is waiting to be sent. */
     gn_time_us paced_at;
     uint64_t read; /* Bytes that the peer has read since paced_at. */
     struct gn_files_server *server;
-    struct gn_link_stream *stream; /* NULL once the stream has closed. */
+    struct gn_link_stream *stream; /* The QUIC stream, or NULL once it has closed. */
     bool busy;                     /* A worker thread is opening or reading a file for this stream. */
     bool ended;                    /* The peer has finished sending requests. */
-    bool alone;                    /* The next request must be handled alone instead of in a bundle. */
-    struct bundle *bundle;         /* The bundle that is being read. Its requests are still in the queue. */
+    /* True if the next request must be handled by itself instead of being batched with other requests for small
+     * files. */
+    bool alone;
+    struct bundle *bundle; /* The batch of small files that is being read. Its requests are still in the queue. */
     unsigned lent;
     uint8_t in_bytes[GN_FILE_WIRE_BLIND];
     struct gn_file_wire_part in;
@@ -59,7 +67,8 @@ struct stream {
     unsigned queue_first, queue_len, queue_cap;
     /* The completion callback of a read whose buffers wait for space in the send buffer, or NULL. */
     void (*parked)(struct gn_files_work *w);
-    /* The blocks of one file that were sent on this stream, and that the peer serves to other downloaders. */
+    /* Identifies a file and, in `sent_blocks`, the blocks of it that were sent on this stream. The peer can serve
+     * these blocks to other downloaders. */
     struct gn_id sent_content;
     uint8_t sent_blocks[SENT_BLOCKS_MAX / 8U];
     /* The following fields describe the request that is being served. */
@@ -90,7 +99,7 @@ struct gn_files_server {
     struct gn_list streams;   /* All streams, with the least recently active stream first. */
     struct gn_list starved;   /* The streams that wait for any buffer to be released. */
     struct gn_list held_back; /* The streams that wait because their peer has reached PEER_MAX buffers. */
-    size_t bufs_lent;         /* Number of buffers that are lent to QUIC or are being filled. */
+    size_t bufs_lent;         /* Number of buffers that are being filled or that QUIC is still sending. */
     uint64_t served_bytes;
     bool closing;
 };
@@ -105,7 +114,7 @@ static void pump_stream(struct stream *s);
 
 #define UNREAD_TIMEOUT_LIMITED GN_MINUTES(5)
 
-/* While other streams wait for buffers, a peer must read PACE bytes per lent buffer within SLOW_READ_TIMEOUT. */
+/* While other streams wait for buffers, a peer has this long to read PACE bytes for each buffer that it occupies. */
 #define SLOW_READ_TIMEOUT GN_SECONDS(5)
 #define PACE ((uint64_t)8U * 1024U)
 
@@ -133,7 +142,8 @@ static struct stream *find_held_back(const struct stream *s)
     return NULL;
 }
 
-/* Continues the peer's held-back streams while the peer may take at least `least` more buffers. */
+/* Resumes the streams that wait because of the peer's buffer limit, as long as the peer may use at least `least`
+ * more buffers. */
 static void feed_peer(const struct stream *s, size_t least)
 {
     for (struct stream *next; (next = find_held_back(s)) && count_peer_bufs(s) + least <= PEER_MAX;) {
@@ -147,7 +157,8 @@ static void feed_peer(const struct stream *s, size_t least)
 /* Continues the peer's other streams after `s` has released buffers. */
 static void feed_peer_streams(const struct stream *s)
 {
-    feed_peer(s, READ_BUFS); /* Waiting for READ_BUFS buffers pays off, because a smaller read costs as much. */
+    /* Wait until READ_BUFS buffers are available, because a smaller read costs just as much. */
+    feed_peer(s, READ_BUFS);
 }
 
 /* Returns the stream's unsent buffers to the pool, and continues the streams that wait for buffers. */
@@ -201,7 +212,9 @@ static void feed_starved(struct gn_files_server *server)
         pump_stream(s);
         s->fed = false;
         if (gn_list_last(&server->starved) == &s->starved)
-            return; /* The stream was queued again, so memory has run out. */
+            /* The stream was queued again although the buffer limit was not reached, which means that memory has run
+             * out. */
+            return;
     }
 }
 
@@ -221,8 +234,8 @@ static void note_progress(struct stream *s)
     s->read = 0;
 }
 
-/* Detects reading from the growth of free space in each send buffer, because a slow peer can take minutes per
- * buffer. */
+/* Detects that peers are reading by checking whether each stream's send buffer has more free space. Waiting for
+ * released buffers is not enough, because a slow peer can take minutes to read one. */
 static void note_readers(struct gn_files_server *server)
 {
     GN_LIST_FOR_SAFE (n, after, &server->streams) {
@@ -293,7 +306,9 @@ static void end_oldest_stream(struct gn_files_server *server)
 }
 
 #define STREAMS_MAX 512U
-#define LENT_ALWAYS 15U /* This many buffers and their proofs fit the initial 4 MiB send buffer of a stream. */
+/* Number of buffers that a stream may always pass to QUIC. With their Merkle proofs, they fit the stream's initial
+ * send buffer of 4 MiB. */
+#define LENT_ALWAYS 15U
 /* Maximum number of buffers for a stream whose send buffer has grown with the bandwidth-delay product. */
 #define LENT_MAX 112U
 #define HEADS_ROOM ((uint64_t)64 * 1024U)
@@ -521,7 +536,7 @@ static void send_reply_head(struct stream *s)
     write_or_abort(s, gn_slice_of(s->head, s->head_len), false);
 }
 
-/* Lends the buffer to QUIC. Resets the stream and returns false if QUIC refuses the buffer. */
+/* Passes the buffer to QUIC without copying it. Resets the stream and returns false if QUIC refuses the buffer. */
 static bool lend_buf(struct stream *s, struct gn_files_buf *b)
 {
     b->owner = s;
@@ -597,8 +612,8 @@ static const struct stream *find_receiver(const struct stream *s, uint32_t block
     return NULL;
 }
 
-/* Refers the request to a downloader that was already sent the block, and returns true in that case. The source then
- * spends its uplink on blocks that no downloader has, and the two downloaders learn of each other. */
+/* Redirects the request to a downloader that was already sent the block, and returns true if it did so. This node
+ * then spends its upload bandwidth on blocks that no downloader has, and the two downloaders learn of each other. */
 static bool refer_request(struct stream *s, uint32_t block)
 {
     uint8_t reply[GN_FILE_WIRE_REPLY + GN_CONTACT_TEXT_MAX];
@@ -801,13 +816,14 @@ static void fill_bundle(const struct stream *s, struct bundle *b)
     }
 }
 
-/* Starts a bundle, or waits for a buffer for it. Returns false if the next request must be handled alone. */
+/* Starts to read a batch of small files, or waits for a buffer to do so. Returns false if the next request must be
+ * handled by itself. */
 static bool begin_bundle(struct stream *s)
 {
     if (s->alone || !small_file_wanted(s, 0) || !small_file_wanted(s, 1))
         return false;
     if (!can_lend(s, 1, GN_FILES_BUF) || !take_bufs(s, 1))
-        return true; /* The bundle starts when a buffer is released. */
+        return true; /* The batch of small files is read when a buffer is released. */
     s->bufs[0]->len = 0;
     s->bundle = gn_alloc_zeroed(s->server->env->alloc, 1, sizeof *s->bundle);
     if (s->bundle)
@@ -852,8 +868,9 @@ static void pump_stream(struct stream *s)
 
 /* ---- the stream ---- */
 
-/* Decodes the request in s->in_bytes. A blind request gets the content's id if its proof is valid, and otherwise an
- * id that no content has. A wrong proof therefore gets the same reply as unknown content. */
+/* Decodes the request in s->in_bytes. A request may name the content only by a hash, with a proof that the peer
+ * knows the content id. If that proof is valid, the request gets the real id. Otherwise it gets an id that no
+ * content has, so a wrong proof gets the same reply as unknown content. */
 static enum gn_err read_request(const struct stream *s, struct gn_file_wire_request *out)
 {
     const struct gn_files_server *server = s->server;
@@ -895,8 +912,8 @@ static bool receive_requests(struct stream *s, struct gn_slice data)
     while (data.len > 0 && gn_file_wire_part_feed_request(&s->in, &data)) {
         struct gn_file_wire_request r;
         if (!reserve_queue_slot(s) || read_request(s, &r)) {
-            /* BAD_REQUEST in response to a blind request would make the peer assume that this node runs an earlier
-             * release. */
+            /* If the queue is full and the request has a hashed content id, send BUSY. BAD_REQUEST would make the
+             * peer assume that this node runs an earlier release. */
             const bool full = s->queue_len == s->queue_cap && s->in_bytes[0] == GN_FILE_WIRE_BLIND_VERSION;
             abort_stream(s, full ? GN_LINK_BUSY : GN_LINK_BAD_REQUEST);
             return false;

@@ -7,7 +7,8 @@
 
 #include "node/files/eviction.h"
 
-#define GN_FILES_SERVER_BUFS 256U /* Maximum number of buffers lent to all peers together, 64 MiB in total. */
+/* Maximum number of buffers that are in use for sending to all peers together, 64 MiB in total. */
+#define GN_FILES_SERVER_BUFS 256U
 
 struct gn_files_server;
 

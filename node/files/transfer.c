@@ -16,19 +16,23 @@
 #include "overlay/files/manifest_path.h"
 #include "storage/blob/os_blob_sync.h"
 
-/* A folder keeps more files open on longer round trips, because a file cannot be requested until it is open. */
+/* Bounds on the number of a folder's files that are downloaded concurrently. A longer round-trip time needs more,
+ * because a file cannot be requested until it is open. */
 #define OPEN_FILES_MIN 32U
 #define OPEN_FILES_MAX GN_FETCH_FILES_MAX
-#define RTT_PER_FILE ((gn_time_us)60) /* One file may be open for every this many microseconds of round trip. */
-/* Maximum total size of the open short files, which are held in memory. */
+/* The number of concurrently open files is the round-trip time in microseconds divided by this value. */
+#define RTT_PER_FILE ((gn_time_us)60)
+/* Maximum total size of the open small files, which are held in memory. */
 #define SHORT_BYTES_MAX (UINT64_C(8) * 1024U * 1024U)
-#define LONG_FILES_MIN 16U /* Maximum number of open files that are not short, on the shortest round trips. */
+/* Limit on the number of open large files when the round-trip time is very short. Longer round trips raise the
+ * limit. */
+#define LONG_FILES_MIN 16U
 #define RATE_EVERY GN_MS(500)
 enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER_CANCELLED };
 
 /* The phases of a running transfer, in order. A single file skips the phases that only a folder has. */
 enum transfer_phase {
-    PHASE_INFO,       /* The content's length and root are being requested. */
+    PHASE_INFO,       /* The content's length and Merkle root are being requested. */
     PHASE_MANIFEST,   /* The folder's manifest is being fetched. */
     PHASE_READING,    /* A worker thread is reading the folder's manifest. */
     PHASE_ADMISSION,  /* The transfer waits for space in the data folder. */
@@ -41,7 +45,7 @@ enum transfer_phase {
 /* The reason for waiting that the transfer's status message currently explains. */
 enum transfer_wait { WAIT_NONE, WAIT_PROVIDERS, WAIT_DISK };
 
-/* Whether the scheduler's actions are being carried out now, or will be after the current batch of small files. */
+/* Whether the download scheduler is idle, is running now, or will run after the current batch of small files. */
 enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
 
 struct file {
@@ -63,17 +67,19 @@ struct gn_files_transfer {
 
     struct gn_file_link link;
     char *link_text;
-    char *path;      /* The path that the user requested, or NULL for the data folder. */
-    char *target;    /* The path of the resulting file or folder, or NULL for the data folder. */
-    bool overwrite;  /* The user allows different files at the target to be replaced. */
-    bool kind_known; /* link.folder was determined from the content, and is no longer a hint. */
-    bool announced;  /* This node is announced in the DHT as a provider of the content. */
+    char *path;     /* The path that the user requested, or NULL for the data folder. */
+    char *target;   /* The path of the resulting file or folder, or NULL for the data folder. */
+    bool overwrite; /* The user allows different files at the target to be replaced. */
+    /* True if link.folder has been determined from the content itself, instead of being only a hint from the ghost:
+     * link. */
+    bool kind_known;
+    bool announced; /* This node is announced in the DHT as a provider of the content. */
     struct gn_merkle_hash root;
     uint64_t length;     /* Length of the content. The content of a folder is its manifest. */
     uint64_t folder_ino; /* Inode of the target folder, or 0 if it is not known yet. */
 
     struct gn_fetch *fetch;               /* The scheduler, or NULL once the transfer has ended. */
-    struct gn_files_providers *providers; /* NULL after gn_files_transfer_trim. */
+    struct gn_files_providers *providers; /* The transfer's providers, or NULL after gn_files_transfer_trim. */
     uint32_t info_file; /* The scheduler's file number for the INFO request, or UINT32_MAX after PHASE_INFO. */
     uint32_t dropped;   /* Number of providers that were dropped for wrong data or for stalling. */
     gn_time_us help_at, help_search_at;
@@ -81,7 +87,7 @@ struct gn_files_transfer {
     uint8_t *manifest_bytes;
     struct gn_manifest manifest;
     size_t manifest_at;
-    uint32_t lost_seen; /* The value of the disk's counter of failed syncs that this transfer has handled. */
+    uint32_t lost_seen; /* The number of failed fsync calls on the disk that this transfer has already handled. */
     unsigned rounds;    /* Number of times that the small files were fetched again after a failed sync. */
     struct gn_files_work work;
     enum gn_err work_err;
@@ -210,7 +216,8 @@ static void note_waiting(struct gn_files_transfer *t, bool progressed, gn_time_u
 
 #define HELP_EVERY GN_SECONDS(1)
 
-/* Passes the providers of `t` to each transfer that is already fetching a file that `t` waits for. */
+/* If `t` waits for a file that a different transfer is already fetching, passes the providers of `t` to that
+ * transfer. */
 static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
 {
     bool waits = false;
@@ -459,7 +466,8 @@ static bool may_open_file(const struct gn_files_transfer *t)
            longs < LONG_FILES_MIN * open_files_max(t) / OPEN_FILES_MIN;
 }
 
-/* Returns true if enough slots are free for a batch. Short files cost less on both sides when they are batched. */
+/* Returns true if enough files may be opened to start a batch. Small files cost both peers less when they are
+ * requested in batches. */
 static bool is_time_for_files(const struct gn_files_transfer *t)
 {
     return t->shorts_len + OPEN_FILES_MIN / 2U <= open_files_max(t);
@@ -486,8 +494,8 @@ static void run_sync_small_files(struct gn_files_work *w)
     t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
 }
 
-/* Restarts the manifest after a failed sync, because any small file may be lost. Returns false after ROUNDS_MAX
- * tries. */
+/* Goes through the folder's manifest again after a failed fsync, because any small file may have been lost. Returns
+ * false after ROUNDS_MAX tries. */
 static bool write_small_files_again(struct gn_files_transfer *t)
 {
     if (t->rounds == ROUNDS_MAX)
@@ -580,8 +588,9 @@ static enum gn_err switch_kind(struct gn_files_transfer *t)
     return err;
 }
 
-/* Corrects the link's `kind`, which is only a hint. The content's length can rule out a manifest. If the content may
- * be a manifest and a folder exists at the target, an earlier fetch has probably created that folder. */
+/* Corrects whether the content is treated as a file or a folder, because the ghost: link's `kind` is only a hint.
+ * The content's length can rule out a folder manifest. If the content may be a manifest and a folder exists at the
+ * target, an earlier fetch has probably created that folder. */
 static enum gn_err guess_kind(struct gn_files_transfer *t)
 {
     const bool may_be_manifest = t->length >= GN_MANIFEST_BEGIN && t->length <= GN_MANIFEST_BYTES_MAX;
@@ -632,7 +641,8 @@ static void mark_present_ranges(struct gn_files_transfer *t, const struct gn_fil
     }
 }
 
-/* Runs the scheduler after a file was opened or finished. For short files, it runs once after the whole batch. */
+/* Runs the download scheduler after a file was opened or finished. For small files, it runs only once, after the
+ * whole batch. */
 static void pump_after(struct gn_files_transfer *t, bool is_short)
 {
     if (!is_short) {
@@ -853,10 +863,12 @@ static enum gn_fetch_failure failure_of(uint8_t status)
     return GN_FETCH_F_NOT_FOUND; /* CHANGED, FAILED and BAD_RANGE are treated like NOT_FOUND. */
 }
 
-/* Size of a bitmap of blocks. A file whose blocks are smaller than a group has at most 256 blocks. */
+/* Size in bytes of the bitmap of the blocks that a provider has. A file that is split into blocks of less than 4 MiB
+ * has at most 256 blocks. */
 #define BLOCK_BITS_MAX 32U
 
-/* Returns the provider's availability with one bit for each range. Earlier releases report groups only. */
+/* Returns a bitmap of the data that the provider has, with one bit for each range that can be requested. Earlier
+ * releases report only whole 4 MiB groups, which are converted. */
 static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struct gn_files_part *g,
                                      const struct gn_file_wire_info *info)
 {
@@ -940,7 +952,9 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
     struct gn_files_transfer *t = owner;
     switch (ev->type) {
     case GN_FILES_CHANNEL_READ:
-        if (ev->moving) /* Bytes in the middle of a range count as progress, so a slow provider is not reported. */
+        /* Data that arrives in the middle of a range counts as progress, so a slow provider is not reported as
+         * stalled. */
+        if (ev->moving)
             t->progress_at = gn_os_clock_now();
         if (ev->idle)
             return;
@@ -1242,8 +1256,8 @@ void gn_files_transfer_start(struct gn_files_transfer *t)
         pump_transfer(t);
         return;
     }
-    /* The INFO request is scheduled as a file of one range, so it gets the same timeouts and retries as other
-     * requests. */
+    /* The INFO request is given to the scheduler as if it were a file with one range, so that it gets the same
+     * timeouts and retries as other requests. */
     enum gn_err err = gn_fetch_file_add(t->fetch, &t->info_file, 1);
     if (err)
         end_transfer(t, TRANSFER_FAILED, err, NULL);

@@ -23,7 +23,7 @@ struct gn_files_transfer_shared {
     struct gn_files_channels *channels;
     struct gn_rng rng;
     struct gn_crypto crypto; /* Decodes provider records, whose signatures the overlay has verified already. */
-    gn_time_us stuck_after;  /* A transfer that receives nothing for this long reports the reason. */
+    gn_time_us stuck_after;  /* If a transfer receives no data for this long, its status explains why it has stalled. */
     uint64_t fetched_bytes;  /* Bytes that all transfers have verified and written. */
     bool closing;
     bool pump_deferred; /* At least one transfer needs a call of gn_files_transfer_settle. */
@@ -41,7 +41,8 @@ enum gn_files_transfer_origin {
     GN_FILES_TRANSFER_RESUMED, /* The transfer was running when the node last stopped. */
 };
 
-/* Copies `params`. Returns GN_E_INVALID for a bad link or path, GN_E_LIMIT for an overlong link, or GN_E_NO_MEMORY. */
+/* Creates a transfer and copies `params`. Returns GN_E_INVALID for a bad link or path, and GN_E_LIMIT for an
+ * overlong link. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_files_transfer_shared *shared,
                                                 const struct gn_files_saved *params,
                                                 enum gn_files_transfer_origin origin, void *owner);

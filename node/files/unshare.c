@@ -204,7 +204,8 @@ void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_ca
     read_manifests(u);
 }
 
-/* Sharing indexes the manifest first and names it last, so a manifest without a name marks an interrupted share. */
+/* Sharing a folder adds its manifest to the index first and gives it a name last. A manifest without a name
+ * therefore marks an interrupted share. */
 void gn_files_unshare_leftovers(const struct gn_files_unsharer *unsharer)
 {
     const struct gn_files_item *item;

@@ -21,7 +21,8 @@ struct gn_files_verify {
     struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_files_download *download;
-    struct gn_api_call *call; /* NULL if no check is running, or if its caller has cancelled it. */
+    /* The API call that requested the check. It is NULL if no check is running, or if the caller has cancelled it. */
+    struct gn_api_call *call;
     bool busy, repair, closing;
     struct gn_id *ids; /* The ids of all items at the start of the check. */
     size_t len, at;
@@ -48,8 +49,8 @@ static void check_next_file(struct gn_files_verify *v);
 
 /* ---- checking one file on a worker thread ---- */
 
-/* Restores the modification time that the catalog replaced when it marked the entry as damaged, unless the file was
- * modified after it was indexed. */
+/* Restores the real modification time in an index entry that was marked as damaged, because the mark overwrites that
+ * time. Does nothing if the file was modified after it was indexed. */
 static void restore_marked_time(struct gn_blob_entry *entry)
 {
     struct stat st;
@@ -173,8 +174,8 @@ static bool has_damage_below(const struct gn_files_verify *v, const char *folder
     return false;
 }
 
-/* Repairs each copy of the folder that has a damaged file. If no copy has one, the damage is in the data folder, and
- * the first copy is repaired. */
+/* Repairs each copy of the folder that contains a damaged file. If no copy contains one, the damage is in the data
+ * folder, and the first copy is repaired. */
 static void repair_folder(struct gn_files_verify *v, const struct gn_files_item *item)
 {
     bool started = false;
@@ -255,7 +256,8 @@ static void note_damaged(struct gn_files_verify *v)
         v->damaged[v->damaged_len].id = v->entry.id;
         v->damaged[v->damaged_len++].path = gn_files_text(v->env, v->entry.path);
     }
-    (void)!gn_files_damage_add(&v->found, v->env, &v->entry); /* The catalog's mark remains if the list is full. */
+    /* If the list is full, the file is still marked as damaged in the catalog. */
+    (void)!gn_files_damage_add(&v->found, v->env, &v->entry);
     if (v->indexed)
         gn_files_item_damaged(v->catalog, &v->entry.id);
 }

@@ -196,7 +196,8 @@ static const struct gn_addr *nth_in_scope(const struct gn_addr *addrs, size_t le
 
 size_t gn_addrs_order(struct gn_addr *out, size_t cap, const struct gn_addr *addrs, size_t len)
 {
-    /* Private IPv4 has two slots in each round, because a LAN and a VPN usually reach different peers. */
+    /* The order in which address types alternate. Private IPv4 appears twice, because a LAN address and a VPN
+     * address usually reach different peers. */
     static const enum scope round[] = {PUBLIC_V6, PUBLIC_V4, PRIVATE_V4, PRIVATE_V4, PRIVATE_V6};
     size_t taken[MACHINE] = {0}, n = 0;
     for (size_t i = 0; i < len * GN_ARRAY_LEN(round) && n < cap; i++) {

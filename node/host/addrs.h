@@ -49,7 +49,7 @@ struct gn_addrs_self {
     struct gn_addr outer[GN_SELF_OUTER_MAX];
     size_t advertised_len, own_len, outer_len, announced_len;
     struct gn_addr observed; /* The address at which most peers see the host. */
-    uint8_t proved;          /* Bit i is set if a dial-back has reached outer[i]. */
+    uint8_t proved;          /* Bit i is set if a peer has confirmed that it can reach this host at outer[i]. */
     bool is_local;           /* True if the host listens only on loopback, or the machine has no default route. */
 };
 

@@ -15,11 +15,13 @@
 #define FIRST_ROUND GN_SECONDS(3) /* Startup does not wait longer than this for a bootstrap node. */
 #define ROUND GN_SECONDS(10)
 #define LONGEST_WAIT GN_SECONDS(12)
-#define CHECK_EVERY GN_SECONDS(15)  /* How often a bootstrap node that has responded is checked again. */
-#define HEALTHY_PEERS 16U           /* With this many live peers, the node is assumed to be well connected. */
-#define HEALTHY_WAIT GN_MINUTES(10) /* The retry interval of a node that is well connected. */
+#define CHECK_EVERY GN_SECONDS(15) /* How often a bootstrap node that has responded is checked again. */
+#define HEALTHY_PEERS 16U          /* With this many live peers, the node is assumed to be well connected. */
+/* Interval at which a node that is already well connected retries a bootstrap node that has failed. */
+#define HEALTHY_WAIT GN_MINUTES(10)
 #define PEERS_SAMPLED 64U
-#define TICK GN_MS(1800) /* The timer's period. The second tick falls just after the end of the first round. */
+/* Interval of the periodic timer. It is chosen so that the second tick comes just after FIRST_ROUND has expired. */
+#define TICK GN_MS(1800)
 #define TEXT_MAX 384U
 
 struct configured {
@@ -41,7 +43,7 @@ struct gn_bootstrap {
     size_t peers_len;
     uv_timer_t timer;
     struct gn_rng rng;
-    unsigned refs; /* One reference for the timer and one for each attempt in progress. */
+    unsigned refs; /* Reference count. The timer and each attempt in progress hold one reference. */
     bool first_round_done, joined, stopped, closing;
     gn_time_us first_until;   /* The deadline for reporting readiness, even if a name is still being resolved. */
     size_t saved;             /* The size of the routing table when it was last saved. */
@@ -67,7 +69,8 @@ struct attempt {
 
 struct joining {
     struct gn_bootstrap *bootstrap;
-    gn_bootstrap_fn fn; /* Set to NULL once the result has been reported. */
+    /* The callback that receives the result. It is set to NULL once the result has been reported. */
+    gn_bootstrap_fn fn;
     void *data;
     gn_time_us timeout_us;
     /* The peer's id, if known. The address is set only if the peer was given by IP address. */
@@ -224,7 +227,8 @@ static void save_table(struct gn_bootstrap *b, size_t peers)
     gn_host_save_table(b->config.host);
 }
 
-/* Ends the first round and reports the node as ready, whether or not a bootstrap node has responded. */
+/* Stops waiting for the bootstrap nodes at startup and reports the node as ready, whether or not one of them has
+ * responded. */
 static void end_first_wait(struct gn_bootstrap *b)
 {
     if (b->first_round_done)
@@ -306,8 +310,8 @@ static void on_name_checked(void *owner, enum gn_err err, const struct gn_addr *
         join_configured(c);
 }
 
-/* Resolves the bootstrap node's name again, and joins again if the name no longer has the address that responded.
- * The check itself sends no packet to the node. */
+/* Resolves the bootstrap node's host name again, and rejoins if the name no longer resolves to the address that
+ * responded. The check itself sends no packet to the node. */
 static void check_name(struct configured *c)
 {
     char text[TEXT_MAX];

@@ -13,12 +13,13 @@
 
 struct gn_bootstrap;
 
-/* All pointers must stay valid until gn_bootstrap_close. */
+/* The bootstrap configuration. All pointers must stay valid until gn_bootstrap_close. */
 struct gn_bootstrap_config {
     uv_loop_t *loop;
     struct gn_host *host;
     const struct gn_log *log;
-    const struct gn_config *settings; /* Only `bootstrap` and `network-hidden` are read. */
+    /* The node's settings, of which only `bootstrap` and `network-hidden` are read. */
+    const struct gn_config *settings;
     /* Called whenever a bootstrap node responds, and when the first round of attempts has ended. If there is no node
      * to contact, the first round ends inside gn_bootstrap_new. */
     void (*on_ready)(void *owner);

@@ -26,7 +26,9 @@
 #include "transport/nat/stun/stun.h"
 #include "transport/nat/stun/stun_server.h"
 
-#define BUCKET_CONTACTS_MAX 256U /* More contacts than a bucket and its replacement cache can hold. */
+/* Buffer size for the contacts of one routing table bucket. It exceeds what a bucket and its replacement cache can
+ * hold. */
+#define BUCKET_CONTACTS_MAX 256U
 
 struct gn_host_command_entry {
     struct gn_command command;
@@ -48,7 +50,7 @@ struct gn_host {
     /* The configured addresses with their actual ports, even while a socket is closed. */
     struct gn_addr listen_addrs[2];
     size_t listen_addrs_len;
-    uv_timer_t reopen; /* Retries while a listening socket cannot be opened. */
+    uv_timer_t reopen; /* Timer that tries again to open a listening socket after that has failed. */
     struct gn_backoff reopen_wait;
     uint64_t network_changes;
     struct gn_stun_server stun;
@@ -57,7 +59,7 @@ struct gn_host {
     void *stun_owner;
     struct gn_nat_type nat_type;
     struct gn_uv_links *uv_links;
-    struct gn_links *links; /* Owned by `uv_links`. */
+    struct gn_links *links; /* The QUIC connection manager, which `uv_links` owns. */
     struct gn_link_queries queries;
     uv_timer_t timer;
     uv_idle_t idle; /* Defers host_run to the next loop iteration. */
@@ -65,9 +67,11 @@ struct gn_host {
     uint64_t hour; /* The current hour, from which a hidden network derives its keys. */
     gn_time_us began;
     bool lead_known;
-    /* The largest recent value of network time minus boot time. A drop reveals that the clock was set back. */
+    /* The largest recent difference, in seconds, between the network's time and the time since boot. If the
+     * difference drops, the clock was set back. */
     int64_t lead_s;
-    uint64_t agreements; /* The count of key agreements when flush_after_agreement last ran. */
+    /* Number of Diffie-Hellman computations that had been done when flush_after_agreement last ran. */
+    uint64_t agreements;
     bool stepping, closing;
     unsigned closing_parts;
     void (*closed)(void *data);
@@ -80,7 +84,9 @@ struct gn_host {
     struct gn_host_command_entry *commands, **commands_end;
 
     struct gn_addrs_self addrs;
-    struct gn_uv_udp *second_port; /* The socket for dial-backs and some probes. NULL until it is first needed. */
+    /* A second UDP socket, for testing whether peers are reachable (dial-backs) and for some probes. NULL until it
+     * is first needed. */
+    struct gn_uv_udp *second_port;
     /* Addresses that recently exchanged packets other than DHT queries with this host. */
     struct gn_recent_sends contacted;
     struct gn_addr contacted_last;
@@ -329,7 +335,9 @@ static enum gn_err on_stream_query(void *owner, struct gn_link_query *q, const s
     memcpy(in.u.query.client_key, peer->id.b, sizeof in.u.query.client_key);
     enum gn_err err = host_input(h, &in);
     host_run(h);
-    return err == GN_E_LIMIT ? err : GN_OK; /* An error closes the stream, which also releases the reply token. */
+    /* Return an error only if the query was rate-limited. That closes the stream, which also releases the state that
+     * was kept for the reply. */
+    return err == GN_E_LIMIT ? err : GN_OK;
 }
 
 static void on_forget(void *owner, struct gn_link_query *q)
@@ -390,7 +398,8 @@ bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr)
     return false;
 }
 
-/* Recomputes this host's addresses and passes them to the overlay, together with the current epoch key. */
+/* Recomputes this host's addresses and passes them to the DHT, together with the host's current short-lived public
+ * key. */
 static void update_self(struct gn_host *h)
 {
     struct gn_addr known[GN_HOST_ADDRS_MAX + GN_HOST_OUTER_MAX], bound[2];
@@ -411,7 +420,7 @@ static void update_self(struct gn_host *h)
     host_input(h, &in);
 }
 
-/* Updates this host's addresses if the observed address or the result of a dial-back has changed. */
+/* Updates this host's addresses if the address that peers see, or the result of a reachability test, has changed. */
 static void poll_self(struct gn_host *h)
 {
     if (gn_addrs_poll(&h->addrs, h->overlay))
@@ -444,11 +453,13 @@ bool gn_host_is_proved(const struct gn_host *h, const struct gn_addr *addr)
 /* ---- The local clock and the network's time ---- */
 
 #define CLOCK_SETTLE_TIME GN_MINUTES(10) /* A wrong clock is usually corrected within this time after startup. */
-/* If the time steps back further than this, records that seemed expired may still be valid. */
+/* If the clock is set back by more than this many seconds, this node's records are republished, because they may
+ * have been wrongly treated as expired. */
 #define CLOCK_STEP_BACK_S 60
 #define REPUBLISH_TIMEOUT GN_MINUTES(10)
 
-/* Returns the machine's uncorrected wall-clock time, and reports the time spent in suspend to the seal layer. */
+/* Returns the machine's uncorrected wall-clock time. Also reports the time spent in suspend to the datagram
+ * encryption layer (gn_seal). */
 static gn_wall_s host_clock(struct gn_host *h, gn_time_us now)
 {
     gn_seal_slept(h->seal, gn_time_sub(gn_os_clock_boot(), now));
@@ -500,7 +511,7 @@ static void republish_after_clock_step(struct gn_host *h)
     GN_LOG(h->config.log, GN_LOG_INFO, "clock.republish", GN_F_I64("back_s", latest - h->lead_s), GN_F_ERR("err", err));
 }
 
-/* Runs the timers of the seal layer, and passes a new epoch key to the overlay. */
+/* Runs the timers of the datagram encryption layer (gn_seal), and passes a new short-lived public key to the DHT. */
 static void host_run_seal(struct gn_host *h)
 {
     uint8_t before[32], after[32];
@@ -548,8 +559,8 @@ static void open_second_port(struct gn_host *h)
     }
 }
 
-/* Returns the socket for dial-backs to this address family. Falls back to the main socket if the second port is
- * unavailable. */
+/* Returns the socket from which to test whether a peer of this address family is reachable. This is the second port,
+ * or the main socket if the second port is unavailable. */
 static struct gn_uv_udp *dial_back_socket(struct gn_host *h, uint8_t family)
 {
     struct gn_addr bound;
@@ -685,7 +696,8 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
                                 .body = ev->body};
     memcpy(in.u.query.client_key, ev->client_key, sizeof in.u.query.client_key);
     struct gn_reply_route none;
-    if (host_input(h, &in) == GN_E_LIMIT) /* The query was rate-limited and gets no reply, so free its slot. */
+    /* A rate-limited query gets no reply, so its stored reply address is discarded. */
+    if (host_input(h, &in) == GN_E_LIMIT)
         (void)gn_replies_take(&h->replies, &none, token);
 }
 
@@ -817,8 +829,8 @@ static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
         (void)gn_uv_udp_send_one(h->udp, &reply.key.addr, NULL, packet, len);
 }
 
-/* Flushes the staged packets if a key agreement was just computed. An agreement is slow, so finished packets should
- * not wait for the next one. */
+/* Sends the queued packets if a Diffie-Hellman computation has just run. That computation is slow, so packets that
+ * are ready should not wait for the next one. */
 static void flush_after_agreement(struct gn_host *h)
 {
     uint64_t agreements = gn_seal_counters(h->seal)->dh_done;
@@ -887,7 +899,7 @@ static void on_timer(uv_timer_t *timer)
 {
     struct gn_host *h = timer->data;
     h->timer_due = GN_TIME_NEVER;
-    /* Make gn_host_note_sent refresh the entry of a peer that is still active. */
+    /* Clear the cached last address, so that gn_host_note_sent refreshes the entry of a peer that is still active. */
     h->contacted_last.family = GN_ADDR_NONE;
     if (gn_seal_deadline(h->seal) <= gn_os_clock_now())
         host_run_seal(h);
@@ -915,7 +927,9 @@ static void set_timer(struct gn_host *h)
 void gn_host_flush(struct gn_host *h)
 {
     if (gn_host_store_commit(h->store))
-        host_run_soon(h); /* Defer the effects, because they could open a new batch before the caller's transaction. */
+        /* Run the DHT's pending actions later, because they could open a new write batch before the caller starts
+         * its transaction. */
+        host_run_soon(h);
 }
 
 /* ---- Accessors ---- */
@@ -1162,7 +1176,7 @@ static void on_handle_closed(uv_handle_t *handle)
 static void on_links_closed(void *data)
 {
     struct gn_host *h = data;
-    gn_uv_udp_close(h->udp, on_part_closed, h); /* Close the socket only now, after QUIC has staged its last packets. */
+    gn_uv_udp_close(h->udp, on_part_closed, h); /* Close the socket only now, after QUIC has queued its last packets. */
 }
 
 static void end_journal(struct gn_host *h)

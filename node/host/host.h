@@ -36,7 +36,9 @@ struct gn_host_config {
     struct gn_store *store;
     uint8_t identity_seed[32];
     uint8_t net_id[16];
-    gn_wall_s epoch; /* The first key epoch. It must exceed those of earlier runs. 0 means the current time. */
+    /* Sequence number of the host's first short-lived encryption key. It must exceed the numbers used in earlier
+     * runs. 0 means the current time. */
+    gn_wall_s epoch;
     const struct gn_addr *listen; /* The UDP addresses to bind, at most one per family. Port 0 picks a free port. */
     size_t listen_len;
     /* The addresses to advertise, at most one per family. Each replaces all automatically detected addresses of its
@@ -58,7 +60,7 @@ typedef void (*gn_host_op_fn)(void *data, const struct gn_op_event *event);
 struct gn_host_counters {
     struct gn_os_udp_counters udp;
     struct gn_demux_counters demux;
-    struct gn_quic_counters quic; /* All zero if QUIC is disabled. */
+    struct gn_quic_counters quic; /* The QUIC counters, which are all zero if QUIC is disabled. */
     uint64_t store_commits, store_errors;
     enum gn_err store_last_error; /* The latest write error. A successful commit resets it to GN_OK. */
 };
@@ -78,8 +80,8 @@ struct gn_host_watcher {
 struct gn_host_paths {
     /* Receives a packet of kind GN_DEMUX_RELAYED or GN_DEMUX_PROBE. The packet is valid only during the call. */
     void (*receive)(void *data, enum gn_demux_kind kind, const struct gn_udp_packet *packet);
-    /* Receives each sealed reply with its sender. Returns true if `cookie` belongs to a probe from gn_host_probe,
-     * and false to pass the reply on to the overlay. */
+    /* Receives each encrypted reply with its sender. Returns true if `cookie` belongs to a probe from gn_host_probe,
+     * and false to pass the reply on to the DHT. */
     bool (*answered)(void *data, uint64_t cookie, const struct gn_contact *from);
     /* Called when QUIC sends a batch of packets to a relayed address. See struct gn_uv_quic_config. */
     bool (*relay)(void *data, struct gn_udp_train *train, uint8_t *buf);
@@ -125,10 +127,11 @@ void gn_host_flush(struct gn_host *h);
 /* Sets the NAT traversal callbacks, or removes them if `paths` is NULL. `paths` must stay valid until it is
  * replaced. */
 void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths);
-/* Sends a minimal sealed PING without involving the overlay. The reply reaches gn_host_paths.answered with `cookie`.
- * A send error is treated as packet loss. */
+/* Sends a minimal encrypted PING without involving the DHT. The reply is passed to gn_host_paths.answered with
+ * `cookie`. A send error is treated as packet loss. */
 void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *to);
-/* Works like gn_host_probe, but sends from the second port, so the peer's NAT gets no state for the main port. */
+/* Works like gn_host_probe, but sends from a second UDP port, so that the peer's NAT creates no state for the main
+ * port. */
 void gn_host_probe_aside(struct gn_host *h, uint64_t cookie, const struct gn_contact *to);
 /* Passes a QUIC packet that arrived through a relay to the host's QUIC endpoint. The packet need only be valid
  * during the call. */
@@ -188,8 +191,8 @@ gn_wall_s gn_host_wall(struct gn_host *h);
  * neither a wrong clock nor lying peers can empty a store. Returns 0 during the first ten minutes after startup,
  * unless a peer has reported its time. */
 gn_wall_s gn_host_wall_past(struct gn_host *h);
-/* Notifies the host that the machine's clock was set. The host rechecks its key epoch, and republishes its records
- * if the clock went back. */
+/* Notifies the host that the machine's clock was set. The host checks whether it needs a new short-lived key, and
+ * republishes its records if the clock went back. */
 void gn_host_clock_changed(struct gn_host *h);
 /* Notifies the host of changed addresses or routes, or of a resume from suspend. The host reopens its sockets where
  * necessary, renews its keys and pings the peers in its routing table. */

@@ -7,12 +7,14 @@
 #include <unistd.h>
 
 #define BUFFER_INITIAL ((size_t)64 << 10)
-#define BUFFER_MAX ((size_t)64 << 20) /* Twice the size of the largest item, which is a list of 512 records. */
+/* Maximum size of the encoding buffer. It is twice the size of the largest journal item, which is a list of 512
+ * records. */
+#define BUFFER_MAX ((size_t)64 << 20)
 
 struct gn_host_journal {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    FILE *file; /* NULL after a write has failed. */
+    FILE *file; /* The journal file, or NULL after a write has failed. */
     uint8_t *buffer;
     size_t buffer_len;
 };
@@ -50,8 +52,8 @@ enum gn_err gn_host_journal_open(struct gn_host_journal **out, const char *path,
         gn_host_journal_close(j);
         return err;
     }
-    (void)fwrite(GN_JOURNAL_MAGIC, 1, GN_JOURNAL_MAGIC_BYTES,
-                 j->file); /* ferror detects a failure of this write when the first item is written. */
+    /* The result is not checked here, because ferror reveals a failure when the first item is written. */
+    (void)fwrite(GN_JOURNAL_MAGIC, 1, GN_JOURNAL_MAGIC_BYTES, j->file);
     *out = j;
     return GN_OK;
 }

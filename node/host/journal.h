@@ -10,8 +10,8 @@
 
 struct gn_host_journal;
 
-/* Creates the journal file with mode 0600. Returns GN_E_EXISTS if the file already exists, GN_E_NO_MEMORY, or
- * another error from open(2). */
+/* Creates the journal file with mode 0600. Returns GN_E_EXISTS if the file already exists. Other errors are
+ * GN_E_NO_MEMORY and those of open(2). */
 GN_MUST_CHECK enum gn_err gn_host_journal_open(struct gn_host_journal **out, const char *path,
                                                const struct gn_alloc *alloc, const struct gn_log *log);
 void gn_host_journal_item(struct gn_host_journal *j, const struct gn_journal_item *item);

@@ -15,7 +15,8 @@
 #include "node/host/addrs.h"
 #include "transport/nat/os_route.h"
 
-#define SETTLE_MS 500U      /* The quiet time to wait for, because one address change causes a burst of messages. */
+/* Time without netlink messages to wait for before reacting, because one address change causes a burst of messages. */
+#define SETTLE_MS 500U
 #define SETTLE_MAX_MS 3000U /* A continuous stream of netlink messages delays the reaction by at most this long. */
 #define TICK_S 5
 #define SUSPEND_MIN GN_SECONDS(10)

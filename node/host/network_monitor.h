@@ -16,7 +16,7 @@ enum gn_network_change {
     GN_NETWORK_CHANGE_INTERFACES, /* Only a bridge or a link-local address changed, which affects only LAN discovery. */
 };
 
-/* All pointers must stay valid until gn_network_monitor_close. */
+/* The monitor's configuration. All pointers must stay valid until gn_network_monitor_close. */
 struct gn_network_monitor_config {
     uv_loop_t *loop;
     struct gn_host *host; /* The monitor reports clock jumps and unusable source addresses directly to this host. */

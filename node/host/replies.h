@@ -11,7 +11,7 @@
 struct gn_link_query;
 
 struct gn_reply_route {
-    uint64_t token; /* 0 if the slot is free. */
+    uint64_t token; /* Identifies the query that awaits a reply. It is 0 if this entry is unused. */
     gn_time_us since;
     struct gn_link_query *stream; /* The stream that carried the query, or NULL if the query arrived in a datagram. */
     struct gn_seal_reply_key key; /* The key and address for a reply by datagram. */

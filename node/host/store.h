@@ -17,13 +17,14 @@ struct gn_host_store;
 struct gn_host_store_config {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_store *store; /* Must stay open until gn_host_store_free. */
+    struct gn_store *store; /* The record store, which must stay open until gn_host_store_free. */
     /* Receives the result of a request, possibly from inside gn_host_store_request. The records are valid only
      * during the call. */
     void (*answer)(void *owner, const struct gn_store_answer *answer);
     /* Called when a record has been written, before the commit. */
     void (*stored)(void *owner, const struct gn_store_entry *entry);
-    gn_wall_s (*past)(void *owner); /* Returns the time up to which records count as expired. */
+    /* Returns a time that is certainly in the past. Records that expire before this time may be deleted. */
+    gn_wall_s (*past)(void *owner);
     void *owner;
 };
 

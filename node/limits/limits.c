@@ -25,11 +25,12 @@ struct gn_limits {
     uv_timer_t timer; /* Ticks once a second while a traffic limit or a schedule is set. */
     struct gn_usage usage;
     uint64_t wire,
-        /* The host's counters at the last count. `wire` is all traffic including headers, and `datagram_bytes` is
-         * the payload outside QUIC connections. */
+        /* The host's byte counters when traffic was last counted. `wire` is all traffic including headers, and
+         * `datagram_bytes` is the payload outside QUIC connections. */
         datagram_bytes[GN_BUDGET_WAYS];
-    uint64_t saved_wire;       /* The value of `wire` when the usage was last saved. */
-    struct gn_usage_work work; /* The work counters at the time `idled_at`. */
+    uint64_t saved_wire; /* The value of `wire` when the usage was last saved. */
+    /* Snapshot of the counters that show whether the node is busy, taken at the time `idled_at`. */
+    struct gn_usage_work work;
     struct gn_relay_month *relay_month;
     gn_time_us counted_at, idled_at, saved_at;
     uint64_t idle_wire;
@@ -327,8 +328,8 @@ static enum gn_query_limit find_stalling_limit(struct gn_limits *l, bool unconne
         return GN_LIMIT_MONTH;
     if (unconnected && connections > 0 && gn_links_len(gn_host_links(l->config.host)) >= connections)
         return GN_LIMIT_CONNECTIONS;
-    /* The budget reports a limit as reached for several seconds after it last delayed data. Ask about a later time,
-     * so that a network outage is not blamed on the limit. */
+    /* gn_budget_binds stays true for several seconds after a limit last delayed data. Pass a later time to shorten
+     * that period, so that a network outage is not blamed on the limit. */
     const gn_time_us soon = now + GN_SECONDS(2);
     if (!unconnected && (all > 0 || peer > 0) && gn_budget_binds(l->config.budget, GN_BUDGET_DOWN, soon))
         return peer > 0 && (all == 0 || peer < all) ? GN_LIMIT_PEER_DOWN : GN_LIMIT_DOWN;

@@ -46,7 +46,7 @@ struct gn_limits_config {
     struct gn_memory *memory; /* The allocator that enforces the memory limit, or NULL if there is no such limit. */
     struct gn_relay *relay;   /* The relay whose `relay-month` usage is saved across restarts. May be NULL. */
     uint64_t values[GN_LIMIT_KINDS];
-    /* The schedule, which is copied. The first slot that matches the current time applies. */
+    /* The schedule of rate limits, which is copied. The first entry that matches the current time applies. */
     const struct gn_schedule_slot *slots;
     size_t slots_len;
 };
@@ -69,7 +69,7 @@ void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t valu
 void gn_limits_override(struct gn_limits *l, enum gn_query_limit which, uint64_t value);
 /* Gives the schedule precedence again. Returns true if there is a schedule and it had been overridden. */
 bool gn_limits_resume_schedule(struct gn_limits *l);
-/* Replaces the schedule with a copy of at most GN_LIMITS_SLOTS_MAX slots. */
+/* Replaces the schedule of rate limits with a copy of at most GN_LIMITS_SLOTS_MAX entries. */
 void gn_limits_set_schedule(struct gn_limits *l, const struct gn_schedule_slot *slots, size_t len);
 /* Records that the limit `which` has refused or delayed something. Logs this at most once in ten minutes per limit. */
 void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which);
@@ -91,7 +91,8 @@ struct gn_limit_state {
 };
 void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KINDS]);
 const char *gn_limits_name(enum gn_query_limit which);
-/* Returns the estimated idle traffic of 30 days in bytes, or 0 if it is not known yet. */
+/* Returns the estimated number of bytes that the node would transfer in 30 days while idle, or 0 if that is not
+ * known yet. */
 uint64_t gn_limits_idle_month(const struct gn_limits *l);
 
 /* Returns the setting that configures the limit `which`. */

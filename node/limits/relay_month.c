@@ -4,8 +4,8 @@
 #include "base/os_clock.h"
 #include "node/limits/saved.h"
 
-/* The saved value has format 1: version (u8), Unix time (u64), and the bytes that were taken from the full bucket
- * (u64). */
+/* Metadata key under which the usage is saved. The value consists of the format version 1 (u8), a Unix time (u64),
+ * and the bytes used from the allowance (u64). */
 #define META "limits.relayed"
 #define VERSION 1U
 #define SAVED_BYTES 17U

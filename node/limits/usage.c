@@ -12,8 +12,11 @@
 #define SAVE_EVERY GN_MINUTES(10)
 #define SAVE_BUSY_EVERY GN_SECONDS(10)
 #define BUSY_BYTES (UINT64_C(1) << 20)
-#define SAVE_BYTES_MIN 16384U /* Idle traffic alone must not cause a write every second. */
-/* A machine without a real-time clock usually gets the correct time within ten minutes. */
+/* Minimum number of unsaved bytes that triggers an early save, so that idle traffic alone does not cause a write
+ * every second. */
+#define SAVE_BYTES_MIN 16384U
+/* A large jump of the clock is trusted after it has lasted this many seconds. A machine without a real-time clock
+ * usually gets the correct time within ten minutes. */
 #define TRUST_JUMP_AFTER_S 600U
 
 /* Returns true if `now` should be used for accounting. A time that is 30 days or more from the last counted day may
@@ -30,8 +33,8 @@ static bool is_clock_trusted(struct gn_usage *u, gn_wall_s now)
     return now - u->jumped_at >= TRUST_JUMP_AFTER_S;
 }
 
-/* Moves the counters back so that the newest one belongs to `day`, after a clock that was far ahead was corrected.
- * Every counter keeps its age. */
+/* Shifts the daily counters so that the newest one belongs to `day`. This is needed after a clock that was far ahead
+ * has been corrected. Every counter keeps its age. */
 static void rebase_days(struct gn_usage *u, uint64_t day)
 {
     uint64_t bytes[GN_USAGE_DAYS];

@@ -24,8 +24,8 @@ uint64_t gn_usage_month(struct gn_usage *u, gn_wall_s now); /* Returns the traff
 /* Adds an idle period of length `us` to the estimate of idle traffic. The bytes must also be counted with
  * gn_usage_add. */
 void gn_usage_add_idle(struct gn_usage *u, uint64_t bytes, gn_time_us us);
-/* Returns the idle traffic of 30 days, extrapolated from recent idle periods. Returns 0 until two idle minutes have
- * been measured. */
+/* Returns the number of bytes that the node would transfer in 30 days while idle, extrapolated from recent idle
+ * periods. Returns 0 until two idle minutes have been measured. */
 uint64_t gn_usage_idle_month(const struct gn_usage *u);
 
 /* Counters that grow when a node works for its user or for other nodes. */

@@ -9,7 +9,8 @@
 #include "node/api/api.h"
 #include "node/peer/op.h"
 
-#define MESSAGES_MAX 1024U /* Limits the queue of a slow callback. Each message can be 16 KiB long. */
+/* Maximum number of messages that are queued for a slow callback. Each message can be 16 KiB long. */
+#define MESSAGES_MAX 1024U
 
 struct gn_peer_subscription {
     struct gn_list_node node;

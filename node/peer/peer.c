@@ -192,7 +192,8 @@ static void free_node(struct gn_peer *p)
 static void *run_node(void *peer)
 {
     struct gn_peer *p = peer;
-    (void)is_closing(p); /* Taking the mutex waits until start_threads has stored both thread ids. */
+    /* This call takes the mutex, which makes the thread wait until start_threads has stored both thread ids. */
+    (void)is_closing(p);
     gn_node_run(p->node);
     gn_peer_fail_running(p);
     free_node(p);

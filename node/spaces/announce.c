@@ -31,10 +31,11 @@ struct gn_announce_space {
     struct gn_replica *replica;
     struct gn_members *members;
     bool leaving;
-    struct gn_id topic;                          /* Id of the gossip topic in which the members find each other. */
-    struct gn_topics_subscription *subscription; /* NULL if the node is not subscribed to the topic. */
-    bool wrote;                                  /* True if a local write has not been published in the topic yet. */
-    uint64_t published;                          /* The last change number that was published in the topic. */
+    struct gn_id topic; /* Id of the gossip topic in which the members find each other. */
+    /* The subscription to the space's gossip topic, or NULL if the node is not subscribed. */
+    struct gn_topics_subscription *subscription;
+    bool wrote;         /* True if a local write has not been published in the topic yet. */
+    uint64_t published; /* The last change number that was published in the topic. */
     bool is_public;
     unsigned puts;             /* Number of DHT puts in progress. */
     uint64_t dht_cursor;       /* The last change number that was put into the DHT. */
@@ -62,8 +63,8 @@ static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, co
     gn_hash_pieces(out->b, sizeof out->b, ticket->read_key, sizeof ticket->read_key, pieces, GN_ARRAY_LEN(pieces));
 }
 
-/* Learns a member's writer key from an entry that it has published, since a member publishes only its own writes.
- * Older releases reveal their writer key in no other way. */
+/* Learns a member's writer key from an entry that the member has published, which works because a member publishes
+ * only its own writes. Older releases reveal their writer key in no other way. */
 static void note_publisher(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice entry)
 {
     const struct gn_member *m = gn_members_find(sp->members, publisher);
@@ -86,7 +87,8 @@ static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn
         const enum gn_err err = gn_replica_take(sp->replica, entry, false);
         if (!err)
             note_publisher(sp, publisher, entry);
-        missing |= err == GN_E_NOT_FOUND; /* The writer is unknown, and a session will deliver its grant. */
+        /* The entry's writer is unknown. A sync will deliver the signed grant that allows it to write. */
+        missing |= err == GN_E_NOT_FOUND;
     }
     gn_members_note_activity(sp->members, NULL);
     if (missing)
@@ -159,7 +161,7 @@ static bool collect_written(void *data, const struct gn_space_entry *row)
     struct gn_kv_entry e;
     const bool own = gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
                      gn_id_eq(&e.writer, gn_replica_writer(c->sp->replica)) &&
-                     /* An expired key gets a new change number, but is not published again. */
+                     /* An entry gets a new change number when it expires, but must not be published again. */
                      ((e.flags & GN_KV_TOMBSTONE) || gn_kv_entry_is_live(&e, gn_os_clock_wall()));
     const size_t len = row->bytes.len;
     if (own && len + 3U > PLAIN_MAX) {
@@ -233,7 +235,7 @@ static void join_topic(struct gn_announce_space *sp)
         return;
     derive_key(&sp->topic, sp, "ghostnet/1 t");
     enum gn_err err = gn_topics_subscribe(env->topics, &sp->subscription, &sp->topic, gn_slice_str(""), &listener, sp);
-    if (err) /* Known members are still synced without the topic. */
+    if (err) /* Joining the topic has failed, but the members that are already known can still be synced. */
         GN_LOG(env->log, GN_LOG_WARN, "spaces.topic.failed", GN_F_ERR("err", err));
 }
 
@@ -259,7 +261,8 @@ void gn_announce_wrote(struct gn_announce_space *sp)
 
 #define PUTS_MAX 8U /* Maximum number of concurrent DHT puts for one space. */
 #define TOMBSTONE_PUTS_MAX \
-    8U /* Additional puts that are reserved for erased entries, so that republishing cannot delay their tombstones. */
+    8U /* Number of additional concurrent DHT puts that are reserved for deleting erased entries, so that republishing \
+          cannot delay the deletions. */
 #define REPUBLISH_S UINT64_C(86400)
 #define NOTE_PUBLIC "public"
 
@@ -455,17 +458,19 @@ bool gn_announce_is_public(const struct gn_announce_space *sp)
 #define WATCHES_MAX 256U
 #define WATCH_TURN 200U        /* Maximum number of changes sent to one watch in one loop iteration. */
 #define OWN_EXPIRIES_MAX 4096U /* Maximum number of keys in the node's own space whose expiry is tracked. */
-/* Maximum wait before expiry times are checked again, because the wall clock may be set. */
+/* Maximum time in seconds before expiry times are checked again, because the wall clock may be changed. */
 #define OWN_RECHECK_S 600U
 
 struct watch {
     struct gn_list_node node;
     struct gn_announce *announce;
-    struct gn_announce_space *space; /* NULL for a watch on the node's own space. */
+    struct gn_announce_space *space; /* The watched space, or NULL for a watch on the node's own keys. */
     struct gn_api_call *call;
-    uint64_t cursor;  /* The last change number that the watcher has received. */
-    uint64_t horizon; /* The replica's horizon (gn_replica_horizon) when the watch began. */
-    size_t reported;  /* Number of changes sent in this loop iteration. */
+    uint64_t cursor; /* The last change number that the watcher has received. */
+    /* The change number of the last deletion that the replica had forgotten when the watch began (see
+     * gn_replica_horizon). */
+    uint64_t horizon;
+    size_t reported; /* Number of changes sent in this loop iteration. */
     size_t prefix_len;
     uint8_t prefix[GN_KV_ENTRY_KEY_MAX];
     bool over; /* True if the watch has ended. It is freed as soon as `busy` is false. */

@@ -23,7 +23,7 @@ struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_s
 /* Ends all watches, cancels all DHT puts and leaves all topics. */
 void gn_announce_close(struct gn_announce *a);
 void gn_announce_free(struct gn_announce *a); /* `a` may be NULL. */
-/* Announces the changes that have been committed to disk. No batch may be open. */
+/* Distributes the changes that have been committed to disk. No write batch may be open in the store. */
 void gn_announce_committed(struct gn_announce *a);
 /* Saves the progress of DHT publishing, and starts the DHT puts that are due. */
 void gn_announce_tick(struct gn_announce *a);
@@ -39,7 +39,8 @@ void gn_announce_remove(struct gn_announce_space *sp); /* Frees `sp`, for which 
 
 /* Records a local write, which is sent to the members after it has been committed. */
 void gn_announce_wrote(struct gn_announce_space *sp);
-/* Marks the space as public in the open batch. From then on, the owner's node also publishes the entries in the DHT. */
+/* Marks the space as public, as part of the store's open write batch. From then on, the owner's node also publishes
+ * the entries in the DHT. */
 GN_MUST_CHECK enum gn_err gn_announce_make_public(struct gn_announce_space *sp);
 bool gn_announce_is_public(const struct gn_announce_space *sp);
 /* Publishes a DHT tombstone for an entry that is about to be removed, if this node owns the space and the space is

@@ -32,7 +32,8 @@ struct gn_batch {
     const struct gn_spaces_env *env;
     struct gn_id space;
     enum gn_kv_seal seal;
-    struct gn_sodium_identity writer; /* A copy, because the node may leave the space while the workers are signing. */
+    /* A copy of the writer's key pair, because the node may leave the space while the workers are signing. */
+    struct gn_sodium_identity writer;
     struct gn_crypto crypto;
     size_t len;
     struct item *items;
@@ -234,7 +235,7 @@ static void on_sign_done(uv_work_t *work, int status)
 {
     struct gn_batch *b = ((struct signer *)work->data)->batch;
     struct gn_alarms *alarms = b->env->alarms;
-    (void)status; /* The work is never cancelled. */
+    (void)status; /* The status is ignored, because the work is never cancelled. */
     if (--b->signing == 0)
         b->done(b->data);
     gn_alarms_release(alarms);
@@ -281,7 +282,7 @@ static enum gn_err settle_operation(struct gn_batch *b, uint64_t *version, char 
         return GN_E_CONFLICT;
     }
     if (stored && stored->version >= e->version) {
-        /* The stored entry would win on the other members, so the new entry needs a later version. */
+        /* Other members would prefer the stored entry in a conflict, so give the new entry a later version. */
         gn_replica_stamp(replica, e, &item->change, stored);
         sign_entries(b, i, i + 1U);
     }

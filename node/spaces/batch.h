@@ -17,12 +17,14 @@ struct gn_batch;
 /* Converts an operation of the API to the form that overlay/spaces uses. */
 struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op);
 
-/* Copies, encrypts and dates the operations of `req`. The batch borrows `env`, but keeps no pointer to `replica`.
- * Returns GN_E_INVALID or GN_E_LIMIT with a message in `why` if an operation is invalid, or GN_E_NO_MEMORY. */
+/* Copies and encrypts the operations of `req`, and gives them timestamps. The batch borrows `env`, but keeps no
+ * pointer to `replica`. Returns GN_E_INVALID or GN_E_LIMIT with a message in `why` if an operation is invalid.
+ * Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX],
                                        const struct gn_spaces_env *env, struct gn_replica *replica,
                                        const struct gn_api_kv_batch *req);
-void gn_batch_free(struct gn_batch *b); /* `b` may be NULL. It must not be freed while it is being signed. */
+/* Frees the batch, which must not happen while it is being signed. `b` may be NULL. */
+void gn_batch_free(struct gn_batch *b);
 
 /* Signs the entries and calls `done`, either before this function returns or later from the event loop. */
 void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data);

@@ -90,7 +90,7 @@ enum gn_err gn_cipher_show_name(const struct gn_cipher *c, uint8_t out[GN_KV_ENT
 static void nonce_of(uint8_t out[GN_CIPHER_NONCE], const struct gn_cipher *c, struct gn_slice hidden_name,
                      struct gn_slice value, const uint8_t random[GN_CIPHER_NONCE])
 {
-    /* The length makes the boundary between name and value unambiguous. */
+    /* Including the name's length makes the boundary between name and value unambiguous. */
     const uint8_t name_len = (uint8_t)hidden_name.len;
     const struct gn_slice pieces[] = {gn_slice_of(random, GN_CIPHER_NONCE), gn_slice_of(&name_len, 1), hidden_name,
                                       value};

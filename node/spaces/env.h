@@ -18,7 +18,7 @@
 #include "node/topics/topics.h"
 
 #define GN_ALARMS_MAX 8U
-#define GN_ALARM_SOON_MS 20U /* A short delay, so that events that occur close together are handled at once. */
+#define GN_ALARM_SOON_MS 20U /* A short delay, so that nearly simultaneous events are handled together. */
 
 struct gn_alarm;
 struct gn_alarms;
@@ -28,7 +28,7 @@ struct gn_spaces_env {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_host *host;     /* The host, which must have its links enabled. */
+    struct gn_host *host;     /* The host, which must have QUIC enabled. */
     struct gn_topics *topics; /* The gossip service, or NULL if there is none. */
     struct gn_rng *rng;
     struct gn_alarms *alarms;

@@ -15,7 +15,8 @@
 /* Delay before a change from another member is forwarded, because the other members probably receive it directly. */
 #define FORWARD_DELAY GN_MS(700)
 #define BACKOFF_MAX GN_MINUTES(5)
-/* During the first hour of an outage, a member is dialled often enough to find it at a new address within 30 s. */
+/* For this long after a member becomes unreachable, it is dialled so often that a change of its address is noticed
+ * within 30 seconds. */
 #define RECENT_OUTAGE GN_MINUTES(60)
 #define RECENT_BACKOFF_MAX GN_SECONDS(12)
 #define FAILURES_MAX 16U
@@ -80,8 +81,8 @@ static bool is_worse(const struct gn_member *a, const struct gn_member *b)
     return a->candidate != b->candidate ? a->candidate : a->failures > b->failures;
 }
 
-/* Returns a slot for a new member. If the table is full, evicts a candidate, or otherwise the member that has failed
- * most often. Returns NULL if no member may be evicted. */
+/* Returns a table entry for a new member. If the table is full, it evicts a peer whose membership is unproven, or
+ * otherwise the member that has failed most often. Returns NULL if no member may be evicted. */
 static struct gn_member *find_member_slot(struct gn_members *ms, bool for_candidate)
 {
     struct gn_member *worst = NULL;
@@ -385,7 +386,9 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
     if (m->failures == 0) {
         m->lost_at = now;
-        m->push_after = 0; /* Allow pushes again, because the member may return with a newer release. */
+        /* Allow writes to be pushed to this member again, because it may come back with a newer release that
+         * supports that. */
+        m->push_after = 0;
     }
     m->failures += m->failures < FAILURES_MAX;
     const bool is_recent = err != GN_E_REFUSED && !m->candidate && now - m->lost_at < RECENT_OUTAGE;
@@ -402,7 +405,7 @@ enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
         equal_at = gn_time_max(equal_at, ms->items[i].equal_at);
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = &ms->items[i];
-        /* The last session with an unreachable member is outdated by a later one that left two replicas equal. */
+        /* Ignore an unreachable member's last sync if a later sync with any member found the replicas equal. */
         if (m->last.refused_here != GN_KV_REFUSALS && (m->failures == 0 || m->synced_at > equal_at))
             return m->last.refused_here;
     }
@@ -435,8 +438,8 @@ void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
     m->ping_at = now + gn_rng_jitter(ms->env->rng, every, 25);
 }
 
-/* A ping response triggers a sync only if the member was silent before. A member that responds to pings but refuses
- * to sync stays in back-off. */
+/* A ping response triggers a sync only if the member had not responded before. A member that responds to pings but
+ * refuses to sync is retried with the normal back-off. */
 void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, bool answered, bool was_cut)
 {
     struct gn_member *m = find_member(ms, &member->id);
@@ -468,7 +471,9 @@ bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const 
     struct gn_member *m = find_member(ms, id);
     const int64_t before = gn_members_clock_off(ms);
     if (!m || (event->type != GN_KV_EVENT_CLOCK && !gn_kv_clock_agrees(event->clock_ms)))
-        return false; /* A clock that disagrees counts only when a writer has signed it in a CLOCK frame. */
+        /* A member's time that differs from the local clock is accepted only if a writer has signed it in a CLOCK
+         * frame. */
+        return false;
     m->clock_known = true;
     const int64_t ms_ahead = event->clock_ms < CLOCK_MS_MAX ? event->clock_ms : CLOCK_MS_MAX;
     m->clock_ms = (ms_ahead > -CLOCK_MS_MAX ? ms_ahead : -CLOCK_MS_MAX) + gn_members_clock_ms();

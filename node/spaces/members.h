@@ -20,7 +20,8 @@
 #include "overlay/spaces/ticket.h"
 #include "overlay/spaces/writers.h"
 
-/* Capacity of the table. When it is full, a candidate or the member with the most failures is evicted. */
+/* Capacity of the member table. When it is full, a peer whose membership is unproven or the member with the most
+ * failures is evicted. */
 #define GN_MEMBERS_MAX 32U
 #define GN_MEMBERS_TEXT_MAX (GN_MEMBERS_MAX * GN_CONTACT_TEXT_MAX)
 
@@ -28,23 +29,25 @@ struct gn_members;
 
 #define GN_MEMBERS_WRITERS_MAX (GN_MEMBERS_MAX * 2U * GN_ID_BYTES)
 
-/* The outcome of a completed sync session. Entries of revoked writers do not count as refused. */
+/* The outcome of a completed sync session. Rejected entries of revoked writers are not counted as refused. */
 struct gn_member_sync {
     gn_time_us began_at;
     bool initiated;                  /* True if this node opened the stream. */
     bool cut;                        /* True if the session reached a limit, so that another session is needed. */
     bool refused_there;              /* True if the member refused entries from this node. */
     enum gn_kv_refusal refused_here; /* Why this node refused entries, or GN_KV_REFUSALS if it refused none. */
-    uint64_t adopted;                /* Number of entries of frozen writers that this node accepted. */
+    uint64_t adopted; /* Number of entries that this node accepted from writers whose revocation is in progress. */
 };
 
 /* The state of one member. Only members.c modifies it. */
 struct gn_member {
     struct gn_id id;
-    struct gn_addr addr;   /* Last known address, which is only a hint for gn_links_open. */
-    bool behind;           /* True if the replicas may have diverged since the last sync, so a sync is due. */
-    bool meeting;          /* True while a sync session is running. The member cannot be evicted during that time. */
-    gn_time_us after;      /* Earliest time for the next sync, set by the pause or the back-off. */
+    struct gn_addr addr; /* Last known address, which is only a hint for gn_links_open. */
+    bool behind;         /* True if the replicas may have diverged since the last sync, so a sync is due. */
+    bool meeting;        /* True while a sync session is running. The member cannot be evicted during that time. */
+    /* Earliest time for the next sync, which follows from the minimum interval between syncs or from the back-off
+     * after a failure. */
+    gn_time_us after;
     unsigned failures;     /* Number of consecutive failed syncs. */
     gn_time_us refused_at; /* When the member last refused a session, or 0 if it never has. */
     gn_time_us begun_at;   /* When this node last started a session with the member, or 0 if it never has. */
@@ -61,12 +64,15 @@ struct gn_member {
     struct gn_id writer; /* The member's writer key. It is zero if the key is unknown or the member is read-only. */
     /* The member has stored all of this node's writes up to this change number, or newer versions of them. */
     uint64_t has;
-    gn_time_us rtt;        /* Round-trip time in the last session, or 0 if it is unknown. */
-    unsigned pushes;       /* Number of pushes in flight to the member. */
-    gn_time_us push_after; /* No push is sent to the member before this time. */
+    gn_time_us rtt; /* Round-trip time in the last session, or 0 if it is unknown. */
+    /* Number of direct deliveries of new writes (pushes) to the member that have not been acknowledged yet. */
+    unsigned pushes;
+    /* Before this time, new writes are not pushed to the member and reach it only through a sync. */
+    gn_time_us push_after;
     bool clock_known;
     int64_t clock_ms; /* The member's wall clock minus this machine's uptime, comparable with gn_members_clock_ms. */
-    /* The writer that signed the member's time. No signature is needed if the two clocks agree. */
+    /* The writer key that signed the time which the member reported. No signature is needed if that time agrees with
+     * the local clock. */
     struct gn_id clock_by;
 };
 
@@ -84,10 +90,10 @@ const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i);
 const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id);
 /* Adds a member and schedules a sync with it. If the member is already known, updates its address. */
 void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
-/* Adds a topic neighbour as a candidate, whose membership is still unproven. A candidate is not saved, is not
- * counted as a member, and never evicts a member. */
+/* Adds a peer from the space's gossip topic whose membership is still unproven. Such a candidate is not saved, is
+ * not counted as a member, and never evicts a member. */
 void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact);
-/* Records the key that a member writes with. Keys without a grant are ignored. */
+/* Records the key that a member writes with. Keys that have not been granted write access are ignored. */
 void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer);
 /* Fills `out` with the members whose last sync succeeded, except the member `but`. Returns their number. */
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but);
@@ -113,7 +119,7 @@ void gn_members_note_activity(struct gn_members *ms, const struct gn_id *id);
  * back-off is cancelled. */
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once);
 /* Schedules an immediate sync if the member lacks `change`, unless the member is in back-off. This is used when a
- * write is waiting for replicas and cannot be pushed. */
+ * write is waiting for replicas and cannot be sent to the member directly. */
 void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change);
 void gn_members_pushing(struct gn_members *ms, const struct gn_id *id);
 /* Records the result of a push of the changes up to `change`. After an error, the changes are delivered in a
@@ -163,8 +169,9 @@ int64_t gn_members_clock_ms(void);
 /* Records the member's clock from a HELLO or CLOCK event. Returns true if this event is the first to show that the
  * local clock is wrong. */
 bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const struct gn_kv_event *event);
-/* Returns how many milliseconds a majority of the members is ahead of the local clock (negative if behind), or 0 if
- * no majority is outside the tolerance. A read-only member with a different clock is ignored. */
+/* Returns how many milliseconds the clocks of most members are ahead of the local clock. The result is negative if
+ * they are behind. Returns 0 unless a majority differs by more than the tolerance. A read-only member with a
+ * different clock is ignored. */
 int64_t gn_members_clock_off(const struct gn_members *ms);
 
 #endif

@@ -5,8 +5,9 @@
 
 #include "base/os_clock.h"
 
-#define PUSH_BYTES (GN_KV_FRAME_MAX + 4096U) /* Size limit of a push, chosen so that the largest entry fits. */
-#define ROWS_MAX 20000U                      /* Maximum number of changes that are examined for one push. */
+/* Maximum size of a message that pushes new writes to a member, chosen so that the largest entry fits. */
+#define PUSH_BYTES (GN_KV_FRAME_MAX + 4096U)
+#define ROWS_MAX 20000U      /* Maximum number of changes that are examined for one push. */
 #define MEMBER_PUSHES_MAX 4U /* Limit on pushes in flight to one member. Further writes are delivered in a session. */
 #define TIMEOUT_MIN GN_SECONDS(2)
 #define TIMEOUT_PTOS 4U
@@ -76,8 +77,8 @@ struct collection {
     struct gn_writer out;
 };
 
-/* Adds this node's entries to the push. Another writer's entry is included if it may have replaced a write that a
- * caller is waiting for. */
+/* Adds this node's entries to the outgoing message. An entry of a different writer is included if it may have
+ * replaced a write that a caller is waiting for. */
 static bool collect_entry(void *data, const struct gn_space_entry *row)
 {
     struct collection *c = data;
@@ -128,7 +129,8 @@ static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, s
     return err;
 }
 
-/* A completed session shows that the member has the read key, so entries may be sent before it replies. */
+/* Returns true if new writes may be pushed to the member now. A push sends entries before the member has replied, so
+ * it requires an earlier completed sync, which proves that the member has the space's read key. */
 static bool may_push(const struct gn_member *m)
 {
     return m->synced_at && m->failures == 0 && m->pushes < MEMBER_PUSHES_MAX && gn_os_clock_now() >= m->push_after;

@@ -9,9 +9,9 @@
 
 struct gn_space_reader;
 
-/* Creates a reader for `key`. Returns GN_OK with `*out` set to NULL if the space is not sealed. Returns GN_E_INVALID
- * and sets `*why` if the ticket is not for `space`, if it is storage-only, or if the key is empty or too long. May
- * also return GN_E_NO_MEMORY. */
+/* Creates a reader for `key`. Returns GN_OK with `*out` set to NULL if the space is not encrypted. Returns
+ * GN_E_INVALID and sets `*why` if the ticket is not for `space`, if it is storage-only, or if the key is empty or
+ * too long. May also return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_space_reader_new(struct gn_space_reader **out, const char **why, struct gn_slice ticket,
                                               const struct gn_id *space, struct gn_slice key);
 void gn_space_reader_free(struct gn_space_reader *r); /* Wipes the encryption keys and frees `r`, which may be NULL. */

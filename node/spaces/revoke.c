@@ -8,16 +8,20 @@
 #include "base/os_clock.h"
 #include "rpc/api/spaces.h"
 
-#define QUIET GN_SECONDS(8)     /* A step stops waiting when no awaited member has sent anything for this long. */
-#define STEP_MAX GN_SECONDS(60) /* A member that keeps sending cannot prolong a step beyond this. */
-#define DISCOVERY GN_SECONDS(4) /* After a restart, members that joined in the meantime need this long to appear. */
-#define PENDING_S GN_KV_MARK_S  /* A member that is offline for longer must join again anyway. */
+/* A revocation step stops waiting when none of the members that it waits for has sent anything for this long. */
+#define QUIET GN_SECONDS(8)
+#define STEP_MAX GN_SECONDS(60) /* Maximum duration of one revocation step, even if a member keeps sending. */
+/* Time to wait after a restart, so that members that joined while this node was stopped can be discovered. */
+#define DISCOVERY GN_SECONDS(4)
+/* Maximum time in seconds to wait for an offline member. A member that is offline for longer must join the space
+ * again anyway. */
+#define PENDING_S GN_KV_MARK_S
 #define NOTE_NAME_MAX 17U
 #define NOTE_FORMAT 1U
 #define NOTE_MAX (2U + 8U + GN_MEMBERS_MAX * GN_ID_BYTES)
 
 enum step {
-    SYNCING,    /* Step 1: syncing with the members before the grant is frozen. */
+    SYNCING,    /* Step 1: syncing with the members before the writer's permission to write is suspended. */
     COLLECTING, /* Step 3: collecting entries from all pending members, including the writer's own node. */
     WAITING,    /* Waiting for the members that were unreachable during step 3. */
 };
@@ -31,14 +35,16 @@ struct revocation {
     bool force;
     bool unsaved;
     bool surveyed;            /* True if the initial sync (step 1) has run since the node started. */
-    bool writer_unidentified; /* True if no member was known to have the writer's key after the initial sync. */
+    bool writer_unidentified; /* True if the initial sync did not reveal which member uses the revoked writer's key. */
     uint64_t lost;            /* Value of gn_spaces_store_lost when the call began. */
     gn_time_us started_at;    /* When the revocation was started or resumed. */
     gn_time_us step_at;       /* When the current step began. */
     gn_time_us progress_at;   /* When a member that the step is waiting for last sent data. */
-    gn_time_us signed_at;     /* When the stored entries had all been signed with the heir key, or 0 until then. */
-    gn_time_us rtt;           /* The longest round-trip time among the members that the step is waiting for. */
-    gn_wall_s deadline;       /* When the revocation stops waiting for pending members. */
+    /* Time at which this node finished signing the writer's entries again with a replacement key (the heir key), or
+     * 0 until then. */
+    gn_time_us signed_at;
+    gn_time_us rtt;     /* The longest round-trip time among the members that the step is waiting for. */
+    gn_wall_s deadline; /* When the revocation stops waiting for pending members. */
     struct gn_id pending[GN_MEMBERS_MAX];
     size_t pending_len;
 };
@@ -178,8 +184,8 @@ static enum gn_err save_revocation(struct revocation *r)
     return err;
 }
 
-/* Resumes the revocation of `writer` from its saved state. If there is no saved state, another owner froze the grant
- * and is responsible for it. */
+/* Resumes the revocation of `writer` from its saved state. If there is no saved state, a different owner started the
+ * revocation and is responsible for finishing it. */
 static enum gn_err load_revocation(struct gn_revocations *all, const struct gn_id *writer)
 {
     char name[NOTE_NAME_MAX];
@@ -200,8 +206,8 @@ static enum gn_err load_revocation(struct gn_revocations *all, const struct gn_i
     return GN_OK;
 }
 
-/* Resumes a revocation that an earlier release started without ending the grant. The writer may have been able to
- * backdate entries since then, so no more entries are collected from members. */
+/* Resumes a revocation that an earlier release started but did not finish. The writer may have been able to backdate
+ * entries since then, so no more entries are collected from members. */
 static enum gn_err resume_old_revocation(struct gn_revocations *all, const struct gn_id *writer)
 {
     struct revocation *r = add_revocation(all, writer, WAITING);
@@ -238,8 +244,8 @@ static struct gn_api_call *take_call(struct revocation *r)
     return call;
 }
 
-/* Fails the waiting call with the message `why`, which may be NULL. Frees the revocation if it has not frozen the
- * grant yet. */
+/* Fails the waiting call with the message `why`, which may be NULL. Frees the revocation if it has not suspended the
+ * writer's permission yet. */
 static void fail_revocation(struct revocation *r, enum gn_err err, const char *why)
 {
     struct gn_api_call *call = take_call(r);
@@ -356,9 +362,9 @@ bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_i
            (r->step == COLLECTING || !is_writers_node(r, member));
 }
 
-/* A member stops being pending after a session in which it knew of the freeze before it compared entries, had
- * nothing left to deliver, and stored the re-signed entries. Only a session that this node started guarantees the
- * first condition. */
+/* A revocation stops waiting for a member after a sync that meets three conditions. The member knew of the
+ * revocation before it compared entries, it had nothing left to deliver, and it stored the re-signed entries. Only a
+ * sync that this node started guarantees the first condition. */
 void gn_revocations_synced(struct gn_revocations *all, const struct gn_id *member, const struct gn_member_sync *sync)
 {
     GN_LIST_FOR (n, &all->list) {
@@ -379,8 +385,8 @@ static bool is_collecting(struct revocation *r)
     bool waits = false;
     for (size_t i = 0; i < r->pending_len; i++) {
         const struct gn_member *m = gn_members_find(r->all->members, &r->pending[i]);
-        /* The initial sync has already waited for unreachable members, unless it was skipped or the node has
-         * restarted. */
+        /* Skip members that have been unreachable since the revocation started, because the initial sync has already
+         * waited for them. That does not apply if the initial sync was skipped or the node has restarted. */
         if (!m || (r->surveyed && m->heard_at < r->started_at))
             continue;
         await_member(r, m);
@@ -413,7 +419,7 @@ static void tick_waiting(struct revocation *r)
 {
     (void)exclude_writers_node(r);
     if (r->pending_len == 0 || gn_host_wall_past(r->all->env->host) > r->deadline)
-        /* If this fails, the grant is ended again after a restart. */
+        /* An error is ignored, because ending the writer's permission is repeated after a restart. */
         (void)!gn_replica_end_grant(r->all->replica, &r->writer);
     else if (r->unsaved)
         (void)!save_revocation(r);

@@ -38,7 +38,7 @@ void gn_revocations_free(struct gn_revocations *all); /* `all` may be NULL. */
 void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, const struct gn_id *writer, bool force);
 void gn_revocations_tick(struct gn_revocations *all);
 
-/* Returns true if this node still accepts entries of the frozen `writer` from `member`. */
+/* Returns true if this node still accepts entries of `writer`, whose revocation is in progress, from `member`. */
 bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_id *writer, const struct gn_id *member);
 /* Reports that a session with `member` was completed and that the entries received in it are on disk. */
 void gn_revocations_synced(struct gn_revocations *all, const struct gn_id *member, const struct gn_member_sync *sync);

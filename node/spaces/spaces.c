@@ -42,8 +42,8 @@ struct space {
     struct gn_pushes *pushes;
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
-    bool has_undelivered;           /* True if a write has started waiting for replicas and has not been pushed yet. */
-    gn_time_us opened_at;           /* When the space was created, joined or loaded from disk. */
+    bool has_undelivered; /* True if a write is waiting for replicas and has not been sent to the members yet. */
+    gn_time_us opened_at; /* When the space was created, joined or loaded from disk. */
     struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
     char unreached[160];
 };
@@ -185,7 +185,7 @@ void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct 
     if (!err)
         err = l.err;
     const size_t len = l.len < req->limit ? l.len : req->limit;
-    if (err) /* The keys in `l.items` point into the store, and are valid until its next call. */
+    if (err) /* The keys in `l.items` point into the store, and are valid until the next call to a store function. */
         fail_call(s, call, err);
     else
         gn_api_done(call, &(struct gn_api_kv_entries){.items = l.items, .len = len, .more = l.len > len});
@@ -205,8 +205,8 @@ void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const st
 
 /* ---- Waiting until enough replicas have stored a write ---- */
 
-/* A member has a write after it has acknowledged a push that contained the write (push.h), or after a session that
- * began later and in which the member refused nothing. */
+/* A member counts as having stored a write in two cases. It has acknowledged a message that contained the write
+ * (push.h), or it refused nothing in a sync that began after the write. */
 
 #define WAIT_DEFAULT_S 10U
 #define WAIT_MAX_S 3600U
@@ -463,7 +463,8 @@ static void on_batch_signed(void *data)
     gn_batch_free(w->batch);
     w->batch = NULL;
     if (sp && !err && (written > 0 || gn_spaces_store_in_batch(s->store))) {
-        /* A batch without entries also waits, because its conditions may depend on writes that are not on disk yet. */
+        /* Even if nothing was written, wait for the commit, because the conditions may depend on earlier writes that
+         * are not on disk yet. */
         w->wanted = written > 0 ? w->wanted : 0;
         await_commit(w, sp, written);
         return;
@@ -531,9 +532,11 @@ size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, boo
 
 /* ---- Explaining to the user why no other member has been reached ---- */
 
-/* A reachable member responds within this time. Waiting for the QUIC timeout would take 10 s. */
+/* Time after which a member that has not responded is reported as unreachable. Waiting for the QUIC timeout would
+ * take 10 s. */
 #define RESPONSE_WAIT GN_SECONDS(4)
-/* How long a refusal is reported. This is longer than the maximum back-off between two attempts. */
+/* For this long after a member has refused a sync, the refusal is shown to the user. This is longer than the maximum
+ * back-off between two attempts. */
 #define RECENT_REFUSAL GN_MINUTES(6)
 
 static const char *why_no_member_found(const struct gn_spaces *s)
@@ -791,7 +794,7 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
     struct space *sp = find_space(s, &t->space);
     if (!sp)
         return install_space(s, call, t, false);
-    /* This node may already have written unencrypted entries, so its replica cannot be converted to a sealed
+    /* This node may already have written unencrypted entries, so its replica cannot be converted to an encrypted
      * replica. */
     const struct gn_kv_ticket *ours = gn_replica_ticket(sp->replica);
     if (t->seal && !ours->seal && (ours->can_write || ours->is_owner)) {
@@ -909,7 +912,8 @@ void gn_spaces_writers(struct gn_spaces *s, struct gn_api_call *call, const stru
     size_t len = 0;
     for (size_t i = 0; i < writers->len; i++) {
         const struct gn_kv_grant *g = &writers->items[i];
-        /* Skip heir keys, because the revoked writer that an heir replaces is already listed. */
+        /* Skip the replacement keys (heir keys) that re-sign a revoked writer's entries, because the revoked writer
+         * itself is already listed. */
         if (g->until != GN_KV_UNTIL_HEIR)
             items[len++] = (struct gn_api_writer){
                 .id = g->writer, .name = gn_slice_of(g->name, g->name_len), .revoked = g->until != GN_KV_VERSION_MAX};
@@ -991,7 +995,7 @@ static void remove_space(struct space *sp)
 /* ---- Periodic work ---- */
 
 /* Returns true if the wall clock was set since the last tick. The caller then fetches the entries that were refused
- * for their date, and gives new versions to local entries that are dated in the future. */
+ * because of their timestamps, and gives new versions to local entries that are dated in the future. */
 static bool was_clock_set(struct gn_spaces *s)
 {
     const int64_t before = s->clock_ms;
@@ -1042,7 +1046,8 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
     const bool has_news = gn_replica_take_news(sp->replica);
     if (has_news)
         gn_replica_erase_orphans(sp->replica);
-    /* A lost batch may have held entries that arrived by gossip. A session fetches them again or reports the gap. */
+    /* A write batch that failed to reach the disk may have held entries that arrived by gossip. A sync fetches them
+     * again or reports that they are missing. */
     const bool may_lack = batch_was_lost && gn_members_why_incomplete(sp->members) != GN_KV_REFUSED_SPACE;
     if (has_news || clock_was_set || may_lack)
         gn_members_changed(sp->members, NULL);

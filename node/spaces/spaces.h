@@ -32,7 +32,7 @@ struct gn_spaces;
 
 struct gn_spaces_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* The host, which must have its links enabled. */
+    struct gn_host *host; /* The host, which must have QUIC enabled. */
     /* The gossip service. If it is NULL, changes spread only by sync, and members are found only through tickets and
      * other members. */
     struct gn_topics *topics;
@@ -62,11 +62,14 @@ bool gn_spaces_has(const struct gn_spaces *s, const struct gn_id *space);
  * missing, deleted or expired, or with GN_E_CORRUPT if the value cannot be decrypted. */
 void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req);
 /* Stores req->value under req->key, or deletes the key if `del` is true. Finishes `call` with a struct
- * gn_api_kv_value when the write is on disk and req->wait replicas have it. Fails with GN_E_CONFLICT if the
- * condition is not met, GN_E_NOT_FOUND if a key to be deleted does not exist, GN_E_LIMIT if the key or value is too
- * long, GN_E_INVALID if req->wait exceeds 33, GN_E_FULL if too many writes are pending, or GN_E_REFUSED if this node
- * may not write or its clock is ahead. After GN_E_TIMEOUT, the write is stored locally but has reached too few
- * replicas. */
+ * gn_api_kv_value when the write is on disk and req->wait replicas have it. The errors are:
+ * - GN_E_CONFLICT: the condition is not met.
+ * - GN_E_NOT_FOUND: the key to be deleted does not exist.
+ * - GN_E_LIMIT: the key or value is too long.
+ * - GN_E_INVALID: req->wait exceeds 33.
+ * - GN_E_FULL: too many writes are pending.
+ * - GN_E_REFUSED: this node may not write, or its clock is ahead.
+ * - GN_E_TIMEOUT: the write is stored locally but has reached too few replicas. */
 void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del);
 /* Applies all operations of `req` in one commit, or none of them. Finishes `call` with a struct
  * gn_api_kv_batch_result. Fails as gn_spaces_write does, except that deleting a missing key is not an error. Also fails
@@ -81,8 +84,8 @@ void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct 
 void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req);
 /* Reports each change to a key that starts with req->prefix as a struct gn_api_kv_change, until `call` is cancelled
  * or the space is closed. A zero req->space selects the node's own space. Fails with GN_E_STALE or GN_E_EXPIRED if
- * the watch cannot continue from its cursor, GN_E_UNSUPPORTED if a cursor is given for that space, or GN_E_LIMIT
- * if the prefix is too long or there are too many watches. */
+ * the watch cannot continue from its cursor. Fails with GN_E_UNSUPPORTED if a cursor is given for the node's own
+ * space. Fails with GN_E_LIMIT if the prefix is too long or there are too many watches. */
 void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req);
 
 /* Writes the salt of the DHT record for `key` of a public space, and returns the salt's length. If `sealed` is true,

@@ -19,7 +19,7 @@
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
 #define BATCH_BYTES_MAX ((size_t)16 << 20U)
 #define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
-#define REPAIR_COST 16U    /* An entry that must be repaired uses this much of CHECK_BUDGET. */
+#define REPAIR_COST 16U    /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
 #define EXPIRY_CHECK GN_SECONDS(60)
 #define EXPIRY_MAX 1000U /* Maximum number of expired entries that are removed in one batch. */
@@ -34,17 +34,20 @@ struct gn_replica {
     struct gn_spaces_store *store;
     uint32_t number; /* The number that identifies this space in the LMDB store. */
     struct gn_kv_ticket ticket;
-    struct gn_cipher cipher; /* Valid only if ticket.seal is GN_KV_SEAL_OPEN. */
+    /* The keys that encrypt names and values. They are valid only if ticket.seal is GN_KV_SEAL_OPEN. */
+    struct gn_cipher cipher;
     struct gn_kv_writers writers;
     struct gn_sodium_identity writer; /* Key pair that signs local writes. It is zero if this node is read-only. */
     struct gn_crypto crypto;
     struct gn_kv_source source;
-    uint64_t seen;                  /* The highest entry version seen so far. */
-    struct gn_sodium_identity heir; /* Cached heir key of the writer `heir_of`. */
+    uint64_t seen; /* The highest entry version seen so far. */
+    /* Cached replacement key (heir key) with which the owner re-signs the entries of the revoked writer `heir_of`. */
+    struct gn_sodium_identity heir;
     struct gn_id heir_of;
-    bool heirs_unsaved; /* True if the grant of an heir key may not be on disk yet. */
-    bool checking;      /* True while a check of all entries is in progress. It resumes at `check_from`. */
-    bool repaired;      /* True if the current check has changed or removed an entry. */
+    /* True if the write permission for a revoked writer's replacement key (heir key) may not be on disk yet. */
+    bool heirs_unsaved;
+    bool checking; /* True while a check of all entries is in progress. It resumes at `check_from`. */
+    bool repaired; /* True if the current check has changed or removed an entry. */
     bool news;
     gn_time_us check_began;
     uint8_t check_from[GN_KV_PLACE];
@@ -56,7 +59,7 @@ struct gn_spaces_store {
     struct gn_lmdb_store_options options;
     void (*committed)(void *owner);
     void *owner;
-    struct gn_space_store *db; /* NULL until the store is opened. */
+    struct gn_space_store *db; /* The database, or NULL until the store is opened. */
     struct gn_list replicas;
     size_t replicas_len;
     struct gn_alarm *commit; /* Timer that commits the open batch. */
@@ -64,13 +67,16 @@ struct gn_spaces_store {
     struct gn_list decided;
     size_t batch_len;        /* Number of writes in the open batch. */
     size_t batch_bytes;      /* Total size of the entries in the open batch. */
-    bool batch_uses_reserve; /* True if the open batch may use the reserve of a full store. */
+    bool batch_uses_reserve; /* True if the open batch may use the space that a full store keeps in reserve. */
     bool watched;
     uint64_t lost;
     enum gn_err why_lost;
-    gn_time_us commit_after; /* Earliest time for the next paced commit. */
+    /* Earliest time at which the timer commits a batch that callers are waiting for. This limits the rate of commits
+     * on a slow disk. */
+    gn_time_us commit_after;
     gn_time_us next_expiry;
-    /* Position of the last key whose expiry was reported to watches. It is zero until it has been loaded. */
+    /* Position in the expiry index of the last key whose expiry was reported to watches. It is zero until it has
+     * been loaded. */
     struct gn_space_due expiry_cursor;
     gn_time_us expiry_retry_at;
     uint8_t name[GN_KV_ENTRY_KEY_MAX];   /* Scratch buffer for the name that is being written. */
@@ -162,8 +168,8 @@ static enum gn_err open_batch(struct gn_spaces_store *s)
     return join_batch(s, false);
 }
 
-/* Works like open_batch, for a write that frees space or allows space to be freed. Such a write may use the reserve
- * of a full store. */
+/* Works like open_batch, for a write that frees space or allows space to be freed. Such a write may use the space
+ * that a full store keeps in reserve. */
 static enum gn_err open_reserve_batch(struct gn_spaces_store *s)
 {
     /* Unless the store is nearly full, the write shares a batch with ordinary writes. */
@@ -215,8 +221,8 @@ struct gn_spaces_waiter *gn_spaces_store_decided(struct gn_spaces_store *s)
 
 /* ---- Encryption. For an unsealed space, these functions pass their input through. ---- */
 
-/* Converts `name` to the key that is stored in the entry. Returns GN_E_LIMIT if the name is too long, or
- * GN_E_INVALID if a sealed name is empty. */
+/* Converts `name` to the key that is stored in the entry, by encrypting it if the space is encrypted. Returns
+ * GN_E_LIMIT if the name is too long, or GN_E_INVALID if the name is empty in an encrypted space. */
 static enum gn_err seal_name(const struct gn_replica *r, uint8_t out[GN_KV_ENTRY_KEY_MAX], struct gn_slice *key,
                              struct gn_slice name)
 {
@@ -303,7 +309,7 @@ static bool is_inside(const uint8_t place[GN_KV_PLACE], const struct gn_sync_ran
            (range->depth % 2U == 0 || ((place[whole] ^ range->place[whole]) & 0xf0U) == 0);
 }
 
-/* Returns false for an entry that its writer's grant no longer covers. The entry is about to be removed, and no
+/* Returns false for an entry that its writer's permission no longer covers. The entry is about to be removed, and no
  * member would accept it. */
 static bool may_send_entry(const struct gn_replica *r, struct gn_slice bytes)
 {
@@ -348,8 +354,8 @@ uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
 
 /* ---- Reading ---- */
 
-/* Reads the stored entry for `key`, and its rank unless `rank` is NULL. The entry is valid until the next call on
- * the store. Returns GN_E_NOT_FOUND if there is none. */
+/* Reads the stored entry for `key`. Unless `rank` is NULL, it also fills `rank` with the values that decide
+ * conflicts. The entry is valid until the next call on the store. Returns GN_E_NOT_FOUND if there is no entry. */
 static enum gn_err find_entry(struct gn_replica *r, struct gn_kv_entry *out, struct gn_kv_rank *rank,
                               struct gn_slice key)
 {
@@ -658,8 +664,8 @@ static bool is_revoked(const struct gn_replica *r, const struct gn_id *writer)
     return gn_kv_writers_check(&r->writers, writer, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION;
 }
 
-/* Merges the permissions of `t` into the replica's ticket. An encryption key is never dropped, because `t` may lack
- * it only through truncation. A valid writer key is never replaced by a revoked key from an old ticket. */
+/* Merges the permissions of `t` into the replica's ticket. An encryption key is never dropped, because `t` can lack
+ * it only if the ticket was truncated. A valid writer key is never replaced by a revoked key from an old ticket. */
 static void merge_rights(struct gn_replica *r, const struct gn_kv_ticket *t)
 {
     struct gn_kv_ticket *ours = &r->ticket;
@@ -684,7 +690,8 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
     GN_CHECK(gn_id_eq(&t->space, &r->ticket.space));
     merge_rights(r, t);
     if (r->ticket.seal != before.seal || r->ticket.is_owner != before.is_owner)
-        /* The names can be decrypted now, or this node must now sign the entries of revoked writers again. */
+        /* Recheck all entries, because this node can now decrypt their names, or has become an owner and must
+         * re-sign the entries of revoked writers. */
         gn_replica_check_again(r);
     if (t->can_write)
         (void)!gn_kv_writers_take(&r->writers, &t->grant, &r->crypto);
@@ -715,7 +722,8 @@ bool gn_replica_take_news(struct gn_replica *r)
 enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant *grant)
 {
     const struct gn_kv_grant *old = gn_kv_writers_find(&r->writers, &grant->writer);
-    const uint64_t until = old ? old->until : 0; /* A writer that was unknown has no entries in this replica. */
+    /* Use 0 for a writer that was unknown until now, because this replica has no entries of that writer to remove. */
+    const uint64_t until = old ? old->until : 0;
     enum gn_err err = gn_kv_writers_take(&r->writers, grant, &r->crypto);
     if (err)
         return err;
@@ -727,7 +735,7 @@ enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant
     return err ? err : save_rights(r);
 }
 
-/* Signs a grant as the owner and adds it to the open batch. */
+/* Signs a write permission (grant) with the owner's key and adds it to the open batch. */
 static enum gn_err issue_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 {
     GN_CHECK(r->ticket.is_owner);
@@ -743,10 +751,12 @@ enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 
 /* ---- Entries of revoked writers ---- */
 
-/* A writer chooses the versions of its entries, so a revoked writer could backdate new ones. An owner therefore signs
- * the existing entries again as the writer's heir, whose key only an owner can derive. revoke.h describes when. */
+/* A writer chooses the versions of its entries, so a revoked writer could backdate new entries. An owner therefore
+ * signs the writer's existing entries again with a replacement key, called the heir key, which only an owner can
+ * derive. revoke.h describes when this happens. */
 
-/* Returns the heir key of `writer`. Every owner derives the same key. The result is valid until the next call. */
+/* Returns the replacement key (heir key) that re-signs the entries of the revoked `writer`. Every owner derives the
+ * same key. The result is valid until the next call. */
 static struct gn_sodium_identity *heir_of(struct gn_replica *r, const struct gn_id *writer)
 {
     const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 x"), gn_slice_of(writer->b, GN_ID_BYTES)};
@@ -777,9 +787,9 @@ static bool inherits_from(struct gn_replica *r, const struct gn_id *writer)
     return heir ? heir->until == GN_KV_UNTIL_HEIR : gn_kv_grant_is_frozen(g);
 }
 
-/* Creates the grant of the writer's heir if it is missing. The grant must be on disk before any entry of the heir,
- * or the entry would have an unknown writer after a restart. Returns GN_E_AGAIN if a batch was committed, which
- * invalidates everything that was read from the store. */
+/* Grants write permission to the revoked writer's replacement key (heir key) if that has not been done. The grant
+ * must be on disk before any entry with that key, or the entry would have an unknown writer after a restart. Returns
+ * GN_E_AGAIN if a batch was committed, which invalidates everything that was read from the store. */
 static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer)
 {
     if (!grant_of_heir(r, writer) && r->writers.len < GN_KV_WRITERS_MAX) {
@@ -802,8 +812,9 @@ static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer
     return err ? err : GN_E_AGAIN;
 }
 
-/* Signs the entry as the writer's heir, or as the owner if the list of writers is full. Returns GN_E_AGAIN if a
- * batch was committed first, in which case the caller must read the entry again and retry. */
+/* Re-signs a revoked writer's entry with the writer's replacement key, or with the owner's key if the list of
+ * writers is full. Returns GN_E_AGAIN if a batch was committed first, in which case the caller must read the entry
+ * again and retry. */
 static enum gn_err inherit_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
     struct gn_crypto crypto = r->crypto;
@@ -850,8 +861,8 @@ static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer
 
 enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer)
 {
-    /* Members with an older release remove the writer's entries above `until`, and the writer's clock may be ahead
-     * of the local clock. */
+    /* Set `until` above every version seen so far. Members with an older release remove the writer's entries above
+     * `until`, and the writer's clock may be ahead of the local clock. */
     const uint64_t until = gn_kv_version_next(&r->seen, gn_os_clock_wall_ms());
     enum gn_err err = change_grant(r, writer, GN_KV_SEQ_FROZEN, until);
     return err ? err : gn_spaces_store_commit(r->store);
@@ -882,7 +893,8 @@ void gn_replica_erase_orphans(struct gn_replica *r)
     for (size_t i = 0; i < r->writers.len && r->ticket.is_owner; i++) {
         const struct gn_kv_grant g = r->writers.items[i];
         if (g.seq & GN_KV_SEQ_ERASED)
-            /* The store logs any error, and the next save of the grants includes this grant. */
+            /* An error is ignored, because the store logs it and the change is saved together with the next change
+             * to the writers. */
             (void)!erase_heir(r, &g.writer);
     }
 }
@@ -907,7 +919,7 @@ bool gn_replica_can_wait(const struct gn_replica *r)
 {
     for (size_t i = 0; i < r->writers.len && r->ticket.is_owner; i++)
         if (gn_kv_grant_is_frozen(&r->writers.items[i]))
-            return false; /* A revocation is waiting for this check. */
+            return false; /* Do not postpone the check of the entries, because a revocation is waiting for it. */
     return gn_os_clock_now() - r->check_began <= CHECK_DELAY_MAX;
 }
 
@@ -964,8 +976,8 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
     return GN_OK;
 }
 
-/* Finishes a check. The note that would restart the check at the next start is cleared only after all repairs are on
- * disk. */
+/* Finishes a check of all entries. The saved flag that restarts the check at the next start is cleared only after
+ * all repairs are on disk. */
 static void end_check(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
@@ -976,7 +988,8 @@ static void end_check(struct gn_replica *r)
         return;
     }
     if (r->repaired)
-        request_sync(r); /* A member may still have an older entry that a removed entry had replaced. */
+        /* Sync again, because a member may still have an older entry for a key whose entry was just removed. */
+        request_sync(r);
     r->checking = false;
     enum gn_err err = open_reserve_batch(s);
     if (!err)
@@ -1005,7 +1018,7 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
             *removed = e;
             return GN_REPLICA_REMOVES;
         }
-        may_remove &= fault != REVOKED; /* The caller's permission covers only one removal. */
+        may_remove &= fault != REVOKED; /* `may_remove` allows only one removal, so clear it after a revoked entry. */
         err = repair_entry(r, fault, &e, place);
         i += fault == INTACT ? 1U : REPAIR_COST;
         if (err == GN_E_AGAIN)
@@ -1033,8 +1046,8 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
 #define RENUMBER_MAX 500U /* Maximum number of expired keys that are renumbered in one batch. */
 #define RENUMBER_RETRY GN_SECONDS(60)
 #define NOTE_EXPIRY_CURSOR \
-    "lapsed" /* Metadata value that holds `expiry_cursor`. It applies to the entire store, and is saved under space \
-                number 0. */
+    "lapsed" /* Name of the metadata value that holds `expiry_cursor`. It applies to the entire store, and is saved \
+                under space number 0. */
 #define EXPIRY_CURSOR_BYTES (8U + 4U + GN_SPACE_PLACE)
 
 /* Returns the position in the expiry index that follows all keys that have expired by the time `wall`. */
@@ -1300,8 +1313,9 @@ static enum gn_err load_replica(struct gn_spaces_store *s, uint32_t number)
     return GN_OK;
 }
 
-/* Change numbers continue from the time in microseconds. If the folder was restored from an older copy, the cursors
- * that were issued after the copy was made fall into the gap and are recognized as invalid. */
+/* Advances the change counter to the current time in microseconds. If the folder was restored from an older copy,
+ * the watch cursors that were issued after the copy was made fall into the skipped range and are recognized as
+ * invalid. */
 static void skip_changes(struct gn_spaces_store *s)
 {
     enum gn_err err = gn_lmdb_space_begin(s->db, true);
@@ -1310,7 +1324,7 @@ static void skip_changes(struct gn_spaces_store *s)
     if (!err)
         err = gn_lmdb_space_commit(s->db);
     gn_lmdb_space_rollback(s->db);
-    if (err) /* The replicas must remain readable on a full disk. */
+    if (err) /* Only log the error, because the replicas must remain readable on a full disk. */
         GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
                GN_F_STR("why", gn_lmdb_space_error(s->db)));
 }

@@ -81,8 +81,8 @@ struct gn_spaces_waiter *gn_spaces_store_decided(struct gn_spaces_store *s);
 GN_MUST_CHECK enum gn_err gn_replica_new(struct gn_replica **out, struct gn_spaces_store *s,
                                          const struct gn_kv_ticket *ticket);
 GN_MUST_CHECK enum gn_err gn_replica_save(struct gn_replica *r);
-/* Saves a replica for the first time, and invalidates the watch cursors from any earlier membership in the same
- * space. */
+/* Saves a replica for the first time. Watch cursors from an earlier time when this node was a member of the same
+ * space become invalid. */
 GN_MUST_CHECK enum gn_err gn_replica_save_new(struct gn_replica *r);
 void gn_replica_free(struct gn_replica *r); /* Frees the memory of the replica, and leaves its data on disk. */
 /* Records on disk that the replica is being deleted, so that the deletion continues after a restart. */
@@ -93,9 +93,10 @@ GN_MUST_CHECK enum gn_err gn_replica_drop(struct gn_replica *r, bool *done);
 /* Writes a note to the open batch. A note is a named value that another module stores with the replica. `name` can
  * be up to 16 bytes long. */
 GN_MUST_CHECK enum gn_err gn_replica_set_note(struct gn_replica *r, const char *name, struct gn_slice value);
-/* Works like gn_replica_set_note, for a small note that must be written even when the store is full. */
+/* Works like gn_replica_set_note, for a small metadata value that must be written even when the store is full. */
 GN_MUST_CHECK enum gn_err gn_replica_set_urgent_note(struct gn_replica *r, const char *name, struct gn_slice value);
-/* Reads a note. `*out` is valid until the next call on the store. Returns GN_E_NOT_FOUND if the note does not exist. */
+/* Reads a metadata value that gn_replica_set_note has stored. `*out` is valid until the next call on the store.
+ * Returns GN_E_NOT_FOUND if the value does not exist. */
 GN_MUST_CHECK enum gn_err gn_replica_note(const struct gn_replica *r, struct gn_slice *out, const char *name);
 
 /* ---- Permissions ---- */
@@ -114,23 +115,26 @@ GN_MUST_CHECK enum gn_err gn_replica_commit_rights(struct gn_replica *r);
 /* Adds the permissions of another ticket for the same space, and commits them. After an error, the old permissions
  * remain. */
 GN_MUST_CHECK enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *ticket);
-/* Adds a grant that was received from another member. Returns the errors of gn_kv_writers_take or of the store. */
+/* Adds a signed write permission (grant) that was received from another member. Returns the errors of
+ * gn_kv_writers_take or of the store. */
 GN_MUST_CHECK enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant *grant);
-/* Signs a grant as the owner, adds it and commits it. */
+/* Signs a write permission (grant) with the owner's key, adds it to the replica and commits it. */
 GN_MUST_CHECK enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant);
 
 /* The next three functions require that this node is an owner and that `writer` has a grant. When they return GN_OK,
  * the new grant is on disk. */
 
-/* Freezes the writer's grant, and starts a check that signs the writer's entries again with its heir key
- * (writers.h). */
+/* Starts to revoke the writer by freezing its grant, so that members other than the owner accept no new entries from
+ * it. Also starts a pass that signs the writer's entries again with a replacement key (the heir key, see writers.h). */
 GN_MUST_CHECK enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer);
-/* Ends a frozen grant. Members then remove the entries that still carry the writer's own signature. */
+/* Completes a revocation that gn_replica_freeze has started. Members then remove the entries that still carry the
+ * writer's own signature. */
 GN_MUST_CHECK enum gn_err gn_replica_end_grant(struct gn_replica *r, const struct gn_id *writer);
-/* Ends the grants of the writer and of its heir, so that members remove everything that the writer wrote. */
+/* Ends the write permission of the writer and of its replacement key (heir key), so that members remove everything
+ * that the writer wrote. */
 GN_MUST_CHECK enum gn_err gn_replica_erase(struct gn_replica *r, const struct gn_id *writer);
-/* Erases the heir key of every erased writer, if this node is an owner. Such an heir is left over when one owner
- * creates it while another owner erases the writer. */
+/* Erases the replacement key (heir key) of every erased writer, if this node is an owner. Such a key is left over
+ * when one owner creates it while another owner erases the writer. */
 void gn_replica_erase_orphans(struct gn_replica *r);
 
 /* ---- Entries. Data that is read stays valid until the next call on the store. ---- */
@@ -153,16 +157,17 @@ GN_MUST_CHECK enum gn_err gn_replica_events(struct gn_replica *r, uint64_t after
  * lower cursor may have missed a deletion. */
 GN_MUST_CHECK enum gn_err gn_replica_horizon(struct gn_replica *r, uint64_t *out);
 /* Checks that a watch can resume from `cursor`. Returns GN_E_STALE if this store did not issue the cursor, for
- * example because it was restored from a backup. Returns GN_E_EXPIRED if the cursor is below the horizon. */
+ * example because it was restored from a backup. Returns GN_E_EXPIRED if the store has forgotten a deletion that
+ * happened after the cursor. */
 GN_MUST_CHECK enum gn_err gn_replica_check_cursor(struct gn_replica *r, uint64_t cursor);
 /* Decodes and decrypts a row that was passed to a visitor. Returns GN_E_AUTH if the value cannot be decrypted, or
  * GN_E_CORRUPT if the row is damaged. */
 GN_MUST_CHECK enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out,
                                           const struct gn_space_entry *row);
 
-/* Sets e->key from `name`, and encrypts the key and e->value if the space is sealed. The encrypted bytes are valid
- * until gn_replica_write. Returns GN_E_LIMIT if the name or value is too long, or GN_E_INVALID if a sealed name is
- * empty. */
+/* Sets e->key from `name`, and encrypts the key and e->value if the space is encrypted. The encrypted bytes are
+ * valid until gn_replica_write. Returns GN_E_LIMIT if the name or value is too long, or GN_E_INVALID if the name is
+ * empty in an encrypted space. */
 GN_MUST_CHECK enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct gn_slice name);
 /* Checks the condition in `change`, signs `e` and writes it to the open batch. Returns GN_E_CONFLICT or
  * GN_E_NOT_FOUND as gn_kv_write_decide does. */
@@ -171,7 +176,8 @@ GN_MUST_CHECK enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_en
 
 /* The next four functions are the steps of gn_replica_write, for a caller that signs several entries itself. */
 
-/* Reads the stored entry for `key`, as gn_replica_seal has set it. Returns GN_E_NOT_FOUND if there is none. */
+/* Reads the stored entry for `key`, which must be in the form that gn_replica_seal produces. Returns GN_E_NOT_FOUND
+ * if there is no entry. */
 GN_MUST_CHECK enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice key);
 /* Sets the writer of `e`, and calls gn_kv_write_stamp. */
 void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
@@ -196,8 +202,8 @@ GN_MUST_CHECK enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice 
 GN_MUST_CHECK enum gn_err gn_replica_weigh(struct gn_replica *r, struct gn_slice entry);
 
 /* These two functions correspond to gn_replica_take and gn_replica_weigh, for an owner that receives an entry of a
- * frozen writer. The caller verifies the signature. The entry is stored with the signature of the writer's heir.
- * `entry` must not point into the store. */
+ * writer whose revocation is in progress. The caller verifies the signature. The entry is re-signed with the
+ * writer's replacement key (heir key) and stored. `entry` must not point into the store. */
 GN_MUST_CHECK enum gn_err gn_replica_adopt(struct gn_replica *r, struct gn_slice entry);
 GN_MUST_CHECK enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct gn_slice entry);
 
@@ -211,14 +217,16 @@ GN_MUST_CHECK enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct
  * - on an owner's node, signs the entries of revoked writers again. */
 void gn_replica_check_again(struct gn_replica *r);
 bool gn_replica_is_checking(const struct gn_replica *r);
-/* Returns true if the check may still be postponed. A running sync may be about to deliver replacements for the
- * entries that the check would remove. */
+/* Returns true if the pending check of all entries may still be postponed. Waiting is useful because a running sync
+ * may be about to deliver replacements for the entries that the check would remove. */
 bool gn_replica_can_wait(const struct gn_replica *r);
 
 enum gn_replica_check {
     GN_REPLICA_CHECKED, /* The check has finished, or it has failed and should not be retried immediately. */
     GN_REPLICA_CHECKS,  /* More entries remain to be checked. */
-    GN_REPLICA_REMOVES, /* `*removed` must be removed. The next call removes it if `may_remove` is true. */
+    /* The check has found the entry `*removed`, which must be removed. The next call removes it if `may_remove` is
+     * true. */
+    GN_REPLICA_REMOVES,
 };
 /* Checks the next group of entries, and returns whether the caller should continue. */
 enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove);

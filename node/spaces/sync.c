@@ -17,11 +17,14 @@
 #define UNIDENTIFIED_MAX 64U /* Limit on incoming streams that have not identified their space yet. */
 #define OUT_BYTES (2U * GN_KV_FRAME_MAX)
 #define KEEPALIVE_INTERVAL GN_SECONDS(2)
-/* An exchange that receives nothing for this long has stalled. This exceeds KEEPALIVE_INTERVAL. */
+/* A sync that receives nothing for this long counts as stalled. The value must exceed KEEPALIVE_INTERVAL. */
 #define SILENCE_MIN GN_SECONDS(3)
-#define TURN_BYTES (128U * 1024U)    /* An exchange yields to the event loop after writing this many bytes. */
-#define CATCH_UP_GRACE GN_SECONDS(5) /* During a catch-up, any exchange may block the others for this long. */
-/* After CATCH_UP_GRACE, an exchange blocks the others only if it delivers this many new entries per second. */
+#define TURN_BYTES (128U * 1024U) /* A sync yields to the event loop after writing this many bytes. */
+/* While the replica is catching up, it syncs with one member at a time. A sync may block the other members for this
+ * long, however slow it is. */
+#define CATCH_UP_GRACE GN_SECONDS(5)
+/* After CATCH_UP_GRACE, a sync keeps blocking the other members only if it delivers this many new entries per
+ * second. */
 #define CATCH_UP_RATE_MIN 100U
 #define PINGS_MAX 8U            /* Maximum number of pings in flight. */
 #define PING_TIMEOUT GN_MS(900) /* Base timeout of a ping, to which two round trips are added. */
@@ -31,8 +34,8 @@ struct gn_sync {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
     struct gn_list spaces, exchanges;
-    size_t exchanges_len;    /* Number of exchanges whose space is known. */
-    size_t unidentified_len; /* Number of exchanges whose space is not known yet. */
+    size_t exchanges_len;    /* Number of sync streams whose space is known. */
+    size_t unidentified_len; /* Number of incoming sync streams that have not identified their space yet. */
     struct gn_alarm *push;   /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
     struct gn_list pings;
     size_t pings_len;
@@ -46,7 +49,7 @@ struct gn_sync_space {
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_revocations *revocations;
-    unsigned held; /* Number of exchanges that refer to this space. */
+    unsigned held; /* Number of sync streams that refer to this space. */
     bool leaving;
     char problem[160];
     char store_problem[160]; /* The reason why this node last failed to store received entries. */
@@ -57,20 +60,23 @@ struct gn_sync_space {
 struct exchange {
     struct gn_list_node node;
     struct gn_sync *sync;
-    struct gn_sync_space *space;   /* NULL until the peer's first frame has identified the space. */
-    struct gn_link_stream *stream; /* NULL after the stream has closed. */
+    /* The space that is being synced. It is NULL until the peer's first frame has identified the space. */
+    struct gn_sync_space *space;
+    struct gn_link_stream *stream; /* The QUIC stream, or NULL after it has closed. */
     struct gn_kv_session *session;
     struct gn_contact peer;
     unsigned verifying; /* Number of this exchange's batches that are queued or being verified. */
     bool begins, fin_sent;
-    bool is_push;     /* True if the exchange only receives a push (push.h), and does not compare the replicas. */
+    /* True if this stream only receives new writes that a member has pushed (push.h), and does not compare the
+     * replicas. */
+    bool is_push;
     bool superseded;  /* True if the exchange is being closed in favour of another exchange. */
     bool more;        /* True if the exchange has yielded and has more data to write. */
     bool refused;     /* True if the peer refused some of the entries that were sent. */
     uint64_t change;  /* The last committed change number when the session started. */
     uint64_t lost;    /* Value of gn_spaces_store_lost when the session started. */
     uint64_t taken;   /* Number of received entries that were new and were stored. */
-    uint64_t adopted; /* How many of the stored entries came from frozen writers. */
+    uint64_t adopted; /* Number of stored entries that came from writers whose revocation is in progress. */
     gn_time_us began_at;
     struct verify_batch *batch;  /* The batch to which received entries are being added, or NULL. */
     gn_time_us authenticated_at; /* When the peer proved its membership, or 0 if it has not done so. */
@@ -160,7 +166,7 @@ static void on_verify_done(uv_work_t *work, int status)
 {
     struct verify_batch *p = work->data;
     struct gn_sync *s = p->exchange->sync;
-    (void)status; /* The work is never cancelled. */
+    (void)status; /* The status is ignored, because the work is never cancelled. */
     GN_CHECK(s->verify_running > 0);
     s->verify_running--;
     start_verify_workers(s);
@@ -238,7 +244,7 @@ static bool has_exchange_with(const struct gn_sync_space *sp, const struct gn_id
     return false;
 }
 
-/* Returns `least`, or this many probe timeouts if the connection is so slow that they take longer. */
+/* Returns a timeout of `least`, or of the given number of QUIC probe timeouts if that is longer on this connection. */
 static gn_time_us exchange_timeout(const struct exchange *m, gn_time_us least, unsigned ptos)
 {
     return m->stream ? gn_time_max(least, ptos * gn_link_pto(m->stream)) : least;
@@ -289,8 +295,8 @@ static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *e
     return false;
 }
 
-/* Returns true if an incoming exchange should be refused, because this node has the larger id and the member has
- * just answered this node's own exchange. */
+/* Returns true if an incoming sync should be refused as a duplicate. That is the case if this node has the larger id
+ * and the member has just responded to this node's own sync. */
 static bool is_answered(const struct gn_sync_space *sp, const struct gn_id *id)
 {
     GN_LIST_FOR (n, &sp->sync->exchanges) {
@@ -302,8 +308,8 @@ static bool is_answered(const struct gn_sync_space *sp, const struct gn_id *id)
     return false;
 }
 
-/* Returns true if `m` makes the exchange `o` with the same member redundant. The member started `m`, which either
- * has just begun or has completed successfully. */
+/* Returns true if the sync `m` makes the sync `o` with the same member redundant. `m` was started by the member, and
+ * has either just begun or completed successfully. */
 static bool is_exchange_needless(const struct exchange *o, const struct exchange *m)
 {
     if (!o->begins)
@@ -412,7 +418,8 @@ static void on_exchange_closed(void *user, enum gn_err err)
     free_ended_exchange(m);
 }
 
-/* Closes an exchange immediately instead of from the event loop, because its slot or its space must be released now. */
+/* Closes a sync immediately instead of from the event loop, so that it stops counting towards the limits and stops
+ * referring to its space. */
 static void end_exchange(struct exchange *m, enum gn_link_code code)
 {
     gn_link_drop(m->stream, code);
@@ -461,8 +468,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     return GN_OK;
 }
 
-/* Finds the space that the first frame proves membership of, and opens a session for it. Returns GN_OK without a
- * session if the exchange is a duplicate. */
+/* Finds the space for which the peer's first frame proves membership, and opens a session for it. Returns GN_OK
+ * without a session if the sync is refused as a duplicate of one that this node started. */
 static enum gn_err identify_space(struct exchange *m)
 {
     GN_LIST_FOR (n, &m->sync->spaces) {
@@ -498,7 +505,8 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
     const bool is_revoked = gn_kv_writers_is_frozen(gn_replica_writers(replica), gn_replica_writer(replica));
     m->refused = false;
     for (size_t i = 0; i < GN_KV_REFUSALS; i++) {
-        /* Only the owner accepts the entries of a frozen writer, so it is normal that other members refuse them. */
+        /* While a writer is being revoked, only the owner accepts its entries, so it is normal that other members
+         * refuse them. */
         if (result->refused[i] == 0 || (i == GN_KV_REFUSED_REVOKED && !is_revoked))
             continue;
         set_space_problem(m->space, "spaces.refused", why[i]);
@@ -532,7 +540,8 @@ static void record_entry_result(struct exchange *m, enum gn_err verdict)
         gn_members_changed(m->space->members, &m->peer.id);
 }
 
-/* Returns true if the entry belongs to a frozen writer whose entries this node still collects from this member. */
+/* Returns true if the entry's writer is being revoked and this node still accepts that writer's entries from this
+ * member. */
 static bool is_collected(const struct exchange *m, struct gn_slice entry)
 {
     struct gn_kv_entry e;
@@ -631,7 +640,8 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
                    GN_F_ERR("err", err));
         return;
     case GN_KV_EVENT_MEMBER:
-        /* An unverified report must not overwrite the address of a known member. */
+        /* An address that another member has reported is unverified, so it must not overwrite the address of a known
+         * member. */
         if (!gn_members_find(m->space->members, &event->member.id))
             gn_members_add(m->space->members, &event->member);
         return;
@@ -768,7 +778,7 @@ static void on_exchange_writable(void *user)
 static void on_exchange_data(void *user, struct gn_slice data, bool fin)
 {
     struct exchange *m = user;
-    (void)fin; /* The frames themselves mark the end of the session. */
+    (void)fin; /* The end of the stream is ignored, because the protocol's own frames mark the end of the session. */
     enum gn_err err = read_exchange(m, data);
     if (m->session) /* Data from a peer that has not proved its membership does not extend the timeout. */
         m->heard_at = gn_os_clock_now();
@@ -878,7 +888,8 @@ struct ping {
 
 static void note_pong(struct gn_sync *s, const struct ping *p, bool answered)
 {
-    /* A handshake or a packet that has waited for less than three round trips is merely slow. */
+    /* Treat a connection as stalled only if it has waited for at least three round trips. After a shorter wait, it
+     * may merely be slow. */
     const gn_time_us slow_limit = gn_time_max(GN_SECONDS(1), 3U * (gn_os_clock_now() - p->at));
     const bool was_cut =
         answered && gn_links_hurry(gn_host_links(s->env->host), &p->member, gn_time_sub(p->at, slow_limit));
@@ -936,8 +947,8 @@ static void sync_due_members(struct gn_sync_space *sp)
     const struct gn_sync *s = sp->sync;
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        /* Half of the slots are reserved for incoming sessions. Unreachable members must not occupy all remaining
-         * slots. */
+        /* Half of the allowed concurrent syncs are reserved for incoming sessions. Members that have failed before
+         * get a lower limit, so that they cannot use up the rest. */
         const size_t slots = m->failures > 0 ? EXCHANGES_MAX * 3U / 8U : EXCHANGES_MAX / 2U;
         if (!gn_members_is_due(m) || has_exchange_with(sp, &m->id) || s->exchanges_len >= slots ||
             is_catching_up(sp, &m->id))

@@ -21,7 +21,9 @@
 
 #define DESCRIPTORS_FEW 256U
 #define DISK_LOW (UINT64_C(64) << 20)
-#define BUFFER_SMALL (UINT64_C(200) << 10) /* Just below the Linux default of 208 KiB. */
+/* A limit on UDP socket buffers below this size causes a warning. The value is just below the Linux default of 208
+ * KiB. */
+#define BUFFER_SMALL (UINT64_C(200) << 10)
 
 void gn_machine_say(struct gn_machine_report *r, const char *name, const char *status, const char *advice,
                     const char *format, ...)
@@ -111,7 +113,7 @@ void gn_machine_check_clock(struct gn_machine_report *r, const struct gn_seal_ti
         compare_clock_with_peers(r, time);
     else if (time && time->state == GN_SEAL_TIME_RIGHT)
         gn_machine_say(r, "clock", "ok", NULL, "%u of %u peers have the same time", time->peers, time->heard);
-    /* The date is impossibly early, which breaks record expiry and key epochs. */
+    /* The date is impossibly early, which breaks record expiry and the rotation of encryption keys. */
     else if (gn_os_clock_wall() < GN_SEAL_TIME_SINCE)
         gn_machine_say(r, "clock", "fail", "set the clock (timedatectl set-ntp true)", "the clock is wrong");
     else
@@ -132,7 +134,7 @@ void gn_machine_check_buffers(struct gn_machine_report *r)
 {
     uint64_t in = read_sysctl("/proc/sys/net/core/rmem_max"), out = read_sysctl("/proc/sys/net/core/wmem_max");
     if (in == 0 || out == 0)
-        return; /* These settings are not visible inside a network namespace. */
+        return; /* Skip the check, because these kernel settings are not visible inside a network namespace. */
     char in_text[GN_UNITS_TEXT_MAX], out_text[GN_UNITS_TEXT_MAX];
     bool small = in < BUFFER_SMALL || out < BUFFER_SMALL;
     gn_units_show_size(in_text, in);

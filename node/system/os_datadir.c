@@ -95,9 +95,9 @@ static enum gn_err explain_lock_holder(const struct gn_datadir *d, char why[GN_D
     return GN_E_LOCKED;
 }
 
-/* Returns the epoch of this run, which is the current time unless the previous run used that second or a later one.
- * The lock file's modification time holds the previous epoch. It is ignored if it is a minute or more in the future,
- * because the clock was then wrong. */
+/* Returns the start time that identifies this run (its epoch). This is the current time, or later if the previous
+ * run already used that second or a later one. The previous value is stored as the lock file's modification time. It
+ * is ignored if it is a minute or more in the future, because the clock was then wrong. */
 static gn_wall_s next_epoch(const struct stat *lock)
 {
     const gn_wall_s wall = gn_os_clock_wall();

@@ -51,7 +51,7 @@ static uint64_t environment_number(const char *name)
 
 gn_time_us gn_os_notify_watchdog(void)
 {
-    /* If this names another process, the watchdog is meant for that process. */
+    /* If WATCHDOG_PID names a different process, the watchdog is not meant for this process. */
     const char *pid = getenv("WATCHDOG_PID");
     if (pid && environment_number("WATCHDOG_PID") != (uint64_t)getpid())
         return 0;

@@ -87,8 +87,9 @@ void gn_os_expect_memory(size_t bytes)
     if (bytes < 2 * LARGE_PAGE)
         return;
     (void)mallopt(M_TRIM_THRESHOLD, -1); /* Keep the block in the heap after it is freed below. */
-    (void)mallopt(M_ARENA_MAX, 1); /* Make all threads use this heap, because other arenas would have small pages. */
-    (void)mallopt(M_MMAP_MAX, 0);  /* Allocate the block from the heap instead of a separate mapping. */
+    /* Make all threads use this heap, because other malloc arenas would not use huge pages. */
+    (void)mallopt(M_ARENA_MAX, 1);
+    (void)mallopt(M_MMAP_MAX, 0); /* Allocate the block from the heap instead of a separate mapping. */
     char *room = malloc(bytes);
     (void)mallopt(M_MMAP_MAX, MAPS_MAX);
     if (room) {

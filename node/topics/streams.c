@@ -7,9 +7,11 @@
 #include "base/slice.h"
 
 #define LENGTH_BYTES 2U
-#define FULL_AT (256U * 1024U)    /* Above this many queued bytes, the engine sends the peer only message ids. */
+/* If more than this many bytes are queued for a peer, the gossip engine sends it only message ids instead of full
+ * messages. */
+#define FULL_AT (256U * 1024U)
 #define QUEUE_MAX (2048U * 1024U) /* A peer with more queued bytes than this is disconnected. */
-/* The lower queue limit while the peer has not yet closed the previous stream. */
+/* Maximum number of queued bytes while the peer has not yet closed the previous stream. It is lower than QUEUE_MAX. */
 #define ENDED_QUEUE_MAX (512U * 1024U)
 #define WRITE_MAX 16384U      /* The most bytes that are passed to QUIC in one write. */
 #define IDLE_BUFFER_MAX 4096U /* An empty buffer is freed if its capacity exceeds this size. */
@@ -91,7 +93,7 @@ static void on_closed(void *user, enum gn_err err)
     free_buffer(s);
     bool lost = !s->replaced && err != GN_OK && err != GN_E_CANCELLED;
     gn_alloc_free(set->config.alloc, s);
-    if (lost) /* A refusal shows that the peer is alive. */
+    if (lost) /* If the peer refused the stream, that still shows that it is alive. */
         set->config.on_contact(set->config.owner, &peer.id, err == GN_E_REFUSED);
     if (wanted || lost)
         input_peer_event(set, GN_GOSSIP_IN_DOWN, &peer);

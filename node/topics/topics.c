@@ -15,8 +15,8 @@
 
 /* The lifetime of a membership record. It is short so that departed members soon disappear. */
 #define GN_TOPICS_ANNOUNCE_FOR_S 3600U
-/* Receivers drop a publisher's messages above 1,000 per second, or above a burst of 8,000. These lower limits leave
- * a margin for messages that are delayed and then arrive together. */
+/* Rate and burst limits for publishing. Receivers drop a publisher's messages above 1,000 per second, or above a
+ * burst of 8,000. These lower limits leave a margin for messages that are delayed and then arrive together. */
 #define PUBLISH_PER_S 900U
 #define PUBLISH_BURST 2000U
 
@@ -50,7 +50,8 @@ struct gn_topics_topic {
 
 struct gn_topics_subscription {
     struct gn_list_node node;
-    struct gn_topics_topic *topic; /* NULL after unsubscribing. free_ended then frees the subscription. */
+    /* The subscribed topic. It is NULL after unsubscribing, and free_ended then frees the subscription. */
+    struct gn_topics_topic *topic;
     struct gn_topics *topics;
     const struct gn_topics_listener *listener;
     void *data;
@@ -59,7 +60,7 @@ struct gn_topics_subscription {
 /* A DHT operation for a topic. The node may leave the topic before the operation ends. */
 struct gn_topics_op {
     struct gn_list_node node;
-    struct gn_topics *topics; /* NULL if the topics service was closed before the operation ended. */
+    struct gn_topics *topics; /* The topics service, or NULL if it was closed before the operation ended. */
     const struct gn_alloc *alloc;
     struct gn_id target;
     struct gn_contact found[GN_GOSSIP_MEMBERS_MAX];
@@ -83,8 +84,8 @@ struct gn_topics {
     struct gn_topics_config config;
     struct gn_gossip *gossip;
     struct gn_gossip_outbox *outboxes[2];
-    unsigned filling; /* The index of the outbox to which the engine currently appends effects. */
-    size_t executed;  /* The number of effects in the current outbox that have been executed. */
+    unsigned filling; /* Index of the outbox (list of pending actions) to which the gossip engine currently appends. */
+    size_t executed;  /* Number of actions in the gossip engine's current outbox that have been executed. */
     bool executing, notifying;
     struct gn_env env;
     struct gn_rng rng;
@@ -95,7 +96,8 @@ struct gn_topics {
     struct gn_addr own_addrs[16]; /* A ring of the addresses that this node has advertised since it started. */
     size_t own_addrs_next;
     gn_time_us duplicate_at; /* When another node with this node's identity last responded, or 0 if none has. */
-    uv_timer_t *timer;       /* Allocated separately, because libuv closes the timer after the service is freed. */
+    /* The timer. It is allocated separately, because libuv closes it after the service has been freed. */
+    uv_timer_t *timer;
     bool closing;
 };
 
@@ -317,9 +319,9 @@ static void topics_search(struct gn_topics *t, const struct gn_id *target)
 /* ---- Publishing without a subscription ---- */
 
 #define NEIGHBOUR_WAIT \
-    GN_SECONDS(4) /* How long a message waits for the first neighbour after the topic was joined. \
+    GN_SECONDS(4) /* Time that a message waits for the first neighbour after the topic was joined. \
                    */
-/* The longest that a message waits. It must be below the 20 s timeout of `ghostnet publish`. */
+/* Maximum time that a message waits to be published. It must be less than the 20 s timeout of `ghostnet publish`. */
 #define POST_TIMEOUT GN_SECONDS(18)
 #define PUBLISH_RETRY GN_MS(20) /* The retry interval while neighbours are congested or the rate limit is reached. */
 #define POSTS_MAX 1024U
@@ -341,8 +343,8 @@ static bool publish_if_due(struct gn_topics_post *p)
     struct gn_topics *t = p->topics;
     gn_time_us now = gn_os_clock_now();
     size_t neighbours = gn_gossip_neighbours(t->gossip, &p->target, NULL, 0);
-    /* The wait counts from the time of joining. If the node joined long ago and has no neighbours, waiting longer
-     * does not help. */
+    /* The time to wait for a first neighbour is measured from when the topic was joined. If the node joined long ago
+     * and has no neighbours, waiting longer does not help. */
     const gn_time_us alone_until =
         gn_time_add(p->subscription->topic->joined_at, gn_time_min(stretch_timeout(t, NEIGHBOUR_WAIT), POST_TIMEOUT));
     if (neighbours == 0 && now < alone_until) {
@@ -429,13 +431,11 @@ static void topics_end_posts(struct gn_topics *t)
  * node are skipped, because they may still lead back to it.
  */
 
-#define DUPLICATE_WARN_INTERVAL \
-    GN_MINUTES(10) /* The shortest time between two warnings about a duplicate identity. \
-                    */
+#define DUPLICATE_WARN_INTERVAL GN_MINUTES(10) /* Minimum time between two warnings about a duplicate identity. */
 #define DUPLICATE_PING_TIMEOUT GN_SECONDS(3)
 #define DUPLICATE_ANNOUNCE_DELAY \
-    GN_SECONDS(3) /* Allows for clock skew, and for timestamps that count whole seconds. \
-                   */
+    GN_SECONDS(3) /* Delay before announcing again after a duplicate identity was detected. It allows for clock skew, \
+                     and for timestamps that count whole seconds. */
 
 static bool is_known_own_addr(const struct gn_topics *t, const struct gn_addr *addr)
 {
@@ -468,13 +468,15 @@ static void on_duplicate_ping(void *data, const struct gn_op_event *event)
     t->duplicate_at = gn_os_clock_now();
     GN_LOG(t->config.log, GN_LOG_WARN, "identity.twice", GN_F_ADDR("addr", &addr),
            GN_F_STR("what", "another node is using this node's identity"));
-    /* Announce again, so that the other node finds a record that is newer than its own start and warns too. */
+    /* Announce again, so that the other node with this identity finds a record that is newer than its own start and
+     * also logs a warning. */
     if (topic)
         topic->announce_at = gn_time_add(t->duplicate_at, DUPLICATE_ANNOUNCE_DELAY);
     topics_arm(t);
 }
 
-/* Pings the address in `own`, an announcement signed with this node's key, if another node may have published it. */
+/* Checks whether a different node is using this node's identity. `own` is a DHT announcement that was signed with
+ * this node's key. If a different node could have published the announcement, the address in it is pinged. */
 static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topic *topic, const struct gn_record *own)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -643,7 +645,8 @@ static void on_timer(uv_timer_t *timer)
     GN_LIST_FOR_SAFE (n, after, &t->topics) {
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
         if (topic->announce_at <= now) {
-            /* Search first, because the new announcement replaces that of a node with the same identity. */
+            /* Search before announcing, because the new announcement would overwrite the record of another node that
+             * uses the same identity. */
             topics_search(t, &topic->target);
             topics_announce(t, topic);
         }
@@ -737,7 +740,8 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
         return err;
     struct gn_topics_subscription *s = gn_alloc_zeroed(t->config.alloc, 1, sizeof *s);
     if (!s)
-        return GN_E_NO_MEMORY; /* The timer leaves the topic later if it has no subscribers. */
+        /* If the topic has no other subscribers, the timer leaves it later. */
+        return GN_E_NO_MEMORY;
     *s = (struct gn_topics_subscription){.topic = topic, .topics = t, .listener = listener, .data = data};
     gn_list_push_back(&topic->subscriptions, &s->node);
     topic->subscribers++;

@@ -67,11 +67,8 @@ void gn_topics_close(struct gn_topics *t);
 /* Computes the id of the topic `name` in this network, which is BLAKE2b-256("ghostnet/1 topic" | net_id | name). */
 void gn_topics_target(const struct gn_topics *t, struct gn_id *out, struct gn_slice name);
 /* Subscribes to the topic with the id `target`, and joins the topic if necessary. `name` is copied and may be empty.
- * `listener` must stay valid until gn_topics_unsubscribe.
- *
- * Returns GN_E_FULL if the node has joined too many topics, GN_E_LIMIT if `name` is longer than GN_TOPICS_NAME_MAX,
- * or GN_E_NO_MEMORY.
- */
+ * `listener` must stay valid until gn_topics_unsubscribe. Returns GN_E_FULL if the node has joined too many topics,
+ * and GN_E_LIMIT if `name` is longer than GN_TOPICS_NAME_MAX. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscription **out,
                                               const struct gn_id *target, struct gn_slice name,
                                               const struct gn_topics_listener *listener, void *data);

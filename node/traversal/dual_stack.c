@@ -6,7 +6,8 @@
 #include "overlay/msg/record.h"
 
 #define KEY_TEXT "ghostnet/dual-stack-relay"
-/* The interval doubles after each operation. Early retries help while the routing table is still growing. */
+/* Initial interval between DHT announcements or lookups of dual-stack relays. It doubles each time. Early retries
+ * help while the routing table is still growing. */
 #define FIRST_INTERVAL GN_SECONDS(2)
 #define LONGEST_INTERVAL GN_MINUTES(20)
 #define ANNOUNCE_FOR_S 3600U

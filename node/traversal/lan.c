@@ -14,7 +14,9 @@
 
 #define DATAGRAM_MAX 9000U /* The largest mDNS packet (RFC 6762, section 17). */
 #define READS_MAX 32U      /* The most datagrams to read from one socket in one loop iteration. */
-#define DIALS_PER_S 1U     /* Limits the queries that a node can trigger by announcing fake neighbours. */
+/* Maximum number of discovered neighbours that are queried per second. This limits the traffic that a node can
+ * trigger by announcing fake neighbours. */
+#define DIALS_PER_S 1U
 #define DIALS_BURST GN_TRAVERSAL_NEIGHBOURS_MAX
 #define RETRY_MS 30000U
 #define TRIES_MAX 5U
@@ -50,7 +52,7 @@ struct gn_traversal_lan {
     struct gn_ratelimit dials;
     uv_timer_t retry;
     bool closing;
-    unsigned refs; /* One reference for the retry timer, for each interface and for each running query. */
+    unsigned refs; /* Reference count. The retry timer, each interface and each running query hold one reference. */
 };
 
 static void release_lan(struct gn_traversal_lan *l)

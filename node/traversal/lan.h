@@ -21,7 +21,7 @@ struct gn_traversal_lan;
 
 struct gn_traversal_lan_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* Must stay open until gn_traversal_lan_close. */
+    struct gn_host *host; /* The host, which must stay open until gn_traversal_lan_close. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     uint8_t net_id[16];

@@ -5,14 +5,14 @@
 
 struct gn_traversal_mapping {
     struct gn_traversal_mapping_config config;
-    struct gn_uv_portmap *portmap; /* NULL if the node does not listen on IPv4. */
+    struct gn_uv_portmap *portmap; /* The port mapping client, or NULL if the node does not listen on IPv4. */
     struct gn_portmap_news news;
     /* The external address that was offered to the host. The family is GN_ADDR_NONE if there is none. */
     struct gn_addr offered;
 };
 
-/* Offers the mapped address to the host and withdraws the previous one. The host advertises the address only after a
- * dial-back has confirmed that the mapping works. */
+/* Offers the mapped address to the host and withdraws the previous address. The host advertises the address only
+ * after a peer has reached it there, which confirms that the mapping works. */
 static void offer_mapped_addr(struct gn_traversal_mapping *m)
 {
     static const struct gn_addr none = {.family = GN_ADDR_NONE};

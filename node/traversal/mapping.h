@@ -18,7 +18,7 @@ struct gn_traversal_mapping;
 
 struct gn_traversal_mapping_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* Must stay open until gn_traversal_mapping_close. */
+    struct gn_host *host; /* The host, which must stay open until gn_traversal_mapping_close. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
 };
@@ -27,8 +27,8 @@ struct gn_traversal_mapping_config {
 GN_MUST_CHECK enum gn_err gn_traversal_mapping_new(struct gn_traversal_mapping **out,
                                                    const struct gn_traversal_mapping_config *config);
 void gn_traversal_mapping_network_changed(struct gn_traversal_mapping *m);
-/* Reports a change of the address at which most peers see this node, and renews a mapping that no longer matches.
- * This is the only sign that the router has received a new public address. */
+/* Reports a change of the address at which most peers see this node, and renews the port mapping if it no longer
+ * matches. Such a change is the only sign that the router has received a new public address. */
 void gn_traversal_mapping_seen(struct gn_traversal_mapping *m, const struct gn_addr *seen);
 /* Fills `news` with the router's latest response. Returns true if a peer has reached this node at `news->external`. */
 bool gn_traversal_mapping_status(const struct gn_traversal_mapping *m, struct gn_portmap_news *news);

@@ -12,7 +12,7 @@ struct gn_traversal_nat;
 
 struct gn_traversal_nat_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* Must stay open until gn_traversal_nat_close. */
+    struct gn_host *host; /* The host, which must stay open until gn_traversal_nat_close. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     uint8_t net_id[16];

@@ -75,7 +75,8 @@ static bool has_public_ipv4(const struct ifaddrs *list, const char *name)
 
 enum rank { UPLINK, ADAPTER, LINK_LOCAL, CONTAINERS, UNUSED };
 
-/* Interfaces of a lower rank are preferred when there are more than GN_MULTICAST_LINKS_MAX. */
+/* Ranks an interface for mDNS. If there are more than GN_MULTICAST_LINKS_MAX interfaces, those with a lower rank are
+ * preferred. */
 static enum rank rank_interface(const char *name, const char *uplink)
 {
     static const char *const prefixes[] = {"docker", "virbr", "veth",   "br-",  "cni", "cali",

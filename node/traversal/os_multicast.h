@@ -20,7 +20,7 @@ struct gn_multicast_addr {
 struct gn_multicast_link {
     char name[IF_NAMESIZE];
     unsigned index;
-    /* Includes link-local IPv6 addresses only if the interface has no others. */
+    /* The interface's addresses. Link-local IPv6 addresses are included only if the interface has no other address. */
     struct gn_multicast_addr addrs[GN_MULTICAST_ADDRS_MAX];
     size_t addrs_len;
 };

@@ -10,7 +10,9 @@
 struct port {
     struct gn_list_node node;
     struct gn_traversal_ports *ports;
-    const struct gn_alloc *alloc; /* Stored here because the port is freed asynchronously, possibly after `ports`. */
+    /* The allocator. It is stored here because the port is freed asynchronously, possibly after `ports` has been
+     * freed. */
+    const struct gn_alloc *alloc;
     struct gn_uv_udp *udp;
     /* The peer that uses this port. The family is GN_ADDR_NONE until a peer's probe has arrived. */
     struct gn_addr remote;

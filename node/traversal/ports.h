@@ -18,7 +18,8 @@
 #include "transport/nat/punch.h"
 #include "transport/udp/uv_udp.h"
 
-#define GN_TRAVERSAL_PORTS_KEPT 32U /* The most peers that can be connected through such ports at the same time. */
+/* Maximum number of peers that can be connected at the same time through the extra ports that hole punching opens. */
+#define GN_TRAVERSAL_PORTS_KEPT 32U
 
 struct gn_traversal_ports_config {
     const struct gn_alloc *alloc;

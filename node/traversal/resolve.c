@@ -11,7 +11,7 @@ struct gn_resolve {
     uv_getaddrinfo_t request;
     const struct gn_alloc *alloc;
     uint16_t port;
-    gn_resolve_fn fn; /* NULL if the lookup was cancelled. */
+    gn_resolve_fn fn; /* The callback that receives the result, or NULL if the lookup was cancelled. */
     void *owner;
 };
 

@@ -47,7 +47,7 @@ static void arm_stun_timer(struct gn_traversal_stun *s)
 
 static void query_stun_server(struct gn_traversal_stun *s, const struct gn_addr *addr)
 {
-    /* If too many requests are pending, their responses are enough. */
+    /* If too many requests are already pending, skip this one, because the pending responses will be enough. */
     if (!gn_stun_client_request(&s->client, addr, 0))
         arm_stun_timer(s);
 }

@@ -17,7 +17,7 @@ struct gn_traversal_stun;
 
 struct gn_traversal_stun_config {
     uv_loop_t *loop;
-    struct gn_host *host; /* Must stay open until gn_traversal_stun_close. */
+    struct gn_host *host; /* The host, which must stay open until gn_traversal_stun_close. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     /* The servers, as HOST:PORT. The strings must stay valid until gn_traversal_stun_close. */

@@ -14,7 +14,8 @@
 #include "overlay/msg/record.h"
 
 #define TICK GN_SECONDS(1)
-/* The bytes per second of each tunnel in a network without a key, after TUNNEL_BURST. */
+/* Rate limit of each tunnel in bytes per second, in a network that has no network key. It applies after the first
+ * TUNNEL_BURST bytes. */
 #define TUNNEL_RATE ((uint64_t)256 * 1024)
 #define TUNNEL_BURST ((uint64_t)4 * 1024 * 1024)
 #define RECORD_BYTES 1024U
@@ -34,10 +35,14 @@ struct gn_traversal {
     struct gn_host_paths paths;
     uv_timer_t timer;
     gn_time_us ticked_at;
-    uint64_t seq;             /* The sequence number of the last published address record. */
-    unsigned copies, repeats; /* The record's useful copies, and how often it was repeated for lack of them. */
+    uint64_t seq; /* The sequence number of the last published address record. */
+    /* `copies` counts the copies of this node's address record that other nodes can reach (see count_copy).
+     * `repeats` counts how often the record was published again because there were too few copies. */
+    unsigned copies, repeats;
     bool closing;
-    unsigned refs; /* One reference for the owner, the timer, each closing tunnel component and each DHT operation. */
+    /* Reference count. The owner, the timer, each closing tunnel component and each DHT operation hold one
+     * reference. */
+    unsigned refs;
 };
 
 /* ---- Timer ---- */
@@ -139,7 +144,7 @@ static void on_node_found(void *data, const struct gn_op_event *ev)
     struct lookup *l = data;
     struct gn_traversal *r = l->reach;
 
-    /* Use the peer's address as soon as a hop reveals it, without waiting for the lookup to end. */
+    /* Use the peer's address as soon as a step of the DHT lookup reveals it, without waiting for the lookup to end. */
     if (ev->type == GN_OPEV_HOP && !r->closing && gn_id_eq(&ev->hop.contact.id, &l->peer))
         gn_links_hint(r->links, &ev->hop.contact);
     if (ev->type != GN_OPEV_DONE)
@@ -233,8 +238,9 @@ static void probe_contact(void *ctx, uint64_t cookie, const struct gn_contact *t
     gn_host_probe(r->config.host, cookie, to);
 }
 
-/* Sends a probe from the second port if possible. A DHT server uses the main port, because it needs no hole punching
- * and reserves the second port for dial-backs. A tunnel carries only the main port's packets. */
+/* Sends a probe from the second UDP port if possible. A DHT server uses the main port instead, because it needs no
+ * hole punching and reserves the second port for testing whether peers are reachable. A tunnel carries only the main
+ * port's packets. */
 static void probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *to)
 {
     const struct gn_traversal *r = ctx;

@@ -30,13 +30,13 @@ struct gn_traversal_config {
     enum gn_traversal_relay relay;
     uint64_t relay_rate;  /* The limit for all relayed traffic, in bytes per second. 0 means unlimited. */
     uint64_t relay_month; /* The limit for relayed bytes in any 30 days. 0 means unlimited. */
-    bool search;          /* Enables the port search for NATs that use a different port for each peer. */
+    bool search;          /* Enables hole punching with many ports, for NATs that use a different port for each peer. */
     /* True if the network has a key. Its members are trusted, so individual circuits are not limited. */
     bool own_network;
     struct gn_host_journal
         *journal; /* Records the engine's inputs for replay. Must stay valid until gn_traversal_free. May be NULL. */
     /* The next fields configure the tunnels for networks that block UDP (tunnel.h and tunnel_server.h). */
-    struct gn_uv_udp_pool *pool; /* Must stay open until gn_traversal_close. */
+    struct gn_uv_udp_pool *pool; /* The UDP buffer pool, which must stay open until gn_traversal_close. */
     struct gn_addr exits;   /* The TCP address of the tunnel server. The family GN_ADDR_NONE disables the server. */
     const char *cert, *key; /* The tunnel server's PEM files. The strings are needed only during gn_traversal_new. */
     bool own_cert;          /* Creates a self-signed certificate if the PEM files are missing. */

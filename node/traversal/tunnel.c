@@ -16,13 +16,11 @@
 
 #define PORT 443U
 #define TRIES_AT_ONCE 4U
-#define SENT_MIN 3U /* The fewest unanswered packets after which UDP can count as blocked. */
+#define SENT_MIN 3U /* Minimum number of unanswered packets before UDP is considered blocked. */
 #define BLOCKED_AFTER_START \
-    GN_SECONDS(2) /* UDP counts as blocked after this silence if no packet has ever arrived. \
-                   */
+    GN_SECONDS(2) /* If no packet has ever arrived, UDP is considered blocked after this long without a response. */
 #define BLOCKED_AFTER_TRAFFIC \
-    GN_SECONDS(12) /* UDP counts as blocked after this silence if packets arrived earlier. \
-                    */
+    GN_SECONDS(12) /* If packets have arrived before, UDP is considered blocked after this long without a response. */
 /* The first interval between direct UDP probes. It doubles up to PROBE_LAST while a tunnel is open. */
 #define PROBE_FIRST GN_SECONDS(3)
 #define PROBE_LAST GN_SECONDS(60)
@@ -34,7 +32,7 @@
 
 struct attempt {
     struct gn_traversal_tunnel *tunnel;
-    struct gn_uv_ws_client *client; /* The pending WebSocket connection, or NULL if this slot is free. */
+    struct gn_uv_ws_client *client; /* The pending WebSocket connection, or NULL if this entry is unused. */
     char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
 };
 
@@ -52,7 +50,9 @@ struct gn_traversal_tunnel {
     const char *peers[GN_TRAVERSAL_TUNNEL_HOSTS_MAX];
     size_t peers_len;
     struct gn_uv_udp *udp;
-    struct gn_http_client *http[ROUTES]; /* One HTTP client per route, created when it is first needed. */
+    /* One HTTP client for direct connections and one for connections through the proxy. Each is created when it is
+     * first needed. */
+    struct gn_http_client *http[ROUTES];
     enum route route;    /* Whether the current round of attempts connects directly or through the proxy. */
     bool failure_logged; /* True if a failure has been logged since the last tunnel was opened. */
     char refused_url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
@@ -60,10 +60,10 @@ struct gn_traversal_tunnel {
     struct attempt attempts[TRIES_AT_ONCE];
     struct gn_uv_ws *ws;            /* The open WebSocket tunnel, or NULL. */
     struct gn_traversal_turn *turn; /* The TURN client, or NULL if no TURN server is configured. */
-    unsigned refs; /* One reference for the owner, and one for each TURN or HTTP client that is closing. */
+    unsigned refs; /* Reference count. The owner and each TURN or HTTP client that is closing hold one reference. */
     char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
     struct silence anyone, internet;
-    /* This machine's IPv4 and IPv6 address groups. Each is set when a packet arrives from that group. */
+    /* The IPv4 and IPv6 subnets that this machine is in. Each is set when a packet arrives from that subnet. */
     uint64_t lan_groups[2];
     bool lan_heard;
     gn_time_us now; /* The time of the latest tick, which is precise enough to timestamp received packets. */
@@ -98,9 +98,9 @@ static void on_direct_packet(void *data, const struct gn_udp_packet *packet)
         t->internet = t->anyone;
 }
 
-/* Also sends a packet for a private address through the TURN server, which may be able to reach it, until a
- * neighbour has responded directly. Returns false if the packet should be sent directly as well, which is always the
- * case for DHT packets. */
+/* Handles a packet for a private address. Until a LAN neighbour has responded directly, the packet is also sent
+ * through the TURN server, which may be able to reach that address. Returns false if the packet should be sent
+ * directly as well, which is always the case for DHT packets. */
 static bool send_to_neighbour(struct gn_traversal_tunnel *t, const struct gn_udp_packet *packet)
 {
     return !t->lan_heard && t->turn && !gn_addr_is_loopback(&packet->remote) &&
@@ -121,7 +121,7 @@ bool gn_traversal_tunnel_send(struct gn_traversal_tunnel *t, const struct gn_udp
     if (!t->ws)
         return t->turn && gn_traversal_turn_send(t->turn, packet);
     if (packet->len > GN_TUNNEL_DATAGRAM_MAX)
-        return true; /* Drop the packet, as a path with a small MTU would. */
+        return true; /* The packet is too large for the tunnel, so drop it, as a path with a small MTU would. */
     const size_t header = gn_tunnel_header(message, &packet->remote);
 
     memcpy(message + header, packet->data, packet->len);
@@ -432,7 +432,8 @@ void gn_traversal_tunnel_tick(struct gn_traversal_tunnel *t)
             gn_traversal_turn_begin(t->turn);
         try_tunnel_servers(t, now);
     } else if (t->internet.sent >= SENT_MIN && gn_time_sub(now, t->internet.since) > PROBE_FIRST && now >= t->udp_at) {
-        /* Probe first, because the unanswered packets may have gone to peers that have left. */
+        /* Send a probe before deciding that UDP is blocked, because the unanswered packets may have gone to peers
+         * that have left. */
         t->probe_interval = PROBE_FIRST;
         probe_directly(t, now);
     }

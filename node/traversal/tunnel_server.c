@@ -11,7 +11,8 @@
 #include "transport/ws/uv_ws.h"
 #include <ghostnet/tls.h>
 
-/* The queue limit for a slow client. QUIC treats dropped datagrams as packet loss. */
+/* Maximum number of bytes that are queued for a slow client. Further datagrams are dropped, which QUIC treats as
+ * packet loss. */
 #define QUEUE_MAX ((size_t)512 * 1024)
 #define DRAIN GN_MS(500)
 #define PROOF_TIMEOUT_MS 10000U
@@ -84,8 +85,8 @@ static enum gn_err open_port(struct client *g)
     return err;
 }
 
-/* Releases the client's slot and UDP socket. The WebSocket may stay open until the client has answered the close
- * frame. */
+/* Stops counting the client towards the limits and closes its UDP socket. The WebSocket may stay open until the
+ * client has responded to the close frame. */
 static void release_slot(struct client *g)
 {
     if (g->dismissed)
@@ -142,7 +143,7 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
 }
 
 /* Returns the oldest client that has not proved its membership, or NULL. Unless `group` is NULL, only clients in
- * that address group are considered. */
+ * that subnet are considered. */
 static struct client *oldest_unproved(const struct gn_tunnel_server *e, const uint64_t *group)
 {
     GN_LIST_FOR (n, &e->clients) {
@@ -167,8 +168,8 @@ static void dismiss_overdue_clients(uv_timer_t *timer)
     }
 }
 
-/* Frees a slot for a new client from `group` if necessary, by dismissing an unverified client. Returns false if
- * verified members occupy all slots that the new client may use. */
+/* Makes space for a new client from the subnet `group` if necessary, by disconnecting a client that has not proved
+ * its membership. Returns false if the limit is reached and all clients that count towards it are verified members. */
 static bool make_room(struct gn_tunnel_server *e, uint64_t group)
 {
     size_t all = 0, in_group = 0;

@@ -22,7 +22,8 @@
 #include "transport/udp/uv_udp.h"
 
 #define GN_TUNNEL_SERVER_MAX 256U
-#define GN_TUNNEL_SERVER_PER_GROUP 16U /* The most tunnels from one address group (see gn_addr_group). */
+#define GN_TUNNEL_SERVER_PER_GROUP 16U /* Maximum number of tunnels from one subnet (/24 or /48, see gn_addr_group). \
+                                        */
 /* The most TCP connections per client, including those that are not tunnels yet. */
 #define GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT 32U
 #define GN_TRAVERSAL_TUNNEL_PROTOCOL "ghostnet-datagrams"
@@ -33,10 +34,11 @@ struct gn_tunnel_server_config {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_host *host; /* Must stay open until gn_tunnel_server_close. */
+    struct gn_host *host; /* The host, which must stay open until gn_tunnel_server_close. */
     struct gn_uv_udp_pool *pool;
     struct gn_relay *relay; /* The node's relay, whose traffic limits also apply to tunnels. */
-    /* The rate limit of each tunnel in bytes, for both directions together. A rate of 0 means unlimited. */
+    /* The rate limit of each tunnel in bytes per second and its burst size in bytes, for both directions together. A
+     * rate of 0 means unlimited. */
     uint64_t rate, burst;
     struct gn_addr listen;  /* The TCP address to listen on. */
     const char *cert, *key; /* The PEM files of the certificate. If `own` is set, missing files are created. */

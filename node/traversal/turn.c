@@ -15,7 +15,8 @@
 #define SCHEME_LEN 5U /* The length of the prefix "turn:". */
 #define NEXT_ADDR_AFTER GN_SECONDS(8)
 #define RETRY_AFTER GN_SECONDS(20)
-/* The allocation is checked after sending for this long without a packet from the server. */
+/* If this node has been sending for this long without a packet from the TURN server, it checks that the allocation
+ * still exists. */
 #define VERIFY_AFTER GN_SECONDS(5)
 #define REDIRECTS_MAX 3U
 /* An unused channel is released after this time, because the number of channels is limited. */
@@ -28,7 +29,7 @@ struct use {
 };
 
 struct waiting {
-    struct gn_addr to; /* The destination. The family is GN_ADDR_NONE if this slot is free. */
+    struct gn_addr to; /* The destination of the queued datagram. The family is GN_ADDR_NONE if this entry is unused. */
     size_t len;
     uint8_t data[GN_TUNNEL_DATAGRAM_MAX];
 };
@@ -53,10 +54,10 @@ struct gn_traversal_turn {
     struct use uses[GN_TURN_PEERS_MAX];
     size_t uses_len;
     struct waiting waiting[QUEUE_LEN];
-    unsigned next; /* Selects the slot in `waiting` for the next queued datagram. */
+    unsigned next; /* Selects the entry of `waiting` in which the next datagram is queued. */
     uv_timer_t timer;
     struct gn_resolve *resolve; /* The DNS lookup that is in progress, or NULL. */
-    unsigned refs;              /* One reference for the timer and one for each socket. */
+    unsigned refs;              /* Reference count. The timer and each socket hold one reference. */
     void (*closed)(void *data);
     void *closed_data;
 };

@@ -22,7 +22,7 @@ struct gn_traversal_turn_config {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_uv_udp_pool *pool; /* Must stay open until gn_traversal_turn_close. */
+    struct gn_uv_udp_pool *pool; /* The UDP buffer pool, which must stay open until gn_traversal_turn_close. */
     struct gn_uv_udp *host;      /* The host's socket, to which datagrams from the TURN server are delivered. */
     /* The server as HOST:PORT, where HOST may be a name. The server, user and password are copied. */
     const char *server;

@@ -8,21 +8,24 @@
 
 #define GN_FETCH_NONE UINT32_MAX
 #define REQUERY_AGE_PARTS 10U
-/* The state of a finished range. Any other state is the number of requests in flight for the range. */
+/* The value in a file's `state` array for a finished range. Any other value is the number of requests in flight for
+ * the range. */
 #define GN_FETCH_RANGE_DONE 0xffU
-/* The low bits of a file number are its slot. The high bits count how often the slot was used. */
+/* The low bits of a file number are an index into the file table. The high bits count how often that entry was
+ * reused. */
 #define GN_FETCH_SLOTS_BITS 9U
 
 struct gn_fetch_file {
     bool used;
     uint32_t number;
     uint64_t length;
-    uint64_t order; /* The sequence number of the file's opening. Older files are requested first. */
+    uint64_t order; /* Increases with each file that is opened. Files that were opened earlier are requested first. */
     uint32_t ranges, done;
-    uint32_t first;       /* The first range that is not finished. */
+    uint32_t first;       /* Index of the file's first range that has not been downloaded yet. */
     uint32_t unrequested; /* Number of missing ranges that have no request in flight. */
     uint8_t *state;       /* For each range, GN_FETCH_RANGE_DONE or the number of requests in flight. */
-    /* For each range, whether a provider has sent it to another downloader. NULL before the first referral. */
+    /* For each range, whether a provider has redirected our request to another downloader. NULL before the first
+     * redirect. */
     uint8_t *referred;
 };
 
@@ -31,10 +34,10 @@ enum gn_fetch_have_state { GN_FETCH_HAVE_ALL, GN_FETCH_HAVE_SOME, GN_FETCH_HAVE_
 /* The ranges of one open file that a provider has. */
 struct gn_fetch_have {
     enum gn_fetch_have_state state;
-    bool querying; /* An availability query awaits its reply. */
+    bool querying; /* This node has asked the provider which ranges it has, and is waiting for the reply. */
     /* When the next availability query is due, or GN_TIME_NEVER if the provider has the whole file. */
     gn_time_us query_at;
-    gn_time_us changed_at; /* When the provider's availability last changed. */
+    gn_time_us changed_at; /* Time of the last change to the provider's set of ranges. */
     uint8_t *bits;
     size_t bits_len;
 };
@@ -50,7 +53,7 @@ struct gn_fetch_request {
 
 enum gn_fetch_provider_state {
     GN_FETCH_P_FREE,
-    GN_FETCH_P_IDLE, /* The provider is not connected, and may be connected from next_at on. */
+    GN_FETCH_P_IDLE, /* The provider is not connected. A connection may be opened once next_at is reached. */
     GN_FETCH_P_CONNECTING,
     GN_FETCH_P_CONNECTED,
     GN_FETCH_P_DROPPED, /* The provider is not used until next_at, and is then forgotten. */
@@ -63,22 +66,27 @@ struct gn_fetch_provider {
     gn_time_us pause_until; /* After a BUSY reply, no range is requested before this time. */
     struct gn_backoff backoff;
     uint32_t stalls, failures;
-    bool delivered;       /* The provider has delivered at least one range during this transfer. */
-    gn_time_us trial_at;  /* Start of the current trial period. */
+    bool delivered; /* The provider has delivered at least one range during this transfer. */
+    /* Start of the current trial period, in which the provider must deliver data or risk being disconnected. */
+    gn_time_us trial_at;
     uint64_t trial_bytes; /* Bytes received in the current trial period. */
-    bool useful;          /* The provider has finished a range in the current trial period. */
+    bool useful;          /* The provider has delivered a complete range since trial_at. */
     bool want_close, want_dropped;
     enum gn_fetch_reason reason;
     gn_time_us received_at;
-    uint64_t rate;     /* Smoothed rate in bytes per second, or 0 if it was not measured. */
+    uint64_t rate;     /* Smoothed download rate from this provider in bytes per second, or 0 if it was not measured. */
     uint64_t measured; /* Bytes received since measure_at. */
     gn_time_us measure_at;
-    uint64_t version;   /* The scheduler's version when it last found no range to request from this provider. */
+    /* The value of gn_fetch.version when the scheduler last found no range to request from this provider. */
+    uint64_t version;
     uint64_t in_flight; /* Total size of the ranges that are requested from this provider. */
     uint64_t partial;   /* Bytes of the requested ranges that have already arrived. */
     uint32_t requests_len;
-    struct gn_fetch_request *requests; /* An array of GN_FETCH_REQUESTS_MOST entries, with the oldest request first. */
-    struct gn_fetch_have *have;        /* An array indexed by file slot. An entry is valid while its file is open. */
+    /* The requests in flight at this provider, oldest first. The array has GN_FETCH_REQUESTS_MOST entries. */
+    struct gn_fetch_request *requests;
+    /* The ranges that this provider has of each file, indexed like the file table. An entry is valid while its file
+     * is open. */
+    struct gn_fetch_have *have;
     struct gn_fetch_path path;
     bool is_partial;
     uint64_t burst, last_burst; /* Bytes received in the current round trip and in the previous round trip. */
@@ -88,11 +96,11 @@ struct gn_fetch_provider {
 struct gn_fetch {
     struct gn_fetch_config config;
     struct gn_fetch_file files[GN_FETCH_FILES_MAX];
-    uint32_t files_len; /* Number of file slots that have ever been used. */
+    uint32_t files_len; /* Number of entries of the file table that have ever been used. */
     uint64_t range_bytes;
     bool in_swarm;                       /* The file has small ranges, and other downloaders of it are known. */
-    struct gn_fetch_provider *providers; /* An array of GN_FETCH_PROVIDERS_MAX entries. */
-    uint32_t providers_len;              /* Number of provider slots that have ever been used. */
+    struct gn_fetch_provider *providers; /* The table of providers, with GN_FETCH_PROVIDERS_MAX entries. */
+    uint32_t providers_len;              /* Number of entries of `providers` that have ever been used. */
     uint32_t turn;                       /* The provider that is considered first for the next request. */
     uint64_t orders;
     uint64_t version; /* Incremented whenever a new range may have become available to request. */
@@ -119,7 +127,8 @@ static bool has_small_ranges(const struct gn_fetch *f)
     return f->range_bytes < GN_FETCH_RANGE_BYTES;
 }
 
-/* Returns the interval between availability queries. It grows while the provider's availability does not change. */
+/* Returns how long to wait before asking the provider again which ranges it has. The interval grows while the reply
+ * stays the same. */
 static gn_time_us requery_interval(const struct gn_fetch *f, const struct gn_fetch_have *h, gn_time_us now)
 {
     const gn_time_us by_age = gn_time_max(GN_FETCH_REQUERY_SWARM, gn_time_sub(now, h->changed_at) / REQUERY_AGE_PARTS);
@@ -214,8 +223,9 @@ static bool is_requested_from(const struct gn_fetch_provider *p, uint32_t file, 
     return false;
 }
 
-/* Returns true if the idle provider `p` would deliver request number `last` of `owes` in less than half the time.
- * The margin is needed because a redundant copy wastes the provider's uplink. */
+/* Returns true if the idle provider `p` would deliver a range in less than half the time that provider `owes` needs.
+ * The range is that of the request at index `last` of `owes`. The margin is needed because a redundant copy wastes
+ * the provider's uplink. */
 static bool is_quicker(struct gn_fetch *f, const struct gn_fetch_provider *p, const struct gn_fetch_provider *owes,
                        uint32_t last)
 {
@@ -301,7 +311,8 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
 #define STALL_DOUBLINGS_MAX 4U
 #define WINDOW_MAX (8U * GN_FETCH_RANGE_BYTES)
 #define MEASURE_US GN_MS(200)
-#define MEASURE_FIRST ((uint64_t)256 * 1024U) /* A first rate is computed as soon as this many bytes have arrived. */
+/* A provider's rate is first computed as soon as this many bytes have arrived from it. */
+#define MEASURE_FIRST ((uint64_t)256 * 1024U)
 #define BACKOFF_FIRST GN_MS(250)
 #define BACKOFF_MAX GN_SECONDS(15)
 #define BUSY_PAUSE GN_MS(500)
@@ -342,7 +353,8 @@ static void remove_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint
         file->unrequested += --file->state[a.range] == 0;
         f->version++;
     }
-    p->version = 0; /* The provider's window has space again, so the next pick must not be skipped. */
+    /* The provider can take another request now, so make the scheduler search for a range for it again. */
+    p->version = 0;
 }
 
 static void remove_all_requests(struct gn_fetch *f, struct gn_fetch_provider *p)
@@ -363,7 +375,7 @@ static bool remove_request_for(struct gn_fetch *f, struct gn_fetch_provider *p, 
     return false;
 }
 
-/* Removes the requests and the availability that any provider has for the file in `slot`. */
+/* Removes all providers' pending requests and range bitmaps for the file at index `slot`. */
 static void fetch_provider_forget_file(struct gn_fetch *f, uint32_t slot)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -637,7 +649,8 @@ void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn
     p->rate = p->rate == 0 ? rate : (p->rate * 3U + rate) / 4U;
     p->measured = 0;
     p->measure_at = now;
-    p->version = 0; /* The provider's window may have grown, so the next pick must not be skipped. */
+    /* The provider may be able to take more requests now, so make the scheduler search for a range for it again. */
+    p->version = 0;
 }
 
 /* Returns the bytes that p has recently delivered in one round trip. */
@@ -670,7 +683,8 @@ static bool is_overtaken(const struct gn_fetch *f, const struct gn_fetch_provide
     return p->requests_len > 0 && p->in_flight > p->partial + 2U * recent_burst(p);
 }
 
-/* Cancels redundant requests by replacing the provider's stream. A new stream costs no round trip. */
+/* Cancels requests for ranges that other providers have already delivered, by closing the stream and opening a new
+ * one. A new stream costs no round trip. */
 static void cancel_overtaken(struct gn_fetch *f, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -751,8 +765,8 @@ static bool is_last_provider(const struct gn_fetch *f, const struct gn_fetch_pro
     return true;
 }
 
-/* Returns the time at which a silent provider stalls. The last provider gets longer, because no other can replace
- * it. */
+/* Returns the time at which a provider that sends nothing counts as stalled. The only remaining provider gets more
+ * time, because no other can replace it. */
 static gn_time_us stall_deadline(const struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
     gn_time_us timeout = GN_FETCH_STALL;
@@ -776,7 +790,7 @@ static void on_provider_stalled(struct gn_fetch *f, struct gn_fetch_provider *p,
     p->want_close = true;
 }
 
-/* Returns true if all connection slots are in use and another provider is ready to be connected. */
+/* Returns true if the connection limit is reached while another provider is waiting to be connected. */
 static bool is_slot_wanted(const struct gn_fetch *f, gn_time_us now)
 {
     uint32_t taken = 0;
@@ -807,7 +821,8 @@ static bool is_range_wanted(struct gn_fetch *f, const struct gn_fetch_provider *
     return false;
 }
 
-/* Disconnects providers that delivered almost nothing in their trial period and block another provider. */
+/* Disconnects providers that delivered almost nothing for GN_FETCH_TRIAL, if another provider needs their connection
+ * or their range. */
 static void end_failed_trials(struct gn_fetch *f, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -822,7 +837,8 @@ static void end_failed_trials(struct gn_fetch *f, gn_time_us now)
     }
 }
 
-/* Detects the provider's stall and its late requests, or forgets a dropped provider whose penalty has expired. */
+/* Checks whether the provider has stalled and whether its requests are overdue. A dropped provider is forgotten once
+ * its penalty has expired. */
 static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p, gn_time_us now)
 {
     if (p->state == GN_FETCH_P_DROPPED && !p->want_close && !p->want_dropped && now >= p->next_at) {
@@ -1114,7 +1130,8 @@ static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_
     f->in_flight += bytes;
 }
 
-/* Returns true if a referral could help, because no other downloader is known to have or to expect the range. */
+/* Returns true if the provider may usefully redirect the request to another downloader. That is the case if no other
+ * downloader is known to have or to expect the range. */
 static bool may_be_referred(const struct gn_fetch *f, const struct gn_fetch_file *file, uint32_t range)
 {
     if (!file || file->ranges < 2U || file->state[range] != 0 || (file->referred && file->referred[range]))

@@ -52,12 +52,13 @@
 #define GN_FETCH_STALLS_MAX 3U
 #define GN_FETCH_TRIAL GN_SECONDS(20)
 #define GN_FETCH_FORGIVE GN_MINUTES(2)
-/* Interval between availability queries to a provider that has part of a file. */
+/* How often a provider that has only part of a file is asked which ranges it has. */
 #define GN_FETCH_REQUERY GN_SECONDS(2)
-/* Shortest interval between availability queries for a file with small ranges. */
+/* For a file with small ranges, the shortest interval at which a provider is asked which ranges it has. */
 #define GN_FETCH_REQUERY_SWARM GN_MS(100)
 #define GN_FETCH_SEARCH_AGAIN GN_SECONDS(15) /* Longest interval between two searches for providers. */
-/* Delay before the second search, which finds downloaders that started at the same time. The delay then doubles. */
+/* Delay before the second search for providers, which finds downloaders that started at the same time. The delay
+ * then doubles. */
 #define GN_FETCH_SEARCH_SOON GN_SECONDS(2)
 
 struct gn_fetch;
@@ -74,7 +75,7 @@ enum gn_fetch_act_type {
     GN_FETCH_CONNECT, /* Open a channel to `provider`, and then call gn_fetch_connected or gn_fetch_disconnected. */
     GN_FETCH_QUERY,   /* Ask `provider` which ranges of `file` it has, and then call gn_fetch_available. */
     GN_FETCH_REQUEST, /* Request `range` of `file` from `provider`, and then call gn_fetch_done or gn_fetch_failed. */
-    /* Close the channel to `provider`. Neither the closing nor the pending requests need to be reported. */
+    /* Close the channel to `provider`. The caller need not report the close or the failure of the pending requests. */
     GN_FETCH_CLOSE,
     GN_FETCH_DROPPED,   /* `provider` was dropped for `reason`. If it was connected, a CLOSE action came first. */
     GN_FETCH_SEARCH,    /* Search for more providers. */
@@ -86,7 +87,8 @@ struct gn_fetch_act {
     enum gn_fetch_act_type type;
     uint32_t provider, file, range;
     enum gn_fetch_reason reason;
-    bool may_refer; /* For REQUEST: the provider may refer the request to another downloader. */
+    /* For GN_FETCH_REQUEST: the provider may redirect this node to another downloader instead of sending the range. */
+    bool may_refer;
 };
 
 /* The reasons why a request for a range can fail. */
@@ -97,7 +99,8 @@ enum gn_fetch_failure {
     GN_FETCH_F_BUSY,      /* The provider is temporarily busy. */
     /* This node could not use the reply. The range is requested again without a penalty for the provider. */
     GN_FETCH_F_OURS,
-    GN_FETCH_F_ELSEWHERE, /* The provider has sent this range to another downloader. */
+    /* The provider redirected this node to another downloader, to which it has already sent this range. */
+    GN_FETCH_F_ELSEWHERE,
 };
 
 struct gn_fetch_stats {
@@ -110,10 +113,10 @@ struct gn_fetch_stats {
 GN_MUST_CHECK enum gn_err gn_fetch_new(struct gn_fetch **out, const struct gn_fetch_config *config);
 void gn_fetch_free(struct gn_fetch *f);
 
-/* Sets the size of a range, at most GN_FETCH_RANGE_BYTES. No file may be open. */
+/* Sets the size of a range, at most GN_FETCH_RANGE_BYTES. It must be called while no file is open. */
 void gn_fetch_set_range_bytes(struct gn_fetch *f, uint64_t bytes);
-/* Opens a file of 1 to GN_FETCH_FILE_MAX bytes, and sets *file to its number. Returns GN_E_FULL if
- * GN_FETCH_FILES_MAX files are open, or GN_E_NO_MEMORY. */
+/* Adds a file of 1 to GN_FETCH_FILE_MAX bytes to the transfer, and sets *file to its number. Returns GN_E_FULL if
+ * GN_FETCH_FILES_MAX files are open. The only other error is GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t length);
 /* Marks a range as already present, so that it is not requested. */
 void gn_fetch_file_mark(struct gn_fetch *f, uint32_t file, uint32_t range);
@@ -125,24 +128,26 @@ void gn_fetch_file_remove(struct gn_fetch *f, uint32_t file);
 uint32_t gn_fetch_ranges(uint64_t length);
 uint64_t gn_fetch_range_len(uint64_t length, uint32_t range);
 
-/* Adds a provider, and sets *provider to its number. Returns GN_E_EXISTS if the provider is known, GN_E_REFUSED if
- * it is dropped, GN_E_FULL if the table is full, or GN_E_NO_MEMORY. */
+/* Adds a provider, and sets *provider to its number. Returns GN_E_EXISTS if the provider is already known, or
+ * GN_E_REFUSED if it was dropped. Other errors are GN_E_FULL (the provider table is full) and GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const struct gn_id *id,
                                                 gn_time_us now);
 const struct gn_id *gn_fetch_provider_id(const struct gn_fetch *f, uint32_t provider);
-/* Marks the provider as a downloader, so that its availability is queried before any range is requested. */
+/* Records that the provider is still downloading the content itself. It is asked which ranges it has before any
+ * range is requested. */
 void gn_fetch_provider_is_partial(struct gn_fetch *f, uint32_t provider);
 
 struct gn_fetch_path {
     gn_time_us rtt, pto;   /* The connection's round-trip time and probe timeout, or 0 if they are unknown. */
     uint32_t requests_max; /* Number of pending requests that the provider accepts, at most GN_FETCH_REQUESTS_MOST. */
 };
-/* Updates the provider's timing. Call it when the provider has connected, and regularly afterwards. */
+/* Updates the provider's round-trip time, probe timeout and request limit. Call it when the provider has connected,
+ * and regularly afterwards. */
 void gn_fetch_set_path(struct gn_fetch *f, uint32_t provider, const struct gn_fetch_path *path);
 void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now);
 /* Reports that the provider's channel has failed or closed. Its pending ranges are requested again. */
 void gn_fetch_disconnected(struct gn_fetch *f, uint32_t provider, gn_time_us now);
-/* Reports that the channel was closed through no fault of the provider, which is connected again immediately. */
+/* Reports that the channel was closed through no fault of the provider. The scheduler reconnects to it immediately. */
 void gn_fetch_reconnect(struct gn_fetch *f, uint32_t provider);
 /* Reports which ranges of the file the provider has. Unless `all` is set, `bits` has one bit per range, starting
  * with the highest bit of the first byte. The bits are copied. Until this call, a provider is assumed to have every

@@ -23,17 +23,20 @@
 
 struct gn_file_link {
     struct gn_id root;
-    bool folder;    /* Set by kind=folder, which indicates that the content is a manifest. */
-    bool is_public; /* Set by public=1, which indicates that the content id itself is announced and may be looked up. */
+    /* Set by kind=folder in the link. The content is then a manifest, which lists the files of a folder. */
+    bool folder;
+    /* Set by public=1 in the link. The content is then announced in the DHT under its real id, and may be looked up
+     * by that id. */
+    bool is_public;
     bool has_size;
     uint64_t size; /* Size of the file, or the total size of the folder's files. */
     /* The sanitized name for display, or an empty string if the link has no name. */
     char name[GN_NAME_COMPONENT_MAX + 1U];
-    /* The raw file name, or an empty string if `name` is to be used. It never contains '/', and is never "." or
-     * "..". */
+    /* The unsanitized file name, or an empty string if the `name` field is also the file name. It never contains
+     * '/', and is never "." or "..". */
     char file_name[GN_NAME_COMPONENT_MAX + 1U];
-    /* The files that only their owner may read at the source. For a folder, the format is that of
-     * overlay/files/private.h. For a single file, any non-empty value marks the file as private. */
+    /* Lists the files that are readable only by their owner on the sharing machine. For a folder, the format is that
+     * of overlay/files/private.h. For a single file, any non-empty value marks the file as private. */
     char private_files[GN_PRIVATE_MAX + 1U];
     struct gn_contact peers[GN_FILE_LINK_PEERS_MAX];
     size_t peers_len;

@@ -33,7 +33,7 @@ enum gn_manifest_type {
 struct gn_manifest_entry {
     uint8_t type; /* An enum gn_manifest_type value. */
     struct gn_slice path;
-    uint64_t length;  /* Length of a file. It is not used for a folder. */
+    uint64_t length;  /* Length of the file in bytes. It is not used for a folder. */
     uint8_t root[32]; /* Root of a file's Merkle tree. It is all zeros for an empty file. */
 };
 
@@ -48,11 +48,12 @@ struct gn_manifest {
     uint32_t files;
     uint64_t total; /* Total size of all files in bytes. */
 };
-/* Returns true if `begin`, the first GN_MANIFEST_BEGIN or more bytes of some content, has a manifest's magic number. */
+/* Returns true if some content starts with the magic number of a manifest. `begin` holds at least its first
+ * GN_MANIFEST_BEGIN bytes. */
 bool gn_manifest_is_claimed(struct gn_slice begin);
-/* Validates the whole manifest, and borrows `bytes`. Returns GN_E_MALFORMED for a wrong order, a duplicate, an
- * unsafe or too deep path, or trailing bytes. Returns GN_E_VERSION for an unknown version, and GN_E_LIMIT for too
- * many bytes or entries. */
+/* Validates the whole manifest. `out` then points into `bytes`. Returns GN_E_MALFORMED for entries that are out of
+ * order or duplicated, for an unsafe or too deep path, or for trailing bytes. Returns GN_E_VERSION for an unknown
+ * version, and GN_E_LIMIT for too many bytes or entries. */
 GN_MUST_CHECK enum gn_err gn_manifest_open(struct gn_manifest *out, struct gn_slice bytes);
 /* Reads the next entry, whose path points into the manifest. *at must start at 0. Returns false at the end. */
 bool gn_manifest_next(const struct gn_manifest *m, struct gn_manifest_entry *out, size_t *at);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ITEM_MAX 22U /* Space that one separator and one number can need. */
+#define ITEM_MAX 22U /* Maximum number of characters that one separator and one number take up in the list. */
 
 /* Parses a decimal number, and advances *at. Returns false if there is no digit or the number is too large. */
 static bool read_number(uint64_t *out, const char **at)

@@ -37,7 +37,7 @@
 #define GN_FILE_WIRE_BLIND (GN_FILE_WIRE_REQUEST + GN_DISCOVERY_PROOF)
 #define GN_FILE_WIRE_REPLY 8U
 #define GN_FILE_WIRE_INFO 40U /* Size of an INFO reply's body without the availability bitmap. */
-#define GN_FILE_WIRE_PROOF 3U /* Size of a proof without its hashes. */
+#define GN_FILE_WIRE_PROOF 3U /* Size in bytes of the header of a Merkle proof, which precedes the hashes. */
 #define GN_FILE_WIRE_GROUP 256U
 #define GN_FILE_WIRE_LEAF 16384U
 #define GN_FILE_WIRE_UNCLES_MAX 30U
@@ -47,16 +47,19 @@
 #define GN_FILE_WIRE_PROMISE GN_MINUTES(10)
 /* Maximum number of unanswered requests on one stream. A further request resets the stream. */
 #define GN_FILE_WIRE_PENDING_MAX 64U
-#define GN_FILE_WIRE_BLIND_PENDING_MAX 1024U /* Maximum number of unanswered blind requests on one stream. */
-#define GN_FILE_WIRE_BLOCK_MIN 16U           /* Minimum number of leaves in a block. */
-#define GN_FILE_WIRE_CONTACT_MAX 128U        /* Maximum size of the body of an ELSEWHERE reply. */
+/* Maximum number of unanswered blind requests (requests that hide the content id) on one stream. */
+#define GN_FILE_WIRE_BLIND_PENDING_MAX 1024U
+/* Minimum number of Merkle tree leaves in a block, the unit in which downloaders exchange a file. */
+#define GN_FILE_WIRE_BLOCK_MIN 16U
+#define GN_FILE_WIRE_CONTACT_MAX 128U /* Maximum size of the body of an ELSEWHERE reply. */
 
 enum gn_file_wire_op { GN_FILE_WIRE_OP_INFO = 1, GN_FILE_WIRE_OP_RANGE = 2 };
 enum gn_file_wire_request_flag {
     GN_FILE_WIRE_WANT_PROOF = 1U,
     GN_FILE_WIRE_WANT_PROMISE = 2U,
-    /* The following flags exist in blind requests only. */
-    /* For INFO, requests availability by block. For RANGE, indicates that the sender serves this block to peers. */
+    /* The following flags exist only in blind requests, which hide the content id. */
+    /* In an INFO request, asks for a bitmap with one bit per block. In a RANGE request, indicates that the sender
+     * will serve this block to other peers. */
     GN_FILE_WIRE_IN_BLOCKS = 4U,
     GN_FILE_WIRE_MAY_REFER = 8U, /* Allows the provider to answer a RANGE request with ELSEWHERE. */
 };
@@ -75,7 +78,9 @@ enum gn_file_wire_status {
     GN_FILE_WIRE_CHANGED = 4,   /* The file was modified, and is no longer served. */
     GN_FILE_WIRE_FAILED = 5,    /* The provider could not read the file. */
     GN_FILE_WIRE_BAD_RANGE = 6, /* The range lies beyond the end of the file. */
-    GN_FILE_WIRE_ELSEWHERE = 7, /* This block was sent to another downloader, whose contact is in the body. */
+    /* The provider has sent this block to another downloader. The reply's body holds that downloader's id and
+     * address. */
+    GN_FILE_WIRE_ELSEWHERE = 7,
 };
 #define GN_FILE_WIRE_STATUS_LAST GN_FILE_WIRE_ELSEWHERE
 
@@ -83,7 +88,8 @@ struct gn_file_wire_request {
     uint8_t op;    /* An enum gn_file_wire_op value. */
     uint8_t flags; /* A combination of enum gn_file_wire_request_flag values. */
     struct gn_id content;
-    uint32_t first, count; /* The requested leaves. Both fields are 0 for INFO. */
+    /* Index of the first requested Merkle tree leaf, and the number of leaves. Both fields are 0 in an INFO request. */
+    uint32_t first, count;
 };
 struct gn_file_wire_reply {
     uint8_t op;
@@ -95,22 +101,23 @@ struct gn_file_wire_info {
     uint64_t length;
     uint8_t root[32];
     bool all;      /* The provider has the complete file. */
-    bool promised; /* The provider will keep the file for GN_FILE_WIRE_PROMISE. */
-    bool by_block; /* Each bit represents a block instead of a group. */
+    bool promised; /* The provider promises to keep the file for at least the time GN_FILE_WIRE_PROMISE. */
+    bool by_block; /* Each bit of `bits` represents one block instead of one group of 256 leaves. */
     /* The availability bitmap, which is empty if `all` is set. It points into the reply's body. */
     struct gn_slice bits;
 };
 
 void gn_file_wire_request_write(uint8_t out[GN_FILE_WIRE_REQUEST], const struct gn_file_wire_request *r);
 /* Decodes a request. Returns GN_E_VERSION for an unknown version. Returns GN_E_MALFORMED for an unknown operation or
- * flag, for INFO with a range, and for a range that is empty, crosses a group boundary or lies beyond 2^30 leaves. */
+ * flag, or for an invalid range. An INFO request must have no range. Any other range must be non-empty, stay within
+ * one group of 256 leaves, and lie within the first 2^30 leaves. */
 GN_MUST_CHECK enum gn_err gn_file_wire_request_read(struct gn_file_wire_request *out,
                                                     const uint8_t in[GN_FILE_WIRE_REQUEST]);
 /* Writes `r` as a blind request, which does not reveal r->content (overlay/files/discovery.h). */
 void gn_file_wire_blind_write(uint8_t out[GN_FILE_WIRE_BLIND], const struct gn_file_wire_request *r,
                               const struct gn_id *downloader, const struct gn_id *provider);
-/* Reads a blind request. out->content is the discovery key, and the proof starts at in[GN_FILE_WIRE_REQUEST]. Returns
- * the errors of gn_file_wire_request_read. */
+/* Decodes a blind request, which hides the content id. out->content receives the discovery key, and the proof starts
+ * at in[GN_FILE_WIRE_REQUEST]. Returns the errors of gn_file_wire_request_read. */
 GN_MUST_CHECK enum gn_err gn_file_wire_blind_read(struct gn_file_wire_request *out,
                                                   const uint8_t in[GN_FILE_WIRE_BLIND]);
 void gn_file_wire_reply_write(uint8_t out[GN_FILE_WIRE_REPLY], const struct gn_file_wire_reply *r);
@@ -129,7 +136,7 @@ GN_MUST_CHECK enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, 
 uint32_t gn_file_wire_block_leaves(uint64_t length);
 /* Returns the size of the availability bitmap for a file of `length` bytes, at one bit for every `leaves` leaves. */
 size_t gn_file_wire_bits_len_by(uint64_t length, uint32_t leaves);
-/* Returns the size of the availability bitmap for a file of `length` bytes, at one bit per group. */
+/* Returns the size of the availability bitmap for a file of `length` bytes, at one bit per group of 256 leaves. */
 size_t gn_file_wire_bits_len(uint64_t length);
 bool gn_file_wire_bit(struct gn_slice bits, uint64_t group);
 void gn_file_wire_bit_set(uint8_t *bits, uint64_t group);

@@ -20,8 +20,8 @@
 #include "base/timer.h"
 #include "overlay/gossip/frame.h"
 
-/* Link slots per topic, for neighbours and pending NEIGHBOR requests. Each slot has one bit in the masks of struct
- * gn_gossip_seen. */
+/* Maximum number of links per topic. A link is a neighbour or a pending NEIGHBOR request. Each link has one bit in
+ * the masks of struct gn_gossip_seen. */
 #define GN_GOSSIP_LINKS 12U
 #define GN_GOSSIP_KEPT_S 600U /* A message is accepted and remembered for this many seconds after its publication. */
 
@@ -35,8 +35,9 @@ struct gn_gossip_core {
     struct gn_gossip_outbox *out; /* Outbox of the current step. NULL between steps. */
     gn_time_us now;
     gn_wall_s wall;
-    gn_time_us second;      /* One second, stretched on a slow network. Timeouts are multiples of it. */
-    uint32_t spent_session; /* The last session number of a topic that was left. It is never reused. */
+    gn_time_us second; /* The unit of all timeouts. It is normally one second, and is longer on a slow network. */
+    /* The session number that this node last used in a topic that it has left. A later join must not reuse it. */
+    uint32_t spent_session;
 };
 
 struct gn_map;

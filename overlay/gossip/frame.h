@@ -49,9 +49,11 @@ enum gn_gossip_frame_type {
 enum gn_gossip_frame_flag {
     GN_GOSSIP_URGENT = 1U << 0, /* NEIGHBOR: high priority. The receiver accepts even if it must drop a neighbour. */
     GN_GOSSIP_NEW = 1U << 1,    /* NEIGHBOR: the sender is joining, so the receiver sends FORWARDJOIN frames. */
-    GN_GOSSIP_STAYS = 1U << 0,  /* DISCONNECT: the sender remains a member and belongs in the passive view. */
-    GN_GOSSIP_ANSWER = 1U << 0, /* WINDOW: the receiver should reply with its own window. */
-    /* IHAVE, GRAFT: the ids result from a window comparison, so the broadcast tree does not change. */
+    /* DISCONNECT: the sender remains a member of the topic, so the receiver keeps it in its passive view. */
+    GN_GOSSIP_STAYS = 1U << 0,
+    GN_GOSSIP_ANSWER = 1U << 0, /* WINDOW: the receiver should reply with its own summary of recent messages. */
+    /* IHAVE, GRAFT: the ids were found by comparing summaries of recent messages, so the broadcast tree does not
+     * change. */
     GN_GOSSIP_OLD = 1U << 0,
 };
 
@@ -77,10 +79,12 @@ struct gn_gossip_frame {
     enum gn_gossip_frame_type type;
     uint64_t topic;
     uint32_t nonce;
-    uint64_t topics; /* In PING and PONG frames, the XOR of the tags of the shared topics. */
+    /* In PING and PONG frames, the XOR of the 8-byte ids of all topics in which the two nodes are neighbours. */
+    uint64_t topics;
     uint8_t flags, steps, hops;
-    struct gn_id target;                                     /* In a NEIGHBOR frame, the full id of the topic. */
-    struct gn_gossip_member members[GN_GOSSIP_CONTACTS_MAX]; /* A FORWARDJOIN frame uses only the first element. */
+    struct gn_id target; /* In a NEIGHBOR frame, the full id of the topic. */
+    /* The members in a SHUFFLE or SHUFFLED frame. A FORWARDJOIN frame uses only the first element. */
+    struct gn_gossip_member members[GN_GOSSIP_CONTACTS_MAX];
     size_t members_len;
     struct gn_gossip_window window;
     struct gn_id publisher;

@@ -108,7 +108,7 @@ static enum gn_err on_frame(struct gn_gossip *g, const struct gn_gossip_input *i
     struct gn_gossip_frame f;
     enum gn_err err = gn_gossip_frame_read(&f, in->data);
     if (!err && gn_id_eq(&in->peer.id, &g->core.config.self))
-        err = GN_E_MALFORMED; /* The sender is another node that uses this node's key. */
+        err = GN_E_MALFORMED; /* The frame carries this node's own id, so another node is using the same key. */
     if (err) {
         g->core.counters.malformed++;
         return err;

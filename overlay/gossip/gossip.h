@@ -37,7 +37,7 @@ enum gn_gossip_input_type {
     GN_GOSSIP_IN_JOIN,
     GN_GOSSIP_IN_LEAVE, /* Leaves `topic`. Fails with GN_E_NOT_FOUND if it is not joined. */
     /* Publishes `data` to `topic`, and also delivers it locally. Fails with GN_E_NOT_FOUND if the topic is not
-     * joined, GN_E_LIMIT if `data` is too long, or GN_E_AGAIN if the neighbours' streams are full. */
+     * joined, or GN_E_LIMIT if `data` is too long. GN_E_AGAIN means that the streams to the neighbours are full. */
     GN_GOSSIP_IN_PUBLISH,
     /* The frame in `data` arrived from `peer`. An error of class PEER means that the frame was rejected. */
     GN_GOSSIP_IN_FRAME,
@@ -53,7 +53,8 @@ struct gn_gossip_input {
     gn_time_us now;
     gn_wall_s wall;
     struct gn_id topic;
-    /* A FRAME input needs the id and the source address. DOWN, FULL and ROOM need only the id. */
+    /* The peer that the input concerns. GN_GOSSIP_IN_FRAME needs its id and source address. The DOWN, FULL and ROOM
+     * inputs need only its id. */
     struct gn_contact peer;
     struct gn_slice data;
     const struct gn_contact *members;
@@ -80,7 +81,7 @@ struct gn_gossip_message {
     struct gn_id id; /* BLAKE2b-256 hash that identifies the message. */
     struct gn_id publisher;
     uint32_t session; /* Time at which the publisher joined the topic, in seconds since 1970. */
-    uint32_t number;  /* Sequence number, starting at 1 in each session. */
+    uint32_t number;  /* Sequence number of the message. It starts at 1 each time the publisher joins the topic. */
     gn_wall_s at;     /* Time of publication according to the publisher's clock. */
     uint32_t missed;  /* Number of this publisher's messages that were skipped directly before this message. */
     uint8_t hops;     /* Hop count as reported by the forwarding nodes. It is not authenticated. */
@@ -115,12 +116,12 @@ void gn_gossip_outbox_clear(struct gn_gossip_outbox *box);
 
 struct gn_gossip_config {
     struct gn_id self;
-    /* Accept peers with loopback and private addresses, and exempt them from the address diversity limits. */
+    /* Accept peers with loopback and private addresses, and exempt them from the limits on peers per subnet. */
     bool allow_private;
     uint32_t topics_max;   /* Maximum number of joined topics. 0 selects GN_GOSSIP_TOPICS_MAX. */
     uint32_t cache_bytes;  /* Size of each topic's message cache in bytes. 0 selects 1 MiB. */
     uint32_t keepalive_ms; /* Idle time after which a neighbour is pinged. 0 selects 5,000 ms. */
-    /* Start time of this node in seconds since 1970, which must be later than every earlier start. 0 if unknown. */
+    /* Start time of this node in seconds since 1970, or 0 if unknown. The value must increase with every restart. */
     uint32_t began;
 };
 
@@ -156,7 +157,7 @@ struct gn_gossip_neighbour {
     struct gn_contact contact;
     gn_time_us srtt_us; /* Smoothed round-trip time. 0 if unknown. */
     bool eager;         /* True if messages are pushed to this neighbour, false if they are only announced. */
-    bool outbound;      /* True if this node sent the NEIGHBOR request. */
+    bool outbound;      /* True if this node initiated the link by sending the NEIGHBOR request. */
     int score;
 };
 

@@ -8,19 +8,21 @@
 
 #define SEEN_FIRST 32U
 #define SEEN_MAX 65536U
-#define SUMS 16U /* Number of per-minute sums. It covers GN_GOSSIP_KEPT_S plus the allowed clock skew. */
+/* Number of minutes for which a checksum of the message ids is kept. It covers GN_GOSSIP_KEPT_S plus the allowed
+ * clock skew. */
+#define SUMS 16U
 #define CACHE_BYTES ((size_t)1 << 20)
 #define SETTLED_S 5U /* Seconds after the end of a minute by which its messages should have reached every member. */
 
 struct minute_sum {
-    uint32_t minute; /* Minutes since 1970. */
+    uint32_t minute; /* The minute that this checksum covers, counted from 1970. */
     uint64_t sum;    /* XOR of the ids of the messages that were published in this minute. */
 };
 
 struct gn_gossip_history {
     const struct gn_gossip_core *core;
     gn_wall_s joined;
-    struct gn_gossip_seen *seen; /* Ring buffer. Message n is at index n % seen_cap. */
+    struct gn_gossip_seen *seen; /* Ring buffer of the messages seen. Message n is at index n % seen_cap. */
     uint64_t seen_first, seen_next;
     size_t seen_cap;
     struct gn_map positions; /* Maps a 64-bit message id to its position in `seen`. */

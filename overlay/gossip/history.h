@@ -11,7 +11,7 @@
 /* A reference-counted message in wire format. It is freed when the history and all other users have released it. */
 struct gn_gossip_kept {
     struct gn_list_node node; /* Entry in the history's cache list. */
-    /* Entry in the list of order.c, while the message waits for an earlier message until `due`. */
+    /* List node with which order.c queues the message while an earlier message is missing. The wait ends at `due`. */
     struct gn_list_node waiting;
     gn_time_us due;
     struct gn_id id;
@@ -56,12 +56,12 @@ void gn_gossip_history_expire(struct gn_gossip_history *h);
 /* Clears the bits in `links` from the `knows` and `owed` masks of every message. */
 void gn_gossip_history_forget_links(struct gn_gossip_history *h, uint16_t links);
 
-/* Fills `out` with the per-minute sums. Only minutes that began after this node joined are included, because a
- * member is not sent older messages. */
+/* Fills `out` with one checksum of message ids per minute. Only minutes that began after this node joined are
+ * included, because a member is not sent older messages. */
 void gn_gossip_history_sums(const struct gn_gossip_history *h, struct gn_gossip_window *out);
-/* Writes the ids of the cached messages that a peer with window `w` may lack to `ids`, newest first, and returns
- * their number. `ids` must have space for GN_GOSSIP_IDS_MAX ids. Messages that a link in `links` already has are
- * omitted. The current minute is compared only if `all` is true. */
+/* Finds the cached messages that a peer may lack, judging by its per-minute checksums `w`. Writes their ids to
+ * `ids`, newest first, and returns their number. `ids` must have space for GN_GOSSIP_IDS_MAX ids. Messages that a
+ * link in `links` already has are omitted. The current minute is compared only if `all` is true. */
 size_t gn_gossip_history_differences(const struct gn_gossip_history *h, uint8_t *ids, const struct gn_gossip_window *w,
                                      uint16_t links, bool all);
 

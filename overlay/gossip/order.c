@@ -21,7 +21,9 @@ struct gn_gossip_order {
     struct gn_map publishers; /* Maps a node id to struct publisher. */
     struct gn_list waiting;   /* Messages that wait for an earlier message, in order of arrival. */
     size_t waiting_len;
-    gn_time_us last_due; /* The latest deadline so far. It keeps `waiting` sorted when the timeout shrinks. */
+    /* The latest deadline given to any waiting message. New deadlines are never earlier, so `waiting` stays sorted
+     * when the timeout shrinks. */
+    gn_time_us last_due;
     uint64_t delivered, missed;
 };
 
@@ -125,7 +127,8 @@ static struct publisher *publisher_of(struct gn_gossip_order *o, const struct gn
         if (gn_map_add(&o->publishers, &value, f->publisher.b) != GN_OK)
             return NULL;
         p = value;
-        /* If the session started before this node joined, the sequence starts at the first message that arrives. */
+        /* If the publisher joined the topic before this node did, delivery starts at the first message that arrives
+         * from it. */
         *p = (struct publisher){.session = f->session, .next = f->session > o->joined + 1U ? 1U : f->number};
     }
     if (f->session > p->session) {

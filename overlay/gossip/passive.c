@@ -5,11 +5,12 @@
 
 #include "base/check.h"
 
-#define GROUP_MAX 4U /* Maximum number of members from one address group (/24 or /48). */
+#define GROUP_MAX 4U /* Maximum number of members from one /24 or /48 subnet. */
 
 struct gn_gossip_passive {
     const struct gn_gossip_core *core;
-    struct gn_gossip_member members[GN_GOSSIP_PASSIVE_MAX]; /* Ordered by the time of insertion, oldest first. */
+    /* The members of the passive view in order of insertion, oldest first. */
+    struct gn_gossip_member members[GN_GOSSIP_PASSIVE_MAX];
     size_t len;
 };
 
@@ -36,8 +37,8 @@ static bool is_acceptable(const struct gn_gossip_passive *p, const struct gn_gos
     return !gn_addr_is_private(&m->addr) && alike < GROUP_MAX;
 }
 
-/* Returns the member's address group. All private addresses form one group, because any peer can invent many of
- * them. */
+/* Returns the member's subnet (/24 or /48). All private addresses count as one subnet, because any peer can invent
+ * many of them. */
 static uint64_t cluster_of(const struct gn_gossip_member *m)
 {
     return gn_addr_is_private(&m->addr) ? 0 : gn_addr_group(&m->addr);
@@ -51,8 +52,8 @@ static unsigned count_cluster(const struct gn_gossip_passive *p, uint64_t cluste
     return n;
 }
 
-/* Returns the index of a random member of the largest address group, for eviction. On a tie, the newcomer's group is
- * chosen. */
+/* Returns the index of the member to evict, chosen at random from the subnet with the most members. On a tie, the
+ * new member's subnet is chosen. */
 static size_t choose_victim(const struct gn_gossip_passive *p, const struct gn_gossip_member *newcomer)
 {
     uint64_t largest = cluster_of(newcomer);

@@ -12,8 +12,8 @@ struct gn_gossip_passive;
 GN_MUST_CHECK enum gn_err gn_gossip_passive_new(struct gn_gossip_passive **out, const struct gn_gossip_core *core);
 void gn_gossip_passive_free(struct gn_gossip_passive *p);
 
-/* Adds a member, unless its address is not acceptable. If the view is full, a member of the largest address group is
- * evicted. */
+/* Adds a member, unless its address is not acceptable. If the view is full, a member of the subnet with the most
+ * members is evicted. */
 void gn_gossip_passive_add(struct gn_gossip_passive *p, const struct gn_gossip_member *m);
 void gn_gossip_passive_remove(struct gn_gossip_passive *p, const struct gn_id *id);
 size_t gn_gossip_passive_len(const struct gn_gossip_passive *p);

@@ -7,8 +7,8 @@
 
 #define KEEPALIVE_MS 5000U
 #define HOLD_BACK_SECONDS 10U
-/* A peer that sends faster than its connection allows has its PINGs stuck in its own queue. It gets an unsolicited
- * PONG after this many bytes, so that it does not consider this node dead. */
+/* A peer gets an unsolicited PONG each time this many bytes have arrived from it. If the peer sends faster than its
+ * connection allows, its PINGs are stuck in its own queue, and it would otherwise consider this node dead. */
 #define EXTRA_PONG_BYTES 16384U
 #define EXTRA_PONG_EVERY GN_SECONDS(2)
 #define MISSED_MAX 2U
@@ -28,14 +28,14 @@
 
 struct gn_gossip_peer {
     struct gn_contact contact;
-    uint32_t uses; /* Number of topic links that refer to this peer. */
+    uint32_t uses; /* Reference count: the number of topics that have a link to this peer. */
     gn_time_us heard;
     gn_time_us pinged; /* Time at which the pending PING was sent, or 0 if none is pending. */
     uint8_t missed;    /* Number of consecutive PINGs without a reply. */
     /* Number of consecutive keep-alives in which the peer's set of shared topics differed from the local set. */
     uint8_t differs;
     uint32_t nonce;
-    uint64_t topics; /* XOR of the tags of the topics in which this peer is a neighbour. */
+    uint64_t topics; /* XOR of the 8-byte ids of the topics in which this peer is a neighbour. */
     gn_time_us srtt_us;
     uint32_t first_nonce;    /* Nonce of the oldest unanswered PING. */
     gn_time_us first_pinged; /* Time at which the oldest unanswered PING was sent, or 0. */

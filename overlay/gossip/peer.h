@@ -11,8 +11,10 @@ struct gn_gossip_peer;
 struct gn_gossip_peers;
 
 enum gn_gossip_peer_event {
-    GN_GOSSIP_PEER_LOST,    /* The peer has stopped replying. */
-    GN_GOSSIP_PEER_DIFFERS, /* The peer disagrees about the topics in which it is a neighbour, so frames were lost. */
+    GN_GOSSIP_PEER_LOST, /* The peer has stopped replying. */
+    /* The peer and this node disagree about the topics in which they are neighbours, which means that frames were
+     * lost. */
+    GN_GOSSIP_PEER_DIFFERS,
 };
 
 /* Receives events from gn_gossip_peers_timer and gn_gossip_peer_on_keepalive. The callback may release the peer. */
@@ -37,7 +39,8 @@ gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p);
 /* Returns true if the stream to the peer currently accepts no more data. */
 bool gn_gossip_peer_is_full(const struct gn_gossip_peer *p);
 void gn_gossip_peer_set_full(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, bool full);
-/* Returns true if the peer's stream is full, but not for so long that publishers should stop waiting for it. */
+/* Returns true if publishing should wait because the peer's stream is full. Returns false again once the stream has
+ * been full for too long. */
 bool gn_gossip_peer_holds_back(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p);
 /* Counts a new message against the rate limits of the peer and the publisher. Returns false if either limit is
  * exceeded. */

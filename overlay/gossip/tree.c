@@ -10,11 +10,13 @@
 #include "overlay/gossip/outbox.h"
 
 #define LABEL "ghostnet/1 g" /* Domain separator for signatures, because the same key also signs records. */
-/* Messages that were published without any neighbour are sent to the first new neighbour if they are at most this
- * old. */
+/* Messages that were published while this node had no neighbour are sent to its first new neighbour, if they are at
+ * most this many seconds old. */
 #define UNSENT_S 10U
-#define DUPLICATES_MAX 3U   /* A link is pruned after this many consecutive duplicates. */
-#define DUPLICATES_LARGE 1U /* Duplicates after which a link is pruned if the payload exceeds LARGE bytes. */
+#define DUPLICATES_MAX 3U /* A link is switched to lazy push (pruned) after this many consecutive duplicate messages. \
+                           */
+/* For payloads of more than LARGE bytes, a link is switched to lazy push after this many duplicate messages. */
+#define DUPLICATES_LARGE 1U
 #define LARGE 1200U
 #define DUPLICATES_WITHIN GN_SECONDS(60)
 #define IHAVE_EVERY GN_MS(200) /* Message ids are batched for this long before an IHAVE is sent. */
@@ -28,20 +30,25 @@
 
 /* The broadcast state of one neighbour. */
 struct branch {
-    struct gn_gossip_peer *peer; /* NULL if this link has no neighbour. */
+    struct gn_gossip_peer *peer; /* The neighbour on this link, or NULL if the link has none. */
     bool eager;
-    bool is_owed;             /* Messages were held back while its stream was full. */
-    uint8_t duplicates;       /* Number of consecutive duplicate messages from this neighbour. */
-    gn_time_us duplicate_at;  /* Arrival time of the last duplicate. */
-    uint64_t announced_until; /* History position up to which messages have been announced to this neighbour. */
+    bool is_owed;            /* Messages for this neighbour were held back because its stream was full. */
+    uint8_t duplicates;      /* Number of consecutive duplicate messages from this neighbour. */
+    gn_time_us duplicate_at; /* Arrival time of the last duplicate. */
+    /* Messages before this position in the message history have already been announced to this neighbour. */
+    uint64_t announced_until;
 };
 
 /* A message that was announced by IHAVE but has not arrived yet. */
 struct missing {
-    gn_time_us since; /* Time of the first announcement. */
+    gn_time_us since; /* Time at which a neighbour first announced the message. */
     gn_time_us due;
-    uint16_t announced, asked; /* Bit masks of the links that announced the message and that were sent a GRAFT. */
-    bool old;                  /* A window comparison found the id, so requesting it does not change the tree. */
+    /* Bit masks of links. `announced` has the links that announced the message, and `asked` the links that were sent
+     * a GRAFT for it. */
+    uint16_t announced, asked;
+    /* The id was found by comparing summaries of recent messages, so requesting the message does not change the
+     * broadcast tree. */
+    bool old;
 };
 
 struct gn_gossip_tree {
@@ -52,12 +59,15 @@ struct gn_gossip_tree {
     struct gn_gossip_order *order;
     struct gn_id target;
     uint64_t tag;
-    uint32_t session, number; /* Session and last sequence number of this node's own messages. */
+    /* This node's session number in the topic, and the sequence number of the last message that it published. */
+    uint32_t session, number;
     struct branch branches[GN_GOSSIP_LINKS];
-    uint64_t unsent;          /* History position from which messages were published while there was no neighbour. */
-    gn_time_us ihave_at;      /* Time of the next IHAVE batch, or GN_TIME_NEVER if there is nothing to announce. */
-    uint64_t announced_until; /* End of the history at the time of the previous IHAVE batch. */
-    struct gn_map missing;    /* Maps a 64-bit message id to struct missing. */
+    /* Position in the message history of the first message that was published while this node had no neighbour. */
+    uint64_t unsent;
+    gn_time_us ihave_at; /* Time of the next IHAVE batch, or GN_TIME_NEVER if there is nothing to announce. */
+    /* The position at which the message history ended when the previous IHAVE batch was sent. */
+    uint64_t announced_until;
+    struct gn_map missing; /* Maps a 64-bit message id to struct missing. */
     gn_time_us graft_at;
     gn_time_us parent_srtt_us; /* Round-trip time of the peer that delivered the last new message. */
     gn_time_us lag_us;         /* Smoothed delay between a message's IHAVE and its arrival by eager push. */
@@ -157,7 +167,8 @@ static void push_to_tree(struct gn_gossip_tree *t, struct gn_gossip_kept *m, str
         t->ihave_at = gn_time_add(c->now, IHAVE_EVERY);
 }
 
-/* A publisher waits for its slowest neighbour, but not for one that has stalled while others can be served. */
+/* Returns true if publishing must wait. A publisher waits for its slowest neighbour, but skips a stalled neighbour
+ * if other neighbours can take the message. */
 static bool must_wait(const struct gn_gossip_tree *t)
 {
     unsigned up = 0, full = 0;
@@ -405,7 +416,9 @@ void gn_gossip_tree_on_ihave(struct gn_gossip_tree *t, unsigned link, const stru
         }
         enum gn_err err = gn_map_add(&t->missing, &value, &id);
         if (err != GN_OK && err != GN_E_EXISTS)
-            break; /* The table of missing messages is full. The next window comparison finds the remaining ids. */
+            /* The table of missing messages is full. The remaining ids are found when neighbours next compare their
+             * recent messages. */
+            break;
         struct missing *w = value;
         if (err == GN_OK)
             *w = (struct missing){.since = now, .due = due, .old = (f->flags & GN_GOSSIP_OLD) != 0};
@@ -673,7 +686,7 @@ void gn_gossip_tree_free(struct gn_gossip_tree *t)
     if (t->number > 0 && choose_session(t->core) <= t->session)
         t->core->spent_session = t->session;
     gn_timer_cancel(&t->core->timers, t->timer);
-    /* The order holds references to cached messages, so it is freed before the history. */
+    /* t->order holds references to cached messages, so it is freed before the history. */
     gn_gossip_order_free(t->order);
     gn_gossip_history_free(t->history);
     gn_map_fini(&t->missing);

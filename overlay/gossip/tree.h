@@ -45,12 +45,13 @@ GN_MUST_CHECK uint16_t gn_gossip_tree_timer(struct gn_gossip_tree *t);
 /* Delivers the messages that have waited too long for earlier messages, and reschedules the timer. */
 void gn_gossip_tree_skip_gaps(struct gn_gossip_tree *t);
 
-/* Fills `out` with the per-minute sums of the seen message ids, for a neighbour to compare. */
+/* Fills `out` with one checksum per minute of the message ids seen, which a neighbour compares with its own. */
 void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_window *out);
-/* Compares a neighbour's window with the local history, and announces the messages that the neighbour may lack. The
- * current minute is included only if `all` is true. */
+/* Compares a neighbour's per-minute checksums with the local message history, and announces the messages that the
+ * neighbour may lack. The current minute is included only if `all` is true. */
 void gn_gossip_tree_compare(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_window *w, bool all);
-/* Expires old messages and starts a window comparison on `link`. Pass GN_GOSSIP_LINKS if there is no neighbour. */
+/* Expires old messages, and starts comparing recent messages with the neighbour on `link`. Pass GN_GOSSIP_LINKS if
+ * there is no neighbour. */
 void gn_gossip_tree_check(struct gn_gossip_tree *t, unsigned link);
 
 /* Returns true if the link uses eager push. */

@@ -33,20 +33,23 @@
 /* At least one shuffle in this many also searches the DHT, to reconnect a split topic. Members of a small topic
  * search more often. */
 #define RESCUE_ONE_IN 50U
-#define LOST_ONE_IN 4U          /* One shuffle in this many also retries the neighbour that was lost last. */
+/* On average, one shuffle in this many also tries to reconnect to the most recently lost neighbour. */
+#define LOST_ONE_IN 4U
 #define LOST_FOR GN_MINUTES(10) /* A lost neighbour is retried for as long as messages are remembered. */
 #define REQUEST_BACKOFF_MAX 2U
 /* Timeout of a NEIGHBOR request. It allows for a handshake and a reply across the world. */
 #define REQUEST_SECONDS 4U
 #define REQUEST_FRESH GN_SECONDS(1) /* A NEIGHBOR request of up to this age is still likely to be answered. */
-/* Concurrent NEIGHBOR requests while there are too few neighbours. The limit doubles if there are none. */
+/* Maximum number of concurrent NEIGHBOR requests while this node has too few neighbours. The limit doubles if it has
+ * no neighbour. */
 #define REQUESTS_MAX 4U
 #define FILL_EVERY GN_MS(500)
 #define FILL_EVERY_MAX GN_SECONDS(30)
 #define SEARCH_EVERY GN_SECONDS(1) /* Initial pause between DHT searches. It doubles after each search. */
 #define SEARCH_DOUBLED_MAX 6U
-#define SEARCH_EAGER 20U /* For this many searches, a member without neighbours pauses for 20 s at most. */
-/* The pause between searches is this many times longer while there is at least one neighbour. */
+/* During its first SEARCH_EAGER DHT searches, a member without neighbours waits at most 20 s between searches. */
+#define SEARCH_EAGER 20U
+/* The pause between DHT searches is multiplied by this factor while this node has at least one neighbour. */
 #define SEARCH_FEW 5U
 /* For this long after it has lost its last neighbour, a member pauses for about 4 s between searches. */
 #define CUT_OFF_FOR GN_MINUTES(1)
@@ -91,12 +94,12 @@ struct gn_gossip_view {
     gn_time_us shuffle_at, search_at, fill_at;
     unsigned searches;        /* Number of searches since the active view was last large enough. */
     unsigned refused;         /* Number of consecutive REJECT replies. */
-    unsigned tried, failed;   /* Recent NEIGHBOR requests, and how many of them got no reply. */
+    unsigned tried, failed;   /* Number of recent NEIGHBOR requests, and how many of them got no reply. */
     unsigned request_backoff; /* The request timeout is doubled this many times because ACCEPTs arrived too late. */
     unsigned empty_rounds;    /* Number of consecutive shuffle rounds in which the passive view was empty. */
     bool searching, rescue;
-    struct gn_gossip_member lost; /* The neighbour that was lost last, possibly because of a network partition. */
-    gn_time_us lost_at;           /* Time at which the last neighbour was lost, or 0. */
+    struct gn_gossip_member lost; /* The most recently lost neighbour. A network partition may have caused the loss. */
+    gn_time_us lost_at; /* Time at which the neighbour in `lost` was lost, or 0 if there is no such neighbour. */
 };
 
 /* ---- Finding links ---- */
@@ -350,7 +353,7 @@ static void on_neighbor(struct gn_gossip_view *v, const struct gn_contact *from,
 static void on_accept(struct gn_gossip_view *v, const struct gn_contact *from, const struct gn_gossip_frame *f)
 {
     struct link *l = find_link(v, &from->id);
-    if (!l) { /* The request has already timed out. */
+    if (!l) { /* The NEIGHBOR request that this ACCEPT answers has already timed out. */
         gn_gossip_send_plain(v->core, from, GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
         v->request_backoff += v->request_backoff < REQUEST_BACKOFF_MAX;
         remember_peer(v, from);
@@ -420,7 +423,9 @@ void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer)
         v->lost = (struct gn_gossip_member){.id = gn_gossip_peer_contact(l->peer)->id,
                                             .addr = gn_gossip_peer_contact(l->peer)->addr};
         v->lost_at = v->core->now;
-        if (count_neighbours(v) == 1U) { /* In a small topic, the searches have backed off to minutes by now. */
+        if (count_neighbours(v) == 1U) {
+            /* The last neighbour is gone, so search the DHT again soon. In a small topic, the pause between searches
+             * has grown to minutes by now. */
             v->searches = 0;
             search_soon(v);
         }
@@ -480,7 +485,8 @@ static void on_shuffle(struct gn_gossip_view *v, struct link *from, const struct
     const struct gn_contact *sender = gn_gossip_peer_contact(from->peer);
     struct gn_gossip_frame forwarded = *f;
     if (f->steps == GN_GOSSIP_STEPS_MAX)
-        /* The originator does not know its own address, so the first hop adds it. */
+        /* The node that started the shuffle does not know its own address, so the first node that receives the frame
+         * adds it. */
         add_member(&forwarded, &sender->id, &sender->addr);
     struct link *next = f->steps > 0 ? pick_neighbour(v, &sender->id) : NULL;
     if (next) {
@@ -588,7 +594,8 @@ static void fill_active_view(struct gn_gossip_view *v)
         struct gn_gossip_member m = *gn_gossip_passive_pick(v->passive);
         gn_gossip_passive_remove(v->passive, &m.id);
         request_neighbour(v, &m, need);
-        need &= (uint8_t) ~(unsigned)GN_GOSSIP_NEW; /* Only the first request asks for FORWARDJOIN frames. */
+        /* Only the first NEIGHBOR request asks the receiver to announce this node with FORWARDJOIN frames. */
+        need &= (uint8_t) ~(unsigned)GN_GOSSIP_NEW;
     }
 }
 
@@ -733,8 +740,8 @@ enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_co
     else {
         if (l && l->state == LINK_UP)
             return from_neighbour(v, l, f, bytes);
-        /* The frame is ignored. A peer with a pending request cannot have overtaken its own ACCEPT, because streams
-         * preserve order. */
+        /* Frames from a peer that is not a neighbour are ignored. A peer that has accepted our request is not
+         * affected, because its ACCEPT arrives before its other frames. */
         if (!l)
             gn_gossip_peers_refuse(v->peers, from, GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
         return GN_OK;

@@ -9,8 +9,10 @@
 
 #define CHUNK_BITS 4U
 #define CHUNK_BITS_LARGE 8U
-#define LARGE 65536U /* A book with a higher limit than this is shared by simulated nodes and uses larger chunks. */
-/* From this many contacts on, the index is kept sparse, because each step along a chain is a cache miss. */
+/* An address book that may hold more contacts than this is assumed to be shared by simulated nodes, and allocates
+ * larger chunks. */
+#define LARGE 65536U
+/* With this many contacts or more, the hash table is kept sparse, because each step along a chain is a cache miss. */
 #define SPARSE 8192U
 #define INDEX_FIRST 64U
 #define EXPECTED_MAX 16U /* The maximum number of contacts in a reply. */

@@ -14,12 +14,13 @@
 #include "base/err.h"
 #include "base/prefetch.h"
 
-typedef uint32_t gn_book_handle; /* 0 means no contact. */
-#define GN_BOOK_HANDLE_BITS 28U  /* Users of a handle may store other data in the remaining 4 bits. */
+typedef uint32_t gn_book_handle; /* A reference to a contact in the address book. 0 means no contact. */
+/* A handle uses only this many of its 32 bits, so callers may store other data in the remaining 4 bits. */
+#define GN_BOOK_HANDLE_BITS 28U
 
 /* One interned contact. The frequently used fields precede the id, so that they share a cache line with it. */
 struct gn_book_entry {
-    uint32_t refs;       /* Reference count. 0 marks a free slot. */
+    uint32_t refs;       /* Reference count. 0 marks a free entry. */
     gn_book_handle next; /* The next entry in the hash chain or in the free list. */
     struct gn_contact contact;
 };
@@ -35,10 +36,10 @@ struct gn_book {
     uint32_t chunk_bits; /* Base-2 logarithm of the number of entries per chunk. */
     uint32_t chunks_len;
     uint32_t chunks_cap;
-    uint32_t used; /* Number of slots that have ever been used. */
+    uint32_t used; /* Number of entries that have ever been used. */
     uint32_t len;
     uint32_t limit;
-    gn_book_handle free; /* Head of the list of free slots. */
+    gn_book_handle free; /* Head of the list of free entries. */
     uint64_t factors[8]; /* Secret factors of the hash function. */
 };
 

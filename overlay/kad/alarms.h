@@ -26,7 +26,7 @@ enum gn_alarm {
 
 struct gn_alarms {
     gn_time_us next_us;           /* Cached due time of the earliest alarm, because every step reads it. */
-    gn_time_us due_us[GN_ALARMS]; /* GN_TIME_NEVER if the alarm is not set. */
+    gn_time_us due_us[GN_ALARMS]; /* Due time of each alarm, or GN_TIME_NEVER if the alarm is not set. */
     /* Sequence numbers that break ties between equal due times. When the 32-bit counter wraps, two alarms of the
      * same microsecond may swap their order. */
     uint32_t seq[GN_ALARMS];

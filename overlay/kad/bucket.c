@@ -7,9 +7,11 @@
 #include "base/prefetch.h"
 #include "overlay/kad/scan.h"
 
-#define CLOCK_SLACK_S 60U /* The clock's base advances this many seconds before the 16-bit times would overflow. */
+/* The base of the 16-bit timestamps is advanced this many seconds before they would overflow. */
+#define CLOCK_SLACK_S 60U
 
-/* Bytes per entry in each column: links, heads, times, round-trip times and group hashes. */
+/* Bytes per entry in each of a bucket's arrays: contact handles, 16-bit id fragments, reply times, round-trip times
+ * and subnet hashes. */
 static const uint8_t widths[] = {sizeof(struct gn_bucket_link), sizeof(uint16_t), sizeof(uint16_t),
                                  sizeof(struct gn_rtt_kept), sizeof(uint8_t)};
 #define NODE_BYTES \
@@ -258,9 +260,9 @@ unsigned gn_bucket_count_group(const struct gn_bucket *b, const struct gn_book *
 
 /* ---- Closest nodes ---- */
 
-/* In this section, a distance is the first 32 bits of the XOR distance, with zeros for the bits after an entry's
- * head. This is enough for sorting, because nodes of different buckets differ in an earlier bit, and ties are
- * resolved with the full ids. */
+/* The functions below use only the first 32 bits of the XOR distance, and treat id bits that the bucket does not
+ * store as zero. This is enough for sorting, because nodes of different buckets differ in an earlier bit, and ties
+ * are resolved with the full ids. */
 static bool is_wanted(const struct gn_bucket_nearest *n, const struct gn_bucket *b, unsigned at)
 {
     return n->wanted.any ||
@@ -305,7 +307,8 @@ static bool consider_contact(struct gn_bucket_nearest *n, gn_book_handle contact
 /* The position of one bucket's id range relative to the target. */
 struct range {
     uint32_t nearest; /* The leading bits of the distance, which all nodes of the bucket share. */
-    /* Bit position in the distance at which the heads start. 32 means that they are beyond the first 32 bits. */
+    /* Bit position in the 32-bit distance of the 16 id bits that the bucket stores per node. 32 means that these
+     * bits lie beyond the distance. */
     unsigned shift;
     uint16_t target;
 };
@@ -335,17 +338,19 @@ static uint32_t distance_of(const struct gn_bucket_nearest *n, const struct gn_i
     return distance_by_head(&r, gn_bucket_head(id, index));
 }
 
-/* Converts a maximum distance from the target into the maximum XOR distance between heads. */
+/* Converts a maximum distance from the target into a maximum XOR distance on the 16 id bits that the bucket stores
+ * per node. */
 static uint16_t max_head_distance(const struct range *r, uint32_t distance)
 {
     uint32_t behind = distance > r->nearest ? distance - r->nearest : 0;
 
-    /* Deep buckets hold few nodes, so they need no filter. */
+    /* Buckets with a long common prefix hold few nodes, so their nodes need not be filtered by distance. */
     behind = r->shift <= 16U ? behind >> (16U - r->shift) : UINT16_MAX;
     return behind < UINT16_MAX ? (uint16_t)behind : UINT16_MAX;
 }
 
-/* Considers the bucket's nodes up to `distance`. Once the result is full, its farthest node sets the limit. */
+/* Adds the bucket's nodes that are within `distance` of the target to the result. Once the result is full, only
+ * nodes closer than its farthest node are added. */
 static void consider_bucket(struct gn_bucket_nearest *n, const struct gn_bucket *b, unsigned index, uint32_t distance)
 {
     const uint16_t *heads = b->len > 0 ? gn_bucket_heads(b) : NULL;
@@ -412,7 +417,7 @@ size_t gn_bucket_nearest_take(const struct gn_bucket_nearest *n, gn_book_handle 
 
 bool gn_bucket_is_sound(const struct gn_bucket *b, const struct gn_book *book, const struct gn_id *self, unsigned index)
 {
-    /* Bitmap of the low 10 bits of the heads seen so far. It avoids most searches for duplicates. */
+    /* Bitmap with one bit per 10-bit fragment of the ids seen so far. It avoids most searches for duplicate ids. */
     uint64_t seen[16] = {0};
     unsigned held = gn_bucket_held(b);
 

@@ -29,10 +29,10 @@
 
 /* An unpacked copy of a routing table entry. */
 struct gn_table_entry {
-    gn_book_handle contact; /* 0 if there is no such entry. */
+    gn_book_handle contact; /* The node's contact, or 0 if the routing table has no such entry. */
     uint32_t answered_s;    /* Time of the node's last reply. */
     struct gn_rtt_kept rtt;
-    uint8_t group;  /* An 8-bit hash of the address group, which decides most comparisons. */
+    uint8_t group;  /* An 8-bit hash of the node's subnet (/24 or /48). Most subnet comparisons need only this hash. */
     uint8_t misses; /* Number of timeouts since the last reply. The retry times are kept in suspects.h. */
     bool check;     /* The node should be pinged soon, for example after a network change. */
 };
@@ -46,7 +46,8 @@ struct gn_bucket_link {
 _Static_assert(sizeof(struct gn_bucket_link) == 4, "routing table entries dominate a node's memory");
 
 struct gn_bucket {
-    /* The first column, which is also the start of the memory block. NULL until a node is added. */
+    /* The array of contact handles, which is also the start of the bucket's memory block. NULL until a node is
+     * added. */
     struct gn_bucket_link *links;
     uint32_t due_s;         /* Time at which the next refresh is due. */
     uint8_t len;            /* Number of nodes, excluding the replacement cache. */
@@ -54,7 +55,7 @@ struct gn_bucket {
     uint8_t len_at_refresh; /* Number of nodes at the last refresh. */
     unsigned replacements_len : 4;
     unsigned backoff_steps : 2; /* Number of consecutive refreshes that found no new node. */
-    bool touched : 1;           /* A lookup has covered this bucket's range. */
+    bool touched : 1;           /* A lookup has searched the part of the id space that this bucket covers. */
 };
 
 _Static_assert(sizeof(struct gn_bucket) == 16, "four to a line of the cache");
@@ -64,7 +65,7 @@ struct gn_bucket_clock {
     uint32_t base_s;
 };
 
-/* Returns the head of an id in bucket `index`, which is the 16 bits after the bucket's prefix. */
+/* Returns the 16 bits of `id` that follow the common prefix of bucket `index`. These bits are called the head. */
 static inline uint16_t gn_bucket_head(const struct gn_id *id, unsigned index)
 {
     unsigned from = index + 1U, at = from / 8U;
@@ -126,7 +127,7 @@ static inline unsigned gn_bucket_prefix(const struct gn_bucket *b, unsigned at, 
 }
 
 struct gn_table_entry gn_bucket_get(const struct gn_bucket *b, const struct gn_bucket_clock *c, unsigned at);
-void gn_bucket_prefetch(const struct gn_bucket *b); /* Prefetches the bucket's columns into the CPU cache. */
+void gn_bucket_prefetch(const struct gn_bucket *b); /* Prefetches the bucket's arrays into the CPU cache. */
 /* Prefetches the contacts of `len` entries, starting at index `from`. */
 void gn_bucket_expect(const struct gn_bucket *b, const struct gn_book *book, unsigned from, unsigned len);
 /* Returns a pseudo-random number for an entry. The number changes with each reply from the node. */
@@ -160,9 +161,9 @@ unsigned gn_bucket_search(const struct gn_bucket *b, const struct gn_book *book,
 /* Returns the first index from `from` on whose node has not replied after `since_s`, or b->len if there is none. */
 unsigned gn_bucket_next_silent(const struct gn_bucket *b, const struct gn_bucket_clock *c, uint32_t since_s,
                                unsigned from);
-/* Returns an 8-bit hash of an address group (gn_addr_group). */
+/* Returns an 8-bit hash of a subnet, as returned by gn_addr_group. */
 uint8_t gn_bucket_group_hash(uint64_t group);
-/* Counts the nodes of an address group among the first `len` entries, ignoring the node `except`. */
+/* Counts the nodes of one subnet (/24 or /48) among the first `len` entries, ignoring the node `except`. */
 unsigned gn_bucket_count_group(const struct gn_bucket *b, const struct gn_book *book, unsigned len, uint64_t group,
                                const struct gn_id *except);
 
@@ -182,7 +183,8 @@ struct gn_bucket_nearest {
     const struct gn_book *book;
     const struct gn_bucket_clock *clock;
     struct gn_bucket_wanted wanted;
-    /* The distance in the upper 32 bits and the handle in the lower 32 bits, closest first. */
+    /* The closest nodes so far, closest first. Each element has the distance in its upper 32 bits and the contact
+     * handle in its lower 32 bits. */
     uint64_t best[GN_BUCKET_NEAREST_MAX];
     uint32_t self_distance; /* Distance between the local id and the target. */
     uint32_t except_distance;
@@ -198,8 +200,8 @@ void gn_bucket_nearest_add(struct gn_bucket_nearest *n, const struct gn_bucket *
 /* Writes the result to `out`, closest first, and prefetches the contacts. Returns the number of nodes. */
 size_t gn_bucket_nearest_take(const struct gn_bucket_nearest *n, gn_book_handle *out);
 
-/* Returns true if all entries belong in bucket `index`, their heads are correct, and no id occurs twice. This check
- * is slow. */
+/* Returns true if all entries belong in bucket `index`, their stored id bits are correct, and no id occurs twice.
+ * This check is slow. */
 bool gn_bucket_is_sound(const struct gn_bucket *b, const struct gn_book *book, const struct gn_id *self,
                         unsigned index);
 

@@ -10,9 +10,10 @@
 #include "overlay/msg/msg.h"
 
 #define RECENT_HEARD_S 30U
-/* Minimum time between pings of a second-hand contact. Peers may return a dead node for 15 minutes. */
+/* Minimum seconds between pings of a node that is known only from other nodes' replies. Peers may keep returning a
+ * dead node for 15 minutes. */
 #define RECENT_S 300U
-/* Timeouts at the old address before a new address is tried. A single timeout may be packet loss. */
+/* Number of timeouts at a node's old address before its new address is tried. A single timeout may be packet loss. */
 #define TIMEOUTS_MIN 2U
 
 void gn_candidates_init(struct gn_kad *k)
@@ -99,7 +100,7 @@ void gn_candidates_silent(struct gn_kad *k, const struct gn_call *call)
 
 /* ---- The queue ---- */
 
-/* Returns the low 16 bits of the time in seconds, which is enough for the lifetime of a mark. */
+/* Returns the low 16 bits of the time in seconds, which is enough for expiring the list of recent pings. */
 static uint16_t clock_s(const struct gn_kad *k)
 {
     return (uint16_t)(k->now / GN_SECONDS(1));
@@ -110,7 +111,7 @@ static uint16_t candidate_mark(const struct gn_kad *k, const struct gn_contact *
 {
     uint16_t mark = gn_msg_mark(k->candidates.salt, c);
 
-    return mark != 0 ? mark : 1; /* The value 0 is reserved for unused slots. */
+    return mark != 0 ? mark : 1; /* The fingerprint 0 is reserved for unused entries. */
 }
 
 static bool is_recent(struct gn_kad *k, const struct gn_contact *c, bool heard)
@@ -129,8 +130,8 @@ static bool is_recent(struct gn_kad *k, const struct gn_contact *c, bool heard)
            (uint16_t)(clock_s(k) - q->recent->at_s[at]) < (heard ? RECENT_HEARD_S : RECENT_S);
 }
 
-/* Records that a candidate was pinged. An existing slot for its mark is reused. If memory runs out, the candidate
- * may be pinged again. */
+/* Records that a candidate was pinged, reusing the entry with the same fingerprint if there is one. If memory runs
+ * out, the candidate may be pinged again. */
 static void note_recent(struct gn_kad *k, const struct gn_contact *c)
 {
     struct gn_candidates *q = &k->candidates;
@@ -207,8 +208,8 @@ static bool bucket_has_k_nodes(const struct gn_kad *k, const struct gn_contact *
 }
 
 /* Returns true if the candidate's bucket is full enough that a ping is not worthwhile. This applies under high
- * churn, where entries do not last. It also applies on a private network, where an extra hop is cheap, except for
- * close neighbours and nodes that have moved. */
+ * churn, where entries do not last. It also applies on a private network, where an extra hop is cheap. There, close
+ * neighbours and nodes with a new address are still pinged. */
 static bool is_refused(const struct gn_kad *k, const struct gn_contact *c)
 {
     bool stable = k->all_private && !gn_table_is_near(&k->table, &c->id) && gn_candidates_address_is_plausible(k, c);

@@ -23,7 +23,7 @@
 #define GN_CANDIDATES_MAX 64U
 #define GN_CANDIDATES_PER_S 4U /* The ping rate is limited because each ping costs a key agreement. */
 #define GN_CANDIDATES_BURST 16U
-#define GN_CANDIDATES_WIDE_S 5U /* Seconds between pings for buckets that already have k nodes. */
+#define GN_CANDIDATES_WIDE_S 5U /* Seconds between pings of candidates whose bucket already has k nodes. */
 #define GN_CANDIDATES_WIDE_BURST 32U
 /* Under high churn or on a private network, a bucket with this many nodes takes no more candidates. */
 #define GN_CANDIDATES_ENOUGH 8U
@@ -35,18 +35,20 @@ struct gn_kad;
 /* Recently pinged candidates, which are not pinged again for a while. */
 struct gn_candidates_recent {
     gn_time_us until;                     /* Time at which all entries have expired. */
-    uint16_t marks[GN_CANDIDATES_RECENT]; /* Fingerprints of the ids and addresses. */
+    uint16_t marks[GN_CANDIDATES_RECENT]; /* Fingerprint of the id and address of each recently pinged candidate. */
     uint16_t at_s[GN_CANDIDATES_RECENT];
     uint8_t next;
 };
 
 struct gn_candidates {
     struct gn_ratelimit pace;
-    /* Rate limit for buckets that already have k nodes. It gains one token per second. */
+    /* Limits the pings of candidates whose bucket already has k nodes. It gains one token per second. */
     struct gn_ratelimit wide_pace;
-    /* Referenced contacts in order of arrival, at most GN_CANDIDATES_MAX. NULL while the queue is empty. */
+    /* The queued candidates in order of arrival, at most GN_CANDIDATES_MAX. The queue holds a reference to each.
+     * NULL while it is empty. */
     gn_book_handle *queue;
-    struct gn_candidates_recent *recent; /* Allocated on demand, and freed after some minutes without a ping. */
+    /* The recently pinged candidates. Allocated on demand, and freed after some minutes without a ping. */
+    struct gn_candidates_recent *recent;
     uint64_t salt; /* Secret salt of the fingerprints, so that a peer cannot choose a colliding id. */
     uint8_t len;
 };

@@ -25,7 +25,7 @@ void gn_crowding_init(struct gn_crowding *c, const struct gn_store_entry *entrie
     qsort(c->groups, c->len, sizeof c->groups[0], compare_groups);
 }
 
-/* Returns the number of entries whose group is less than `end`. */
+/* Returns the number of entries in the sorted array of subnets that are less than `end`. */
 static size_t count_below(const struct gn_crowding *c, uint64_t end)
 {
     size_t from = 0, to = c->len;

@@ -14,16 +14,18 @@
 #define GN_CROWDING_MAX 512U
 
 struct gn_crowding {
-    uint64_t groups[GN_CROWDING_MAX]; /* Sorted address groups of the records that have not expired. */
+    /* The writer's subnet (/24 or /48) of each unexpired provider record, in sorted order. */
+    uint64_t groups[GN_CROWDING_MAX];
     size_t len;
 };
 
 /* Initialises the counts from the provider records of one key. `len` must not exceed GN_CROWDING_MAX. */
 void gn_crowding_init(struct gn_crowding *c, const struct gn_store_entry *entries, size_t len, gn_wall_s wall);
-/* Returns the number of provider records that an address group is charged with. */
+/* Returns the number of provider records that count against the subnet `group`. An IPv6 subnet may also be charged
+ * for nearby subnets. */
 size_t gn_crowding_of(const struct gn_crowding *c, uint64_t group);
-/* Returns the record to evict for a new provider from `group`, which is the oldest record of the largest group.
- * Returns NULL if no group is larger than `group` would become. */
+/* Returns the record to evict for a new provider from the subnet `group`. That is the oldest record of the subnet
+ * with the most records. Returns NULL if no subnet has more records than `group` would have. */
 const struct gn_store_entry *gn_crowding_victim(const struct gn_crowding *c, const struct gn_store_entry *entries,
                                                 size_t len, uint64_t group, gn_wall_s wall);
 

@@ -45,7 +45,7 @@ void gn_failed_peers_note(struct gn_kad *k, const struct gn_contact *c, bool lea
     if (!k->failed_peers) {
         k->failed_peers = gn_alloc_zeroed(k->env->alloc, 1, sizeof *k->failed_peers);
         if (!k->failed_peers) {
-            return; /* Without an entry, lookups will simply query the peer again. */
+            return; /* Memory ran out, so the failure is not recorded and lookups will query the peer again. */
         }
         k->failed_peers->salt = (uint64_t)gn_rng_u32(k->env->rng) << 32U;
     }
@@ -118,14 +118,14 @@ void gn_failed_peers_send_leaving(struct gn_kad *k)
     struct gn_call_for purpose = {.owner = GN_CALL_NO_OWNER, .why = GN_WHY_LEAVE};
     gn_book_handle near[GN_FAILED_PEERS_LEAVING_MAX];
     size_t len = k->server ? gn_table_closest(&k->table, near, GN_FAILED_PEERS_LEAVING_MAX, &filter)
-                           : 0; /* A client is in no routing table, so it sends no notice. */
+                           : 0; /* A node in client mode is not in any routing table, so it sends no LEAVING notice. */
 
     for (size_t i = 0; i < len; i++) {
         struct gn_msg_query q = {.method = GN_MSG_PING, .flags = GN_MSG_LEAVING};
         uint32_t call;
 
         if (gn_rpc_send(k, &call, near[i], GN_VIA_DATAGRAM, &q, purpose) != GN_OK) {
-            return; /* The remaining neighbours will notice through timeouts. */
+            return; /* The remaining neighbours will detect through timeouts that this node has left. */
         }
     }
 }

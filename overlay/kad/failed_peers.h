@@ -14,8 +14,9 @@
 
 #include "base/contact.h"
 
-#define GN_FAILED_PEERS_LEN 64U /* The length must be a multiple of 16 for scan.h. */
-/* A peer is skipped for this long after its second timeout. Each further timeout doubles the time. */
+/* Capacity of the list of failed peers. It must be a multiple of 16, as scan.h requires. */
+#define GN_FAILED_PEERS_LEN 64U
+/* Lookups skip a peer for this many seconds after its second timeout. Each further timeout doubles the time. */
 #define GN_FAILED_PEERS_FOR_S 60U
 #define GN_FAILED_PEERS_FOR_MAX_S 900U /* Upper limit of the time for which a failed peer is skipped. */
 #define GN_FAILED_PEERS_LEAVING_MAX 32U
@@ -23,9 +24,9 @@
 struct gn_kad;
 
 struct gn_failed_peers {
-    uint16_t marks[GN_FAILED_PEERS_LEN]; /* Fingerprints of the ids and addresses. 0 marks a free slot. */
+    uint16_t marks[GN_FAILED_PEERS_LEN]; /* Fingerprint of each failed peer's id and address. 0 marks a free entry. */
     uint16_t at_s[GN_FAILED_PEERS_LEN];
-    uint8_t times[GN_FAILED_PEERS_LEN]; /* Number of consecutive timeouts. */
+    uint8_t times[GN_FAILED_PEERS_LEN]; /* Number of consecutive timeouts of each peer. */
     bool left[GN_FAILED_PEERS_LEN];     /* The peer has sent a LEAVING notice. */
     uint8_t next;
     uint64_t salt;

@@ -21,9 +21,11 @@
 struct gn_kad;
 
 struct gn_growth {
-    uint32_t nodes;     /* Estimated number of nodes at time `at_s`, or 0 before the first estimate. */
-    uint32_t at_s;      /* Time of the estimate in `nodes`. */
-    uint32_t until_s;   /* Until this time, values may not be on the closest nodes. */
+    uint32_t nodes; /* Estimated number of nodes at time `at_s`, or 0 before the first estimate. */
+    uint32_t at_s;  /* Time of the estimate in `nodes`. */
+    /* Until this time, recent growth of the network may have left values on nodes that are no longer the closest to
+     * their keys. */
+    uint32_t until_s;
     uint16_t began_min; /* Start time of this node, in minutes. */
 };
 
@@ -33,9 +35,9 @@ bool gn_growth_check(struct gn_kad *k);
 /* Returns true if the network grew rapidly, or this node started, within the last ten minutes. */
 bool gn_growth_is_recent(const struct gn_kad *k);
 
-/* Discards size samples from this node's first minutes that are below half of the current estimate, because nodes
- * that start together first see a small network. Later samples are kept, so that a Sybil cluster around this node
- * cannot erase them. */
+/* Discards the network size samples from this node's first minutes that are below half of the current estimate.
+ * Nodes that start together see a small network at first. Later samples are kept, so that a Sybil cluster around
+ * this node cannot erase them. */
 void gn_growth_outgrow_size(struct gn_kad *k);
 
 /* Returns the distance (first 32 bits) within which `tenths` / 10 nodes are expected, or 0 if the network has at

@@ -5,7 +5,8 @@
 
 #include "overlay/kad/kad.h"
 
-/* The holders should span at least this many /16 or /32 networks, if enough are available. */
+/* The nodes that store a value should span at least this many /16 (IPv4) or /32 (IPv6) networks, if enough are
+ * available. */
 #define NETWORKS_MIN 6U
 
 static bool is_new_network(const struct gn_kad *k, const struct gn_lookup *l, const uint8_t *slots, size_t len,
@@ -46,7 +47,8 @@ size_t gn_holders_of(const struct gn_kad *k, const struct gn_lookup *l, uint8_t 
     while (end < len && l->nodes[all[end]].distance < reach) {
         end++;
     }
-    /* If the region has too many nodes, take the farthest, because a Sybil cluster is closest to the key. */
+    /* If too many nodes are near the key, take the farthest of them, because the nodes of a Sybil attack would be
+     * the closest. */
     for (size_t i = end - n > GN_HOLDERS_MAX - n ? end - (GN_HOLDERS_MAX - n) : n; i < end; i++) {
         out[n++] = all[i];
     }

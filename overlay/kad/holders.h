@@ -12,11 +12,12 @@
 #include "overlay/kad/lookup.h"
 
 #define GN_HOLDERS_MAX 40U /* Maximum number of nodes to which a value is written. */
-/* A key's region is expected to contain 16 nodes. The unit is tenths of a node. */
+/* Radius of the region around a key in which every node stores the value. It is given as the expected number of
+ * nodes (16) times ten. */
 #define GN_HOLDERS_REGION_TENTHS 160U
 
-/* Selects the holders among the nodes that replied to a lookup. Writes their slots to `out`, starting with the 16
- * closest, and returns their number. */
+/* Selects the nodes that should store a value among those that replied to a lookup. Writes their shortlist indexes
+ * to `out`, starting with the 16 closest, and returns their number. */
 size_t gn_holders_of(const struct gn_kad *k, const struct gn_lookup *l, uint8_t out[GN_HOLDERS_MAX]);
 
 #endif

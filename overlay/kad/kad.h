@@ -55,14 +55,15 @@ struct gn_kad {
     const struct gn_env *env;
     struct gn_book *book;
     struct gn_publish *publish;
-    struct gn_timers timers; /* The timers of calls and operations. */
+    struct gn_timers timers; /* The timers of pending queries and running operations. */
     bool all_private;        /* The network appears to consist only of private addresses (probe.h). */
     bool server;             /* This node acts as a DHT server, so it sends its contact with its queries. */
     /* A value of enum gn_overlay_mode. This field and the next three are copied from struct gn_overlay_config. */
     uint8_t mode;
     uint8_t paths;
     uint8_t without;
-    struct gn_overlay_tuning tuning; /* `refresh_s` is never 0 here. */
+    /* The tuning settings. Unlike in the configuration, `refresh_s` is never 0 in this copy. */
+    struct gn_overlay_tuning tuning;
     uint32_t lookups_max;
     uint32_t next_req; /* Counter from which store requests are numbered. */
     struct gn_table table;
@@ -75,12 +76,13 @@ struct gn_kad {
     struct gn_rtt_first first;
     struct gn_netsize size;
     struct gn_addr addr;      /* This node's preferred address, if known. Its id is `table.self`. */
-    struct gn_book *own_book; /* NULL if the address book is shared with other nodes. */
+    struct gn_book *own_book; /* The address book if this node owns it, or NULL if it is shared with other nodes. */
     /* Recent destinations, for the reachability test. NULL in a simulated node with a fixed mode. */
     struct gn_recent_sends *sent;
-    struct gn_region *region;             /* The cached nodes of one region, or NULL. */
+    /* Cache of the nodes in one part of the key space, used for republishing nearby keys. May be NULL. */
+    struct gn_region *region;
     struct gn_probe *probe;               /* State of the reachability test. NULL until it is needed. */
-    struct gn_failed_peers *failed_peers; /* NULL if no peer has failed recently. */
+    struct gn_failed_peers *failed_peers; /* The peers that have failed recently, or NULL if there are none. */
     struct gn_lost_peers missing;
     struct gn_growth growth;
     struct gn_pace pace;

@@ -5,21 +5,24 @@
 #include "overlay/kad/range.h"
 #include "overlay/kad/server.h"
 
-/* Delay of the first transfer. By then, the neighbours have added this node to their routing tables. */
+/* Delay before this node first fetches records from its neighbours. By then, they have added it to their routing
+ * tables. */
 #define FIRST_US GN_SECONDS(10)
 #define AGAIN_US GN_SECONDS(10)
 #define RETRY_US GN_SECONDS(2)
 #define EVERY_US GN_MINUTES(5)
-#define HIGH_CHURN_US GN_SECONDS(90) /* Interval between transfers under high churn. */
+#define HIGH_CHURN_US GN_SECONDS(90) /* Interval at which records are fetched from a neighbour under high churn. */
 #define TIMEOUT_US GN_SECONDS(30)    /* Time limit for reading the local store and receiving one reply. */
-#define INITIAL_TRANSFERS 3U         /* Number of transfers that follow each other quickly after joining. */
+/* Number of key transfers that run in quick succession after this node has joined. */
+#define INITIAL_TRANSFERS 3U
 #define PICKS 3U
-#define BATCH 16U /* Batches are small because the store returns complete records. */
+/* Number of records per read of the local store. It is small because the store returns complete records. */
+#define BATCH 16U
 
 struct gn_key_transfer_run {
     gn_book_handle peer; /* The neighbour that is being queried. The transfer holds a reference. */
     uint32_t req;        /* Number of the pending request to the local store, or 0. */
-    uint32_t call;       /* Handle of the pending call, or 0. */
+    uint32_t call;       /* Handle of the query that awaits its reply, or 0. */
     uint8_t via;         /* A value of enum gn_via. */
     bool again;
     uint16_t queries, taken;
@@ -103,7 +106,8 @@ static void send_records_query(struct gn_kad *k, struct gn_key_transfer *h)
     }
 }
 
-/* Reads the next batch of local records to mark in the query. At the end of the range, sends the query instead. */
+/* Reads the next batch of local records, whose fingerprints are listed in the query so that the reply omits them. At
+ * the end of the key range, sends the query instead. */
 static void read_own_records(struct gn_kad *k, struct gn_key_transfer *h)
 {
     struct gn_key_transfer_run *run = h->run;
@@ -128,7 +132,7 @@ static void query_next_range(struct gn_kad *k, struct gn_key_transfer *h)
 {
     struct gn_key_transfer_run *run = h->run;
 
-    /* A new txid changes the marks, so that a collision does not repeat. */
+    /* The record fingerprints depend on the txid, so a new txid keeps a fingerprint collision from repeating. */
     run->q.txid = (uint64_t)gn_rng_u32(k->env->rng) << 32U;
     run->q.marks_len = 0;
     run->q.has_until = false;
@@ -176,8 +180,8 @@ void gn_key_transfer_stored(struct gn_kad *k, struct gn_key_transfer *h, const s
 
 /* ---- Querying a neighbour ---- */
 
-/* Samples a few of the k closest nodes, and returns the sampled node that replied last, or 0 if there is none. The
- * choice is random so that a group of neighbours that all lack a record do not query only each other. */
+/* Samples a few of the k closest nodes, and returns the one that replied most recently, or 0 if there is none. The
+ * choice is random so that neighbours that all lack a record do not query only each other. */
 static gn_book_handle pick_key_source(struct gn_kad *k)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
@@ -205,7 +209,7 @@ void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h)
     gn_book_handle peer = again ? h->again : gn_book_hold(k->book, pick_key_source(k));
 
     h->again = 0;
-    drop_run(k, h); /* A transfer that is still running has timed out. */
+    drop_run(k, h); /* If the previous key transfer is still running, it has timed out. */
     if (k->server && peer != 0) {
         h->run = gn_alloc_zeroed(k->env->alloc, 1, sizeof *h->run);
     }

@@ -17,9 +17,10 @@
 #include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
 
-/* Radius of the transferred keys with 16 replicas, in tenths of the mean gap between nodes. */
+/* With 16 replicas, a node fetches the keys within this distance of its id. The unit is a tenth of the mean distance
+ * between adjacent nodes. */
 #define GN_KEY_TRANSFER_TENTHS 260U
-/* Maximum number of records per transfer, which equals the default quota of one address group. */
+/* Maximum number of records that are fetched in one key transfer. It equals the default storage quota of one subnet. */
 #define GN_KEY_TRANSFER_RECORDS 1000U
 #define GN_KEY_TRANSFER_QUERIES 1024U /* Maximum number of queries per transfer. */
 #define GN_KEY_TRANSFER_DATAGRAMS 16U /* After this many queries, a transfer switches from datagrams to streams. */
@@ -31,23 +32,25 @@ struct gn_key_transfer_run;
 struct gn_key_transfer {
     struct gn_key_transfer_run *run; /* The running transfer, or NULL. */
     struct gn_server *server;        /* The server that validates and stores the received records. */
-    /* A referenced neighbour that refused because it did not know this node, and is retried once. 0 if there is
-     * none. */
+    /* A neighbour that refused a query because it did not know this node yet, and that is retried once. 0 if there
+     * is none. This field holds a reference. */
     gn_book_handle again;
-    uint8_t asked; /* Number of completed transfers, counted only during the initial phase. */
+    /* Number of completed key transfers. It is counted only during the quick transfers that follow joining. */
+    uint8_t asked;
 };
 
 void gn_key_transfer_init(struct gn_kad *k, struct gn_key_transfer *h, struct gn_server *server);
 void gn_key_transfer_fini(struct gn_kad *k, struct gn_key_transfer *h);
-/* Returns the radius of the keys that a node should store, in tenths of the mean gap between nodes. */
+/* Returns the distance from the local id within which this node should store keys. The unit is a tenth of the mean
+ * distance between adjacent nodes. */
 unsigned gn_key_transfer_tenths(const struct gn_kad *k);
 /* Handles GN_ALARM_KEY_TRANSFER by aborting any running transfer and starting the next. */
 void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h);
 /* Handles the local store's response to a GN_REQ_KEY_TRANSFER request. */
 void gn_key_transfer_stored(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_store_answer *answer);
-/* Handles a RECORDS call that has become slow, late or dead. */
+/* Handles a RECORDS query whose reply is overdue or that has timed out. */
 void gn_key_transfer_stalled(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_call *call);
-/* Handles the reply to a RECORDS call. `reply` is NULL if the reply was invalid or the call failed. */
+/* Handles the reply to a RECORDS query. `reply` is NULL if the reply was invalid or the query failed. */
 void gn_key_transfer_replied(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_msg_reply *reply);
 
 #endif

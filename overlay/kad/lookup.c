@@ -13,7 +13,9 @@
 
 /* Describes how a lookup learned of a node. */
 struct gn_lookup_origin {
-    unsigned from; /* Slot of the node that returned the contact, or GN_LOOKUP_NO_SLOT for the routing table. */
+    /* Shortlist index of the node that returned the contact, or GN_LOOKUP_NO_SLOT if the contact came from the
+     * routing table. */
+    unsigned from;
     unsigned depth;
     unsigned path;
 };
@@ -94,8 +96,8 @@ static void note_group(struct gn_lookup *l, uint8_t hash)
     l->groups[hash / 64U] |= UINT64_C(1) << (hash % 64U);
 }
 
-/* Counts the listed nodes in the address group of `addr` that are not dead. `farthest` receives the position of the
- * farthest such node on `path` that was not queried yet, or l->len. */
+/* Counts the shortlist nodes that are in the subnet of `addr` and are not dead. `farthest` receives the position of
+ * the farthest such node on `path` that was not queried yet, or l->len. */
 static unsigned count_in_group(const struct gn_kad *k, const struct gn_lookup *l, const struct gn_addr *addr,
                                unsigned path, unsigned *farthest)
 {
@@ -141,8 +143,8 @@ static bool is_path_full(const struct gn_lookup *l, unsigned path, unsigned *far
     return n >= l->cap / l->goal.paths;
 }
 
-/* Returns true if the distance range (cell) of a new node already has GN_LOOKUP_PER_CELL nodes. Such nodes are
- * adjacent in the list. */
+/* Returns true if the shortlist already has GN_LOOKUP_PER_CELL nodes in the same interval of distances (cell) as a
+ * new node. Such nodes are adjacent in the list. */
 static bool is_cell_full(const struct gn_lookup *l, unsigned position, uint32_t distance)
 {
     uint32_t cell = l->goal.cell;
@@ -313,15 +315,19 @@ static void lookup_list_grow(struct gn_kad *k, struct gn_lookup *l)
 }
 
 #define RESEND_TO_CLOSEST 3U
-/* Maximum number of lookup queries that carry the record. Only a Sybil cluster has more nodes that close. */
+/* Maximum number of lookup queries that also carry the record to be stored. Only a Sybil attack puts more nodes than
+ * this so close to a key. */
 #define WRITES_MAX 24U
-#define WRITE_ROOM 888U   /* Bytes of record and marks that always fit in a datagram. */
+/* A record and the fingerprints of known nodes always fit in one query datagram if they total at most this many
+ * bytes. */
+#define WRITE_ROOM 888U
 #define WRITE_RECORD 800U /* A record longer than this is written only after the lookup has finished. */
 
 /* Number of contacts from the routing table that start a lookup. It exceeds k because, after many nodes fail, all
  * neighbours return the same partly dead k nodes. The extra contacts are queried only if needed. */
 #define SEEDS 40U
-/* A side lookup starts with more contacts, because the closest ones may all belong to a Sybil cluster. */
+/* A lookup that searches around a suspected Sybil cluster starts with more contacts, because the closest ones may
+ * all belong to the cluster. */
 #define SEEDS_SIDE GN_TABLE_WIDEST
 
 /* ---- Starting a lookup ---- */
@@ -469,8 +475,8 @@ static unsigned answers_needed(const struct gn_lookup *l)
     return l->goal.farther ? GN_LOOKUP_NODES : wanted;
 }
 
-/* Returns the slot of the closest unqueried node on a path, or GN_LOOKUP_NO_SLOT. A node beyond the reach is skipped
- * if enough closer nodes have replied or are expected to reply. */
+/* Returns the shortlist index of the closest unqueried node on a path, or GN_LOOKUP_NO_SLOT. A node farther than
+ * goal.reach is skipped if enough closer nodes have replied or are expected to reply. */
 static unsigned next_on_path(const struct gn_lookup *l, unsigned path)
 {
     unsigned good = 0;
@@ -508,8 +514,8 @@ static unsigned quickest_new_node(const struct gn_lookup *l)
     return best;
 }
 
-/* Adds marks for the nodes that the path already knows, so that the reply omits them. The marks fit in the query's
- * padding. */
+/* Lists in the query the fingerprints of the nodes that this lookup path already knows, so that the reply omits
+ * those nodes. The fingerprints fit in the query's padding. */
 static void mark_known(const struct gn_kad *k, const struct gn_lookup *l, struct gn_msg_query *q, unsigned path)
 {
     for (unsigned i = 0; i < l->len && q->marks_len < GN_MSG_MARKS_MAX; i++) {
@@ -538,7 +544,8 @@ static bool is_among_nearest(const struct gn_lookup *l, const struct gn_lookup_n
     return nearer < GN_KAD_K;
 }
 
-/* Returns true if the query to this node should carry the record, because the node is very likely to be a holder. */
+/* Returns true if the query to this node should carry the record, because the node is very likely to be among those
+ * that store it. */
 static bool is_written_to(const struct gn_lookup *l, const struct gn_lookup_node *n, enum gn_via via)
 {
     if (n->holds != GN_LOOKUP_HOLDS_UNKNOWN || via != GN_VIA_DATAGRAM || l->written >= WRITES_MAX ||
@@ -640,7 +647,7 @@ static bool pump_path(struct gn_kad *k, struct gn_lookup *l, unsigned path, unsi
         }
         l->nodes[slot].path = (uint8_t)path;
         if (send_lookup_query(k, l, slot, GN_VIA_DATAGRAM) != GN_OK) {
-            return false; /* There are too many calls or memory ran out. The operation retries shortly. */
+            return false; /* Too many queries are pending, or memory ran out. The operation retries shortly. */
         }
     }
     return true;
@@ -696,7 +703,8 @@ static void leave_in_flight(struct gn_lookup *l, struct gn_lookup_node *n)
     }
 }
 
-/* Allows full concurrency on a node's path after the first reply or timeout. */
+/* Raises the number of concurrent queries on a node's lookup path to the full limit, after the path's first reply or
+ * timeout. */
 static void raise_concurrency(struct gn_lookup *l, const struct gn_lookup_node *n)
 {
     l->concurrency = l->goal.alpha;
@@ -770,8 +778,8 @@ void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, co
     n->busy = reply->status == GN_MSG_BUSY;
     n->call = 0;
     l->answers++;
-    /* A node that was queried for its own id returns a token for that id, which is valid only if the target shares
-     * its prefix. */
+    /* The write token in the reply is for the id that was queried. If that was the node's own id, the token is valid
+     * only if the target has the same prefix. */
     bool fits =
         !is_crawled(l, n) || gn_id_common_bits(&contact_at(k, l, slot)->id, &l->goal.target) >= GN_TOKEN_TARGET_BITS;
     if (reply->has_token && fits) {
@@ -817,7 +825,7 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
     struct gn_lookup_node *n = &l->nodes[slot];
     struct gn_msg_query q;
 
-    GN_CHECK_SLOW(n->call == (uint32_t)call->txid); /* The slot must still belong to this call. */
+    GN_CHECK_SLOW(n->call == (uint32_t)call->txid); /* The shortlist entry must still be waiting for this query. */
     leave_in_flight(l, n);
     raise_concurrency(l, n);
     if (call->stage == GN_CALL_DEAD) {

@@ -35,8 +35,9 @@ struct gn_kad;
 
 /* Capacity of the shortlist, which also limits the number of nodes that a lookup queries. */
 #define GN_LOOKUP_NODES 64U
-#define GN_LOOKUP_NODES_WIDE 248U /* Capacity of the shortlist for a region or for several paths. */
-#define GN_LOOKUP_PATHS 4U        /* Default number of disjoint paths for writes and secure lookups. */
+/* Capacity of the shortlist when a lookup covers a whole region of the key space or uses several disjoint paths. */
+#define GN_LOOKUP_NODES_WIDE 248U
+#define GN_LOOKUP_PATHS 4U /* Default number of disjoint paths for writes and secure lookups. */
 #define GN_LOOKUP_PATHS_MAX 8U
 #define GN_LOOKUP_PER_GROUP 2U
 #define GN_LOOKUP_PER_CELL 4U
@@ -46,12 +47,12 @@ struct gn_kad;
 #define GN_LOOKUP_ALPHA_BACKGROUND 3U
 #define GN_LOOKUP_ALPHA_FAST 10U
 #define GN_LOOKUP_ALPHA_PATH 2U /* Concurrent queries per disjoint path. Background lookups use 1. */
-/* Initial concurrency of a GET if the closest contact replies within GN_LOOKUP_NEAR_US. A second round is then
- * cheaper than three more queries, each of which may need a key agreement. */
+/* Initial number of concurrent queries of a GET, if the closest contact's round-trip time is within
+ * GN_LOOKUP_NEAR_US. A second round is then cheaper than three more queries, each of which may need a key agreement. */
 #define GN_LOOKUP_ALPHA_NEAR 3U
 #define GN_LOOKUP_NEAR_US GN_MS(10)
-/* The limit is higher on a private network, where round-trip times are often measured while many nodes start
- * together. */
+/* Replaces GN_LOOKUP_NEAR_US on a private network. It is higher because round-trip times there are often measured
+ * while many nodes start together. */
 #define GN_LOOKUP_NEAR_PRIVATE_US GN_MS(100)
 #define GN_LOOKUP_RTT_STEP_US GN_MS(8)
 
@@ -79,16 +80,22 @@ enum gn_lookup_holds {
 #define GN_LOOKUP_NO_SLOT 0xffU
 
 struct gn_lookup_node {
-    uint64_t mark_key[2]; /* Precomputed input for the node's mark, because every query marks most of the shortlist. */
-    gn_book_handle contact; /* 0 marks a free slot. */
+    /* Precomputed input for the node's 16-bit fingerprint. It is cached because every query lists the fingerprints
+     * of most of the shortlist. */
+    uint64_t mark_key[2];
+    gn_book_handle contact; /* The node's contact, or 0 if this shortlist entry is free. */
     uint32_t distance;      /* The first 32 bits of the distance to the target. */
-    uint32_t call;          /* Handle of the pending call, or 0. */
+    uint32_t call;          /* Handle of the query that awaits this node's reply, or 0. */
     uint8_t state;          /* A value of enum gn_lookup_state. */
     uint8_t holds;          /* A value of enum gn_lookup_holds. */
-    uint8_t from;      /* Slot of the node that returned this contact, or GN_LOOKUP_NO_SLOT for the routing table. */
-    uint8_t depth;     /* Number of hops. A contact from the routing table has depth 1. */
-    uint8_t group;     /* An 8-bit hash of the address group, which decides most comparisons. */
-    uint8_t path;      /* The path that queried the node. Before the query, the path that first learned of the node. */
+    /* Shortlist index of the node that returned this contact, or GN_LOOKUP_NO_SLOT if the contact came from the
+     * routing table. */
+    uint8_t from;
+    uint8_t depth; /* Number of lookup hops that led to this node. A contact from the routing table has depth 1. */
+    uint8_t group; /* An 8-bit hash of the node's subnet (/24 or /48). Most subnet comparisons need only this hash. */
+    /* Index of the disjoint lookup path that queried the node. Until the node is queried, it is the path that first
+     * learned of it. */
+    uint8_t path;
     uint8_t known_by;  /* Bit mask of the paths that have learned of the node. */
     uint8_t rtt_steps; /* Round-trip time in units of GN_LOOKUP_RTT_STEP_US. Set only if goal.quick is nonzero. */
     bool has_token : 1;
@@ -108,44 +115,56 @@ struct gn_lookup_goal {
     uint8_t wanted; /* Number of closest nodes that must reply. 0 selects k. */
     uint8_t why;    /* A value of enum gn_query_why. */
     bool want_token;
-    bool is_side;   /* This is a side lookup (sybil_lookup.h), whose calls have the owner GN_CALL_SIDE. */
-    bool farther;   /* Query up to GN_LOOKUP_NODES nodes instead of stopping after k replies. */
-    bool exact;     /* The very closest node is required, so the lookup waits for its hard timeout. */
+    /* This is an auxiliary lookup that searches around a suspected Sybil cluster (sybil_lookup.h). Its queries have
+     * the owner GN_CALL_SIDE. */
+    bool is_side;
+    bool farther; /* Query up to GN_LOOKUP_NODES nodes instead of stopping after k replies. */
+    /* The lookup must find the single closest node, so it waits until the query to that node has fully timed out. */
+    bool exact;
     bool crawls;    /* Query each node within `reach` for its own id, which discovers every node of the region. */
     uint8_t paths;  /* Number of disjoint paths. 0 is treated as 1. */
     uint32_t reach; /* Every node within this 32-bit distance is queried. 0 queries only the k closest. */
-    /* Width of a distance range that may hold GN_LOOKUP_PER_CELL nodes. A power of two, or 0 for no limit. */
+    /* Distances to the target are divided into intervals of this width, and the shortlist takes at most
+     * GN_LOOKUP_PER_CELL nodes from each. A power of two, or 0 for no limit. */
     uint32_t cell;
-    /* Nodes within this distance are very likely among the k closest, and are queried regardless of `alpha`. */
+    /* Nodes within this distance of the target are very likely among the k closest, so they are queried even beyond
+     * the concurrency limit. */
     uint32_t sure;
     /* While all known nodes are beyond this distance, the first queries go to the fastest nodes. 0 disables this. */
     uint32_t quick;
-    struct gn_slice record;  /* The record to send with the queries to likely holders. It must outlive the lookup. */
-    uint32_t writes;         /* Nodes within this 32-bit distance get `record` with their query. 0 disables this. */
-    uint32_t writes_nearest; /* Like `writes`, but applies only to the k closest nodes of the shortlist. */
-    gn_op_id explain;        /* The operation id for hop events, or 0 for no events. */
-    uint32_t op;             /* Handle of the operation that owns the lookup's calls. */
+    /* A record that is attached to the queries to nodes that are likely to store it. It must outlive the lookup. */
+    struct gn_slice record;
+    uint32_t writes; /* Nodes within this 32-bit distance get `record` with their query. 0 disables this. */
+    /* Nodes within this distance also get `record` with their query, but only if they are among the k closest of the
+     * shortlist. */
+    uint32_t writes_nearest;
+    /* The operation id under which each step of the lookup is reported as a GN_OPEV_HOP event, or 0 for no events. */
+    gn_op_id explain;
+    uint32_t op; /* Handle of the operation to which the lookup's queries belong. */
 };
 
 struct gn_lookup {
     struct gn_lookup_goal goal;
     gn_time_us began;
-    uint8_t *order; /* Slot numbers sorted by distance, closest first. The array shares the allocation of `nodes`. */
+    /* Indexes into `nodes`, sorted by distance to the target, closest first. The array shares the allocation of
+     * `nodes`. */
+    uint8_t *order;
     struct gn_lookup_node *nodes; /* The shortlist. NULL if the allocation failed or the lookup has ended. */
-    uint64_t groups[4];           /* Bitmap of the address group hashes that have been added to the shortlist. */
+    uint64_t groups[4]; /* Bitmap of the 8-bit subnet hashes of the nodes that have been added to the shortlist. */
     uint8_t cap;
     uint8_t len;
-    uint8_t gaps;        /* Number of slots that were freed by eviction and not reused yet. */
+    uint8_t gaps;        /* Number of shortlist entries that were freed by eviction and not reused yet. */
     uint8_t in_flight;   /* Number of nodes in the state GN_LOOKUP_ASKED. */
     uint8_t concurrency; /* Current limit for `in_flight`. */
-    uint8_t next_path;   /* The path that is served first next time, in round-robin order. */
+    uint8_t next_path;   /* The disjoint lookup path that may send the next query. The paths take turns. */
     uint8_t started;     /* Bit mask of the paths that have had a reply or a timeout. */
     uint8_t writing;     /* Number of pending queries that carry the record. */
     uint8_t written;     /* Total number of queries that carried the record. */
     bool starved;        /* A query could not be sent, so gn_lookup_pump must be called again soon. */
     uint8_t hops_max;
     uint16_t queries, answers, timeouts;
-    uint8_t (*tokens)[GN_MSG_TOKEN_BYTES]; /* Write tokens, indexed by slot. Allocated when the first token arrives. */
+    /* The write token of each shortlist entry. Allocated when the first token arrives. */
+    uint8_t (*tokens)[GN_MSG_TOKEN_BYTES];
 };
 
 /* Fills the shortlist from the routing table, without sending queries. If memory runs out, `l->nodes` is NULL. */
@@ -155,8 +174,8 @@ bool gn_lookup_start_known(struct gn_kad *k, struct gn_lookup *l, const struct g
                            const gn_book_handle *nodes, size_t len);
 /* Returns true if the contact closest to the target has a short round-trip time (GN_LOOKUP_NEAR_US). */
 bool gn_lookup_is_near(const struct gn_kad *k, const struct gn_id *target);
-/* Restores evicted contacts from the routing table, once, if the lookup finished with a full shortlist and fewer
- * than k replies. Malicious nodes may have filled the list with nodes that do not exist. */
+/* Refills the shortlist from the routing table if the lookup finished with a full shortlist and fewer than k
+ * replies. This happens at most once. Malicious nodes may have filled the list with nodes that do not exist. */
 void gn_lookup_refill(struct gn_kad *k, struct gn_lookup *l);
 /* Adds a contact that the lookup did not find itself, such as a contact from a bootstrap node. */
 void gn_lookup_offer(struct gn_kad *k, struct gn_lookup *l, const struct gn_contact *c);
@@ -169,8 +188,8 @@ void gn_lookup_pump(struct gn_kad *k, struct gn_lookup *l);
 bool gn_lookup_end_write(struct gn_lookup *l, unsigned slot);
 /* Returns true if every pending query that carries the record is late. */
 bool gn_lookup_is_writing_late(const struct gn_lookup *l);
-/* Handles an older node that does not support writes during a lookup. The node is queried again, and the lookup
- * stops sending the record with its queries. */
+/* Handles a node with older software, which cannot store a record that is attached to a lookup query. The node is
+ * queried again, and the lookup stops attaching the record. */
 void gn_lookup_without_writes(struct gn_lookup *l, unsigned slot);
 /* Handles a reply from the node in `slot` by adding its contacts and saving its token. `has_value` is only reported
  * in the hop event. */
@@ -178,25 +197,26 @@ void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, co
                         const struct gn_msg_reply *reply, bool has_value);
 /* Repeats the query to a node on a stream. Returns false if that was already tried or the query cannot be sent. */
 bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
-/* Handles a call that has become slow, late or dead. */
+/* Handles a lookup query whose reply is overdue or that has timed out. */
 void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call);
 /* Handles an invalid reply by marking the node as dead. */
 void gn_lookup_invalid_reply(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
-/* Returns true if, on every path, the k closest live nodes and all nodes within the reach have replied, or no node
- * is left to query. */
+/* Returns true if every path of the lookup has finished. A path has finished when its k closest live nodes and all
+ * nodes within goal.reach have replied, or when no node is left to query. */
 bool gn_lookup_is_finished(const struct gn_lookup *l);
 /* Returns true if no query is pending, apart from late queries. */
 bool gn_lookup_is_quiet(const struct gn_lookup *l);
 /* Returns true if one of the k closest nodes replied BUSY, so it may have the value after all. */
 bool gn_lookup_is_unsure(const struct gn_lookup *l);
-/* Returns true if a node among the k closest is late but has not timed out, so the caller must not report "not found"
- * yet. If fewer than k/2 nodes have replied, the timeouts of those late calls are also extended. */
+/* Returns true if the reply of one of the k closest nodes is overdue but has not timed out, so the caller must not
+ * report "not found" yet. If fewer than k/2 nodes have replied, the timeouts of those queries are also extended. */
 bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l);
-/* Writes the slots of up to `cap` nodes that replied to `slots`, closest first. Returns their number. */
+/* Fills `slots` with the shortlist indexes of up to `cap` nodes that have replied, closest first. Returns their
+ * number. */
 size_t gn_lookup_closest(const struct gn_lookup *l, uint8_t *slots, size_t cap);
 /* Saves the write token of the node in `slot`. If memory runs out, the node is left without a token. */
 void gn_lookup_set_token(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const uint8_t token[GN_MSG_TOKEN_BYTES]);
-/* Releases the lookup's contacts, calls and memory. It is safe to call this function twice. */
+/* Releases the lookup's contacts, pending queries and memory. It is safe to call this function twice. */
 void gn_lookup_end(struct gn_kad *k, struct gn_lookup *l);
 
 #endif

@@ -9,13 +9,15 @@
 #define ALONE_FIRST_US GN_SECONDS(1)
 #define ALONE_CAP_US GN_MINUTES(1)
 #define SEEDS_STEP 4U
-/* A peer that sends a message within this time was never lost. Either packets were dropped, or the peer is a restored
- * contact that had not replied yet. */
+/* A peer that sends a message within this many seconds of being marked as lost was not really lost. Either packets
+ * were dropped, or the peer is a restored contact that had not replied yet. */
 #define MISSING_LEAST_S 20U
-/* Many peers return at the same moment after a partition, so the checks are spread over several seconds. */
+/* Delay before a returned peer is checked for unknown neighbours. Many peers return at the same moment after a
+ * partition, so the checks are spread over several seconds. */
 #define CHECK_DELAY_US GN_SECONDS(2)
 #define CHECK_SPREAD_US GN_SECONDS(6)
-/* Delay of a second self-lookup, by which time the other neighbours have also returned. */
+/* Delay of a second lookup of this node's own id after a partition. By then, the other neighbours have also
+ * returned. */
 #define AGAIN_US GN_SECONDS(20)
 
 static uint32_t clock_s(const struct gn_kad *k)
@@ -209,7 +211,7 @@ void gn_lost_peers_add(struct gn_kad *k, const struct gn_contact *c)
         r->failed = gn_alloc_zeroed(k->env->alloc, 1, sizeof *r->failed);
         if (!r->failed) {
             gn_book_drop(k->book, h);
-            return; /* The peer is forgotten. Other nodes can still heal a partition. */
+            return; /* Memory ran out, so the lost peer is not remembered. Other nodes can still heal a partition. */
         }
         uint32_t planned_s = r->seed_s;
         gn_lost_peers_schedule_ping(k);
@@ -249,8 +251,8 @@ size_t gn_lost_peers_list(const struct gn_kad *k, gn_book_handle *out, size_t ca
 
 /* ---- Returning peers ---- */
 
-/* A query from a lost peer does not prove that the peer is reachable, because the path may work in only one
- * direction. The check is therefore delayed until the peer has had time to reply to a ping. */
+/* A query from a lost peer does not prove that the peer is reachable, because packets may pass in only one
+ * direction. The check for a healed partition is therefore delayed until the peer has had time to reply to a ping. */
 void gn_lost_peers_heard(struct gn_kad *k, const struct gn_contact *c)
 {
     struct gn_lost_peers *r = &k->missing;

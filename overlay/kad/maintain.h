@@ -15,26 +15,31 @@
 #include "overlay/kad/alarms.h"
 
 #define GN_MAINTAIN_LIVENESS_US GN_SECONDS(15)
-/* An idle contact is pinged between 100% and this percentage of the ping interval. */
+/* A contact is pinged once it has been idle for between 100% and this percentage of the ping interval. */
 #define GN_MAINTAIN_SILENT_PERCENT 140U
 /* Maximum number of pings per alarm, which is enough for a full table of about 700 contacts. */
 #define GN_MAINTAIN_PINGS_MAX 32U
 #define GN_MAINTAIN_SELF_FIRST_US GN_MINUTES(1)
-/* The first periodic self-lookup is later under high churn, because most new nodes leave before then. */
+/* Under high churn, the first periodic lookup of this node's own id waits this long, because most new nodes leave
+ * before then. */
 #define GN_MAINTAIN_SELF_HIGH_CHURN_US GN_MINUTES(3)
 #define GN_MAINTAIN_SAVE_US GN_MINUTES(5)
 #define GN_MAINTAIN_RESTORED_MAX 128U /* Maximum number of contacts that are restored from a snapshot. */
 #define GN_MAINTAIN_RESTORED_FIRST 50U
-#define GN_MAINTAIN_RESTORED_ENOUGH 32U /* The rest of a snapshot is discarded once this many contacts are live. */
+/* The remaining contacts of the saved routing table are discarded once this many contacts are live. */
+#define GN_MAINTAIN_RESTORED_ENOUGH 32U
 
 struct gn_kad;
 
 struct gn_maintain {
-    gn_book_handle *restored; /* Referenced contacts from a snapshot that have not been pinged yet, or NULL. */
+    /* Contacts from the saved routing table that have not been pinged yet, or NULL. The array holds a reference to
+     * each. */
+    gn_book_handle *restored;
     uint16_t restored_len;
     uint16_t restored_at;
-    uint8_t settle_tries;   /* Number of self-lookups that were repeated because too few contacts were known. */
-    bool settled;           /* The initial self-lookups are over, and the periodic ones have started. */
+    uint8_t settle_tries; /* Number of self-lookups that were repeated because too few contacts were known. */
+    /* This node has finished the initial lookups of its own id, and now repeats that lookup periodically. */
+    bool settled;
     uint8_t refresh_checks; /* Counts refresh alarms under high churn, so that most of them can be skipped. */
     uint8_t liveness_ticks; /* Number of liveness alarms since the last scan for idle contacts. */
 };

@@ -6,12 +6,12 @@
 #include <string.h>
 
 #define SPACE (UINT64_C(1) << 32U)
-/* The gap distribution is skewed, so the interquartile mean overestimates the size by 1.5%. This is corrected from
- * four samples on. */
+/* The distances between nodes have a skewed distribution, so their interquartile mean overestimates the network size
+ * by 1.5%. This is corrected once there are this many samples. */
 #define MIDDLE_SAMPLES 4U
 #define MIDDLE_NUMERATOR 63U
 #define MIDDLE_DENOMINATOR 64U
-#define NODES_MIN (GN_NETSIZE_RANK + 1U) /* In a smaller network, every lookup finds all nodes. */
+#define NODES_MIN (GN_NETSIZE_RANK + 1U) /* In a network with fewer nodes than this, every lookup finds all nodes. */
 
 static unsigned region_of(const struct gn_id *target)
 {
@@ -123,7 +123,8 @@ uint32_t gn_netsize_reach(const struct gn_netsize *s, unsigned tenths)
 
 bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *distance, size_t len)
 {
-    /* With random ids, the node of each rank is closer than the given tenths of the mean gap in one of 10^4 to 10^5
+    /* Thresholds for detecting a Sybil cluster. Each row has a rank n and a distance in tenths of the mean distance
+     * between nodes. With random ids, the n-th closest node is within that distance in only one of 10^4 to 10^5
      * lookups. The limits are quantiles of the Poisson distribution, less 20% for the error of the size estimate. */
     static const struct {
         unsigned rank, tenths;

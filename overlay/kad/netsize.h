@@ -15,21 +15,23 @@
 #include "base/time.h"
 
 #define GN_NETSIZE_SAMPLES 16U
-/* The rank of the node whose distance is sampled. A lookup that finds fewer nodes has found the whole network. */
+/* The network size is estimated from the distance of the n-th closest node, where n is this value. A lookup that
+ * finds fewer nodes has found the whole network. */
 #define GN_NETSIZE_RANK 16U
 #define GN_NETSIZE_TRUSTED 2U       /* Minimum number of samples before decisions are based on the estimate. */
 #define GN_NETSIZE_AGE_MAX_MIN 120U /* Samples expire after this many minutes. */
 
 struct gn_netsize_sample {
-    uint32_t gap;    /* Mean distance between adjacent nodes. */
-    uint16_t region; /* The first 16 bits of the target. A new sample for the same region replaces the old sample. */
+    uint32_t gap; /* Mean distance between adjacent nodes. */
+    /* The first 16 bits of the lookup's target. A new sample with the same bits replaces the old sample. */
+    uint16_t region;
     uint16_t at_min; /* The low 16 bits of the sample's time in minutes. */
 };
 
 struct gn_netsize {
-    struct gn_netsize_sample samples[GN_NETSIZE_SAMPLES]; /* Ordered from oldest to newest. */
+    struct gn_netsize_sample samples[GN_NETSIZE_SAMPLES]; /* The network size samples, from oldest to newest. */
     uint8_t len;
-    uint32_t gap; /* The estimated mean gap between nodes, or 0 if there is no estimate. */
+    uint32_t gap; /* The estimated mean distance between adjacent node ids, or 0 if there is no estimate. */
 };
 
 /* The result of a completed lookup. `answered` nodes replied, and `distance` is that of the 16th closest.

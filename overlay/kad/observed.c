@@ -51,7 +51,8 @@ void gn_observed_vote(struct gn_observed *o, uint64_t voter, const struct gn_add
     if (winner && !gn_addr_eq(winner, &o->majority)) {
         /* Without a new majority, the previous address remains in effect. */
         o->majority = *winner;
-        o->recounted_for = 0; /* The address did change, so the same peer may trigger a recount again. */
+        /* The public address did change, so the peer that reported the change may trigger a new vote again. */
+        o->recounted_for = 0;
         o->since = now;
     }
 }

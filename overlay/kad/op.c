@@ -73,10 +73,11 @@ static const struct gn_op_kind op_find_kind = {.start = find_start, .found = fin
 
 #define RETRY_FIRST_US GN_MS(500)
 #define RETRY_CAP_US GN_SECONDS(4)
-/* A check finds a separate network if the unknown neighbours exceed 1 / UNKNOWN_FRACTION of the known neighbours. */
+/* A peer is assumed to be in another partition if it returns more unknown neighbours than 1 / UNKNOWN_FRACTION of
+ * the known neighbours. */
 #define UNKNOWN_FRACTION 4U
 
-/* Adds marks for this node's closest contacts, so that the reply omits them. */
+/* Adds fingerprints of this node's closest contacts to the query, so that the reply omits them. */
 static void mark_near(const struct gn_kad *k, struct gn_msg_query *q)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_ANY, .now = k->now};
@@ -328,15 +329,16 @@ static enum gn_err keep_after_cas(struct gn_kad *k, struct gn_op *op)
     return gn_publish_keep(k->publish, k->out, record, r.expiry, k->now, k->wall);
 }
 
-/* Returns true if the record is stored somewhere and all remaining writes are late lookup queries. */
+/* Returns true if at least one node has stored the record, and the only pending writes are overdue lookup queries
+ * that carry the record. */
 static bool are_others_late(const struct gn_op *op)
 {
     return op->write.pending == 0 && (op->write.stored > 0 || op->local.counts_as_copy) &&
            gn_lookup_is_writing_late(&op->lookup);
 }
 
-/* Returns true if the write can be reported as done without the slowest quarter of the holders. This is not allowed
- * for a compare-and-set or near a Sybil cluster. */
+/* Returns true if the write can be reported as done without waiting for the slowest quarter of the storing nodes.
+ * This is not allowed for a compare-and-set or near a Sybil cluster. */
 static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op)
 {
     bool may = op->write.ticket == 0 && op->id != 0 && !op->sybil.crowded && (op->flags & GN_CMDF_CAS) == 0 &&
@@ -410,7 +412,8 @@ static void count_missed_holder(struct gn_op *op, struct gn_lookup_node *n)
     settle_holder(op, n);
 }
 
-/* Returns true if no node stored the record, or if more than half of the holders were busy or did not reply. */
+/* Returns true if no node stored the record, or if more than half of the nodes that should store it were busy or did
+ * not reply. */
 static bool op_store_is_under_replicated(const struct gn_op *op)
 {
     return (op->write.stored == 0 && op->write.conflicts == 0) ||
@@ -634,7 +637,8 @@ void gn_op_settle_kept(struct gn_kad *k)
     }
 }
 
-/* Returns true if this node is itself a holder, because it is among the k closest nodes or within the key's region. */
+/* Returns true if this node should store the record itself, because it is among the k closest nodes or close enough
+ * to the key. */
 static bool is_local_holder(const struct gn_kad *k, const struct gn_op *op)
 {
     const struct gn_lookup *l = &op->lookup;
@@ -736,7 +740,7 @@ static void op_store_local(struct gn_kad *k, struct gn_op *op, const struct gn_s
 
 /* ---- Starting the writes ---- */
 
-/* Starts the writes to all holders that have not been written to yet. */
+/* Starts a write to each node that should store the record and has not been sent it yet. */
 static void op_store_begin(struct gn_kad *k, struct gn_op *op)
 {
     uint8_t slots[GN_HOLDERS_MAX];
@@ -763,7 +767,8 @@ static bool may_write_early(const struct gn_kad *k, const struct gn_op *op)
     return (op->flags & GN_CMDF_CAS) == 0 && (k->without & GN_WITHOUT_OPTIMISM) == 0 && k->tuning.replicas == 0;
 }
 
-/* Writes to a node that has just replied to the running lookup, if the node is very likely to be a holder. */
+/* Writes the record to a node that has just replied to the running lookup, if the node is very likely to be among
+ * those that store it. */
 static void op_store_early(struct gn_kad *k, struct gn_op *op, unsigned slot)
 {
     const struct gn_lookup_node *n = &op->lookup.nodes[slot];
@@ -1224,7 +1229,9 @@ static const struct gn_op_kind op_put_kind = {
 #define WAKE_STARVED_US GN_MS(20)
 #define PACE_WAIT_US GN_MS(50)
 #define LARGE_NODES 4096U
-#define SLOW_OP_MAX_US GN_SECONDS(28) /* The command line waits 30 s for a result. */
+/* Upper limit of an operation's timeout on a slow network. It is below the 30 s for which the command line waits for
+ * a result. */
+#define SLOW_OP_MAX_US GN_SECONDS(28)
 
 static const struct gn_op_kind *op_kind_of(const struct gn_op *op)
 {
@@ -1412,7 +1419,7 @@ static void free_op(struct gn_kad *k, struct gn_op *op)
     gn_timer_cancel(&k->timers, &op->wake);
     gn_rpc_disown(k, op->single.call);
     if (op->write.fills_region && gn_region_is_awaited(k, &op->target)) {
-        gn_region_drop(k); /* The lookup did not fill the region cache, because it failed or found a Sybil cluster. */
+        gn_region_drop(k); /* The lookup failed or found a Sybil cluster, so the nodes of this region are not cached. */
     }
     gn_sybil_lookup_end(k, &op->sybil);
     gn_lookup_end(k, &op->lookup);
@@ -1590,8 +1597,8 @@ enum gn_err gn_op_check_own(struct gn_kad *k, gn_book_handle contact)
     return err;
 }
 
-/* Finds the holders for a publisher's write. It uses the region cache if possible, and otherwise starts a lookup.
- * With `sweep`, that lookup covers the whole region. */
+/* Finds the nodes that should store a record for the publisher. It uses the cached nodes of the key's region if
+ * possible, and otherwise starts a lookup. With `sweep`, that lookup finds all nodes of the region. */
 static void begin_own_lookup(struct gn_kad *k, struct gn_op *op, bool sweep)
 {
     struct gn_lookup_goal goal = {.target = op->target, .method = GN_MSG_FIND_NODE, .want_token = true};
@@ -1629,8 +1636,8 @@ enum gn_err gn_op_put_own(struct gn_kad *k, const struct gn_publish_put *put)
         return err;
     }
     begin_own_lookup(k, op, put->sweep);
-    /* The operation continues from a timer, because it must not call the publisher from inside the publisher's own
-     * call. */
+    /* The operation continues from a timer, so that it does not call back into the publisher while the publisher is
+     * calling this function. */
     op->write.ticket = put->ticket;
     gn_timer_set(&k->timers, &op->wake, k->now);
     return GN_OK;
@@ -1758,7 +1765,9 @@ static void learn_size(struct gn_kad *k, const struct gn_lookup *l)
 
     found.answered = (unsigned)gn_lookup_closest(l, slots, GN_NETSIZE_RANK);
     if (found.answered < GN_NETSIZE_RANK && l->timeouts >= l->answers) {
-        return; /* This many timeouts suggest a local network problem instead of a small network. */
+        /* This many timeouts suggest a local network problem rather than a small network, so no size sample is
+         * taken. */
+        return;
     }
     if (found.answered > 0) {
         found.distance = l->nodes[slots[found.answered - 1U]].distance;
@@ -1797,7 +1806,7 @@ static bool op_widen_lookup(struct gn_kad *k, struct gn_op *op)
     return true;
 }
 
-/* Discards the outdated region cache and starts a normal lookup for the key. */
+/* Discards the cached nodes of the key's region, which are outdated, and starts a normal lookup for the key. */
 static void op_restart_lookup(struct gn_kad *k, struct gn_op *op)
 {
     gn_region_drop(k);
@@ -1885,7 +1894,8 @@ static void continue_after_reply(struct gn_kad *k, struct gn_op *op, unsigned sl
     }
     if (writes && n->holds == GN_LOOKUP_HOLDS_UNKNOWN && n->state != GN_LOOKUP_DEAD &&
         n->distance < op->lookup.goal.reach) {
-        n->state = GN_LOOKUP_ANSWERED; /* This state protects the node from being evicted from the shortlist. */
+        /* Marking the node as answered keeps it from being evicted from the shortlist. */
+        n->state = GN_LOOKUP_ANSWERED;
         start_write(k, op, slot);
     }
     end_if_settled(k, op);
@@ -1944,7 +1954,8 @@ void gn_op_stalled(struct gn_kad *k, const struct gn_call *call)
     if (call->purpose.owner == GN_CALL_LOOKUP) {
         gn_lookup_stalled(k, &op->lookup, call->purpose.slot, call);
         if (call->stage == GN_CALL_DEAD) {
-            (void)gn_lookup_end_write(&op->lookup, call->purpose.slot); /* A dead node is not counted as a holder. */
+            /* A node that has timed out is not counted among the nodes that should store the record. */
+            (void)gn_lookup_end_write(&op->lookup, call->purpose.slot);
         }
         if (op->state == GN_OP_STORE) {
             end_if_settled(k, op);
@@ -1978,7 +1989,8 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
         gn_timer_set(&k->timers, &op->deadline, stretched);
         return;
     }
-    /* The write has reached some holders, so report success now and continue with the others in the background. */
+    /* Some nodes have already stored the record, so report success now and finish the other writes in the
+     * background. */
     if (has_result && is_write(op) && !op->reported && op->write.ticket == 0 && (op->flags & GN_CMDF_CAS) == 0) {
         op_report_done(k, op, GN_OK);
         gn_timer_set(&k->timers, &op->deadline, gn_time_add(k->now, 2U * GN_OP_TIMEOUT_US));

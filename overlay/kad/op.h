@@ -20,23 +20,28 @@ struct gn_kad;
 struct gn_publish_put;
 
 #define GN_OPS_MAX 256U /* Default limit of concurrent operations that the application starts. */
-#define GN_OPS_OWN 32U  /* Additional slots for internal operations. */
+#define GN_OPS_OWN 32U  /* Number of internal operations that may run in addition to the application's operations. */
 #define GN_OP_TIMEOUT_US GN_SECONDS(10)
 #define GN_OP_PROVIDERS_MAX 64U
-/* A node within 10 mean gaps of a key is among the 16 closest with 95% probability. */
+/* Nodes within this distance of a key are written to before the lookup finishes, because they are among the 16
+ * closest with 95% probability. The unit is a tenth of the mean distance between adjacent nodes. */
 #define GN_OP_EARLY_TENTHS 100U
-#define GN_OP_NEAREST_TENTHS 200U /* Nodes beyond 20 mean gaps are written to only after the lookup has finished. */
-#define GN_OP_SURE_TENTHS 60U     /* Under high churn, nodes within 6 mean gaps are queried regardless of alpha. */
-/* A write is reported as done when this percentage of the holders has acknowledged it. */
+/* Nodes farther from the key than this are written to only after the lookup has finished. The unit is a tenth of the
+ * mean distance between adjacent nodes. */
+#define GN_OP_NEAREST_TENTHS 200U
+/* Under high churn, nodes within this distance of the key are queried even beyond the concurrency limit. The unit is
+ * a tenth of the mean distance between adjacent nodes. */
+#define GN_OP_SURE_TENTHS 60U
+/* A write is reported as done when this percentage of the nodes that should store the record has acknowledged it. */
 #define GN_OP_ENOUGH_PERCENT 75U
 
 enum gn_op_state {
     GN_OP_LOCAL,  /* Waiting for the local store. */
     GN_OP_SINGLE, /* Waiting for the reply to a PING or to the first query of a BOOTSTRAP. */
     GN_OP_LOOKUP,
-    GN_OP_STORE,  /* Waiting for the holders to acknowledge the write. */
+    GN_OP_STORE,  /* Waiting for the storing nodes to acknowledge the write. */
     GN_OP_REPAIR, /* A GET has reported its result, and awaits the last replies before the read repair. */
-    GN_OP_ROUND,  /* A REPUBLISH is waiting for the publisher. */
+    GN_OP_ROUND,  /* A REPUBLISH command is waiting until each of this node's records has been published once. */
 };
 
 /* A provider that has been reported: the first 8 bytes of its id, and the expiry of its record. */
@@ -48,11 +53,13 @@ struct gn_op_provider {
 /* State of an operation that queries one given contact: PING, and the first step of BOOTSTRAP. */
 struct gn_op_single {
     gn_book_handle contact;    /* The node to query. The operation holds a reference. */
-    uint32_t call;             /* Handle of the pending call, or 0. */
+    uint32_t call;             /* Handle of the query that awaits its reply, or 0. */
     struct gn_backoff backoff; /* Delay between BOOTSTRAP attempts. */
     gn_time_us rtt_us;         /* Round-trip time that a PING measured. */
     bool answered;             /* The bootstrap node has replied. */
-    bool is_check;             /* BOOTSTRAP continues with a lookup only if the reply lists unknown neighbours. */
+    /* This BOOTSTRAP is a check for a partition. It continues with a lookup only if the reply lists unknown
+     * neighbours. */
+    bool is_check;
 };
 
 /* State of GET and GET_PROVIDERS. */
@@ -65,28 +72,31 @@ struct gn_op_read {
 /* State of the writes to other nodes: PUT, PROVIDE, and the read repair after a GET. */
 struct gn_op_write {
     uint64_t cas_seq;
-    uint32_t ttl_s;  /* Lifetime of a provider record. 0 selects the maximum. */
+    uint32_t ttl_s;  /* Lifetime of the provider record in seconds. 0 selects the maximum lifetime. */
     uint32_t ticket; /* Identifies the write to the publisher. 0 if the publisher did not start the write. */
     uint16_t stored, conflicts;
     uint8_t holders;   /* Number of nodes that should store the record. */
     uint8_t pending;   /* Number of nodes with a pending write or token request. */
     uint8_t missed;    /* Number of nodes that timed out or were busy, so a later attempt may succeed. */
     bool fills_region; /* The lookup finds all nodes of the key's region, for the region cache (region.h). */
-    bool used_region;  /* The region cache supplied the holders, so no lookup was made. */
+    /* The nodes to write to were taken from the cache of the key's region (region.h), so no lookup was made. */
+    bool used_region;
 };
 
 /* State of the write to this node's own store. */
 struct gn_op_local {
-    bool pending;        /* The local store has not responded yet. */
-    bool compared;       /* The stored record has been read and compared, so the next response is for the write. */
-    bool counts_as_copy; /* The publisher stores the record, which counts as one copy once it is durable. */
-    bool awaits_keep;    /* The remote writes have finished, but the publisher's copy is not durable yet. */
-    bool cas_kept;       /* The compare-and-set succeeded, and the record was passed to the publisher. */
-    uint8_t keep_err;    /* The reason why the publisher could not store the record (enum gn_err). */
+    bool pending; /* The local store has not responded yet. */
+    /* The existing local record has been read and compared, so the store's next response is for the write. */
+    bool compared;
+    /* The publisher writes the record to the local store. That write counts as one copy once it is durable. */
+    bool counts_as_copy;
+    bool awaits_keep; /* The remote writes have finished, but the publisher's copy is not durable yet. */
+    bool cas_kept;    /* The compare-and-set succeeded, and the record was passed to the publisher. */
+    uint8_t keep_err; /* The reason why the publisher could not store the record (enum gn_err). */
 };
 
 struct gn_op {
-    /* Identity and state. */
+    /* The operation's id and state. */
     gn_op_id id;
     uint32_t handle;
     uint8_t state;   /* A value of enum gn_op_state. */
@@ -104,11 +114,13 @@ struct gn_op {
     uint8_t *record; /* The record to store (PUT), or the best record so far (GET). The operation owns it. */
     size_t record_len;
 
-    /* Timing. */
+    /* The operation's start time, deadline and timers. */
     gn_time_us began;
     struct gn_timer deadline;
-    struct gn_timer wake; /* Resumes a blocked lookup, ends the wait for a slow store, or retries a bootstrap. */
-    bool may_extend;      /* The caller set no timeout, so pacing and a slow network may extend the deadline. */
+    /* A timer that resumes a blocked lookup, ends the wait for a slow store, or retries a bootstrap. */
+    struct gn_timer wake;
+    /* The caller set no timeout, so waiting for peers' rate limits or a slow network may extend the deadline. */
+    bool may_extend;
 
     /* State that only some kinds of operation use. */
     struct gn_op_single single;
@@ -120,8 +132,8 @@ struct gn_op {
 };
 
 /* Starts an operation for a command, or carries out the command immediately. Returns GN_E_INVALID for bad arguments,
- * GN_E_EXISTS if the id is in use, GN_E_FULL if too many operations are running, GN_E_NO_MEMORY, or an error about
- * the record of a PUT. No DONE event follows an error. */
+ * GN_E_EXISTS if the id is in use, or GN_E_FULL if too many operations are running. It can also return
+ * GN_E_NO_MEMORY, or the error from validating the record of a PUT. No DONE event follows an error. */
 GN_MUST_CHECK enum gn_err gn_op_command(struct gn_kad *k, const struct gn_command *c);
 /* Starts an internal background FIND. Returns GN_E_FULL or GN_E_NO_MEMORY on failure. */
 enum gn_err gn_op_find_own(struct gn_kad *k, const struct gn_id *target, enum gn_query_why why);
@@ -131,26 +143,27 @@ enum gn_err gn_op_bootstrap_own(struct gn_kad *k, gn_book_handle contact);
  * neighbours, a self-lookup follows. The result is passed to gn_lost_peers_checked. Returns GN_E_FULL or
  * GN_E_NO_MEMORY on failure. */
 enum gn_err gn_op_check_own(struct gn_kad *k, gn_book_handle contact);
-/* Starts a background PUT for the publisher, and later calls gn_publish_finished with its ticket. Returns GN_E_FULL
- * if too many operations are running or the key's region is being looked up, or GN_E_NO_MEMORY. */
+/* Starts a background PUT for the publisher, and later calls gn_publish_finished with put->ticket. Returns GN_E_FULL
+ * if too many operations are running, or if a lookup of the key's whole region is in progress. The only other error
+ * is GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_op_put_own(struct gn_kad *k, const struct gn_publish_put *put);
 /* Finishes an operation with GN_E_CANCELLED. Returns GN_E_NOT_FOUND if no operation has this id. */
 GN_MUST_CHECK enum gn_err gn_op_cancel(struct gn_kad *k, gn_op_id id);
 
 /* ---- Events from overlay.c ---- */
-/* Handles the reply to an operation's call. `reply` is NULL if it was invalid. `call` is a copy of the finished
- * call. */
+/* Handles the reply to one of an operation's queries. `reply` is NULL if it was invalid. `call` is a copy of the
+ * finished query's state. */
 void gn_op_replied(struct gn_kad *k, const struct gn_call *call, const struct gn_msg_reply *reply);
-/* Handles an operation's call that has become slow, late or dead. */
+/* Handles an operation's query whose reply is overdue or that has timed out. */
 void gn_op_stalled(struct gn_kad *k, const struct gn_call *call);
 void gn_op_deadline(struct gn_kad *k, struct gn_op *op);
 void gn_op_wake(struct gn_kad *k, struct gn_op *op);
 void gn_op_stored(struct gn_kad *k, const struct gn_store_answer *answer);
 /* Records whether the publisher stored a record durably. The waiting operations finish in gn_op_settle_kept. */
 void gn_op_kept(struct gn_kad *k, uint8_t kind, const struct gn_id *target, enum gn_err err);
-/* Finishes the operations whose local copy was resolved by gn_op_kept. */
+/* Finishes the operations that were waiting for a local write whose result gn_op_kept has recorded. */
 void gn_op_settle_kept(struct gn_kad *k);
-/* Finishes the REPUBLISH operations after the publisher's round has ended. */
+/* Finishes the REPUBLISH operations once the publisher has attempted every record. */
 void gn_op_settle_round(struct gn_kad *k);
 
 /* Returns true if the handle refers to a running BOOTSTRAP. */

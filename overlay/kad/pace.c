@@ -6,11 +6,13 @@
 #include "overlay/kad/server.h"
 
 #define HALF (GN_SERVER_BURST_IP / 2U)
-/* Slightly below the peers' limit, because clocks differ and delayed packets arrive in bursts. */
+/* Queries per second to one peer. The rate is slightly below the limit that peers enforce, because clocks differ and
+ * delayed packets arrive in bursts. */
 #define RATE (GN_SERVER_RATE_IP - 2U)
-/* Tokens that are reserved for pings and for the second query of running operations. */
+/* Rate limit tokens that a new operation must leave for pings and for the second query of running operations. */
 #define RESERVE (HALF / 2U + 25U)
-/* A new operation needs this many extra tokens, less one for each second that it has waited. */
+/* A new operation starts only if this many extra rate limit tokens are available. The number falls by one for each
+ * second that the operation has waited. */
 #define WAIT_RESERVE 60U
 #define REVIEW_US GN_SECONDS(10)
 
@@ -63,12 +65,12 @@ void gn_pace_note(struct gn_kad *k, const struct gn_addr *to)
         if (gn_ratelimit_table_len(p->each, k->now) == 0) {
             gn_pace_fini(k);
             gn_ratelimit_init(&p->all, RATE, HALF, k->now);
-            /* Start with an empty bucket, because peers may still count earlier queries. */
+            /* Start with no rate limit tokens, because peers may still count earlier queries. */
             (void)gn_ratelimit_take(&p->all, HALF, k->now);
         }
     }
     if (p->each || (!gn_ratelimit_take(&p->all, 1, k->now) && begin_each(k))) {
-        /* The query is sent even if no token is left. */
+        /* The query is sent even if the peer's rate limit has no token left. */
         (void)gn_ratelimit_table_take(p->each, number_of_peer(to), 1, k->now);
     }
 }

@@ -20,10 +20,11 @@ struct gn_kad;
 #define GN_PACE_PEERS_MAX 1024U
 
 struct gn_pace {
-    struct gn_ratelimit all; /* One bucket for all queries, with half of the burst that a peer allows. */
-    /* Per-peer buckets with the other half of the burst. NULL until `all` is exhausted. */
+    /* One token bucket for the queries to all peers. It holds half of the burst that a peer allows. */
+    struct gn_ratelimit all;
+    /* A token bucket for each peer, which holds the other half of the allowed burst. NULL until `all` is exhausted. */
     struct gn_ratelimit_table *each;
-    gn_time_us review_at; /* Time of the next check whether the per-peer buckets are still needed. */
+    gn_time_us review_at; /* When to next check whether the per-peer token buckets are still needed. */
 };
 
 void gn_pace_init(struct gn_kad *k);

@@ -4,13 +4,16 @@
 
 #define GONE_LEAST 4U
 #define GONE_MAX 64U
-#define SEEN_MAX_S 1000000U /* The sums are halved after about eleven days of total observed time. */
+/* The totals of observed time and of departures are both halved when the observed time reaches this limit (about
+ * eleven days). */
+#define SEEN_MAX_S 1000000U
 
 void gn_lifetime_note(struct gn_lifetime *l, uint32_t silent_s, bool gone)
 {
     uint32_t s = silent_s < SEEN_MAX_S ? silent_s : SEEN_MAX_S;
 
-    l->seen_s += gone ? s / 2U : s; /* On average, a departed peer left halfway through the interval. */
+    /* On average, a peer that has left did so halfway through the time since its last reply. */
+    l->seen_s += gone ? s / 2U : s;
     l->gone += gone;
     if (l->gone >= GONE_MAX || l->seen_s > SEEN_MAX_S) {
         l->seen_s /= 2U;

@@ -11,7 +11,9 @@
 #include <stdint.h>
 
 struct gn_lifetime {
-    uint32_t seen_s; /* Total observed time. The last interval of a departed peer counts half. */
+    /* Total time in seconds for which peers were observed. For a peer that left, the time since its last reply
+     * counts half. */
+    uint32_t seen_s;
     uint32_t gone;
 };
 

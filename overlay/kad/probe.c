@@ -8,10 +8,11 @@
 #include "overlay/kad/observed.h"
 
 #define PICK_TRIES 8U
-#define AGAIN_US GN_MINUTES(2) /* Delay before a proved address is tested again after a failed dial-back. */
-/* For this long after a node's query, any NAT lets packets from this node reach it. */
+/* Delay before an address that was proved reachable is tested again after a failed dial-back. */
+#define AGAIN_US GN_MINUTES(2)
+/* For this long after another node has sent a query to this node, its NAT is sure to let this node's packets in. */
 #define REQUESTER_US GN_SECONDS(25)
-#define NOT_OURS UINT8_MAX /* The `slot` value of a call that is made on behalf of another node. */
+#define NOT_OURS UINT8_MAX /* The value of `purpose.slot` for a query that is sent on behalf of another node. */
 
 /* Returns the probe state, and allocates it if necessary. Returns NULL if memory runs out. */
 static struct gn_probe *allocate_probe(struct gn_kad *k)
@@ -42,7 +43,7 @@ void gn_probe_init(struct gn_kad *k)
 
 /* ---- Deciding between client and server ---- */
 
-/* Returns true if one of the k closest live contacts is outside the given wide address group. */
+/* Returns true if one of the k closest live contacts is outside `group`, which is a /16 or /32 network. */
 static bool knows_others(struct gn_kad *k, uint64_t group)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
@@ -276,7 +277,7 @@ void gn_probe_reset(struct gn_kad *k)
     if (!p) {
         return;
     }
-    p->unheard = true; /* The network keeps its classification until the next reply arrives. */
+    p->unheard = true; /* The network stays classified as private or public until the next reply arrives. */
     p->among_public = false;
     p->among_private = false;
     memset(p->is_direct, 0, sizeof p->is_direct);
@@ -319,10 +320,10 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
 
 struct wanted {
     uint8_t family;
-    uint64_t not_group;           /* Prefer a node outside this wide address group. 0 means no preference. */
+    uint64_t not_group;           /* Prefer a node outside this /16 or /32 network. 0 means no preference. */
     const struct gn_addr *not_ip; /* An IP address to exclude, or NULL. */
     const struct gn_id *not_id;   /* A node id to exclude, or NULL. */
-    bool strict;                  /* Never choose a node from `not_group`. */
+    bool strict;                  /* Never choose a node from the network `not_group`, even if there is no other. */
 };
 
 static bool contact_fits(const struct gn_contact *c, const struct wanted *w)
@@ -368,8 +369,8 @@ static enum gn_err send_probe(struct gn_kad *k, gn_book_handle to, struct gn_msg
     return err;
 }
 
-/* Requests dial-backs from two nodes in different groups. The first dials back itself, unless the address is a NAT
- * mapping. The second delegates to a third node. Returns false if no node is available. */
+/* Asks two nodes in different networks to test this node's reachability. The first dials back itself, unless the
+ * tested address is a NAT mapping. The second delegates to a third node. Returns false if no node is available. */
 static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
 {
     struct gn_proof *a = &k->probe->proofs[at];
@@ -406,7 +407,7 @@ static void conclude_dial_backs(struct gn_proof *a)
         a->failures = (uint8_t)(a->failures + (a->failures < UINT8_MAX));
     }
     if (a->failures >= GN_PROBE_FAILURES) {
-        a->groups_len = 0; /* The address must be proved again from the start. */
+        a->groups_len = 0; /* The address must be proved reachable again from scratch. */
         a->proved = false;
     }
     a->answered = false;
@@ -428,7 +429,7 @@ void gn_probe_alarm(struct gn_kad *k, const struct gn_observed *seen)
         a->tries = (uint8_t)(a->tries + (a->tries < UINT8_MAX));
         a->due = gn_time_add(k->now, next_probe_delay(k, a));
         if (is_nat_mapping(p, i) && a->groups_len == GN_PROBE_GROUPS && seen && !is_stable(k, seen, a->addr.family)) {
-            /* The proof is complete as soon as the address has been stable for long enough. */
+            /* The address counts as reachable as soon as it has been stable for long enough. */
             a->due = gn_time_min(a->due, gn_time_add(seen->since, GN_PROBE_STABLE_US));
         }
     }
@@ -445,7 +446,8 @@ void gn_probe_accepted(struct gn_kad *k, uint8_t slot)
 
 /* ---- Incoming queries ---- */
 
-/* Returns the proof for the address to which a query was sent, or NULL if that address is not being tested. */
+/* Returns the reachability test state of the local address to which a query was sent, or NULL if that address is not
+ * being tested. */
 static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_query *v)
 {
     struct gn_proof *seen = &p->proofs[gn_probe_seen_at(v->from->family)];

@@ -35,8 +35,11 @@
 #define GN_PROBE_LONGEST_US GN_MINUTES(30)
 #define GN_PROBE_SERVER_EVERY_US GN_HOURS(1)
 #define GN_PROBE_FAILURES 2U
-#define GN_PROBE_FEW 3U /* After this many attempts, one dial-back is enough if no other address group is known. */
-/* The first two proofs are for the addresses that peers report, one for IPv4 and one for IPv6. */
+/* After this many attempts, a single dial-back proves that an address is reachable, provided that no node in another
+ * /16 or /32 network is known. */
+#define GN_PROBE_FEW 3U
+/* Number of reachability tests for the addresses at which peers see this node: one for IPv4 and one for IPv6. They
+ * come first in the array of tests. */
 #define GN_PROBE_SEEN 2U
 #define GN_PROBE_REQUESTERS 4U
 
@@ -45,9 +48,10 @@ struct gn_observed;
 
 /* The state of the reachability test for one address. */
 struct gn_proof {
-    /* The address to test, or family GN_ADDR_NONE if unused. The first GN_PROBE_SEEN proofs use only the family. */
+    /* The address to test, or family GN_ADDR_NONE if this entry is unused. The first GN_PROBE_SEEN entries use only
+     * the address family. */
     struct gn_addr addr;
-    uint64_t groups[GN_PROBE_GROUPS]; /* The wide address groups from which dial-backs have arrived. */
+    uint64_t groups[GN_PROBE_GROUPS]; /* The /16 or /32 networks from which dial-backs have arrived. */
     gn_time_us due;
     uint8_t nonce[GN_MSG_NONCE_BYTES];
     uint8_t groups_len;
@@ -61,13 +65,13 @@ struct gn_proof {
 #define GN_PROBE_PROOFS (GN_PROBE_SEEN + GN_SELF_OUTER_MAX)
 
 struct gn_probe {
-    /* Rate limits for forwarding PROBE_ME and for dialling other nodes, 1 per second each. */
+    /* Rate limits for forwarding PROBE_ME requests and for dialling back other nodes. Each allows one per second. */
     struct gn_ratelimit passing;
     struct gn_ratelimit dialling;
     struct gn_addr own[GN_SELF_ADDRS_MAX]; /* The addresses of the local interfaces. */
     struct gn_proof proofs[GN_PROBE_PROOFS];
     struct {
-        /* A node that recently requested a dial-back, and can be asked to dial other requesters. */
+        /* A node that recently requested a dial-back. It can be asked to perform the dial-back for other nodes. */
         gn_book_handle node;
         gn_time_us at;
     } requesters[GN_PROBE_REQUESTERS];
@@ -82,7 +86,7 @@ struct gn_probe {
     bool unheard;                  /* No peer has replied since the last network change. */
 };
 
-/* Returns the index of the proof for the address that peers report in this family. */
+/* Returns the index of the reachability test for the address at which peers see this node in this address family. */
 static inline unsigned gn_probe_seen_at(uint8_t family)
 {
     return family == GN_ADDR_V6 ? 1U : 0U;
@@ -99,7 +103,8 @@ void gn_probe_reset(struct gn_kad *k);
 void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct gn_addr *observed);
 /* Handles GN_ALARM_PROBE by evaluating the previous dial-backs and requesting new ones. */
 void gn_probe_alarm(struct gn_kad *k, const struct gn_observed *seen);
-/* Records that a peer has agreed to dial back. `slot` is the slot of the PROBE_ME call. */
+/* Records that a peer has agreed to dial back. `slot` identifies the tested address, as in the PROBE_ME query's
+ * `purpose.slot`. */
 void gn_probe_accepted(struct gn_kad *k, uint8_t slot);
 
 /* The properties of an incoming query that matter for the reachability test. */
@@ -118,8 +123,9 @@ bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);
 /* Returns true if this node may send its contact to `to`, because it is reachable in that address family or private
  * network. */
 bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to);
-/* Sets `out` to a proved external address of the family if peers see a different, unproved address. Otherwise sets
- * its family to GN_ADDR_NONE. */
+/* Finds the address to advertise. If the address at which peers see this node is not proved reachable, but a
+ * different external address of the family is, sets `out` to that external address. Otherwise sets the family of
+ * `out` to GN_ADDR_NONE. */
 void gn_probe_reached(const struct gn_kad *k, struct gn_addr *out, uint8_t family);
 /* Returns true if peers do not see this node at an interface address of the family, which indicates a NAT. */
 bool gn_probe_is_translated(const struct gn_kad *k, uint8_t family);

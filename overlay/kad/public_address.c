@@ -6,7 +6,9 @@
 #include "overlay/kad/probe.h"
 
 #define RECOUNT_US GN_MINUTES(1)
-#define ASKED (GN_OBSERVED_MIN + 1U) /* One more peer than a majority needs is pinged, in case one does not reply. */
+/* Number of peers that are pinged to confirm a new public address. It is one more than a majority needs, in case one
+ * does not reply. */
+#define ASKED (GN_OBSERVED_MIN + 1U)
 
 static size_t pick_live_contacts(struct gn_kad *k, gn_book_handle out[GN_KAD_K])
 {
@@ -17,8 +19,7 @@ static size_t pick_live_contacts(struct gn_kad *k, gn_book_handle out[GN_KAD_K])
     return gn_table_closest(&k->table, out, GN_KAD_K, &filter);
 }
 
-/* Pings peers from distinct wide address groups other than `voter`, so that their replies report this node's
- * address. */
+/* Pings peers in distinct /16 or /32 networks other than `voter`, so that their replies report this node's address. */
 static void ask_other_groups(struct gn_kad *k, uint64_t voter, uint8_t family)
 {
     gn_book_handle live[GN_KAD_K];

@@ -10,11 +10,15 @@
 #include "overlay/kad/server.h"
 #include "overlay/msg/record.h"
 
-#define GN_PUBLISH_KEEPS_MAX 1024U /* Maximum number of pending writes of owned records to the local store. */
-/* Records per store request during a hand-off scan. The batch is small because the records are read completely. */
+#define GN_PUBLISH_KEEPS_MAX \
+    1024U /* Maximum number of pending writes of this node's own records to the local store. \
+           */
+/* Records per store request in the scan that replicates other nodes' records. The batch is small because the store
+ * returns complete records. */
 #define GN_PUBLISH_SWEEP_BATCH 16U
 #define GN_PUBLISH_EXPIRE_BATCH 512U
-#define GN_PUBLISH_PROVIDERS_PER_KEY 16U /* Maximum number of provider records of one key that are handed off. */
+/* Maximum number of provider records per key that this node replicates for other nodes. */
+#define GN_PUBLISH_PROVIDERS_PER_KEY 16U
 #define GN_PUBLISH_INTERVAL_MIN_US GN_SECONDS(30)
 #define GN_PUBLISH_STORE_WAIT_US GN_SECONDS(30) /* A store request without a response is repeated after this time. */
 
@@ -34,13 +38,14 @@ struct gn_publish_name {
     struct gn_id target;
 };
 
-/* The publication state of one owned record. */
+/* The publication state of one record that this node publishes. */
 struct gn_publish_key {
-    struct gn_heap_node node; /* The key is in the `due` heap unless it is busy. */
+    /* Links the key into the `due` heap. The key is not in the heap while it is being published. */
+    struct gn_heap_node node;
     struct gn_publish_name name;
-    bool busy;             /* A job is publishing this key. */
-    bool in_round;         /* The current round is waiting for this key. */
-    bool under_replicated; /* Too few nodes stored the record during the running job. */
+    bool busy;     /* A job is publishing this key. */
+    bool in_round; /* The current pass over all records (gn_publish_all) is waiting for this key to be published. */
+    bool under_replicated; /* Too few nodes stored the record in the publication that is in progress. */
     bool durable;          /* The local store has this record or an earlier version of it. */
     unsigned fails;
     gn_time_us due;
@@ -54,24 +59,31 @@ enum gn_publish_job_state { GN_PUBLISH_JOB_FREE, GN_PUBLISH_JOB_LOADING, GN_PUBL
 struct gn_publish_job {
     enum gn_publish_job_state state;
     bool handoff;
-    bool sweep;      /* More keys of the same region will be published next. */
-    uint32_t key;    /* Handle of the owned key, or 0 for a hand-off. */
+    /* Nearby keys will be published next, so the lookup should find all nodes of their region (region.h). */
+    bool sweep;
+    /* Handle of the key if this node owns the record, or 0 if the job replicates another node's record. */
+    uint32_t key;
     uint32_t ticket; /* Identifies the PUT operation while the job is running. */
-    uint32_t req;    /* Number of the store request while the job is loading. */
+    uint32_t req;    /* Number of the store request that loads the record, while that request is pending. */
     gn_time_us deadline;
 };
 
 /* The state of a scan through the local store. */
 struct gn_publish_scan {
-    bool owned;   /* True if the scan collects owned records, false if it hands off held records. */
+    /* True if the scan collects this node's own records. False if it replicates the records that are stored for
+     * other nodes. */
+    bool owned;
     bool waiting; /* A store request is pending. */
     uint32_t req;
-    gn_time_us at; /* The timeout of the pending request, or otherwise the earliest time of the next request. */
+    /* If a store request is pending, the time at which it times out. Otherwise, the earliest time of the next
+     * request. */
+    gn_time_us at;
     struct gn_store_entry cursor;
-    unsigned siblings; /* Number of provider records of the cursor's key that this scan has handed off. */
+    /* Number of provider records that this scan has replicated for the key that it is currently at. */
+    unsigned siblings;
 };
 
-/* The index of owned keys, which is allocated with the first key. */
+/* The index of the keys that this node publishes. It is allocated with the first key. */
 struct gn_publish_owned {
     struct gn_slab keys;
     struct gn_map names; /* Maps a kind and target to a handle in `keys`. */
@@ -79,12 +91,12 @@ struct gn_publish_owned {
     struct gn_heap due;
 };
 
-/* The large parts are allocated on demand, because most simulated nodes own no records. */
+/* The publisher's state. Its large members are allocated on demand, because most simulated nodes publish no records. */
 struct gn_publish {
     gn_time_us deadline; /* Cached result of find_deadline. It is placed first because every step reads it. */
     bool changed;        /* The cached deadline must be recomputed. */
     bool started;
-    bool in_round; /* A round of republishing is in progress. */
+    bool in_round; /* A pass that republishes all of this node's records (gn_publish_all) is in progress. */
     bool scanned;  /* This field and the next two are described in struct gn_publish_stats. */
     uint32_t failed;
     uint32_t handed_on;
@@ -95,14 +107,18 @@ struct gn_publish {
     const struct gn_env *env;
     struct gn_overlay_counters *counters;
     struct gn_publish_config config;
-    struct gn_publish_owned *owned; /* NULL until the first record is owned. */
+    struct gn_publish_owned *owned; /* The keys that this node publishes. NULL until there is one. */
     struct gn_publish_job *jobs;    /* An array of config.inflight_max jobs. NULL until the first job starts. */
     struct gn_publish_scan *scan;   /* The running scan, or NULL. */
     gn_time_us expire_at;
-    gn_time_us full_until; /* No owned record is published before this time, because all operation slots were in use. */
+    /* None of this node's records is published before this time, because the limit on running operations was
+     * reached. */
+    gn_time_us full_until;
     gn_time_us sweep_at;
-    gn_wall_s grown_at; /* Records that were stored before this time are handed off without the usual hour of delay. */
-    gn_wall_s wall;     /* The most recent wall-clock time that was passed in. */
+    /* Time of the last rapid growth of the network. Other nodes' records that were stored before it are replicated
+     * without the usual hour of delay. */
+    gn_wall_s grown_at;
+    gn_wall_s wall; /* The most recent wall-clock time that was passed in. */
     struct gn_publish_round round;
 };
 
@@ -120,7 +136,8 @@ static enum gn_err publish_job_start(struct gn_publish *p, struct gn_outbox *box
 #define RETRY_MIN_US GN_MINUTES(1)
 #define RETRY_MAX_US GN_MINUTES(30)
 #define JITTER_PERCENT 10U
-/* A region lookup costs as much as three key lookups, so at least two more keys must share it. */
+/* Looking up all nodes of a region costs as much as three single-key lookups, so it is done only if at least this
+ * many further keys can use the result. */
 #define SWEEP_LEAST 2U
 
 /* Orders keys by due time and then by key, so that the keys of one region are published together. */
@@ -206,8 +223,8 @@ static struct gn_publish_key *publish_keys_find(const struct gn_publish *p, uint
     return handle ? publish_keys_get(p, *handle) : NULL;
 }
 
-/* Finds or creates an owned key. A new key is not scheduled yet. Returns GN_E_LIMIT if there are owned_max keys, or
- * GN_E_NO_MEMORY. */
+/* Finds or creates the entry for a key that this node publishes. A new key is not scheduled yet. Returns GN_E_LIMIT
+ * if there are already owned_max keys. The only other error is GN_E_NO_MEMORY. */
 static enum gn_err publish_keys_add(struct gn_publish *p, struct gn_publish_key **out, bool *is_new, uint8_t kind,
                                     const struct gn_id *target)
 {
@@ -277,7 +294,8 @@ static void publish_keys_set_due(struct gn_publish *p, struct gn_publish_key *ke
     }
 }
 
-/* Schedules the next publication after GN_PUBLISH_PERCENT of the lifetime, or at the key's end if that is earlier. */
+/* Schedules the next publication after GN_PUBLISH_PERCENT of a copy's lifetime, or at the time at which republishing
+ * ends if that is earlier. */
 static void publish_keys_set_next(struct gn_publish *p, struct gn_publish_key *key, gn_time_us now)
 {
     gn_time_us wait = gn_rng_jitter(p->env->rng, GN_SECONDS(key->ttl_s) * GN_PUBLISH_PERCENT / 100U, JITTER_PERCENT);
@@ -301,8 +319,8 @@ static void publish_keys_set_retry(struct gn_publish *p, struct gn_publish_key *
     publish_keys_set_due(p, key, gn_time_add(now, wait));
 }
 
-/* Brings forward the other keys of `key`'s region that are in the last quarter of their interval. Returns true if
- * there are enough of them to justify a region lookup. */
+/* Makes other keys in the same region of the key space as `key` due early, if they are in the last quarter of their
+ * republish interval. Returns true if there are enough of them to justify one lookup of the whole region. */
 static bool publish_keys_gather(struct gn_publish *p, const struct gn_publish_key *key, gn_time_us now)
 {
     unsigned bits = p->config.calls->region_bits ? p->config.calls->region_bits(p->config.ctx) : 0, found = 0;
@@ -331,7 +349,7 @@ static struct gn_publish_key *publish_keys_first(const struct gn_publish *p)
 
 /* ---- Rounds, which republish all owned records and report the result ---- */
 
-/* Adds a key to the current round. Returns false if no round is in progress. */
+/* Adds a key to the current pass over all records (gn_publish_all). Returns false if no pass is in progress. */
 static bool publish_round_add(struct gn_publish *p, struct gn_publish_key *key)
 {
     if (p->in_round) {
@@ -351,13 +369,15 @@ void gn_publish_all(struct gn_publish *p, gn_time_us now)
     p->round = (struct gn_publish_round){0};
     while ((key = publish_keys_next(p, &cursor)) != NULL) {
         (void)publish_round_add(p, key);
-        if (!key->busy) { /* A key that is being published right now counts towards the round. */
+        if (!key->busy) {
+            /* Only idle keys are scheduled. For a key that is being published right now, that publication counts for
+             * the pass. */
             publish_keys_set_due(p, key, now);
         }
     }
 }
 
-/* Removes a key from the current round without counting a result. */
+/* Removes a key from the current pass over all records, without counting it as published or failed. */
 static void publish_round_drop(struct gn_publish *p, struct gn_publish_key *key)
 {
     if (key->in_round) {
@@ -367,7 +387,8 @@ static void publish_round_drop(struct gn_publish *p, struct gn_publish_key *key)
     }
 }
 
-/* Counts the result of a publication that `stored` nodes acknowledged, if the round is waiting for the key. */
+/* Counts the result of a publication that `stored` nodes acknowledged, if the current pass over all records is
+ * waiting for the key. */
 static void publish_round_settle(struct gn_publish *p, struct gn_publish_key *key, unsigned stored)
 {
     struct gn_publish_round *r = &p->round;
@@ -513,7 +534,9 @@ static void after_start(struct gn_publish *p, struct gn_publish_job *job, struct
         return;
     }
     job->state = GN_PUBLISH_JOB_FREE;
-    if (err == GN_E_FULL) { /* Pause all keys, because publish_keys_gather would undo a delay of this key alone. */
+    if (err == GN_E_FULL) {
+        /* Pause the publication of all keys. If only this key were delayed, publish_keys_gather would make it due
+         * again. */
         p->full_until = gn_time_add(now, OPS_FULL_US);
         publish_keys_set_due(p, key, p->full_until);
         return;
@@ -640,7 +663,8 @@ static enum gn_err keep_record(struct gn_publish *p, struct gn_outbox *box, cons
     return err;
 }
 
-/* Stores an immutable record with the end of its ownership as its expiry. Published copies get a shorter expiry. */
+/* Stores an immutable record locally, with the time at which republishing ends as its expiry. Published copies get a
+ * shorter expiry. */
 static enum gn_err keep_immutable(struct gn_publish *p, struct gn_outbox *box, struct gn_record *record,
                                   size_t bytes_len, gn_time_us now)
 {
@@ -820,16 +844,17 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
 #define START_SPREAD_US GN_MINUTES(5)
 #define GROWN_SPREAD_US GN_MINUTES(1)
 #define RETRY_US GN_SECONDS(10)
-#define HELD_S 3600U    /* A held record is handed off if no node has stored it here for this long. */
-#define LIFE_LEFT_S 60U /* A record that expires within this time is not handed off. */
+/* A record that is stored for another node is replicated if no node has written it here for this many seconds. */
+#define HELD_S 3600U
+#define LIFE_LEFT_S 60U /* A record that expires within this many seconds is not replicated to other nodes. */
 
 static bool can_continue_scan(const struct gn_publish *p)
 {
     return p->scan->owned || publish_job_is_free(p, true);
 }
 
-/* Starts a scan for owned records if they are not all known yet, and otherwise for held records. After
- * GN_E_NO_MEMORY, a retry is scheduled. */
+/* Starts a scan of the store. It looks for this node's own records if they are not all known yet, and otherwise for
+ * other nodes' records to replicate. After GN_E_NO_MEMORY, a retry is scheduled. */
 static enum gn_err publish_sweep_begin(struct gn_publish *p, gn_time_us now)
 {
     if (!p->scan) {
@@ -934,7 +959,8 @@ static bool is_due(const struct gn_publish *p, const struct gn_store_entry *e)
     return p->wall - e->stored_at >= HELD_S || e->stored_at <= p->grown_at;
 }
 
-/* Returns true if the record is in the same region as the previous record, so more are likely to follow. */
+/* Returns true if the record's key is in the same region of the key space as the previous record's key. More keys of
+ * that region are then likely to follow. */
 static bool is_next_to_last(const struct gn_publish *p, const struct gn_store_entry *e)
 {
     unsigned bits = p->config.calls->region_bits ? p->config.calls->region_bits(p->config.ctx) : 0;
@@ -942,8 +968,9 @@ static bool is_next_to_last(const struct gn_publish *p, const struct gn_store_en
     return bits > 0 && p->scan->cursor.kind != 0 && gn_id_common_bits(&p->scan->cursor.target, &e->target) >= bits;
 }
 
-/* Hands off a held record if it is due. Returns GN_E_AGAIN if all jobs are busy, GN_E_FULL if no operation is free,
- * or GN_E_NO_MEMORY. After an error the record must be scanned again. */
+/* Replicates a record that is stored for another node, if that is due. Returns GN_E_AGAIN if all jobs are busy, or
+ * GN_E_FULL if too many operations are running. It can also return GN_E_NO_MEMORY. After an error the record must be
+ * scanned again. */
 static enum gn_err hand_off_record(struct gn_publish *p, struct gn_outbox *box, const struct gn_store_entry *e)
 {
     bool same_key = e->kind == p->scan->cursor.kind && gn_id_eq(&e->target, &p->scan->cursor.target);
@@ -997,7 +1024,8 @@ static enum gn_err publish_sweep_answer(struct gn_publish *p, struct gn_outbox *
             enum gn_err err = hand_off_record(p, box, &answer->entries[i]);
 
             if (err != GN_OK) {
-                /* A finished job resumes the scan, but a finished operation does not, so that case needs a timer. */
+                /* The scan resumes by itself when a publish job finishes. Nothing resumes it when the operation
+                 * limit was the obstacle, so that case needs a timer. */
                 scan->at = err == GN_E_AGAIN ? now : gn_time_add(now, OPS_FULL_US);
                 return GN_OK;
             }
@@ -1088,7 +1116,8 @@ static uint32_t count_jobs(const struct gn_publish *p, bool handoff)
     return n;
 }
 
-/* Returns true if a job is available for an owned record or for a hand-off. Neither type may use all jobs. */
+/* Returns true if a job is available for publishing one of this node's records or, with `handoff`, for replicating
+ * another node's record. Neither kind of work may use all jobs. */
 static bool publish_job_is_free(const struct gn_publish *p, bool handoff)
 {
     uint32_t max = p->config.inflight_max;
@@ -1170,7 +1199,7 @@ void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err,
         p->counters->republished++;
     }
     key = publish_keys_get(p, job->key);
-    if (!key) { /* The job was a hand-off, or its key has been removed. */
+    if (!key) { /* The job replicated another node's record, or its key has been removed. */
         return;
     }
     GN_CHECK_SLOW(key->busy); /* A key stays out of the schedule while a job publishes it. */
@@ -1279,7 +1308,8 @@ static enum gn_err expire_records(struct gn_publish *p, struct gn_outbox *box, g
     return publish_request(p, box, GN_PUBLISH_EXPIRE, &request);
 }
 
-/* Returns true while a region lookup for owned keys is running. The other keys wait for its result. */
+/* Returns true while the publisher is looking up all nodes of one region of the key space. The other keys wait for
+ * the result. */
 static bool is_sweeping(const struct gn_publish *p)
 {
     for (uint32_t i = 0; p->jobs && i < p->config.inflight_max; i++) {

@@ -33,13 +33,14 @@
 #include "overlay/io.h"
 #include "overlay/overlay.h"
 
-#define GN_PUBLISH_OWNED_MAX 65536U /* Default limit for the number of owned keys. */
-#define GN_PUBLISH_INFLIGHT_MAX 4U  /* Default limit for concurrent publications, including hand-offs. */
+#define GN_PUBLISH_OWNED_MAX 65536U /* Default limit for the number of keys that this node publishes and renews. */
+/* Default limit for concurrent publications, including the replication of other nodes' records. */
+#define GN_PUBLISH_INFLIGHT_MAX 4U
 #define GN_PUBLISH_PERCENT 45U
 #define GN_PUBLISH_HANDOFF_US GN_HOURS(1)
 #define GN_PUBLISH_EXPIRE_US GN_MINUTES(1)
 #define GN_PUBLISH_PROVIDER_BYTES_MAX 512U /* Maximum length of an encoded provider record. */
-#define GN_PUBLISH_BATCH 64U               /* Records per store request while scanning for owned records. */
+#define GN_PUBLISH_BATCH 64U               /* Records per store request in the scan for this node's own records. */
 
 /* A request to store one record on the nodes closest to `target`. The record is valid only during the callback. */
 struct gn_publish_put {
@@ -47,8 +48,9 @@ struct gn_publish_put {
     uint8_t kind;    /* A value of enum gn_record_kind. */
     struct gn_id target;
     struct gn_slice record;
-    bool handoff; /* The record is held for another node instead of being owned. */
-    bool sweep;   /* More keys of the same region will be published next. */
+    bool handoff; /* The record belongs to another node, and this node only replicates it. */
+    /* Nearby keys will be published next, so the lookup should find all nodes of their region (region.h). */
+    bool sweep;
 };
 
 /* The callbacks through which the publisher uses the rest of the overlay. */
@@ -56,39 +58,44 @@ struct gn_publish_calls {
     /* Starts a background PUT. After GN_OK, gn_publish_finished must be called exactly once, later. GN_E_FULL causes
      * a retry, and any other error counts as a failed publication. The callback must not call the publisher. */
     enum gn_err (*start_put)(void *ctx, struct gn_outbox *box, const struct gn_publish_put *put);
-    /* Returns the number of leading bits that the keys of one region share, or 0 if unknown. May be NULL. */
+    /* Returns the length in bits of the key prefix that defines a region of the key space (region.h), or 0 if
+     * unknown. May be NULL. */
     unsigned (*region_bits)(void *ctx);
-    /* Reports whether a record from gn_publish_keep or gn_publish_provide is durable. After an error the record is
-     * not owned, unless an earlier version was. May be NULL, and must not call the publisher. */
+    /* Reports whether a record from gn_publish_keep or gn_publish_provide was written to disk. After an error the
+     * record is not republished, unless an earlier version was stored. This callback may be NULL, and must not call
+     * the publisher. */
     void (*kept)(void *ctx, uint8_t kind, const struct gn_id *target, enum gn_err err);
 };
 
 struct gn_publish_config {
     const struct gn_id *self;
     const struct gn_publish_calls *calls;
-    void *ctx;             /* The first argument of each callback. */
-    uint32_t owned_max;    /* 0 selects GN_PUBLISH_OWNED_MAX. */
-    uint32_t inflight_max; /* 0 selects GN_PUBLISH_INFLIGHT_MAX. Values above 64 are treated as 64. */
+    void *ctx;          /* The first argument of each callback. */
+    uint32_t owned_max; /* Maximum number of keys that this node publishes. 0 selects GN_PUBLISH_OWNED_MAX. */
+    /* Maximum number of concurrent publications. 0 selects GN_PUBLISH_INFLIGHT_MAX. Values above 64 are treated as
+     * 64. */
+    uint32_t inflight_max;
 };
 
 /* An announcement that this node provides some content. */
 struct gn_publish_announcement {
     struct gn_id content;
-    gn_wall_s end; /* End of the announcement. UINT64_MAX means until it is dropped. */
-    bool keep;     /* Own the record, and republish it until `end`. */
+    gn_wall_s end; /* Time at which the announcement ends. With UINT64_MAX, it lasts until gn_publish_drop is called. */
+    bool keep;     /* Store the record locally, and republish it until `end`. */
     uint8_t record[GN_PUBLISH_PROVIDER_BYTES_MAX];
     size_t record_len;
 };
 
 struct gn_publish_stats {
     size_t owned;
-    size_t due; /* Number of owned keys that are due and are waiting for a job. */
+    size_t due; /* Number of this node's keys that are due for republishing but have not been started yet. */
     /* Waiting time of the most overdue key. A growing value means that publishing is falling behind. */
     gn_time_us late_us;
     gn_time_us next_due; /* Due time of the next key, or GN_TIME_NEVER if no key is scheduled. */
     size_t inflight;
-    uint32_t failed, handed_on; /* Numbers of failed publications and of successful hand-offs since the start. */
-    bool scanned;               /* All owned records in the store have been found. */
+    /* Counts since the start: publications that failed, and other nodes' records that were replicated successfully. */
+    uint32_t failed, handed_on;
+    bool scanned; /* The initial scan of the store has found all of this node's own records. */
 };
 
 struct gn_publish;
@@ -100,23 +107,21 @@ GN_MUST_CHECK enum gn_err gn_publish_new(struct gn_publish **out, const struct g
                                          gn_time_us now);
 void gn_publish_free(struct gn_publish *p);
 
-/* Starts scanning the store for owned records, which are then republished within 5 minutes. Call it once after the
- * start. */
+/* Starts scanning the store for this node's own records, which are then republished within 5 minutes. Call it once
+ * after the node has started. */
 GN_MUST_CHECK enum gn_err gn_publish_start(struct gn_publish *p, struct gn_outbox *box, gn_time_us now);
 
-/* Takes ownership of a record by writing it to the local store and scheduling its republication. The caller performs
- * the first publication. `end` is the time until which an immutable record is renewed, and is ignored for a mutable
- * record.
- *
- * Returns GN_E_LIMIT if there are owned_max keys or the expiry is too distant, GN_E_INVALID for a provider record
- * (use gn_publish_provide), GN_E_FULL if too many store writes are pending, or an error from decoding or verifying
- * the record.
- */
+/* Writes a record to the local store and schedules its republication. The caller performs the first publication.
+ * `end` is the time until which an immutable record is renewed, and is ignored for a mutable record. Returns
+ * GN_E_LIMIT if there are already owned_max keys or the expiry is too distant. Returns GN_E_INVALID for a provider
+ * record (use gn_publish_provide), and GN_E_FULL if too many store writes are pending. Other errors are from
+ * decoding or verifying the record. */
 GN_MUST_CHECK enum gn_err gn_publish_keep(struct gn_publish *p, struct gn_outbox *box, struct gn_slice record,
                                           gn_wall_s end, gn_time_us now, gn_wall_s wall);
-/* Writes a signed provider record to a->record for the caller to publish, and takes ownership of it if a->keep is
- * set. Returns GN_E_AGAIN if this node's addresses are not known yet, in which case an owned record is published
- * once they are. Returns GN_E_EXPIRED if a->end has passed, and GN_E_LIMIT or GN_E_FULL like gn_publish_keep. */
+/* Writes a signed provider record to a->record for the caller to publish. If a->keep is set, the record is also
+ * stored and republished. Returns GN_E_AGAIN if this node's addresses are not known yet; with a->keep, the record is
+ * then published once they are. Returns GN_E_EXPIRED if a->end has passed. GN_E_LIMIT and GN_E_FULL mean the same as
+ * for gn_publish_keep. */
 GN_MUST_CHECK enum gn_err gn_publish_provide(struct gn_publish *p, struct gn_outbox *box,
                                              struct gn_publish_announcement *a, gn_time_us now, gn_wall_s wall);
 /* Deletes an owned record from the local store and stops republishing it. Remote copies remain until they expire.
@@ -133,20 +138,20 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
 /* Starts a round that republishes all owned records now, including those that the initial scan has yet to find. A
  * running round is restarted. The round ends when each key has been attempted once or has been dropped. */
 void gn_publish_all(struct gn_publish *p, gn_time_us now);
-/* Returns true exactly once, when the running round has finished. */
+/* Returns true exactly once, when the pass that gn_publish_all started has finished. */
 bool gn_publish_round_ends(struct gn_publish *p);
-/* Returns the progress of the running round, or the result of the last round. */
+/* Returns the progress of the pass that gn_publish_all started, or its result if it has finished. */
 const struct gn_publish_round *gn_publish_round(const struct gn_publish *p);
 
-/* Republishes all owned records within a minute, because the network has grown rapidly. If `held` is true, held
- * records are also handed off. */
+/* Republishes all of this node's records within a minute, because the network has grown rapidly. If `held` is true,
+ * the records that are stored for other nodes are also replicated. */
 void gn_publish_grown(struct gn_publish *p, bool held, gn_time_us now);
 
-/* Reports that a PUT reached too few holders. If the record is owned, it is republished after a backoff of 1 to 30
- * minutes. */
+/* Reports that too few nodes stored the record of a PUT. If it is one of this node's own records, it is republished
+ * after a backoff of 1 to 30 minutes. */
 void gn_publish_note_under_replicated(struct gn_publish *p, uint8_t kind, const struct gn_id *target, gn_time_us now);
-/* Reports that the PUT with this ticket has finished with `stored` acknowledgements. With none, an owned record is
- * retried after a backoff of 1 to 30 minutes. */
+/* Reports that the PUT with this ticket has finished with `stored` acknowledgements. If `stored` is 0 and the record
+ * is this node's own, it is retried after a backoff of 1 to 30 minutes. */
 void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err, unsigned stored, gn_time_us now);
 /* Handles the response to a store request whose owner is GN_REQ_PUBLISH. */
 GN_MUST_CHECK enum gn_err gn_publish_store(struct gn_publish *p, struct gn_outbox *box,

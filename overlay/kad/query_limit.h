@@ -24,20 +24,23 @@
 #define GN_QUERY_LIMIT_STRIKERS_MAX 1024U
 #define GN_QUERY_LIMIT_BANS_MAX 1024U
 
-/* The state for bans, which is allocated at the first strike. */
+/* The state for banning senders. It is allocated when a sender first exceeds its rate limit. */
 struct gn_query_limit_bans {
-    struct gn_ratelimit_table strikes; /* Each strike takes a token, and an empty bucket causes a ban. */
-    struct gn_map until;               /* Maps an address key to the time at which its ban ends. */
-    gn_time_us sweep_at;               /* Earliest time of the next scan for expired bans. */
+    /* A token bucket per sender. Each query over the rate limit takes a token, and the sender is banned when its
+     * bucket is empty. */
+    struct gn_ratelimit_table strikes;
+    struct gn_map until; /* Maps an address key to the time at which its ban ends. */
+    gn_time_us sweep_at; /* Earliest time of the next scan for expired bans. */
 };
 
 struct gn_query_limit {
     struct gn_ratelimit_table ips;
     struct gn_ratelimit_table groups;
     struct gn_ratelimit node;
-    struct gn_query_limit_bans *bans; /* NULL until the first strike. */
-    gn_time_us trim_at;               /* Time at which the tables are next shrunk. */
-    bool allow_private;               /* Private and loopback addresses are exempt from all limits. */
+    /* The state for banning senders. NULL until a sender first exceeds its rate limit. */
+    struct gn_query_limit_bans *bans;
+    gn_time_us trim_at; /* Time at which the rate limit tables are next shrunk to release memory. */
+    bool allow_private; /* Private and loopback addresses are exempt from all limits. */
 };
 
 /* Initialises the limits without allocating memory. `allow_private` exempts loopback and private addresses. `alloc`

@@ -20,7 +20,8 @@ struct gn_range {
  * of 0 selects all keys. */
 struct gn_range gn_range_around(const struct gn_id *center, uint32_t reach);
 bool gn_range_has(const struct gn_range *r, const struct gn_id *target);
-/* Advances a scan position that is outside the range to the start of the next run. Returns false if no run is left. */
+/* If a scan position is outside the key range, advances it to the next point where the range starts, which may be in
+ * the next kind of record. Returns false if there is no such point. */
 bool gn_range_enter(const struct gn_range *r, struct gn_msg_place *place);
 struct gn_msg_place gn_range_place(const struct gn_store_entry *entry);
 /* Returns a store request for up to `limit` records after the position `place`. */

@@ -13,7 +13,8 @@
 #include "base/addr.h"
 #include "base/time.h"
 
-#define GN_RECENT_SENDS_PERIOD_US GN_MINUTES(5) /* NAT mappings last from 30 seconds to 5 minutes. */
+/* Destinations are remembered for at least this long, because NAT mappings last from 30 seconds to 5 minutes. */
+#define GN_RECENT_SENDS_PERIOD_US GN_MINUTES(5)
 #define GN_RECENT_SENDS_WORDS 32U
 
 struct gn_recent_sends {

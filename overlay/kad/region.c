@@ -6,7 +6,9 @@
 #include "overlay/kad/kad.h"
 #include "overlay/kad/token.h"
 
-#define PART_TENTHS 320U   /* A region contains 16 to 32 nodes on average. The unit is tenths of a node. */
+/* Maximum width of a region, in tenths of the mean distance between adjacent nodes. A region therefore contains 16
+ * to 32 nodes on average. */
+#define PART_TENTHS 320U
 #define BEYOND_TENTHS 200U /* The lookup extends 20 nodes beyond the region, to cover the keys at its edge. */
 
 unsigned gn_region_bits(const struct gn_kad *k)
@@ -20,7 +22,7 @@ unsigned gn_region_bits(const struct gn_kad *k)
     while (bits < 32U && most >> (31U - bits) == 0) {
         bits++;
     }
-    return bits + 1U; /* One more bit makes the region narrower than the distance `most`. */
+    return bits + 1U; /* A prefix that is one bit longer makes the region narrower than the distance `most`. */
 }
 
 void gn_region_drop(struct gn_kad *k)
@@ -63,7 +65,7 @@ void gn_region_fill(struct gn_kad *k, const struct gn_lookup *l)
     if (!r || !r->filling || !gn_id_eq(&r->center, &l->goal.target)) {
         return;
     }
-    GN_CHECK(r->len == 0); /* A region is filled only once. */
+    GN_CHECK(r->len == 0); /* The node cache of a region is filled only once. */
     for (size_t i = 0; i < len && r->len < GN_REGION_NODES && l->nodes[slots[i]].distance < r->reach; i++) {
         r->has_token[r->len] = l->nodes[slots[i]].has_token && !l->nodes[slots[i]].by_stream;
         if (r->has_token[r->len]) {
@@ -113,7 +115,8 @@ bool gn_region_serve(struct gn_kad *k, struct gn_lookup *l, const struct gn_look
         !gn_lookup_start_known(k, l, goal, r->nodes, r->len)) {
         return false;
     }
-    /* This bounds the distance from the centre of any of the target's 16 closest nodes. */
+    /* `edge` is an upper bound for the distance between the region's centre and any of the target's 16 closest
+     * nodes. */
     uint64_t edge = gn_load_u32(r->center.b) ^ gn_load_u32(goal->target.b);
     if (gn_lookup_closest(l, slots, GN_KAD_K) == GN_KAD_K) {
         edge += l->nodes[slots[GN_KAD_K - 1U]].distance;

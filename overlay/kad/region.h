@@ -26,12 +26,13 @@ struct gn_region {
     gn_time_us until;
     bool filling; /* The lookup of the region is still running. */
     uint32_t len;
-    gn_book_handle nodes[GN_REGION_NODES]; /* The cache holds a reference to each contact. */
+    /* The nodes that were found in the region. The cache holds a reference to each contact. */
+    gn_book_handle nodes[GN_REGION_NODES];
     bool has_token[GN_REGION_NODES];
     uint8_t tokens[GN_REGION_NODES][GN_MSG_TOKEN_BYTES];
 };
 
-/* Returns the prefix length of a region, or 0 if the network size is unknown. */
+/* Returns the length in bits of the key prefix that defines a region, or 0 if the network size is unknown. */
 unsigned gn_region_bits(const struct gn_kad *k);
 /* Replaces the cache with an empty region around `center`. Returns the distance that its lookup must cover, or 0 if
  * memory runs out or the network size is unknown. */

@@ -5,10 +5,12 @@
 #include "overlay/kad/kad.h"
 #include "overlay/kad/op.h"
 
-/* Minimum time between checks of returning peers. It doubles after each check that finds nothing, because peers also
- * return after ordinary restarts. */
+/* Minimum seconds between the partition checks that are made when lost peers return. It doubles after each check
+ * that finds no unknown neighbours, because peers also return after ordinary restarts. */
 #define CHECK_GAP_S 60U
-#define MANY_RETURNED 4U /* This many returning peers suggest a healed partition, so the backoff is skipped. */
+/* If this many lost peers return, a partition has probably healed, so the check for it runs without the backoff
+ * delay. */
+#define MANY_RETURNED 4U
 
 static void arm_rejoin_at(struct gn_kad *k, gn_time_us at)
 {
@@ -42,14 +44,14 @@ void gn_rejoin_net_changed(struct gn_kad *k)
     }
 }
 
-/* Bootstraps through the next seed or lost peer, in round-robin order. */
+/* Bootstraps through the next bootstrap node or lost peer, in round-robin order. */
 static void ask_next_missing(struct gn_kad *k)
 {
     struct gn_lost_peers *r = &k->missing;
     unsigned failed = r->failed ? r->failed->len : 0, all = r->seeds_len + failed;
 
     if (all == 0) {
-        r->alone = false; /* Adding a lost peer or a seed sets the alarm again. */
+        r->alone = false; /* The alarm is set again when a lost peer or a bootstrap node is added. */
         return;
     }
     r->turn = (uint8_t)((r->turn + 1U) % all);

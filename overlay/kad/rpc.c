@@ -11,16 +11,20 @@
 /* The network is lossy if this percentage of round trips fails, which is just under 4% packet loss in each
  * direction. */
 #define LOSSY_PERCENT 7U
-#define RECENT_MAX 1024U /* The counters are halved after this many queries, so that old failures decay. */
-#define UNHEARD_MAX 16U  /* More consecutive timeouts than this indicate a local outage instead of failed peers. */
-/* Minimum soft timeout of a write, which has to wait for the peer's disk. */
+/* The counts of replies and timeouts are halved after this many queries, so that old failures decay. */
+#define RECENT_MAX 1024U
+#define UNHEARD_MAX 16U /* More consecutive timeouts than this indicate a local outage instead of failed peers. */
+/* Minimum time before the reply to a write counts as slow. A write has to wait for the peer's disk. */
 #define SOFT_WRITE_US GN_MS(500)
-#define SOFT_LOOKUP_WRITE_US GN_MS(100) /* A write during a lookup gets less time, so that the lookup can move on. */
+/* Like SOFT_WRITE_US, for a write that is part of a lookup query. It is shorter, so that the lookup can move on. */
+#define SOFT_LOOKUP_WRITE_US GN_MS(100)
 #define SOFT_STREAM_US GN_MS(1500)
-/* A call becomes late after twice its soft timeout, but not before this time. */
+/* A reply counts as late after twice the query's soft timeout, but not before this time has passed. */
 #define LATE_MIN_US GN_MS(300)
 #define LATE_STREAM_US GN_MS(3000)
-#define EXTENDED_US GN_SECONDS(4) /* A full uplink can add seconds to the round trip without warning. */
+/* The extended timeout of a query on which a "not found" result depends. A saturated uplink can add seconds to the
+ * round trip without warning. */
+#define EXTENDED_US GN_SECONDS(4)
 #define EXPIRED_MS 30000U
 
 void gn_rpc_init(struct gn_rpc *rpc, const struct gn_alloc *alloc)
@@ -146,8 +150,9 @@ static void fill_address_fields(const struct gn_kad *k, const struct gn_call *ca
 {
     const struct gn_addr *to = &gn_book_get(k->book, call->to)->addr;
 
-    /* A write with a token omits the destination to save space, because the lookup has verified that address. A
-     * write during a lookup needs it, because the address may belong to a node that forwards queries. */
+    /* A write with a token omits the destination address to save space, because the lookup has verified that
+     * address. A write that is part of a lookup query includes it, because the address may belong to a node that
+     * forwards queries. */
     if (!is_write(q) || (q->flags & GN_MSG_LOOKS) != 0) {
         q->dialled = *to;
     }
@@ -222,7 +227,7 @@ static void set_soft_timeout(struct gn_kad *k, struct gn_call *call, const struc
         soft = call->first ? gn_rtt_first_soft(&k->first) : gn_rtt_soft(&rtt);
         if (call->first && k->rpc.path.srtt_us > soft) {
             soft = gn_time_min(k->rpc.path.srtt_us + k->rpc.path.srtt_us / 4U, GN_RTT_STRETCH_MAX_US);
-        } else if (soft == GN_RTT_SOFT_MAX_US) { /* The table cannot store round trips above a second. */
+        } else if (soft == GN_RTT_SOFT_MAX_US) { /* The routing table cannot store round-trip times above one second. */
             soft = gn_time_max(soft, gn_rpc_stretch(&k->rpc, soft) * 5U / 8U);
         }
         soft = k->tuning.slow_us != 0 ? k->tuning.slow_us : soft;
@@ -236,7 +241,8 @@ static void set_soft_timeout(struct gn_kad *k, struct gn_call *call, const struc
 enum gn_err gn_rpc_send(struct gn_kad *k, uint32_t *call, gn_book_handle to, enum gn_via via, struct gn_msg_query *q,
                         struct gn_call_for purpose)
 {
-    /* The caller may have chosen the upper half of the txid to salt its marks. The lower half is the call handle. */
+    /* The caller may have chosen the upper half of the txid, to salt the fingerprints in the query. The lower half
+     * is the handle of the pending query. */
     uint64_t salt = q->txid >> 32U;
     void *object;
     enum gn_err err = gn_slab_take(&k->rpc.calls, call, &object);
@@ -293,7 +299,8 @@ void gn_rpc_disown(struct gn_kad *k, uint32_t call)
     }
 }
 
-/* The deadline is computed at each stage, so a call benefits from measurements that were made after it was sent. */
+/* Returns the time after which a query is given up. It is recomputed at each stage, so a query benefits from
+ * round-trip times that were measured after it was sent. */
 static gn_time_us hard_timeout(struct gn_kad *k, const struct gn_call *call, bool lossy)
 {
     const bool stream = call->via == GN_VIA_STREAM;
@@ -354,10 +361,11 @@ struct gn_call *gn_rpc_match(const struct gn_kad *k, uint64_t txid, const struct
 
 void gn_rpc_end(struct gn_kad *k, struct gn_call *call)
 {
-    GN_CHECK(call->to != 0); /* A call must not be ended twice. */
+    GN_CHECK(call->to != 0); /* A query must not be ended twice. */
     gn_timer_cancel(&k->timers, &call->timer);
     gn_book_drop(k->book, call->to);
     gn_book_drop(k->book, call->instead);
     (void)gn_slab_release(&k->rpc.calls, gn_slab_handle(call));
-    gn_slab_trim(&k->rpc.calls); /* Release unused memory, because most nodes have no pending calls most of the time. */
+    /* Release unused memory, because most nodes have no pending queries most of the time. */
+    gn_slab_trim(&k->rpc.calls);
 }

@@ -25,20 +25,24 @@
 #include "overlay/kad/rtt.h"
 
 #define GN_RPC_CALLS_MAX 1024U
-#define GN_RPC_EXPIRED 4U /* Number of calls that are remembered after their timeout. */
+/* Number of timed-out queries that are remembered, so that a very late reply still yields a round-trip time. */
+#define GN_RPC_EXPIRED 4U
 
 struct gn_kad;
 struct gn_msg_query;
 
-/* The module that receives a call's reply. */
+/* The module that receives the reply to a query. */
 enum gn_call_owner {
     GN_CALL_NO_OWNER, /* The reply only updates the routing table, for example because the operation has ended. */
     GN_CALL_LOOKUP,   /* A lookup query. `slot` is the node's slot in the shortlist. */
     GN_CALL_STORE,    /* A write or token request. `slot` is the node's slot in the shortlist. */
-    GN_CALL_SIDE,     /* A query of a side lookup (sybil_lookup.h). `slot` is the node's slot in that lookup. */
-    GN_CALL_PING,     /* The single query of a PING or BOOTSTRAP operation. */
-    GN_CALL_CHECK,    /* A ping that maintains the routing table. */
-    /* A ping to the old address of a node that appeared at `instead`. `slot` counts the timeouts so far. */
+    /* A query of an auxiliary lookup around a suspected Sybil cluster (sybil_lookup.h). `slot` is the node's index
+     * in that lookup's shortlist. */
+    GN_CALL_SIDE,
+    GN_CALL_PING,  /* The single query of a PING or BOOTSTRAP operation. */
+    GN_CALL_CHECK, /* A ping that maintains the routing table. */
+    /* A ping to a node's old address, after the node has appeared at the new address in `instead`. `slot` counts the
+     * timeouts so far. */
     GN_CALL_MOVED,
     GN_CALL_PROBE,        /* A PROBE_ME or a dial-back. The node that replies does not enter the routing table. */
     GN_CALL_KEY_TRANSFER, /* A RECORDS query (key_transfer.h). */
@@ -48,7 +52,7 @@ struct gn_call_for {
     uint8_t owner; /* A value of enum gn_call_owner. */
     uint8_t slot;
     uint8_t why; /* A value of enum gn_query_why. */
-    uint32_t op; /* Handle of the operation that owns the call, or 0. */
+    uint32_t op; /* Handle of the operation that sent the query, or 0. */
 };
 
 enum gn_call_stage { GN_CALL_WAITING, GN_CALL_SLOW, GN_CALL_LATE, GN_CALL_DEAD };
@@ -62,20 +66,20 @@ struct gn_call {
     struct gn_call_for purpose;
     uint32_t soft_us;
     uint32_t again_us; /* Time from `sent_at` to the last retransmission, or 0 if there was none. */
-    uint8_t why;       /* A copy of `purpose.why` that remains when the call is disowned. */
-    uint8_t via;       /* A value of enum gn_via. */
+    uint8_t why; /* A copy of `purpose.why`, which is preserved when gn_rpc_disown detaches the query from its owner. */
+    uint8_t via; /* A value of enum gn_via. */
     uint8_t stage;     /* A value of enum gn_call_stage. */
-    uint8_t err;       /* The reason why the call is dead (enum gn_err). */
+    uint8_t err;       /* The reason why the query failed (enum gn_err). */
     bool extended : 1; /* A "not found" result depends on this reply, so it is awaited for longer. */
-    bool read : 1;     /* It is a datagram query that writes nothing, so the peer replies immediately. */
+    bool read : 1;     /* The query is a read-only datagram, so the peer replies immediately. */
     /* The reply gives a valid round-trip time, because the query was sent once and writes nothing. */
     bool measured : 1;
     bool first : 1; /* The peer's round-trip time was unknown when the query was sent. */
 };
 
-/* A call that timed out. */
+/* A query that timed out. */
 struct gn_rpc_expired {
-    uint32_t salt;    /* The upper half of the call's txid. */
+    uint32_t salt;    /* The upper half of the query's transaction id. */
     uint32_t sent_ms; /* The low 32 bits of the send time in milliseconds. */
     uint16_t peer;    /* The first two bytes of the peer's id, or 0 if the id was unknown. */
     uint8_t owner;    /* A value of enum gn_call_owner. */
@@ -96,8 +100,8 @@ struct gn_rpc {
 void gn_rpc_init(struct gn_rpc *rpc, const struct gn_alloc *alloc);
 /* Counts a reply in the statistics for churn and packet loss. */
 void gn_rpc_note_answer(struct gn_rpc *rpc);
-/* Returns true if a reply that arrives now probably answers the retransmission, which means that the first query was
- * lost. */
+/* Returns true if a reply that arrives now probably answers the retransmission, which means that the original query
+ * was lost. */
 bool gn_rpc_was_lost(const struct gn_call *call, gn_time_us now);
 /* Records a timeout, which is counted when the next reply arrives. A long run of timeouts is discarded, because it
  * indicates a local outage. */
@@ -108,36 +112,38 @@ void gn_rpc_note_lost(struct gn_rpc *rpc, unsigned silences);
 bool gn_rpc_is_high_churn(const struct gn_rpc *rpc);
 /* Returns true if so many packets are lost that queries should be retransmitted more often. */
 bool gn_rpc_is_lossy(const struct gn_rpc *rpc);
-/* Stretches a timeout that suits ordinary paths to the round-trip times that this node has measured. */
+/* Lengthens a timeout that suits a typical network, in proportion to the round-trip times that this node has
+ * measured. */
 gn_time_us gn_rpc_stretch(const struct gn_rpc *rpc, gn_time_us timeout);
-/* Returns the round-trip time that a reply to this call shows, or 0 if it shows none. */
+/* Returns the round-trip time that a reply to this query measures, or 0 if the reply gives no valid measurement. */
 gn_time_us gn_rpc_sample_of(const struct gn_call *call, gn_time_us now);
-/* If this reply belongs to a remembered call that has timed out, forgets the call, fills `owner` and returns the time
- * that the reply took. Otherwise returns 0. */
+/* Handles a reply to a query that has already timed out. If the query is still remembered, forgets it, fills `owner`
+ * and returns the time that the reply took. Otherwise returns 0. */
 gn_time_us gn_rpc_take_expired(struct gn_kad *k, uint8_t *owner, uint64_t txid, const struct gn_id *from);
-/* Frees all calls without notifying their owners. */
+/* Frees all pending queries without notifying their owners. */
 void gn_rpc_fini(struct gn_kad *k);
 
-/* Sends `q` to `to`, and stores the handle of the new call in `call`. Sets q->txid, but keeps its upper half if that
- * is nonzero. Returns GN_E_FULL if there are too many calls or the outbox is full, GN_E_LIMIT if the query is too
- * long for `via`, or GN_E_NO_MEMORY. */
+/* Sends the query `q` to `to`, and stores its handle in `call`. Sets q->txid, but keeps its upper half if that is
+ * nonzero. Returns GN_E_FULL if too many queries are pending or the outbox is full, and GN_E_LIMIT if the query is
+ * too long for `via`. It can also return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rpc_send(struct gn_kad *k, uint32_t *call, gn_book_handle to, enum gn_via via,
                                       struct gn_msg_query *q, struct gn_call_for purpose);
 /* Retransmits a query with the same txid. The errors are those of gn_rpc_send, and the call remains pending in any
  * case. */
 enum gn_err gn_rpc_resend(struct gn_kad *k, uint32_t call, struct gn_msg_query *q);
-/* Returns the call for a handle, or NULL if the call has ended. */
+/* Returns the pending query for a handle, or NULL if the query has ended. */
 struct gn_call *gn_rpc_get(const struct gn_kad *k, uint32_t call);
-/* Detaches a call from its owner, so that its reply only updates the routing table. A call that has ended is
- * ignored. */
+/* Detaches a pending query from its owner, so that its reply only updates the routing table. Does nothing if the
+ * query has ended. */
 void gn_rpc_disown(struct gn_kad *k, uint32_t call);
-/* Moves a call to its next stage when its timer fires. A dead call exists until gn_rpc_end. */
+/* Moves a pending query to its next stage (slow, late or dead) when its timer fires. A dead query is not freed until
+ * gn_rpc_end. */
 void gn_rpc_advance(struct gn_kad *k, struct gn_call *call);
-/* Returns the call with this txid if `from` is the node that was queried. Otherwise returns NULL. */
+/* Returns the pending query with this txid if `from` is the node that was queried. Otherwise returns NULL. */
 struct gn_call *gn_rpc_match(const struct gn_kad *k, uint64_t txid, const struct gn_id *from);
-/* Returns the call with this txid, or NULL. */
+/* Returns the pending query with this txid, or NULL. */
 struct gn_call *gn_rpc_by_txid(const struct gn_kad *k, uint64_t txid);
-/* Cancels the call's timer and frees the call. */
+/* Cancels the timer of a pending query, and frees the query. */
 void gn_rpc_end(struct gn_kad *k, struct gn_call *call);
 
 #endif

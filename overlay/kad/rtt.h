@@ -15,7 +15,8 @@
 #define GN_RTT_FIRST_START_US GN_MS(350)
 #define GN_RTT_FIRST_MIN_US GN_MS(150)
 #define GN_RTT_FIRST_MAX_US GN_MS(1000)
-/* Limits for the soft timeout of a known peer. Below the minimum, a scheduling delay would look like packet loss. */
+/* Limits for the soft timeout, after which a known peer's reply counts as slow. Below the minimum, a scheduling
+ * delay would look like packet loss. */
 #define GN_RTT_SOFT_MIN_US GN_MS(20)
 #define GN_RTT_SOFT_MAX_US GN_MS(1000)
 #define GN_RTT_STRETCH_MAX_US GN_SECONDS(6)
@@ -29,13 +30,14 @@ struct gn_rtt {
 void gn_rtt_sample(struct gn_rtt *r, gn_time_us sample_us);
 /* Returns the soft timeout, srtt + 4 rttvar, within its limits. `r` must have at least one sample. */
 gn_time_us gn_rtt_soft(const struct gn_rtt *r);
-/* Returns `timeout` for a path whose retransmission timeout, max(2 srtt, srtt + 4 rttvar), is up to a second. For a
- * slower path the result grows in proportion, up to GN_RTT_STRETCH_MAX_US for each second. */
+/* Scales `timeout` for a slow path. It is returned unchanged if the path's retransmission timeout, max(2 srtt, srtt
+ * + 4 rttvar), is at most one second. Otherwise it grows in proportion, but each second of `timeout` becomes at most
+ * GN_RTT_STRETCH_MAX_US. */
 gn_time_us gn_rtt_stretch(const struct gn_rtt *r, gn_time_us timeout);
 
 /* A 3-byte form of struct gn_rtt for the routing table. `rttvar` has a relative precision of 1/16. */
 struct gn_rtt_kept {
-    uint16_t srtt; /* In units of 16 us, or 0 before the first sample. */
+    uint16_t srtt; /* Smoothed round-trip time in units of 16 us, or 0 before the first sample. */
     uint8_t rttvar;
 } __attribute__((packed));
 
@@ -45,7 +47,7 @@ struct gn_rtt_kept gn_rtt_keep(const struct gn_rtt *r);
 
 #define GN_RTT_FIRST_SAMPLES 32U
 
-/* Tracks the 95th percentile of the round-trip times of recent first queries to new peers. */
+/* Tracks the 95th percentile of the round-trip time of the first query to a peer, over recently contacted peers. */
 struct gn_rtt_first {
     uint16_t ring[GN_RTT_FIRST_SAMPLES]; /* Samples in units of 32 us, which saturate at about 2 s. */
     uint8_t len;
@@ -55,8 +57,8 @@ struct gn_rtt_first {
 
 void gn_rtt_first_init(struct gn_rtt_first *f);
 void gn_rtt_first_sample(struct gn_rtt_first *f, gn_time_us sample_us);
-/* Returns the soft timeout for a new peer, which is the clamped 95th percentile. It is 350 ms until there are 8
- * samples. */
+/* Returns the time after which a new peer's reply counts as slow. It is the clamped 95th percentile of the samples,
+ * or 350 ms until there are 8 samples. */
 gn_time_us gn_rtt_first_soft(const struct gn_rtt_first *f);
 
 #endif

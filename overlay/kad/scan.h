@@ -21,7 +21,7 @@ static inline gn_scan_eight gn_scan_all(uint16_t number)
     return (gn_scan_eight){number, number, number, number, number, number, number, number};
 }
 
-/* Returns the first index from `from` on that holds `head`, or `len` if there is none. */
+/* Returns the index of the first element at or after `from` that equals `head`. Returns `len` if there is none. */
 static inline unsigned gn_scan_find(const uint16_t *heads, unsigned len, uint16_t head, unsigned from)
 {
     const gn_scan_eight wanted = gn_scan_all(head);
@@ -64,7 +64,8 @@ static inline unsigned gn_scan_find_short(const uint16_t *numbers, unsigned len,
     return at;
 }
 
-/* Returns the first index from `from` on whose XOR with `target` is at most `distance`, or `len` if there is none. */
+/* Returns the index of the first element at or after `from` whose XOR with `target` is at most `distance`. Returns
+ * `len` if there is none. */
 static inline unsigned gn_scan_near(const uint16_t *heads, unsigned len, uint16_t target, uint16_t distance,
                                     unsigned from)
 {
@@ -83,7 +84,7 @@ static inline unsigned gn_scan_near(const uint16_t *heads, unsigned len, uint16_
     return from;
 }
 
-/* Returns the first index from `from` on whose value is at most `most`, or `len` if there is none. */
+/* Returns the index of the first element at or after `from` that is at most `most`. Returns `len` if there is none. */
 static inline unsigned gn_scan_most(const uint16_t *numbers, unsigned len, uint16_t most, unsigned from)
 {
     return gn_scan_near(numbers, len, 0, most, from);

@@ -16,7 +16,9 @@
 
 /* Maximum number of provider records that one GET_PROVIDERS chooses from. */
 #define GN_SERVER_LIST_MAX GN_CROWDING_MAX
-#define GN_SERVER_REFRESH_S 600U       /* A repeated PUT updates a record's storage time on disk at most this often. */
+/* When a stored record is written again unchanged, its storage time on disk is updated at most once in this many
+ * seconds. */
+#define GN_SERVER_REFRESH_S 600U
 #define GN_SERVER_CONTACTS_RESERVED 6U /* A reply with provider records reserves space for this many contacts. */
 
 /* A decoded query, with the information that is needed to reply to it. */
@@ -55,8 +57,10 @@ struct gn_server_wait {
     struct gn_store_entry entry;
     bool replaces; /* The write replaces an existing record. */
     size_t replaced_len;
-    bool exempt;    /* The writer is exempt from the quotas per address group. */
-    bool displaces; /* The write evicts the provider `displaced`, which belongs to a larger address group. */
+    bool exempt; /* The writer is exempt from the storage quotas per subnet. */
+    /* The write evicts the provider record `displaced`, whose subnet has more provider records for this key than the
+     * writer's subnet. */
+    bool displaces;
     struct gn_id displaced;
     uint8_t scans; /* Number of store requests that a RECORDS query has made. */
 };
@@ -92,7 +96,7 @@ struct gn_server_records {
 /* Size of the stack buffer for replies. Longer replies are rare and use a temporary allocation. */
 #define REPLY_DATAGRAM 1280U
 
-/* Maximum number of contacts in a reply under high churn, when lookups query more nodes and each reply can be
+/* Maximum number of contacts in a reply under high churn. Lookups then query more nodes, so each reply can be
  * shorter. */
 #define CONTACTS_HIGH_CHURN 8U
 
@@ -154,7 +158,8 @@ static bool reply_is_marked(const struct gn_msg_query *q, const struct gn_contac
     uint16_t mark = gn_msg_mark(q->txid, c);
 
     return gn_scan_has_short(q->marks, GN_MSG_MARKS_MAX, mark) &&
-           /* Unused marks are 0, so a match of 0 needs a check of its index. */
+           /* Unused entries of the fingerprint array are 0, so a match for the fingerprint 0 counts only if its
+            * index is in use. */
            (mark != 0 || gn_scan_find_short(q->marks, GN_MSG_MARKS_MAX, 0) < q->marks_len);
 }
 
@@ -323,8 +328,8 @@ static struct gn_server_wait *server_wait_new(struct gn_server *s, const struct 
     return w;
 }
 
-/* Allocates `len` bytes for a copy of the record. Returns GN_E_FULL if all copies would exceed GN_SERVER_COPIES_MAX,
- * or GN_E_NO_MEMORY. */
+/* Allocates `len` bytes for a copy of the record. Returns GN_E_FULL if the total size of all copies would exceed
+ * GN_SERVER_COPIES_MAX. The only other error is GN_E_NO_MEMORY. */
 static enum gn_err server_wait_reserve(struct gn_server *s, struct gn_server_wait *w, size_t len)
 {
     GN_CHECK(w->copy == NULL && s->copies <= GN_SERVER_COPIES_MAX);
@@ -383,7 +388,8 @@ static void server_wait_free(struct gn_server *s, struct gn_server_wait *w)
 
 /* ---- RECORDS: key transfer to a neighbour ---- */
 
-#define BATCH 16U    /* Batches are small because the store returns complete records. */
+#define BATCH 16U /* Number of records per read of the store. It is small because the store returns complete records. \
+                   */
 #define SCANS_MAX 8U /* Maximum number of store requests per query. The requester continues with another query. */
 #define LIFE_LEFT_S 60U
 
@@ -452,8 +458,8 @@ static bool is_marked(const struct gn_msg_query *q, const struct gn_msg_place *p
     return false;
 }
 
-/* Returns true if the requester should store the record and lacks it. Owned records are excluded, because the
- * publisher distributes them. */
+/* Returns true if the requester should store the record and lacks it. This node's own records are excluded, because
+ * the publisher distributes them. */
 static bool is_wanted(const struct gn_server *s, const struct gn_server_request *query, const struct gn_store_entry *e,
                       gn_wall_s wall)
 {
@@ -531,8 +537,8 @@ static enum gn_err server_get_begin(struct gn_server *s, struct gn_outbox *box, 
     return err;
 }
 
-/* Replies with an owned immutable record. Its local expiry may be far in the future, so the copy gets the maximum
- * that other nodes accept. */
+/* Replies with an immutable record that this node publishes. Its local expiry may be far in the future, so the copy
+ * in the reply gets the latest expiry that other nodes accept. */
 static enum gn_err reply_owned(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                const struct gn_store_entry *e, gn_wall_s wall)
 {
@@ -577,8 +583,8 @@ static enum gn_err reply_fetched(struct gn_server *s, struct gn_outbox *box, con
     return server_reply_record(s, box, query, GN_MSG_OK, GN_MSG_TOO_BIG, e->record);
 }
 
-/* Returns true if a provider record has not expired. An owned record's signed expiry can be earlier than that of its
- * store entry. */
+/* Returns true if a provider record has not expired. For this node's own records, the signed expiry can be earlier
+ * than the expiry of the store entry. */
 static bool is_servable(const struct gn_server *s, const struct gn_store_entry *e, gn_wall_s wall)
 {
     struct gn_record record;
@@ -651,7 +657,7 @@ static enum gn_err server_get_answer(struct gn_server *s, struct gn_outbox *box,
 
 /* ---- PUT and ADD_PROVIDER ---- */
 
-/* One address group may use an eighth of the store, and an eighth of a key's provider records. */
+/* One subnet (/24 or /48) may use an eighth of the store, and an eighth of a key's provider records. */
 #define GROUP_SHARE 8U
 
 /* ---- Serialising the writes of one key ---- */
@@ -776,9 +782,9 @@ static enum gn_err refuse_record(struct gn_server *s, struct gn_outbox *box, con
     }
 }
 
-/* Sets `may` if the writer has proved its address, and otherwise sends an error reply. A write token is the usual
- * proof. A write during a lookup may instead use a source token, and needs no proof from an address that is exempt
- * from quotas. */
+/* Checks that the writer really receives packets at its source address. Sets `may` if it does, and otherwise sends
+ * an error reply. A write token is the usual proof. A write during a lookup may instead use the transport's source
+ * token, and needs no proof from an address that is exempt from quotas. */
 static enum gn_err check_writer(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                 const struct gn_input_query *in, gn_time_us now, bool *may)
 {
@@ -977,8 +983,8 @@ static enum gn_err store_put_entry(struct gn_server *s, struct gn_outbox *box, s
     return continue_put(s, box, w, GN_SERVER_WAIT_STORED, &request);
 }
 
-/* Handles a write of a record that is already stored. Updating the storage time postpones this node's own hand-off
- * of the record by an hour. */
+/* Handles a write of a record that is already stored. Updating the storage time postpones this node's own
+ * replication of the record by an hour. */
 static enum gn_err refresh_held_record(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                        const struct gn_store_entry *held, gn_wall_s wall)
 {
@@ -1004,10 +1010,11 @@ static enum gn_err replace_held_record(struct gn_server *s, struct gn_outbox *bo
     w->replaces = true;
     w->replaced_len = held->record.len;
     w->entry.owned = held->owned;
-    /* The record stays charged to its original address group, because the writer may only be replicating it. */
+    /* The record still counts against the quota of its original subnet, because the writer may only be replicating
+     * it. */
     w->entry.group = held->group;
     if (held->owned && w->entry.kind == GN_RECORD_PROVIDER && held->expires_at > w->entry.expires_at) {
-        /* Keep the end of this node's announcement instead of the expiry of one signed copy. */
+        /* Keep the time at which this node stops announcing the content, rather than the expiry of one signed copy. */
         w->entry.expires_at = held->expires_at;
     }
     return request_usage(s, box, w);
@@ -1079,8 +1086,8 @@ static enum gn_err on_key_providers(struct gn_server *s, struct gn_outbox *box, 
     if (!w->exempt && gn_crowding_of(&crowding, w->entry.group) >= share) {
         return server_put_end(s, box, w, GN_MSG_QUOTA);
     }
-    /* A full list accepts a new provider only by evicting one from a larger address group. A flood therefore cannot
-     * displace the existing providers, and a few networks cannot lock out all others. */
+    /* A full provider list accepts a new provider only by evicting one from a subnet that has more providers. A
+     * flood therefore cannot displace the existing providers, and a few networks cannot lock out all others. */
     if (crowding.len >= s->providers_max) {
         const struct gn_store_entry *victim = gn_crowding_victim(&crowding, answer->entries, len, w->entry.group, wall);
 
@@ -1093,8 +1100,8 @@ static enum gn_err on_key_providers(struct gn_server *s, struct gn_outbox *box, 
     return create_record(s, box, w);
 }
 
-/* Returns true if the write would exceed the quota of the writer's address group. `more` is the number of bytes that
- * it adds. */
+/* Returns true if the write would exceed the storage quota of the writer's subnet. `more` is the number of bytes
+ * that the write adds. */
 static bool is_over_quota(const struct gn_server *s, const struct gn_server_wait *w,
                           const struct gn_store_answer *usage, size_t more)
 {
@@ -1162,7 +1169,8 @@ static enum gn_err server_put_answer(struct gn_server *s, struct gn_outbox *box,
 #define BYTES_DEFAULT (UINT64_C(64) << 20)
 #define KEYS_DEFAULT 1000U
 #define PROVIDERS_DEFAULT 500U
-/* Dial-backs per second for other nodes. The rate is limited because each one sends a padded query. */
+/* Maximum number of dial-backs per second that this node performs for other nodes. The rate is limited because each
+ * one sends a padded query. */
 #define PROBE_RATE 10U
 #define PROBE_BURST 50U
 
@@ -1390,7 +1398,7 @@ size_t gn_server_waiting(const struct gn_server *s)
 
 void gn_server_prefetch(const struct gn_server *s)
 {
-    gn_prefetch(s->limit.ips.places, 1); /* The tables usually have only one entry. */
+    gn_prefetch(s->limit.ips.places, 1); /* The rate limit tables usually have only one entry. */
     gn_prefetch(s->limit.groups.places, 1);
 }
 

@@ -24,15 +24,17 @@
 #define GN_SERVER_WAITING_MAX 256U
 #define GN_SERVER_WAIT_US GN_SECONDS(3)
 #define GN_SERVER_COPIES_MAX ((size_t)4 << 20)
-/* Queries per second from one IPv4 address or IPv6 /64. The burst lets a node write a few hundred keys at once in a
- * small network, where every write goes to every node. */
+/* Maximum queries per second from one IPv4 address or IPv6 /64. The burst allowance lets a node write a few hundred
+ * keys at once in a small network, where every write goes to every node. */
 #define GN_SERVER_RATE_IP 20U
 #define GN_SERVER_BURST_IP 500U
-#define GN_SERVER_RATE_GROUP 200U /* Queries per second from one /24 or /48. */
+#define GN_SERVER_RATE_GROUP 200U /* Maximum queries per second from one /24 or /48 subnet. */
 #define GN_SERVER_BURST_GROUP 1000U
-#define GN_SERVER_RATE_NODE 2000U /* Queries per second from all senders together. */
+#define GN_SERVER_RATE_NODE 2000U /* Maximum queries per second from all senders together. */
 #define GN_SERVER_BURST_NODE 4000U
-#define GN_SERVER_STRIKES 500U /* An address is banned after this many refused queries. One is forgiven per second. */
+/* An address is banned after this many of its queries have exceeded the rate limit. The count falls by one per
+ * second. */
+#define GN_SERVER_STRIKES 500U
 #define GN_SERVER_BAN_US GN_MINUTES(5)
 
 /* The module that sent a store request. It is encoded in the top 4 bits of gn_store_request.req. */
@@ -65,8 +67,8 @@ struct gn_server_calls {
     /* Returns true if the routing table has the node as live at this address. If NULL, all RECORDS queries are
      * refused. */
     bool (*is_live)(void *ctx, const struct gn_id *id, const struct gn_addr *addr);
-    /* Returns the 32-bit distance within which a node should store keys, or 0 for all keys. May be NULL only if
-     * is_live is NULL. */
+    /* Returns the distance (first 32 bits) from its id within which a node should store keys, or 0 for all keys. May
+     * be NULL only if is_live is NULL. */
     uint32_t (*reach)(void *ctx);
     /* Returns true if `dialled` is certainly not a local address, which means that the query was forwarded. May be
      * NULL. */

@@ -12,9 +12,10 @@
 #include "overlay/kad/address_book.h"
 
 struct gn_suspect {
-    gn_book_handle contact; /* The routing table entry holds the reference to this contact. */
-    uint32_t retry_s;       /* Earliest time of the next ping. */
-    uint32_t missed_s;      /* Time of the first timeout. */
+    /* The node that has timed out. The routing table entry holds the reference to this contact. */
+    gn_book_handle contact;
+    uint32_t retry_s;  /* Earliest time at which the node is pinged again. */
+    uint32_t missed_s; /* Time of the first timeout. */
 };
 
 struct gn_suspects {
@@ -23,10 +24,10 @@ struct gn_suspects {
     uint16_t cap;
 };
 
-/* Returns the list entry of a contact, or NULL if the contact is not a suspect. */
+/* Returns the list entry of a contact, or NULL if the contact is not in the list of timed-out nodes. */
 struct gn_suspect *gn_suspects_find(const struct gn_suspects *d, gn_book_handle contact);
-/* Adds a contact that is not a suspect yet. Returns a pointer that is valid until the list changes, or NULL if
- * memory runs out. */
+/* Adds a contact that is not in the list of timed-out nodes yet. Returns a pointer that is valid until the list
+ * changes, or NULL if memory runs out. */
 struct gn_suspect *gn_suspects_add(struct gn_suspects *d, const struct gn_alloc *alloc, gn_book_handle contact);
 void gn_suspects_remove(struct gn_suspects *d, const struct gn_alloc *alloc, gn_book_handle contact);
 

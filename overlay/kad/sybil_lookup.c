@@ -16,8 +16,9 @@ static unsigned top_bit(uint32_t x)
     return bit;
 }
 
-/* Chooses a random target for the next side lookup. It first differs from the main target in the highest bit of the
- * reach, or in the following bit for the second lookup. Returns the width of that range as a 32-bit distance. */
+/* Chooses a random target for the next auxiliary lookup, near the main target but away from the Sybil cluster. The
+ * first bit in which the two targets differ is the highest bit of the main lookup's search radius, or the following
+ * bit for the second auxiliary lookup. Returns the width of the chosen id range as a 32-bit distance. */
 static uint32_t side_target(struct gn_kad *k, const struct gn_sybil_lookup *b, const struct gn_lookup *l,
                             struct gn_id *out)
 {
@@ -61,7 +62,7 @@ bool gn_sybil_lookup_widen(struct gn_kad *k, struct gn_sybil_lookup *b, const st
     if (!b->crowded || b->started == SIDES || l->goal.reach == 0) {
         return false;
     }
-    GN_CHECK(b->lookup == NULL); /* The side lookups run one after the other. */
+    GN_CHECK(b->lookup == NULL); /* Only one auxiliary lookup runs at a time. */
     b->lookup = gn_alloc_zeroed(k->env->alloc, 1, sizeof *b->lookup);
     if (!b->lookup) {
         return false;

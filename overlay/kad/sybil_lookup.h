@@ -17,21 +17,23 @@
 #include "overlay/kad/lookup.h"
 
 struct gn_sybil_lookup {
-    struct gn_lookup *lookup; /* The running side lookup, or NULL. */
+    /* The running auxiliary lookup, which searches around the suspected Sybil cluster, or NULL. */
+    struct gn_lookup *lookup;
     uint8_t started;
     bool crowded; /* Improbably many nodes are close to the target. */
 };
 
 /* Tests the result of the main lookup `l` for a Sybil cluster. If it finds one, sets `crowded` and logs a warning. */
 void gn_sybil_lookup_detect(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l);
-/* Starts the next side lookup for a crowded target. Returns false if no more are needed or memory runs out. */
+/* Starts the next auxiliary lookup around a target that a Sybil cluster surrounds. Returns false if no more are
+ * needed or memory runs out. */
 bool gn_sybil_lookup_widen(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_lookup *l);
-/* Advances the side lookup, and merges its nodes into `l` when it finishes. Returns true while a side lookup is
- * running. */
+/* Advances the auxiliary lookup, and merges its nodes into the main lookup `l` when it finishes. Returns true while
+ * an auxiliary lookup is running. */
 bool gn_sybil_lookup_pump(struct gn_kad *k, struct gn_sybil_lookup *b, struct gn_lookup *l);
-/* Returns true if the side lookup could not send a query, so gn_sybil_lookup_pump must be called again soon. */
+/* Returns true if the auxiliary lookup could not send a query, so gn_sybil_lookup_pump must be called again soon. */
 bool gn_sybil_lookup_is_starved(const struct gn_sybil_lookup *b);
-/* These functions handle a reply or a timeout of the side lookup. `reply` is NULL if it was invalid. Call
+/* These functions handle a reply or a timeout in the auxiliary lookup. `reply` is NULL if it was invalid. Call
  * gn_sybil_lookup_pump afterwards. */
 void gn_sybil_lookup_replied(struct gn_kad *k, struct gn_sybil_lookup *b, const struct gn_call *call,
                              const struct gn_msg_reply *reply);

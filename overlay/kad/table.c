@@ -87,14 +87,16 @@ static struct gn_choice choice_of_replacements(const struct gn_table *t, const s
     return found;
 }
 
-/* Returns the number of id bits that divide a bucket's range into one sub-range per slot. */
+/* Returns the number of id bits that divide a bucket's id range into as many equal sub-ranges as the bucket has
+ * capacity for nodes. */
 static unsigned prefix_bits(unsigned index)
 {
     return (unsigned)__builtin_ctz(gn_table_bucket_cap(index)); /* Bucket capacities are powers of two. */
 }
 
-/* Returns the index of the entry that a newcomer replaces in a full bucket, or GN_BUCKET_NOWHERE. Dead entries are
- * evicted first, then slow entries that share a sub-range. `head` is the newcomer's gn_bucket_head. */
+/* Returns the index of the entry that a new node replaces in a full bucket, or GN_BUCKET_NOWHERE. Dead entries are
+ * evicted first. Next are slow entries whose part of the bucket's id range has another node. `head` is the new
+ * node's gn_bucket_head. */
 static unsigned choice_of_victim(const struct gn_table *t, unsigned index, const struct gn_table_entry *newcomer,
                                  uint16_t head, uint32_t now_s)
 {
@@ -120,10 +122,12 @@ static unsigned choice_of_victim(const struct gn_table *t, unsigned index, const
         }
     }
     if (cluster[mine] == 0) {
-        return slow.at; /* The newcomer's sub-range is empty, so another sub-range has a node to spare. */
+        /* The bucket is full but has no node in the new node's part of the id range, so some other part has more
+         * than one node. */
+        return slow.at;
     }
-    /* The newcomer must be 25% faster, because smaller gains are noise and old nodes tend to stay (Kademlia, section
-     * 4.1). */
+    /* The new node replaces an old one only if it is 25% faster, because smaller gains are noise and old nodes tend
+     * to stay (Kademlia, section 4.1). */
     uint64_t mine_us = newcomer->rtt.srtt;
     return mine_us != 0 && mine_us * 4U < (uint64_t)slow.e.rtt.srtt * 3U ? slow.at : GN_BUCKET_NOWHERE;
 }
@@ -345,7 +349,7 @@ static bool cluster_is_sound(const struct gn_table *t, const uint32_t *count)
 }
 
 struct sums {
-    uint32_t cluster[256]; /* Number of entries for each address group hash. */
+    uint32_t cluster[256]; /* Number of entries for each 8-bit subnet hash. */
     uint32_t suspected;
     uint32_t checks;
     uint32_t len;
@@ -667,8 +671,8 @@ static bool is_exempt(const struct gn_table *t, const struct gn_addr *a)
     return t->exempt_private && gn_addr_is_private(a);
 }
 
-/* Returns the number of entries whose address group has this hash, saturating at 15. A low count avoids a scan of
- * the table. */
+/* Returns the number of entries whose subnet has this hash, saturating at 15. If the count is low, the table need
+ * not be scanned. */
 static unsigned cluster_of(const struct gn_table *t, uint8_t hash)
 {
     return t->cluster[hash / 2U] >> (hash % 2U * 4U) & 15U;
@@ -731,7 +735,8 @@ static enum gn_err ensure_bucket(struct gn_table *t, unsigned index, uint32_t no
     return GN_OK;
 }
 
-/* Releases a removed entry's contact, suspect record and address group count. */
+/* Cleans up after a removed entry: releases its contact, forgets its timeouts, and decrements the count of its
+ * subnet. */
 static void release_entry(struct gn_table *t, const struct gn_table_entry *e)
 {
     leave_cluster(t, e->group);
@@ -806,7 +811,7 @@ static void promote_replacement(struct gn_table *t, struct gn_bucket *b)
     }
     uint16_t head = gn_bucket_head_at(b, best.at);
     struct gn_table_entry e = gn_bucket_take(b, &t->clock, best.at);
-    e.check = true; /* The node may have left while it was in the cache. */
+    e.check = true; /* The node may have left while it was in the replacement cache, so it is flagged for a ping. */
     append_entry(t, b, &e, head);
     t->checks_left++;
     count_table_event(t, &t->counters.added);
@@ -859,7 +864,7 @@ static bool place_table_entry(struct gn_table *t, unsigned index, const struct g
 
 /* ---- Replies and timeouts ---- */
 
-/* Sets an entry's contact, takes a reference to it, and counts its address group. */
+/* Sets an entry's contact, takes a reference to it, and increments the count of its subnet. */
 static void hold_entry_contact(struct gn_table *t, struct gn_table_entry *e, gn_book_handle contact)
 {
     e->contact = gn_book_hold(t->book, contact);
@@ -897,7 +902,7 @@ bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rt
     bool stayed = known && gn_addr_group(&contact_at(t, b, at)->addr) == gn_addr_group(&c->addr);
     if (!stayed && !is_diverse(t, c)) {
         count_table_event(t, &t->counters.refused_diversity);
-        if (known) { /* The node has moved into an address group that is at its limit. */
+        if (known) { /* The node has moved to a subnet that already has the maximum number of entries. */
             drop_entry(t, b, at);
         }
         return false;
@@ -1009,6 +1014,6 @@ bool gn_table_wants(const struct gn_table *t, const struct gn_contact *c, gn_tim
     if (index == GN_ID_BITS || !gn_addr_is_usable(&c->addr) || (!t->allow_private && gn_addr_is_private(&c->addr))) {
         return false;
     }
-    /* The diversity check runs last, because it may scan the whole table. */
+    /* The limit on nodes per subnet is checked last, because that check may scan the whole table. */
     return has_slot(t, index, c, gn_time_seconds(now)) && is_diverse(t, c);
 }

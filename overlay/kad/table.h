@@ -44,9 +44,9 @@ struct gn_table {
     struct gn_id self;
     bool allow_private; /* Peers with private addresses are accepted. */
     uint16_t refresh_s; /* Initial interval between refreshes of a bucket. */
-    /* Private addresses are exempt from the diversity limits, because the whole network is private. */
+    /* Private addresses are exempt from the limits on nodes per subnet, because the whole network is private. */
     bool exempt_private;
-    struct gn_bucket *buckets; /* The array extends only to the deepest bucket in use. */
+    struct gn_bucket *buckets; /* The buckets. The array ends at the last bucket in use. */
     unsigned buckets_len;
     unsigned buckets_cap;
     uint32_t len; /* Number of entries, excluding the replacement caches. */
@@ -54,11 +54,12 @@ struct gn_table {
     uint32_t heard_s;        /* Time of the last reply from any peer. */
     uint32_t checks_left;    /* Number of entries whose `check` flag is set. */
     struct gn_lifetime life; /* Estimates the lifetime of the peers in the buckets. */
-    /* The ping interval that follows from `life`, before the minimum of refresh_s is applied. */
+    /* The ping interval that is derived from the peer lifetime in `life`, before it is raised to at least refresh_s. */
     uint32_t ping_interval_s;
     struct gn_suspects suspects; /* The entries and replacements that have timed out since their last reply. */
     bool counted;                /* `counters` has changed. The code that collects the counters resets both fields. */
-    /* A 4-bit count of the entries and replacements for each address group hash. It saturates at 15. */
+    /* For each 8-bit subnet hash, a 4-bit count of the entries and replacements that have it. The counts saturate at
+     * 15. */
     uint8_t cluster[128];
     struct gn_table_counters counters;
 };
@@ -76,8 +77,9 @@ unsigned gn_table_bucket_cap(unsigned index);
 /* Inserts or updates a node that has replied to a query. `rtt_us` is 0 if there is no measurement. Returns true if
  * the node is now in a bucket, and false if it is in the replacement cache or was not added. */
 bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rtt_us, gn_time_us now);
-/* Records a timeout of a node. The second timeout counts only 2 s after the first, and the third only 8 s after the
- * second. The third removes the entry, unless no peer at all has replied since the first. */
+/* Records a timeout of a node. A second timeout is counted only if 2 s have passed since the first, and a third only
+ * if 8 s have passed since the second. The third removes the entry, unless no peer at all has replied since the
+ * first. */
 void gn_table_missed(struct gn_table *t, const struct gn_id *id, gn_time_us now);
 /* Removes a node. Returns false if the node was not in the table. */
 bool gn_table_forget(struct gn_table *t, const struct gn_id *id);
@@ -88,7 +90,8 @@ struct gn_table_entry gn_table_find(const struct gn_table *t, const struct gn_id
 struct gn_table_entry gn_table_find_any(const struct gn_table *t, const struct gn_id *id);
 /* Returns the number of entries in the bucket for this id. */
 unsigned gn_table_bucket_len(const struct gn_table *t, const struct gn_id *id);
-/* Returns true if fewer than k entries are in deeper buckets than this id, so it may be one of the k closest nodes. */
+/* Returns true if `id` may be one of the k nodes closest to the local id. That is the case if the buckets that are
+ * closer than the bucket of `id` hold fewer than k entries. */
 bool gn_table_is_near(const struct gn_table *t, const struct gn_id *id);
 /* Returns true if the table could use this contact, so that pinging it is worthwhile. */
 bool gn_table_wants(const struct gn_table *t, const struct gn_contact *c, gn_time_us now);
@@ -133,7 +136,7 @@ size_t gn_table_suspected(const struct gn_table *t, gn_book_handle *out, size_t 
 
 /* The range of idle times after which entries are pinged. */
 struct gn_table_silence {
-    uint32_t from_s; /* Each entry has its own threshold between `from_s` and `until_s`. */
+    uint32_t from_s; /* Each entry is pinged after its own idle time, which lies between `from_s` and `until_s`. */
     uint32_t until_s;
     gn_time_us now;
 };

@@ -25,7 +25,7 @@
 #define GN_TOKEN_BUCKET_US GN_MINUTES(5)
 
 struct gn_token {
-    uint64_t bucket; /* Number of the period to which `current` belongs. */
+    uint64_t bucket; /* Number of the 5-minute period in which the key `current` is used. */
     uint8_t current[32];
     uint8_t previous[32];
 };
@@ -33,7 +33,7 @@ struct gn_token {
 /* The values to which a token is bound. The port is excluded, because a NAT may change it between two queries. */
 struct gn_token_for {
     const struct gn_addr *addr;
-    const uint8_t *client_key; /* Points to 32 bytes. */
+    const uint8_t *client_key; /* The 32-byte key that identifies the writer (gn_input_query.client_key). */
     const struct gn_id *target;
 };
 

@@ -37,7 +37,9 @@
 
 #define GN_MSG_CONTACTS_MAX 16U /* Maximum number of contacts in a reply (Kademlia's k). */
 #define GN_MSG_VALUES_MAX 16U   /* Maximum number of records in a reply. */
-#define GN_MSG_MARKS_MAX 48U    /* This many marks and the sender's contact still fit in the padding of a query. */
+/* Maximum number of 16-bit fingerprints in a query. This many still fit in the query's padding together with the
+ * sender's contact. */
+#define GN_MSG_MARKS_MAX 48U
 #define GN_MSG_TOKEN_BYTES 16U
 #define GN_MSG_NONCE_BYTES 8U
 #define GN_MSG_RECORD_MAX 66048U /* Maximum length of an encoded record (overlay/msg/record.h). */
@@ -72,7 +74,7 @@ enum gn_msg_flags {
 };
 
 enum gn_msg_status {
-    /* Success. A GET reply without a value means that the stored record is not newer than the known seq. */
+    /* Success. A GET reply without a value means that the stored record is not newer than the query's `known_seq`. */
     GN_MSG_OK = 0,
     GN_MSG_NOT_FOUND = 1, /* The node does not have the record, and returns closer contacts instead. */
     GN_MSG_BAD_TOKEN = 2, /* The write token is invalid or has expired, so the writer must request a new token. */
@@ -85,13 +87,14 @@ enum gn_msg_status {
     GN_MSG_MALFORMED = 8,
     GN_MSG_BUSY = 9, /* The node cannot handle the query now, but a later attempt may succeed. */
     GN_MSG_UNSUPPORTED = 10,
-    /* A write during a lookup was sent from an unverified address. It must be repeated with the returned token. */
+    /* A write that was part of a lookup query arrived from an unverified address. The writer must repeat it with the
+     * write token in this reply. */
     GN_MSG_UNPROVED = 11,
 };
 
 /* A position in the order of stored records, which is by kind, then target, then provider id (zero for other kinds). */
 struct gn_msg_place {
-    uint8_t kind; /* Kind 0 is the position before all records. */
+    uint8_t kind; /* The kind of record (enum gn_record_kind). 0 means the position before all records. */
     struct gn_id target;
     struct gn_id sub;
 };
@@ -100,7 +103,7 @@ struct gn_msg_query {
     uint64_t txid;   /* Transaction id. It is encoded as 8 bytes, big endian. */
     uint16_t method; /* A value of enum gn_msg_method. An unknown method is decoded without its arguments. */
     uint32_t flags;
-    struct gn_id target; /* Zero for PING, PROBE_ME and RECORDS. */
+    struct gn_id target; /* The key or node id that the query is about. It is zero for PING, PROBE_ME and RECORDS. */
     /* Arguments of GET. */
     uint8_t kind;       /* A value of enum gn_record_kind. */
     bool has_known_seq; /* The reply may omit a record whose sequence number is not above `known_seq`. */
@@ -127,8 +130,8 @@ struct gn_msg_query {
     struct gn_msg_place from;
     bool has_until;
     struct gn_msg_place until;
-    /* The address to which the query was sent, or family GN_ADDR_NONE. It stops a node from posing as another node
-     * by forwarding queries to that node. */
+    /* The address to which the query was sent, or family GN_ADDR_NONE. With it, the receiver detects a query that an
+     * impostor has forwarded in order to pose as the receiver. */
     struct gn_addr dialled;
     /* The address at which the sender is reachable if it differs from the source address, such as a mapped port. In
      * PROBE_ME it is the address to dial. Family GN_ADDR_NONE means the source address. */
@@ -169,8 +172,8 @@ void gn_msg_reply_clear(struct gn_msg_reply *r);
 /* Returns the number of bytes that gn_msg_reply_encode would write. */
 size_t gn_msg_reply_size(const struct gn_msg_reply *r);
 
-/* Returns the mark of a contact, a 16-bit fingerprint that is salted with the txid. A collision therefore does not
- * repeat in the next query, and an attacker cannot choose an id that hides another contact. */
+/* Returns a 16-bit fingerprint of a contact, salted with the txid. A collision therefore does not repeat in the next
+ * query, and an attacker cannot choose an id that hides another contact. */
 uint16_t gn_msg_mark(uint64_t txid, const struct gn_contact *c);
 /* Returns the same result as gn_msg_mark, from a key that gn_msg_mark_key has precomputed. */
 uint16_t gn_msg_mark_from_key(uint64_t txid, const uint64_t key[2]);

@@ -17,7 +17,8 @@ enum {
     AT_ARGUMENTS,
     AT_DIALLED = AT_ARGUMENTS + ARGUMENTS_MAX,
     AT_REACHED,
-    AT_MARKS, /* Used only by PUT and ADD_PROVIDER. */
+    /* Index of the field that lists fingerprints of known contacts. Only PUT and ADD_PROVIDER use this field. */
+    AT_MARKS,
 };
 
 /* ---- Encoding ---- */

@@ -8,7 +8,7 @@
 struct scan {
     struct gn_reader r;
     msgpack_object *cells;
-    uint32_t used; /* Number of cells that are reserved for array elements. */
+    uint32_t used; /* Number of objects that have been reserved for array elements so far. */
     size_t depth;
     struct {
         msgpack_object *next;

@@ -56,8 +56,8 @@ GN_MUST_CHECK enum gn_err gn_kv_entry_sign(struct gn_kv_entry *e, uint8_t *out, 
 bool gn_kv_entry_verify(const struct gn_kv_entry *e, const struct gn_id *space, const struct gn_crypto *crypto);
 /* Computes the hash that identifies an entry, which is the BLAKE2b-256 of the encoded entry. */
 void gn_kv_entry_hash(struct gn_id *out, const struct gn_kv_entry *e, const struct gn_crypto *crypto);
-/* Computes the place of a key, which is its position in the set that replicas compare. The place is the first 16
- * bytes of the BLAKE2b-256 of `key`, keyed with the space id. */
+/* Computes the position of a key in the ordered set that replicas compare. The position, called the place, is the
+ * first 16 bytes of the BLAKE2b-256 of `key`, keyed with the space id. */
 void gn_kv_entry_place(uint8_t out[GN_KV_PLACE], const struct gn_id *space, struct gn_slice key,
                        const struct gn_crypto *crypto);
 

@@ -38,10 +38,11 @@ struct gn_kv_session {
     uint32_t records;    /* Number of reconciliation records received. */
     uint64_t given;
     struct gn_kv_result result;
-    uint32_t pending_entries;          /* Received entries for which gn_kv_session_judged has not been called yet. */
-    struct gn_kv_tasks range_tasks;    /* Tasks that will be sent as RANGES frames. */
-    struct gn_kv_tasks entry_tasks;    /* Ranges whose entries will be sent as ENTRIES frames. */
-    uint8_t entry_cursor[GN_KV_PLACE]; /* Place at which sending resumes within the first of `entry_tasks`. */
+    uint32_t pending_entries;       /* Received entries for which gn_kv_session_judged has not been called yet. */
+    struct gn_kv_tasks range_tasks; /* Queued ranges that will be described to the peer in RANGES frames. */
+    struct gn_kv_tasks entry_tasks; /* Ranges whose entries will be sent as ENTRIES frames. */
+    /* The key hash at which sending resumes within the first range of `entry_tasks`. */
+    uint8_t entry_cursor[GN_KV_PLACE];
     /* The remaining fields hold the frame that is being received. */
     /* Bytes received, and the size of the frame. `in_want` is 0 until the header is complete. */
     size_t in_len, in_want;
@@ -251,7 +252,8 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
     } else if (s->range_tasks.len > 0) {
         *err = write_ranges(s, w);
     } else if (s->config.begins && !s->asked && s->unanswered == 0) {
-        s->asked = true; /* Replies arrive in order, so all have arrived and none needs a further request. */
+        /* Replies arrive in order, so all RANGES frames are now answered, and no reply requires a further request. */
+        s->asked = true;
         write_empty(w, GN_KV_ASKED_FRAME);
     } else if (s->entry_tasks.len > 0) {
         *err = write_entries(s, w);

@@ -41,9 +41,10 @@
 #include "overlay/sync/ranges.h"
 
 #define GN_KV_NONCE 16U
-#define GN_KV_HELLO 69U      /* Size of a HELLO frame in bytes, including its header. */
-#define GN_KV_PUSH_REPLY 28U /* Size in bytes of the RESULT frame that answers a push. */
-#define GN_KV_FRAME 60000U   /* Normal size limit of a frame. Only a frame with a single entry can be longer. */
+#define GN_KV_HELLO 69U /* Size of a HELLO frame in bytes, including its header. */
+/* Size in bytes of the RESULT frame that answers a push, which sends entries without comparing the replicas. */
+#define GN_KV_PUSH_REPLY 28U
+#define GN_KV_FRAME 60000U /* Normal size limit of a frame. Only a frame with a single entry can be longer. */
 #define GN_KV_FRAME_MAX (GN_KV_ENTRY_MAX + 8U)
 #define GN_KV_MEMBERS_MAX 32U
 /* Capacity of each task queue: ranges to describe to the peer, and ranges whose entries must be sent. */
@@ -59,8 +60,8 @@
 /* Callbacks through which a session reads the local replica. */
 struct gn_kv_source {
     struct gn_sync_set set;
-    /* Finds the first entry in `range` whose place is `from` or later, and returns its bytes and its place. The
-     * bytes are valid until the next call. Returns GN_E_NOT_FOUND if there is no such entry. */
+    /* Finds the first entry in `range` whose key hash is `from` or higher, and returns its bytes and its key hash.
+     * The bytes are valid until the next call. Returns GN_E_NOT_FOUND if there is no such entry. */
     enum gn_err (*next)(void *ctx, struct gn_slice *entry, uint8_t place[GN_KV_PLACE],
                         const struct gn_sync_range *range, const uint8_t from[GN_KV_PLACE]);
     void *ctx;
@@ -74,19 +75,20 @@ struct gn_kv_session_config {
     uint8_t read_key[32];
     struct gn_id self, peer;
     const struct gn_id *writer; /* Public key that `crypto` signs with (borrowed), or NULL if this node is read-only. */
-    bool proves_writer;         /* If true, a CLOCK frame is sent even when the two clocks agree. */
+    /* If true, this node sends a CLOCK frame to prove which writer it is, even when the two clocks agree. */
+    bool proves_writer;
     bool begins;                /* True if this node opened the stream. */
     uint8_t nonce[GN_KV_NONCE]; /* Random bytes, chosen for each session. */
     uint64_t wall_ms;
     /* Members to list in the MEMBERS frame. The array is borrowed until the first gn_kv_session_write after the
      * peer's HELLO has arrived. */
     const struct gn_contact *members;
-    size_t members_len; /* Only the first GN_KV_MEMBERS_MAX members are sent. */
+    size_t members_len; /* Length of `members`. Only the first GN_KV_MEMBERS_MAX members are sent. */
 };
 
 /* Reasons for which a replica refuses an entry. */
 enum gn_kv_refusal {
-    GN_KV_REFUSED_WRITER,    /* The entry's writer has no grant in this space. */
+    GN_KV_REFUSED_WRITER,    /* The space's owner has not granted write permission to the entry's writer. */
     GN_KV_REFUSED_REVOKED,   /* The entry's writer has been revoked. */
     GN_KV_REFUSED_AHEAD,     /* The entry is dated in the future, so one of the clocks is wrong. */
     GN_KV_REFUSED_SIGNATURE, /* The entry's signature or encoding is invalid. */
@@ -103,9 +105,9 @@ enum gn_kv_event_type {
     GN_KV_EVENT_NONE, /* All input has been consumed. */
     /* The peer has proved its membership. `clock_ms` is how far the peer's clock is ahead of the local clock. */
     GN_KV_EVENT_HELLO,
-    GN_KV_EVENT_GRANT, /* The peer sent `grant`, which may be known already. */
-    /* `writer` has signed the peer's time, and `clock_ms` is the clock offset. The caller must check that `writer`
-     * has a grant in this space. */
+    GN_KV_EVENT_GRANT, /* The peer sent `grant`, a signed write permission, which may be known already. */
+    /* The peer has signed its current time with the key `writer`, and `clock_ms` is the clock offset. The caller
+     * must check that `writer` has write permission in this space. */
     GN_KV_EVENT_CLOCK,
     GN_KV_EVENT_MEMBER, /* The peer reports `member` as a member. The claim is unverified. */
     GN_KV_EVENT_ENTRY,  /* The peer sent `entry`. Validate and store it, then call gn_kv_session_judged. */
@@ -125,11 +127,12 @@ struct gn_kv_session;
 
 /* Returns true if the first frame of a stream proves that its sender is a member of the space in `config`. */
 bool gn_kv_session_knows(const uint8_t hello[GN_KV_HELLO], const struct gn_kv_session_config *config);
-/* Returns true if the first frame of a stream starts a push. A push is received with an ordinary responder session. */
+/* Returns true if the first frame of a stream starts a push, which sends entries without comparing the replicas. A
+ * push is received with an ordinary responder session. */
 bool gn_kv_session_is_push(const uint8_t hello[GN_KV_HELLO]);
-/* These three functions encode a push, for which the sender needs no session. Call gn_kv_push_begin with a config in
- * which `begins` is set, then gn_kv_push_entry for each entry, then gn_kv_push_end. The receiver must already have
- * proved its membership. */
+/* These three functions encode a push, which sends entries without comparing the replicas. The sender needs no
+ * session. Call gn_kv_push_begin with a config in which `begins` is set, then gn_kv_push_entry for each entry, then
+ * gn_kv_push_end. The receiver must already have proved its membership. */
 void gn_kv_push_begin(struct gn_writer *out, const struct gn_kv_session_config *config);
 void gn_kv_push_entry(struct gn_writer *out, struct gn_slice entry);
 void gn_kv_push_end(struct gn_writer *out);
@@ -141,8 +144,9 @@ GN_MUST_CHECK enum gn_err gn_kv_session_new(struct gn_kv_session **out, const st
 void gn_kv_session_free(struct gn_kv_session *s); /* `s` may be NULL. */
 
 /* Consumes bytes from the front of `*in` until an event occurs or the input is used up. Returns GN_E_MALFORMED or
- * GN_E_VERSION for an invalid frame, GN_E_AUTH if the peer's proof or signature is wrong, GN_E_LIMIT if the peer
- * sent too many records, GN_E_NO_MEMORY, or an error from the source. The session must not be used after an error. */
+ * GN_E_VERSION for an invalid frame. Returns GN_E_AUTH if the peer's proof or signature is wrong, and GN_E_LIMIT if
+ * the peer sent too many records. Other errors are GN_E_NO_MEMORY and those of the gn_kv_source callbacks. The
+ * session must not be used after an error. */
 GN_MUST_CHECK enum gn_err gn_kv_session_read(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_slice *in);
 /* Classifies the outcome for a received entry. GN_OK, GN_E_STALE and GN_E_EXPIRED count as accepted, and give
  * GN_KV_REFUSALS. The other errors of gn_kv_judge and gn_kv_entry_decode give the matching refusal. Any other error is

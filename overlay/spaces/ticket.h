@@ -39,7 +39,8 @@ struct gn_kv_ticket {
     uint8_t seal_key[32];
     bool can_write;
     uint8_t writer_seed[32];
-    struct gn_kv_grant grant; /* The owner's grant for the key that `writer_seed` generates. */
+    /* The write permission, signed by the space's owner, for the key pair that is derived from `writer_seed`. */
+    struct gn_kv_grant grant;
     bool is_owner;
     uint8_t owner_seed[32];
     struct gn_contact peers[GN_KV_TICKET_PEERS_MAX];

@@ -24,7 +24,8 @@ enum gn_err gn_kv_judge_unsigned(struct gn_kv_rank *rank, const struct gn_kv_ent
     if (err || !has_stored)
         return err;
     if (e->version == stored->version && gn_kv_writers_is_frozen(writers, &stored->writer))
-        return GN_OK; /* The copy that the owner signed again replaces the revoked writer's original. */
+        /* The owner has signed a revoked writer's entry again, and this copy replaces the original entry. */
+        return GN_OK;
     return gn_kv_rank_cmp(rank, stored) <= 0 ? GN_E_STALE : GN_OK;
 }
 

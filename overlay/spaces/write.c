@@ -42,7 +42,8 @@ void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv
                        const struct gn_kv_entry *stored, uint64_t wall_ms)
 {
     const gn_wall_s wall = wall_ms / 1000U;
-    /* An invalid `*seen` must not hide a valid stored version, or the other members would keep the stored entry. */
+    /* If `*seen` is too far in the future, it must not take precedence over a valid stored version. The new version
+     * could otherwise be lower than the stored one, and the other members would keep the stored entry. */
     if (gn_kv_version_is_ahead(*seen, wall_ms))
         *seen = 0;
     if (stored && stored->version > *seen && !gn_kv_version_is_ahead(stored->version, wall_ms))

@@ -34,15 +34,15 @@
  * writer's entries again, and it is used for nothing else. */
 #define GN_KV_UNTIL_HEIR (GN_KV_VERSION_MAX - 1U)
 
-/* Two bits of `seq` record the kind of a revocation. Older nodes only compare the number, so for them an erasure also
- * wins over a freeze that another owner signed at the same time. */
+/* Two bits of `seq` record whether a revocation freezes the writer's entries or erases them. Older nodes compare
+ * `seq` only as a number, so they too prefer an erasure over a freeze that was signed concurrently. */
 #define GN_KV_SEQ_FROZEN (UINT64_C(1) << 32U)
 #define GN_KV_SEQ_ERASED (UINT64_C(1) << 33U)
 
 struct gn_kv_grant {
     struct gn_id writer;
     uint64_t seq;
-    uint64_t until; /* Highest version that the writer may use. GN_KV_VERSION_MAX means no limit. */
+    uint64_t until; /* Highest entry version (a timestamp) that the writer may use. GN_KV_VERSION_MAX means no limit. */
     uint8_t name_len;
     char name[GN_KV_GRANT_NAME_MAX]; /* Display name of the writer, in UTF-8 without control characters. */
     uint8_t sig[64];
@@ -81,8 +81,8 @@ static inline bool gn_kv_grant_is_frozen(const struct gn_kv_grant *g)
 }
 
 /* Verifies a grant and adds it to the list, replacing an older grant for the same writer. Returns GN_E_STALE if the
- * list already has this grant or a newer one, GN_E_AUTH if the owner did not sign it, GN_E_FULL if the list has
- * GN_KV_WRITERS_MAX writers, or GN_E_NO_MEMORY. */
+ * list already has this grant or a newer one, and GN_E_AUTH if the owner did not sign it. Other errors are GN_E_FULL
+ * (the list has GN_KV_WRITERS_MAX writers) and GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_kv_writers_take(struct gn_kv_writers *w, const struct gn_kv_grant *g,
                                              const struct gn_crypto *crypto);
 /* Returns GN_OK if a replica may accept an entry with this writer and version. Returns GN_E_NOT_FOUND if the writer

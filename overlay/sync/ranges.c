@@ -19,7 +19,8 @@ static unsigned digit_at(const uint8_t place[GN_SYNC_PLACE], unsigned i)
     return i % 2U ? place[i / 2U] & 15U : place[i / 2U] >> 4U;
 }
 
-/* Returns the tag of `place`, which is the eight digits that follow the first `depth` digits, padded with zeros. */
+/* Returns the eight hex digits of the key hash `place` that follow its first `depth` digits, padded with zeros.
+ * These digits are called the tag. */
 static uint32_t tag_of(const uint8_t place[GN_SYNC_PLACE], unsigned depth)
 {
     uint32_t tag = 0;
@@ -55,7 +56,7 @@ static enum gn_err read_range(struct gn_sync_range *range, struct gn_reader *in,
     return padded && !in->failed ? GN_OK : GN_E_MALFORMED;
 }
 
-/* Returns the keyed hash of a range's sum. The result is 0 only for an empty range. */
+/* Returns a keyed hash of the checksum of a range. The result is 0 only for an empty range. */
 static uint64_t range_mark(const struct gn_ranges *r, const struct gn_set_sum *sum)
 {
     uint8_t bytes[GN_SET_SUM_BYTES];
@@ -182,8 +183,9 @@ struct comparison {
     struct gn_ranges_tasks *tasks;
 };
 
-/* Compares the local and remote items that share one tag. Each side almost always has at most one such item, and the
- * side with the newer item sends it. If neither side is clearly newer, both sides send their items. */
+/* Compares the local and remote items whose key hashes have the same eight digits `tag`. Each side almost always has
+ * at most one such item, and the side with the newer item sends it. If neither side is clearly newer, both sides
+ * send their items. */
 static void compare_tag(struct comparison *c, uint32_t tag, const struct gn_sync_item *own, size_t own_len,
                         const struct listed *theirs, size_t theirs_len)
 {

@@ -47,7 +47,9 @@ struct gn_ranges_tasks {
 
 struct gn_ranges {
     const struct gn_sync_set *set;
-    uint8_t key[16]; /* Hash key for the marks. Both sides share it, and each reconciliation uses a new key. */
+    /* Key for the short hashes that are sent for ranges and items. Both sides share it, and each reconciliation uses
+     * a new key. */
+    uint8_t key[16];
 };
 
 /* Returns the initiator's first task, which describes the entire set. */

@@ -23,21 +23,23 @@
 #define GN_SYNC_VERSION_MAX ((UINT64_C(1) << 56U) - 1U)
 
 struct gn_sync_range {
-    uint8_t place[GN_SYNC_PLACE]; /* Prefix of the range. All digits after the first `depth` are 0. */
-    uint8_t depth; /* Length of the prefix in digits, from 0 (the entire set) to GN_SYNC_DIGITS (a single place). */
+    /* The key hash prefix that defines the range. All hex digits after the first `depth` are 0. */
+    uint8_t place[GN_SYNC_PLACE];
+    /* Length of the prefix in hex digits, from 0 (the entire set) to GN_SYNC_DIGITS (a single key hash). */
+    uint8_t depth;
 };
 
 struct gn_sync_item {
     uint8_t place[GN_SYNC_PLACE];
-    /* If two items have the same place, the higher version wins. The maximum is GN_SYNC_VERSION_MAX. */
+    /* If two items have the same key hash, the higher version wins. The maximum is GN_SYNC_VERSION_MAX. */
     uint64_t version;
     struct gn_id hash;
 };
 
 struct gn_sync_set {
-    /* Fills `out` with the sums of the 16 subranges of `range`, whose depth must be less than GN_SYNC_DIGITS. */
+    /* Fills `out` with the checksums of the 16 subranges of `range`, whose depth must be less than GN_SYNC_DIGITS. */
     enum gn_err (*sums)(void *ctx, struct gn_set_sum out[16], const struct gn_sync_range *range);
-    /* Fills `out` with up to `cap` items from the start of `range`, sorted by place. */
+    /* Fills `out` with up to `cap` items from the start of `range`, sorted by key hash. */
     enum gn_err (*items)(void *ctx, struct gn_sync_item *out, size_t *len, size_t cap,
                          const struct gn_sync_range *range);
     void *ctx;
@@ -52,7 +54,7 @@ static inline struct gn_sync_range gn_sync_child(struct gn_sync_range range, uns
     return range;
 }
 
-/* Increments `place`. Returns false if `place` was the highest place and has wrapped around. */
+/* Increments the key hash `place` by one. Returns false if it had the highest possible value and has wrapped around. */
 static inline bool gn_sync_next_place(uint8_t place[GN_SYNC_PLACE])
 {
     for (size_t i = GN_SYNC_PLACE; i-- > 0;)

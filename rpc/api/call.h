@@ -18,19 +18,23 @@
 
 #include "base/err.h"
 
-#define GN_API_DETAIL_MAX 256U /* Longer error details are truncated. */
+#define GN_API_DETAIL_MAX 256U /* Buffer size for an error message. Longer messages are truncated. */
 
 /* One pending call of an operation. */
 struct gn_api_call {
     /* The caller sets these callbacks. Operations invoke them through gn_api_done, gn_api_fail and gn_api_part. */
     void (*finish)(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result);
-    void (*part)(struct gn_api_call *call, const void *part); /* NULL if the caller wants no progress reports. */
+    /* Receives progress reports. NULL if the caller wants none. */
+    void (*part)(struct gn_api_call *call, const void *part);
     void *asker;
     bool gone; /* The caller has cancelled the call. */
-    bool full; /* The caller had no space for the last report, and will call `on_room` when it has. */
+    /* The caller had no buffer space for the last progress report, and will call `on_room` when it has space again. */
+    bool full;
     /* The operation may set the following fields. They are NULL when the operation is called. */
     void (*cancel)(struct gn_api_call *call);
-    void (*on_room)(struct gn_api_call *call); /* If NULL, reports are dropped while the caller is too slow. */
+    /* Called when the caller can accept progress reports again. If NULL, reports are dropped while the caller is too
+     * slow. */
+    void (*on_room)(struct gn_api_call *call);
     void *work;
 };
 

@@ -13,9 +13,10 @@
 
 struct gn_api_find {
     struct gn_id target;
-    bool explain;     /* Report each hop with gn_api_part as it happens. */
-    bool secure;      /* Use disjoint paths, so that a malicious node can mislead only one path. */
-    const char *want; /* "nodes" (the default), "value", "providers" or "public-providers". */
+    bool explain; /* Report each hop with gn_api_part as it happens. */
+    bool secure;  /* Use disjoint paths, so that a malicious node can mislead only one path. */
+    /* The kind of result to look up: "nodes" (the default), "value", "providers" or "public-providers". */
+    const char *want;
 };
 struct gn_api_hop {
     uint32_t seq;     /* Position of the hop in the lookup, starting at 0. */
@@ -24,7 +25,8 @@ struct gn_api_hop {
     struct gn_contact peer;
     unsigned common_bits; /* Leading bits that the peer's id shares with the target. */
     gn_time_us rtt_us;    /* Round-trip time, or 0 if the peer did not respond. */
-    /* "answered", "value", "slow", "late", "timeout", "lied", "refused", or "asked" while the query is pending. */
+    /* The outcome of the query: "answered", "value", "slow", "late", "timeout", "lied" or "refused". It is "asked"
+     * while the query is pending. */
     const char *outcome;
     const char *reason; /* Why the lookup queried this peer. */
     uint32_t learned;   /* Number of contacts in the peer's response. */
@@ -36,7 +38,8 @@ struct gn_api_found_peer {
 };
 struct gn_api_found {
     struct gn_id target;
-    const struct gn_api_found_peer *nearest; /* Sorted by distance to the target, nearest first. */
+    /* The peers that were found, sorted by distance to the target, nearest first. */
+    const struct gn_api_found_peer *nearest;
     size_t nearest_len;
     const struct gn_contact *providers;
     size_t providers_len;
@@ -49,7 +52,7 @@ struct gn_api_found {
 };
 
 struct gn_api_republish {
-    uint64_t timeout_s; /* 0 selects the default timeout. */
+    uint64_t timeout_s; /* Timeout in seconds. 0 selects the default. */
 };
 struct gn_api_republished {
     uint64_t published;  /* Keys that at least one node accepted. */
@@ -61,11 +64,14 @@ struct gn_api_republished {
 
 struct gn_api_record_put {
     struct gn_slice value;
-    uint64_t ttl_s;       /* Time to live. 0 selects the default. */
-    bool is_mutable;      /* Store a mutable record that this node signs under `salt`. */
-    struct gn_slice salt; /* At most 64 bytes. Used only for mutable records. */
-    uint64_t wait;        /* Fail with GN_E_TIMEOUT unless this many replicas acknowledge. 0 sets no minimum. */
-    bool has_seq; /* Fail with GN_E_CONFLICT unless the stored sequence number is `seq` (0 if no record exists). */
+    uint64_t ttl_s;  /* Time to live. 0 selects the default. */
+    bool is_mutable; /* Store a mutable record that this node signs under `salt`. */
+    /* Distinguishes this node's mutable records from each other. At most 64 bytes, and unused for immutable records. */
+    struct gn_slice salt;
+    uint64_t wait; /* Fail with GN_E_TIMEOUT unless this many replicas acknowledge. 0 sets no minimum. */
+    /* If true, the write fails with GN_E_CONFLICT unless the stored sequence number is `seq`. A missing record
+     * counts as 0. */
+    bool has_seq;
     uint64_t seq;
 };
 struct gn_api_stored {
@@ -77,7 +83,7 @@ struct gn_api_stored {
 struct gn_api_record {
     struct gn_slice value;
     bool is_mutable;
-    struct gn_id owner; /* Set only for mutable records. */
+    struct gn_id owner; /* The id of the node that signed the record. Set only for mutable records. */
     struct gn_slice salt;
     uint64_t seq;
     gn_wall_s expires;

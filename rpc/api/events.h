@@ -16,7 +16,7 @@ enum gn_api_event_type {
     GN_API_LOOKUP_DONE,    /* `lookup` has finished, and its result fields are set. */
     GN_API_RECORD_STORED,  /* `record` was written to this node's store. */
     GN_API_TRANSFER,       /* `transfer` has progressed or ended. */
-    GN_API_NODE_CHANGED,   /* A number in `node` has changed. */
+    GN_API_NODE_CHANGED,   /* One of the node statistics in `node` has changed. */
     GN_API_NETWORK,        /* The reachability in `network` has changed. */
     GN_API_SAMPLE,         /* `sample` was added to the history. */
     GN_API_LOG,            /* `log` holds a log line of level info or higher. */
@@ -56,7 +56,8 @@ struct gn_api_brief {
 };
 
 struct gn_api_network {
-    const char *reachability; /* Has the same values as in struct gn_api_nat. */
+    /* The node's reachability, with the same values as the field of that name in struct gn_api_nat. */
+    const char *reachability;
     const struct gn_addr *external;
     size_t external_len;
     const struct gn_contact *relays;
@@ -74,7 +75,7 @@ struct gn_api_sample {
     gn_time_us rtt_us;    /* Median round-trip time of the peers, or 0 if none is measured. */
     uint32_t peers;
 };
-struct gn_api_history { /* The samples are sorted from oldest to newest. */
+struct gn_api_history { /* The node's recent statistics samples, sorted from oldest to newest. */
     const struct gn_api_sample *items;
     size_t len;
 };

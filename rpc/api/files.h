@@ -15,9 +15,10 @@ struct gn_api_share {
 };
 struct gn_api_progress {
     const char *stage; /* One of "scan", "hash", "skip" or "announce". */
-    const char *name;  /* The current file. In the stage "skip", the skipped file and the reason. */
-    uint64_t done;     /* Bytes processed so far. */
-    uint64_t total;    /* Total bytes, or 0 if not known yet. */
+    /* The file that is being processed. In the stage "skip", this text names the skipped file and the reason. */
+    const char *name;
+    uint64_t done;  /* Bytes processed so far. */
+    uint64_t total; /* Total bytes, or 0 if not known yet. */
     uint64_t files;
 };
 struct gn_api_file {
@@ -48,9 +49,11 @@ struct gn_api_pin {
 };
 /* A request to evict downloads from the data folder, least recently used first. */
 struct gn_api_clean {
-    const char *keep; /* Unvalidated size to keep, such as "5GB". NULL uses the limit `fetched`. */
-    bool dry_run;     /* Report the files that would be deleted, but delete nothing. */
-    bool force;       /* Also delete files that no other node provides. */
+    /* How much downloaded data to keep, as unvalidated text such as "5GB". NULL selects the configured limit
+     * `fetched`. */
+    const char *keep;
+    bool dry_run; /* Report the files that would be deleted, but delete nothing. */
+    bool force;   /* Also delete files that no other node provides. */
 };
 struct gn_api_cleaned {
     /* The deleted files, and the files that were kept because no other node provides them. Only `root`, `name` and
@@ -70,7 +73,7 @@ struct gn_api_checked {
     uint64_t damaged_files;
     uint64_t repairing; /* Number of repair transfers that were started. */
     const struct gn_api_damaged *damaged;
-    size_t damaged_len;        /* At most 1,000 damaged files are listed. */
+    size_t damaged_len;        /* Number of damaged files that are listed, at most 1,000. */
     const uint64_t *transfers; /* Ids of the repair transfers. The array has `repairing` elements. */
 };
 /* The identity of the file or folder that the node finds at a path. */
@@ -83,10 +86,11 @@ struct gn_api_handle {
 };
 struct gn_api_chunk {
     uint64_t handle;
-    struct gn_slice data; /* Unlike other request data, these bytes stay valid until the call finishes. */
+    /* The data to write. Unlike other request data, these bytes stay valid until the call finishes. */
+    struct gn_slice data;
 };
 struct gn_api_open_file {
-    uint64_t handle; /* The caller must release the handle with `file_close`. */
+    uint64_t handle; /* Identifies the open file. The caller must release it with the operation `file_close`. */
     uint64_t size;
     const char *name;
     const char *kind; /* "file" or "folder". The content of a folder is its manifest. */
@@ -94,7 +98,7 @@ struct gn_api_open_file {
 struct gn_api_read {
     uint64_t handle;
     uint64_t offset; /* `offset + len` must not exceed the file size. */
-    size_t len;      /* From 1 to GN_API_READ_MAX bytes. */
+    size_t len;      /* Number of bytes to read, from 1 to GN_API_READ_MAX. */
 };
 #define GN_API_READ_MAX 262144U
 
@@ -107,7 +111,7 @@ struct gn_api_transfer {
     uint64_t id;
     struct gn_id root;
     const char *name;
-    const char *path;  /* The destination, or NULL for the data folder. */
+    const char *path;  /* The destination path, or NULL if the content is stored in the data folder. */
     const char *state; /* One of "searching", "fetching", "verifying", "done", "failed" or "cancelled". */
     uint64_t size;     /* Total bytes, or 0 if not known yet. */
     uint64_t have;     /* Bytes that are downloaded and verified. */

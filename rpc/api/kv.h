@@ -10,14 +10,17 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_API_KV_KEY_MAX 1024U     /* Maximum key length in bytes. A space may have a lower limit. */
-#define GN_API_KV_HOLD_TTL_S 15U    /* Default time to live of a held key. */
-#define GN_API_KV_HOLD_TTL_MIN_S 2U /* Expiry times are whole seconds, so a key with 1 s could expire immediately. */
+#define GN_API_KV_KEY_MAX 1024U /* Maximum key length in bytes. A space may have a lower limit. */
+/* Default time to live in seconds of a key that the operation `kv_hold` keeps renewing. */
+#define GN_API_KV_HOLD_TTL_S 15U
+/* Minimum time to live in seconds for `kv_hold`. Expiry times are whole seconds, so a key with 1 s could expire
+ * immediately. */
+#define GN_API_KV_HOLD_TTL_MIN_S 2U
 
 struct gn_api_kv_key {
-    struct gn_id space;     /* The all-zero id selects this node's own keys. */
+    struct gn_id space;     /* The id of the key's space. The all-zero id selects this node's own keys. */
     struct gn_slice key;    /* 1 to GN_API_KV_KEY_MAX bytes of UTF-8, without NUL. */
-    struct gn_slice ticket; /* Optional ticket for reading a sealed space that this node has not joined. */
+    struct gn_slice ticket; /* Optional ticket for reading an encrypted space that this node has not joined. */
 };
 enum gn_api_kv_if {
     GN_API_KV_ALWAYS,
@@ -28,12 +31,13 @@ enum gn_api_kv_if {
 struct gn_api_kv_write {
     struct gn_id space;
     struct gn_slice key;
-    struct gn_slice value; /* Ignored by a delete. */
+    struct gn_slice value; /* The value to store. It is ignored by a delete. */
     uint64_t ttl_s;        /* Time to live of a put. 0 selects the default. */
     enum gn_api_kv_if cond;
     uint64_t version;
-    uint64_t wait;      /* Fail with GN_E_TIMEOUT unless this many replicas, including this node, store the write. */
-    uint64_t timeout_s; /* How long to wait for those replicas in a replicated space. 0 selects the default. */
+    uint64_t wait; /* Fail with GN_E_TIMEOUT unless this many replicas, including this node, store the write. */
+    /* Seconds to wait for the `wait` replicas of a replicated space to store the write. 0 selects the default. */
+    uint64_t timeout_s;
 };
 struct gn_api_kv_value {
     struct gn_slice value;

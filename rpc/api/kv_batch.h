@@ -10,7 +10,7 @@
 
 struct gn_api_kv_operation {
     struct gn_slice key;
-    struct gn_slice value; /* Ignored by a delete. */
+    struct gn_slice value; /* The value to store. It is ignored by a delete. */
     bool del;              /* Delete the key. The operation does nothing if the key does not exist. */
     enum gn_api_kv_if cond;
     uint64_t version;
@@ -18,7 +18,7 @@ struct gn_api_kv_operation {
 };
 struct gn_api_kv_batch {
     struct gn_id space;
-    const struct gn_api_kv_operation *items; /* No key may appear twice. */
+    const struct gn_api_kv_operation *items; /* The operations of the batch. No key may appear twice. */
     size_t len;
     uint64_t wait, timeout_s; /* These fields have the same meaning as in struct gn_api_kv_write. */
 };

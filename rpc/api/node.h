@@ -27,7 +27,7 @@ struct gn_api_node {
     const char *api_url;  /* URL of the API's TCP listener, or NULL if there is only the Unix socket. */
     uint64_t pid;
     gn_time_us uptime_us;
-    bool ready;                   /* The node has joined the network, or has no bootstrap peer. */
+    bool ready; /* True if the node has joined the network, or if it has no bootstrap peer to join through. */
     const struct gn_addr *listen; /* Local addresses that the node's sockets are bound to. */
     size_t listen_len;
     const struct gn_addr *external; /* Addresses at which peers see this node, most reliable first. */
@@ -50,7 +50,7 @@ struct gn_api_node {
 struct gn_api_setting {
     const char *section;
     const char *name;
-    const char *value;  /* Empty if the setting is a secret. */
+    const char *value;  /* The setting's value as text. It is empty if the setting is a secret. */
     const char *source; /* Origin of the value: "default", "file" or "flag". */
 };
 struct gn_api_settings {
@@ -63,7 +63,7 @@ struct gn_api_limit {
     uint64_t value;   /* The current limit, or 0 for unlimited. */
     const char *unit; /* One of "bytes/s", "bytes", "connections" or "peers/s". */
     uint64_t used;    /* Current usage, or UINT64_MAX if usage is not reported. */
-    bool binds;       /* The limit delayed or refused something in the last minute. */
+    bool binds;       /* The limit has delayed or refused some traffic or request in the last minute. */
     bool scheduled;   /* The value comes from the time-of-day schedule. */
     const char *help;
 };
@@ -74,7 +74,8 @@ struct gn_api_limits {
 };
 struct gn_api_limit_set {
     const char *name;
-    const char *value; /* Unvalidated text in the syntax of config.ini, such as "200kB". */
+    /* The new value of the limit, as unvalidated text in the syntax of config.ini, such as "200kB". */
+    const char *value;
 };
 
 /* A setting whose value changed when the configuration was reloaded. */

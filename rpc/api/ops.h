@@ -87,7 +87,7 @@
     REQUEST(topic_publish, struct gn_api_publish, struct gn_api_published) \
     /* Subscribes to the named topic, and reports struct gn_api_topic_event until the call is cancelled. */ \
     REQUEST(topic_subscribe, struct gn_slice, void) \
-    /* Publishes to the topic of a subscription. Can return GN_E_LIMIT, GN_E_AGAIN or GN_E_CLOSED. */ \
+    /* Publishes a message to the topic of an existing subscription. Can return GN_E_LIMIT, GN_E_AGAIN or GN_E_CLOSED. */ \
     DIRECT(topic_say, enum gn_err, (void *self, struct gn_api_call *subscription, struct gn_slice data)) \
     /* Fails with GN_E_INVALID if the configuration file has errors. The detail describes the first error. */ \
     PLAIN(reload, struct gn_api_changes) \
@@ -100,7 +100,7 @@
     /* Calls `emit` once for each metric sample. */ \
     DIRECT(metrics, void, (void *self, gn_api_metric_fn emit, void *data)) \
     REQUEST(file_set_public, struct gn_api_set_public, struct gn_api_file) \
-    /* The request is an absolute path. */ \
+    /* Returns the identity of the file or folder that the node sees at a path. The request is the absolute path. */ \
     REQUEST(path_stat, char, struct gn_api_path_stat) \
     REQUEST(kv_batch, struct gn_api_kv_batch, struct gn_api_kv_batch_result) \
     /* Stores a key, reports one struct gn_api_kv_value, and renews the key until the call is cancelled. Then deletes \

@@ -13,16 +13,17 @@
 
 struct gn_api_peer {
     struct gn_contact contact;
-    const char *state;       /* One of "good", "questionable", "silent" or "spare". */
-    gn_time_us rtt_us;       /* Round-trip time, or 0 if not measured. */
-    gn_time_us seen_ago_us;  /* Time since the peer was last seen, or GN_TIME_NEVER. */
-    gn_time_us known_us;     /* Time since this node learned of the peer. */
-    unsigned common_bits;    /* Leading bits shared with this node's id, which is the bucket index. */
-    bool connected;          /* A QUIC connection to the peer is open. */
-    bool bootstrap;          /* The peer is a configured bootstrap node. */
-    bool in_table;           /* False if the peer is connected but not in the routing table. */
-    const char *path;        /* Either "direct" or "relayed". */
-    gn_time_us path_us;      /* Age of the current path, or GN_TIME_NEVER without a connection. */
+    const char *state;      /* One of "good", "questionable", "silent" or "spare". */
+    gn_time_us rtt_us;      /* Round-trip time, or 0 if not measured. */
+    gn_time_us seen_ago_us; /* Time since the peer was last seen, or GN_TIME_NEVER. */
+    gn_time_us known_us;    /* Time since this node learned of the peer. */
+    unsigned common_bits;   /* Leading bits shared with this node's id, which is the bucket index. */
+    bool connected;         /* A QUIC connection to the peer is open. */
+    bool bootstrap;         /* The peer is a configured bootstrap node. */
+    bool in_table;          /* False if the peer is connected but not in the routing table. */
+    const char *path;       /* Either "direct" or "relayed". */
+    /* Time since the connection started to use its current path, or GN_TIME_NEVER if there is no connection. */
+    gn_time_us path_us;
     struct gn_contact relay; /* The relay of a relayed path. The id is zero for a direct path. */
 };
 struct gn_api_peers {
@@ -43,12 +44,14 @@ struct gn_api_reach {
 };
 /* One step of a connection attempt. */
 struct gn_api_reach_step {
-    int64_t at_us;          /* Time since the request. Negative for steps of an existing connection. */
+    /* Time of the step relative to the request. It is negative if the step belongs to a connection that existed
+     * before the request. */
+    int64_t at_us;
     const char *what;       /* The step's name, such as "asked", "answered", "relay-ready" or "open". */
     const char *text;       /* Human-readable description of the step. */
     const char *why;        /* The reason for a failed step, or NULL. */
-    struct gn_addr address; /* The family is GN_ADDR_NONE if the step involves no address. */
-    struct gn_id relay;     /* Zero if the step involves no relay. */
+    struct gn_addr address; /* The address that the step involves. Its family is GN_ADDR_NONE if there is none. */
+    struct gn_id relay;     /* The id of the relay that the step involves, or zero if there is none. */
 };
 struct gn_api_reached {
     struct gn_api_peer peer;

@@ -7,7 +7,7 @@
 
 #include "rpc/api/api.h"
 
-/* `trouble` starts with this text while the replica lacks entries that it could not store. */
+/* The warning in gn_api_space.trouble starts with this text while the replica lacks entries that it could not store. */
 #define GN_API_SPACE_INCOMPLETE "this replica is incomplete"
 
 struct gn_api_space {
@@ -63,11 +63,13 @@ struct gn_api_space_revoke {
 /* The operation space_revoke receives a pointer to the `base` of this struct. */
 struct gn_api_space_revocation {
     struct gn_api_space_revoke base;
-    bool force; /* Revoke even if the writer's entries cannot be collected first. */
+    bool force; /* Revoke the writer even if its entries cannot first be fetched from the other members. */
 };
 struct gn_api_space_revoked {
-    uint64_t pending;      /* Unreachable members, from which the writer's entries are collected later. */
-    bool writer_unreached; /* The writer's node was not synced, so entries that exist only there are discarded. */
+    /* Number of members that were unreachable. The revoked writer's entries are fetched from them later. */
+    uint64_t pending;
+    /* This node could not sync with the revoked writer's node, so entries that exist only there are discarded. */
+    bool writer_unreached;
 };
 
 struct gn_api_kv_watch {
@@ -81,7 +83,7 @@ struct gn_api_kv_change {
     struct gn_slice value;
     bool deleted; /* The key was deleted or has expired. */
     uint64_t version;
-    gn_wall_s expires; /* 0 if the key never expires. */
+    gn_wall_s expires; /* Time at which the key expires, or 0 if it never expires. */
     struct gn_id writer;
     uint64_t at_ms;  /* Time of the report in milliseconds since 1970. */
     uint64_t cursor; /* A later watch on the same node can resume after this cursor. */

@@ -21,14 +21,15 @@ struct gn_api_published {
 };
 /* Reports a message, or a change in the number of neighbours. */
 struct gn_api_topic_event {
-    uint64_t at_ms;                       /* Wall-clock time in milliseconds since 1970. */
-    const struct gn_api_message *message; /* NULL if the event reports `neighbours`. */
+    uint64_t at_ms; /* Wall-clock time in milliseconds since 1970. */
+    /* The message, or NULL if the event reports a change in the number of neighbours. */
+    const struct gn_api_message *message;
     size_t neighbours;
 };
 struct gn_api_message {
     struct gn_id id;
     struct gn_id publisher;
-    uint64_t number; /* Sequence number within the publisher's session, starting at 1. */
+    uint64_t number; /* Sequence number of the message. It starts at 1 each time the publisher joins the topic. */
     uint64_t session;
     gn_wall_s at;    /* Publication time according to the publisher's clock. */
     uint64_t missed; /* Number of this publisher's directly preceding messages that did not arrive. */
@@ -55,8 +56,8 @@ struct gn_api_topics {
     size_t len;
 };
 
-/* This value of `neighbours` means that the topic has no neighbours, and that the event is the first member of a
- * struct gn_api_topic_alone, which gives the reason. */
+/* A special value of gn_api_topic_event.neighbours, which means that the topic has no neighbours. The event is then
+ * embedded at the start of a struct gn_api_topic_alone, which gives the reason. */
 #define GN_API_TOPIC_ALONE SIZE_MAX
 
 struct gn_api_topic_alone {

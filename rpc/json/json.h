@@ -23,13 +23,14 @@ struct gn_json {
     bool bad;
 };
 void gn_json_begin(struct gn_json *j);
-void gn_json_set(struct gn_json *j, const char *name, json_t *value); /* Takes ownership of `value`. */
+/* Sets the field `name` of the object, and takes ownership of `value`. */
+void gn_json_set(struct gn_json *j, const char *name, json_t *value);
 json_t *gn_json_end(struct gn_json *j); /* Returns the object, or NULL if any allocation failed. */
 
 /* Converts text to a JSON string. A NULL pointer becomes null. NUL bytes and invalid UTF-8 become U+FFFD. */
 json_t *gn_json_text(const char *text);
 json_t *gn_json_bytes(struct gn_slice text);
-json_t *gn_json_u64(uint64_t n); /* Clamps `n` to INT64_MAX. */
+json_t *gn_json_u64(uint64_t n); /* Converts `n` to a JSON integer. Values above INT64_MAX are clamped. */
 json_t *gn_json_id(const struct gn_id *id);
 json_t *gn_json_addr(const struct gn_addr *addr);
 

@@ -26,11 +26,12 @@
 enum gn_json_type {
     GN_TYPE_BOOL,
     GN_TYPE_UINT,   /* An unsigned integer or enum of 32 or 64 bits. */
-    GN_TYPE_INT,    /* An int64_t. Only the writer supports this type. */
+    GN_TYPE_INT,    /* An int64_t. This type can be written to JSON, but not read from it. */
     GN_TYPE_STRING, /* A `const char *`. NULL is written as null. */
     GN_TYPE_SLICE,  /* A struct gn_slice that holds text. */
     GN_TYPE_ID,
-    GN_TYPE_ADDR,   /* A struct gn_addr. GN_ADDR_NONE is written as null. Only the writer supports this type. */
+    /* A struct gn_addr. GN_ADDR_NONE is written as null. This type can be written to JSON, but not read from it. */
+    GN_TYPE_ADDR,
     GN_TYPE_OBJECT, /* A nested struct, or any JSON value if the field has no table. */
 };
 
@@ -46,7 +47,9 @@ struct gn_json_field {
     const char *name;
     enum gn_json_type type;
     size_t offset;
-    size_t size; /* Size of the member, or of one list element. 0 means that the field has no member. */
+    /* Size of the C struct member, or of one list element. 0 means that the JSON field is computed and has no struct
+     * member. */
+    size_t size;
     gn_json_table_fn table;
     bool list;
     bool embedded; /* The list elements are an array inside the struct, and not behind a pointer. */
@@ -77,7 +80,8 @@ struct gn_json_table {
     size_t len;
 };
 
-#define GN_OPTIONAL .optional = true          /* The field may be absent. Query parameters and headers always may. */
+/* The field may be absent from a request or a response. Query parameters and headers are always optional. */
+#define GN_OPTIONAL .optional = true
 #define GN_AS_MS .ms = true                   /* Writes microseconds as milliseconds, and GN_TIME_NEVER as null. */
 #define GN_NULLABLE .null = GN_NULL_POSSIBLE  /* Declares in the schema that the value can be null. */
 #define GN_NULL_IF_ZERO .null = GN_NULL_ZERO  /* Writes 0, an empty string or the all-zero id as null. */

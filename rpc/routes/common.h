@@ -12,7 +12,8 @@ GN_JSON_DECLARE(gn_rpc_hop_json, struct gn_api_hop);
 GN_JSON_DECLARE(gn_rpc_file_json, struct gn_api_file);
 GN_JSON_DECLARE(gn_rpc_transfer_json, struct gn_api_transfer);
 
-/* These tables only describe, for OpenAPI, JSON that rpc/json/problem.c and rpc/server/feed.c write. */
+/* These tables are used only for the OpenAPI schema. They describe JSON that rpc/json/problem.c and
+ * rpc/server/feed.c write without a table. */
 GN_JSON_DECLARE(gn_rpc_problem_json, char);
 GN_JSON_DECLARE(gn_rpc_event_json, char);
 GN_JSON_DECLARE(gn_rpc_kv_event_json, char);
@@ -25,7 +26,7 @@ GN_JSON_DECLARE(gn_rpc_kv_event_json, char);
 /* Documents a request header that the route's own code reads. */
 #define GN_RPC_HEADER(name) GN_FIELD_COMPUTED(name, GN_TYPE_STRING, GN_IN_HEADER)
 
-/* The fields that every feed message has in addition to "data". */
+/* The fields that every message of an event stream has in addition to "data". */
 #define GN_RPC_FEED_FIELDS \
     GN_FIELD_COMPUTED("seq", GN_TYPE_UINT), GN_FIELD_COMPUTED("type", GN_TYPE_STRING), \
         GN_FIELD_COMPUTED("at_ms", GN_TYPE_UINT)
@@ -46,7 +47,7 @@ void gn_rpc_stream_socket_begin(struct gn_rpc_task *t, void *request);
 /* A local file path in a request. */
 struct gn_rpc_path {
     const char *path;
-    bool escaped; /* Each %XX in `path` stands for one byte. */
+    bool escaped; /* If true, each %XX in `path` stands for one byte. */
 };
 GN_JSON_DECLARE(gn_rpc_path_json, struct gn_rpc_path);
 

@@ -34,7 +34,8 @@ static void respond_asset(struct gn_rpc_task *t, const struct gn_rpc_asset *a)
         gn_http_header_of("Referrer-Policy", "no-referrer"),
         gn_http_header_of("Cross-Origin-Resource-Policy", "same-origin"),
         gn_http_header_of("Cross-Origin-Opener-Policy", "same-origin"),
-        gn_http_header_of("Content-Encoding", "gzip"), /* Must be last, because an uncompressed response omits it. */
+        /* This header must be last in the array, because an uncompressed response omits it. */
+        gn_http_header_of("Content-Encoding", "gzip"),
     };
     const struct gn_http_headers headers = {fields, same ? 3 : GN_ARRAY_LEN(fields) - (gzip ? 0 : 1)};
     t->answered = true;

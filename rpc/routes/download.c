@@ -52,7 +52,7 @@ static void pump_download(struct gn_rpc_task *t)
     while (t->x && !t->answered && !t->pending && t->stream.left > 0) {
         size_t room = gn_exchange_room(t->x);
         if (room < PIECE_MIN && room < t->stream.left)
-            break; /* on_room resumes the download. */
+            break; /* The send buffer is full. The on_room callback resumes the download. */
         size_t len = room < GN_API_READ_MAX ? room : GN_API_READ_MAX;
         const struct gn_api_read req = {
             .handle = t->stream.handle,

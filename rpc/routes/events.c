@@ -11,7 +11,7 @@ static json_t *write_lookup_error(const void *object)
     return gn_json_text(lookup->err ? gn_err_name(lookup->err) : NULL);
 }
 
-/* Writes a hop without "seq", because the feed message has its own sequence number. */
+/* Writes a lookup hop without its "seq" field, because the enclosing event message has its own sequence number. */
 static json_t *write_hop(const void *member)
 {
     json_t *hop = gn_json_write(gn_rpc_hop_json, member);
@@ -65,7 +65,7 @@ static void on_event(struct gn_rpc_task *t, const void *part)
     };
     const struct gn_api_event *e = part;
     GN_CHECK(e->type < GN_ARRAY_LEN(types));
-    /* A hop uses two members of the union, so its table describes the entire event. */
+    /* A lookup hop event uses two members of the union, so its field table describes the entire event struct. */
     const void *data = e->type == GN_API_LOOKUP_HOP ? (const void *)e : (const void *)&e->u;
     json_t *doc = e->type == GN_API_LOG ? json_loads(e->u.log, 0, NULL) : gn_json_write(types[e->type].table, data);
     if (types[e->type].table == gn_rpc_peer_json)

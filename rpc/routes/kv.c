@@ -36,7 +36,8 @@ struct write_request {
     bool hold;
 };
 
-/* The parameters "prefix" and "after" apply only to a watch, and rpc/routes/watch.c reads them. */
+/* The parameters "prefix" and "after" apply only when this route watches a space for changes. rpc/routes/watch.c
+ * reads them. */
 static GN_JSON_TABLE(get_json, struct gn_api_kv_key, NULL, KEY_FIELDS, GN_RPC_HEADER("If-None-Match"),
                      GN_FIELD_AS("X-Ghost-Ticket", ticket, GN_IN_HEADER),
                      GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_IN_QUERY),
@@ -132,7 +133,7 @@ static void on_written(struct gn_rpc_task *t, const void *result)
 
 static void on_held(struct gn_rpc_task *t, const void *part)
 {
-    t->lines = true; /* Until now, an error was reported with its own HTTP status. */
+    t->lines = true; /* Switch to a streamed response only now, so that an earlier error gets its own HTTP status. */
     gn_rpc_task_line(t, t->route->part_name, gn_json_write(written_json, part), false);
 }
 

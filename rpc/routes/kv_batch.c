@@ -7,7 +7,7 @@
 #include "rpc/routes/common.h"
 
 #define PAGE_MAX 1000U
-#define NO_VERSION UINT64_MAX /* A JSON integer cannot have this value. */
+#define NO_VERSION UINT64_MAX /* Marks an absent version field. No JSON integer can have this value. */
 
 /* An operation as the client sends it. The slice of an absent field has a NULL pointer. */
 struct operation {

@@ -5,7 +5,8 @@
 #include "rpc/json/problem.h"
 #include "rpc/routes/common.h"
 
-#define VALUE_SHOWN 4096U /* Events omit longer values, which the client must read by key. */
+/* Change events include a value only up to this many bytes. The client must read a longer value by its key. */
+#define VALUE_SHOWN 4096U
 
 static json_t *write_value(const void *object)
 {

@@ -79,7 +79,7 @@ static struct gn_slice text_after(struct gn_slice text, const char *start)
     return gn_http_trim(gn_slice_of(text.data + len, text.len - len));
 }
 
-/* Returns the token or pass that the request carries, or an empty slice. */
+/* Returns the API token or short-lived browser credential that the request carries, or an empty slice. */
 static struct gn_slice presented_token(const struct gn_exchange_request *req)
 {
     struct gn_slice value, element;

@@ -11,20 +11,23 @@
 
 struct gn_tls_cred;
 
-#define GN_AUTH_HOST_MAX 259U /* Fits a DNS name of 253 characters, a colon and a port. */
+/* Maximum length of the Host header. It fits a DNS name of 253 characters, a colon and a port. */
+#define GN_AUTH_HOST_MAX 259U
 
 enum gn_auth_verdict {
     GN_AUTH_PASS,
     GN_AUTH_WRONG_HOST,   /* Status 421. The Host does not name this listener, as in a DNS rebinding attack. */
     GN_AUTH_WRONG_ORIGIN, /* Status 403. The request comes from a page of another site. */
     GN_AUTH_NO_TOKEN,     /* Status 401. The token is missing or invalid. */
-    GN_AUTH_LOGIN_ONLY,   /* The request carries a login pass, which can only obtain a session pass. */
+    /* The request carries the credential from a dashboard login link, which can only be exchanged for a session
+     * credential. */
+    GN_AUTH_LOGIN_ONLY,
 };
 
 /* Values derived from the API token, which the server keeps instead of the token. */
 struct gn_auth_secret {
     struct gn_id token_hash; /* BLAKE2b-256 hash of the token. */
-    struct gn_id pass_key;   /* The key that signs passes (see rpc/server/session.h). */
+    struct gn_id pass_key;   /* The key that signs the short-lived browser credentials (see rpc/server/session.h). */
 };
 void gn_auth_secret(struct gn_auth_secret *out, struct gn_slice token);
 
@@ -34,12 +37,14 @@ void gn_auth_secret(struct gn_auth_secret *out, struct gn_slice token);
  * are also accepted, because the browser has verified them. `cred` may be NULL. The Origin must be absent or match
  * the Host exactly. */
 enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, const struct gn_tls_cred *cred);
-/* Checks the token or pass in the Authorization header, in constant time. A browser cannot add that header to a
- * WebSocket or a download, so the subprotocol "ghostnet.pass.PASS" and the query parameter `pass` are also accepted. */
+/* Checks the API token or short-lived browser credential (pass) in the Authorization header, in constant time. A
+ * browser cannot add that header to a WebSocket or a download, so the subprotocol "ghostnet.pass.PASS" and the query
+ * parameter `pass` are also accepted. */
 enum gn_auth_verdict gn_auth_check_right(const struct gn_exchange_request *req, const struct gn_auth_secret *secret,
                                          gn_wall_s now);
-/* Returns the latest expiry time for passes that this request obtains. That is GN_SESSION_LAST_S from now if the
- * request carries the token, and the final deadline of its pass otherwise. */
+/* Returns the latest allowed expiry time for browser credentials that are issued to this request. If the request
+ * carries the API token, that is GN_SESSION_LAST_S from now. Otherwise it is the final deadline in the request's own
+ * credential. */
 gn_wall_s gn_auth_last(const struct gn_exchange_request *req, const struct gn_auth_secret *secret, gn_wall_s now);
 
 #endif

@@ -27,7 +27,7 @@ struct gn_uv_ws;
 #define GN_RPC_FEED_PROTOCOL "ghostnet.v1"
 
 struct gn_rpc_feed {
-    struct gn_uv_ws *ws; /* NULL if the feed uses JSON lines. */
+    struct gn_uv_ws *ws; /* The WebSocket, or NULL if the events are sent as JSON lines. */
     uint64_t seq;        /* Number of the last message, even if that message was dropped. */
     uint64_t dropped;    /* Messages dropped since the last "dropped" notice. */
     uint64_t dropped_ms; /* Timestamp of the last dropped message. */
@@ -35,15 +35,16 @@ struct gn_rpc_feed {
     void (*on_message)(struct gn_rpc_task *t, struct gn_slice text);
 };
 
-/* Turns the task's response into a feed. Returns false if the client has disconnected or has received an error
- * response. WebSocket messages from the client are passed to `on_message`, or ignored if that is NULL. */
+/* Turns the task's response into an event stream (feed). Returns false if the client has disconnected or has
+ * received an error response. WebSocket messages from the client are passed to `on_message`, or ignored if that is
+ * NULL. */
 bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_task *t, struct gn_slice text));
 /* Sends a message and takes ownership of `data`. If `data` is NULL, the message counts as dropped. Does nothing if
  * the client has disconnected. */
 void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
 /* Closes the feed gracefully, because the node is stopping or has no more events. */
 void gn_rpc_feed_end(struct gn_rpc_task *t);
-/* The result callback for an operation that fills a feed. Ends the feed. */
+/* The result callback for an operation that produces an event stream. It ends the stream. */
 void gn_rpc_feed_on_result(struct gn_rpc_task *t, const void *result);
 
 #endif

@@ -7,7 +7,8 @@
 #include "rpc/json/json.h"
 #include "rpc/server/state.h"
 
-#define PARTS_MAX 4096U /* Progress reports that one response collects. A lookup produces a few dozen. */
+/* Maximum number of progress reports that one response collects. A lookup produces a few dozen. */
+#define PARTS_MAX 4096U
 
 struct parser {
     struct gn_rpc_task *task;

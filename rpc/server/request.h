@@ -32,7 +32,8 @@ void gn_rpc_request_run(struct gn_rpc_task *t, const void *request, bool with_pa
 /* Sends `result` with the route's response table and status. */
 void gn_rpc_respond(struct gn_rpc_task *t, const void *result);
 
-/* Streams or collects one progress report with the route's part table. */
+/* Converts one progress report to JSON with the route's field table for reports. The report is then streamed, or
+ * collected for the response. */
 void gn_rpc_respond_part(struct gn_rpc_task *t, const void *part);
 
 #endif

@@ -46,13 +46,15 @@ struct gn_rpc_route {
     const char *part_name;
     gn_json_table_fn part;
     const char *parts_name; /* The response field that collects the progress reports if they are not streamed. */
-    gn_json_table_fn feed;  /* Describes the messages of a route that opens a feed (see rpc/server/feed.h). */
+    /* Describes the messages of a route that responds with an event stream (see rpc/server/feed.h). */
+    gn_json_table_fn feed;
 
     /* Called when the headers have arrived, for a route that decides itself how to receive the body. */
     void (*on_head)(struct gn_rpc_task *t);
-    /* Called with the parsed request instead of the operation. `request` is valid only until `begin` returns. */
+    /* If set, this function is called with the parsed request, and the server does not call the operation itself.
+     * `request` is valid only until `begin` returns. */
     void (*begin)(struct gn_rpc_task *t, void *request);
-    /* Called with the operation's result instead of gn_rpc_respond. */
+    /* If set, this function receives the operation's result, and the server does not call gn_rpc_respond itself. */
     gn_rpc_result_fn on_result;
 };
 

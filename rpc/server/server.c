@@ -320,7 +320,7 @@ void gn_rpc_server_drain(struct gn_rpc_server *s, gn_time_us timeout_us, void (*
         if (t->endless)
             gn_rpc_task_fail(t, GN_E_CLOSED, "the node closed this stream because it is stopping");
         else
-            gn_rpc_feed_end(t); /* A feed never ends by itself. */
+            gn_rpc_feed_end(t); /* An event stream never ends by itself, so it is ended here. */
     }
     gn_uv_http_server_drain(s->http, timeout_us, done, data);
 }

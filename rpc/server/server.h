@@ -30,19 +30,22 @@ struct uv_loop_s;
 #define GN_RPC_TOKEN_MAX 128U
 
 struct gn_rpc_server_config {
-    const struct gn_alloc *alloc;          /* Borrowed. Must outlive the server. */
-    const struct gn_log *log;              /* Borrowed. NULL disables logging. */
-    struct uv_loop_s *loop;                /* Borrowed. Must outlive the server. */
-    const struct gn_api_service *services; /* Borrowed. An entry without `ops` ends the array. */
-    void *node;                            /* Passed to the services. */
-    const char *token;          /* Copied. 16 to 128 printable ASCII characters, or NULL to forbid TCP listeners. */
-    const char *version;        /* Copied into the Server response header. */
-    size_t connections_max;     /* 0 selects the default of 256. */
+    const struct gn_alloc *alloc; /* Borrowed. Must outlive the server. */
+    const struct gn_log *log;     /* The log, which is borrowed. NULL disables logging. */
+    struct uv_loop_s *loop;       /* Borrowed. Must outlive the server. */
+    /* The services that implement the operations. The array is borrowed, and ends with an entry without `ops`. */
+    const struct gn_api_service *services;
+    void *node; /* Passed to the services. */
+    /* The API token, which is copied. It must be 16 to 128 printable ASCII characters. NULL forbids TCP listeners. */
+    const char *token;
+    const char *version;        /* The program version, which is copied into the Server response header. */
+    size_t connections_max;     /* Maximum number of client connections. 0 selects the default of 256. */
     size_t body_max;            /* Maximum size of a value in a request. 0 selects 1 MiB. Uploads are not limited. */
     gn_time_us idle_timeout_us; /* Timeout for idle keep-alive connections. 0 selects 60 s. */
 };
 
-/* Creates a server without listeners. Returns GN_E_INVALID if the token is invalid, or GN_E_NO_MEMORY. */
+/* Creates a server without listeners. Returns GN_E_INVALID if the token is invalid. The only other error is
+ * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_server_config *config);
 /* Loads the limited tokens from the file at `path`, which need not exist yet, and saves later changes there. Call this
  * at most once. Returns GN_E_CORRUPT, GN_E_VERSION or a file error. */

@@ -56,7 +56,7 @@ void gn_session_make_first(char out[GN_SESSION_MAX], const struct gn_id *key, en
     make_pass(out, key, kind, gn_slice_of(NULL, 0), expires < last ? expires : last, last);
 }
 
-/* Parses the timestamps before the dot in a pass. Returns false if the pass is malformed. */
+/* Parses the timestamps before the dot in a browser credential. Returns false if the credential is malformed. */
 static bool read_times(gn_wall_s *expires, gn_wall_s *last, struct gn_slice pass)
 {
     const uint8_t *dot = pass.len > 1 ? memchr(pass.data, '.', pass.len) : NULL;

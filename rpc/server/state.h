@@ -13,7 +13,7 @@ struct gn_uv_http_server;
 struct gn_rpc_server {
     struct gn_rpc_server_config config;
     struct gn_uv_http_server *http;
-    struct gn_tls_cred *cred; /* NULL if TLS is not configured. */
+    struct gn_tls_cred *cred; /* The TLS certificate and key, or NULL if TLS is not configured. */
     struct gn_list tasks;
     struct gn_auth_secret secret;
     struct gn_tokens tokens;

@@ -9,7 +9,9 @@
 #include "rpc/json/problem.h"
 #include "rpc/server/state.h"
 
-#define LINE_ROOM ((size_t)128 * 1024) /* Send buffer space that droppable lines leave for required lines. */
+/* Bytes of the send buffer that are reserved for lines that must be delivered. Optional progress lines are dropped
+ * rather than use this space. */
+#define LINE_ROOM ((size_t)128 * 1024)
 #define HEADERS_MAX 6U
 
 /* ---- Lifetime ---- */

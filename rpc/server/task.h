@@ -27,7 +27,7 @@ typedef void (*gn_rpc_part_fn)(struct gn_rpc_task *t, const void *part);
 
 /* State of a file download or upload. */
 struct gn_rpc_stream {
-    bool open;    /* The handle must be released when the task ends. */
+    bool open;    /* The file handle is open, and must be released when the task ends. */
     bool failed;  /* The upload has failed, so the remaining data is discarded. */
     bool working; /* The download loop is running, so a synchronous result must not restart it. */
     uint64_t handle;
@@ -37,7 +37,7 @@ struct gn_rpc_stream {
 };
 
 struct gn_rpc_task {
-    struct gn_exchange *x; /* NULL after the exchange has closed. */
+    struct gn_exchange *x; /* The HTTP request and response, or NULL after that exchange has closed. */
     struct gn_rpc_server *server;
     const struct gn_rpc_route *route;
     struct gn_list_node node; /* Entry in the server's list of tasks. */
@@ -46,14 +46,14 @@ struct gn_rpc_task {
     bool lines;   /* The response is streamed as application/x-ndjson. */
     bool started; /* The response headers have been sent. */
     bool answered;
-    bool endless;    /* The response is not a feed, but never ends by itself either. */
-    bool login_only; /* The client authenticated with a login pass. */
+    bool endless;    /* The response never ends by itself, although it is not an event stream (rpc/server/feed.h). */
+    bool login_only; /* The client authenticated with the credential from a dashboard login link. */
     bool limited;    /* The client authenticated with the limited token whose hash is `token_hash`, or with its pass. */
     bool revoked;    /* That token has been revoked, and the response has been ended. */
     struct gn_id token_hash;
     gn_rpc_result_fn on_result;
     gn_rpc_part_fn on_part;
-    /* If NULL, a failed call is reported with gn_rpc_task_fail. */
+    /* Called if the operation fails. If NULL, the failure is reported with gn_rpc_task_fail. */
     void (*on_fail)(struct gn_rpc_task *t, enum gn_err err, const char *detail);
     void (*on_free)(struct gn_rpc_task *t); /* Called before the task is freed, when no call is pending. */
     json_t *parts;                          /* Progress reports collected for a response that is not streamed. */

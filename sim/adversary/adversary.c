@@ -173,8 +173,10 @@ static void adversary_answer(struct gn_adversary *a, struct gn_adversary_member 
 }
 
 #define INTRODUCE_EVERY GN_SECONDS(4)
-#define INTRODUCE_NEAR 24U /* A hostile node pings this many of its closest honest nodes in rotation. */
-#define INTRODUCE_EACH 3U  /* Number of close nodes, and of random nodes, that are contacted in each round. */
+/* To get into routing tables, a hostile node pings this many of its closest honest nodes, one after the other. */
+#define INTRODUCE_NEAR 24U
+/* In each round, a hostile node contacts this many nearby honest nodes and this many random ones. */
+#define INTRODUCE_EACH 3U
 #define FLOOD_VICTIMS 4U
 #define FLOOD_EVERY GN_MS(20)
 #define FLOOD_EACH 4U

@@ -17,11 +17,12 @@
 #include "sim/world/world.h"
 
 enum gn_adversary_kind {
-    GN_ADVERSARY_DROPPER, /* Returns the nodes that really are closest to the target. */
-    GN_ADVERSARY_ECLIPSE, /* Returns only other hostile nodes. */
+    GN_ADVERSARY_DROPPER, /* Replies with the nodes that really are closest to the target, but stores nothing. */
+    GN_ADVERSARY_ECLIPSE, /* Lists only other hostile nodes in its replies. */
     GN_ADVERSARY_POISON,  /* Returns fake contacts that are closer to the target than any real node. */
-    GN_ADVERSARY_REPLAY,  /* Acts like a dropper, and also resends the writes that it receives to other nodes. */
-    /* Acts like a dropper, and also sends 200 queries per second to its four closest honest nodes. */
+    /* Acts like GN_ADVERSARY_DROPPER, and also resends the writes that it receives to other nodes. */
+    GN_ADVERSARY_REPLAY,
+    /* Acts like GN_ADVERSARY_DROPPER, and also sends 200 queries per second to its four closest honest nodes. */
     GN_ADVERSARY_FLOOD,
     GN_ADVERSARY_KINDS,
 };
@@ -43,7 +44,7 @@ void gn_adversary_free(struct gn_adversary *a);
 /* Implements the world's `hostile` hook. `ctx` is the struct gn_adversary. */
 void gn_adversary_step(void *ctx, uint32_t place, const struct gn_input *in);
 
-/* Starts a hostile node in an empty slot. May return GN_E_NO_MEMORY. */
+/* Starts a hostile node at the node index `place`, which must be unoccupied. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_adversary_add(struct gn_adversary *a, uint32_t place, enum gn_adversary_kind kind,
                                            const struct gn_id *id);
 /* Generates an id whose first `bits` bits match `key` and whose other bits are random. Each `number` gives a

@@ -96,7 +96,8 @@ void gn_blocks_drop(struct gn_blocks *p, uint32_t number)
     b->free = place + 1U;
 }
 
-/* Rebuilds the lists with the lowest blocks first, so that the highest blocks become empty over time. */
+/* Also rebuilds the block lists with the lowest indexes first, so that the blocks with the highest indexes become
+ * empty over time. */
 void gn_blocks_trim(struct gn_blocks *p)
 {
     p->room = p->absent = 0;

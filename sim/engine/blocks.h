@@ -12,15 +12,15 @@
 #include "base/alloc.h"
 #include "base/err.h"
 
-/* An item number holds the slot index in its low bits and the block index above them. */
+/* An item number has the item's position within its block in this many low bits, and the block index above them. */
 #define GN_BLOCKS_PLACE_BITS 5U
 #define GN_BLOCKS_PLACE_MASK ((UINT32_C(1) << GN_BLOCKS_PLACE_BITS) - 1U)
 
 struct gn_block {
     uint8_t *items; /* The block's memory, or NULL if the block is not allocated. */
     uint32_t len;   /* Number of items in use. */
-    uint32_t used;  /* Number of slots that have ever been used. */
-    uint32_t free;  /* Index of the first free slot plus 1, or 0 if the free list is empty. */
+    uint32_t used;  /* Number of item positions in this block that have ever been used. */
+    uint32_t free;  /* Position of the block's first free item plus 1, or 0 if the free list is empty. */
     uint32_t next;  /* Index of the next block in the same list plus 1, or 0 at the end. */
 };
 
@@ -28,7 +28,7 @@ struct gn_blocks {
     const struct gn_alloc *alloc;
     struct gn_block *blocks;
     uint32_t blocks_len;
-    uint32_t room;     /* Head of the list of blocks that have free slots. */
+    uint32_t room;     /* Head of the list of blocks that have space for more items. */
     uint32_t absent;   /* Head of the list of unallocated blocks. */
     uint32_t item_len; /* Size of an item in bytes. */
     uint32_t places;   /* Number of items per block. */

@@ -13,8 +13,8 @@
 
 struct gn_event {
     gn_time_us at;
-    uint32_t to;   /* Slot of the node that receives the event. */
-    uint32_t from; /* Slot of the node that caused the event. */
+    uint32_t to;   /* Index of the simulated node that receives the event. */
+    uint32_t from; /* Index of the simulated node that caused the event. */
     uint32_t seq;  /* Sequence number among the events caused by `from`. */
     uint32_t ref;  /* Event kind and argument, encoded as described in sim/world/world_state.h. */
 };

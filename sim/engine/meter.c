@@ -117,6 +117,7 @@ void gn_meter_allot(struct gn_meter *m, unsigned shares)
 
     if (m->apart && whole && whole->limit != 0) {
         uint64_t left = whole->limit > whole->bytes ? whole->limit - whole->bytes : 0;
-        m->limit = m->bytes + left / shares + 1U; /* Add 1, because a limit of 0 would mean unlimited. */
+        /* The final + 1 keeps the limit from becoming 0, which would mean unlimited. */
+        m->limit = m->bytes + left / shares + 1U;
     }
 }

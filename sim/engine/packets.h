@@ -22,17 +22,20 @@ struct gn_packet {
     uint32_t refs;
     uint32_t body_len;
     uint64_t txid;
-    uint64_t tag;     /* Keyed hash of the header and body, used to detect corruption. */
-    uint64_t to_id;   /* First 8 bytes of the recipient's id, or 0 if any node may respond. */
-    uint32_t contact; /* The sender's contact, as a handle into the shard's contact book. */
-    uint32_t life;    /* Start count of the node that sent the query. */
-    uint8_t via;      /* An enum gn_via. */
+    uint64_t tag;   /* Keyed hash of the header and body, used to detect corruption. */
+    uint64_t to_id; /* First 8 bytes of the recipient's id, or 0 if any node may respond. */
+    /* The sender's contact, as a handle into the address book of the simulation thread that holds the packet. */
+    uint32_t contact;
+    /* Number of times that a node had been started at the address of the query's sender. It distinguishes the sender
+     * from earlier nodes at that address. */
+    uint32_t life;
+    uint8_t via; /* An enum gn_via. */
     uint8_t introduce;
     uint8_t brief;
     uint8_t quic;       /* True if the body is a QUIC packet. */
     uint8_t method;     /* Method of the query. A response carries the method of its query. */
     uint8_t why;        /* An enum gn_query_why. */
-    uint8_t sealed;     /* True if the body is a complete datagram from transport/seal. */
+    uint8_t sealed;     /* True if the body is a complete encrypted datagram, as produced by transport/seal. */
     uint8_t touched;    /* True if the packet was modified in transit, so the receiver must verify the tag. */
     uint16_t from_port; /* Source port as seen by the receiver, after any NAT. */
     uint16_t to_port;
@@ -47,7 +50,8 @@ struct gn_packets {
 void gn_packets_init(struct gn_packets *p, const struct gn_alloc *alloc);
 void gn_packets_fini(struct gn_packets *p);
 /* Allocates a packet with one reference and room for `body_len` bytes. Only `refs` and `body_len` are initialized.
- * Returns GN_E_LIMIT if the body exceeds the largest size class, GN_E_FULL if no handle is left, or GN_E_NO_MEMORY. */
+ * Returns GN_E_LIMIT if the body exceeds the largest size class. Other errors are GN_E_FULL (no handle is left) and
+ * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_packets_take(struct gn_packets *p, uint32_t *handle, struct gn_packet **out,
                                           size_t body_len);
 struct gn_packet *gn_packets_get(const struct gn_packets *p, uint32_t handle);

@@ -7,11 +7,11 @@
 #include "base/check.h"
 #include "base/prefetch.h"
 
-#define NEAR_SHIFT 8U                 /* A slot of the near wheel covers 256 microseconds. */
-#define WIDE_SHIFT (NEAR_SHIFT + 12U) /* A slot of the wide wheel covers 2^20 microseconds. */
+#define NEAR_SHIFT 8U /* Each slot of the fine-grained (near) timing wheel covers 2^8 = 256 microseconds. */
+#define WIDE_SHIFT (NEAR_SHIFT + 12U) /* Each slot of the coarse (wide) timing wheel covers 2^20 microseconds. */
 #define SLOT_MASK (GN_WHEEL_SLOTS - 1U)
 #define CHUNK_EVENTS 5U
-#define BLOCK_CHUNKS 32U /* 32 chunks fill a 4 KiB block. */
+#define BLOCK_CHUNKS 32U /* Number of event chunks per memory block. 32 chunks fill 4 KiB. */
 #define NO_SLOT GN_WHEEL_SLOTS
 
 struct gn_wheel_chunk {
@@ -152,7 +152,8 @@ static enum gn_err empty_slot(struct gn_wheel *w, struct gn_wheel_level *level, 
     return GN_OK;
 }
 
-/* Returns the next tick of the wide wheel that has an event, either in a slot or in the far heap. */
+/* Returns the next tick of the coarse (wide) timing wheel that has an event, either in one of its slots or in the
+ * heap of distant events. */
 static uint64_t next_wide(const struct gn_wheel *w)
 {
     uint64_t wide_now = w->tick / GN_WHEEL_SLOTS, best = UINT64_MAX;

@@ -22,7 +22,8 @@
 #define GN_WHEEL_AHEAD 8U
 
 struct gn_wheel_level {
-    uint32_t slots[GN_WHEEL_SLOTS]; /* Number of each slot's first chunk plus 1, or 0 if the slot is empty. */
+    /* For each wheel slot, the number of its first chunk of events plus 1, or 0 if the slot is empty. */
+    uint32_t slots[GN_WHEEL_SLOTS];
     /* Number of events in each slot's first chunk. All other chunks are full. Keeping the count here saves a cache
      * miss per push. */
     uint8_t lens[GN_WHEEL_SLOTS];
@@ -35,7 +36,7 @@ struct gn_wheel {
     struct gn_event_heap now; /* Events up to the current tick that are not in `next`. */
     struct gn_event_heap far;
     struct gn_wheel_level near, wide;
-    uint64_t tick; /* Current slot of the near wheel, counted from time 0. */
+    uint64_t tick; /* The current time, in slots of the fine-grained (near) wheel since time 0. */
     struct gn_blocks chunks;
     size_t len;
 };

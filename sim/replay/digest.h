@@ -26,7 +26,8 @@
 
 #define GN_DIGEST_NO_SECOND UINT64_MAX
 #define GN_DIGEST_LINE_MAX 256U
-/* Maximum number of events kept for the chosen second. Later events are dropped. */
+/* Maximum number of events that a digest keeps for the one virtual second that it records in detail. Later events
+ * are dropped. */
 #define GN_DIGEST_EVENTS_MAX 4000000U
 #define GN_DIGEST_BYTES_MAX (UINT32_C(1) << 28U) /* Maximum size of a digest file. */
 
@@ -40,7 +41,7 @@ struct gn_digest {
     struct gn_world_watch watch; /* The observer to put into gn_sim_options so that a run fills this digest. */
     struct gn_digest_second *seconds;
     size_t seconds_len, seconds_cap;
-    uint64_t second; /* The second whose events are kept, or GN_DIGEST_NO_SECOND. */
+    uint64_t second; /* The virtual second whose events are recorded individually, or GN_DIGEST_NO_SECOND. */
     struct gn_world_event *events;
     size_t events_len, events_cap;
     bool no_memory; /* True if the digest is incomplete because an allocation failed. */
@@ -51,11 +52,13 @@ struct gn_digest {
 /* The result of comparing two digests. */
 struct gn_digest_difference {
     bool same;
-    uint64_t second; /* The first second that differs. */
-    bool shorter;    /* True if one digest ends at that second. */
-    /* True if both digests have that second's events. `a` and `b` are then the first events that differ. */
+    uint64_t second; /* The first virtual second in which the two digests differ. */
+    bool shorter;    /* True if the digests differ because one of them ends at `second`. */
+    /* True if both digests list the individual events of `second`. `a` and `b` are then the first events that
+     * differ. */
     bool has_events;
-    bool ended_a, ended_b; /* True if that digest has no further event in the second. */
+    /* True if digest A (or B) has run out of events in `second` at the point of the difference. */
+    bool ended_a, ended_b;
     struct gn_world_event a, b;
 };
 

@@ -86,7 +86,8 @@ static enum gn_err replay_item(struct run *run, const struct gn_journal_item *it
     return GN_E_MALFORMED;
 }
 
-/* Replays the NAT traversal engine separately. Its record includes the results of its calls to the overlay. */
+/* Replays the NAT traversal engine separately from the overlay. This works because its recording includes the
+ * results of its calls to the overlay. */
 static enum gn_err repeat_reach(const struct run *run, const struct gn_alloc *alloc,
                                 const struct gn_replay_watch *watch)
 {

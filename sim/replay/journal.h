@@ -31,8 +31,8 @@ struct gn_replay_watch {
 
 bool gn_replay_is_journal(struct gn_slice bytes);
 /* Replays a journal and fills `out`. Returns GN_E_MALFORMED if the data is not a journal or is damaged, after
- * replaying the intact part. A partial last item, as left by a killed node, is treated as a missing end. Fatal
- * errors of the overlay are passed on. */
+ * replaying the intact part. A truncated last item, as left by a killed node, is not an error and only leaves
+ * `has_end` false. Fatal errors of the overlay are passed on. */
 GN_MUST_CHECK enum gn_err gn_replay_run(struct gn_replay *out, const struct gn_alloc *alloc, struct gn_slice journal,
                                         const struct gn_replay_watch *watch);
 

@@ -316,7 +316,7 @@ static enum gn_err read_arg(struct in *in, uint64_t *out, const struct gn_action
     return GN_OK;
 }
 
-/* Parses the node slot and the action name of an entry. */
+/* Parses the node index and the action name of a plan entry. */
 static enum gn_err read_place(struct in *in, struct gn_plan_entry *e, const struct gn_plan *p)
 {
     struct gn_slice place = {0}, name = {0};

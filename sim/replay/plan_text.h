@@ -50,7 +50,8 @@ struct gn_plan_text_field {
     uint64_t least, most;
 };
 
-extern const struct gn_plan_text_field gn_plan_text_fields[]; /* The last row has a NULL name. */
+/* The header lines of a plan file. The last row has a NULL name. */
+extern const struct gn_plan_text_field gn_plan_text_fields[];
 
 /* ---- Writing ---- */
 

@@ -21,9 +21,10 @@ struct gn_trial {
 
 /* Returns the violation in `c` that matches t->wanted, or NULL if there is none. */
 const struct gn_sim_failure *gn_trial_find(const struct gn_trial *t, const struct gn_sim_claims *c);
-/* Runs a candidate plan until it ends or reproduces the wanted violation, and sets *same and *at accordingly.
- * Running out of memory does not count as a violation. `trial` points to a struct gn_trial, so the function fits
- * struct gn_shrink_oracle. Returns the error of `go_on`, if any. */
+/* Runs a candidate plan until it ends or reproduces the wanted violation. Sets *same to true if it does reproduce
+ * the violation, and *at to the virtual time of the violation. Running out of memory does not count as a violation.
+ * `trial` points to a struct gn_trial, so the function fits struct gn_shrink_oracle. Returns the error of `go_on`,
+ * if any. */
 GN_MUST_CHECK enum gn_err gn_trial_fails(void *trial, bool *same, gn_time_us *at, const struct gn_plan *candidate);
 
 #endif

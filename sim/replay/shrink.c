@@ -7,17 +7,19 @@
 #include "sim/run/action.h"
 
 #define ROUNDS_MAX 16U
-#define SEEDS 8U            /* Number of other random seeds to try when no reduction works. */
-#define SEEDS_ENTRIES 60U   /* Other seeds are tried only for plans with at most this many entries. */
-#define KEEP UINT32_MAX     /* Marks an entry that the current pass does not try to remove. */
-#define GAPS_MAX 200U       /* Time gaps are shortened only in plans with at most this many entries. */
-#define SLACK GN_MINUTES(5) /* A candidate may take this much longer to fail than the best plan. */
+#define SEEDS 8U          /* Number of other random seeds to try when no reduction works. */
+#define SEEDS_ENTRIES 60U /* Other seeds are tried only for plans with at most this many entries. */
+#define KEEP UINT32_MAX   /* Marks an entry that the current pass does not try to remove. */
+#define GAPS_MAX 200U     /* Time gaps are shortened only in plans with at most this many entries. */
+/* A candidate plan may take this much more virtual time to fail than the smallest failing plan so far. */
+#define SLACK GN_MINUTES(5)
 
 struct work {
     struct gn_plan *plan; /* The smallest failing plan so far. */
     struct gn_plan candidate;
     const struct gn_shrink_oracle *oracle;
-    uint32_t *unit; /* Unit number of each entry in the current removal pass. */
+    /* For each plan entry, the number of the group of entries with which it is removed in the current pass. */
+    uint32_t *unit;
     gn_time_us end; /* End time of the original plan. */
     uint64_t seed;  /* Random seed for the candidates of the current removal pass. */
     bool better;    /* True if any reduction succeeded in this round. */
@@ -67,7 +69,9 @@ static enum gn_err try_candidate(struct work *w, bool *kept)
         cut_plan_end(&w->candidate, at);
         GN_CHECK(w->candidate.len <= w->plan->len);
         w->plan->head = w->candidate.head;
-        w->plan->len = w->candidate.len; /* The entries fit, because no reduction adds any. */
+        /* The candidate's entries fit into the plan's array, because a candidate never has more entries than the
+         * plan. */
+        w->plan->len = w->candidate.len;
         if (w->candidate.len > 0) {
             memcpy(w->plan->entries, w->candidate.entries, w->candidate.len * sizeof *w->plan->entries);
         }
@@ -104,8 +108,8 @@ static uint32_t number_units(struct work *w, enum pass pass, uint32_t *unit_of_p
     return units;
 }
 
-/* Tries the plan without `count` units starting at `first`, using w->seed. If the plan still fails, sets *kept and
- * renumbers the remaining units. */
+/* Runs the plan without `count` groups of entries, starting at group `first`, with the random seed w->seed. If the
+ * plan still fails, sets *kept and renumbers the remaining groups. */
 static enum gn_err leave_out_units(struct work *w, bool *kept, uint32_t first, uint32_t count)
 {
     struct gn_plan *c = &w->candidate;
@@ -122,7 +126,7 @@ static enum gn_err leave_out_units(struct work *w, bool *kept, uint32_t first, u
             c->entries[c->len++] = w->plan->entries[i];
         }
     }
-    if (c->len == w->plan->len) { /* These units were already removed when the plan was truncated. */
+    if (c->len == w->plan->len) { /* These groups of entries were already removed when the plan was truncated. */
         *kept = false;
         return GN_OK;
     }
@@ -321,8 +325,8 @@ static enum gn_err close_gaps(struct work *w)
     return err;
 }
 
-/* Tries to renumber the used node slots consecutively from 0. This often fails, because it changes the nodes' ids
- * and locations. */
+/* Tries to renumber the plan's nodes consecutively from 0. The failure often disappears, because the nodes' ids and
+ * locations depend on their numbers. */
 static enum gn_err renumber_places(struct work *w)
 {
     const struct gn_alloc *alloc = w->plan->alloc;
@@ -347,7 +351,7 @@ static enum gn_err renumber_places(struct work *w)
     return err;
 }
 
-/* Tries to drop the unused node slots above the highest slot in use. */
+/* Tries to reduce the plan's node count to just above the highest node index in use. */
 static enum gn_err fewer_places(struct work *w)
 {
     uint32_t highest = 0;

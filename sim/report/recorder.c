@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 
-#define WINDOW GN_SECONDS(1) /* Initial width of a time window. */
+#define WINDOW GN_SECONDS(1) /* Initial duration of one time window in the report's time series. */
 #define CLUSTER_LEAST 3U     /* A mass crash needs at least this many crashes within one second. */
 #define CLUSTER_PERCENT 5U   /* A mass crash must also affect at least this percentage of the nodes. */
 

@@ -25,7 +25,7 @@
 #define GN_RECORDER_BUCKETS 32U
 #define GN_RECORDER_GRAPHS 2U
 #define GN_RECORDER_SCENES 3U
-#define GN_RECORDER_SCENE 200U /* Maximum number of events stored before a violation. */
+#define GN_RECORDER_SCENE 200U /* Maximum number of preceding events that are saved with an invariant violation. */
 #define GN_GRAPH_NODES 150U
 #define GN_GRAPH_EDGES 8U /* Maximum edges drawn per node. */
 #define GN_GRAPH_COMPONENTS 8U
@@ -55,7 +55,8 @@ struct gn_graph_node {
     uint32_t component; /* Rank of the node's connected component by size. 0 is the largest. */
     uint32_t edges_len;
     uint8_t edges[GN_GRAPH_EDGES]; /* Indexes of the sampled nodes that this node knows and can reach, closest first. */
-    uint8_t near_len; /* Number of leading edges that go to close neighbours instead of distant contacts. */
+    /* The first `near_len` elements of `edges` lead to close neighbours, and the rest lead to distant contacts. */
+    uint8_t near_len;
 };
 
 struct gn_graph {
@@ -73,7 +74,7 @@ struct gn_graph {
 struct gn_recorder_scene {
     const char *invariant;
     gn_time_us at;
-    uint32_t focus; /* Slot of the node that violated the invariant, or GN_TRAIL_NOBODY if no single node did. */
+    uint32_t focus; /* Index of the node that violated the invariant, or GN_TRAIL_NOBODY if no single node did. */
     uint32_t len;
     struct gn_trail_entry events[GN_RECORDER_SCENE];
 };
@@ -84,8 +85,8 @@ struct gn_recorder {
     gn_time_us now;             /* Latest time that has been recorded. */
     struct gn_series series;
     uint64_t seen[GN_SERIES_LINES]; /* The previous total that gn_recorder_total received for each series. */
-    gn_time_us crashed_at;          /* Time of the first crash since the last tick. */
-    uint32_t crashed;               /* Number of crashes since the last tick. */
+    gn_time_us crashed_at;          /* Time of the first crash in the current virtual second. */
+    uint32_t crashed;               /* Number of crashes in the current virtual second. */
     struct gn_spread early, late;   /* Lookup latency in the first and second half of the measurement. */
     uint64_t hops[GN_RECORDER_HOPS];
     uint32_t faults_len, faults_more;
@@ -117,8 +118,8 @@ void gn_recorder_life(struct gn_recorder *r, uint32_t place, gn_time_us at, bool
 /* Records the end of a virtual second with `up` joined nodes. If many nodes crashed in that second, records a mass
  * crash as a fault and returns true. */
 bool gn_recorder_tick(struct gn_recorder *r, gn_time_us at, uint32_t up);
-/* Records the start of a fault and copies `label`. An active fault with the same label is ended first.
- * gn_recorder_fault_ends ignores labels that are not active. */
+/* Records the start of a fault and copies `label`. If a fault with the same label is still active, it is ended
+ * first. gn_recorder_fault_ends does nothing for a label that is not active. */
 void gn_recorder_fault_begins(struct gn_recorder *r, const char *label, gn_time_us at);
 void gn_recorder_fault_ends(struct gn_recorder *r, const char *label, gn_time_us at);
 /* Counts one check of the invariant `name`, which must be a static string. Returns true for the invariant's first

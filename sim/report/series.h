@@ -13,12 +13,16 @@
 #include "sim/report/spread.h"
 
 #define GN_SERIES_WINDOWS 240U
-#define GN_SERIES_METHODS 16U /* Number of series for query methods. Index 0 collects unknown methods. */
-#define GN_SERIES_WHYS 16U    /* Number of series for enum gn_query_why. The last index collects unknown purposes. */
+/* Number of per-method time series, one for each DHT query method. Index 0 collects unknown methods. */
+#define GN_SERIES_METHODS 16U
+/* Number of per-purpose time series, one for each value of enum gn_query_why. The last index collects unknown
+ * purposes. */
+#define GN_SERIES_WHYS 16U
 
 enum gn_series_line {
-    GN_SERIES_TICKS,       /* Virtual seconds sampled. */
-    GN_SERIES_UP,          /* Joined nodes, summed over the sampled seconds. */
+    GN_SERIES_TICKS, /* Number of virtual seconds that were sampled. */
+    /* Sum of the number of joined nodes over the sampled seconds. Divide by GN_SERIES_TICKS for the mean. */
+    GN_SERIES_UP,
     GN_SERIES_STARTS,      /* Nodes that started. */
     GN_SERIES_CRASHES,     /* Nodes that crashed or shut down. */
     GN_SERIES_LOOKUPS,     /* Lookups that finished and were scored. */
@@ -35,10 +39,11 @@ enum gn_series_line {
     GN_SERIES_CUT,         /* Packets blocked by a partition. */
     GN_SERIES_VIOLATED,    /* Failed invariant checks. */
     GN_SERIES_FAULTS,      /* Clock, disk and NAT faults of individual nodes. */
-    GN_SERIES_PACKETS,     /* First of the series for packets sent, one per method. */
+    GN_SERIES_PACKETS,     /* Start of a block of series that count the packets sent, one series per query method. */
     GN_SERIES_BYTES = GN_SERIES_PACKETS + GN_SERIES_METHODS,
-    GN_SERIES_FOR = GN_SERIES_BYTES + GN_SERIES_METHODS, /* First of the series for bytes sent, one per purpose. */
-    GN_SERIES_LINES = GN_SERIES_FOR + GN_SERIES_WHYS,    /* Total number of series. */
+    /* Start of a block of series that count the bytes sent, one series per query purpose. */
+    GN_SERIES_FOR = GN_SERIES_BYTES + GN_SERIES_METHODS,
+    GN_SERIES_LINES = GN_SERIES_FOR + GN_SERIES_WHYS, /* Total number of series. */
 };
 
 struct gn_series {

@@ -13,7 +13,8 @@
 #include "base/time.h"
 
 #define GN_TRAIL_MAX 65536U
-#define GN_TRAIL_NOBODY UINT32_MAX /* Stands for no node slot, such as an address that belongs to no node. */
+/* A node index that means "no node", for example for an address that belongs to no node. */
+#define GN_TRAIL_NOBODY UINT32_MAX
 
 enum gn_trail_kind {
     GN_TRAIL_ARRIVES,      /* A message was sent and will arrive at `until`. */
@@ -30,8 +31,9 @@ enum gn_trail_kind {
 struct gn_trail_entry {
     gn_time_us at; /* Time since the start of the run. */
     gn_time_us until;
-    uint32_t from, to; /* Sender and recipient of a message. For other events, both hold the node's slot. */
-    uint8_t kind;      /* An enum gn_trail_kind. */
+    /* Node indexes of a message's sender and recipient. For other events, both hold the index of the node concerned. */
+    uint32_t from, to;
+    uint8_t kind; /* An enum gn_trail_kind. */
     uint8_t method;
     uint8_t reply;  /* 1 if the message is a response. */
     uint8_t stream; /* 1 if the message was sent on a stream instead of in a datagram. */

@@ -88,7 +88,9 @@ static enum gn_err run_nat(struct gn_sim *s, const struct gn_plan_entry *e)
 static enum gn_err run_clock(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     gn_sim_disturbed(s);
-    gn_sim_op_excuse(s, e->place); /* The node's deadlines were computed with the old clock. */
+    /* The deadlines of the node's running operations were computed with the old clock, so those operations are not
+     * checked. */
+    gn_sim_op_excuse(s, e->place);
     return e->act == GN_ACTION_DRIFT ? gn_world_drift(s->world, e->place, (int32_t)(int64_t)e->args[0])
                                      : gn_world_jump(s->world, e->place, (int64_t)e->args[0]);
 }
@@ -117,7 +119,7 @@ static enum gn_err run_reseed(struct gn_sim *s, const struct gn_plan_entry *e)
     return GN_OK;
 }
 
-/* Starts a hostile node in an empty slot. Does nothing if the value to attack was never stored. */
+/* Starts a hostile node at an unoccupied node index. Does nothing if the value to attack was never stored. */
 static enum gn_err run_hostile(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     bool here = gn_world_is_up(s->world, e->place) || gn_world_is_hostile(s->world, e->place);
@@ -131,7 +133,8 @@ static enum gn_err run_net(struct gn_sim *s, const struct gn_plan_entry *e)
     struct gn_world_net net = s->head.net;
 
     gn_plan_net_set(&net, field, (uint32_t)(e->args[0] < field->most ? e->args[0] : field->most));
-    if (!gn_world_net_is_usable(&net)) { /* Skip the change, because no node could work in such a network. */
+    if (!gn_world_net_is_usable(&net)) {
+        /* Skip this change of the network parameters, because no node could work with the result. */
         return GN_OK;
     }
     s->head.net = net;

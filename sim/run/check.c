@@ -47,8 +47,7 @@ static uint32_t count_tally_key(struct gn_sim_tally *t, uint64_t key)
     return ++t->places[at].count;
 }
 
-/* Returns the largest number of contacts in a bucket that share an address group (/24), including replacement
- * contacts. */
+/* Returns the largest number of contacts in a bucket that share a /24 subnet, including replacement contacts. */
 static uint32_t most_alike(struct gn_sim_inspector *l, size_t len)
 {
     uint32_t most = 0;
@@ -62,7 +61,8 @@ static uint32_t most_alike(struct gn_sim_inspector *l, size_t len)
 }
 
 /* Returns true if the contact is behind a NAT that blocks unsolicited packets, and so must not be in a routing
- * table. A slot that was reachable earlier is exempt, because peers keep such a contact until it stops responding. */
+ * table. A node whose address was reachable earlier is exempt, because peers keep such a contact until it stops
+ * responding. */
 static bool is_client(const struct gn_sim *s, const struct gn_contact *c)
 {
     uint32_t place = s->has_nats ? gn_world_place_at(s->world, &c->addr) : GN_WORLD_PLACES_MAX;
@@ -83,7 +83,7 @@ static void inspect_bucket(const struct gn_sim *s, struct gn_sim_inspector *l, s
     for (size_t i = 0; i < len; i++) {
         const struct gn_contact *c = l->contacts[i];
         out->twice += count_tally_key(&l->tally, gn_sim_id_hash(&c->id)) > 1U;
-        /* This also ensures that no contact is in two buckets. */
+        /* Checking each contact's bucket also ensures that no contact is in two buckets. */
         out->wrong += bucket != gn_id_common_bits(self, &c->id);
         out->own += gn_id_eq(self, &c->id);
         out->clients += is_client(s, c);
@@ -173,8 +173,8 @@ bool gn_sim_is_calm(const struct gn_sim *s)
            gn_world_now(s->world) >= gn_time_add(s->calm_from, s->head.recover);
 }
 
-/* Writes the slots of up to `cap` nodes that are closest to `target` and reachable from `requester` to `out`.
- * Returns their number. */
+/* Finds up to `cap` nodes that are closest to `target` and reachable from `requester`. Writes their indexes to `out`
+ * and returns their number. */
 static size_t nearest_reachable(struct gn_sim *s, uint32_t *out, size_t cap, uint32_t requester,
                                 const struct gn_id *target)
 {

@@ -12,18 +12,19 @@
 
 #define SETTLE GN_MINUTES(2)
 #define SETTLE_WARM GN_SECONDS(29)
-#define TAIL GN_SECONDS(20)         /* Time to let the last operations finish, which takes at most 10 s. */
+/* Extra time at the end of a run for the last operations to finish. An operation takes at most 10 s. */
+#define TAIL GN_SECONDS(20)
 #define TAIL_VALUES GN_SECONDS(150) /* Time to read every value at the end, with up to three attempts. */
 #define WINDOW GN_SECONDS(8)        /* Length of the time window whose entries are sorted together. */
 
-/* The position of one generator for one node slot. */
+/* The progress of one plan entry generator for one simulated node. */
 struct cursor {
     gn_time_us last; /* Time of the previous entry, or 0 before the first entry. */
     gn_time_us at;   /* Time of the next entry, or GN_TIME_NEVER if there are no more entries. */
     uint32_t number; /* Index of the next entry, starting at 0. */
 };
 
-/* A plan entry, with the keys that break ties between entries for the same time and slot. */
+/* A plan entry, with the sort keys that break ties between entries for the same time and node. */
 struct due {
     struct gn_plan_entry entry;
     uint32_t source;
@@ -33,8 +34,9 @@ struct due {
 struct gn_expand {
     const struct gn_alloc *alloc;
     struct gn_generator_view view; /* The input that is passed to the generators. */
-    struct cursor **cursors;       /* Cursors by generator and node slot. A finished generator has NULL. */
-    struct due *due;               /* The sorted entries of the current time window. */
+    /* The cursors, indexed by generator and then by node. The element of a finished generator is NULL. */
+    struct cursor **cursors;
+    struct due *due; /* The sorted entries of the current time window. */
     size_t due_len;
     size_t due_cap;
     size_t due_next;
@@ -89,7 +91,7 @@ static int by_time(const void *a, const void *b)
     return (x->number > y->number) - (x->number < y->number);
 }
 
-/* Collects the entries that one generator produces for one node slot before `until`. */
+/* Collects the plan entries that one generator produces for one node before `until`. */
 static enum gn_err gather_entries(struct gn_expand *x, struct cursor *c, size_t source, uint32_t place,
                                   gn_time_us until)
 {
@@ -153,8 +155,8 @@ static enum gn_err fill_next_window(struct gn_expand *x)
     return GN_OK;
 }
 
-/* Assigns a value number to a put or get entry. Returns false if the entry must be skipped, because no value exists
- * yet to read or because a trace refers to a slot that does not exist. */
+/* Assigns a value number to a put or get entry. Returns false if the entry must be skipped. That happens if no value
+ * exists yet to read, or if a churn trace refers to a node that does not exist. */
 static bool number_values(struct gn_expand *x, struct gn_plan_entry *e)
 {
     if (e->place >= x->view.head.nodes) {

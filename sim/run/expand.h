@@ -16,7 +16,8 @@ struct gn_expand;
 /* Fills in the plan header, including the start and end of the measurement. `nodes` and `duration` must be positive. */
 void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario, uint32_t nodes, uint64_t seed,
                     gn_time_us duration);
-/* Converts a plan header to a warm start, which moves all times earlier by the time that joining would have taken. */
+/* Converts a plan header to a warm start, in which nodes begin with full routing tables. All times move earlier by
+ * the time that joining would have taken. */
 void gn_expand_warm(struct gn_plan_head *head);
 /* Creates an iterator over the plan's entries. Copies `head`, and borrows `scenario`, `trace` and `alloc` until
  * gn_expand_free. If `trace` is NULL, the scenario's churn model is used. Returns GN_E_NO_MEMORY if allocation

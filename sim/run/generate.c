@@ -12,16 +12,19 @@
 #define VALUE_SPAN 900U
 #define SEEDS_LEAST 4U /* At least this many nodes, and at least 1/16 of all nodes, are never behind a NAT. */
 
-/* Random number counters for each kind of fault. Counter 0 selects a node's partition group. */
+/* Each kind of fault passes its own counter value to gn_draw, so that the random choices are independent. Counter 0
+ * selects a node's partition group. */
 #define DRAW_CRASH 1U
 #define DRAW_NAT 2U
 #define DRAW_CLOCK 3U
 #define DRAW_FULL 6U
-#define DRAW_CUT 7U /* Uses five consecutive counters. */
+#define DRAW_CUT 7U /* The random choices for a partition use this counter value and the next four. */
 #define DRAW_BACK 12U
 #define DRAW_LEAVE 13U
-#define LEAVE_WITHIN 4U                 /* Nodes that start offline leave within the first quarter of the warm-up. */
-#define DRAW_SLEEP (UINT64_C(1) << 33U) /* Freezes and suspends each use a range of 2^33 counters. */
+/* Nodes that should initially be offline leave within the first 1 / LEAVE_WITHIN of the warm-up. */
+#define LEAVE_WITHIN 4U
+/* First gn_draw counter value for freezes and suspends, which each use a range of 2^33 values. */
+#define DRAW_SLEEP (UINT64_C(1) << 33U)
 #define DRAW_ROT (UINT64_C(1) << 35U)
 
 static uint64_t draw_fault(const struct gn_generator_view *v, uint32_t place, uint64_t counter)
@@ -79,7 +82,7 @@ static uint32_t count_clusters(const struct gn_generator_view *v)
     return v->scenario->sybil_keys < most ? v->scenario->sybil_keys : most;
 }
 
-/* Returns the first node slot that is reserved for hostile nodes. Sybil nodes come first, followed by hostile nodes
+/* Returns the first node index that is reserved for hostile nodes. Sybil nodes come first, followed by hostile nodes
  * with random ids. */
 static uint32_t hostile_from(const struct gn_generator_view *v)
 {
@@ -102,7 +105,7 @@ static bool next_hostile(const struct gn_generator_view *v, struct gn_plan_entry
     return true;
 }
 
-/* Returns the time at which the first node in a slot starts. */
+/* Returns the time at which the node with index `place` starts for the first time. */
 static gn_time_us first_start(const struct gn_generator_view *v, uint32_t place)
 {
     const struct gn_scenario *s = v->scenario;
@@ -166,7 +169,7 @@ static bool next_region_severed(const struct gn_generator_view *v, struct gn_pla
     return number <= 1 && s->severed_region > 0 && s->severed_for > 0;
 }
 
-/* Sets the time of the entry that ends a slot's first session or first offline period, so that churn starts in its
+/* Sets the time of the entry that ends a node's first session or first offline period, so that churn starts in its
  * steady state. Nodes that should be offline in that state leave early in the warm-up. Returns false if the entry
  * needs no special time. */
 static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
@@ -191,8 +194,8 @@ static bool end_first_turn(const struct gn_generator_view *v, struct gn_plan_ent
     return true;
 }
 
-/* Generates the alternating starts and stops of a node slot. No session ends before churn starts, which is at the
- * start of the warm-up or, without a warm-up, of the measurement. */
+/* Generates the alternating starts and stops of one simulated node. No session ends before churn starts. Churn
+ * starts with the warm-up, or with the measurement if there is no warm-up. */
 static bool next_life(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     const struct gn_churn *c = &v->scenario->churn;
@@ -312,7 +315,7 @@ static bool next_cut(const struct gn_generator_view *v, struct gn_plan_entry *e,
     const struct gn_scenario *s = v->scenario;
     gn_time_us duration = v->head.work_end - v->head.begin;
     gn_time_us most =
-        /* Leave enough time to observe the recovery. */
+        /* Limit the partition's duration, to leave enough time to observe the recovery. */
         gn_time_min(s->cut_for, s->cut_varies ? duration / 4U * 3U : duration / 4U);
 
     e->at = plan_time(v, &s->cut_at) + (number == 0 ? 0 : s->cut_varies ? varied_span(v, most) : most);

@@ -18,16 +18,16 @@ struct gn_generator_view {
     const struct gn_churn_trace *trace; /* Recorded churn trace, or NULL if the scenario has none. */
 };
 
-/* A source of plan entries. `next` fills `e` with entry `number` of one node slot, and returns false if there is no
- * such entry. On input, e->place is the slot and e->at is the time of the previous entry. */
+/* A source of plan entries. `next` fills `e` with entry `number` of one simulated node, and returns false if there
+ * is no such entry. On input, e->place is the node's index and e->at is the time of the previous entry. */
 struct gn_generator {
-    bool worldwide; /* If true, `next` is called only for slot 0, but may return entries for any slot. */
+    bool worldwide; /* If true, `next` is called only for node 0, but may return entries for any node. */
     bool (*next)(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number);
 };
 
 #define GN_GENERATORS 19U
 extern const struct gn_generator
-    /* The generators. Entries for the same time and node slot are executed in the order of this table. */
+    /* The plan entry generators. Entries for the same time and node are executed in the order of this table. */
     gn_generators[GN_GENERATORS];
 
 /* Returns the time needed to start all nodes. */

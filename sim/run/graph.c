@@ -16,7 +16,7 @@
 struct walk {
     struct gn_sim *s;
     struct gn_graph *graph;
-    uint32_t *parent; /* Union-find parent of each node slot. */
+    uint32_t *parent; /* Each node's parent in the union-find structure, by node index. */
     uint32_t *size;   /* Number of routing tables read in each component, indexed by the component's root. */
     struct gn_oracle_entry *order;
     uint32_t len;  /* Number of joined nodes in `order`, which is sorted by id. */
@@ -39,7 +39,7 @@ static int by_head(const void *a, const void *b)
     return (x->head > y->head) - (x->head < y->head);
 }
 
-/* Returns the node slot of a contact, or GN_ORACLE_NONE if the contact is down or unreachable from `from`. */
+/* Returns the node index of a contact, or GN_ORACLE_NONE if the contact is down or unreachable from `from`. */
 static uint32_t reachable_place(const struct gn_sim *s, uint32_t from, const struct gn_peer_info *p)
 {
     uint32_t place = gn_oracle_find(&s->oracle, &p->contact.id);

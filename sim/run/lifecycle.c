@@ -12,8 +12,8 @@
 #define HEALTHY_PEERS 16U
 #define PEERS_SAMPLED 64U
 
-/* Adds a node to the oracle or removes it. The oracle lists only nodes that a lookup can find, so it excludes DHT
- * clients and sleeping nodes. */
+/* Adds a node to the reference list against which lookups are checked (the oracle), or removes it. The list has only
+ * nodes that a lookup can find, so it excludes DHT clients and sleeping nodes. */
 static enum gn_err set_listed(struct gn_sim *s, uint32_t place, bool listed)
 {
     struct gn_sim_place *p = &s->places[place];
@@ -281,7 +281,9 @@ void gn_sim_begin(struct gn_sim *s)
     memcpy(s->bytes_for_at_begin, totals.bytes_for, sizeof s->bytes_for_at_begin);
     s->up_at_begin = totals.up_us;
     s->measuring = true;
-    gn_sim_disturbed(s); /* Start a grace period, because lookups are not checked before the measurement. */
+    /* The measurement starts with a grace period in which lookups may fail, because lookups were not checked before
+     * it. */
+    gn_sim_disturbed(s);
     for (uint32_t i = 0; i < s->head.nodes; i++) {
         bool judged = gn_world_is_up(s->world, i) && gn_world_nat(s->world, i) != GN_NAT_BLOCKED &&
                       !s->places[i].asleep && s->places[i].since + JOINED_WITHIN <= now;

@@ -8,7 +8,7 @@
 
 #define WITHIN GN_MINUTES(10)
 #define SETTLED GN_MINUTES(2)
-#define TABLES 2048U /* At most this many routing tables are sampled. */
+#define TABLES 2048U /* At most this many routing tables are sampled to decide whether the network has reconnected. */
 #define MISSING_PERCENT 1U
 
 static bool is_settled(const struct gn_sim *s, uint32_t place)

@@ -20,14 +20,14 @@
 #define GN_PLAN_NAME_MAX 32U
 #define GN_PLAN_END_MAX GN_HOURS(24 * 15) /* Maximum virtual duration of a plan. */
 #define GN_SIM_WARM_AT \
-    GN_SECONDS(1) /* In a warm start, the nodes that are up at this time get full routing tables. \
-                   */
+    GN_SECONDS(1) /* When a run skips the joining phase (a warm start), the nodes that are up at this time get full \
+                     routing tables. */
 #define GN_PLAN_WHY_MAX 240U
 
 /* One action at one point in time. The action (sim/run/action.h) defines the meaning of `word` and `args`. */
 struct gn_plan_entry {
     gn_time_us at;  /* Virtual time since the start of the run. */
-    uint32_t place; /* Node slot, or 0 if the action affects the whole network. */
+    uint32_t place; /* Index of the node that the action applies to, or 0 if the action affects the whole network. */
     uint16_t act;   /* An enum gn_action_id. */
     uint16_t word;  /* Index into the action's keywords, or 0 if the action has no keywords. */
     uint64_t args[2];
@@ -39,7 +39,7 @@ _Static_assert(sizeof(struct gn_plan_entry) == 32, "plans of big worlds are held
 struct gn_plan_head {
     char scenario[GN_PLAN_NAME_MAX];
     uint64_t seed;
-    uint32_t nodes;      /* Number of node slots. A shrunk plan may leave some slots unused. */
+    uint32_t nodes;      /* Number of node indexes. A shrunk plan may leave some indexes unused. */
     gn_time_us begin;    /* Start of the measurement. */
     gn_time_us warm_up;  /* How long churn runs before `begin`. */
     gn_time_us work_end; /* No new operations start after this time. */
@@ -59,14 +59,15 @@ struct gn_plan_net_field {
     size_t offset; /* Offset of the field in struct gn_world_net. */
     uint32_t most;
 };
-extern const struct gn_plan_net_field gn_plan_net_fields[]; /* The last row has a NULL name. */
+/* The network parameters that a plan can set. The last row has a NULL name. */
+extern const struct gn_plan_net_field gn_plan_net_fields[];
 
 uint32_t gn_plan_net_get(const struct gn_world_net *net, const struct gn_plan_net_field *field);
 void gn_plan_net_set(struct gn_world_net *net, const struct gn_plan_net_field *field, uint32_t value);
 
 /* The result of running a plan. All fields are zero if the plan has not been run. */
 struct gn_plan_result {
-    uint64_t hash;     /* Trace hash of the run. */
+    uint64_t hash;     /* Hash of all events of the run. Identical runs have the same hash. */
     uint64_t violated; /* Number of failed invariant checks. */
     gn_time_us failed_at;
     char invariant[GN_PLAN_NAME_MAX]; /* Name of the first violated invariant, or an empty string. */
@@ -88,7 +89,7 @@ void gn_plan_init(struct gn_plan *p, const struct gn_alloc *alloc);
 void gn_plan_fini(struct gn_plan *p);
 /* Appends an entry, which must not be earlier than the last entry. After GN_E_NO_MEMORY the plan is unchanged. */
 GN_MUST_CHECK enum gn_err gn_plan_add(struct gn_plan *p, const struct gn_plan_entry *e);
-/* Returns the number of slots in which the plan starts a node, or SIZE_MAX if allocation fails. */
+/* Returns the number of distinct node indexes at which the plan starts a node, or SIZE_MAX if allocation fails. */
 size_t gn_plan_places(const struct gn_plan *p);
 
 #endif

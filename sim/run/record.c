@@ -132,7 +132,7 @@ void gn_sim_record_entry(struct gn_sim *s, const struct gn_plan_entry *e)
     gn_recorder_fault_ends(s->recorder, label, time_since_origin(s));
 }
 
-/* Returns the node slot from a violation message that starts with "node N", or GN_TRAIL_NOBODY for any other
+/* Returns the node index from a violation message that starts with "node N", or GN_TRAIL_NOBODY for any other
  * message. */
 static uint32_t place_in(const struct gn_sim *s, const char *text)
 {

@@ -117,8 +117,8 @@ static void on_hostile(void *ctx, uint32_t place, const struct gn_input *in)
     gn_adversary_step(s->adversary, place, in);
 }
 
-/* Returns true if the run can contain hostile nodes. Such a run needs a single shard, because hostile nodes share
- * state. */
+/* Returns true if the run can contain hostile nodes. Such a run must use a single thread, because hostile nodes
+ * share state. */
 static bool may_be_hostile(const struct gn_sim_options *o)
 {
     bool found = false;

@@ -31,7 +31,8 @@ struct gn_sim_options {
     const struct gn_scenario *scenario;
     const struct gn_churn_trace *trace;     /* Borrowed churn trace, if the scenario uses one. */
     const struct gn_latency_matrix *matrix; /* Borrowed latency table, if the scenario or plan needs one. */
-    uint32_t nodes; /* GN_SIM_NODES_MIN to GN_WORLD_PLACES_MAX, or 0 for the scenario's default. */
+    /* Number of nodes, from GN_SIM_NODES_MIN to GN_WORLD_PLACES_MAX, or 0 for the scenario's default. */
+    uint32_t nodes;
     uint64_t seed;
     gn_time_us duration; /* Length of the measurement, or 0 for the scenario's default. */
     uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
@@ -39,7 +40,7 @@ struct gn_sim_options {
     /* Borrowed plan to run, or NULL. A plan replaces all fields above except `matrix` and `memory_max`. */
     const struct gn_plan *plan;
     const struct gn_world_watch *watch; /* Borrowed observer that is notified of every event, or NULL. */
-    /* Borrowed thread pool for the shards, or NULL to run on the calling thread. */
+    /* Borrowed thread pool that runs groups of nodes in parallel, or NULL to run on the calling thread. */
     const struct gn_world_threads *threads;
     struct gn_recorder *recorder; /* Borrowed recorder that collects data for a report, or NULL. */
 };
@@ -47,33 +48,35 @@ struct gn_sim_options {
 /* Statistics about the recovery from partitions. */
 struct gn_sim_heals {
     uint32_t ended;
-    uint32_t whole;     /* Number of partitions after which the network reconnected. */
-    gn_time_us most_us; /* Longest time needed to reconnect. */
-    uint64_t bytes;     /* Highest traffic per node, in bytes, needed to reconnect. */
+    uint32_t whole;     /* Number of times that the network fully reconnected after a partition had ended. */
+    gn_time_us most_us; /* Longest time that the network needed to reconnect after a partition had ended. */
+    /* Bytes sent per node while the network was reconnecting, for the partition that cost the most traffic. */
+    uint64_t bytes;
 };
 
 struct gn_sim_report {
     char scenario[GN_PLAN_NAME_MAX];
     uint32_t nodes;
     uint32_t nodes_up;
-    unsigned shards; /* Number of shards that ran in parallel. */
+    unsigned shards; /* Number of node groups (shards) that ran in parallel. */
     uint64_t seed;
     gn_time_us virtual_us; /* Virtual time so far, including the joining phase. */
     uint64_t events;
     uint64_t trace_hash;
     uint64_t bytes_per_node; /* Peak memory of the whole simulation, divided by the number of nodes. */
     struct gn_sim_claims claims;
-    /* Lookups during the measurement. A started lookup is judged (scored as correct or not) unless its node stopped,
-     * slept or had no peers, or the run ended first. A judged lookup that neither succeeded nor failed returned the
-     * wrong node. */
+    /* Counts of lookups during the measurement. `lookups_judged` counts those whose result was checked. A lookup is
+     * not checked if its node stopped, slept or had no peers, or if the run ended first. A checked lookup that
+     * neither succeeded nor failed returned the wrong node. */
     uint64_t lookups_started, lookups_succeeded, lookups_judged;
-    uint64_t lookups_failed; /* Judged lookups that ended with an error, such as a timeout. */
+    uint64_t lookups_failed; /* Checked lookups that ended with an error, such as a timeout. */
     uint64_t lookups_died, lookups_slept, lookups_alone;
     uint64_t lookups_unjoined; /* Lookups that were skipped because the node had not joined yet. */
     uint64_t lookups_early;    /* Lookups during the warm-up, which no other metric includes. */
     uint64_t lookups_exact; /* Lookups that returned all 16 closest nodes. Counted only in scenarios without faults. */
     gn_time_us p50_us, p95_us;
-    gn_time_us read_p50_us, read_p95_us; /* Time until the first copy of a value arrived. */
+    /* Median and p95 of the time that a read took to receive the first copy of its value. */
+    gn_time_us read_p50_us, read_p95_us;
     uint64_t mean_hops_milli;
     uint64_t traffic_bytes_per_node_s; /* Bytes sent per node per second during the measurement. */
     uint64_t traffic_for[GN_WHYS];     /* Traffic by purpose, in thousandths of a byte per node per second. */
@@ -91,9 +94,10 @@ struct gn_sim_report {
     uint32_t hostile; /* Number of hostile nodes. */
     uint64_t hostile_asked, hostile_swallowed, hostile_denied, density_alarms;
     uint64_t values_acknowledged, values_lost;
-    /* Summed over all values at the end: how many of the k closest nodes store the value, and how many should. */
+    /* Counted at the end of the run over the k closest nodes of every value: the copies that exist, and the copies
+     * that should exist. */
     uint64_t replicas_there, replicas_wanted;
-    uint64_t values_orphaned; /* Values that were lost because all their holders crashed and none returned. */
+    uint64_t values_orphaned; /* Values that were lost because all nodes that stored them crashed and none returned. */
     uint64_t burst_lost, overflowed, narrowed, nat_refused, slept; /* Dropped packets, by cause. */
     uint64_t disk_errors, disk_forgotten, disk_torn, disk_rotten, disk_spared;
     uint64_t starts, stops, sent, lost, duplicated, corrupted, refused, cut;
@@ -112,7 +116,8 @@ void gn_sim_free(struct gn_sim *s);
  * GN_E_NO_MEMORY if the memory limit is reached. gn_sim_report still works after that error. */
 GN_MUST_CHECK enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until);
 gn_time_us gn_sim_now(const struct gn_sim *s);
-/* Returns the number of shards. A run with hostile nodes, an observer or real encryption has a single shard. */
+/* Returns the number of node groups (shards) that run in parallel. It is 1 for a run with hostile nodes, an observer
+ * or real encryption. */
 unsigned gn_sim_shards(const struct gn_sim *s);
 /* Returns the virtual time at which the measurement starts. */
 gn_time_us gn_sim_begins(const struct gn_sim *s);

@@ -24,12 +24,13 @@
 #include "sim/world/world.h"
 
 #define GN_SIM_K 16U
-#define GN_SIM_GROWN_AGE GN_HOURS(1) /* Simulated age of the network at a warm start. */
+/* When a run skips the joining phase (a warm start), the network behaves as if it had been running for this long. */
+#define GN_SIM_GROWN_AGE GN_HOURS(1)
 #define GN_SIM_REQUESTS_MAX 192U
 #define GN_SIM_PEERS_MAX 136U /* Maximum contacts in a bucket, including replacement contacts. */
 
-/* Timers that a run sets in addition to its plan. An alarm stores the kind in its lower 5 bits. The upper bits hold
- * the node's start count or a value index. */
+/* The kinds of timers that a run sets in addition to its plan. A timer's argument has the kind in its lower 5 bits.
+ * The upper bits hold a value index, or the number of times that the node has been started. */
 enum gn_sim_alarm_kind {
     GN_SIM_WARM,            /* Fills the routing tables for a warm start. */
     GN_SIM_RETRY_JOIN,      /* Retries a failed join. */
@@ -65,7 +66,8 @@ struct gn_sim_op {
     gn_time_us deadline;
     struct gn_id target;
     struct gn_id nearest; /* The node that was closest to `target` at the start, or zero if there was none. */
-    uint32_t asked_len;   /* Number of recorded queries, at most GN_SIM_REQUESTS_MAX. */
+    /* Number of this operation's queries that are recorded in `asked`, at most GN_SIM_REQUESTS_MAX. */
+    uint32_t asked_len;
     uint32_t asked_cap;
     struct gn_sim_request *asked;
     /* Receives the result of a GN_SIM_OP_JOIN operation. */
@@ -77,22 +79,24 @@ struct gn_sim_value {
     struct gn_id provider; /* The node that announced a provider record. It is zero for a value. */
     uint32_t number;       /* The value's number in the plan. Values are sorted by this number. */
     bool acknowledged, lost;
-    bool orphaned;  /* True if the value's last holder crashed, so losing the value violates no invariant. */
+    /* True if the last node that stored the value has crashed, so losing the value violates no invariant. */
+    bool orphaned;
     uint8_t misses; /* Number of consecutive reads that did not find the value. */
     gn_wall_s expires_at;
 };
 
-/* The run's bookkeeping for one node slot. */
+/* The run's bookkeeping for one node index, which successive nodes may occupy. */
 struct gn_sim_place {
-    uint32_t life;     /* Number of times that a node has started in this slot. */
-    uint32_t draws;    /* Counter for this slot's random choices. */
-    uint32_t via;      /* Slot of the node's latest bootstrap node. */
+    uint32_t life;     /* Number of times that a node has started at this node index. */
+    uint32_t draws;    /* Counts the random numbers drawn for this node, so that each draw differs. */
+    uint32_t via;      /* Index of the node's latest bootstrap node. */
     uint32_t via_hash; /* The lower bits of gn_sim_id_hash for that bootstrap node. */
     bool joined;
-    bool listed;      /* True if the node is in the oracle: it has joined, is awake and is a DHT server. */
+    /* True if lookups are expected to find the node, because it has joined, is awake and is a DHT server. */
+    bool listed;
     bool asleep;      /* True if the node had joined and is now frozen or suspended. */
-    bool was_open;    /* True if any node in this slot was ever reachable by unsolicited packets. */
-    gn_time_us since; /* World time of the latest start. */
+    bool was_open;    /* True if any node at this node index was ever reachable by unsolicited packets. */
+    gn_time_us since; /* Virtual time at which the node last started. */
 };
 
 /* A list of durations. Every sample is kept so that percentiles are exact. */
@@ -115,7 +119,7 @@ struct gn_sim_tally {
     struct gn_sim_tally_place places[GN_SIM_TALLY];
 };
 
-/* Scratch space that one shard uses to inspect routing tables. */
+/* Scratch space that one simulation thread uses to inspect routing tables. */
 struct gn_sim_inspector {
     struct gn_sim_tally tally;
     struct gn_peer_info peers[GN_SIM_PEERS_MAX];
@@ -125,7 +129,7 @@ struct gn_sim_inspector {
 /* The result of inspecting one routing table: the number of contacts that break each rule. */
 struct gn_sim_check {
     uint32_t twice, wrong, own, clients, crowded;
-    uint32_t alike; /* Largest number of contacts from one address group in any bucket. */
+    uint32_t alike; /* Largest number of contacts from one /24 subnet in any bucket. */
     bool sound;
 };
 
@@ -138,7 +142,7 @@ struct gn_sim {
     size_t plan_next;
     struct gn_plan_entry entry; /* The next entry to execute. Its time is GN_TIME_NEVER after the last entry. */
     struct gn_world *world;
-    struct gn_recorder *recorder; /* NULL if no report was requested. */
+    struct gn_recorder *recorder; /* Collects data for the report. NULL if no report was requested. */
     struct gn_oracle oracle;
     struct gn_adversary *adversary;
     struct gn_sim_place *places;
@@ -149,8 +153,8 @@ struct gn_sim {
     struct gn_sim_value *values;
     uint32_t values_len;
     uint32_t values_cap;
-    struct gn_sim_times latencies; /* Durations of the judged lookups. */
-    struct gn_sim_times reads;     /* Time to the first copy for each successful read. */
+    struct gn_sim_times latencies; /* Durations of the lookups whose result was checked. */
+    struct gn_sim_times reads;     /* For each successful read, the time until the first copy of the value arrived. */
     gn_time_us origin;             /* World time at which the run started. */
     gn_time_us end;                /* World time at which the run ends. */
     gn_time_us calm_from;          /* World time of the latest fault. */
@@ -161,9 +165,10 @@ struct gn_sim {
     struct gn_sim_heals heals;
     gn_time_us crashed_at; /* World time at which a node last crashed or left. */
     bool measuring;
-    uint32_t check_at;                   /* The slot whose routing table is checked next. */
-    struct gn_sim_inspector *inspectors; /* One inspector per shard. */
-    struct gn_sim_check *checks;         /* Results for the routing tables inspected in the current tick. */
+    uint32_t check_at; /* Index of the node whose routing table is checked next. */
+    /* Scratch space for inspecting routing tables, one element per simulation thread. */
+    struct gn_sim_inspector *inspectors;
+    struct gn_sim_check *checks; /* Results for the routing tables inspected in the current tick. */
     uint32_t checks_len;
     uint32_t joined;
     bool has_nats; /* True if the plan has put any node behind a NAT. */
@@ -178,7 +183,8 @@ struct gn_sim {
     uint64_t lookups_started, lookups_judged, lookups_succeeded, lookups_exact, hops, hops_of;
     uint64_t lookups_failed, lookups_died, lookups_slept, lookups_alone, lookups_unjoined, lookups_early, gets_died;
     uint64_t puts_started, gets_started, gets_succeeded, values_acknowledged, values_lost, values_orphaned;
-    /* Summed over all values at the end: how many of the k closest nodes store the value, and how many should. */
+    /* Counted at the end of the run over the k closest nodes of every value: the copies that exist, and the copies
+     * that should exist. */
     uint64_t replicas_there, replicas_wanted;
     struct gn_sim_claims claims;
 };
@@ -189,23 +195,26 @@ enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum g
 uint64_t gn_sim_draw(struct gn_sim *s, uint32_t place);
 /* Records that a fault has just occurred, which restarts the grace period in which lookups may fail. */
 void gn_sim_disturbed(struct gn_sim *s);
-/* Returns the slot of a random node that has joined, other than `except`. With `listed`, the node must also be
+/* Returns the index of a random node that has joined, other than `except`. With `listed`, the node must also be
  * reachable. Returns `except` if there is no such node. */
 uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed);
 
 /* ---- lifecycle.c ---- */
-/* Starts a node in an empty slot and lets it join. With `fresh`, the node gets a new identity and an empty disk. */
+/* Starts a node at the unoccupied index `place` and lets it join. With `fresh`, the node gets a new identity and an
+ * empty disk. */
 enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh);
-/* Retries the join, unless the node has joined, is asleep, or has stopped or restarted since start number `life`. */
+/* Retries a node's join. Does nothing if the node has joined or is asleep. Also does nothing if it has stopped or
+ * restarted since the retry was scheduled, which `life` (its start count at that time) reveals. */
 enum gn_err gn_sim_retry_join(struct gn_sim *s, uint32_t place, uint32_t life);
 /* Handles GN_SIM_CHECK_BOOTSTRAP, unless the node has stopped or restarted since start number `life`. */
 enum gn_err gn_sim_check_bootstrap(struct gn_sim *s, uint32_t place, uint32_t life);
 /* Updates the oracle for nodes that have become DHT servers or clients since they joined. Call it every second. */
 enum gn_err gn_sim_relist(struct gn_sim *s);
-/* Marks a node as joined in a warm start. A sleeping node is marked when it wakes. */
+/* Marks a node as joined in a run that skips the joining phase (a warm start). A sleeping node is marked when it
+ * wakes. */
 enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place);
 void gn_sim_begin(struct gn_sim *s);
-/* Crashes the node in this slot, which must be up. */
+/* Crashes the node with index `place`, which must be up. */
 void gn_sim_crash(struct gn_sim *s, uint32_t place);
 /* Partitions the network into `groups`, or ends the partition if `groups` is NULL. */
 void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups);
@@ -244,7 +253,8 @@ enum gn_err gn_sim_read_all(struct gn_sim *s);
 enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number);
 enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value);
 void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
-/* Marks the values that only this node holds as orphaned. Call it just before the node stops. */
+/* Flags the values that only this node stores, so that losing them violates no invariant. Call it just before the
+ * node stops. */
 void gn_sim_orphan_values(struct gn_sim *s, uint32_t place);
 void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 

@@ -11,21 +11,25 @@
 
 /* The overlay pings a contact after it has been silent for 1 to 1.4 times this long. */
 #define SILENT GN_MINUTES(10)
-#define SILENT_CALM GN_MINUTES(40) /* The silence before a ping in a network without churn. */
+/* In a network without churn, the overlay pings a contact after it has been silent for about this long. */
+#define SILENT_CALM GN_MINUTES(40)
 _Static_assert(SILENT_CALM * 14U / 10U < GN_SIM_GROWN_AGE, "the world is old enough");
 
-#define GROUP 16U /* The largest batch that gn_book_expect accepts. */
-#define TRIES 4U  /* Candidates drawn for each contact. The candidate with the lowest latency is kept. */
+/* Number of contacts that are inserted as one batch. It is the largest batch that gn_book_expect accepts. */
+#define GROUP 16U
+/* Number of random nodes that are considered for each routing table entry. The node with the lowest latency is kept. */
+#define TRIES 4U
 
 struct warm_start {
     struct gn_sim *s;
     struct gn_oracle all;
-    /* A copy of each slot's contact, because a shard must not read another shard's data. */
+    /* A copy of each node's contact, because a simulation thread must not read the data of another thread's nodes. */
     struct gn_contact *contacts;
     bool calm;
 };
 
-/* Draws up to TRIES nodes from entries[first..end) and returns the slot with the lowest latency from `place`. */
+/* Draws up to TRIES nodes from entries[first..end), and returns the index of the one with the lowest latency from
+ * node `place`. */
 static uint32_t pick_near(const struct warm_start *w, uint32_t place, size_t first, size_t end)
 {
     gn_time_us best = GN_TIME_NEVER;

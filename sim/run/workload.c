@@ -221,7 +221,8 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
 #define RECHECK_AFTER GN_SECONDS(30)
 #define UNSURE_AFTER GN_SECONDS(5)
 #define RECHECKS 3U
-/* Margin in seconds before a value expires. It exceeds the clock jumps in the built-in scenarios. */
+/* A value is treated as possibly expired this many seconds before its expiry time. The margin exceeds the clock
+ * jumps in the built-in scenarios. */
 #define EXPIRY_SPARE UINT64_C(14400)
 #define READ_SPAN GN_SECONDS(30) /* The final reads of all values are spread over this time. */
 
@@ -368,7 +369,7 @@ static bool holds_value(const struct gn_sim *s, uint32_t place, const struct gn_
                               : gn_world_holds(s->world, place, GN_RECORD_IMMUTABLE, &v->target));
 }
 
-/* Returns the slot of a running node other than `except` that stores the value, or NO_PLACE. The closest nodes are
+/* Returns the index of a running node other than `except` that stores the value, or NO_PLACE. The closest nodes are
  * checked first. */
 static uint32_t find_holder(const struct gn_sim *s, const struct gn_sim_value *v, uint32_t except)
 {
@@ -533,7 +534,7 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     struct gn_sim_value *v = &s->values[op->value];
 
     s->gets_succeeded += op->found;
-    if (op->found && v->orphaned) { /* A node that stores the value has restarted. */
+    if (op->found && v->orphaned) { /* The value was presumed lost, but a node that stores it has restarted. */
         v->orphaned = false;
         GN_CHECK(s->values_orphaned > 0);
         s->values_orphaned--;
@@ -543,7 +544,8 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
         v->misses = 0;
         return;
     }
-    /* A miss does not count during a partition, or if the value has already expired by the reader's clock. */
+    /* A read that misses the value does not count towards losing it during a partition, or if the value has already
+     * expired by the reader's clock. */
     bool unsure = is_unsure(s, v, event);
     bool excused = unsure || s->cut || gn_world_wall_of(s->world, op->place) >= v->expires_at;
     v->misses += !excused;

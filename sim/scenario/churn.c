@@ -3,7 +3,7 @@
 
 #include "sim/engine/draw.h"
 
-/* Random number counters for the churn decisions of one node slot. */
+/* The gn_draw counter values for the churn decisions of one node. */
 #define DRAW_GRACEFUL (UINT64_C(1) << 40U)
 #define DRAW_FRESH (UINT64_C(2) << 40U)
 #define DRAW_CORE (UINT64_C(3) << 40U)
@@ -115,7 +115,9 @@ bool gn_churn_is_fresh(const struct gn_churn *c, uint64_t seed, uint32_t place, 
 
 /* ---- The steady state ---- */
 
-#define PAST_LIVES (UINT32_C(1) << 30U) /* Sessions that precede the run are numbered from this value. */
+/* The simulated sessions that precede the run are numbered from this value, so that their random numbers differ from
+ * those of the run. */
+#define PAST_LIVES (UINT32_C(1) << 30U)
 #define PAST_TURNS 20U /* Approximate number of sessions simulated before the run to reach the steady state. */
 #define PAST_LIVES_MAX 1000U
 #define WARM_UP_MAX GN_HOURS(6)

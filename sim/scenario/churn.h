@@ -14,7 +14,7 @@
 
 struct gn_churn {
     struct gn_distribution session; /* How long a node stays online. */
-    struct gn_distribution offline; /* How long a slot stays empty after its node has left. */
+    struct gn_distribution offline; /* How long a node stays offline before it returns or is replaced. */
     unsigned core_percent;          /* Percentage of nodes that never leave through churn. */
     unsigned graceful_percent;      /* Percentage of departures that are clean shutdowns instead of crashes. */
     unsigned fresh_percent;         /* Percentage of returning nodes that have a new identity and an empty disk. */
@@ -28,18 +28,18 @@ struct gn_churn_preset {
     const char *name;
     struct gn_churn churn;
 };
-extern const struct gn_churn_preset gn_churn_presets[]; /* The last row has a NULL name. */
+extern const struct gn_churn_preset gn_churn_presets[]; /* The named churn models. The last row has a NULL name. */
 
 bool gn_churn_is_core(const struct gn_churn *c, uint64_t seed, uint32_t place);
 /* Returns the length of session number `life` (starting at 1), or GN_TIME_NEVER if the node never leaves. */
 gn_time_us gn_churn_session(const struct gn_churn *c, uint64_t seed, uint32_t place, uint32_t life);
-/* Returns how long the slot stays empty after session `life`, which ended at the virtual time `now`. */
+/* Returns how long a node stays offline after its session number `life`, which ended at the virtual time `now`. */
 gn_time_us gn_churn_offline(const struct gn_churn *c, uint64_t seed, uint32_t place, uint32_t life, gn_time_us now);
 bool gn_churn_is_graceful(const struct gn_churn *c, uint64_t seed, uint32_t place, uint32_t life);
-/* Returns true if the node that follows session `life` has a new identity. */
+/* Returns true if the node returns with a new identity after its session number `life`. */
 bool gn_churn_is_fresh(const struct gn_churn *c, uint64_t seed, uint32_t place, uint32_t life);
 
-/* The state of a node slot after churn has reached its steady state. */
+/* The state of one node after churn has reached its steady state. */
 struct gn_churn_turn {
     bool up;
     gn_time_us left; /* Remaining time of the current session or offline period, or GN_TIME_NEVER. */

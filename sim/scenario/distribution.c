@@ -113,7 +113,8 @@ static bool parse_exponential(struct gn_distribution *out, struct gn_slice *rest
         return false;
     }
     bool median = gn_text_is(word, "median");
-    /* A median is printed as the equivalent mean, so the parser must accept the mean of the largest median. */
+    /* A distribution that was given by its median is printed with its mean, which is larger. The limit for a mean is
+     * therefore higher, so that the printed text can be parsed again. */
     bool whole =
         parse_time(&out->scale, rest,
                    median ? GN_DISTRIBUTION_SCALE_MAX : gn_distribution_median(GN_DISTRIBUTION_SCALE_MAX).scale);

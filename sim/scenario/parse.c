@@ -12,8 +12,10 @@
 #include "sim/world/cities.h"
 #include "sim/world/latency.h"
 
-#define TURN_LEAST GN_SECONDS(1) /* Minimum for the typical session and offline period combined. */
-#define EVERY_LEAST GN_MS(10)    /* Minimum interval between recurring faults, the same as for the [users] settings. */
+/* A typical session and a typical offline period must together last at least this long. */
+#define TURN_LEAST GN_SECONDS(1)
+/* Minimum interval between recurring faults. The settings in the [users] section have the same minimum. */
+#define EVERY_LEAST GN_MS(10)
 
 #define PARAMS_MAX 128U
 #define BY_CHANGE UINT_MAX /* The line number of a setting that is not from the file. */

@@ -181,7 +181,7 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
     case GN_PARAM_TURNOVER:
     case GN_PARAM_PRESET:
     case GN_PARAM_LIKE:
-        break; /* These shortcuts are printed as the individual settings that they expand to. */
+        break; /* These settings are shorthands. The individual settings that they expand to are printed instead. */
     }
 }
 

@@ -26,10 +26,10 @@ struct gn_scenario_time {
 
 /* The criteria that a run must meet to pass. A criterion of 0 is not checked. */
 struct gn_scenario_pass {
-    uint32_t lookups_right; /* Minimum success rates, in parts per million. */
+    uint32_t lookups_right; /* This field and the next two are minimum success rates, in parts per million. */
     uint32_t reads_found;
     uint32_t values_kept;
-    gn_time_us lookup_p50; /* Maximum lookup latencies. */
+    gn_time_us lookup_p50; /* Upper limits for the median and the p95 of the lookup latency. */
     gn_time_us lookup_p95;
     uint32_t traffic; /* Maximum bytes sent per node per second. */
 };
@@ -68,13 +68,15 @@ struct gn_scenario {
     struct gn_scenario_time restart_at;
     gn_time_us restart_down; /* How long each node is down during the rolling restart. */
 
-    /* Duration of the partition, or 0 for no partition. It is capped at a quarter of the measurement, or at three
-     * quarters with `cut_varies`. */
+    /* Duration of the partition, or 0 for no partition. It is capped at a quarter of the measurement's duration, or
+     * at three quarters if `cut_varies` is set. */
     gn_time_us cut_for;
     struct gn_scenario_time cut_at;
     uint32_t cut_kind;   /* An enum gn_groups_kind. */
     uint32_t cut_groups; /* Number of groups in the partition, 2 to GN_GROUPS_MAX. */
-    gn_time_us cut_time; /* The period of a flapping partition, or the extra delay of a clogged partition. */
+    /* For a flapping partition, how long it stays on and off in turn. For a clogged partition, the extra delay of
+     * packets between groups. */
+    gn_time_us cut_time;
     /* If set, the seed chooses the kind of partition and a duration from one minute to `cut_for`. */
     uint32_t cut_varies;
 
@@ -106,15 +108,16 @@ struct gn_scenario {
     gn_time_us full_for;
     gn_time_us rot_every; /* Mean time between bit flips on one disk, or 0 for no bit flips. */
 
-    uint32_t hostile_kind;    /* An enum gn_adversary_kind. Hostile nodes occupy the highest node slots. */
+    /* The behaviour of the hostile nodes (enum gn_adversary_kind). Hostile nodes have the highest node indexes. */
+    uint32_t hostile_kind;
     uint32_t hostile_percent; /* Percentage of nodes that are hostile and have random ids. */
-    /* Number of Sybil nodes around each attacked key. Sybil nodes take at most a third of all slots. */
+    /* Number of Sybil nodes around each attacked key. Sybil nodes make up at most a third of all nodes. */
     uint32_t sybils;
     uint32_t sybil_keys; /* Number of attacked keys. The attack targets the first values that are put. */
     struct gn_scenario_time hostile_at;
 };
 
-extern const struct gn_scenario gn_scenarios[]; /* The last row has an empty name. */
+extern const struct gn_scenario gn_scenarios[]; /* The built-in scenarios. The last row has an empty name. */
 
 /* Returns the built-in scenario with this name, or NULL if the name is unknown. */
 const struct gn_scenario *gn_scenario_find(const char *name);

@@ -110,14 +110,14 @@ struct number_form {
     bool is_number;
     unsigned counts[2];
     char last;   /* The last period or comma in the number, or 0 if it has neither. */
-    bool groups; /* True if the digits are grouped so that the marks could be thousands separators. */
+    bool groups; /* True if the digits are grouped so that the periods or commas could be thousands separators. */
 };
 
 static struct number_form classify_number(struct gn_slice cell)
 {
     struct number_form f = {0};
     size_t after = 0;
-    /* True while the digits before the last mark form valid groups of thousands. */
+    /* True while the digits before the last period or comma form valid groups of thousands. */
     bool thousands = cell.len > 0 && cell.data[0] != '0';
 
     for (size_t i = 0; i < cell.len; i++) {
@@ -136,15 +136,19 @@ static struct number_form classify_number(struct gn_slice cell)
     }
     const unsigned marks = f.counts[0] + f.counts[1], same = f.counts[f.last == ','];
     f.groups = thousands && f.last && after == 3;
-    /* Other patterns are IP addresses, version numbers, or several cells with a different separator. */
+    /* Text with any other pattern of periods and commas is not a number. It may be an IP address, a version, or
+     * several cells with a different separator. */
     f.is_number = after > 0 && (marks <= 1 || (marks == 2 && same == 2 && f.groups) || (same == 1 && thousands));
     return f;
 }
 
 /* Evidence about which decimal mark a table uses. Index 0 is the period, and index 1 the comma. */
 struct marks {
-    bool decimal[2];     /* True if some number proves that this character is the decimal mark. */
-    unsigned unclear[2]; /* First line on which this character could also be a thousands separator, or 0. */
+    /* For the period and the comma: true if some number proves that the character is the decimal mark. */
+    bool decimal[2];
+    /* For the period and the comma: the first line on which the character could be either a decimal mark or a
+     * thousands separator, or 0. */
+    unsigned unclear[2];
 };
 
 static void note_marks(struct marks *m, struct gn_slice cell, unsigned line)

@@ -19,10 +19,11 @@ enum gn_clock_sleep {
 };
 
 struct gn_clock {
-    gn_time_us anchor;   /* True time at which `at` was last updated. */
-    gn_time_us at;       /* Value of the monotonic clock at `anchor`. */
-    int64_t wall_off_us; /* Offset of the wall clock from the monotonic clock, excluding the world's epoch. */
-    gn_time_us until;    /* True time at which the current sleep ends. */
+    gn_time_us anchor; /* The true (simulation) time at which the field `at` was last updated. */
+    gn_time_us at;     /* Value of the monotonic clock at `anchor`. */
+    /* Offset of the wall clock from the monotonic clock, not counting the simulation's fixed start date. */
+    int64_t wall_off_us;
+    gn_time_us until; /* True time at which the current sleep ends. */
     int32_t drift_ppm;
     enum gn_clock_sleep sleep;
 };

@@ -19,7 +19,7 @@ struct gn_disk {
     uint32_t table_len;
 };
 
-/* Buffers for the results of reads, shared by all disks in a shard. */
+/* Buffers for the results of reads, shared by the disks of all nodes that run on one thread. */
 struct gn_disk_scratch {
     const struct gn_alloc *alloc;
     struct gn_store_entry *entries;

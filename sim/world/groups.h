@@ -20,7 +20,8 @@ struct gn_groups {
     /* Bit `to` of clogged[from] is set if packets in that direction are delayed by `clog_us`. */
     uint8_t clogged[GN_GROUPS_MAX];
     uint32_t clog_us;
-    uint32_t flap_us; /* The partition is alternately on and off for this long. With 0 it stays on. */
+    /* For a flapping partition, how long it stays on and then off, in turn. With 0 the partition stays on. */
+    uint32_t flap_us;
     gn_time_us since;
 };
 

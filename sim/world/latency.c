@@ -133,7 +133,7 @@ static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool fir
     const uint32_t names = count_cells(r, r->names), cells = count_cells(r, line);
 
     const bool cornered = gn_csv_cell(&r->table, &corner, &below) && corner.len == 0 && names == cells;
-    /* With an empty corner cell, the first column holds names even if they are numeric. */
+    /* If the top left cell is empty, the first column holds row names even if they are numeric. */
     r->row_names = !first_is_number || cornered;
     m->spots = cells - r->row_names;
     if (m->spots == 0 || m->spots > GN_LATENCY_SPOTS_MAX) {
@@ -239,7 +239,7 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line, bool first_
         (void)gn_csv_cell(&r->table, &first, &rest);
         const bool times = is_number(r, first) || (gn_csv_cell(&r->table, &second, &rest) && is_number(r, second));
         if (first_line && (!times || first.len == 0)) {
-            /* This is the header row. After an empty corner cell, the column names may be numbers. */
+            /* This is the header row. If its first cell is empty, the column names may be numbers. */
             r->names = line;
             return GN_OK;
         }

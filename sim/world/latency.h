@@ -34,11 +34,10 @@ struct gn_latency_matrix {
 
 /* Parses a square table (sim/text/csv.h) of round-trip times in milliseconds, with one row per location. The first
  * line holds column names if it has no numbers or starts with an empty cell. Each row may start with its name, and
- * rows whose names match the columns may be in any order. Free the result with gn_latency_matrix_free.
- *
- * Returns GN_E_INVALID if the table is malformed or not square, GN_E_LIMIT if it has more than GN_LATENCY_SPOTS_MAX
- * rows or a time above one minute, or GN_E_NO_MEMORY. After an error, `e` describes the problem and `out` is empty.
- */
+ * rows whose names match the columns may be in any order. Free the result with gn_latency_matrix_free. Returns
+ * GN_E_INVALID if the table is malformed or not square. Returns GN_E_LIMIT if it has more than GN_LATENCY_SPOTS_MAX
+ * rows or a time above one minute. It can also return GN_E_NO_MEMORY. After an error, `e` describes the problem and
+ * `out` is empty. */
 GN_MUST_CHECK enum gn_err gn_latency_parse(struct gn_latency_matrix *out, struct gn_text_error *e,
                                            const struct gn_alloc *alloc, struct gn_slice text);
 void gn_latency_matrix_free(struct gn_latency_matrix *m);
@@ -48,7 +47,7 @@ void gn_latency_matrix_free(struct gn_latency_matrix *m);
 struct gn_latency {
     enum gn_latency_kind kind;
     uint32_t spots;
-    const struct gn_latency_matrix *matrix; /* The caller owns the matrix. */
+    const struct gn_latency_matrix *matrix; /* The latency table for GN_LATENCY_MATRIX, which the caller owns. */
     const struct gn_alloc *alloc;
     /* Coordinates of each node in microseconds. NULL unless the kind is GN_LATENCY_PLANE. */
     int32_t (*points)[GN_LATENCY_AXES];
@@ -59,7 +58,7 @@ struct gn_latency {
 GN_MUST_CHECK enum gn_err gn_latency_init(struct gn_latency *l, const struct gn_alloc *alloc, enum gn_latency_kind kind,
                                           const struct gn_latency_matrix *matrix, uint64_t seed, uint32_t places);
 void gn_latency_fini(struct gn_latency *l);
-/* Returns the location of a node slot, given a random number that is fixed for that slot. */
+/* Returns the location of a simulated node, given a random number that is fixed for that node. */
 uint32_t gn_latency_spot(const struct gn_latency *l, uint64_t draw, uint32_t place);
 /* Returns the one-way delay between two locations. */
 gn_time_us gn_latency_one_way(const struct gn_latency *l, uint32_t from, uint32_t to);

@@ -6,7 +6,7 @@
 
 #define WAYS 8U
 #define CAP_LEAST 16U
-#define COUNTER (UINT64_C(6) << 60U) /* First random number counter for port allocation. */
+#define COUNTER (UINT64_C(6) << 60U) /* First gn_draw counter value for choosing external ports. */
 
 struct remote {
     gn_time_us used; /* Time of the last outgoing packet to this remote, or 0 if the entry is free. */
@@ -20,8 +20,8 @@ struct gn_nat {
     uint64_t seed;
     uint32_t place;
     enum gn_nat_kind kind;
-    gn_time_us used;   /* Time of the last outgoing packet to any remote. */
-    uint64_t epoch;    /* Number of the current rebinding period. */
+    gn_time_us used; /* Time of the last outgoing packet to any remote. */
+    uint64_t epoch;  /* Number of the current rebinding period. The NAT drops all mappings when a new period starts. */
     uint32_t mappings; /* Number of mappings created so far. */
     uint16_t port;     /* External port of the single mapping, unless the NAT is symmetric. */
     uint32_t len;
@@ -106,8 +106,8 @@ static struct remote *find_remote(const struct gn_nat *n, struct gn_nat_remote r
     return NULL;
 }
 
-/* Returns a free or expired entry in the remote's set. If there is none, returns the oldest entry with `force`, and
- * NULL otherwise. */
+/* Returns a free or expired entry in the hash table bucket for this remote endpoint. If there is none, returns the
+ * oldest entry if `force` is set, and NULL otherwise. */
 static struct remote *make_remote_room(struct gn_nat *n, struct gn_nat_remote r, gn_time_us stale, bool force)
 {
     struct remote *set = n->cap > 0 ? set_of(n, r) : NULL, *oldest = set;
@@ -135,7 +135,7 @@ static enum gn_err grow_remotes(struct gn_nat *n)
     n->len = 0;
     for (uint32_t i = 0; i < old.cap; i++) {
         const struct remote *r = &old.remotes[i];
-        if (r->used != 0) { /* There is always room, because each old set is split into two new sets. */
+        if (r->used != 0) { /* There is always room in the new table, because each old hash bucket is split into two. */
             *make_remote_room(n, (struct gn_nat_remote){r->ip, r->port}, 0, true) = *r;
         }
     }

@@ -14,7 +14,7 @@
 #include "base/err.h"
 #include "base/time.h"
 
-/* Maximum remote endpoints per NAT. Beyond this number, the oldest entry of a set is evicted. */
+/* Maximum number of remote endpoints that one NAT tracks. Beyond this number, old entries are evicted. */
 #define GN_NAT_REMOTES_MAX 1024U
 #define GN_NAT_SHARED 16U           /* Number of nodes that share one address of a carrier-grade NAT. */
 #define GN_NAT_DIAL_BACK_PORT 4748U /* The second port of a node, from which it sends dial-backs. */
@@ -58,13 +58,13 @@ struct gn_nat_remote {
 
 struct gn_nat;
 
-/* Creates the NAT for a node slot. `kind` must not be GN_NAT_NONE. May return GN_E_NO_MEMORY. */
+/* Creates the NAT for a simulated node. `kind` must not be GN_NAT_NONE. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_nat_new(struct gn_nat **out, const struct gn_alloc *alloc, enum gn_nat_kind kind,
                                      uint64_t seed, uint32_t place);
 void gn_nat_free(struct gn_nat *n);
 enum gn_nat_kind gn_nat_kind(const struct gn_nat *n);
 /* Translates an outgoing packet and stores its external source port in *port. Returns GN_E_NOT_FOUND if the NAT
- * blocks all traffic, or GN_E_NO_MEMORY. */
+ * blocks all traffic. The only other error is GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_nat_out(struct gn_nat *n, uint16_t *port, struct gn_nat_remote to,
                                      const struct gn_nat_rules *rules, gn_time_us now);
 /* Returns true if the NAT accepts a packet from `from` that arrives at the external port `port`. */

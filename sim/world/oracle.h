@@ -32,13 +32,13 @@ void gn_oracle_cluster_begins(struct gn_oracle *o);
 void gn_oracle_cluster_ends(struct gn_oracle *o);
 /* Removes a node. Does nothing if the id is not listed. */
 void gn_oracle_remove(struct gn_oracle *o, const struct gn_id *id);
-/* gn_oracle_find returns the slot of the node with the given id, or this value if the id is not listed. */
+/* gn_oracle_find returns the index of the node with the given id, or this value if the id is not listed. */
 #define GN_ORACLE_NONE UINT32_MAX
 uint32_t gn_oracle_find(const struct gn_oracle *o, const struct gn_id *id);
 /* Stores the index range [*first, *end) of the entries that share at least `bits` leading bits with `head`. */
 void gn_oracle_range(const struct gn_oracle *o, size_t *first, size_t *end, uint64_t head, unsigned bits);
-/* gn_oracle_nearest writes the slots of up to `cap` nodes closest to `target` to `out`, closest first, and returns
- * their number. `cap` must not exceed this value. */
+/* The largest `cap` that gn_oracle_nearest accepts. That function writes the indexes of up to `cap` nodes closest to
+ * `target` to `out`, closest first, and returns their number. */
 #define GN_ORACLE_MOST 64U
 size_t gn_oracle_nearest(const struct gn_oracle *o, uint32_t *out, size_t cap, const struct gn_id *target);
 

@@ -5,9 +5,12 @@
 #include "base/check.h"
 #include "sim/engine/draw.h"
 
-#define TURN UINT64_C(0x4000000000000000)   /* First random number counter for the lengths of good and bad periods. */
-#define NARROW UINT64_C(0x5000000000000000) /* Random number counter that decides whether a link has a small MTU. */
-#define TURNS_MAX 1024U /* After this many periods without traffic, the sequence skips ahead to the present. */
+/* First gn_draw counter value for the lengths of a link's periods with and without burst loss. */
+#define TURN UINT64_C(0x4000000000000000)
+#define NARROW UINT64_C(0x5000000000000000) /* The gn_draw counter that selects links with a small MTU. */
+/* If an idle link has passed through this many periods with and without burst loss, the remaining periods up to the
+ * present are skipped. */
+#define TURNS_MAX 1024U
 
 static gn_time_us draw_turn_length(const struct gn_path *p, uint64_t seed, uint32_t place, uint32_t good_us,
                                    uint32_t bad_us)
@@ -20,7 +23,8 @@ static gn_time_us draw_turn_length(const struct gn_path *p, uint64_t seed, uint3
 bool gn_path_is_bad(struct gn_path *p, uint64_t seed, uint32_t place, uint32_t good_us, uint32_t bad_us, gn_time_us now)
 {
     GN_CHECK(good_us > 0 && bad_us > 0);
-    if (p->turns_at == 0) { /* The first period starts at time 0, regardless of when the link is first used. */
+    if (p->turns_at == 0) {
+        /* The link's first period without burst loss starts at time 0, regardless of when the link is first used. */
         p->turns_at = draw_turn_length(p, seed, place, good_us, bad_us);
     }
     for (unsigned i = 0; p->turns_at <= now; i++) {

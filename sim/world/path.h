@@ -15,12 +15,13 @@
 struct gn_path {
     gn_time_us up_free;   /* Time at which the uplink queue will be empty. */
     gn_time_us down_free; /* Time at which the downlink queue will be empty. */
-    gn_time_us turns_at;  /* Time of the next change between a good and a bad period. */
-    uint32_t turns;       /* Number of changes so far. The link is in a bad period if the number is odd. */
+    gn_time_us turns_at;  /* Time at which the link's next loss burst starts, or its current loss burst ends. */
+    /* Number of times that a loss burst has started or ended. The link is in a loss burst if the number is odd. */
+    uint32_t turns;
 };
 
-/* Returns true if the link is in a bad period at `now`. `good_us` and `bad_us` are the mean period lengths and must
- * be positive. `now` must never decrease between calls. */
+/* Returns true if the link is in a loss burst at `now`. `good_us` is the mean time between bursts and `bad_us` the
+ * mean length of a burst. Both must be positive. `now` must never decrease between calls. */
 bool gn_path_is_bad(struct gn_path *p, uint64_t seed, uint32_t place, uint32_t good_us, uint32_t bad_us,
                     gn_time_us now);
 

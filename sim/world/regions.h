@@ -31,7 +31,7 @@ static inline bool gn_regions_is_set(uint32_t region)
     return region >> 7U != 0 && gn_regions_percent(region) > 0;
 }
 
-/* Returns the region of a node slot, or GN_REGIONS_MAX if the slot is in no region. */
+/* Returns the region of a simulated node, or GN_REGIONS_MAX if the node is in no region. */
 unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place);
 /* Returns a random city in the region. */
 uint32_t gn_regions_spot(const uint32_t regions[GN_REGIONS_MAX], unsigned region, uint64_t draw);

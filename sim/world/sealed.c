@@ -13,12 +13,12 @@
 
 struct sealed_node {
     struct gn_sodium_identity identity;
-    struct gn_seal *seal; /* NULL if the node is down. */
+    struct gn_seal *seal; /* The node's datagram encryption state, or NULL if the node is down. */
 };
 
 struct gn_sealed {
     struct sealed_node *nodes;
-    /* Reply keys for pending queries, at the same indexes as the shard's `asked` ring. */
+    /* Keys for encrypting the replies to pending queries, at the same indexes as those queries in gn_shard.asked. */
     struct gn_seal_reply_key *keys;
     uint64_t keys_cap;
     uint8_t net_id[16];
@@ -75,7 +75,7 @@ void gn_sealed_crypto(const struct gn_world *w, const struct gn_world_node *n, s
     gn_sodium_crypto_init(crypto, &sealed_node_of(w, n)->identity);
 }
 
-/* Updates the node's contact with its current epoch key. */
+/* Updates the node's contact with its current encryption key, which rotates periodically. */
 static enum gn_err renew_contact(struct gn_shard *l, struct gn_world_node *n)
 {
     struct gn_contact c = *gn_book_get(&l->book, n->contact);
@@ -251,8 +251,8 @@ static void handle_sealed_reply(struct gn_shard *l, struct gn_world_node *to, co
     (void)gn_world_deliver(l, to, &in);
 }
 
-/* Sends a packet that the seal generated: a REKEY, a RETRY or a repeated query. The traffic is attributed to the
- * purpose of the received packet `p`. */
+/* Sends a packet that the encryption layer generated itself: a REKEY, a RETRY or a repeated query. The traffic is
+ * attributed to the purpose of the received packet `p`. */
 static void send_seal_packet(struct gn_shard *l, struct gn_world_node *n, const struct gn_packet *p,
                              const struct gn_seal_event *ev)
 {

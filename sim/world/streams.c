@@ -16,7 +16,7 @@ struct failed {
 
 struct streams_node {
     struct gn_shard *shard;
-    struct gn_links *links; /* NULL if the node is down. */
+    struct gn_links *links; /* The node's QUIC connection manager, or NULL if the node is down. */
     struct gn_link_queries queries;
     struct failed *failed; /* Failed queries that have not been reported to the overlay yet. */
     size_t failed_len, failed_cap;
@@ -211,7 +211,8 @@ void gn_streams_pump(struct gn_shard *l, struct gn_world_node *n)
 {
     struct streams_node *s = streams_node_of(l->world, n);
 
-    if (!s->awake || s->pumping || !s->links) { /* In a nested call, the outer call does the work. */
+    if (!s->awake || s->pumping || !s->links) {
+        /* If this function is already running further up the stack, that outer call does the work. */
         return;
     }
     s->pumping = true;

@@ -178,5 +178,6 @@ uint64_t gn_world_density_alarms(const struct gn_world *w)
 
 uint64_t gn_world_forged(const struct gn_world *w)
 {
-    return w->shards[0]->totals.forged; /* Only sealed worlds count forged datagrams, and they have a single shard. */
+    /* Forged datagrams are counted only with real encryption, which always runs as a single shard. */
+    return w->shards[0]->totals.forged;
 }

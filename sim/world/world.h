@@ -43,7 +43,7 @@ struct gn_world_net {
     uint32_t duplicate_ppm;
     uint32_t reorder_ppm;    /* Probability that a datagram is delayed by up to 50 ms. */
     uint32_t corrupt_ppm;    /* Probability that one bit of a datagram's body is flipped. */
-    uint32_t jitter_percent; /* Maximum random variation of each packet's delay, in both directions. */
+    uint32_t jitter_percent; /* Maximum percentage by which each packet's delay is randomly lengthened or shortened. */
     uint32_t latency;        /* An enum gn_latency_kind. It cannot change after the world is created. */
     uint32_t fidelity;       /* An enum gn_world_fidelity. It cannot change after the world is created. */
     /* Parameters of each node's access link (sim/world/path.h). */
@@ -54,7 +54,7 @@ struct gn_world_net {
     uint32_t down_kbit;
     uint32_t queue_bytes; /* Capacity of each uplink queue and each downlink queue. */
     uint32_t narrow_ppm;  /* Fraction of nodes whose link silently drops packets larger than `mtu_bytes`. */
-    uint32_t mtu_bytes;   /* The small MTU, including the IP and UDP headers. */
+    uint32_t mtu_bytes;   /* The MTU of the links that `narrow_ppm` selects, including the IP and UDP headers. */
     /* Parameters for the nodes that are behind a NAT (sim/world/nat.h). */
     uint32_t nat_timeout_us;
     uint32_t nat_rebind_us;
@@ -65,7 +65,7 @@ struct gn_world_net {
     uint32_t disk_slow_us;
     uint32_t disk_error_ppm;  /* Probability that a read or write fails with an I/O error. */
     uint32_t disk_forget_ppm; /* Probability that a crash undoes a write that was not yet durable. */
-    uint32_t disk_torn_ppm;   /* Probability that such an undone write leaves half of the record behind. */
+    uint32_t disk_torn_ppm;   /* Probability that a write that a crash undoes leaves half of the record behind. */
     uint32_t disk_spare;      /* 1 if disk faults never destroy the last copy of a record. */
     /* Overlay tuning (struct gn_overlay_tuning), applied when a node next starts. 0 selects the default. */
     uint32_t k, alpha, replicas, slow_us, timeout_us, refresh_s;
@@ -93,10 +93,10 @@ const char *gn_world_fidelity_name(uint32_t fidelity);
 
 #define GN_WORLD_SHARDS_MAX 64U
 #define GN_WORLD_WINDOW \
-    GN_MS(1) /* Length of a synchronization window, which is also the minimum delay of a packet. \
-              */
+    GN_MS(1) /* Threads synchronize once per this much virtual time. It is also the minimum delay of a packet. */
 
-/* A thread pool that runs the shards in parallel. The caller provides it, because the simulator starts no threads. */
+/* A thread pool that runs groups of nodes (shards) in parallel. The caller provides it, because the simulator starts
+ * no threads. */
 struct gn_world_threads {
     void *ctx;
     /* Calls job(job_ctx, i) for each i below `size`, in parallel if possible, and waits for all calls. Earlier
@@ -109,7 +109,7 @@ struct gn_world_threads {
 
 struct gn_world_config {
     uint64_t seed;
-    uint32_t places; /* Number of node slots, 1 to GN_WORLD_PLACES_MAX. */
+    uint32_t places; /* Maximum number of simultaneous nodes, from 1 to GN_WORLD_PLACES_MAX. */
     struct gn_world_net net;
     gn_time_us store_us; /* Time until a disk write is durable. */
     gn_time_us age;      /* How far the clocks have already advanced at the start. Must be whole seconds. */
@@ -117,7 +117,7 @@ struct gn_world_config {
     bool keep_tables;                       /* If true, saved routing tables are kept for nodes that restart. */
     uint8_t paths, without;                 /* Passed to each overlay in struct gn_overlay_config. */
     struct gn_meter *meter;                 /* Parent meter that is charged for the world's memory, or NULL. */
-    bool one_count; /* If true, the nodes of a shard share one set of counters to save memory. */
+    bool one_count; /* If true, all nodes that run on one thread share one set of counters to save memory. */
     /* Borrowed thread pool, or NULL to run on the calling thread. The results are the same either way. Must be NULL
      * if there are hostile nodes. */
     const struct gn_world_threads *threads;
@@ -136,11 +136,12 @@ enum gn_world_fate {
  * cannot be delivered. */
 struct gn_world_packet {
     enum gn_world_fate fate;
-    uint32_t from, to; /* Node slots. `to` is GN_WORLD_NOWHERE if the address belongs to no slot. */
-    uint32_t bytes;    /* Size on the wire, including the IP and UDP headers. */
-    uint8_t method;    /* Method of the query, or 0 if unknown. A response has the method of its query. */
-    uint8_t via;       /* An enum gn_via. */
-    uint8_t why;       /* An enum gn_query_why. */
+    /* Node indexes of the sender and the recipient. `to` is GN_WORLD_NOWHERE if the address belongs to no node. */
+    uint32_t from, to;
+    uint32_t bytes; /* Size on the wire, including the IP and UDP headers. */
+    uint8_t method; /* Method of the query, or 0 if unknown. A response has the method of its query. */
+    uint8_t via;    /* An enum gn_via. */
+    uint8_t why;    /* An enum gn_query_why. */
     bool reply;
     gn_time_us arrives; /* Arrival time, valid only if `fate` is GN_WORLD_SENT. */
 };
@@ -149,7 +150,7 @@ struct gn_world_event {
     gn_time_us at; /* Time since the start of the run. */
     uint32_t place, from, number;
     unsigned kind;
-    uint64_t hash; /* The node's rolling hash after the event. */
+    uint64_t hash; /* The running hash of all events that this node has processed, including this event. */
 };
 #define GN_WORLD_ENTRY 15U /* Event kind for a plan entry (see gn_world_report_entry). */
 
@@ -179,10 +180,11 @@ struct gn_world_hooks {
 
 /* QUIC counters. They are zero unless the fidelity is GN_WORLD_QUIC. */
 struct gn_world_streams {
-    uint64_t dials, connected, resumed; /* Connections, counted at the dialling side. */
-    uint64_t answered;                  /* Stream queries that received a response. */
-    uint64_t packets, repeated;         /* Packets sent, and packets that were lost and retransmitted. */
-    uint64_t broken; /* Connections that ended without being closed, counted at each end that noticed. */
+    /* QUIC connections that were attempted, established and resumed, counted at the dialling side. */
+    uint64_t dials, connected, resumed;
+    uint64_t answered;          /* Stream queries that received a response. */
+    uint64_t packets, repeated; /* Packets sent, and packets that were lost and retransmitted. */
+    uint64_t broken;            /* Connections that ended without being closed, counted at each end that noticed. */
 };
 
 struct gn_world_totals {
@@ -197,13 +199,15 @@ struct gn_world_totals {
     uint64_t nat_refused, slept;               /* Packets blocked by a NAT, and packets sent to a suspended machine. */
     uint64_t disk_errors, disk_forgotten, disk_torn, disk_rotten, disk_spared;
     /* Counters for the fidelity levels with real encryption (sim/world/sealed.h). */
-    /* REKEY packets (which carry an epoch key) and RETRY packets (which carry a token) sent. */
+    /* Number of REKEY packets (which carry a new encryption key) and RETRY packets (which carry an address token)
+     * sent. */
     uint64_t rekeys, retries;
     uint64_t repeated; /* Queries that were resent after a REKEY or RETRY. */
     uint64_t agreed;   /* X25519 key agreements computed. */
-    uint64_t epochs;   /* Epoch key rotations on running nodes. */
-    uint64_t unsealed; /* Datagrams not sent because too many queries were in flight or the epoch key had expired. */
-    uint64_t forged;   /* Corrupted datagrams that passed authentication. Must be zero. */
+    uint64_t epochs;   /* Number of times that a running node rotated its encryption key. */
+    /* Datagrams not sent because too many queries were in flight or the rotating encryption key had expired. */
+    uint64_t unsealed;
+    uint64_t forged; /* Corrupted datagrams that passed authentication. Must be zero. */
     struct gn_world_streams streams;
     uint64_t starts, stops;
     gn_time_us up_us; /* Total uptime of all nodes. */
@@ -215,8 +219,8 @@ GN_MUST_CHECK enum gn_err gn_world_new(struct gn_world **out, const struct gn_wo
                                        const struct gn_world_hooks *hooks);
 void gn_world_free(struct gn_world *w);
 
-/* Starts a node in an empty slot. With `fresh`, the node gets a new identity and an empty disk. Otherwise it reuses
- * the identity, disk and saved routing table of the slot's previous node. */
+/* Starts a node at the unoccupied index `place`. With `fresh`, the node gets a new identity and an empty disk.
+ * Otherwise it reuses the identity, disk and saved routing table of the previous node at that index. */
 GN_MUST_CHECK enum gn_err gn_world_start(struct gn_world *w, uint32_t place, bool fresh);
 /* Starts a hostile node, whose inputs go to the `hostile` hook instead of an overlay. gn_world_is_up returns false
  * for such a node. Returns GN_E_UNSUPPORTED with real encryption, because a node cannot choose its id then. */
@@ -233,14 +237,14 @@ void gn_world_leave(struct gn_world *w, uint32_t place);
 /* Switches to a different random sequence, selected by `number`, for packet loss, delays, disk faults and the nodes'
  * own decisions. Ids, locations, NATs and partition groups do not change. */
 void gn_world_reseed(struct gn_world *w, uint64_t number);
-/* Prefetches the memory that gn_world_introduce will need to add these contacts to the node in slot `place`. */
+/* Prefetches the memory that gn_world_introduce will need to add these contacts to the node with index `place`. */
 void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len);
-/* Adds `contact`, the node in slot `other`, to the routing table of the node in slot `place`, as if it had responded
- * `ago` microseconds ago. Both nodes must be up, and `ago` must be less than the world's age. May be called from a
+/* Adds `contact`, which is node `other`, to the routing table of node `place`, as if it had responded `ago`
+ * microseconds ago. Both nodes must be up, and `ago` must be less than the world's age. May be called from a
  * gn_world_share job. */
 void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact,
                         gn_time_us ago);
-/* Returns the one-way delay between two node slots, without jitter. */
+/* Returns the one-way delay between two simulated nodes, without jitter. */
 gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t to);
 /* Sets a node's maintenance timers to random phases, as if the node had been up for hours. `calm` means that there
  * was no churn in that time. May be called from a gn_world_share job. `servers` becomes the node's estimate of the
@@ -257,13 +261,13 @@ void gn_world_set_net(struct gn_world *w, const struct gn_world_net *net);
 
 /* Partitions the network into `groups`, or ends the partition if `groups` is NULL. */
 void gn_world_set_groups(struct gn_world *w, const struct gn_groups *groups);
-/* Returns true if no partition currently blocks packets from slot `from` to slot `to`. */
+/* Returns true if no partition currently blocks packets from node `from` to node `to`. */
 bool gn_world_reaches(const struct gn_world *w, uint32_t from, uint32_t to);
-/* Puts an empty slot behind a NAT, or removes the NAT if `kind` is GN_NAT_NONE. A node that starts behind a NAT must
- * discover whether it is reachable. */
+/* Puts the unoccupied node index `place` behind a NAT, or removes the NAT if `kind` is GN_NAT_NONE. A node that
+ * starts behind a NAT must discover whether it is reachable. */
 GN_MUST_CHECK enum gn_err gn_world_set_nat(struct gn_world *w, uint32_t place, enum gn_nat_kind kind);
 enum gn_nat_kind gn_world_nat(const struct gn_world *w, uint32_t place);
-/* Returns the node slot that an address belongs to, or GN_WORLD_PLACES_MAX if there is none. */
+/* Returns the index of the node that an address belongs to, or GN_WORLD_PLACES_MAX if there is none. */
 uint32_t gn_world_place_at(const struct gn_world *w, const struct gn_addr *a);
 /* gn_world_drift makes a node's clocks run fast by `ppm` parts per million. gn_world_jump moves its wall clock. */
 GN_MUST_CHECK enum gn_err gn_world_drift(struct gn_world *w, uint32_t place, int32_t ppm);
@@ -289,24 +293,25 @@ GN_MUST_CHECK enum gn_err gn_world_run(struct gn_world *w, gn_time_us until);
 /* Returns the number of shards, which are the groups of nodes that run in parallel. */
 unsigned gn_world_shards(const struct gn_world *w);
 unsigned gn_world_shard_of(const struct gn_world *w, uint32_t place);
-/* Calls job(ctx, i) for each shard i, in parallel if the world has a thread pool. A job must access only the nodes
- * of its own shard. */
+/* Calls job(ctx, i) for each group of nodes (shard) i, in parallel if the world has a thread pool. A job must access
+ * only the nodes of its own shard. */
 void gn_world_share(struct gn_world *w, void (*job)(void *ctx, unsigned shard), void *ctx);
 gn_time_us gn_world_now(const struct gn_world *w);
 gn_wall_s gn_world_wall(const struct gn_world *w);
 /* Returns the time on the node's own wall clock. */
 gn_wall_s gn_world_wall_of(const struct gn_world *w, uint32_t place);
 bool gn_world_is_up(const struct gn_world *w, uint32_t place);
-/* Returns the contact of the slot's current or most recent node, or a zeroed contact if the slot was never used. The
- * pointer is valid until the next start in this slot or, with real encryption, until time advances. */
+/* Returns the contact of the current or most recent node with index `place`, or a zeroed contact if there never was
+ * one. The pointer is valid until a node next starts at this index. With real encryption, it is valid only until
+ * time advances. */
 const struct gn_contact *gn_world_contact(const struct gn_world *w, uint32_t place);
 /* Returns the node's overlay, or NULL if the node is down. */
 const struct gn_overlay *gn_world_overlay(const struct gn_world *w, uint32_t place);
-/* Returns the node's crypto functions, for signing records on its behalf. They are valid until the next start in
- * this slot. */
+/* Returns the node's crypto functions, for signing records on its behalf. They are valid until a node next starts at
+ * this index. */
 struct gn_crypto gn_world_crypto(const struct gn_world *w, uint32_t place);
 bool gn_world_holds(const struct gn_world *w, uint32_t place, uint8_t kind, const struct gn_id *target);
-/* Returns true if the slot's disk has the record in which `provider` announces the content `target`. */
+/* Returns true if the disk of node `place` has the record in which `provider` announces the content `target`. */
 bool gn_world_holds_provider(const struct gn_world *w, uint32_t place, const struct gn_id *target,
                              const struct gn_id *provider);
 void gn_world_totals(const struct gn_world *w, struct gn_world_totals *out);
@@ -315,7 +320,7 @@ void gn_world_totals(const struct gn_world *w, struct gn_world_totals *out);
 uint64_t gn_world_density_alarms(const struct gn_world *w);
 /* Returns the `forged` counter without computing all the totals. */
 uint64_t gn_world_forged(const struct gn_world *w);
-/* Notifies the observer that the plan action with id `number` was executed in slot `place`. */
+/* Notifies the observer that the plan action with id `number` was executed on node `place`. */
 void gn_world_report_entry(const struct gn_world *w, uint32_t place, uint32_t number);
 /* Returns the name of an event kind, such as "query" or "timer", or "?" for an invalid kind. */
 const char *gn_world_event_name(unsigned kind);

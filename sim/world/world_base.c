@@ -32,7 +32,8 @@ void gn_world_hash_event(struct gn_shard *l, const struct gn_event *e)
 
 gn_time_us gn_world_now(const struct gn_world *w)
 {
-    return w->shards[0]->now; /* Between windows, all shards have the same time. */
+    /* Outside a parallel step, all shards have the same time, so the first shard's time is used. */
+    return w->shards[0]->now;
 }
 
 gn_wall_s gn_world_wall_at(gn_time_us t)

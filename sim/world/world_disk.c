@@ -11,9 +11,7 @@
 #include "sim/world/world_state.h"
 
 #define READS_MAX 64U
-#define COUNTER \
-    (UINT64_C(7) << 60U) /* First random number counter for disk faults. Each request uses four counters. \
-                          */
+#define COUNTER (UINT64_C(7) << 60U) /* First gn_draw counter for disk faults. Each request uses four. */
 
 /* ---- Faults ---- */
 
@@ -115,7 +113,8 @@ static void forget_unsynced(struct gn_shard *l, size_t at)
     memmove(&l->unsynced[at], &l->unsynced[at + 1U], (l->unsynced_len - at) * sizeof l->unsynced[0]);
 }
 
-/* Saves the current record before a PUT overwrites it. If allocation fails, fails the shard and returns false. */
+/* Saves the current record before a PUT overwrites it. If allocation fails, records the error, which ends the run,
+ * and returns false. */
 static bool keep_unsynced(struct gn_shard *l, struct gn_world_node *n, const struct gn_store_entry *key)
 {
     struct gn_world_unsynced u = {.place = gn_world_place(l->world, n), .was = *key};

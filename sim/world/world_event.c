@@ -11,11 +11,12 @@
 #define NODE_BYTES 128U   /* Bytes of a node to prefetch, which cover the fields that every event uses. */
 #define PACKET_BYTES 128U /* Bytes of a packet to prefetch, which cover its header and a query's target. */
 #define TARGET_AT 15U     /* Offset of the target id in a query's body (overlay/msg/msg.h). */
-#define AHEAD_NODE 5U     /* Position in the event queue's lookahead buffer for each prefetch stage. */
+#define AHEAD_NODE 5U     /* These constants set how many events ahead each prefetch stage looks in the event queue. */
 #define AHEAD_OVERLAY 3U
 #define AHEAD_PARTS 1U
 #define AHEAD_BUCKETS 0U
-/* Buckets are prefetched only from this many nodes, because smaller networks fit in the CPU cache. */
+/* Routing table buckets are prefetched only in networks of at least this many nodes, because smaller networks fit in
+ * the CPU cache. */
 #define LARGE_PLACES 4096U
 
 /* ---- Packets ---- */
@@ -36,7 +37,8 @@ static void handle_plain_query(struct gn_shard *l, struct gn_world_node *to, con
     q->has_self = p->introduce != 0;
     q->self = *sender;
     memcpy(q->client_key, sender->id.b, sizeof q->client_key);
-    /* A peer has different client keys for datagrams and streams. */
+    /* A peer is identified by a different client key on a stream than in a datagram, so the simulated key is altered
+     * for one of them. */
     q->client_key[0] ^= p->via == GN_VIA_STREAM ? 0U : 0xffU;
     q->reply_max = p->via == GN_VIA_STREAM ? GN_MSG_REPLY_MAX : GN_WORLD_REPLY_MAX;
     q->body = gn_slice_of(p->body, p->body_len);
@@ -60,8 +62,7 @@ static void handle_plain_reply(struct gn_shard *l, struct gn_world_node *to, con
     (void)gn_world_step(l, to, &in); /* The overlay rejects late responses, which is not an error of the simulation. */
 }
 
-/* Returns true if the packet is addressed to the node that is now in the slot, and not to an earlier node in that
- * slot. */
+/* Returns true if the packet is addressed to the node that is now at this address, and not to an earlier node there. */
 static bool is_for(const struct gn_world_node *to, const struct gn_packet *p, bool query)
 {
     if (!to->overlay && !to->hostile) {
@@ -89,8 +90,8 @@ static bool queue_on_downlink(struct gn_shard *l, const struct gn_world_node *to
     return through != GN_TIME_NEVER;
 }
 
-/* Delivers a packet to its node. Returns false only if the packet was corrupted, and not if the seal drops it for
- * another reason, such as a duplicate response. */
+/* Delivers a packet to its node. Returns false only if the packet was corrupted. It returns true if the encryption
+ * layer drops the packet for another reason, such as a duplicate response. */
 static bool accept_packet(struct gn_shard *l, struct gn_world_node *to, const struct gn_packet *p,
                           const struct gn_event *event)
 {

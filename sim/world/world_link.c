@@ -8,8 +8,8 @@
 
 #define REORDER_MAX GN_MS(50)
 #define ASKED_KEEP \
-    GN_SECONDS(3)       /* How long a query can still be answered. The overlay's hard timeout is only 1.5 s. \
-                         */
+    GN_SECONDS(3) /* How long after its arrival a query can still be answered. The overlay gives up on a query after \
+                     only 1.5 s. */
 #define STEADY_BITS 17U /* The jitter of QUIC packets is redrawn every 2^17 microseconds (131 ms). */
 #define STREAM_TRIPS 3U /* A query on a new stream takes this many one-way trips, including the handshake. */
 
@@ -268,7 +268,9 @@ void gn_world_send_datagram(struct gn_shard *l, struct gn_world_node *from, cons
     if (!p) {
         return;
     }
-    p->txid = p->to_id = 0; /* A real datagram carries this information in its body. */
+    /* These fields are cleared, because a real encrypted datagram carries the transaction id and recipient in its
+     * body. */
+    p->txid = p->to_id = 0;
     p->quic = d->quic;
     p->life = 0;
     p->via = GN_VIA_DATAGRAM;

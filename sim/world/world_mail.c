@@ -90,7 +90,8 @@ static enum gn_err open_letter(struct gn_shard *l, const struct letter *letter)
     uint32_t handle;
     gn_book_handle sender;
 
-    /* The event must be in the future. Otherwise the window exceeded the minimum packet delay. */
+    /* An event from another thread must lie in the future. Otherwise the threads ran for longer than the minimum
+     * packet delay without synchronizing. */
     GN_CHECK(e.at > l->now);
     enum gn_err err = gn_packets_take(&l->packets, &handle, &p, sent->body_len);
     if (err != GN_OK) {
@@ -104,7 +105,7 @@ static enum gn_err open_letter(struct gn_shard *l, const struct letter *letter)
     return err == GN_OK ? gn_wheel_push(&l->wheel, &e) : err;
 }
 
-/* Prefetches the messages from another shard, and the contact book entries of their senders, in one batch. */
+/* Prefetches the messages from another thread's nodes, and the address book entries of their senders, in one batch. */
 static void prefetch_mail(const struct gn_shard *l, const struct gn_shard_mail *mail)
 {
     gn_prefetch(mail->bytes, mail->len);

@@ -17,7 +17,7 @@ static void draw_bytes(const struct gn_world *w, uint8_t *out, size_t len, uint3
     }
 }
 
-/* Gives a slot a new identity and an empty disk, as if a different machine had taken over the address. */
+/* Gives a simulated node a new identity and an empty disk, as if a different machine had taken over the address. */
 static enum gn_err new_identity(struct gn_shard *l, struct gn_world_node *n)
 {
     struct gn_world *w = l->world;

@@ -26,7 +26,8 @@ static unsigned count_shards(const struct gn_world *w)
 {
     const struct gn_world_threads *threads = w->config.threads;
 
-    if (!threads || threads->size == 0 || w->hooks.watch /* An observer needs the events in order. */ ||
+    if (!threads || threads->size == 0 ||
+        w->hooks.watch /* An observer needs the events in order, so a world with an observer runs on one thread. */ ||
         w->config.net.fidelity != GN_WORLD_MODEL) {
         return 1;
     }
@@ -117,8 +118,8 @@ static void set_shard_times(struct gn_world *w, gn_time_us now)
     }
 }
 
-/* Returns true if the next report of shard `l` precedes the next report of `other`. There are no ties, because a
- * node slot belongs to one shard. */
+/* Returns true if the next deferred hook call of shard `l` precedes that of `other`. There are no ties, because each
+ * node belongs to one shard. */
 static bool is_report_before(const struct gn_shard *l, const struct gn_shard *other)
 {
     const struct gn_shard_report *a = &l->reports[l->reports_at], *b = &other->reports[other->reports_at];
@@ -126,7 +127,7 @@ static bool is_report_before(const struct gn_shard *l, const struct gn_shard *ot
     return a->at != b->at ? a->at < b->at : a->place < b->place;
 }
 
-/* Returns the shard with the earliest pending report, or NULL if all reports have been delivered. */
+/* Returns the shard with the earliest deferred hook call, or NULL if all such calls have been made. */
 static struct gn_shard *first_reporting_shard(const struct gn_world *w)
 {
     struct gn_shard *first = NULL;

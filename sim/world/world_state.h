@@ -49,27 +49,28 @@ enum gn_world_kind {
 #define GN_WORLD_REF_MASK ((UINT32_C(1) << GN_WORLD_REF_BITS) - 1U)
 
 struct gn_world_node {
-    struct gn_overlay *overlay; /* NULL if the node is down. */
+    struct gn_overlay *overlay; /* The node's DHT state, or NULL if the node is down. */
     gn_time_us timer_at;        /* Time of the queued timer event, or GN_TIME_NEVER if none is queued. */
     uint64_t hash;
     uint64_t id_head; /* First 8 bytes of the node's id. */
     gn_book_handle contact;
-    uint32_t seq;     /* Number of events that this slot has caused. */
+    uint32_t seq;     /* Number of events that the nodes at this index have caused. */
     uint32_t packets; /* Number of packets sent, used as the random number counter for packet faults. */
-    uint32_t life;    /* Number of times that a node has started in this slot. */
+    uint32_t life;    /* Number of times that a node has started at this index. */
     struct gn_null_signer signer;
     struct gn_rng rng;
     struct gn_disk disk;
-    gn_time_us since;  /* Time of the latest start. */
-    uint32_t identity; /* Number of identities that this slot has had. */
+    gn_time_us since;  /* Time at which the node last started. */
+    uint32_t identity; /* Number of identities that nodes at this index have had. */
     uint32_t disk_ops; /* Number of disk requests, used as the random number counter for disk faults. */
-    bool hostile;      /* True if the slot holds a hostile node, which has no overlay. */
+    bool hostile;      /* True if this is a hostile node, which has no overlay. */
 };
 
-/* The location of a node slot. It is kept in its own compact array, because every packet to the slot reads it. */
+/* The location of a simulated node. It is kept in its own compact array, because it is read for every packet to the
+ * node. */
 struct gn_world_site {
     uint16_t spot;      /* Location in the latency model (sim/world/latency.h). Unused with GN_LATENCY_PLANE. */
-    uint16_t access_us; /* One-way delay between the node and its city. */
+    uint16_t access_us; /* One-way delay of the node's access link, which is added to the delay between locations. */
 };
 
 /* A delivered query that awaits its response. The overlay refers to the query by its number. */
@@ -79,7 +80,7 @@ struct gn_world_query {
         struct gn_link_query *stream; /* For a query over real QUIC, its stream, or NULL if the stream has closed. */
     };
     gn_time_us at;
-    uint32_t place; /* Slot of the node that sent the query. */
+    uint32_t place; /* Index of the node that sent the query. */
     uint32_t life;
     uint16_t port; /* Source port of the query. */
     uint8_t via;
@@ -119,10 +120,11 @@ struct gn_shard_mail {
     size_t cap;
 };
 
-/* A hook call that is deferred to the end of the window. It reports either a packet or the next operation event. */
+/* A hook call that is deferred until the threads next synchronize. It reports either a packet or the next operation
+ * event. */
 struct gn_shard_report {
     gn_time_us at;
-    uint32_t place; /* Slot of the node involved, used to order the calls. */
+    uint32_t place; /* Index of the node involved, used to order the deferred calls. */
     bool is_packet;
     struct gn_world_packet packet;
 };
@@ -135,7 +137,7 @@ struct gn_shard {
     uint64_t sum;       /* Sum of the rolling hashes of this shard's nodes. */
     gn_time_us next_at; /* Time of the earliest event that this shard has queued or has sent to another shard. */
     unsigned number;
-    bool runs;       /* True while the shard is processing a window. */
+    bool runs;       /* True while the shard is processing events between two synchronization points. */
     enum gn_err err; /* The first fatal error, which ends the run. */
     struct gn_outbox *out;
     struct gn_wheel wheel;
@@ -150,7 +152,7 @@ struct gn_shard {
     size_t reads_len;
     size_t reads_cap;
     struct gn_world_query *asked; /* Ring of queries that await a response. Its capacity is a power of two. */
-    uint64_t asked_first;         /* Number of the oldest query in the ring. */
+    uint64_t asked_first;         /* Sequence number of the oldest query in the ring buffer `asked`. */
     uint64_t asked_next;
     uint64_t asked_late; /* Number of the latest query that expired unanswered, plus 1. */
     uint64_t asked_cap;
@@ -165,7 +167,8 @@ struct gn_shard {
     size_t ops_at;
     /* Outgoing message buffers by destination shard, or NULL if there is only one shard. */
     struct gn_shard_mail (*mail)[2];
-    gn_time_us mail_at; /* Time of the earliest event in the unread outgoing messages. */
+    /* Time of the earliest event that this shard has sent to another shard and that has not been read yet. */
+    gn_time_us mail_at;
     struct gn_world_totals totals;
 };
 
@@ -175,26 +178,28 @@ struct gn_world {
     enum gn_err (*deliver)(struct gn_shard *l, struct gn_world_node *n, struct gn_input *in);
     struct gn_world_hooks hooks;
     struct gn_world_node *nodes;
-    struct gn_world_site *sites; /* Location of each node slot. */
+    struct gn_world_site *sites; /* Location of each simulated node. */
     struct gn_shard *shards[GN_WORLD_SHARDS_MAX];
     unsigned shards_len;
-    unsigned round;              /* Number of windows so far. Its lowest bit selects the message buffer to write. */
-    gn_time_us window_end;       /* The last microsecond of the current window. */
+    /* Number of times that the threads have synchronized. Its lowest bit selects the message buffer to write. */
+    unsigned round;
+    gn_time_us window_end;       /* The last microsecond that the threads may simulate before they next synchronize. */
     uint64_t alarmed;            /* Number of alarms processed. */
     struct gn_meter meter;       /* Counts the memory that belongs to no shard. */
     struct gn_event_heap alarms; /* Pending alarms. All shards pause while an alarm is handled. */
     uint64_t key;                /* Secret key for the stand-in cryptography. */
     uint64_t random_seed;        /* Seed for the random choices that gn_world_reseed changes. */
-    struct gn_sealed *sealed;    /* NULL unless datagrams use real encryption. */
-    struct gn_streams *streams;  /* NULL unless streams use real QUIC. */
-    uint64_t fold;               /* Rolling hash of the shards' sums at the end of each past second. */
-    uint64_t second;             /* The current virtual second, which has not been folded in yet. */
+    struct gn_sealed *sealed;    /* State for real datagram encryption. NULL if the simulation does not use it. */
+    struct gn_streams *streams;  /* State for real QUIC streams. NULL if the simulation does not use them. */
+    /* The trace hash so far. The sum of all nodes' event hashes is mixed into it at the end of each virtual second. */
+    uint64_t fold;
+    uint64_t second; /* The current virtual second, whose events have not been mixed into `fold` yet. */
     struct gn_latency latency;
     struct gn_groups groups;
-    struct gn_path *paths;   /* Access link of each slot, or NULL if no link has limits. */
-    struct gn_nat **nats;    /* NAT of each slot, or NULL if there are no NATs. */
-    struct gn_clock *clocks; /* Clock of each slot, or NULL if all clocks are accurate. */
-    uint8_t *full;           /* Disk-full flag of each slot, or NULL if no disk was ever full. */
+    struct gn_path *paths;   /* Access link of each node, or NULL if no link has limits. */
+    struct gn_nat **nats;    /* NAT of each node, or NULL if there are no NATs. */
+    struct gn_clock *clocks; /* Clock of each node, or NULL if all clocks are accurate. */
+    uint8_t *full;           /* Disk-full flag of each node, or NULL if no disk was ever full. */
     bool has_lines;          /* True if access links have loss bursts, bandwidth limits or a small MTU. */
     bool obstructed;         /* True if each packet must be checked against access links or a partition. */
     bool disks_fail;         /* True if any random disk fault is enabled. */
@@ -206,7 +211,8 @@ static inline gn_time_us gn_world_start_time(const struct gn_world *w)
     return GN_WORLD_START + w->config.age;
 }
 
-/* Returns the shard of a node slot. Runs of eight slots share a shard, which avoids false sharing between threads. */
+/* Returns the shard that runs node `place`. Each block of eight consecutive nodes belongs to one shard, which avoids
+ * false sharing between threads. */
 static inline struct gn_shard *gn_world_shard(const struct gn_world *w, uint32_t place)
 {
     return w->shards[w->shards_len == 1U ? 0 : place / 8U % w->shards_len];
@@ -249,14 +255,15 @@ void gn_world_arm(struct gn_shard *l, struct gn_world_node *n);
 uint8_t gn_world_method_of(struct gn_slice body);
 /* Copies a datagram, adds it to the traffic counters and sends it. */
 void gn_world_send_datagram(struct gn_shard *l, struct gn_world_node *from, const struct gn_world_datagram *d);
-/* Registers a delivered query and assigns it a number. If allocation fails, fails the shard and returns false. */
+/* Registers a delivered query and assigns it a number. If allocation fails, records the error, which ends the run,
+ * and returns false. */
 bool gn_world_keep_query(struct gn_shard *l, uint64_t *number, const struct gn_packet *p, uint32_t from);
 /* Marks a query as answered and returns it, or returns NULL if the query has expired. The pointer is valid until the
  * next query is registered. */
 struct gn_world_query *gn_world_close_query(struct gn_shard *l, uint64_t number);
 uint32_t gn_world_wire_bytes(const struct gn_packet *p, bool query);
 uint64_t gn_world_tag_of(const struct gn_shard *l, const struct gn_packet *p, uint32_t from, uint32_t to);
-/* Returns the one-way delay from slot `a` to slot `b`, with jitter selected by `draw`. */
+/* Returns the one-way delay from node `a` to node `b`, with jitter selected by `draw`. */
 gn_time_us gn_world_delay(const struct gn_world *w, uint32_t a, uint32_t b, uint64_t draw);
 struct gn_addr gn_world_addr(uint32_t place);
 void gn_world_send_query(struct gn_shard *l, struct gn_world_node *from, const struct gn_effect *fx);
@@ -283,10 +290,11 @@ enum gn_world_fate gn_world_obstruct(struct gn_shard *l, gn_time_us *t, const st
 /* Adds a packet to the recipient's downlink queue. Returns its delivery time, or GN_TIME_NEVER if the queue is full. */
 gn_time_us gn_world_pass_downlink(struct gn_shard *l, const struct gn_world_node *to, const struct gn_packet *p,
                                   uint32_t bytes);
-/* Returns the slot whose public address this slot uses. The two differ only behind a carrier-grade NAT. */
+/* Returns the index of the node whose public address node `place` uses. That is the node itself, unless it is behind
+ * a carrier-grade NAT. */
 uint32_t gn_world_address_of(const struct gn_world *w, uint32_t place);
-/* Returns the slot that receives packets sent to `port` at the address of slot `place`, or GN_WORLD_PLACES_MAX if
- * there is none. */
+/* Returns the index of the node that receives packets sent to `port` at the address of node `place`, or
+ * GN_WORLD_PLACES_MAX if there is none. */
 uint32_t gn_world_behind(const struct gn_world *w, uint32_t place, uint16_t port);
 /* Applies the sender's NAT to the source port of a packet. Returns false if the NAT blocks the packet. */
 bool gn_world_translate_out(struct gn_shard *l, const struct gn_world_node *from, const struct gn_world_node *to,
@@ -306,16 +314,19 @@ gn_wall_s gn_world_node_wall(const struct gn_shard *l, const struct gn_world_nod
 /* Queues an event in its destination's shard. If the event carries a packet, the event takes over one reference to
  * it. */
 void gn_world_send_event(struct gn_shard *l, const struct gn_event *e);
-/* Creates an event that is caused by `from`, and queues it for slot `to`. */
+/* Creates an event that is caused by the node `from`, and queues it for the node with index `to`. */
 void gn_world_queue(struct gn_shard *l, gn_time_us at, uint32_t to, struct gn_world_node *from, uint32_t ref);
 void gn_world_drop_packet(struct gn_shard *l, uint32_t handle);
-/* Queues the events that other shards sent to this shard during the previous window. */
+/* Queues the events that other shards sent to this shard before the last synchronization. */
 void gn_world_read_mail(struct gn_shard *l);
-/* Clears the outgoing buffers from two windows ago, which the other shards have read by now. */
+/* Clears the outgoing message buffers that were written two synchronizations ago, which the other shards have read
+ * by now. */
 void gn_world_empty_mail(struct gn_shard *l);
-/* Reports a packet to the `packet` hook. With several shards, the call is deferred to the end of the window. */
+/* Reports a packet to the `packet` hook. With several shards, the call is deferred until the threads next
+ * synchronize. */
 void gn_world_report_packet(struct gn_shard *l, uint32_t place, const struct gn_world_packet *packet);
-/* Reports an operation event to the `op` hook. During a window, the call is deferred to the end of the window. */
+/* Reports an operation event to the `op` hook. While a shard is processing events, the call is deferred until the
+ * threads next synchronize. */
 void gn_world_report_op(struct gn_shard *l, uint32_t place, const struct gn_effect *fx);
 
 /* ---- world_base.c ---- */

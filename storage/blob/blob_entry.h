@@ -17,12 +17,14 @@
 
 enum gn_blob_flag {
     GN_BLOB_EXECUTABLE = 1U,
-    GN_BLOB_MANIFEST = 2U,  /* The content is the manifest of a folder, which lists the folder's files. */
-    GN_BLOB_FETCHED = 4U,   /* The file was downloaded from peers. */
-    GN_BLOB_MEMBER = 8U,    /* The file is part of a shared folder, and is not listed separately. */
-    GN_BLOB_OWN_FILE = 16U, /* The file is stored in the blob folder, and is deleted together with its entry. */
-    GN_BLOB_PRIVATE = 32U,  /* The file's permissions allow only its owner to read it. */
-    GN_BLOB_PUBLIC = 64U,   /* The content id itself is announced in the DHT, in addition to the discovery key. */
+    GN_BLOB_MANIFEST = 2U, /* The content is the manifest of a folder, which lists the folder's files. */
+    GN_BLOB_FETCHED = 4U,  /* The file was downloaded from peers. */
+    GN_BLOB_MEMBER = 8U,   /* The file is part of a shared folder, and is not listed separately. */
+    /* The file is stored in the node's own blob folder, and is deleted together with its index entry. */
+    GN_BLOB_OWN_FILE = 16U,
+    GN_BLOB_PRIVATE = 32U, /* The file's permissions allow only its owner to read it. */
+    /* The content is announced in the DHT under its real id, in addition to the derived key that hides the id. */
+    GN_BLOB_PUBLIC = 64U,
 };
 
 struct gn_blob_entry {
@@ -43,7 +45,7 @@ _Static_assert(GN_BLOB_ENTRY_MAX <= GN_STORE_FILE_MAX, "an entry fits the index"
 /* Encodes `e` and returns the length. Returns 0 if the path is empty, relative or too long. */
 size_t gn_blob_entry_encode(uint8_t out[GN_BLOB_ENTRY_MAX], const struct gn_blob_entry *e);
 /* Decodes an entry. Returns GN_E_VERSION if the format is unknown. Returns GN_E_CORRUPT if the size, checksum or
- * path is invalid, or if the id does not match the length and root. */
+ * path is invalid, or if the id does not match the file's length and Merkle root. */
 GN_MUST_CHECK enum gn_err gn_blob_entry_decode(struct gn_blob_entry *out, struct gn_slice bytes);
 
 /* These two functions store and read an entry in the file index. They return the errors of storage/store/store.h and

@@ -24,8 +24,9 @@
 
 #define GN_BLOB_STATE_HEADER 8192U
 #define GN_BLOB_STATE_PAGE 4096U
-#define GN_BLOB_STATE_PAGE_BITS 4088U                                      /* Bytes of bitmap in a page. */
-#define GN_BLOB_STATE_PAGE_LEAVES ((uint64_t)GN_BLOB_STATE_PAGE_BITS * 8U) /* A page covers 511 MiB. */
+#define GN_BLOB_STATE_PAGE_BITS 4088U /* Number of bitmap bytes in one page of the state file. */
+/* Number of Merkle tree leaves that one bitmap page covers, which is 511 MiB of the file. */
+#define GN_BLOB_STATE_PAGE_LEAVES ((uint64_t)GN_BLOB_STATE_PAGE_BITS * 8U)
 
 struct gn_blob_state {
     struct gn_id id;
@@ -39,7 +40,8 @@ struct gn_blob_state {
     uint16_t root_len;
     /* Inode of the root folder, or of the file's parent folder if `root_len` is 0. It is 0 if unknown. */
     uint64_t folder_ino;
-    /* True if an existing target may not have reached the disk and must be rewritten. This field is not saved. */
+    /* True if a file that already exists at `target` may not have reached the disk, and must be written again. This
+     * field is not saved. */
     bool again;
 };
 

@@ -172,7 +172,8 @@ bool gn_merkle_hash_is_zero(const struct gn_merkle_hash *a)
 
 void gn_merkle_fold_init(struct gn_merkle_fold *f)
 {
-    f->leaves = 0; /* The stack needs no initialization, because only the slots that `leaves` marks are read. */
+    /* The stack needs no initialization, because an element is read only if its bit in `leaves` is set. */
+    f->leaves = 0;
 }
 
 void gn_merkle_fold_add(struct gn_merkle_fold *f, const struct gn_merkle_hash *h, unsigned level)
@@ -198,7 +199,7 @@ void gn_merkle_fold_root(const struct gn_merkle_fold *f, struct gn_merkle_hash *
         return;
     }
     struct gn_merkle_hash pad = {.b = {0}};
-    struct gn_merkle_hash right = pad; /* Hash of the partial subtree at level i that follows stack[i]. */
+    struct gn_merkle_hash right = pad; /* Hash of the incomplete subtree to the right of stack[i], at level i. */
     for (unsigned i = 0; i < level; i++) {
         if ((f->leaves >> i) & 1U)
             gn_merkle_node_hash(&right, &f->stack[i], &right);
@@ -355,7 +356,8 @@ bool gn_merkle_stored_at(uint64_t *pos, uint64_t length, unsigned level, uint64_
     return true;
 }
 
-/* Reads a node from the stored tree. If the node's level is not stored, computes it from at most 128 leaf hashes. */
+/* Gets a Merkle tree node from the stored tree. If the node's level is not stored, computes it from at most 128 leaf
+ * hashes. */
 static enum gn_err stored_node(struct gn_merkle_hash *out, uint64_t length, unsigned level, uint64_t index,
                                gn_merkle_read_fn read, void *data)
 {

@@ -25,7 +25,8 @@
 
 #define GN_MERKLE_LEAF 16384U
 #define GN_MERKLE_LENGTH_MAX (UINT64_C(1) << 44)
-#define GN_MERKLE_HEIGHT_MAX 30U /* The largest file, of 2^44 bytes, has 2^30 leaves. */
+/* Maximum height of a Merkle tree. The largest file, of 2^44 bytes, has 2^30 leaves. */
+#define GN_MERKLE_HEIGHT_MAX 30U
 #define GN_MERKLE_UNCLES_MAX GN_MERKLE_HEIGHT_MAX
 /* Maximum number of leaves in a range, which is 16 MiB of data or 32 KiB of hashes. */
 #define GN_MERKLE_RANGE_MAX 1024U
@@ -139,8 +140,8 @@ GN_MUST_CHECK enum gn_err gn_merkle_verify_id(const struct gn_id *id, uint64_t l
 
 /* Returns the number of hashes in the stored tree, which is 0 for an empty file. */
 uint64_t gn_merkle_stored_len(uint64_t length);
-/* Sets `*pos` to the array index of node `index` at `level`. Returns false if that level is not stored or the node
- * covers only padding. */
+/* Sets `*pos` to the index at which node `index` of `level` is kept in the array of stored hashes. Returns false if
+ * that level is not stored or the node covers only padding. */
 bool gn_merkle_stored_at(uint64_t *pos, uint64_t length, unsigned level, uint64_t index);
 /* Reads `count` hashes from the stored tree, starting at the array index `pos`. */
 typedef enum gn_err (*gn_merkle_read_fn)(void *data, uint64_t pos, struct gn_merkle_hash *out, size_t count);

@@ -240,7 +240,8 @@ static enum gn_err hash_small_file(struct gn_blob *b, struct gn_merkle_hash leav
 
 struct blob_hashes {
     const struct gn_blob_tree *tree;
-    struct gn_merkle_hash small_leaves[GN_BLOB_TREELESS]; /* The leaf hashes, if there is no tree file. */
+    /* The leaf hashes of a file that is too small to have a tree file. */
+    struct gn_merkle_hash small_leaves[GN_BLOB_TREELESS];
 };
 
 static enum gn_err read_blob_tree(void *data, uint64_t pos, struct gn_merkle_hash *out, size_t count)

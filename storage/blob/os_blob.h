@@ -27,8 +27,8 @@ struct gn_blob_dir;  /* The open blob folder. Any thread may use it. */
 struct gn_blob;      /* A file that is being served. Several threads may read it concurrently. */
 struct gn_blob_hash; /* A file that is being hashed. Several threads may call gn_blob_hash_step concurrently. */
 
-/* A file with at most this many leaves has no tree file. Rehashing such a file on demand is cheaper than creating,
- * opening and deleting a second file. */
+/* A file with at most this many leaves has no separate file for its Merkle tree. Rehashing such a file on demand is
+ * cheaper than creating, opening and deleting a second file. */
 #define GN_BLOB_TREELESS 4U
 static inline bool gn_blob_is_treeless(uint64_t length)
 {
@@ -58,11 +58,12 @@ const struct gn_merkle_hash *gn_blob_root(const struct gn_blob *b);
 /* Returns GN_E_CHANGED if fstat shows that the open file has changed since it was hashed. gn_blob_read makes this
  * check itself. */
 GN_MUST_CHECK enum gn_err gn_blob_check(struct gn_blob *b);
-/* Reads `len` bytes at `offset` into `buf`. Returns GN_E_INVALID if the range is outside the file, GN_E_CHANGED if
- * the file has been modified, or GN_E_IO. */
+/* Reads `len` bytes at `offset` into `buf`. Returns GN_E_INVALID if the range is outside the file, and GN_E_CHANGED
+ * if the file has been modified. It can also return GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_blob_read(struct gn_blob *b, uint8_t *buf, uint64_t offset, size_t len);
-/* Fills `leaves` with the `count` leaf hashes that start at `first`, and `uncles` with their proof. Returns
- * GN_E_INVALID if the range is not valid (merkle.h), GN_E_CORRUPT if the hashes do not match the root, or GN_E_IO. */
+/* Fills `leaves` with the `count` leaf hashes that start at `first`, and `uncles` with their Merkle proof. Returns
+ * GN_E_INVALID if the range is not valid (merkle.h), and GN_E_CORRUPT if the hashes do not match the root. It can
+ * also return GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_blob_prove(struct gn_blob *b, struct gn_merkle_hash *leaves,
                                         struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX], size_t *uncles_len,
                                         uint64_t first, uint64_t count);
@@ -71,8 +72,8 @@ GN_MUST_CHECK enum gn_err gn_blob_prove(struct gn_blob *b, struct gn_merkle_hash
 GN_MUST_CHECK enum gn_err gn_blob_entry_check(const struct gn_blob_entry *entry);
 /* Returns true if `path` is a regular file of `length` bytes. This is a cheap test before hashing the file. */
 bool gn_blob_may_be_at(const char *path, uint64_t length);
-/* Durably stores up to 64 MiB of `bytes` as <id>.data with its tree, and fills `entry` with GN_BLOB_OWN_FILE set. An
- * error does not remove an existing copy of the same content. */
+/* Durably stores `bytes`, which can be up to 64 MiB, as <id>.data in the blob folder, together with its Merkle tree.
+ * Fills `entry` and sets its GN_BLOB_OWN_FILE flag. An error does not remove an existing copy of the same content. */
 GN_MUST_CHECK enum gn_err gn_blob_keep(struct gn_blob_dir *d, struct gn_blob_entry *entry, struct gn_slice bytes);
 /* Deletes the entry's tree file, and also <id>.data if the entry has GN_BLOB_OWN_FILE. Never deletes a user's file. */
 void gn_blob_forget(struct gn_blob_dir *d, const struct gn_blob_entry *entry);

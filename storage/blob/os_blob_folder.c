@@ -204,8 +204,8 @@ int gn_blob_folder_rename(int from_fd, const char *from, int to_fd, const char *
         return unlinkat(from_fd, from, 0) == 0 ? 0 : errno;
     if (errno == EEXIST || errno == ENOENT || errno == EXDEV)
         return errno;
-    /* FAT and many FUSE file systems lack hard links, too. Claim the name with a new empty file, and then rename
-     * over that file. */
+    /* FAT and many FUSE file systems support neither RENAME_NOREPLACE nor hard links. Claim the name with a new
+     * empty file, and then rename over that file. */
     int fd = openat(to_fd, to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return errno;
@@ -241,7 +241,8 @@ static enum gn_err copy_run(int to, int from, uint64_t at, uint64_t end)
     while ((uint64_t)in < end) {
         const ssize_t n = copy_file_range(from, &in, to, &out, (size_t)(end - (uint64_t)in), 0);
         if (n <= 0)
-            return copy_through_buffer(to, from, (uint64_t)in, end); /* The fallback also reports any real error. */
+            /* Fall back to copying through a buffer. If the failure was a real I/O error, that copy reports it too. */
+            return copy_through_buffer(to, from, (uint64_t)in, end);
     }
     return GN_OK;
 }

@@ -16,11 +16,9 @@
 
 /* Opens the parent folder of the file at the absolute `path`. The caller closes `*fd`, which is -1 after an error.
  * The first `root_len` bytes of `path` name the root folder. If `root_len` is 0, all symbolic links are followed. If
- * `make` is true, missing folders are created with mode 0777, as modified by the umask.
- *
- * Returns GN_E_REFUSED if a symbolic link leads out of the root folder, GN_E_EXISTS if a component is not a folder,
- * or a system error such as GN_E_NOT_FOUND or GN_E_PERMISSION.
- */
+ * `make` is true, missing folders are created with mode 0777, as modified by the umask. Returns GN_E_REFUSED if a
+ * symbolic link leads out of the root folder, and GN_E_EXISTS if a component is not a folder. Other errors are
+ * system errors such as GN_E_NOT_FOUND or GN_E_PERMISSION. */
 GN_MUST_CHECK enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t root_len, bool make);
 /* Caches the most recently opened folder, because many files usually go into the same folder. A zeroed struct is an
  * empty cache. It is not thread-safe. */

@@ -22,14 +22,16 @@ struct gn_blob_hash {
     struct stat before;
     struct gn_blob_tree tree; /* The tree file. Its `fd` is -1 for a small file, whose hashes are in `small_leaves`. */
     struct gn_merkle_hash small_leaves[GN_BLOB_TREELESS];
-    struct gn_blob_tree expected; /* The tree of the expected content. Its `fd` is -1 if there is none. */
+    /* The Merkle tree of the content that the file is expected to have (gn_blob_hash_expect). Its `fd` is -1 if
+     * there is none. */
+    struct gn_blob_tree expected;
     char tmp[32];
     bool finished;
     uint64_t length;
     uint64_t groups;
     struct gn_merkle_hash zero_leaf; /* Precomputed hash of an all-zero leaf, used for holes. */
     struct gn_merkle_hash zero_group;
-    _Atomic uint64_t next_group; /* Index of the next group that no thread has claimed. */
+    _Atomic uint64_t next_group; /* Index of the next group of 256 leaves that no thread has claimed. */
     _Atomic uint64_t done_groups;
     _Atomic uint64_t done_bytes;
     _Atomic int error; /* The first error that any thread encountered. */

@@ -26,9 +26,11 @@
 struct gn_blob_part {
     struct gn_blob_dir *dir;
     struct gn_blob_state what;
-    char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the part file. */
-    int folder;                       /* The part file's folder while an operation has it open, otherwise -1. */
-    int lent_folder;                  /* A descriptor of that folder that is borrowed from the caller, or -1. */
+    /* Path of the temporary file that holds the incomplete download (the part file). */
+    char path[GN_BLOB_PATH_MAX + 1U];
+    /* Descriptor of the folder that holds the temporary download file, while an operation has it open. Otherwise -1. */
+    int folder;
+    int lent_folder; /* A descriptor of the download's folder that is borrowed from the caller, or -1. */
     int fd;
     uint8_t *small;                 /* Contents of a small file that is kept in memory until it is complete, or NULL. */
     _Atomic uint32_t small_claimed; /* Bitmap of the leaves of `small` that a thread has copied or is copying. */
@@ -37,19 +39,22 @@ struct gn_blob_part {
     uint64_t leaves;
     uint64_t pages;
     _Atomic uint64_t *bits; /* Bitmap of the verified and written leaves. Leaf 0 is the lowest bit of the first word. */
-    _Atomic uint64_t *synced; /* Bitmap of the leaves whose data and hashes have also been synced. */
+    _Atomic uint64_t *synced; /* Bitmap of the leaves whose data and hashes have been synced to disk. */
     _Atomic uint8_t *dirty;   /* One flag for each bitmap page, set if the page has unsaved changes. */
-    _Atomic uint32_t losses;  /* Number of failed syncs and detected truncations. */
+    /* Number of times that written data was lost, through a failed sync or a truncation of the file. */
+    _Atomic uint32_t losses;
     _Atomic uint32_t lost_in_a_row;
     _Atomic int lost_err; /* The error of the last failed sync. */
     atomic_bool no_holes; /* True if the file system cannot punch holes. */
     _Atomic uint64_t done;
     _Atomic uint64_t done_bytes;
     uint64_t recheck_at; /* The next leaf that gn_blob_part_recheck examines. */
-    bool placed;         /* True if the part file has already been renamed to the target. */
+    bool placed;         /* True if the temporary download file has already been renamed to the target path. */
     bool quick;          /* True if the download has no state file and is never synced. */
-    bool unreserved;     /* True if the file is not preallocated, and its missing bytes count in dir->tmpfs_pending. */
-    bool tree_placed;    /* True if the tree file has been renamed to its final name. */
+    /* True if the file is on tmpfs and is not preallocated. The bytes that it still needs are counted in
+     * dir->tmpfs_pending. */
+    bool unreserved;
+    bool tree_placed; /* True if the tree file has been renamed to its final name. */
 };
 
 /* Suffixes of a download's state file and partial tree file in the blob folder. */
@@ -66,14 +71,16 @@ static void blob_part_unlink(struct gn_blob_part *p);
 
 /* ---- Receiving a download ---- */
 
-#define SNAPSHOT_PAGES 16U /* Bitmap pages saved together. They use 64 KiB of memory and cover 8 GiB of the file. */
+/* Number of bitmap pages that are saved together. They use 64 KiB of memory and cover 8 GiB of the file. */
+#define SNAPSHOT_PAGES 16U
 #define RECHECK_HASHES 256U
 #define VERIFY_LEAVES 64U
 #define LOSSES_MAX 3U /* After this many consecutive failed syncs, the disk is considered broken. */
 
 /* ---- Accepting hashes ---- */
 
-/* Computes and stores the inner nodes, from level 8 upwards, that a range of accepted leaves covers completely. */
+/* Computes and stores the inner Merkle tree nodes, from level 8 upwards, whose leaves all lie in a range that was
+ * just verified. */
 static enum gn_err store_inner_nodes(struct gn_blob_part *p, uint64_t first, uint64_t count,
                                      const struct gn_merkle_hash *leaves)
 {
@@ -106,7 +113,8 @@ static enum gn_err store_inner_nodes(struct gn_blob_part *p, uint64_t first, uin
     return e;
 }
 
-/* Stores the uncles from level 8 upwards, so that this node can prove the range to other peers. */
+/* Stores the sibling hashes of a range's Merkle proof, from level 8 upwards, so that this node can prove the range
+ * to other peers. */
 static enum gn_err store_uncles(struct gn_blob_part *p, uint64_t first, uint64_t count,
                                 const struct gn_merkle_hash *uncles)
 {
@@ -232,8 +240,9 @@ static enum gn_err write_leaves(struct gn_blob_part *p, struct gn_slice data, ui
     return e;
 }
 
-/* Restores the part file's length if another program has changed it, and marks the truncated leaves as missing. This
- * cannot be left to the later search for holes, because some file systems do not report holes. */
+/* Restores the length of the temporary download file if another program has changed it, and marks the truncated
+ * leaves as missing. This cannot be left to the later search for holes, because some file systems do not report
+ * holes. */
 static enum gn_err repair_truncation(struct gn_blob_part *p)
 {
     struct stat st;
@@ -418,7 +427,8 @@ static enum gn_err recheck_leaf(struct gn_blob_part *p, uint8_t *buf, const stru
     return e == GN_E_IO ? GN_OK : e; /* An unreadable leaf stays missing and is downloaded again. */
 }
 
-/* Rechecks up to RECHECK_HASHES leaves, and adds the number of bytes read to `*bytes`. */
+/* Verifies up to RECHECK_HASHES leaves that may have been written after the last checkpoint, and adds the number of
+ * bytes read to `*bytes`. */
 static enum gn_err recheck_some(struct gn_blob_part *p, uint8_t *buf, uint64_t *bytes)
 {
     struct gn_merkle_hash hashes[RECHECK_HASHES];
@@ -524,8 +534,8 @@ static bool next_hole(const struct gn_blob_part *p, uint64_t *first, uint64_t *e
     return true;
 }
 
-/* Detects that the part file was truncated. A truncation leaves a hole even if the file has grown again, so every
- * hole is checked unless its leaves should be zero. */
+/* Detects that the temporary download file was truncated. A truncation leaves a hole even if the file has grown
+ * again, so every hole is checked unless its leaves should be zero. */
 static enum gn_err check_for_truncation(struct gn_blob_part *p)
 {
     struct gn_merkle_hash zero, h;
@@ -549,7 +559,7 @@ static enum gn_err check_for_truncation(struct gn_blob_part *p)
     return bad > 0 ? save_damage(p) : GN_OK;
 }
 
-/* Copies the open file to a new file at the part file's path, and switches p->fd to the copy. */
+/* Copies the open download file to a new file at p->path, and switches p->fd to the copy. */
 static enum gn_err replace_with_copy(struct gn_blob_part *p)
 {
     const char *name = gn_blob_folder_name(p->path);
@@ -568,7 +578,7 @@ static enum gn_err replace_with_copy(struct gn_blob_part *p)
     return e;
 }
 
-/* Recreates the part file from the open descriptor if another program has deleted or replaced it. */
+/* Recreates the temporary download file from its open descriptor if another program has deleted or replaced it. */
 static enum gn_err check_name(struct gn_blob_part *p)
 {
     struct stat ours, there;
@@ -585,7 +595,7 @@ static enum gn_err check_name(struct gn_blob_part *p)
 
 /* ---- Moving the file to its target ---- */
 
-/* Returns true if the file `name` in `folder` has the same contents as the part file. */
+/* Returns true if the file `name` in `folder` has the same contents as the downloaded data. */
 static bool is_identical(struct gn_blob_part *p, int folder, const char *name)
 {
     struct stat st;
@@ -708,7 +718,7 @@ static enum gn_err open_new_part(struct gn_blob_part *p)
     return p->fd < 0 ? explain_create_error(p->folder, errno) : GN_OK;
 }
 
-/* Creates the part file of a small download from p->small, with a single write. */
+/* Creates the temporary file of a small download from the buffer p->small, with a single write. */
 static enum gn_err write_small_file(struct gn_blob_part *p)
 {
     if (p->fd >= 0)
@@ -726,7 +736,7 @@ static enum gn_err write_small_file(struct gn_blob_part *p)
     return e;
 }
 
-/* Syncs the complete part file, renames it to `target` and fills `entry`. */
+/* Syncs the completely downloaded temporary file, renames it to `target` and fills `entry`. */
 static enum gn_err place_data(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
 {
     enum gn_err e = sync_data(p);
@@ -782,12 +792,13 @@ enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *en
 }
 
 #define PART_SUFFIX ".ghostnet-part"
-#define NAME_KEPT 180U /* Maximum number of bytes of the target's name that are used in the part file's name. */
-#define ID_KEPT 8      /* Number of characters of the content id in the part file's name. */
+/* Maximum number of bytes of the target's name that are used in the name of the temporary download file. */
+#define NAME_KEPT 180U
+#define ID_KEPT 8 /* Number of characters of the content id in the name of the temporary download file. */
 
 /* ---- The part file's path and folder ---- */
 
-/* Builds the path of the part file. Returns GN_E_LIMIT if the target's name or path is too long. */
+/* Builds the path of the temporary download file. Returns GN_E_LIMIT if the target's name or path is too long. */
 static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
 {
     char id[GN_ID_TEXT_LEN + 1U];
@@ -795,7 +806,7 @@ static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct 
     if (!slash || slash[1] == '\0')
         return GN_E_INVALID;
     if (strlen(slash + 1) > GN_NAME_COMPONENT_MAX)
-        return GN_E_LIMIT; /* Fail now, because the final rename would fail. */
+        return GN_E_LIMIT; /* The target's name is too long. Fail now, because the final rename would fail. */
     gn_id_print(id, &what->id);
     size_t name_len = gn_utf8_cut((const uint8_t *)slash + 1, strlen(slash + 1), NAME_KEPT);
     int n = snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s/.%.*s.%.*s" PART_SUFFIX, (int)(slash - what->target),
@@ -803,7 +814,7 @@ static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct 
     return n < 0 || (size_t)n > GN_BLOB_PATH_MAX ? GN_E_LIMIT : GN_OK;
 }
 
-/* Opens the part file's folder as p->folder. The caller must call close_part_folder afterwards. */
+/* Opens the folder of the temporary download file as p->folder. The caller must call close_part_folder afterwards. */
 static enum gn_err open_part_folder(struct gn_blob_part *p)
 {
     p->folder = p->lent_folder;
@@ -828,7 +839,8 @@ static bool blob_part_mark(struct gn_blob_part *p, uint64_t leaf)
     GN_CHECK(leaf < p->leaves); /* Bits beyond the last leaf must stay 0. */
     if (atomic_fetch_or(&p->bits[leaf / 64U], bit) & bit)
         return false;
-    /* Set the flag after the bit, because a checkpoint clears the flag before it copies the bits. */
+    /* Set the page's dirty flag after the leaf's bit, because a checkpoint clears the flag before it copies the
+     * bits. */
     atomic_store(&p->dirty[leaf / GN_BLOB_STATE_PAGE_LEAVES], 1);
     atomic_fetch_add(&p->done_bytes, gn_merkle_leaf_len(p->what.length, leaf));
     atomic_fetch_add(&p->done, 1);
@@ -1032,8 +1044,8 @@ static enum gn_err make_tree(struct gn_blob_part *p)
     return e == GN_OK && !p->quick ? gn_blob_tree_sync(&p->tree) : e;
 }
 
-/* Creates the state file atomically. It is created last, so its presence implies that the part file and the tree
- * file exist. */
+/* Creates the download's state file atomically. It is created last, so its presence implies that the temporary data
+ * file and the tree file exist. */
 static enum gn_err make_state(struct gn_blob_part *p)
 {
     char name[GN_BLOB_NAME_MAX];
@@ -1095,7 +1107,7 @@ static enum gn_err part_make(struct gn_blob_part **out, struct gn_blob_dir *d, c
         e = make_state(p);
     if (e == GN_OK) {
         close_part_folder(p);
-        p->recheck_at = p->leaves; /* A new download has nothing to recheck. */
+        p->recheck_at = p->leaves; /* A new download has no earlier data that needs to be verified again. */
         *out = p;
         return GN_OK;
     }
@@ -1126,7 +1138,8 @@ static enum gn_err load_page(struct gn_blob_part *p, uint64_t index)
     if (e != GN_OK && e != GN_E_CHANGED)
         return e;
     if (e == GN_E_CHANGED || !gn_blob_state_page_ok(page, &p->what, index)) {
-        /* The page is torn, so its leaves are rechecked and the page is rewritten. */
+        /* The bitmap page was only partly written before a crash, so its leaves are verified again and the page is
+         * rewritten. */
         atomic_store(&p->dirty[index], 1);
         return GN_OK;
     }
@@ -1157,7 +1170,7 @@ static enum gn_err explain_missing(const struct gn_blob_part *p)
     return is_disk_unmounted(p) ? GN_E_AGAIN : GN_E_NOT_FOUND;
 }
 
-/* Opens the part file. If the node crashed just after the final rename, opens the target file instead. */
+/* Opens the temporary download file. If the node crashed just after the final rename, opens the target file instead. */
 static enum gn_err open_data(struct gn_blob_part *p)
 {
     struct stat st;

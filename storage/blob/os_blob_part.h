@@ -31,8 +31,8 @@ struct gn_blob_part;
 /* Starts a download with a copy of `what`. The parent folder of what->target must exist. Preallocates the file if
  * the file system can, so that a full disk is reported immediately as GN_E_NO_SPACE. Returns GN_E_EXISTS if a
  * download of this id exists and should be resumed instead. Returns GN_E_AUTH if the id does not match the length
- * and root, GN_E_INVALID or GN_E_LIMIT for a bad target path, or a system error. An error leaves no new files
- * behind. */
+ * and root. A bad target path gives GN_E_INVALID or GN_E_LIMIT, and other errors are system errors. An error leaves
+ * no new files behind. */
 GN_MUST_CHECK enum gn_err gn_blob_part_new(struct gn_blob_part **out, struct gn_blob_dir *d,
                                            const struct gn_blob_state *what);
 /* Works like gn_blob_part_new, for a small file in a large folder. The download has no state file and is never
@@ -45,18 +45,16 @@ GN_MUST_CHECK enum gn_err gn_blob_part_new_quick(struct gn_blob_part **out, stru
  * damaged. */
 GN_MUST_CHECK enum gn_err gn_blob_part_find(struct gn_blob_state *out, struct gn_blob_dir *d, const struct gn_id *id);
 /* Reopens the download of `id` after a restart. The caller must then call gn_blob_part_recheck until it is done.
- *
- * Returns GN_E_NOT_FOUND if the state file or the part file is missing, and removes the remaining files. Returns
- * GN_E_AGAIN and changes nothing if the target's disk appears to be unmounted. Returns GN_E_CORRUPT if the state is
- * damaged, in which case the download should be discarded.
- */
+ * Returns GN_E_NOT_FOUND if the state file or the temporary data file is missing, and removes the remaining files.
+ * Returns GN_E_AGAIN and changes nothing if the target's disk appears to be unmounted. Returns GN_E_CORRUPT if the
+ * state is damaged, in which case the download should be discarded. */
 GN_MUST_CHECK enum gn_err gn_blob_part_resume(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_id *id);
 /* Verifies about `bytes_max` bytes of the leaves that were written after the last checkpoint, and sets `*done` when
- * none is left. Call this on a worker thread. Returns GN_E_NOT_FOUND and discards the download if the part file is
- * missing and the file at the target has different content. */
+ * none is left. Call this on a worker thread. Returns GN_E_NOT_FOUND and discards the download if the temporary data
+ * file is missing and the file at the target has different content. */
 GN_MUST_CHECK enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t bytes_max);
-/* Deletes the files of the download of `id`, which must not be open. The part file is deleted only if the state
- * file, which holds its path, is readable. */
+/* Deletes the files of the download of `id`, which must not be open. The temporary data file is deleted only if the
+ * state file, which holds its path, is readable. */
 void gn_blob_part_forget(struct gn_blob_dir *d, const struct gn_id *id);
 
 const struct gn_blob_state *gn_blob_part_what(const struct gn_blob_part *p);
@@ -99,8 +97,9 @@ bool gn_blob_part_complete(const struct gn_blob_part *p);
 /* Reads downloaded data, so that it can be served during the download. Returns GN_E_AGAIN if any of the bytes is
  * still missing, or GN_E_INVALID if the range is outside the file. */
 GN_MUST_CHECK enum gn_err gn_blob_part_read(struct gn_blob_part *p, uint8_t *buf, uint64_t offset, size_t len);
-/* Builds the leaf hashes and the proof of a range, as gn_blob_prove does. Returns GN_E_AGAIN if the stored hashes
- * are not sufficient. They are always sufficient for a range that was accepted in complete groups of 256 leaves. */
+/* Builds the leaf hashes and the Merkle proof of a range, as gn_blob_prove does. Returns GN_E_AGAIN if some of the
+ * needed hashes have not been stored yet. That cannot happen if gn_blob_part_accept has received the range in
+ * complete groups of 256 leaves. */
 GN_MUST_CHECK enum gn_err gn_blob_part_prove(struct gn_blob_part *p, struct gn_merkle_hash *leaves,
                                              struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX], size_t *uncles_len,
                                              uint64_t first, uint64_t count);
@@ -121,7 +120,8 @@ GN_MUST_CHECK enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_
 /* Supplies an open descriptor of the target's folder, so that gn_blob_part_finish need not open it. The descriptor
  * is borrowed. Pass -1 to withdraw it. */
 void gn_blob_part_lend_folder(struct gn_blob_part *p, int folder);
-/* Deletes the part file, the tree file and the state file. The caller must still call gn_blob_part_close. */
+/* Deletes the download's temporary data file, tree file and state file. The caller must still call
+ * gn_blob_part_close. */
 void gn_blob_part_discard(struct gn_blob_part *p);
 /* Closes the files without deleting them, and frees `p`, which may be NULL. */
 void gn_blob_part_close(struct gn_blob_part *p);

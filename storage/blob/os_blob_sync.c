@@ -49,11 +49,12 @@ enum gn_err gn_blob_sync_all(struct gn_blob_dir *d, uint32_t *seen)
     int fds[GN_BLOB_SYNC_DISKS + 1U] = {d->fd};
     unsigned len = 1;
     int error = 0;
-    /* Only one caller sees a syncfs error, so it must record it before others sync. */
+    /* The kernel reports a syncfs error to only one caller. The lock lets that caller record the error before
+     * another thread syncs. */
     (void)pthread_mutex_lock(&d->sync_lock);
     (void)pthread_mutex_lock(&d->disks_lock);
     for (unsigned i = 0; i < d->disks_len; i++)
-        fds[len++] = d->disks[i].fd; /* These stay open until the caller's gn_blob_sync_end. */
+        fds[len++] = d->disks[i].fd; /* These descriptors stay open until the caller calls gn_blob_sync_end. */
     (void)pthread_mutex_unlock(&d->disks_lock);
     for (unsigned i = 0; i < len; i++) {
         if (syncfs(fds[i]) != 0)

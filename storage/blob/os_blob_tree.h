@@ -29,7 +29,7 @@ struct gn_blob_dir {
     bool sha_pairs; /* Cached result of gn_sha256_pair_supported. */
     /* Bytes that downloads to the tmpfs `tmpfs_dev` still need and have not preallocated. */
     _Atomic uint64_t tmpfs_pending;
-    uint64_t tmpfs_dev; /* Device number of that tmpfs. Protected by `disks_lock`. */
+    uint64_t tmpfs_dev; /* Device number of the tmpfs that `tmpfs_pending` refers to. Protected by `disks_lock`. */
     /* The remaining fields are used by os_blob_sync.c. */
     pthread_mutex_t sync_lock; /* Serializes gn_blob_sync_all. It must be acquired before `disks_lock`. */
     pthread_mutex_t disks_lock;

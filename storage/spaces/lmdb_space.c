@@ -15,26 +15,29 @@
  * Format 1 stored the row in GN_SPACE_ENTRIES, and the place in GN_SPACE_CHANGES. Such an entry is recognized by the
  * size of these values, and keeps its layout until it is replaced. An upgrade thus needs no time and no disk space. */
 enum gn_space_table {
-    /* Store-wide rows: "format", "change" (the last change number), "gaps", and "horizon" for each space. */
+    /* Store-wide rows: the format version ("format"), the last change number ("change"), the skipped change numbers
+     * ("gaps"), and for each space the last forgotten deletion ("horizon"). */
     GN_SPACE_SYSTEM,
     GN_SPACE_INFO,    /* Metadata: space u32, name -> checksum, value */
-    GN_SPACE_ENTRIES, /* Place index: space u32, place 16 -> change u64 */
-    GN_SPACE_KEYS,    /* Name index: space u32, key -> place 16 */
+    GN_SPACE_ENTRIES, /* Key hash index: space u32, key hash 16 -> change u64 */
+    GN_SPACE_KEYS,    /* Name index: space u32, key -> key hash 16 */
     GN_SPACE_CHANGES, /* Entries: space u32, change u64 -> checksum, row (space_row.h) */
-    GN_SPACE_EXPIRY,  /* Expiry index: ends u64, space u32, place 16 -> empty value */
-    GN_SPACE_SUMS,    /* Range sums: space u32, depth u8, digits u16 -> checksum, sum */
+    GN_SPACE_EXPIRY,  /* Expiry index: discard time u64, space u32, key hash 16 -> empty value */
+    /* Sums of entry hashes per key hash prefix: space u32, prefix length u8, prefix digits u16 -> checksum, sum */
+    GN_SPACE_SUMS,
     GN_SPACE_TABLES
 };
 
 #define CHANGE_BYTES 8U
-#define GN_SPACE_SUMMED 4U /* Sums are stored for prefixes of up to this many hex digits. */
+#define GN_SPACE_SUMMED 4U /* Sums of entry hashes are stored for key hash prefixes of up to this many hex digits. */
 #define GN_SPACE_DUE 28U   /* Size in bytes of a key in the GN_SPACE_EXPIRY table. */
 
-/* The removal records of a space are stored as the entries of a second space whose number has this bit. They therefore
- * have change numbers and expire like entries, and earlier releases ignore them. */
+/* The records that report a space's removed entries are stored as the entries of a second space, whose number has
+ * this bit set. They therefore have change numbers and expire like entries, and earlier releases ignore them. */
 #define REMOVALS 0x80000000U
 #define GAPS_MAX 256U
-/* Size of a gap record: the last change number before the gap (u64) and the last number in the gap (u64). */
+/* Size of the record for one skipped range of change numbers. It holds the last number before the range (u64) and
+ * the last number in the range (u64). */
 #define GAP_BYTES 16U
 #define HORIZON_KEY 11U
 
@@ -75,7 +78,8 @@ static MDB_val space_key_val(const struct gn_space_key *k)
     return gn_lmdb_env_val(k->bytes, k->len);
 }
 
-/* Returns the LMDB key of the sum for the range whose prefix is the first `depth` hex digits of `place`. */
+/* Returns the LMDB key of the hash sum over the entries whose key hashes start with the first `depth` hex digits of
+ * `place`. */
 static struct gn_space_key space_sum_key(uint32_t space, const uint8_t place[GN_SPACE_PLACE], unsigned depth)
 {
     const unsigned digits = (unsigned)gn_load_u16(place) & (0xffffU << (16U - 4U * depth));
@@ -179,7 +183,7 @@ enum gn_err gn_lmdb_space_get(struct gn_space_store *s, struct gn_space_entry *o
     return err ? err : read_entry(s, txn, out, space, place);
 }
 
-/* Reads the stored sum of a range. A missing row is read as a zero sum. */
+/* Reads the stored sum of entry hashes for a range of key hashes. A missing row is read as a zero sum. */
 static enum gn_err space_sum_get(struct gn_space_store *s, MDB_txn *txn, struct gn_set_sum *out,
                                  const struct gn_space_key *key)
 {
@@ -376,8 +380,8 @@ enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint6
 {
     struct merge m = {.visit = visit, .data = data, .after = after};
     enum gn_err err = GN_OK;
-    /* Merge entries and removal records. Each round visits one of the two sequences up to the next change number of
-     * the other sequence. */
+    /* Visit the entries and the removal records together, in the order of their change numbers. Each round visits
+     * one of the two sequences up to the next change number of the other sequence. */
     for (uint32_t from = space; !err && !m.stopped && m.before != UINT64_MAX; from ^= REMOVALS) {
         m.before = UINT64_MAX;
         err = gn_lmdb_space_changes(s, from ^ REMOVALS, m.after, note_first_change, &m.before);
@@ -583,8 +587,8 @@ bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
 
 /* ---- Writing an entry with its indexes and sums ---- */
 
-/* Replaces the hash `old` with the hash `now` in the sum of every range that contains `place`. Either hash may be
- * NULL. */
+/* Replaces the entry hash `old` with `now` in the stored sum of every range that contains the key hash `place`.
+ * Either entry hash may be NULL. */
 static enum gn_err change_sums(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE],
                                const struct gn_id *old, const struct gn_id *now)
 {
@@ -617,9 +621,9 @@ static void due_key(uint8_t out[GN_SPACE_DUE], uint32_t space, const struct gn_s
     space_due_write(out, &due);
 }
 
-/* Removes the name index row of `old`, but only if that row points to `old`. Two entries can have the same name,
- * because a sealed space renames its entries one by one when it gets its key, and because other writers are not
- * trusted. A missing row is therefore not treated as corruption. */
+/* Removes the name index row of `old`, but only if that row points to `old`. A missing row is not treated as
+ * corruption, because two entries can have the same name. That happens when an encrypted space gets its key and
+ * renames its entries one by one, and an untrusted writer can also cause it. */
 static int unindex_name(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *old)
 {
     const struct gn_space_key name = space_key_of(space, old->key.data, old->key.len);
@@ -630,8 +634,8 @@ static int unindex_name(struct gn_space_store *s, uint32_t space, const struct g
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
-/* Removes an entry and its index rows, except for the row of the place index. Pass false for `with_name` if an entry
- * with the same name is about to replace it. */
+/* Removes an entry and its index rows, except for its row in the key hash index. Pass false for `with_name` if an
+ * entry with the same name is about to replace it. */
 static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *old, bool with_name)
 {
     const struct gn_space_key change = change_key(space, old->change);
@@ -649,7 +653,7 @@ static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct 
     return rc;
 }
 
-/* Adds the entry to the name index. Writes nothing if the name already points to the entry's place, which is the
+/* Adds the entry to the name index. Writes nothing if the name already points to the entry's key hash, which is the
  * case for every update of a key. */
 static int index_name(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
 {
@@ -797,7 +801,8 @@ enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last)
     uint64_t before = s->change;
     size_t len = old.len - old.len % GAP_BYTES;
     if (len > 0 && gn_load_u64(old.data + len - 8U) == s->change) {
-        /* Extend the last gap, because no change has followed it. */
+        /* No change was made since the last skipped range of change numbers, so extend that range instead of adding
+         * another. */
         len -= GAP_BYTES;
         before = gn_load_u64(old.data + len);
     }

@@ -40,7 +40,9 @@ struct gn_space_entry {
     gn_wall_s ends;        /* When the store discards the entry, or UINT64_MAX for never. */
     struct gn_slice bytes; /* The encoded, signed entry. */
     uint64_t change;       /* Change number, assigned by gn_lmdb_space_put from a counter that all spaces share. */
-    bool removed;          /* True for a removal record, in which `bytes` is the id of the removed entry's writer. */
+    /* True if this is not an entry but the record of an entry's removal. `bytes` is then the id of the removed
+     * entry's writer. */
+    bool removed;
 };
 
 struct gn_space_store;
@@ -53,9 +55,11 @@ void gn_lmdb_space_close(struct gn_space_store *s);
 const char *gn_lmdb_space_error(const struct gn_space_store *s);
 void gn_lmdb_space_trim(struct gn_space_store *s); /* Releases cached memory, as gn_store_trim does. */
 
-/* Starts a batch. Set `removing` if the batch frees space, so that it may use the reserve of a full store. */
+/* Starts a batch. Set `removing` if the batch frees space, so that it may use the disk space that a full store
+ * reserves for deletions. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool removing);
-/* Returns true if the store is so full that a batch with `removing` set would use the reserve. */
+/* Returns true if the store is so full that a batch with `removing` set would use the disk space that is reserved
+ * for deletions. */
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_commit(struct gn_space_store *s);
 void gn_lmdb_space_rollback(struct gn_space_store *s);
@@ -63,26 +67,26 @@ bool gn_lmdb_space_in_batch(const struct gn_space_store *s);
 
 /* ---- Entries. Data that is read stays valid until the next call on the store. ---- */
 
-/* Stores `e`, replacing any entry at the same place, and sets e->change. */
+/* Stores `e`, replacing any entry with the same key hash, and sets e->change. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct gn_space_entry *e);
-/* Removes the entry at `place`. Returns GN_E_NOT_FOUND if there is none. */
+/* Removes the entry with the key hash `place`. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space,
                                                const uint8_t place[GN_SPACE_PLACE]);
-/* Reads the entry at `place`. Returns GN_E_NOT_FOUND if there is none. */
+/* Reads the entry with the key hash `place`. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_get(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
                                             const uint8_t place[GN_SPACE_PLACE]);
-/* Reads the first entry of the space whose place is `from` or later. Returns GN_E_NOT_FOUND if there is none. */
+/* Reads the first entry of the space whose key hash is `from` or higher. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
                                              const uint8_t from[GN_SPACE_PLACE]);
 /* A visitor returns false to stop the iteration. It must not call the store. */
 typedef bool (*gn_space_visit_fn)(void *data, const struct gn_space_entry *e);
-/* Visits, in order, the entries whose places start with the first `depth` hex digits of `place`. The remaining
+/* Visits, in order, the entries whose key hashes start with the first `depth` hex digits of `place`. The remaining
  * digits of `place` must be 0. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space,
                                               const uint8_t place[GN_SPACE_PLACE], unsigned depth,
                                               gn_space_visit_fn visit, void *data);
-/* Fills `out` with the sums of the 16 subranges of the range whose prefix is the first `depth` hex digits of
- * `place`. */
+/* Fills `out` with 16 sums of entry hashes. Sum i covers the entries whose key hashes start with the first `depth`
+ * hex digits of `place`, followed by the digit i. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_sums(struct gn_space_store *s, struct gn_set_sum out[16], uint32_t space,
                                              const uint8_t place[GN_SPACE_PLACE], unsigned depth);
 
@@ -97,21 +101,22 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32
 /* Works like gn_lmdb_space_changes, but also visits the removal records of gn_lmdb_space_retract. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                gn_space_visit_fn visit, void *data);
-/* Removes an entry, and keeps a removal record with a new change number until the time `ends`. The record is not
- * replicated. If the store is nearly full, advances the space's horizon instead of keeping a record. Returns
- * GN_E_NOT_FOUND if there is no entry at `place`. */
+/* Removes an entry, and keeps a record of the removal with a new change number until the time `ends`. The record is
+ * not replicated. If the store is nearly full, no record is kept and the removal counts as forgotten
+ * (gn_lmdb_space_horizon). Returns GN_E_NOT_FOUND if no entry has the key hash `place`. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space,
                                                 const uint8_t place[GN_SPACE_PLACE], const struct gn_id *writer,
                                                 gn_wall_s ends);
 /* Reads the space's horizon, which is the change number of the last deletion that the store has forgotten, or 0 if
  * there is none. A reader with a lower cursor may have missed a deletion. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_horizon(struct gn_space_store *s, uint64_t *out, uint32_t space);
-/* Moves the space's horizon past all change numbers assigned so far. A batch must be open. */
+/* Declares that all deletions in the space so far are forgotten, by moving the value of gn_lmdb_space_horizon past
+ * all change numbers assigned so far. A batch must be open. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_forget(struct gn_space_store *s, uint32_t space);
-/* Skips the change numbers up to `last` and records them as a gap. A batch must be open. The store remembers the
- * newest 256 gaps. */
+/* Skips the change numbers up to `last`, and records that they were never assigned. A batch must be open. The store
+ * remembers the newest 256 skipped ranges. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last);
-/* Returns GN_E_STALE if this store never assigned the number `change`, because it is too high or falls into a gap. */
+/* Returns GN_E_STALE if this store never assigned the change number `change`, because it is too high or was skipped. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_check_change(struct gn_space_store *s, uint64_t change);
 /* A position in the expiry index, which sorts the entries of all spaces by the time at which they are discarded. */
 struct gn_space_due {
@@ -131,8 +136,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_expire(struct gn_space_store *s, size_t 
 
 /* ---- Metadata of a space, stored as named values ---- */
 
-/* Reads the metadata value called `name`, which can be up to 16 bytes long. `*out` is valid until the next call on
- * the store. Returns GN_E_NOT_FOUND if the value does not exist. */
+/* Reads the metadata value called `name`. The name can be up to 16 bytes long. `*out` is valid until the next call
+ * on the store. Returns GN_E_NOT_FOUND if the value does not exist. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_info(struct gn_space_store *s, struct gn_slice *out, uint32_t space,
                                              const char *name);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_set_info(struct gn_space_store *s, uint32_t space, const char *name,

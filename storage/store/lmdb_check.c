@@ -54,7 +54,8 @@ struct meta_head {
     uint32_t version;
     uint64_t address;
     uint64_t map_size;
-    struct tree_head trees[2]; /* The tree of free pages, followed by the main tree. */
+    /* The roots of LMDB's two built-in B-trees: the tree of free pages, followed by the main tree. */
+    struct tree_head trees[2];
     uint64_t last_page;
     uint64_t txn;
 };
@@ -70,7 +71,7 @@ struct check {
     uint64_t last_page;
     uint8_t *seen; /* Bitmap of the pages that have been referenced so far. */
     uint8_t *pages[DEPTH_MAX];
-    /* Bitmap of the current page's bytes that nodes occupy, with one bit for two bytes. */
+    /* Bitmap of the bytes in the current page that B-tree entries occupy. Each bit stands for two bytes. */
     uint8_t taken[PAGE_MAX / 16U];
     bool in_free; /* True while the tree of free pages is being checked. */
 };
@@ -141,7 +142,7 @@ static enum gn_err check_overflow(struct check *c, uint64_t page, uint64_t len)
                                          : report_corrupt(c, "a page number is out of range");
     if (e != GN_OK)
         return e;
-    /* Extra pages are allowed, because a value can shrink within one transaction. */
+    /* The value may have more overflow pages than it needs, because it can shrink within one transaction. */
     if (head.number != page || (head.flags & PAGE_KIND) != PAGE_OVERFLOW || head.count < needed)
         return report_corrupt(c, "an overflow page is damaged");
     return claim_pages(c, page, head.count);
@@ -292,8 +293,8 @@ static enum gn_err check_leaf(struct check *c, const uint8_t *page, size_t keys,
     return e;
 }
 
-/* Returns the page buffer for `level`, and allocates it on first use. Subtrees use the upper half of the levels, so
- * that they do not overwrite the main tree's pages. */
+/* Returns the page buffer for the tree depth `level`, and allocates it on first use. The trees of named tables use
+ * the upper half of the buffers, so that they do not overwrite the main tree's pages. */
 static uint8_t *page_buffer(struct check *c, size_t level)
 {
     if (level >= DEPTH_MAX)

@@ -520,11 +520,14 @@ static int fit_map(struct gn_lmdb_env *env, bool shrinking)
     if (shrinking)
         want = whole_pages((used > env->limit ? used : env->limit) + reserve_of(env));
     else if (env->disk_full)
-        /* Allow only free pages inside the file, so that the preallocated reserve stays unused. */
+        /* Limit the map to the pages that LMDB has already allocated. The batch can then reuse free pages, but
+         * cannot use the disk space that is reserved for deletions. */
         want = whole_pages(used);
     const bool fits = want <= env->map_bytes && env->map_bytes <= whole_pages(env->limit);
     if (want == env->map_bytes || (fits && !env->disk_full))
-        return 0; /* The map is large enough, and does not include the reserve from an earlier removal. */
+        /* Keep the current map if it has exactly the wanted size. Also keep a larger map, unless the disk is full or
+         * the map extends into the space that is reserved for deletions. */
+        return 0;
     if (want > env->map_bytes && !can_map(want - env->map_bytes))
         return 0;                /* Address space is exhausted, so continue with the current map. */
     int rc = set_map(env, want); /* LMDB never shrinks the map below the used size. */
@@ -585,7 +588,7 @@ enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env)
     if (!txn)
         return GN_E_IO;
     int rc = mdb_txn_commit(txn);
-    /* Sync the second descriptor to detect a lost write, even if LMDB returned a different error. */
+    /* Sync through error_fd to detect a lost write. This is needed even if LMDB returned a different error. */
     if (rc != 0 && !env->no_sync && (fdatasync(env->error_fd) != 0 || rc == EIO))
         env->needs_recovery = true;
     if (rc == EIO && disk_is_full(env))

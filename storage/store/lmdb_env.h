@@ -31,7 +31,8 @@ struct gn_lmdb_env {
     char *path;
     uint64_t limit;
     bool no_sync;
-    MDB_env *env; /* NULL if the environment was closed after a failure. The next call tries to reopen it. */
+    /* The LMDB environment, or NULL if it was closed after a failure. The next call tries to reopen it. */
+    MDB_env *env;
     MDB_dbi tables[GN_LMDB_TABLES_MAX];
     MDB_txn *read;  /* The read transaction, which is reused between calls. */
     bool read_live; /* True if `read` currently holds a snapshot. */
@@ -64,16 +65,14 @@ GN_MUST_CHECK enum gn_err gn_lmdb_env_read(struct gn_lmdb_env *env, MDB_txn **ou
 /* Releases the read snapshot, so that LMDB can reuse old pages. */
 void gn_lmdb_env_release(struct gn_lmdb_env *env);
 /* Starts the write transaction, and grows the map to fit a full batch if the size limit allows. If `shrinking` is
- * true, the batch may also use the reserve.
- *
- * If the disk has lost an earlier write, this function first recovers the file. Until recovery succeeds, it returns
- * the disk's error, and only reads work.
- */
+ * true, the batch may also use the space that is reserved for deletions. If the disk has lost an earlier write, this
+ * function first recovers the file. Until recovery succeeds, it returns the disk's error, and only reads work. */
 GN_MUST_CHECK enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking);
 /* Sets the "format" row to the schema's version in the open batch, so that older releases refuse the store. Call this
  * before writing a row that they cannot read. Returns an LMDB result. */
 int gn_lmdb_env_upgrade(struct gn_lmdb_env *env);
-/* Returns true if the store or the disk is so full that even a removal might fail without the reserve. */
+/* Returns true if the store or the disk is so full that even a deletion might fail without the space that is
+ * reserved for deletions. */
 bool gn_lmdb_env_is_tight(const struct gn_lmdb_env *env);
 /* Commits the write transaction. The data is on disk if the result is GN_OK. */
 GN_MUST_CHECK enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env);

@@ -19,7 +19,7 @@ enum gn_lmdb_table {
     GN_LMDB_SYSTEM,  /* Store-wide rows: "format" and "totals". */
     GN_LMDB_RECORDS, /* Records: key (65 bytes) -> header, encoded record */
     GN_LMDB_EXPIRY,  /* Expiry index: expires_at u64be, key (65 bytes) -> empty value */
-    GN_LMDB_GROUPS,  /* Usage per address group: group u64be -> count, bytes */
+    GN_LMDB_GROUPS,  /* Usage per writer subnet: subnet number u64be -> record count, bytes */
     GN_LMDB_META,    /* Named values: name -> checksum, value */
     GN_LMDB_FILES,   /* File index: id (32 bytes) -> checksum, entry */
     GN_LMDB_TABLES,
@@ -352,8 +352,8 @@ static enum gn_err write_result(struct gn_lmdb_store *l, int rc)
     return rc == MDB_NOTFOUND ? lmdb_read_damaged(l, "an index") : gn_lmdb_env_error(&l->env, rc, "writing");
 }
 
-/* Restarts a still empty batch with access to the reserve if the store is nearly full, so that a full store can be
- * emptied. */
+/* If the store is nearly full and the open batch is still empty, restarts the batch so that it may use the space
+ * reserved for deletions. A full store can then still be emptied. */
 static enum gn_err begin_removal(struct gn_lmdb_store *l)
 {
     if (l->writes > 0 || !gn_lmdb_env_is_tight(&l->env))
@@ -388,8 +388,8 @@ static int count_group(struct gn_lmdb_store *l, const struct gn_store_record *r,
     return mdb_put(l->env.write, l->env.tables[GN_LMDB_GROUPS], &key, &value, 0);
 }
 
-/* Adds the record to the usage of its address groups, or subtracts it. A record without GN_STORE_WIDE comes from an
- * earlier release, and was never counted in the wider groups. */
+/* Adds the record to the usage of its writer's subnet and the wider IPv6 subnets, or subtracts it. A record without
+ * GN_STORE_WIDE comes from an earlier release, and was never counted in the wider subnets. */
 static int group_add(struct gn_lmdb_store *l, const struct gn_store_record *r, bool plus)
 {
     int rc = count_group(l, r, r->group, plus);
@@ -449,8 +449,8 @@ static enum gn_err unindex_record(struct gn_lmdb_store *l, const uint8_t bytes[G
     return write_result(l, index_record(l, &old, bytes, false));
 }
 
-/* Returns true if `r` may be a tombstone for the stored record, in which case it may use the reserve. A tombstone is
- * shorter than the record that it replaces, or equally long if the old value was empty. */
+/* Returns true if `r` may be a tombstone for the stored record, in which case it may use the space reserved for
+ * deletions. A tombstone is shorter than the record that it replaces, or equally long if the old value was empty. */
 static bool is_removal(struct gn_lmdb_store *l, const uint8_t bytes[GN_STORE_KEY_BYTES],
                        const struct gn_store_record *r)
 {

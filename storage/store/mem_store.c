@@ -41,7 +41,7 @@ struct mem_store {
     const struct gn_alloc *alloc;
     struct gn_avl tables[TABLES];
     struct gn_heap due;
-    struct gn_map groups; /* Maps an address group to its struct gn_store_usage. */
+    struct gn_map groups; /* Maps a writer's subnet (gn_addr_group) to its struct gn_store_usage. */
     struct gn_store_stats stats;
     struct undo *undo;
     size_t undo_len;
@@ -89,7 +89,8 @@ static uint64_t entry_size(const struct entry *e)
 static void usage_add(struct gn_store_usage *u, const struct entry *e, bool plus)
 {
     uint64_t bytes = (uint64_t)e->data_len + GN_STORE_OVERHEAD;
-    GN_CHECK(plus || (u->count > 0 && u->bytes >= bytes)); /* A removed entry was counted when it was added. */
+    /* A record that is being removed was counted when it was added, so the usage cannot underflow. */
+    GN_CHECK(plus || (u->count > 0 && u->bytes >= bytes));
     u->count = plus ? u->count + 1U : u->count - 1U;
     u->bytes = plus ? u->bytes + bytes : u->bytes - bytes;
 }
@@ -169,8 +170,8 @@ static enum gn_err mem_begin(struct gn_store *s)
     return GN_OK;
 }
 
-/* Removes `group` and its wider groups from the map if they have no records. Groups stay in the map during a batch,
- * so that a rollback needs no allocation. */
+/* Removes the subnet `group` and its wider subnets from the usage map if they have no records. Subnets stay in the
+ * map during a batch, so that a rollback needs no allocation. */
 static void drop_groups(struct mem_store *m, uint64_t group)
 {
     do {

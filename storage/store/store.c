@@ -140,7 +140,7 @@ struct list_walk {
     const struct gn_id *target;
     size_t left;
     size_t seen;
-    gn_store_visit_fn visit; /* NULL if the records are only counted. */
+    gn_store_visit_fn visit; /* Called for each record, or NULL if the records are only counted. */
     void *data;
 };
 
@@ -219,7 +219,8 @@ static bool scan_visit(void *data, const struct gn_store_record *r)
     w->scan->done = !key_step(&w->scan->next);
     if (!w->visit(w->data, r))
         return false;
-    w->scan->done = true; /* The next visited record resets this flag. */
+    /* Assume that the scan is finished. The flag is cleared again if another record is visited. */
+    w->scan->done = true;
     return true;
 }
 
@@ -275,8 +276,8 @@ static bool sample_visit(void *data, const struct gn_store_record *r)
     return sample->len < SAMPLE;
 }
 
-/* Collects the next SAMPLE records that are not owned. Sampling continues where the last call stopped, and wraps
- * around at the end. */
+/* Collects the next SAMPLE records that are stored for other nodes, as candidates for eviction. Sampling continues
+ * where the last call stopped, and wraps around at the end. */
 static enum gn_err take_sample(struct gn_store *s, struct sample *sample)
 {
     struct gn_store_key from = {.kind = s->evict_cursor_kind};
@@ -290,13 +291,14 @@ static enum gn_err take_sample(struct gn_store *s, struct sample *sample)
     }
     uint64_t last = gn_load_u64(sample->keys[SAMPLE - 1U].target.b);
     bool stays = s->evict_cursor_kind == sample->keys[SAMPLE - 1U].kind &&
-                 s->evict_cursor == last; /* Skip a target whose providers fill an entire sample. */
+                 /* If the provider records of one key fill an entire sample, move past that key. */
+                 s->evict_cursor == last;
     s->evict_cursor = stays ? last + 1U : last;
     s->evict_cursor_kind = sample->keys[SAMPLE - 1U].kind;
     return e;
 }
 
-/* Finds the address group in the sample that uses the most bytes. */
+/* Finds the writer subnet in the sample that uses the most bytes. */
 static enum gn_err find_largest(struct gn_store *s, uint64_t *largest, uint64_t *bytes, const struct sample *sample)
 {
     *bytes = 0;
@@ -321,8 +323,8 @@ static enum gn_err held_for_others(struct gn_store *s, uint64_t *bytes)
     return e;
 }
 
-/* Deletes the sampled records of `group` until the group uses at most `least` bytes, or until all records that are
- * not owned use at most `goal` bytes. */
+/* Deletes the sampled records of the subnet `group`. Stops when the subnet uses at most `least` bytes, or when all
+ * records that are stored for other nodes use at most `goal` bytes. */
 static enum gn_err shrink_group(struct gn_store *s, const struct sample *sample, uint64_t group, uint64_t least,
                                 uint64_t goal)
 {

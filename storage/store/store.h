@@ -61,8 +61,9 @@ struct gn_store_record {
     struct gn_slice data; /* The encoded record, of 1 to GN_STORE_RECORD_MAX bytes. */
     gn_wall_s expires_at; /* When the record expires, or UINT64_MAX for never. */
     gn_wall_s stored_at;
-    uint64_t seq;   /* Sequence number of a mutable record, or 0 for other kinds. */
-    uint64_t group; /* gn_addr_group of the peer that stored the record, or 0 for an owned record. */
+    uint64_t seq; /* Sequence number of a mutable record, or 0 for other kinds. */
+    /* The subnet (gn_addr_group) of the peer that stored the record, or 0 for this node's own records. */
+    uint64_t group;
     uint32_t flags; /* Bits of enum gn_store_flag. */
 };
 
@@ -128,16 +129,14 @@ void gn_store_scan_start(struct gn_store_scan *scan);
 /* Calls `visit` for up to `limit` more records, and advances `scan`. After an error, the position is unchanged. */
 GN_MUST_CHECK enum gn_err gn_store_scan(struct gn_store *s, struct gn_store_scan *scan, size_t limit,
                                         gn_store_visit_fn visit, void *data);
-/* Sets `*out` to the usage that is charged to the address group `group`, or to zero if there is none. An IPv6 group
- * is charged the largest of its own usage, half the usage of its /40 and a quarter of the usage of its /32. */
+/* Sets `*out` to the usage that is charged to the writer subnet `group` (gn_addr_group), or to zero if there is
+ * none. An IPv6 /48 is charged the largest of its own usage, half the usage of its /40 and a quarter of the usage of
+ * its /32. */
 GN_MUST_CHECK enum gn_err gn_store_group_usage(struct gn_store *s, struct gn_store_usage *out, uint64_t group);
-/* Evicts records to make space for `bytes` bytes from the address group `group`, and sets `*freed` to the number of
- * bytes freed. Call this inside a batch.
- *
- * Only groups that use more than `group` would use are affected, starting with the largest. Owned records are never
- * evicted. Each call samples a few hundred records, so it may free less than `bytes`. The next call samples
- * different records.
- */
+/* Evicts records to make space for `bytes` bytes from the writer subnet `group`, and sets `*freed` to the number of
+ * bytes freed. Call this inside a batch. Only subnets that use more than `group` would use are affected, starting
+ * with the largest. This node's own records are never evicted. Each call samples a few hundred records, so it may
+ * free less than `bytes`. The next call samples different records. */
 GN_MUST_CHECK enum gn_err gn_store_make_room(struct gn_store *s, uint64_t *freed, uint64_t group, uint64_t bytes);
 /* Removes up to `limit` records whose `expires_at` is `now` or earlier, oldest first, and sets `*removed` to their
  * number. `limit` must not exceed GN_STORE_BATCH_OPS. */

@@ -16,13 +16,14 @@
 
 enum gn_store_table { GN_STORE_TABLE_META, GN_STORE_TABLE_FILES };
 
-/* Marks a record that is also counted in the wider address groups (/40 and /32) of its writer. The flag is set on
- * every put and hidden from reads. Records from earlier releases lack it. */
+/* Marks a record that is also counted in the usage of its writer's wider IPv6 subnets (/40 and /32). The flag is set
+ * on every put and hidden from reads. Records from earlier releases lack it. */
 #define GN_STORE_WIDE 0x80000000U
 
 struct gn_store_ops {
     enum gn_err (*begin)(struct gn_store *s);
-    enum gn_err (*commit)(struct gn_store *s); /* Must end the batch even if it fails. */
+    /* Commits the open batch. It must end the batch even if the commit fails. */
+    enum gn_err (*commit)(struct gn_store *s);
     void (*rollback)(struct gn_store *s);
 
     enum gn_err (*get)(struct gn_store *s, struct gn_store_record *out, const struct gn_store_key *key);
@@ -42,7 +43,7 @@ struct gn_store_ops {
     enum gn_err (*blob_del)(struct gn_store *s, enum gn_store_table table, struct gn_slice key);
     enum gn_err (*file_walk)(struct gn_store *s, const struct gn_id *after, size_t limit, gn_store_file_visit_fn visit,
                              void *data);
-    void (*trim)(struct gn_store *s); /* May be NULL if the back end caches nothing. */
+    void (*trim)(struct gn_store *s); /* Releases cached memory. May be NULL if the back end caches nothing. */
     void (*close)(struct gn_store *s);
 };
 

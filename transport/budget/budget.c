@@ -9,23 +9,27 @@
 #define NS_PER_US UINT64_C(1000)
 #define NS_PER_S UINT64_C(1000000000)
 #define RATE_MAX (UINT64_C(1) << 40)
-#define BYTES_MAX (UINT64_C(1) << 33) /* Largest single charge, so that multiplying by NS_PER_S fits in 64 bits. */
-#define PEERS_MAX 65536U /* Maximum peers with a bucket. Further peers are subject only to the overall limit. */
+/* Maximum number of bytes charged at a time, so that multiplying it by NS_PER_S fits in 64 bits. */
+#define BYTES_MAX (UINT64_C(1) << 33)
+/* Maximum number of peers that have their own token bucket. Further peers are subject only to the overall limit. */
+#define PEERS_MAX 65536U
 #define PEERS_SWEPT 64U
 #define BINDS_FOR GN_SECONDS(5)
 
 struct bucket {
-    uint64_t paid_at[GN_BUDGET_WAYS]; /* Time in nanoseconds at which the debt is paid off. */
+    /* For each direction, the time in nanoseconds at which the rate limit has covered all bytes charged so far. */
+    uint64_t paid_at[GN_BUDGET_WAYS];
 };
 
 struct gn_budget {
     const struct gn_alloc *alloc;
     struct gn_budget_limits limits;
-    uint64_t left; /* Remaining allowance in bytes, or UINT64_MAX for no limit. */
+    /* Number of bytes that may still be transferred under the total traffic limit, or UINT64_MAX for no limit. */
+    uint64_t left;
     struct bucket all;
     struct gn_map peers; /* Maps a peer id to its struct bucket. */
-    uint32_t swept_len;  /* Number of peers that remained after the last sweep. */
-    uint64_t swept_at;   /* Time of the last sweep in nanoseconds. */
+    uint32_t swept_len;  /* Number of peers that remained in the table after unused buckets were last removed. */
+    uint64_t swept_at;   /* Time in nanoseconds at which unused buckets were last removed. */
     struct gn_ratelimit admitted;
     gn_time_us held_until[GN_BUDGET_WAYS];
     struct gn_budget_counters counters;
@@ -51,7 +55,8 @@ void gn_budget_free(struct gn_budget *b)
     gn_alloc_free(b->alloc, b);
 }
 
-/* Returns the time at which the same debt in bytes is paid off at the new rate. */
+/* Converts a token bucket to a new rate. Returns the time at which the bytes that it still owes are paid off at that
+ * rate. */
 static uint64_t rescale_debt(uint64_t paid_at, uint64_t now_ns, uint64_t old_rate, uint64_t rate)
 {
     if (old_rate == 0 || rate == 0 || paid_at <= now_ns)
@@ -89,7 +94,8 @@ void gn_budget_allow(struct gn_budget *b, uint64_t bytes)
     b->left = bytes;
 }
 
-/* Returns true if the table should be swept. Even a full table is not swept for every packet. */
+/* Returns true if it is time to remove unused buckets. Even when the table is full, this is not done for every
+ * packet. */
 static bool is_sweep_due(const struct gn_budget *b, uint64_t now_ns)
 {
     const uint32_t len = gn_map_len(&b->peers);
@@ -98,7 +104,7 @@ static bool is_sweep_due(const struct gn_budget *b, uint64_t now_ns)
     return len >= PEERS_SWEPT && len >= 2U * b->swept_len;
 }
 
-/* Removes the buckets without debt, because they are equivalent to new buckets. */
+/* Removes the token buckets that have refilled completely, because they are equivalent to new buckets. */
 static void sweep_peers(struct gn_budget *b, uint64_t now_ns)
 {
     const void *id = NULL;

@@ -25,13 +25,15 @@ enum gn_budget_way { GN_BUDGET_UP, GN_BUDGET_DOWN };
 struct gn_budget_limits {
     uint64_t all[GN_BUDGET_WAYS];  /* Overall limit in bytes per second, or 0 for no limit. */
     uint64_t peer[GN_BUDGET_WAYS]; /* Limit per peer in bytes per second, or 0 for no limit. */
-    uint64_t peers_per_second;     /* New inbound connections per second, or 0 for no limit. */
-    uint64_t connections;          /* Maximum concurrent connections, or 0 to use only the endpoint's limit. */
+    uint64_t peers_per_second;     /* Maximum number of new inbound connections per second, or 0 for no limit. */
+    /* Maximum number of concurrent connections. If it is 0, only the QUIC endpoint's own limit applies. */
+    uint64_t connections;
 };
 
 struct gn_budget_counters {
     uint64_t bytes[GN_BUDGET_WAYS];
-    uint64_t held_us[GN_BUDGET_WAYS]; /* Total time for which a limit delayed traffic. */
+    /* For each direction, the total time in microseconds for which a limit delayed traffic. */
+    uint64_t held_us[GN_BUDGET_WAYS];
     uint64_t peers_refused, connections_refused;
 };
 
@@ -41,8 +43,8 @@ GN_MUST_CHECK enum gn_err gn_budget_new(struct gn_budget **out, const struct gn_
 void gn_budget_free(struct gn_budget *b); /* `b` may be NULL. */
 void gn_budget_set(struct gn_budget *b, const struct gn_budget_limits *limits, gn_time_us now);
 const struct gn_budget_limits *gn_budget_limits(const struct gn_budget *b);
-/* Sets the remaining allowance for both directions together. When it is used up, stream data is paused. UINT64_MAX
- * means no limit. */
+/* Sets how many more bytes may be sent and received in total. When they are used up, stream data is paused.
+ * UINT64_MAX means no limit. */
 void gn_budget_allow(struct gn_budget *b, uint64_t bytes);
 
 /* Returns the earliest time, `now` or later, at which stream data may be sent to or received from the peer. */
@@ -56,8 +58,8 @@ uint64_t gn_budget_window(const struct gn_budget *b, enum gn_budget_way way);
 bool gn_budget_binds(const struct gn_budget *b, enum gn_budget_way way, gn_time_us now);
 /* Returns true if another connection is allowed in addition to the existing `connections`. */
 bool gn_budget_has_place(struct gn_budget *b, uint32_t connections);
-/* Returns true if both the connection limit and the rate limit allow a new inbound connection, and charges the rate
- * limit. */
+/* Returns true if both the connection limit and the rate limit allow a new inbound connection. An allowed connection
+ * counts against the rate limit. */
 bool gn_budget_admit(struct gn_budget *b, uint32_t connections, gn_time_us now);
 void gn_budget_counters(const struct gn_budget *b, struct gn_budget_counters *out);
 

@@ -123,8 +123,8 @@ enum gn_condition gn_conditional_check(enum gn_http_method method, struct gn_htt
     return GN_CONDITION_HOLDS;
 }
 
-/* Evaluates If-Range (RFC 9110 section 13.1.5). A range is useful only if the client has the rest of the same
- * version. */
+/* Evaluates If-Range (RFC 9110 section 13.1.5). A partial response is useful only if the client's existing data is
+ * from the same version of the resource. */
 static bool fits_if_range(struct gn_http_headers headers, const struct gn_validators *v)
 {
     struct gn_slice value, tag;

@@ -18,7 +18,7 @@ struct gn_decode {
     const struct gn_alloc *alloc;
     enum coding coding;
     bool begun;
-    bool complete; /* The decoder is at the end of a frame or gzip member. */
+    bool complete; /* True if the decoder is at the end of a complete compressed frame or gzip member. */
     bool has_more;
     bool raw; /* The deflate data has no zlib header. Some servers send it that way. */
     union {
@@ -119,7 +119,7 @@ static enum gn_err zstd_read(struct gn_decode *d, uint8_t *out, size_t *len, siz
     ZSTD_outBuffer to = {.dst = out, .size = cap};
     ZSTD_inBuffer from = {.src = in->data, .size = in->len};
     if (d->complete && in->len == 0)
-        return GN_OK; /* Calling zstd now would start a new frame. */
+        return GN_OK; /* Return without calling zstd, because it would start a new frame. */
     size_t rc = ZSTD_decompressStream(d->u.zstd, &to, &from);
     in->data += from.pos;
     in->len -= from.pos;

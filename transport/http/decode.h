@@ -19,7 +19,7 @@ struct gn_decode;
 #define GN_DECODE_ACCEPTED "gzip, br, zstd" /* Value of Accept-Encoding for the supported codings. */
 
 /* Creates a decoder for the Content-Encoding value `coding`. Sets *out to NULL for "identity". Returns
- * GN_E_UNSUPPORTED for an unknown coding or a list of codings, or GN_E_NO_MEMORY. */
+ * GN_E_UNSUPPORTED for an unknown coding or a list of codings. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_decode_new(struct gn_decode **out, const struct gn_alloc *alloc, struct gn_slice coding);
 void gn_decode_free(struct gn_decode *d); /* Does nothing if the argument is NULL. */
 /* Consumes bytes from *in, writes up to `cap` decoded bytes to `out` and stores their number in *len. If *len is 0,

@@ -10,8 +10,8 @@
 
 #define PIECE ((size_t)16384)
 #define WEIGHT_ONE 1000U
-/* The levels are fast because the response waits for compression. The windows are small because every active
- * response has its own. */
+/* The compression levels are low because the response has to wait for the compressor. The compression windows are
+ * small because every active response needs its own window. */
 #define GZIP_WINDOW (15 + 16)
 #define GZIP_MEMORY 7
 #define GZIP_LEVEL 5
@@ -81,7 +81,8 @@ static bool find_weight(unsigned *weight, unsigned *others, struct gn_slice list
 
 unsigned gn_encode_weight(struct gn_http_headers request, enum gn_encode_coding coding)
 {
-    /* An unlisted identity coding is the last resort. */
+    /* If Accept-Encoding does not list "identity", an uncompressed response is still allowed, with the lowest
+     * weight. */
     unsigned weight = 0, others = coding == GN_ENCODE_NONE ? 1 : 0;
     for (size_t i = 0; i < request.len; i++) /* Repeated Accept-Encoding fields form one list. */
         if (gn_http_slice_like(request.items[i].name, "accept-encoding") &&
@@ -215,7 +216,8 @@ static bool step_zlib(struct gn_encode *e, uint8_t *place, size_t *len, struct g
     static const int modes[] = {Z_NO_FLUSH, Z_SYNC_FLUSH, Z_FINISH};
     z_stream *z = &e->u.zlib;
     GN_CHECK(in->len <= UINT32_MAX);
-    memcpy(&z->next_in, &in->data, sizeof z->next_in); /* memcpy drops const, which zlib's API lacks. */
+    /* Copy the pointer with memcpy to drop const, because zlib's input pointer is not const. */
+    memcpy(&z->next_in, &in->data, sizeof z->next_in);
     z->avail_in = (uInt)in->len;
     z->next_out = place;
     z->avail_out = (uInt)PIECE;

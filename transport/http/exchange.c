@@ -1,4 +1,4 @@
-/* transport/http/exchange.c - the response rules that apply to every carrier. */
+/* transport/http/exchange.c - the response rules that apply to every HTTP version. */
 #include "transport/http/exchange.h"
 
 #include <stdio.h>
@@ -95,7 +95,7 @@ enum gn_err gn_exchange_tunnel(struct gn_exchange *x, struct gn_http_headers hea
     if (err)
         return err;
     x->started = true;
-    x->bodyless = false; /* A failed gn_exchange_start may have set this flag. */
+    x->bodyless = false; /* Clear the flag, because a failed gn_exchange_start may have set it. */
     x->left = GN_EXCHANGE_UNKNOWN;
     return GN_OK;
 }

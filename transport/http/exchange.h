@@ -13,25 +13,26 @@
 #include "base/slice.h"
 #include "transport/http/http.h"
 
-/* The operations that a carrier implements for its HTTP version. */
+/* The operations on an exchange that each HTTP version implements. Such an implementation is called a carrier. */
 struct gn_exchange_carrier {
     enum gn_err (*want_body)(struct gn_exchange *x, bool whole, uint64_t max);
     void (*pause)(struct gn_exchange *x, bool paused);
     enum gn_err (*start)(struct gn_exchange *x, unsigned status, struct gn_http_headers headers, uint64_t length);
     enum gn_err (*tunnel)(struct gn_exchange *x, struct gn_http_headers headers);
     enum gn_err (*write)(struct gn_exchange *x, struct gn_slice data, bool bounded);
-    /* May be NULL if the carrier cannot send files. */
+    /* Sends body bytes directly from a file. May be NULL if the connection cannot do that. */
     enum gn_err (*file)(struct gn_exchange *x, int fd, uint64_t at, uint64_t len);
     void (*end)(struct gn_exchange *x);
     void (*abort)(struct gn_exchange *x);
     size_t (*room)(const struct gn_exchange *x);
-    /* May be NULL, in which case interim responses are dropped. */
+    /* Sends an interim (1xx) response. If this is NULL, interim responses are dropped. */
     enum gn_err (*inform)(struct gn_exchange *x, unsigned status, struct gn_http_headers headers);
 };
 
-/* Calls the handler's on_close and then notifies the middleware. Only carriers call this function. */
+/* Calls the handler's on_close and then notifies the middleware. Only server implementations call this function,
+ * never handlers. */
 void gn_exchange_closed(struct gn_exchange *x, bool complete);
-/* Detaches the handler so that a carrier or middleware can respond in its place. Calls the handler's on_close
+/* Detaches the handler so that the server or a middleware can respond instead. Calls the handler's on_close
  * immediately with complete = false. */
 void gn_exchange_take(struct gn_exchange *x);
 

@@ -157,7 +157,7 @@ const char *gn_http_reason(unsigned status)
         unsigned status;
         const char *text;
     } reasons[] = {
-        {200, "OK"}, /* The most common status is first, to shorten the search. */
+        {200, "OK"}, /* The most common status comes first, to shorten the linear search. */
         {100, "Continue"},
         {101, "Switching Protocols"},
         {102, "Processing"},

@@ -23,8 +23,8 @@
 bool gn_http_headers_are_sendable(struct gn_http_headers headers);
 /* Compares `a` with the first a.len bytes of `text`, ignoring ASCII case. `text` must have at least a.len bytes. */
 bool gn_http_same_letters(struct gn_slice a, const char *text);
-/* Returns true if `a` equals `text`, ignoring ASCII case. The function is inline because the length check rejects
- * most candidates. */
+/* Returns true if `a` equals `text`, ignoring ASCII case. The function is inline because most calls end at the cheap
+ * length comparison. */
 static inline bool gn_http_slice_like(struct gn_slice a, const char *text)
 {
     return a.len == strlen(text) && gn_http_same_letters(a, text);

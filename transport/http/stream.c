@@ -1,4 +1,5 @@
-/* transport/http/stream.c - the state machine of a server exchange, and the carrier that handlers call. */
+/* transport/http/stream.c - the state machine of one request and response on a server, and the operations that
+ * handlers call. */
 #include "transport/http/stream.h"
 
 #include <string.h>
@@ -10,21 +11,24 @@
 #define HEAD_MAX 16384U
 #define TARGET_MAX 8192U
 #define QUEUE_MAX 65536U
-/* Once a connection has this many full queues, each stream is limited to 1/QUEUE_PARTS of a queue. */
+/* Once the queued bytes of a connection equal this many full send queues, each stream may use only 1/QUEUE_PARTS of
+ * its normal queue size. */
 #define QUEUES_FULL 4U
 #define QUEUE_PARTS 16U
 #define DROP_MAX 65536U
 #define LINGER_MS 1000U
 /* Maximum interim responses per request. An upstream server could otherwise send any number through a proxy. */
 #define INFORMS_MAX 16U
-/* Marks a timeout that starts at the next sweep, because calls from handlers do not know the current time. */
+/* Marks a timeout that starts at the next periodic timeout check. It is needed because the current time is not known
+ * when a handler calls in. */
 #define AT_NEXT_SWEEP UINT64_MAX
 
 /* How the handler wants to receive the request body. */
 enum body_use { DROP, COLLECT, STREAM, TUNNEL /* Raw bytes are delivered as they arrive. */ };
 
 struct gn_http_stream {
-    struct gn_exchange x; /* The exchange is active while x.handler is set. */
+    /* The request and response as the handler sees them. The exchange is active while x.handler is set. */
+    struct gn_exchange x;
     struct gn_http_streams *all;
     void *wire;
     struct gn_list_node node;
@@ -41,7 +45,7 @@ struct gn_http_stream {
     unsigned informs; /* Number of interim responses sent so far. */
     bool paused;
     bool awaits_continue;
-    bool low;     /* The handler is waiting for on_room. */
+    bool low;     /* True if the handler is waiting for the on_room callback. */
     bool drained; /* The tunnel's handler has received on_drain. */
 };
 
@@ -303,8 +307,8 @@ static bool is_too_long(const struct gn_http_stream *s)
     return s->body_got > s->body_max && s->use != TUNNEL;
 }
 
-/* Discards body bytes that arrive after the response. Credit is still returned, because a client with an empty
- * window cannot finish its request. */
+/* Discards request body bytes that arrive after the response. The flow control window is still replenished, because
+ * otherwise the client could not finish its request. */
 static void drop_body(struct gn_http_stream *s, size_t len)
 {
     bool was_fine = !is_too_long(s);
@@ -324,7 +328,8 @@ void gn_http_stream_body(struct gn_http_stream *s, struct gn_slice data)
     restart_clock(s);
     s->body_got += data.len;
     if (is_too_long(s)) {
-        gn_http_stream_fail(s, 413, "the body is too long"); /* No credit is returned, so the client stops sending. */
+        /* The flow control window is not replenished, so the client stops sending. */
+        gn_http_stream_fail(s, 413, "the body is too long");
     } else if (!gn_http_stream_wants_body(s)) {
         consume_body(s, data.len);
     } else if (s->use != COLLECT && !s->paused && s->in.len == 0) {
@@ -525,7 +530,7 @@ static enum gn_err carrier_start(struct gn_exchange *x, unsigned status, struct 
     advance_response(s, GN_RESPONSE_STARTED);
     restart_clock(s);
     kick_wire(s->all);
-    return GN_OK; /* If the wire has already lost the stream, it frees the stream soon. */
+    return GN_OK; /* If the protocol layer has already closed the stream, it will free the stream soon. */
 }
 
 static enum gn_err carrier_tunnel(struct gn_exchange *x, struct gn_http_headers headers)

@@ -30,7 +30,7 @@ enum gn_http_count {
 };
 
 struct gn_http_streams_config {
-    const struct gn_alloc *alloc; /* Borrowed. It must outlive the connection. */
+    const struct gn_alloc *alloc; /* The allocator. It is not copied and must outlive the connection. */
     /* Maximum size of a request's header section. HTTP/2 and HTTP/3 count 32 extra bytes per field. 0 means 16 KiB. */
     size_t head_max;
     size_t target_max; /* Maximum length of the request target in bytes. 0 means 8 KiB. */
@@ -44,11 +44,13 @@ struct gn_http_streams_config {
     void (*on_request)(void *ctx, struct gn_exchange *x); /* Called for each request. See gn_uv_http_server_config. */
     void (*count)(void *ctx, enum gn_http_count what);    /* Increments a server counter. May be NULL. */
     void *ctx;                                            /* Passed to date, on_request and count. */
-    /* Asks the driver to service the connection soon, because a handler produced output or other work. */
+    /* Asks the owner of the socket to process the connection soon, because a handler produced output or other work. */
     void (*kick)(void *conn);
     void *conn;
-    void *server_app;       /* Application pointer that handlers receive as x->server_app. */
-    bool from_unix, secure; /* Copied into each gn_exchange_request. */
+    void *server_app; /* Application pointer that handlers receive as x->server_app. */
+    /* Whether the connection uses a Unix socket, and whether it uses TLS. Both are copied into each
+     * gn_exchange_request. */
+    bool from_unix, secure;
     struct gn_addr peer, local;
 };
 
@@ -60,8 +62,8 @@ enum gn_http_reset {
 
 /* The output operations that each HTTP version implements. None of them calls back into the stream. */
 struct gn_http_wire {
-    /* Queues the response head. Status 101 accepts the tunnel in x->request.tunnel. Returns GN_E_INVALID, without
-     * queuing anything, if a field cannot be sent, or GN_E_NO_MEMORY. */
+    /* Queues the response status and headers. Status 101 accepts the tunnel in x->request.tunnel. Returns
+     * GN_E_INVALID, without queuing anything, if a field cannot be sent. Returns GN_E_NO_MEMORY if allocation fails. */
     enum gn_err (*start)(struct gn_http_stream *s, unsigned status, struct gn_http_headers headers, uint64_t length);
     /* Queues body bytes. Returns false, without queuing anything, if memory runs out. */
     bool (*write)(struct gn_http_stream *s, struct gn_slice data);
@@ -75,11 +77,13 @@ struct gn_http_wire {
     void (*want)(struct gn_http_stream *s, uint64_t max);
     /* Gives the client flow control credit for `len` bytes. May be NULL. */
     void (*consume)(struct gn_http_stream *s, size_t len);
-    bool in_order; /* Requests are sequential, so an unfinished body blocks the entire connection. */
+    /* True if requests arrive one after another, as in HTTP/1.1, so that an unfinished body blocks the entire
+     * connection. */
+    bool in_order;
 };
 
-/* The streams of one connection. The wire may read `config`, `len` and `now_ms`. The other fields are private to
- * stream.c. */
+/* The streams of one connection. The HTTP/1.1, HTTP/2 and HTTP/3 code may read `config`, `len` and `now_ms`. The
+ * other fields are private to stream.c. */
 struct gn_http_streams {
     struct gn_http_streams_config config; /* The configuration with its defaults filled in. */
     size_t len;                           /* Number of open streams. */
@@ -95,8 +99,8 @@ void gn_http_streams_init(struct gn_http_streams *m, const struct gn_http_stream
                           const struct gn_http_wire *wire);
 /* Returns the stream after `s`, or the first stream if `s` is NULL. Returns NULL after the last stream. */
 struct gn_http_stream *gn_http_streams_next(const struct gn_http_streams *m, const struct gn_http_stream *s);
-/* The wire brackets its input and output processing with enter and leave. In between, `now_ms` is the current time
- * and `kick` is not called. */
+/* The protocol layer calls gn_http_streams_enter before it processes input or output, and gn_http_streams_leave
+ * afterwards. In between, `now_ms` is the current time and the `kick` callback is not called. */
 void gn_http_streams_enter(struct gn_http_streams *m, uint64_t now_ms);
 void gn_http_streams_leave(struct gn_http_streams *m);
 static inline bool gn_http_streams_want_turn(const struct gn_http_streams *m)
@@ -113,8 +117,9 @@ static inline void gn_http_streams_turn(struct gn_http_streams *m)
 }
 /* Calls on_drain once for each open tunnel. */
 void gn_http_streams_drain(struct gn_http_streams *m);
-/* Times out streams whose header section or awaited body has made no progress for `body_ms`, or whose response has
- * made none for `write_ms`. Also resets streams whose linger time has expired. */
+/* Enforces the stream timeouts. A stream times out if its request headers, or a body that the handler waits for,
+ * make no progress for `body_ms`. It also times out if its response makes no progress for `write_ms`. Streams that
+ * have discarded an unwanted body for linger_ms are reset. */
 void gn_http_streams_sweep(struct gn_http_streams *m, uint64_t now_ms, uint64_t body_ms, uint64_t write_ms);
 
 /* How much of the request has arrived. */
@@ -137,14 +142,15 @@ enum gn_http_response_phase {
 
 /* Creates a stream. gn_http_stream_wire later returns `wire`. Returns NULL if memory runs out. */
 struct gn_http_stream *gn_http_stream_new(struct gn_http_streams *m, void *wire);
-void gn_http_stream_free(struct gn_http_stream *s, bool complete); /* Frees the stream and closes its exchange. */
+/* Frees the stream and ends its request, which calls the handler's on_close. */
+void gn_http_stream_free(struct gn_http_stream *s, bool complete);
 /* Resets the stream for the next request. The previous exchange must have ended. */
 void gn_http_stream_reuse(struct gn_http_stream *s);
 /* Prefetches the stream into the CPU cache. */
 void gn_http_stream_prefetch(const struct gn_http_stream *s);
 void *gn_http_stream_wire(const struct gn_http_stream *s);
-/* Returns the stream's exchange. The wire fills in its request, except for the fields that are the same for the
- * entire connection. */
+/* Returns the stream's exchange. The protocol layer fills in its request, except for the fields that are the same
+ * for the entire connection. */
 struct gn_exchange *gn_http_stream_exchange(struct gn_http_stream *s);
 
 enum gn_http_request_phase gn_http_stream_request(const struct gn_http_stream *s);
@@ -172,8 +178,8 @@ void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char
 
 /* Reports that `len` response bytes are still queued. */
 void gn_http_stream_waits(struct gn_http_stream *s, size_t len);
-/* Reports that the entire response was sent. The handler is closed in the next turn, although the stream may stay
- * open. */
+/* Reports that the entire response was sent. The handler is closed when deferred work next runs, although the stream
+ * may stay open. */
 void gn_http_stream_finish(struct gn_http_stream *s);
 /* Works like gn_http_stream_finish while the client is still sending. Many clients drop a response that is
  * immediately followed by a reset. The stream therefore discards up to drop_max bytes for linger_ms before it is

@@ -28,13 +28,15 @@ enum gn_url_scheme {
 };
 
 #define GN_URL_MAX 8192U
-/* Fits a DNS name (253 bytes) or a percent-encoded socket path (107 bytes before encoding). */
+/* Maximum length of the host in a URL. It is enough for a DNS name (253 bytes) or a percent-encoded socket path (107
+ * bytes before encoding). */
 #define GN_URL_HOST_MAX 330U
 #define GN_URL_ORIGIN_MAX 352U /* Buffer size for an origin, including the NUL. */
 
 struct gn_url {
     enum gn_url_scheme scheme;
-    /* For example "example.org", "192.0.2.1" or "[::1]". For GN_URL_UNIX, the percent-encoded socket path. */
+    /* The host, such as "example.org", "192.0.2.1" or "[::1]". For GN_URL_UNIX, this is the percent-encoded socket
+     * path. */
     struct gn_slice host;
     uint16_t port;          /* The explicit port or the scheme's default port. It is 0 for GN_URL_UNIX. */
     struct gn_slice target; /* The path and query, starting with '/'. */

@@ -18,7 +18,7 @@
  */
 GN_MUST_CHECK enum gn_err gn_uv_http_socket_unix(int *fd, uint64_t *dev, uint64_t *ino, const char *path);
 /* Creates a TCP listener and stores its address in *bound. Port 0 selects a free port. `shared` sets SO_REUSEPORT.
- * Returns GN_E_INVALID if the address is not local, GN_E_IN_USE, GN_E_PERMISSION or another system error. */
+ * Returns GN_E_INVALID if the address is not local. Other errors include GN_E_IN_USE and GN_E_PERMISSION. */
 GN_MUST_CHECK enum gn_err gn_uv_http_socket_tcp(int *fd, struct gn_addr *bound, const struct gn_addr *addr,
                                                 bool shared);
 /* Deletes `path` if it is still the file that `dev` and `ino` identify. */

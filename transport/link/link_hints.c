@@ -1,4 +1,4 @@
-/* transport/link/link_hints.c - an array of hints in the order of their last use. */
+/* transport/link/link_hints.c - a cache of peer addresses, stored as an array in the order of their last use. */
 #include "transport/link/link_hints.h"
 
 #include <string.h>

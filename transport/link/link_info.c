@@ -3,7 +3,8 @@
 
 #include "transport/link/link_stream.h"
 
-#define INITIAL_PTO GN_SECONDS(1) /* RFC 9002 section 6.2.2 */
+/* Probe timeout to use before the round-trip time has been measured (RFC 9002 section 6.2.2). */
+#define INITIAL_PTO GN_SECONDS(1)
 
 void gn_link_info_moved(struct gn_link_conn *c, const struct gn_addr *addr, gn_time_us now)
 {
@@ -86,7 +87,7 @@ gn_time_us gn_link_rtt(const struct gn_link_stream *s)
 
     if (s->ended || gn_quic_conn_info(s->conn->links->quic, &quic, s->conn->conn))
         return 0;
-    /* Before the first sample, the smoothed value is only QUIC's initial guess. */
+    /* Until a round trip has been measured, the smoothed RTT is only QUIC's initial guess, so return 0. */
     return quic.min_rtt > 0 ? quic.rtt : 0;
 }
 

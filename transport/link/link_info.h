@@ -12,7 +12,7 @@
 struct gn_link_info {
     struct gn_contact peer; /* The peer's id and current address, which may be a relayed address. */
     bool inbound;           /* True if the peer dialled the connection. */
-    bool small;             /* True if the connection carries only overlay queries. */
+    bool small;             /* True if the connection carries only DHT queries. */
     gn_time_us since;       /* Time at which the connection was established. */
     gn_time_us path_since;  /* Time at which the path last changed between direct and relayed. */
     gn_time_us rtt;         /* Smoothed round-trip time, or 0 if it has not been measured. */

@@ -1,10 +1,11 @@
-/* transport/link/link_paths.c - dials the addresses that the finder reports, or migrates a connection to them. */
+/* transport/link/link_paths.c - dials the addresses that a path search finds, or migrates a connection to them. */
 #include "transport/link/link_paths.h"
 
 #include "transport/link/link_stream.h"
 
-#define REPLACE_AFTER GN_SECONDS(8) /* An inbound connection may be replaced after this much silence. */
-/* Minimum time that a new path gets to respond before another one is tried. */
+/* An inbound connection may be replaced after it has received nothing for this long. */
+#define REPLACE_AFTER GN_SECONDS(8)
+/* Minimum time to wait for a response on a new path before migrating to a different path. */
 #define MIGRATION_TIMEOUT GN_SECONDS(2)
 
 void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner)
@@ -13,8 +14,9 @@ void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *ow
     l->finder_owner = owner;
 }
 
-/* Peers move the connections that they dialled. If that does not happen and a stream of this node is waiting, the peer
- * may have restarted elsewhere, and this node has to dial it. */
+/* Returns true if this node should dial the peer of a silent inbound connection. Normally the peer migrates a
+ * connection that it dialled. If it does not, and a stream that this node opened is waiting, the peer may have
+ * restarted at a different address. */
 static bool needs_replacement(const struct gn_link_conn *c)
 {
     const gn_time_us since = gn_time_sub(gn_links_now(c->links), REPLACE_AFTER);
@@ -92,7 +94,9 @@ static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
     const bool dead = gn_link_conn_is_silent(c);
     if (c->inbound || (!better && !dead) || now < c->next_migration_at)
-        return true; /* Only the dialling side migrates, and only to improve or replace its path. */
+        /* Only the side that dialled may migrate, and only from a relayed to a direct path or away from a failed
+         * path. */
+        return true;
     if (dead && c->held_len > 0)
         return try_path(c, addr);
     if (gn_addr_eq(&c->peer.addr, addr))
@@ -100,7 +104,7 @@ static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     const enum gn_err err = gn_quic_migrate(c->links->quic, c->conn, addr, relayed ? &local : NULL, dead, now);
 
     if (!err && dead)
-        /* Without this delay, repeated searches would restart the migration. */
+        /* Delay the next migration, because otherwise each address that the search reports would restart it. */
         c->next_migration_at = gn_time_add(now, gn_link_conn_timeout(c, MIGRATION_TIMEOUT));
     return !dead || !err;
 }

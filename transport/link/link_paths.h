@@ -10,8 +10,9 @@
  * It makes these calls from the event loop, never from inside this callback. GN_LINK_PUNCH requests a direct path
  * for a connection that is established through a relay. */
 typedef void (*gn_links_finder_fn)(void *owner, const struct gn_contact *peer, enum gn_link_kind kind);
-/* Sets the finder. With a finder, only queries dial a contact's address directly, because that address comes from
- * the routing table and has responded before. If `finder` is NULL, all streams dial directly. */
+/* Sets the finder, the callback that searches for paths to a peer. With a finder, only DHT queries dial a contact's
+ * address directly, because their address comes from the routing table and has responded before. If `finder` is
+ * NULL, all streams dial directly. */
 void gn_links_set_finder(struct gn_links *l, gn_links_finder_fn finder, void *owner);
 
 #define GN_LINKS_VERIFIED_MAX 4U
@@ -21,14 +22,16 @@ typedef size_t (*gn_links_directory_fn)(void *owner, struct gn_addr out[GN_LINKS
                                         const struct gn_id *peer);
 /* Sets the source of verified addresses, such as the routing table. NULL removes it. */
 void gn_links_set_directory(struct gn_links *l, gn_links_directory_fn directory, void *owner);
-/* Calls the directory. Returns 0 if none is set. */
+/* Fills `out` with the peer's verified addresses from the callback that gn_links_set_directory has set, and returns
+ * their number. Returns 0 if no callback is set. */
 size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_VERIFIED_MAX], const struct gn_id *peer);
 
 /* Reports a direct or relayed address that reaches `peer`. The address is dialled concurrently with the others, and
  * the first established connection adopts all waiting streams. An outbound connection migrates to the address if the
  * connection has stopped responding, or if the address replaces a relayed path with a direct path. */
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr);
-/* Reports that the search for `peer` has ended. Waiting streams end with GN_E_UNREACHABLE when the last dial fails. */
+/* Reports that the search for paths to `peer` has ended. If all connection attempts fail, the waiting streams end
+ * with GN_E_UNREACHABLE. */
 void gn_links_ways_over(struct gn_links *l, const struct gn_id *peer);
 /* Starts a new search for each connection that has stopped responding. Call this function about once per second.
  * Returns true if an inbound connection has stopped responding, which suggests that its peer has an outdated address

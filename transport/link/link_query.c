@@ -17,7 +17,7 @@ struct gn_link_query {
     size_t body_len;
 };
 
-/* Stops counting the query towards the limit, even though its stream may not have closed yet. */
+/* Removes the query from the count of concurrent queries, even though its stream may not have closed yet. */
 static void unlist_query(struct gn_link_query *q)
 {
     if (!gn_list_is_linked(&q->node))
@@ -32,8 +32,7 @@ static void abort_query(struct gn_link_query *q, enum gn_link_code code)
     gn_link_abort(q->stream, code);
 }
 
-/* Aborts expired queries. Some queries never get a response, because the overlay drops requests above its rate
- * limit. */
+/* Aborts expired queries. Some queries never get a response, because the DHT drops requests above its rate limit. */
 static void end_old_queries(struct gn_link_queries *queries)
 {
     for (struct gn_list_node *n; (n = gn_list_first(&queries->list));) {

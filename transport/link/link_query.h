@@ -14,9 +14,10 @@
 #include "base/slice.h"
 #include "transport/link/links.h"
 
-#define GN_LINK_QUERY_BODY_MAX 73728U /* Enough for a value of 64 KiB and the other fields of its message. */
-#define GN_LINK_QUERIES_MAX 256U      /* Maximum number of concurrent queries in each direction. */
-/* Starting a query aborts queries older than this. The overlay's own timeout is half as long. */
+/* Maximum size of a query body in bytes. It is enough for a value of 64 KiB plus the other fields of the message. */
+#define GN_LINK_QUERY_BODY_MAX 73728U
+#define GN_LINK_QUERIES_MAX 256U /* Maximum number of concurrent queries in each direction. */
+/* Queries older than this are aborted whenever a new query starts. The DHT's own query timeout is half as long. */
 #define GN_LINK_QUERY_AGE GN_SECONDS(10)
 
 struct gn_link_query;

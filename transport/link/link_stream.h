@@ -8,7 +8,8 @@
 #include "transport/link/link_hints.h"
 #include "transport/link/link_paths.h"
 
-/* Bytes that a stream buffers before it opens: enough for one query with a value. */
+/* Maximum number of bytes that a stream buffers before it opens. This is enough for one DHT query that carries a
+ * value. */
 #define GN_LINK_EARLY_MAX (80U * 1024U)
 #define GN_LINK_KINDS_ALL 8U /* The kinds of enum gn_link_kind, and GN_LINK_SERVICE. */
 
@@ -22,9 +23,9 @@ struct gn_links {
     size_t len;
     uint32_t inbound_max; /* Maximum number of inbound connections. */
     bool draining, stopped;
-    gn_links_finder_fn finder; /* NULL if no finder is set. */
+    gn_links_finder_fn finder; /* Callback that searches for paths to a peer, or NULL if none is set. */
     void *finder_owner;
-    gn_links_directory_fn directory; /* NULL if no directory is set. */
+    gn_links_directory_fn directory; /* Callback that supplies a peer's verified addresses, or NULL if none is set. */
     void *directory_owner;
     struct gn_link_hints hints;
     struct {
@@ -44,19 +45,22 @@ struct gn_link_outage {
 struct gn_link_conn {
     struct gn_list_node node;
     struct gn_links *links;
-    gn_quic_conn conn; /* 0 for a placeholder connection that is waiting for an address. */
+    /* The QUIC connection's handle. It is 0 while this object is only a placeholder that waits for the peer's
+     * address. */
+    gn_quic_conn conn;
     struct gn_contact peer;
-    uint64_t group; /* The peer's address group (gn_addr_group) at the time of the handshake. */
+    uint64_t group; /* The peer's subnet (/24 or /48, see gn_addr_group) at the time of the handshake. */
     bool connected, inbound, closing;
-    bool searching;               /* True while the finder may report more addresses with gn_links_way. */
-    bool small;                   /* True if the connection carries only queries, in packets of at most 1,200 bytes. */
+    bool searching; /* True while the search for the peer's addresses is still running and may call gn_links_way. */
+    bool small;     /* True if the connection carries only DHT queries, in packets of at most 1,200 bytes. */
     gn_time_us keep_alive;        /* Keep-alive interval, or 0 if keep-alives are off. */
     gn_time_us idle_since;        /* Time at which the connection's last stream ended. */
     gn_time_us dialled_at;        /* Time at which this node dialled the connection. */
     gn_time_us since;             /* Time at which the connection was established. */
     gn_time_us path_since;        /* Time at which the path last changed between direct and relayed. */
     gn_time_us next_migration_at; /* No further migration is attempted before this time. */
-    gn_time_us suspected_at;      /* Time at which a liveness check started, or 0 if no check is running. */
+    /* Time at which this node started to check whether the peer is still alive, or 0 if no check is running. */
+    gn_time_us suspected_at;
     gn_time_us received_at[GN_LINK_KINDS_ALL]; /* Time at which an outbound stream of each kind last received data. */
     struct gn_link_outage outage;
     bool away;        /* True if a connection with held streams has migrated to a path that is not validated yet. */
@@ -86,13 +90,14 @@ struct gn_link_stream {
     struct gn_contact peer; /* A copy of the peer's contact, because the stream may outlive its connection. */
 };
 
-/* Asks the driver to send pending packets soon. */
+/* Asks the I/O driver to send the pending packets soon. */
 void gn_links_touch(struct gn_links *l);
 
 /* Dials `peer` at its address. The new connection `*out` can queue streams immediately. */
 GN_MUST_CHECK enum gn_err gn_link_conn_dial(struct gn_links *l, struct gn_link_conn **out,
                                             const struct gn_contact *peer, bool small);
-/* Passes the contact and all hints for the same peer to the finder, which must be set. */
+/* Starts a search for paths to the peer, by passing the contact and all cached addresses of that peer to l->finder.
+ * l->finder must be set. */
 void gn_links_search(struct gn_links *l, const struct gn_contact *peer, enum gn_link_kind kind);
 /* Returns `least`, or three round trips of the connection if that is longer. */
 gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least);
@@ -100,7 +105,7 @@ gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least);
 bool gn_link_conn_is_silent(const struct gn_link_conn *c);
 /* Sends keep-alives on the connection. gn_links_sweep closes it unless the peer acknowledges one. */
 void gn_link_conn_suspect(struct gn_link_conn *c);
-/* Dials for a placeholder connection that was waiting for an address. */
+/* Connects to `addr` on behalf of the placeholder connection `c`, which was waiting for the peer's address. */
 GN_MUST_CHECK enum gn_err gn_link_conn_dial_placeholder(struct gn_link_conn *c, const struct gn_addr *addr);
 /* Handles a connection that failed or ended. The streams of a failed dial move to another connection to the same
  * peer if there is one. Otherwise the streams end. */

@@ -284,11 +284,13 @@ void gn_link_streams_finish(struct gn_links *l)
         finish_stream(l, GN_CONTAINER_OF(n, struct gn_link_stream, node));
 }
 
-#define LIVENESS_INTERVAL GN_MS(500) /* Keep-alive interval during a liveness check. */
+#define LIVENESS_INTERVAL GN_MS(500) /* Interval between keep-alives while checking whether a peer is still alive. */
 /* After this long without an acknowledgement, a search for another path starts. */
 #define SILENCE_TIMEOUT GN_SECONDS(3)
-#define SEARCH_TIMEOUT GN_SECONDS(40) /* Lifetime of a placeholder connection, which is longer than any search. */
-/* Timeout of a liveness check. It allows for a long path and a lost packet or two. */
+/* Maximum time that a placeholder connection waits for the peer's address. It is longer than any path search. */
+#define SEARCH_TIMEOUT GN_SECONDS(40)
+/* Time limit for checking whether a peer is still alive. It allows for a long round trip and one or two lost
+ * packets. */
 #define LIVENESS_TIMEOUT GN_SECONDS(3)
 
 /* ---- Connections ----------------------------------------------------------------------------------------------- */
@@ -365,7 +367,7 @@ void gn_links_search(struct gn_links *l, const struct gn_contact *peer, enum gn_
             l->finder(l->finder_owner, &(struct gn_contact){.id = peer->id, .addr = hints[i]}, kind);
 }
 
-/* Creates a placeholder connection that queues streams until the finder reports an address. */
+/* Creates a placeholder connection that queues streams until the path search finds an address of the peer. */
 static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out, const struct gn_contact *peer,
                                    enum gn_link_kind kind)
 {
@@ -418,7 +420,8 @@ size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_V
     return l->directory ? l->directory(l->directory_owner, out, peer) : 0;
 }
 
-/* Without a finder, all known addresses are dialled concurrently. The first connection adopts the streams. */
+/* If no path search (finder) is set, all known addresses are dialled concurrently. The first connection that
+ * succeeds takes over the waiting streams. */
 static enum gn_err dial_known_addrs(struct gn_links *l, struct gn_link_conn **out, const struct gn_contact *peer)
 {
     struct gn_addr addrs[GN_LINKS_VERIFIED_MAX + GN_LINK_HINTS_PER_PEER];
@@ -491,7 +494,7 @@ static void redial(struct gn_link_conn *c, const struct gn_contact *peer)
 {
     gn_quic_conn conn = 0;
     if (dial_contact(c->links, &conn, peer, c->small))
-        return; /* The earlier dial may still succeed. */
+        return; /* The new attempt could not start, so keep the earlier attempt, which may still succeed. */
     abandon_conn(c);
     c->conn = conn;
     c->peer = *peer;
@@ -610,15 +613,17 @@ static size_t list_inbound(const struct gn_links *l, struct inbound_conn *conns_
     return len;
 }
 
-/* If there are too many inbound connections, closes the newest connection of the address group that has the most.
- * One host can create many peer ids but not many address groups, so it cannot crowd out other peers. */
+/* If there are too many inbound connections, closes the newest connection from the subnet (/24 or /48) that has the
+ * most connections. One host can create many peer ids but cannot use many subnets, so it cannot crowd out other
+ * peers. */
 static void evict_inbound(struct gn_links *l, struct gn_link_conn *latest)
 {
     size_t len = list_inbound(l, NULL), most = 0;
     if (len <= l->inbound_max)
         return;
     struct inbound_conn *conns_in = gn_alloc_zeroed(l->alloc, len, sizeof *conns_in);
-    struct inbound_conn last = {.conn = latest}; /* The newest connection is evicted if the allocation failed. */
+    /* If the array could not be allocated, the newest connection is the one that is closed. */
+    struct inbound_conn last = {.conn = latest};
     if (conns_in) {
         (void)list_inbound(l, conns_in);
         qsort(conns_in, len, sizeof *conns_in, compare_inbound);
@@ -656,9 +661,9 @@ void gn_link_conn_suspect(struct gn_link_conn *c)
     (void)gn_quic_set_keep_alive(c->links->quic, c->conn, LIVENESS_INTERVAL);
 }
 
-/* Handles the other connections to a peer that has just connected to this node. Unfinished dials hand over their
- * streams. Established connections get a liveness check, because the peer may have restarted, and QUIC would need 30
- * s to notice that. */
+/* Handles the other connections to a peer that has just connected to this node. Unfinished outbound attempts hand
+ * their streams to the new connection. Established connections are checked with keep-alives, because the peer may
+ * have restarted and QUIC would need 30 s to notice that. */
 static void replace_others(struct gn_links *l, struct gn_link_conn *latest)
 {
     GN_LIST_FOR_SAFE (n, after, &l->conns) {
@@ -674,7 +679,7 @@ static void replace_others(struct gn_links *l, struct gn_link_conn *latest)
     gn_links_touch(l);
 }
 
-/* Returns false if the connection's liveness check has timed out. */
+/* Returns false if the peer has not responded in time to the keep-alives that check whether it is still alive. */
 static bool conn_still_lives(struct gn_link_conn *c, gn_time_us now)
 {
     if (c->suspected_at == 0)
@@ -744,7 +749,8 @@ void gn_link_conn_lost(struct gn_link_conn *c, enum gn_err err)
 {
     struct gn_link_conn *other = c->connected || c->small || c->closing ? NULL : other_conn_to_peer(c);
     if (c->searching && !c->connected) {
-        c->conn = 0; /* Keep the connection as a placeholder, because the finder may report another address. */
+        /* Keep the connection as a placeholder, because the path search may still find a different address. */
+        c->conn = 0;
         return;
     }
     if (other)
@@ -823,7 +829,7 @@ void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev)
             gn_link_info_moved(ev->conn_user, &ev->addr, gn_links_now(l));
         return;
     case GN_QUIC_DATAGRAM:
-        return; /* Links do not use QUIC DATAGRAM frames. */
+        return; /* This module does not use QUIC DATAGRAM frames. */
     }
 }
 

@@ -31,16 +31,18 @@
 
 #define GN_LINKS_IDLE GN_SECONDS(20)
 #define GN_LINKS_SWEEP GN_SECONDS(5) /* Interval at which the driver calls gn_links_sweep. */
-/* Maximum number of streams per connection that wait for the handshake or for stream credit. */
+/* Maximum number of streams per connection that wait for the handshake, or for the peer to allow more streams. */
 #define GN_LINKS_WAITING_MAX 64U
 
 enum gn_link_kind {
-    GN_LINK_QUERY = 1,  /* One overlay query and its response. See docs/reference/protocol.md, "Streams". */
+    /* The stream carries one DHT query and its response. See docs/reference/protocol.md, "Streams". */
+    GN_LINK_QUERY = 1,
     GN_LINK_FILE = 2,   /* Requests for ranges of a file. See docs/reference/protocol.md, "Files". */
-    GN_LINK_GOSSIP = 3, /* Messages of topics. See docs/reference/protocol.md, "Topics". */
-    GN_LINK_SPACE = 4,  /* Sync between two replicas of a space. See docs/reference/protocol.md, "Spaces". */
-    GN_LINK_RELAY = 5,  /* Relay reservations and circuits. See docs/reference/protocol.md, "Relays". */
-    GN_LINK_PUNCH = 6,  /* Coordination of hole punching. See docs/reference/protocol.md, "Opening a direct path". */
+    GN_LINK_GOSSIP = 3, /* The stream carries publish/subscribe messages. See docs/reference/protocol.md, "Topics". */
+    /* The stream syncs two replicas of a key-value space. See docs/reference/protocol.md, "Spaces". */
+    GN_LINK_SPACE = 4,
+    GN_LINK_RELAY = 5, /* Relay reservations and circuits. See docs/reference/protocol.md, "Relays". */
+    GN_LINK_PUNCH = 6, /* Coordination of hole punching. See docs/reference/protocol.md, "Opening a direct path". */
     GN_LINK_KINDS = 7
 };
 /* Bytes to and from a named service. See docs/reference/protocol.md, "Services". This kind is outside the enum
@@ -85,29 +87,31 @@ struct gn_link_lend {
 typedef void *(*gn_link_accept_fn)(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
                                    const struct gn_link_stream_ops **ops);
 
-/* The driver supplies the time and sends the packets of the QUIC endpoint. */
+/* Callbacks to the I/O driver, which supplies the time and sends the packets of the QUIC endpoint. */
 struct gn_links_driver {
     gn_time_us (*now)(void *ctx);
-    /* Schedules a later call of gn_links_rest and a send. It must not send from inside this call. */
+    /* Asks the driver to call gn_links_rest and send pending packets later. The driver must not send from inside
+     * this callback. */
     void (*wake)(void *ctx);
     void (*pump)(void *ctx); /* Sends pending packets immediately. It does nothing if it is called recursively. */
 };
 
 struct gn_links_config {
-    struct gn_quic_config quic;           /* Configuration of the QUIC endpoint. It is copied. */
-    const struct gn_links_driver *driver; /* The driver and its `ctx` must outlive the links. */
+    struct gn_quic_config quic; /* Configuration of the QUIC endpoint. It is copied. */
+    /* The I/O driver. The driver and its `ctx` must outlive the struct gn_links. */
+    const struct gn_links_driver *driver;
     void *ctx;
 };
 
-/* Creates the links and their QUIC endpoint. The caller frees `*out` with gn_links_free. Returns GN_E_NO_MEMORY or
- * GN_E_CRYPTO on failure, and sets `*out` to NULL. */
+/* Creates a connection manager and its QUIC endpoint. The caller frees `*out` with gn_links_free. On failure,
+ * returns GN_E_NO_MEMORY or GN_E_CRYPTO and sets `*out` to NULL. */
 GN_MUST_CHECK enum gn_err gn_links_new(struct gn_links **out, const struct gn_links_config *config);
 /* Registers `accept` for inbound streams of type `kind`, and passes `owner` to it. A kind can have only one service.
  * If `accept` is NULL, such streams are rejected from now on. */
 void gn_links_serve(struct gn_links *l, enum gn_link_kind kind, gn_link_accept_fn accept, void *owner);
 
-/* Returns the QUIC endpoint, which the links own. The driver passes packets and time to the endpoint and sends its
- * output. */
+/* Returns the QUIC endpoint, which `l` owns. The I/O driver passes packets and the time to the endpoint and sends
+ * its output. */
 struct gn_quic *gn_links_quic(const struct gn_links *l);
 /* Handles one event of the QUIC endpoint. The driver calls this function for every event. */
 void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev);
@@ -138,9 +142,10 @@ void gn_links_sweep(struct gn_links *l);
  */
 GN_MUST_CHECK enum gn_err gn_links_open(struct gn_links *l, struct gn_link_stream **out, const struct gn_contact *peer,
                                         enum gn_link_kind kind, const struct gn_link_stream_ops *ops, void *user);
-/* Adds an address at which the peer may be reachable, for example from a link, a ticket or a provider record. Call it
- * for every address, before or after gn_links_open: a dial in progress tries the address immediately. A hint alone
- * sends no packet. The 12 newest hints of a peer are cached, and 256 in total. Unusable addresses are ignored. */
+/* Adds an address at which the peer may be reachable, for example from a ghost: URL, a space ticket or a DHT
+ * provider record. Call it for every address, before or after gn_links_open. A connection attempt in progress tries
+ * the address immediately, but otherwise no packet is sent. The 12 newest addresses of a peer are cached, and 256 in
+ * total. Unusable addresses are ignored. */
 void gn_links_hint(struct gn_links *l, const struct gn_contact *peer);
 
 /* Returns true if the stream is open on an established connection and has not ended. */
@@ -178,7 +183,8 @@ gn_time_us gn_link_rtt(const struct gn_link_stream *s);
  * its variation and for delayed acknowledgements. The result is 1 s while the round-trip time is unknown, and never
  * 0. */
 gn_time_us gn_link_pto(const struct gn_link_stream *s);
-/* Makes the stream's connection send a keep-alive after `interval` of silence. The setting outlasts the stream. */
+/* Makes the stream's connection send a keep-alive after `interval` of silence. The setting stays in effect after the
+ * stream has closed. */
 void gn_link_keep_alive(struct gn_link_stream *s, gn_time_us interval);
 /* Marks an open stream that cannot be restarted, such as a login session. Until the stream ends, its connection sends
  * keep-alives and is not replaced when it falls silent, so only QUIC's idle timeout ends the stream in an outage. */
@@ -191,10 +197,10 @@ uint64_t gn_link_peer_code(const struct gn_link_stream *s);
 /* Returns true if both streams use the same connection. */
 bool gn_link_is_beside(const struct gn_link_stream *s, const struct gn_link_stream *other);
 
-/* Reports that the peer has just been seen at peer->addr by other means, so that QUIC's back-off does not delay
- * recovery from an outage. An established connection that has waited for the peer from before the time `since` ends
- * with GN_E_TIMEOUT. A dial of that age is restarted and keeps its streams. Returns true if any connection was
- * affected. */
+/* Reports that the peer has just been seen at peer->addr outside QUIC, so that QUIC's back-off does not delay
+ * recovery from an outage. This affects connections that have been waiting for the peer since before the time
+ * `since`. If such a connection is established, it ends with GN_E_TIMEOUT. If it is still connecting, the attempt
+ * restarts and keeps its streams. Returns true if any connection was affected. */
 bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_us since);
 /* Returns true if a connection to `peer` is established. */
 bool gn_links_connected(const struct gn_links *l, const struct gn_id *peer);
@@ -202,7 +208,7 @@ bool gn_links_connected(const struct gn_links *l, const struct gn_id *peer);
 size_t gn_links_len(const struct gn_links *l);
 /* Copies the counters of the QUIC endpoint to `out`. */
 void gn_links_counters(const struct gn_links *l, struct gn_quic_counters *out);
-/* Returns the current time of the driver's clock. */
+/* Returns the current time of the I/O driver's clock. */
 gn_time_us gn_links_now(const struct gn_links *l);
 /* Sends all pending packets immediately. */
 void gn_links_pump(struct gn_links *l);
@@ -211,7 +217,7 @@ void gn_links_drain(struct gn_links *l);
 /* Ends all streams, and calls their `closed` callbacks with GN_E_CANCELLED before it returns. Afterwards only
  * gn_links_free has any effect. */
 void gn_links_stop(struct gn_links *l);
-/* Frees the links, which must have been stopped with gn_links_stop. `l` may be NULL. */
+/* Frees `l`, which must have been stopped with gn_links_stop. `l` may be NULL. */
 void gn_links_free(struct gn_links *l);
 
 #endif

@@ -15,7 +15,8 @@ struct gn_uv_links;
 
 struct gn_uv_links_config {
     uv_loop_t *loop;
-    struct gn_uv_udp *udp;      /* The caller passes this port's QUIC datagrams to gn_uv_links_receive. */
+    /* The UDP port. The caller passes the QUIC datagrams that arrive on it to gn_uv_links_receive. */
+    struct gn_uv_udp *udp;
     struct gn_quic_config quic; /* Configuration of the QUIC endpoint. It is copied. */
     /* Wraps packets for a relay (see struct gn_uv_quic_config). NULL if relays are not used. */
     bool (*relay)(void *relay_owner, struct gn_udp_train *train, uint8_t *buf);
@@ -23,7 +24,7 @@ struct gn_uv_links_config {
 };
 
 GN_MUST_CHECK enum gn_err gn_uv_links_new(struct gn_uv_links **out, const struct gn_uv_links_config *config);
-/* Returns the links, which are valid until gn_uv_links_close. */
+/* Returns the connection manager, which is valid until gn_uv_links_close. */
 struct gn_links *gn_uv_links_links(const struct gn_uv_links *u);
 /* Processes one QUIC datagram. The caller must also call gn_links_pump from the port's `received` and `writable`
  * callbacks. */

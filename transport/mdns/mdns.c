@@ -11,7 +11,8 @@
 #define BURST GN_SECONDS(1)
 #define ASK_MOST GN_HOURS(1)
 #define TELL_FIRST 2U
-/* Delay before a goodbye takes effect, in case the node restarts (RFC 6762 section 10.1). */
+/* Delay before a neighbour that has sent a goodbye packet is removed, in case it is only restarting (RFC 6762
+ * section 10.1). */
 #define GOODBYE GN_SECONDS(1)
 
 /* ---- Initialization ---- */
@@ -37,7 +38,8 @@ enum gn_err gn_mdns_init(struct gn_mdns *m, const struct gn_mdns_config *config,
     return gn_mdns_name_prepend(&m->instance, label) || gn_mdns_name_prepend(&m->host, label) ? GN_E_INVALID : GN_OK;
 }
 
-/* A random delay avoids collisions (RFC 6762 section 6). */
+/* Returns the time at which to respond. A random delay keeps the responses of several hosts from colliding (RFC 6762
+ * section 6). */
 static gn_time_us random_answer_time(struct gn_mdns *m, gn_time_us now)
 {
     return gn_time_add(now, GN_MS(20) + gn_rng_below(m->rng, GN_MS(100)));
@@ -104,9 +106,10 @@ static size_t write_question(const struct gn_mdns *m, uint8_t out[GN_MDNS_PACKET
     gn_writer_init(&w, out, GN_MDNS_PACKET_MAX);
     gn_mdns_put_header(&w, false, 1, 0);
     gn_mdns_put_question(&w, &m->type, GN_MDNS_PTR);
-    /* List this node as a known answer, because it receives its own query. */
+    /* List this node as a known answer, so that it does not respond when it receives its own query. */
     gn_mdns_put_ptr(&w, &m->type, &m->instance, TTL_S);
-    for (size_t i = 0; i < GN_MDNS_NEIGHBOURS_MAX; i++) { /* Known answers suppress responses (RFC 6762 section 7.1). */
+    for (size_t i = 0; i < GN_MDNS_NEIGHBOURS_MAX; i++) {
+        /* List the known neighbours in the query, so that they do not respond (RFC 6762 section 7.1). */
         const struct gn_mdns_entry *e = &m->entries[i];
         struct gn_mdns_name name = m->type;
         const uint32_t left_s = gn_time_seconds(gn_time_sub(e->ends_at, now));
@@ -114,7 +117,7 @@ static size_t write_question(const struct gn_mdns *m, uint8_t out[GN_MDNS_PACKET
             continue;
         struct gn_writer before = w;
         gn_mdns_put_ptr(&w, &m->type, &name, left_s);
-        if (w.overflow) { /* The neighbours that do not fit will simply respond. */
+        if (w.overflow) { /* The packet is full. Neighbours that are not listed will respond, which is harmless. */
             w = before;
             break;
         }
@@ -219,7 +222,7 @@ static bool read_neighbour(struct gn_mdns_neighbour *neighbour, struct gn_mdns_m
     return has_txt;
 }
 
-/* Handles a response. Only its first instance counts, because each node announces only itself. */
+/* Handles a response. Only the first service instance in it is used, because each node announces only itself. */
 static void receive_response(struct gn_mdns *m, struct gn_mdns_message *message, gn_time_us now)
 {
     const struct gn_mdns_message all = *message;

@@ -12,18 +12,20 @@
 #include "transport/mdns/mdns_wire.h"
 
 #define GN_MDNS_PORT 5353U
-#define GN_MDNS_PACKET_MAX 1232U /* Maximum size of a sent packet, which fits every IPv6 link. */
+#define GN_MDNS_PACKET_MAX 1232U /* Maximum size of a packet that this module sends. It fits the minimum IPv6 MTU. */
 #define GN_MDNS_TXT_MAX 160U
-#define GN_MDNS_SERVICE_MAX 16U /* An underscore and up to 15 characters (RFC 6335 section 5.1). */
+/* Maximum length of a service name, which is an underscore and up to 15 characters (RFC 6335 section 5.1). */
+#define GN_MDNS_SERVICE_MAX 16U
 #define GN_MDNS_ADDRS_MAX 4U
-#define GN_MDNS_NEIGHBOURS_MAX 32U /* Maximum known neighbours. The one that has been silent longest is evicted. */
+/* Maximum number of known neighbours. When the table is full, the neighbour that has been silent longest is evicted. */
+#define GN_MDNS_NEIGHBOURS_MAX 32U
 
 struct gn_mdns_config {
     const char *service;  /* The service name such as "_ghostnet", to which "._udp.local" is appended. */
     const char *instance; /* The instance name, which also forms the host name "NAME.local". */
     struct gn_slice txt;  /* The TXT data, as length-prefixed strings (RFC 6763 section 6). */
     uint16_t port;        /* The service's port. If it is 0, no SRV or address records are announced. */
-    bool listed;          /* If true, the service appears in service type enumeration. */
+    bool listed; /* If true, the service type is included when a client lists all service types on the network. */
 };
 
 /* A node that offers the service. */

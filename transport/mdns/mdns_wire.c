@@ -217,7 +217,7 @@ static void put_head(struct gn_writer *w, const struct gn_mdns_name *name, enum 
     GN_CHECK(len <= UINT16_MAX);
     gn_writer_bytes(w, name->data, name->len);
     gn_writer_u16(w, (uint16_t)type);
-    /* PTR records are shared, so they have no cache-flush bit. */
+    /* Several hosts can have PTR records with the same name, so PTR records do not set the cache-flush bit. */
     gn_writer_u16(w, type == GN_MDNS_PTR ? CLASS_IN : CLASS_IN | CLASS_TOP_BIT);
     gn_writer_u32(w, ttl_s);
     gn_writer_u16(w, (uint16_t)len);
@@ -263,7 +263,7 @@ void gn_mdns_put_nsec(struct gn_writer *w, const struct gn_mdns_name *name, uint
         }
     put_head(w, name, GN_MDNS_NSEC, ttl_s, name->len + 2U + len);
     gn_writer_bytes(w, name->data, name->len); /* In Multicast DNS, the next domain name is the record's own name. */
-    gn_writer_u8(w, 0);                        /* Window block 0 covers the types 0 to 255. */
+    gn_writer_u8(w, 0); /* The NSEC type bitmap has only window block 0, which covers the record types 0 to 255. */
     gn_writer_u8(w, len);
     gn_writer_bytes(w, bits, len);
 }

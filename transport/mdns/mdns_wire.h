@@ -43,7 +43,9 @@ bool gn_mdns_name_is_child(const struct gn_mdns_name *name, const struct gn_mdns
 /* A cursor over a received message, whose bytes it borrows. */
 struct gn_mdns_message {
     struct gn_reader reader;
-    uint16_t questions, answers, others; /* Unread entries. `others` counts authority and additional records. */
+    /* Number of entries in each section that have not been read yet. `others` counts authority and additional
+     * records. */
+    uint16_t questions, answers, others;
     bool response;
 };
 

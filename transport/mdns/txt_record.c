@@ -7,7 +7,7 @@
 #include "base/base32.h"
 #include "base/hash.h"
 
-#define TAG 10U /* Hash bytes in a name (16 characters). */
+#define TAG 10U /* Number of hash bytes in a generated name. They are encoded as 16 base32 characters. */
 /* Plaintext size: the id, an address count and 18 bytes per address. */
 #define PLAIN (GN_ID_BYTES + GN_MDNS_ADDRS_MAX * GN_ADDR_WIRE_MAX + 1U)
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES

@@ -7,8 +7,9 @@
 
 #define VERSION 1U
 
-#define PREDICTED 8 /* Number of future NAT ports that are predicted. */
-#define STEP_MAX 16 /* Largest port increment that counts as sequential allocation. */
+#define PREDICTED 8 /* Number of ports to predict for a NAT that assigns ports sequentially. */
+/* Largest difference between consecutive NAT ports that is still treated as sequential port assignment. */
+#define STEP_MAX 16
 
 enum kind { ADDRESS = 1, RELAY = 2, SEEN = 3, SEARCH = 4 };
 

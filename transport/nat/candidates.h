@@ -23,7 +23,7 @@
 #define GN_NAT_CANDIDATES_SEEN_MAX 4U
 #define GN_NAT_CANDIDATES_BYTES_MAX 480U
 
-/* The salt of the mutable record in which a node publishes its candidates. */
+/* The salt of the mutable DHT record in which a node publishes its addresses and relays. */
 #define GN_NAT_CANDIDATES_SALT "ghostnet/reach"
 
 struct gn_nat_candidates {
@@ -31,14 +31,16 @@ struct gn_nat_candidates {
     size_t addrs_len;
     struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
     size_t relays_len;
-    struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX]; /* Server-reflexive addresses, newest last. */
+    /* The node's public addresses as its relays see them, newest last. */
+    struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX];
     size_t seen_len;
     bool search;
 };
 
 /* The mapping behaviour of a NAT (RFC 4787 section 4.1). */
 enum gn_nat_candidates_port {
-    GN_NAT_CANDIDATES_PORT_UNKNOWN, /* Fewer than two observations are available. */
+    /* The NAT's behaviour is unknown, because fewer than two public addresses have been observed. */
+    GN_NAT_CANDIDATES_PORT_UNKNOWN,
     GN_NAT_CANDIDATES_PORT_KEPT,    /* Endpoint-independent: all peers see the same port. */
     GN_NAT_CANDIDATES_PORT_CHANGES, /* Endpoint-dependent: each peer sees a different port. */
 };
@@ -50,9 +52,10 @@ size_t gn_nat_candidates_encode(uint8_t out[GN_NAT_CANDIDATES_BYTES_MAX], const 
  * GN_E_MALFORMED on failure. */
 GN_MUST_CHECK enum gn_err gn_nat_candidates_decode(struct gn_nat_candidates *out, struct gn_slice bytes);
 
-/* Selects up to `cap` addresses to probe, and returns their number. They are `seen` (the peer's address at the
- * relay), other announced or predicted ports of that IP address, and private addresses if `own` has the same IP
- * address. Other addresses are ignored, because they could belong to an uninvolved host. */
+/* Selects up to `cap` addresses of the peer to probe during hole punching, and returns their number. The result
+ * includes `seen`, which is the peer's address as the relay sees it, and other announced or predicted ports at that
+ * IP address. The peer's private addresses are included only if `own` has the same public IP address. Other
+ * addresses are ignored, because they could belong to an uninvolved host. */
 size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct gn_nat_candidates *peer,
                                  const struct gn_addr *seen, const struct gn_addr *own);
 /* Infers the NAT's mapping behaviour from w->seen. Sets `*step` to the port increment, or to 0 if ports are not

@@ -95,7 +95,8 @@ static bool look_up_route(struct gn_os_route *out, const struct gn_addr *to, con
 
 static const struct gn_addr *internet_address(uint8_t family)
 {
-    /* Documentation prefixes and well-known DNS servers often have routes of their own, so they are unsuitable. */
+    /* Arbitrary public addresses for looking up the route to the internet. Documentation prefixes and well-known DNS
+     * servers are unsuitable, because they often have special routes. */
     static const struct gn_addr v4 = {.family = GN_ADDR_V4, .ip = {193, 37, 11, 1}};
     static const struct gn_addr v6 = {.family = GN_ADDR_V6, .ip = {0x2a, 0x0e, 0x37, 0x11, [15] = 1}};
 

@@ -10,9 +10,11 @@
 #include "base/addr.h"
 
 struct gn_os_route {
-    struct gn_addr source;  /* the local address that the kernel would choose; port 0 */
-    struct gn_addr gateway; /* family NONE if the destination is on the link or the interface is a tunnel; port 0 */
-    unsigned interface;     /* Index of the outgoing interface. */
+    struct gn_addr source; /* The source address that the kernel would choose, with port 0. */
+    /* The next-hop router, with port 0. The family is GN_ADDR_NONE if the destination is directly reachable or the
+     * interface is a tunnel. */
+    struct gn_addr gateway;
+    unsigned interface; /* Index of the outgoing interface. */
 };
 
 /* Fills `out` and returns true if there is a route to `to`. Otherwise `out` is zeroed. */

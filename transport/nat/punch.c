@@ -5,10 +5,12 @@
 #include <string.h>
 
 #define OPENERS 2U
-#define GUESS_EVERY GN_MS(7) /* About 150 probes per second, which home routers tolerate. */
-#define FIRST_PORT 1024U     /* The lowest port that NATs assign. */
+/* Interval between probes to random ports. This gives about 150 probes per second, which home routers tolerate. */
+#define GUESS_EVERY GN_MS(7)
+#define FIRST_PORT 1024U /* The lowest port that NATs assign. */
 #define OPENER_EVERY GN_MS(100)
-/* Probe interval. Jitter is added, because some NATs drop probes that always cross in flight. */
+/* Interval between probes. Jitter is added, because some NATs drop the probes if both sides always send at the same
+ * moment. */
 #define EVERY GN_MS(150)
 
 enum what { PROBE = 0, ANSWER = 1, FROM_INITIATOR = 2 }; /* Bits of a probe's type byte. */
@@ -36,7 +38,8 @@ void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], b
 
     memset(p, 0, sizeof *p);
     memcpy(p->secret, secret, sizeof p->secret);
-    /* The name is a hash of the secret, because every probe carries the name in clear text. */
+    /* Every probe carries the attempt's name in clear text, so the name is a hash of the secret and does not reveal
+     * it. */
     (void)crypto_generichash(hash, sizeof hash, (const uint8_t *)"name", 4, secret, GN_PUNCH_SECRET);
     memcpy(p->name, hash, sizeof p->name);
     p->initiator = initiator;
@@ -148,7 +151,8 @@ bool gn_punch_receive(struct gn_punch *p, struct gn_punch_packet *answer, const 
     answer->ttl = 0;
     write_packet(p, answer, ANSWER, bytes[AT_NUMBER]);
     if (p->found.family == GN_ADDR_NONE)
-        /* Also probe this peer-reflexive address. Its NAT is already open, so skip the low-TTL probes. */
+        /* Also send probes to the address from which this probe arrived. The peer's NAT is already open there, so
+         * skip the initial low-TTL probes. */
         add_punch_target(p, from, OPENERS, now);
     return true;
 }

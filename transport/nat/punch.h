@@ -21,13 +21,16 @@
 
 #define GN_PUNCH_SECRET 16U
 #define GN_PUNCH_PACKET 0x09U
-#define GN_PUNCH_BYTES 27U /* A probe is 0x09 | type u8 | number u8 | name 8 | MAC 16. */
-#define GN_PUNCH_NAME 8U   /* Size of the name that identifies a probe's attempt. */
+#define GN_PUNCH_BYTES 27U /* Size of a probe in bytes. Its layout is 0x09 | type u8 | number u8 | name 8 | MAC 16. */
+/* Size in bytes of the probe's "name" field, which identifies the hole punching attempt. */
+#define GN_PUNCH_NAME 8U
 #define GN_PUNCH_TARGETS_MAX 12U
-#define GN_PUNCH_TTL 5U /* TTL of the first probes, which pass the home and carrier NAT but do not reach the peer. */
+/* TTL of the first probes. It is high enough to pass the home NAT and the ISP's NAT, but too low to reach the peer. */
+#define GN_PUNCH_TTL 5U
 #define GN_PUNCH_LASTS GN_SECONDS(5)
-#define GN_PUNCH_PORTS 256U /* Ports that one side holds open during a port search. */
-/* Random ports that the other side probes, which finds an open port in 99.9% of cases. */
+#define GN_PUNCH_PORTS 256U /* Number of ports that one side keeps open while the other side probes random ports. */
+/* Number of random ports to probe while the peer keeps GN_PUNCH_PORTS ports open. This finds an open port in 99.9%
+ * of cases. */
 #define GN_PUNCH_GUESSES 2048U
 #define GN_PUNCH_SEARCH_LASTS GN_SECONDS(15)
 
@@ -46,7 +49,8 @@ struct gn_punch {
     gn_time_us began_at, until;
     struct gn_rng *rng;   /* Borrowed generator for jitter and random ports. */
     struct gn_addr found; /* The address from which a probe was acknowledged. The family is GN_ADDR_NONE until then. */
-    /* The address whose ports are probed at random. The family is GN_ADDR_NONE without a port search. */
+    /* The peer's IP address at which random ports are probed. The family is GN_ADDR_NONE if no random ports are
+     * probed. */
     struct gn_addr guess;
     gn_time_us guess_at;
     unsigned guesses;
@@ -64,15 +68,15 @@ void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], b
 void gn_punch_add(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
 /* Starts probing up to GN_PUNCH_GUESSES random ports of `addr`, while the peer holds many ports open. */
 void gn_punch_guess(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
-/* Extends the attempt for a port search in which this side holds ports open. gn_punch_probe builds the packet to
- * send from each port. */
+/* Extends the attempt's time limit, because this side is keeping many ports open while the peer probes random ports.
+ * gn_punch_probe builds the packet to send from each port. */
 void gn_punch_hold(struct gn_punch *p, gn_time_us now);
 void gn_punch_probe(const struct gn_punch *p, struct gn_punch_packet *out, const struct gn_addr *to);
 /* Writes the next probe that is due to `out`. Returns false if none is due. */
 bool gn_punch_next(struct gn_punch *p, struct gn_punch_packet *out, gn_time_us now);
 /* Returns when the next probe is due, or GN_TIME_NEVER if the attempt has ended. */
 gn_time_us gn_punch_deadline(const struct gn_punch *p);
-/* Returns a pointer to the attempt's name inside the probe `bytes`. */
+/* Returns a pointer to the field of the probe `bytes` that identifies its hole punching attempt. */
 const uint8_t *gn_punch_name_of(const uint8_t bytes[GN_PUNCH_BYTES]);
 /* Handles a probe or response, ignoring it if the MAC is invalid. Returns true if `*answer` must be sent. Sets
  * p->found when the path works in both directions. */

@@ -97,7 +97,8 @@ static bool add_forwarded(struct gn_http_fields *out, const struct gn_alloc *all
     (void)snprintf(host, sizeof host, "%.*s", (int)r->host.len, (const char *)r->host.data);
     (void)snprintf(text, sizeof text, "for=%s%s%s%s%s%s;proto=%s", six ? "\"" : "", client, six ? "\"" : "",
                    host[0] ? ";host=\"" : "", host, host[0] ? "\"" : "", scheme);
-    bool plain = !strpbrk(host, "\"\\"); /* A valid host has no quote or backslash, which would break the quoting. */
+    /* The host is written in quotes, so it must not contain a quote or backslash. A valid host never does. */
+    bool plain = !strpbrk(host, "\"\\");
     if (plain && !add_text_field(out, alloc, "Forwarded", text))
         return false;
     if (six)

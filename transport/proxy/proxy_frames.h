@@ -17,7 +17,7 @@ struct gn_proxy_frames {
     uint8_t head[GN_WS_HEAD_MAX];
     size_t have;   /* Bytes of the current frame header received so far. */
     uint64_t left; /* Remaining payload bytes of the current frame. */
-    bool closed;   /* A Close frame has passed, so no frame may be inserted. */
+    bool closed;   /* True if a Close frame has been forwarded, so the proxy must not insert another frame. */
     bool lost;     /* A frame header was invalid, so the boundaries are unknown. */
 };
 

@@ -38,7 +38,8 @@ size_t gn_proxy_pick_next(struct gn_proxy_pick *p, uint64_t tried, gn_time_us no
 {
     size_t i = least_busy(p, tried, now, false);
     if (i != GN_PROXY_PICK_NONE)
-        /* This always returns true here, and may start the breaker's trial request. */
+        /* The result is always true here. The call is needed because it may mark this request as the circuit
+         * breaker's trial request. */
         (void)gn_breaker_allows(&p->servers[i].breaker, now);
     else
         i = least_busy(p, tried, now, true);

@@ -58,7 +58,7 @@ unsigned gn_proxy_screen(const char **why, const struct gn_exchange_request *req
     *why = "the path must not contain a '.' or '..' segment";
     if (has_dot_segment(request->path))
         return 400;
-    /* The proxy is the final recipient (RFC 9110 section 7.6.2). */
+    /* Max-Forwards is 0, so the proxy must respond itself (RFC 9110 section 7.6.2). */
     *why = "the proxy did not forward the request because Max-Forwards is 0";
     return is_for_us(request) ? 200 : 0;
 }

@@ -36,7 +36,7 @@ struct gn_uv_proxy {
     struct gn_proxy_pick pick;
     struct gn_rng rng;
     uv_timer_t timer; /* Triggers the health checks. */
-    unsigned open;    /* Number of parts that gn_uv_proxy_close is still waiting for. */
+    unsigned open;    /* Number of components that have not finished closing after gn_uv_proxy_close. */
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -64,11 +64,11 @@ struct forward {
     struct flow up;
     struct flow down;
     bool has_body;
-    bool sent;                     /* Part of the request body was sent, so the request cannot be retried. */
-    bool tunnel;                   /* The client requested a WebSocket. */
-    bool opened;                   /* The WebSocket is open. */
-    bool draining;                 /* The server is draining, so the WebSocket client is due a Close frame. */
-    bool left;                     /* The Close frame was sent, so further upstream data is dropped. */
+    bool sent;     /* Part of the request body was sent, so the request cannot be retried. */
+    bool tunnel;   /* The client requested a WebSocket. */
+    bool opened;   /* The WebSocket is open. */
+    bool draining; /* True if the server is shutting down, so a Close frame must be sent to the WebSocket client. */
+    bool left;     /* The Close frame was sent, so further upstream data is dropped. */
     struct gn_proxy_frames frames; /* Tracks the frame boundaries in the upstream server's data. */
     bool result_reported;          /* The outcome of this attempt was reported to the load balancer. */
     bool retried_same_server;      /* The request was already retried once on the same server. */
@@ -120,8 +120,8 @@ static void refuse_client(struct forward *r, unsigned status, const char *why)
 
 /* ---- From the client to the server ---- */
 
-/* Writes as much of *data as the upstream request accepts. If its queue is full, tries one byte, because a rejected
- * write schedules on_room. */
+/* Writes as much of *data as the upstream request accepts. If its queue is full, it still tries one byte, because
+ * only a rejected write causes on_room to be called later. */
 static enum gn_err write_to_server(struct forward *r, struct gn_slice *data)
 {
     while (data->len > 0) {
@@ -143,7 +143,8 @@ static bool is_body_useless(struct forward *r, enum gn_err err)
     if (err == GN_OK || err == GN_E_FULL)
         return false;
     if (err != GN_E_CLOSED)
-        gn_http_transfer_cancel(r->transfer, err); /* For GN_E_CLOSED, on_server_done follows without a cancel. */
+        /* After GN_E_CLOSED there is no need to cancel, because on_server_done is called anyway. */
+        gn_http_transfer_cancel(r->transfer, err);
     return r->sent || !r->x || r->x->started;
 }
 
@@ -341,7 +342,8 @@ static bool try_another(struct forward *r, const struct gn_http_transfer *a, enu
         return true;
     if (err != GN_E_CLOSED || r->retried_same_server)
         return false;
-    r->retried_same_server = true; /* The server may just have closed a pooled connection. */
+    /* Retry once on the same server, because it may only have closed an idle connection that was being reused. */
+    r->retried_same_server = true;
     r->tried = ~(UINT64_C(1) << last);
     return try_next_server(r);
 }
@@ -386,7 +388,7 @@ static bool write_url(char *out, size_t cap, const struct gn_uv_proxy_link *l, c
 
 static bool add_tunnel_fields(struct forward *r, struct gn_http_fields *fields)
 {
-    /* The client's own offers are already among the forwarded fields. */
+    /* Offer no subprotocols or extensions here, because the client's own offers are forwarded in its header fields. */
     static const struct gn_ws_terms terms = {.protocols = NULL};
     bool good = gn_http_fields_add(fields, alloc_of(r), gn_slice_str("Upgrade"), gn_slice_str("websocket"));
     if (!good || !r->x->request.tunnel_is_connect)

@@ -60,8 +60,9 @@ static inline void gn_compat_set_qlog(ngtcp2_settings *settings, ngtcp2_qlog_wri
     settings->qlog.write = write;
 }
 
-/* Disables grease_quic_bit, which ngtcp2 0.12 always offers, because the demultiplexer drops greased packets (RFC
- * 9443 section 3). The transport parameters are encoded later, during the TLS handshake, so the change takes effect. */
+/* Disables the transport parameter grease_quic_bit, which ngtcp2 0.12 always offers. It lets the peer clear QUIC's
+ * fixed bit, and the shared UDP port drops such packets (RFC 9443 section 3). The transport parameters are encoded
+ * later, during the TLS handshake, so the change still takes effect. */
 static inline void gn_compat_no_grease(ngtcp2_conn *conn)
 {
     union {
@@ -122,7 +123,7 @@ static inline void gn_compat_set_qlog(ngtcp2_settings *settings, ngtcp2_qlog_wri
 
 static inline void gn_compat_no_grease(ngtcp2_conn *conn)
 {
-    (void)conn; /* ngtcp2 1.x does not grease by default. */
+    (void)conn; /* ngtcp2 1.x does not offer grease_quic_bit by default, so there is nothing to disable. */
 }
 
 static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)

@@ -6,27 +6,38 @@
 #define WINDOW_MIN (4U * PACKET)
 #define WINDOW_FIRST (32U * PACKET)
 #define WINDOW_SMALL (256U * PACKET)
-#define BURST_FIRST (10U * PACKET) /* Initial burst (RFC 9002 section 7.7). The rest of the first window is paced. */
+/* Number of bytes that may be sent in the initial burst (RFC 9002 section 7.7). The rest of the first window is
+ * paced. */
+#define BURST_FIRST (10U * PACKET)
 #define BURST_MAX UINT64_C(65536)
-#define RATE_MAX (UINT64_C(1) << 34) /* keeps products of a rate and a time within 64 bits */
+/* Maximum rate in bytes per second, so that a rate multiplied by a time fits in 64 bits. */
+#define RATE_MAX (UINT64_C(1) << 34)
 #define RTT_MAX GN_SECONDS(60)
 
-/* Pacing gains in percent. */
+/* Pacing gains, which give the sending rate as a percentage of the estimated bandwidth. */
 #define GAIN_STARTUP 200U
 #define GAIN_PROBE 125U
 #define GAIN_CRUISE 99U
 #define GAIN_DRAIN 75U
 
-#define STARTUP_ROUNDS 3U /* Startup ends after this many rounds without growth of the rate. */
-#define DRAIN_ROUNDS 3U   /* Maximum rounds of draining. A queue that remains belongs to other flows. */
+/* The startup phase ends after this many round trips in which the delivery rate did not grow. */
+#define STARTUP_ROUNDS 3U
+/* Maximum number of round trips spent draining the path's queue. Any queue that remains after that was built by
+ * other flows. */
+#define DRAIN_ROUNDS 3U
 #define CRUISE_ROUNDS 6U
-#define ROUND_MIN GN_MS(4)   /* shorter rounds would measure the scheduler instead of the path */
-#define TIMER_SLACK GN_MS(8) /* the window also covers late timers and delayed acknowledgements */
-#define RTT_JUMP GN_MS(200)  /* exceeds any acknowledgement delay and the jitter of a radio link */
+/* Minimum length of a measurement round. A shorter round would measure the operating system's scheduling delays
+ * instead of the network path. */
+#define ROUND_MIN GN_MS(4)
+/* Extra time that the congestion window covers, to allow for late timers and delayed acknowledgements. */
+#define TIMER_SLACK GN_MS(8)
+/* An RTT increase of this size is more than any acknowledgement delay or the jitter of a radio link can explain. */
+#define RTT_JUMP GN_MS(200)
 #define MIN_RTT_LIFE GN_SECONDS(10)
 #define EPOCH_BYTES (64U * PACKET) /* The loss rate is measured over at least this many bytes. */
 #define HEAVY_LOSS 15U             /* A loss rate above this percentage counts as heavy loss. */
-#define BETA 70U                   /* Percentage of the window that remains after a reduction, as in CUBIC. */
+/* Percentage of the congestion window that remains after it is reduced because of packet loss, as in CUBIC. */
+#define BETA 70U
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
 {
@@ -79,7 +90,7 @@ static gn_time_us rtt_tolerance(const struct gn_qbbr *b)
 
 static bool shows_queue(const struct gn_qbbr *b, gn_time_us rtt)
 {
-    /* On a slow link, the packets of one burst wait for each other noticeably. */
+    /* On a slow link, the time needed to transmit the packets of one burst noticeably increases the RTT. */
     const gn_time_us serialization = min_u64(2U * PACKET * GN_SECONDS(1) / max_u64(bandwidth(b), 1), b->min_rtt);
 
     return rtt > b->min_rtt + rtt_tolerance(b) + serialization;
@@ -96,8 +107,9 @@ static void begin_round(struct gn_qbbr *b, gn_time_us now)
     b->round = (struct gn_qbbr_round){.began_at = now, .min_rtt = GN_TIME_NEVER, .lost = b->totals.lost};
 }
 
-/* Returns how many of the bytes that have settled since `then` were lost. After a burst of losses, everything sent is a
- * retransmission for many round trips although nothing more is lost. The progress of the streams reveals that case. */
+/* Returns how many bytes were lost since the totals were `then`. Losses are inferred from retransmissions. After a
+ * burst of losses, only retransmissions are sent for many round trips although nothing more is lost. The result is
+ * then corrected by the stream bytes that were acknowledged. */
 static uint64_t lost_since(const struct gn_qbbr *b, const struct gn_qbbr_totals *then)
 {
     const uint64_t settled = b->totals.settled - then->settled, lost = min_u64(b->totals.lost - then->lost, settled);
@@ -106,7 +118,8 @@ static uint64_t lost_since(const struct gn_qbbr *b, const struct gn_qbbr_totals 
                                : min_u64(lost, settled - min_u64(b->totals.confirmed - then->confirmed, settled));
 }
 
-/* Takes a delivery rate sample from the newest acknowledged mark (draft-cheng-iccrg-delivery-rate-estimation). */
+/* Takes a delivery rate sample from the newest snapshot of the totals whose packet has been acknowledged
+ * (draft-cheng-iccrg-delivery-rate-estimation). */
 static void sample_rate(struct gn_qbbr *b)
 {
     const struct gn_qbbr_mark *m = NULL;
@@ -132,8 +145,9 @@ static void sample_rate(struct gn_qbbr *b)
     b->recent_rtt = GN_TIME_NEVER;
 }
 
-/* When min_rtt has not been confirmed for a while, the window is reduced to half of the BDP until the RTT has been
- * measured without a queue of this connection. */
+/* Records an RTT sample. If min_rtt has not been confirmed for a while, the window is reduced to half of the
+ * bandwidth-delay product. That empties this connection's queue on the path, so that the minimum can be measured
+ * again. */
 static void sample_rtt(struct gn_qbbr *b, gn_time_us rtt, gn_time_us now)
 {
     b->recent_rtt = gn_time_min(b->recent_rtt, rtt);
@@ -156,7 +170,7 @@ static void sample_rtt(struct gn_qbbr *b, gn_time_us rtt, gn_time_us now)
     }
     if (b->acked_sent_at >= gn_time_add(b->drained_at, b->min_rtt / 2)) {
         if (b->probed_rtt > 2 * b->min_rtt + TIMER_SLACK) {
-            /* The outdated min_rtt has kept the window too small, so restart. */
+            /* The outdated min_rtt has kept the window too small, so return to the startup phase. */
             b->rate_before = 0;
             enter_state(b, GN_QBBR_STARTUP);
         }
@@ -191,7 +205,8 @@ static void restart_if_path_changed(struct gn_qbbr *b, gn_time_us rtt, gn_time_u
 
 /* ---- Loss ---- */
 
-/* Heavy loss means a policer, a very short queue or a sudden fall in capacity, so the old samples are discarded. */
+/* Discards the old rate samples after heavy packet loss. Such loss indicates a traffic policer, a very short queue
+ * or a sudden fall in capacity. */
 static void check_heavy_loss(struct gn_qbbr *b)
 {
     const uint64_t settled = b->totals.settled - b->epoch.settled, lost = lost_since(b, &b->epoch);
@@ -210,8 +225,8 @@ static void check_heavy_loss(struct gn_qbbr *b)
     }
 }
 
-/* The loss window follows additive increase and multiplicative decrease while there is a standing queue, and opens
- * quickly when there is none. */
+/* Updates the limit on bytes in flight that packet loss imposes. While the path has a persistent queue, the limit
+ * follows additive increase and multiplicative decrease. Otherwise it grows quickly. */
 static void update_loss_window(struct gn_qbbr *b, gn_time_us now)
 {
     b->queued_rounds = shows_queue(b, b->round.min_rtt) ? b->queued_rounds + 1 : 0;
@@ -243,7 +258,9 @@ static void end_startup_round(struct gn_qbbr *b)
 
 static void begin_probe(struct gn_qbbr *b)
 {
-    if (b->cycle_filled) { /* a cycle without enough data does not show that the path has become slower */
+    if (b->cycle_filled) {
+        /* Discard old rate samples only if this cycle had enough data to send. Otherwise its low rate does not show
+         * that the path has become slower. */
         b->rates[1] = b->rates[0];
         b->rates[0] = 0;
         b->cycle_filled = false;
@@ -266,7 +283,8 @@ static void end_round(struct gn_qbbr *b, gn_time_us now)
         }
         break;
     case GN_QBBR_CRUISE:
-        /* The result of a probe arrives one round later. A successful probe is repeated immediately. */
+        /* The effect of a bandwidth probe is seen one round trip later. If the probe found more bandwidth, probe
+         * again immediately. */
         if (++b->rounds >= CRUISE_ROUNDS || (!b->queue_seen && bandwidth(b) >= percent_of(b->rate_before, 112))) {
             begin_probe(b);
         }
@@ -301,8 +319,9 @@ static bool in_slow_start(const struct gn_qbbr *b)
     return b->state == GN_QBBR_STARTUP && !b->queue_met;
 }
 
-/* Startup begins as TCP's slow start does, but triples a small window. Once a queue has appeared, the window is 1.5
- * BDPs, which lets the rate grow by half in each round trip and limits the queue to half a BDP. */
+/* Returns the congestion window for the startup phase. It grows as in TCP slow start, except that a small window
+ * triples. Once a queue has appeared, the window is 1.5 times the bandwidth-delay product (BDP). That lets the rate
+ * grow by half in each round trip and limits the queue to half a BDP. */
 static uint64_t startup_window(const struct gn_qbbr *b, uint64_t newly_settled)
 {
     if (b->queue_met) {
@@ -385,7 +404,8 @@ void gn_qbbr_sent(struct gn_qbbr *b, uint64_t bytes, uint64_t retransmitted, gn_
     if (b->pacing_rate == 0) {
         return;
     }
-    /* Timers fire late, so a limited amount of unused time may be made up for. Sending early is always paid back. */
+    /* Timers fire late, so the pacer may catch up on a limited amount of unused sending time. Bytes that are sent
+     * early always delay the following packets. */
     gn_time_us credit = clamp_u64(b->min_rtt / 4, GN_MS(2), GN_MS(10));
 
     if (in_slow_start(b)) {

@@ -20,7 +20,8 @@
 
 #include "base/time.h"
 
-/* ngtcp2's own window is at least this large (see gn_compat_lift_window). */
+/* Maximum congestion window. ngtcp2's own window is at least this large, so it never limits the sender (see
+ * gn_compat_lift_window). */
 #define GN_QBBR_WINDOW_MAX (UINT64_C(32) * 1024U * 1024U - 2U)
 #define GN_QBBR_MARKS 12U
 
@@ -33,7 +34,8 @@ struct gn_qbbr_totals {
     uint64_t confirmed; /* Stream bytes that were acknowledged without a gap before them. */
 };
 
-/* The connection's totals when a packet was sent. Its acknowledgement completes one delivery rate sample. */
+/* A snapshot of the connection's totals at the time that a packet was sent. When that packet is acknowledged, the
+ * snapshot yields one delivery rate sample. */
 struct gn_qbbr_mark {
     gn_time_us sent_at;
     /* When the newest acknowledged packet was acknowledged, and when it was sent. */
@@ -49,23 +51,29 @@ struct gn_qbbr_round {
     uint64_t rate;      /* The highest delivery rate sample of the round. */
     uint64_t lost;      /* The connection's total of lost bytes at the start of the round. */
     uint64_t in_flight; /* The highest number of bytes in flight during the round. */
-    bool filled;        /* True if at least one sample was not limited by the application. */
+    /* True if at least one rate sample was taken while the application had enough data to use the path fully. */
+    bool filled;
 };
 
 struct gn_qbbr {
     enum gn_qbbr_state state;
-    uint32_t rounds; /* Rounds completed in this state. STARTUP counts only rounds in which the rate did not grow. */
+    /* Number of round trips completed in the current state. In the startup state, only round trips in which the rate
+     * did not grow are counted. */
+    uint32_t rounds;
     uint64_t sent;
     struct gn_qbbr_totals totals;
-    uint64_t app_limited_until; /* samples are application-limited until `settled` exceeds this value */
+    /* Until `settled` exceeds this value, rate samples are treated as limited by the application instead of by the
+     * network. */
+    uint64_t app_limited_until;
     /* The latest period in which packets were sent while less than one full packet was in flight. */
     gn_time_us idle_from, idle_until;
     bool was_busy; /* At least one full packet was in flight after the last send. */
     gn_time_us acked_at, acked_sent_at;
-    struct gn_qbbr_mark marks[GN_QBBR_MARKS]; /* Ring buffer of the marks that wait for an acknowledgement. */
+    /* Ring buffer of snapshots for the sent packets that have not been acknowledged yet. */
+    struct gn_qbbr_mark marks[GN_QBBR_MARKS];
     uint32_t marks_first, marks_len;
     struct gn_qbbr_round round;
-    /* The model. Rates are in bytes per second. */
+    /* The following fields are the model of the network path. Rates are in bytes per second. */
     uint64_t rates[2];    /* The highest rate sample of the current probing cycle and of the previous cycle. */
     uint64_t rate_before; /* The bandwidth estimate before the last attempt to send faster. */
     bool cycle_filled;
@@ -73,7 +81,7 @@ struct gn_qbbr {
     gn_time_us recent_rtt;          /* The lowest RTT since the last rate sample. */
     bool queue_seen;                /* True if the last rate sample showed a queue on the path. */
     bool queue_met;                 /* True if any rate sample has shown a queue on the path. */
-    uint32_t queued_rounds;         /* Number of consecutive rounds with a standing queue. */
+    uint32_t queued_rounds;         /* Number of consecutive round trips in which the path had a persistent queue. */
     /* State for measuring min_rtt again with a reduced window. */
     bool probing_rtt;
     gn_time_us drained_at, probed_rtt;
@@ -81,7 +89,7 @@ struct gn_qbbr {
     struct gn_qbbr_totals epoch; /* The totals at the start of the current loss rate measurement. */
     uint64_t loss_window;        /* Limit on the bytes in flight after congestive loss, or 0 for no limit. */
     gn_time_us reduced_at;
-    /* The results that control the sender. */
+    /* The congestion window and the pacing rate, which the controller computes for the sender. */
     uint64_t window, pacing_rate;
     gn_time_us send_at;
 };
@@ -103,7 +111,7 @@ void gn_qbbr_app_limited(struct gn_qbbr *b);
 void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_time_us now);
 /* Records that `bytes` more of a stream were acknowledged without a gap. */
 void gn_qbbr_confirmed(struct gn_qbbr *b, uint64_t bytes);
-/* Returns the estimated BDP in bytes, or 0 before the first sample. */
+/* Returns the estimated bandwidth-delay product in bytes, or 0 before the first sample. */
 uint64_t gn_qbbr_bdp(const struct gn_qbbr *b);
 
 #endif

@@ -63,7 +63,7 @@ bool gn_qcid_is_initial(const struct gn_qcid_keys *k, const uint8_t *cid, size_t
     return len == GN_QCID_INITIAL_LEN && check_cid(k->initial, INITIAL_RANDOM, cid, len);
 }
 
-/* Derives the MAC key of a hidden network as BLAKE2b-256(listener | hour), keyed with k->initial. */
+/* Derives the MAC key for connection ids in hidden mode, as BLAKE2b-256(listener | hour) keyed with k->initial. */
 static void hidden_key(uint8_t out[32], const struct gn_qcid_keys *k, const uint8_t listener[32], uint64_t hour)
 {
     uint8_t text[40];

@@ -19,19 +19,21 @@
 #define GN_QCID_OWN_LEN 8U
 
 struct gn_qcid_keys {
-    uint8_t initial[32]; /* Network-wide MAC key for first destination ids. */
-    uint8_t mix[32];     /* Network-wide key that is mixed into the Initial keys. */
-    uint8_t own[32];     /* This node's MAC key for the ids that it issues. */
-    uint8_t reset[32];   /* This node's key for stateless reset tokens (RFC 9000 section 10.3.2). */
+    /* MAC key that all nodes of the network share, for the destination connection id in a client's first packet. */
+    uint8_t initial[32];
+    /* Key that all nodes of the network share. It is an extra input to the derivation of QUIC's Initial packet keys. */
+    uint8_t mix[32];
+    uint8_t own[32];   /* This node's MAC key for the connection ids that it issues. */
+    uint8_t reset[32]; /* This node's key for stateless reset tokens (RFC 9000 section 10.3.2). */
 };
 
 void gn_qcid_init(struct gn_qcid_keys *k, const uint8_t seed[32], const uint8_t net_id[16]);
 void gn_qcid_wipe(struct gn_qcid_keys *k);
 void gn_qcid_make_initial(const struct gn_qcid_keys *k, ngtcp2_cid *out, struct gn_rng *rng);
 bool gn_qcid_is_initial(const struct gn_qcid_keys *k, const uint8_t *cid, size_t len);
-/* Creates a first destination id for a hidden network. The id is bound to the listener's node id and to `hour`, so a
- * replay to another node or at a later time gets no response. The listener also accepts the previous and the next
- * hour. */
+/* Creates the destination connection id for a client's first packet in a hidden network. The id is bound to the
+ * listener's node id and to `hour`, so a replay to another node or at a later time gets no response. The listener
+ * also accepts the previous and the next hour. */
 void gn_qcid_make_hidden(const struct gn_qcid_keys *k, ngtcp2_cid *out, struct gn_rng *rng, const uint8_t listener[32],
                          uint64_t hour);
 bool gn_qcid_is_hidden(const struct gn_qcid_keys *k, const uint8_t *cid, size_t len, const uint8_t listener[32],

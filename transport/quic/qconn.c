@@ -265,7 +265,9 @@ void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now)
         end.quiet = true;
         read_peer_error(link, &end);
         break;
-    case NGTCP2_ERR_RETRY: /* ngtcp2 requests a Retry only before it has useful state, and the client will try again. */
+    /* ngtcp2 asks for a Retry only at the very start of a connection, so the connection can be dropped. The client
+     * will try again. */
+    case NGTCP2_ERR_RETRY:
     case NGTCP2_ERR_DROP_CONN:
         end.quiet = true;
         end.forget = true;
@@ -299,8 +301,8 @@ void gn_qend_by(struct gn_quic_link *link, int rv, gn_time_us now)
 
 /* ---- Handshake ---- */
 
-/* Installs the Initial keys. A node endpoint gives ngtcp2 an id that is mixed with the network id, so that the keys
- * are private to the network. */
+/* Installs the keys for Initial packets. Between ghostnet nodes, the keys are derived from the network id as well as
+ * the connection id, so that outsiders cannot compute them. */
 static int install_initial_keys(ngtcp2_conn *conn, const struct gn_quic_link *link, const ngtcp2_cid *cid)
 {
     ngtcp2_cid mixed;
@@ -372,8 +374,9 @@ static void qcallback_rand(uint8_t *out, size_t len, const ngtcp2_rand_ctx *ctx)
     struct gn_quic *q = ctx->native_handle;
 
     if (q->creating && len == 1) {
-        /* ngtcp2 draws one byte while it creates a connection, to decide whether to grease the fixed bit. An even
-         * value disables greasing, which is required on a port that other protocols share (RFC 9443 section 3). */
+        /* While it creates a connection, ngtcp2 requests one random byte to decide whether to randomize QUIC's fixed
+         * bit. An even value keeps the bit set, which is required on a port that other protocols share (RFC 9443
+         * section 3). */
         out[0] = 0;
         return;
     }
@@ -389,7 +392,7 @@ static int on_new_id(ngtcp2_conn *conn, ngtcp2_cid *cid, uint8_t *token, size_t 
     if (len != GN_QCID_OWN_LEN) {
         return NGTCP2_ERR_CALLBACK_FAILURE;
     }
-    do { /* An id has only 40 random bits, so repeat until it is not already in use. */
+    do { /* A connection id has only 40 random bits and may collide, so repeat until the id is unused. */
         gn_qcid_make_own(&q->cid_keys, cid, &q->rng);
     } while (gn_qconn_by_cid(q, cid->data, cid->datalen));
     if (!gn_qconn_add_cid(link, cid) ||
@@ -468,8 +471,9 @@ static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
         return 0;
     }
     if (!link->inbound) {
-        /* ngtcp2 stops its loss timer here, so data that was lost on the old path would wait for the next write. It has
-         * no call that sends a reliable PING. Granting a stream early sends a MAX_STREAMS frame, which restarts it. */
+        /* ngtcp2 stops its loss timer after a migration, so data that was lost on the old path would not be resent
+         * until the next write. ngtcp2 has no function that sends a reliable PING. Instead, allow the peer one more
+         * stream, because the resulting MAX_STREAMS frame restarts the timer. */
         ngtcp2_conn_extend_max_streams_bidi(conn, 1);
         link->streams_granted_early++;
     } else {
@@ -539,7 +543,7 @@ static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64
     struct gn_quic_link *link = user;
 
     if (ngtcp2_conn_is_local_stream(conn, id)) {
-        /* The peer controls the credit for locally opened streams. */
+        /* Nothing to do, because the peer sets the limit for the streams that this endpoint opens. */
     } else if (ngtcp2_is_bidi_stream(id) && link->streams_granted_early > 0) {
         link->streams_granted_early--;
     } else if (ngtcp2_is_bidi_stream(id)) {
@@ -678,7 +682,7 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
     out->recv_datagram = on_datagram;
 }
 
-#define PATHS 8U /* The most connection ids that ngtcp2 keeps for a peer. */
+#define PATHS 8U /* Maximum number of the peer's connection ids that ngtcp2 can store. */
 #define DATAGRAM_FRAME_MAX 65535U
 
 /* ---- Address conversion ---- */
@@ -810,7 +814,8 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     gn_qpath_init(link, settings);
     settings->initial_ts = gn_quic_ts(now);
     settings->max_window = c->conn_window;
-    settings->max_stream_window = 0; /* qwindow.c grows the stream windows instead of ngtcp2. */
+    /* Disable ngtcp2's automatic growth of stream windows, because qwindow.c manages them. */
+    settings->max_stream_window = 0;
     settings->handshake_timeout = c->handshake_timeout * NGTCP2_MICROSECONDS;
     settings->rand_ctx.native_handle = link->q;
     if (c->count_lost) {
@@ -821,7 +826,8 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     params->initial_max_stream_data_bidi_local = gn_qwindow_share(c);
     params->initial_max_stream_data_bidi_remote = params->initial_max_stream_data_bidi_local;
     if (!link->small && !c->foreign) {
-        params->active_connection_id_limit = PATHS; /* Each attempted path uses up one connection id. */
+        /* Ask for several connection ids, because each migration attempt uses up one. */
+        params->active_connection_id_limit = PATHS;
     }
     params->initial_max_streams_bidi = c->streams_max;
     params->initial_max_streams_uni = c->oneway_max;
@@ -829,7 +835,8 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
     params->max_idle_timeout = c->idle_timeout * NGTCP2_MICROSECONDS;
     params->max_datagram_frame_size = c->foreign ? 0 : DATAGRAM_FRAME_MAX;
     if (link->small) {
-        params->max_udp_payload_size = GN_QMTU_MIN; /* This also stops the peer's path MTU discovery. */
+        /* Advertising this limit also stops the peer's path MTU discovery. */
+        params->max_udp_payload_size = GN_QMTU_MIN;
     }
 }
 
@@ -894,8 +901,8 @@ static void own_id(struct gn_quic *q, ngtcp2_cid *out)
     } while (gn_qconn_by_cid(q, out->data, out->datalen));
 }
 
-/* Generates the first destination id of a dial. The id contains a MAC on a node endpoint, and is entirely random on
- * a foreign endpoint (RFC 9000 section 7.2). */
+/* Generates the destination connection id for a client's first packet. Between ghostnet nodes, the id contains a
+ * MAC. For standard QUIC (config.foreign), it is entirely random (RFC 9000 section 7.2). */
 static void first_id(struct gn_quic *q, ngtcp2_cid *out, const struct gn_id *peer)
 {
     if (!q->config.foreign && q->config.hour) {

@@ -31,7 +31,8 @@ GN_MUST_CHECK enum gn_err gn_qconn_accept(struct gn_quic *q, struct gn_quic_link
                                           const struct gn_qconn_first *first, const struct gn_udp_packet *packet,
                                           gn_time_us now);
 
-struct gn_quic_link *gn_qconn_find(const struct gn_quic *q, gn_quic_conn id); /* Returns NULL if the id is unknown. */
+/* Returns the connection with the given handle, or NULL if there is none. */
+struct gn_quic_link *gn_qconn_find(const struct gn_quic *q, gn_quic_conn id);
 struct gn_quic_link *gn_qconn_by_cid(const struct gn_quic *q, const uint8_t *cid, size_t len);
 /* Registers a connection id. Returns false if the connection has too many ids, the id is in use, or memory is
  * exhausted. */
@@ -56,7 +57,8 @@ struct gn_qend {
     uint64_t app_error; /* The peer's application error code, for the CLOSED event. */
     bool drop_streams;  /* If true, pending stream events are discarded. */
     bool quiet;         /* If true, no CONNECTION_CLOSE is sent, because the peer has closed or is unreachable. */
-    bool forget;        /* If true, the closing or draining period is skipped. */
+    /* If true, the connection's state is discarded immediately, without QUIC's closing or draining period. */
+    bool forget;
     ngtcp2_ccerr reason;
 };
 /* Closes the connection. Does nothing if the connection is already closed. */

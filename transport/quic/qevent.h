@@ -6,7 +6,7 @@
 
 /* Implements gn_quic_next_event. */
 bool gn_qevent_next(struct gn_quic *q, struct gn_quic_event *out);
-/* Releases the buffer that the previous event lent to the application. */
+/* Releases the buffer that holds the data of the previous event. */
 void gn_qevent_release(struct gn_quic *q);
 
 #endif

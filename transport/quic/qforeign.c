@@ -56,8 +56,8 @@ bool gn_qforeign_configure(struct gn_quic_link *link)
 {
     gnutls_session_set_verify_function(link->session, verify_foreign_peer);
     if (link->inbound && gn_tls_cred_ask_client(link->cred, link->session)) {
-        /* Session tickets are disabled here, because a ticket from before client certificates were required would
-         * bypass the check. */
+        /* Session tickets are disabled in this case. A ticket that was issued before client certificates were
+         * required would otherwise let a client skip the certificate check. */
         return ngtcp2_crypto_gnutls_configure_server_session(link->session) == 0;
     }
     if (link->inbound) {

@@ -2,9 +2,11 @@
 
 #include "transport/quic/state.h"
 
-/* The sender uses this percentage of the limit, because the peer's acknowledgements count towards the same limit. */
+/* Percentage of a relay's rate limit that the sender uses. The rest is left for the peer's acknowledgements, which
+ * count towards the same limit. */
 #define USABLE_PERCENT 95U
-/* Lower rates are raised to this value, so that one burst cannot block a connection until it times out. */
+/* Minimum rate limit in bytes per second. With a lower limit, the pause after one burst could be long enough for the
+ * connection to time out. */
 #define RATE_MIN 8192U
 
 void gn_qlimit_init(struct gn_qlimit *l, uint32_t rate, uint32_t burst)

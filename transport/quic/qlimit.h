@@ -13,7 +13,7 @@
 
 struct gn_quic;
 
-/* A zeroed struct means that the path has no limit. */
+/* A token bucket that models a path's rate limit. A zeroed struct means that the path has no limit. */
 struct gn_qlimit {
     uint64_t rate;        /* The permitted rate in bytes per second. */
     gn_time_us tolerance; /* The time that an empty bucket takes to fill. */

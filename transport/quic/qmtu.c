@@ -1,14 +1,16 @@
 #include "transport/quic/qmtu.h"
 
-/* After a search has ended below the maximum, the next one starts after a pause that doubles between these limits. */
+/* Minimum and maximum delay before a new MTU search, after a search has ended below the maximum size. The delay
+ * doubles each time. */
 #define PAUSE_MIN GN_SECONDS(5)
 #define PAUSE_MAX GN_SECONDS(120)
-#define FRAME_SLACK 8U /* a full packet may be a few bytes shorter than its buffer */
+#define FRAME_SLACK 8U /* A packet counts as full if it is at most this many bytes shorter than its buffer. */
 
 /* Returns the largest common size that is less than `failed` and greater than the current size, or 0. */
 static size_t next_candidate(const struct gn_qmtu *m, size_t failed)
 {
-    /* IP MTUs less 48 bytes of IPv6 and UDP headers: PPPoE, L2TP, WireGuard, other tunnels, and the IPv6 minimum. */
+    /* Common IP MTUs, minus 48 bytes for the IPv6 and UDP headers. They are those of PPPoE, L2TP, WireGuard, other
+     * tunnels, and the IPv6 minimum. */
     static const size_t sizes[] = {1492 - 48, 1454 - 48, 1420 - 48, 1380 - 48, 1280 - 48};
 
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
@@ -56,7 +58,8 @@ void gn_qmtu_sent(struct gn_qmtu *m, const struct gn_qmtu_packet *packet)
 void gn_qmtu_retransmitted(struct gn_qmtu *m, gn_time_us pto, gn_time_us now)
 {
     if (m->probe.len == 0) {
-        /* More retransmissions may be queued, and they would fill the probe and invalidate it. */
+        /* Delay the next MTU probe. More retransmissions may be queued, and a probe that carries retransmitted data
+         * proves nothing. */
         m->probe_at = gn_time_max(m->probe_at, gn_time_add(now, gn_time_min(pto / 8, GN_MS(10))));
         return;
     }
@@ -75,7 +78,7 @@ void gn_qmtu_acked(struct gn_qmtu *m, int64_t stream, uint64_t offset, gn_time_u
         m->watched.len = offset >= m->watched.end ? 0 : m->watched.len;
     }
     if (m->probe.len > 0 && m->probe.stream == stream && offset >= m->probe.end) {
-        /* Flow control can cut a probe short. The same candidate is then tried again. */
+        /* Flow control can make a probe smaller than intended. In that case, the intended size is probed again. */
         m->size = m->probe.len;
         m->probe.len = 0;
         if (m->size + FRAME_SLACK >= m->candidate) {
@@ -96,7 +99,8 @@ void gn_qmtu_forget(struct gn_qmtu *m, int64_t stream)
 
 bool gn_qmtu_check(struct gn_qmtu *m, gn_time_us pto, gn_time_us now)
 {
-    /* Probe timeouts fire after 1 and 3 PTOs of silence, so the second one already sends small packets. */
+    /* Wait for 2.5 probe timeouts (PTOs). QUIC retransmits after 1 and 3 PTOs of silence, so its second
+     * retransmission then uses small packets. */
     if (m->watched.len == 0 || gn_time_sub(now, m->watched.since) < pto * 5 / 2) {
         return false;
     }

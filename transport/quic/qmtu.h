@@ -18,7 +18,7 @@
 
 #include "base/time.h"
 
-#define GN_QMTU_MIN 1200U /* QUIC does not run on a path that cannot carry this size (RFC 9000 section 14) */
+#define GN_QMTU_MIN 1200U /* Minimum UDP payload size that a path must support for QUIC (RFC 9000 section 14). */
 
 /* A large packet in flight, identified by the stream data that it carried. */
 struct gn_qmtu_packet {
@@ -42,7 +42,7 @@ void gn_qmtu_init(struct gn_qmtu *m, size_t size, size_t max);
 size_t gn_qmtu_probe_due(const struct gn_qmtu *m, gn_time_us now);
 /* Returns true if a packet of this length should be reported to gn_qmtu_sent. */
 bool gn_qmtu_wants(const struct gn_qmtu *m, size_t len);
-/* Records a sent packet. A packet that is longer than m->size counts as the probe. */
+/* Records a sent packet. A packet that is longer than the current size m->size is treated as the MTU probe. */
 void gn_qmtu_sent(struct gn_qmtu *m, const struct gn_qmtu_packet *packet);
 /* Records a retransmission, after which an acknowledgement no longer proves that the probe arrived. */
 void gn_qmtu_retransmitted(struct gn_qmtu *m, gn_time_us pto, gn_time_us now);
@@ -50,7 +50,8 @@ void gn_qmtu_retransmitted(struct gn_qmtu *m, gn_time_us pto, gn_time_us now);
 void gn_qmtu_acked(struct gn_qmtu *m, int64_t stream, uint64_t offset, gn_time_us now);
 /* Stops tracking a stream that was reset or closed, because its acknowledgements will not arrive. */
 void gn_qmtu_forget(struct gn_qmtu *m, int64_t stream);
-/* Call before sending. Returns true if a black hole was detected and `size` was lowered. */
+/* Call before sending. Returns true if large packets have stopped arriving (an MTU black hole), in which case the
+ * packet size has been lowered. */
 bool gn_qmtu_check(struct gn_qmtu *m, gn_time_us pto, gn_time_us now);
 
 #endif

@@ -1,12 +1,14 @@
 #include "transport/quic/qpath.h"
 
-/* Headers, an acknowledgement and control frames do not exceed this size, so the rest of a packet is either new data
- * or a retransmission. */
+/* Upper bound on the bytes in a packet that headers, an acknowledgement and control frames use. Any further bytes
+ * are either new data or a retransmission. */
 #define PACKET_OVERHEAD_MAX 200U
-/* Packets of data that must be queued before a probe, so that later packets reveal its loss without a timeout. */
+/* Number of packets' worth of data that must be queued before an MTU probe is sent. The packets after the probe then
+ * reveal its loss without a timeout. */
 #define PROBE_BACKLOG 4U
-/* With packets of 16 KiB, each acknowledgement wakes the sender. ngtcp2 acknowledges fewer packets than this after an
- * eighth of a round trip, so small exchanges do not wait. */
+/* On loopback, one acknowledgement is sent for this many packets, because with 16 KiB packets each acknowledgement
+ * wakes the sender. ngtcp2 still acknowledges a smaller number after an eighth of a round trip, so small exchanges
+ * are not delayed. */
 #define LOOPBACK_ACK_EVERY 8U
 
 static bool has_large_loopback_packets(const struct gn_quic_link *link)
@@ -50,7 +52,8 @@ void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, con
 {
     struct gn_quic_path *p = &link->path;
 
-    /* A change of the peer's port alone is a NAT rebinding, which keeps the path (RFC 9000 section 9.4). */
+    /* If only the peer's port has changed, this is a NAT rebinding and the path's state is kept (RFC 9000 section
+     * 9.4). */
     if (gn_addr_same_ip(remote, &p->remote) && gn_addr_eq(local, &p->local)) {
         return;
     }
@@ -102,7 +105,7 @@ size_t gn_qpath_begin_train(struct gn_quic_link *link)
         return ngtcp2_conn_get_send_quantum(link->conn);
     }
     if (!link->connected) {
-        return SIZE_MAX; /* A handshake has only a few packets, so it is not limited. */
+        return SIZE_MAX; /* A handshake has only a few packets, so they are sent without congestion control. */
     }
     if (p->limit.rate == 0 && link->q->lookup_limit && gn_addr_is_relayed(&p->remote)) {
         link->q->lookup_limit(link->q->lookup_limit_owner, &p->limit, &p->remote);

@@ -8,9 +8,12 @@
 #include "transport/quic/qfallback.h"
 #include "transport/quic/qpath.h"
 
-#define REPLIES_MAX 64U /* Maximum queued stateless responses. Dropping more is safe, because peers retransmit. */
+/* Maximum number of queued stateless responses, such as Retry packets. Further responses are dropped, which is safe
+ * because peers retransmit. */
+#define REPLIES_MAX 64U
 #define REPLY_BYTES_MAX 1200U
-/* A stateless reset of this size looks like a short-header packet (RFC 9000 section 10.3). */
+/* Maximum size of a stateless reset packet. At this size it is indistinguishable from a normal short-header packet
+ * (RFC 9000 section 10.3). */
 #define RESET_BYTES_MAX 43U
 #define RESET_BYTES_MIN (NGTCP2_STATELESS_RESET_TOKENLEN + NGTCP2_MIN_STATELESS_RESET_RANDLEN)
 #define RETRY_LIFE (10 * NGTCP2_SECONDS)
@@ -85,8 +88,8 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     if (link->q->config.budget) {
         gn_budget_spend(link->q->config.budget, GN_BUDGET_DOWN, &link->peer, packet->len, now);
     }
-    /* Retry the blocked streams, because the packet may carry credit or STOP_SENDING. ngtcp2 reports STOP_SENDING
-     * only when a write is attempted. */
+    /* Retry the blocked streams, because the packet may have raised a flow control limit or carried STOP_SENDING.
+     * ngtcp2 reports STOP_SENDING only when a write is attempted. */
     for (struct gn_list_node *n; (n = gn_list_pop_front(&link->blocked)) != NULL;) {
         gn_list_push_back(&link->sendable, n);
     }
@@ -94,7 +97,8 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     return 0;
 }
 
-/* Returns true if the unknown connection id may start a connection. A node endpoint requires a valid MAC in the id. */
+/* Returns true if a packet with this unknown connection id may start a connection. Between ghostnet nodes, the id
+ * must contain a valid MAC. */
 static bool is_first_id(const struct gn_quic *q, const uint8_t *cid, size_t len)
 {
     if (q->config.foreign) {
@@ -194,8 +198,8 @@ static bool retry_token_is_ours(struct gn_quic *q, ngtcp2_cid *original, const n
                                             RETRY_LIFE, gn_quic_ts(now)) == 0;
 }
 
-/* Returns the limit for inbound connections. A node reserves one eighth of its connections for dialling, which a
- * foreign server does not need. */
+/* Returns the maximum number of inbound connections. A ghostnet node reserves one eighth of its connections for
+ * outbound use. A standard QUIC server (config.foreign) reserves none. */
 static uint32_t inbound_max(const struct gn_quic_config *c)
 {
     return c->foreign ? c->conns_max : c->conns_max - c->conns_max / 8U;
@@ -223,7 +227,8 @@ static void read_first(struct gn_quic *q, const ngtcp2_version_cid *vc, const st
         c->dropped_malformed++;
         return;
     }
-    /* A client's random id can pass the MAC check for this endpoint's ids by chance. */
+    /* A standard client's random connection id can by chance look like an id that this endpoint issued. Without a
+     * Retry token, treat the packet as a first attempt anyway. */
     fresh = fresh || (q->config.foreign && gn_compat_token(&hd).len == 0);
     if (q->live >= inbound_max(&q->config) || q->half_open >= q->config.half_open_max) {
         c->dropped_initial_full++;
@@ -235,7 +240,7 @@ static void read_first(struct gn_quic *q, const ngtcp2_version_cid *vc, const st
             return;
         }
         if (q->config.budget && !gn_budget_has_place(q->config.budget, q->live)) {
-            /* Other connections have used up the budget since the Retry. */
+            /* Other connections have taken the remaining connection slots since this client was sent a Retry. */
             c->dropped_initial_full++;
             return;
         }

@@ -27,8 +27,8 @@ static struct gn_quic_stream *next_stream(struct gn_quic_link *link)
 {
     struct gn_list_node *n = gn_list_first(&link->sendable);
 
-    /* No stream can send without connection credit. MAX_DATA has no callback, but every received packet triggers
-     * another attempt. */
+    /* No stream can send while the connection's flow control window is exhausted. ngtcp2 has no callback for
+     * MAX_DATA, but sending is tried again after every received packet. */
     if (!n || ngtcp2_conn_get_max_data_left(link->conn) == 0) {
         return NULL;
     }
@@ -99,7 +99,8 @@ static ngtcp2_ssize write_streams(struct gn_quic_link *link, struct packet *p, b
         switch (n) {
         case NGTCP2_ERR_WRITE_MORE:
             break;
-        /* Block the stream until the peer's next packet, which may bring credit or STOP_SENDING. */
+        /* Block the stream until the peer's next packet, which may raise the flow control limit or carry
+         * STOP_SENDING. */
         case NGTCP2_ERR_STREAM_DATA_BLOCKED:
             GN_CHECK(s != NULL);
             gn_list_remove(&s->send_node);
@@ -257,7 +258,8 @@ static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, ui
             break;
         }
         len += (size_t)n;
-        if ((size_t)n < out->segment || (size_t)n > link->path.mtu.size) { /* An MTU probe ends its batch. */
+        if ((size_t)n < out->segment || (size_t)n > link->path.mtu.size) {
+            /* A short packet or an MTU probe must be the last packet of its batch. */
             break;
         }
     }

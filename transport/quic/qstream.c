@@ -5,12 +5,14 @@
 #include "base/check.h"
 #include "transport/quic/qwindow.h"
 
-#define SEGMENT_MIN 512U /* Minimum capacity of a segment, so that small writes share one allocation. */
-/* Size of the send buffer in bandwidth-delay products. Bytes are released in order, so a packet that is lost twice
- * holds three round trips of data, and startup needs more. */
+#define SEGMENT_MIN 512U /* Minimum capacity of a send buffer segment, so that small writes share one allocation. */
+/* Size of the send buffer as a multiple of the bandwidth-delay product. Bytes are released in order, so a packet
+ * that is lost twice keeps three round trips of data in the buffer. The startup phase needs more than that. */
 #define BUFFERED_BDPS 5U
 #define SEND_BUFFER_MAX (UINT64_C(32) * 1024U * 1024U)
-#define CROWDED_PARTS 16U /* Above config.conn_send_buffer, each stream's send buffer is divided by this number. */
+/* While a connection has more than config.conn_send_buffer unacknowledged bytes, each stream's send buffer limit is
+ * divided by this number. */
+#define CROWDED_PARTS 16U
 
 static struct gn_quic_segment *segment_of(struct gn_list_node *n)
 {
@@ -271,8 +273,8 @@ uint64_t gn_qstream_send_max(const struct gn_quic_stream *s)
     return crowded ? c->send_buffer / CROWDED_PARTS : gn_qstream_send_buffer(s->link);
 }
 
-/* Returns the fill level at which WRITABLE is reported. An enlarged buffer is refilled in steps of the original
- * size, so that it stays nearly full. */
+/* Returns the send buffer level below which GN_QUIC_WRITABLE is reported. A buffer that has grown beyond its
+ * configured size is refilled in steps of half the configured size, so that it stays nearly full. */
 static uint64_t writable_below(const struct gn_quic_stream *s)
 {
     const uint64_t max = gn_qstream_send_max(s), first = s->link->q->config.send_buffer;

@@ -6,9 +6,10 @@
 #include "transport/quic/state.h"
 
 GN_MUST_CHECK enum gn_err gn_qstream_new(struct gn_quic_link *link, struct gn_quic_stream **out, int64_t id);
-/* Returns NULL if the id is unknown. */
+/* Returns the stream with the given id, or NULL if there is none. */
 struct gn_quic_stream *gn_qstream_find(const struct gn_quic_link *link, int64_t id);
-/* Frees the stream. Its lent buffers move to q->released. */
+/* Frees the stream. Buffers that the application passed without copying move to q->released, so that their release
+ * is reported. */
 void gn_qstream_free(struct gn_quic_stream *s);
 /* Sets event bits, and queues the stream and its connection for gn_quic_next_event. `bits` is 0 if only data or FIN
  * arrived. */
@@ -42,7 +43,8 @@ void gn_qstream_drop_input(struct gn_quic_stream *s);
 void gn_qstream_recycle(struct gn_quic *q, struct gn_quic_chunk *chunk);
 /* Frees the cached receive chunks, so that an endpoint without connections holds no buffers. */
 void gn_qstream_trim(struct gn_quic *q);
-/* Returns how many unacknowledged bytes one stream may hold: config.send_buffer, or more on a path with a large BDP. */
+/* Returns how many unacknowledged bytes one stream may hold. This is config.send_buffer, or more on a path with a
+ * large bandwidth-delay product. */
 uint64_t gn_qstream_send_buffer(const struct gn_quic_link *link);
 
 #endif

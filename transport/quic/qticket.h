@@ -35,7 +35,7 @@ struct gn_qticket_store {
 void gn_qticket_init(struct gn_qticket_store *s, const struct gn_alloc *alloc, uint32_t max);
 void gn_qticket_fini(struct gn_qticket_store *s);
 /* Stores a copy of the ticket, replacing any earlier ticket for `id`. Returns GN_E_LIMIT if the ticket is empty or
- * too long, or GN_E_NO_MEMORY. */
+ * too long. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_qticket_put(struct gn_qticket_store *s, const struct gn_id *id, struct gn_slice bytes);
 /* Removes and returns the ticket for `id`, or returns NULL. The caller frees the ticket with gn_qticket_free. */
 struct gn_qticket *gn_qticket_take(struct gn_qticket_store *s, const struct gn_id *id);

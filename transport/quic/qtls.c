@@ -50,7 +50,8 @@ static enum gn_err read_peer(gnutls_session_t session, struct gn_id *out)
 enum gn_err gn_qtls_peer(const struct gn_quic_link *link, struct gn_id *out)
 {
     if (link->q->config.foreign) {
-        /* The certificate was verified on arrival, and a foreign client never resumes a session. */
+        /* Standard QUIC peers have no node id. A server's certificate was already verified when it arrived, because
+         * this endpoint never resumes a session as a standard QUIC client. */
         memset(out, 0, sizeof *out);
         return GN_OK;
     }

@@ -26,14 +26,16 @@
 #define CONN_FIRST_DEFAULT (UINT64_C(3) * 512U * 1024U)
 #define STREAM_FIRST_DEFAULT (UINT64_C(1024) * 1024U)
 #define SEND_BUFFER_DEFAULT (UINT64_C(4) * 1024U * 1024U)
-/* HTTP/3 needs three unidirectional streams, and browsers open more for greasing. */
+/* Default limit on the peer's unidirectional streams for standard QUIC. HTTP/3 needs three, and browsers open extra
+ * streams of reserved types. */
 #define FOREIGN_ONEWAY_DEFAULT 16U
 #define HOST_MAX 255U         /* Maximum length of a host name (RFC 1035 section 2.3.4). */
 #define TIME_MAX GN_HOURS(24) /* Longer timeouts and intervals are reduced to this value. */
 #define IDLE_DEFAULT GN_SECONDS(30)
 #define HANDSHAKE_DEFAULT GN_SECONDS(10)
-#define INITIAL_GROUPS 4096U  /* Number of address groups whose connection rate is tracked. */
-#define RESETS_PER_SECOND 50U /* Stateless resets are optional, so their rate can be low. */
+#define INITIAL_GROUPS 4096U /* Maximum number of subnets whose connection rate is tracked. */
+/* Maximum number of stateless resets per second. They are optional, so the limit can be low. */
+#define RESETS_PER_SECOND 50U
 
 static uint32_t default_u32(uint32_t value, uint32_t otherwise)
 {
@@ -241,7 +243,7 @@ void gn_quic_expire(struct gn_quic *q, gn_time_us now)
             gn_qend_expire(link);
             continue;
         }
-        gn_qtimer_stop(link); /* gn_quic_send restarts the timer. */
+        gn_qtimer_stop(link); /* The timer is restarted later, by gn_quic_send. */
         const bool due = ngtcp2_conn_get_expiry(link->conn) <= gn_quic_ts(now);
         const int rv = due ? ngtcp2_conn_handle_expiry(link->conn, gn_quic_ts(now)) : 0;
 

@@ -62,7 +62,8 @@ enum gn_quic_cc { GN_QUIC_CC_AUTO, GN_QUIC_CC_CUBIC, GN_QUIC_CC_BBR };
 struct gn_quic_config {
     uint8_t seed[32];   /* The node's Ed25519 seed. The endpoint's copy is wiped by gn_quic_free. */
     uint8_t net_id[16]; /* Identifies the private network. */
-    /* In a hidden network, points to the hours since 1970, which the caller keeps current. Otherwise NULL. */
+    /* In a network that uses hidden mode, points to the number of hours since 1970, which the caller keeps up to
+     * date. Otherwise NULL. */
     const uint64_t *hour;
     uint8_t rng_seed[32]; /* Secret seed for the endpoint's random number generator. */
     const struct gn_alloc *alloc;
@@ -74,26 +75,28 @@ struct gn_quic_config {
     uint32_t half_open_max;
     /* With this many concurrent inbound handshakes (default 64), clients must validate their address with a Retry. */
     uint32_t retry_above;
-    /* New inbound connections per second from one /24 or /48 network (default 50). A burst may be twice as large. */
+    /* Maximum number of new inbound connections per second from one /24 or /48 network (default 50). A burst may be
+     * twice as large. */
     uint32_t initials_per_second;
     uint32_t streams_max; /* Maximum number of streams that the peer may have open per connection (default 256). */
     uint32_t tickets_max; /* Maximum number of cached session tickets (default 256). The oldest is evicted first. */
-    /* Received but unconsumed bytes per connection (default 16 MiB). Each stream is guaranteed an equal share,
-     * however much the other streams hold. */
+    /* Maximum number of received but unconsumed bytes per connection (default 16 MiB). Each stream is guaranteed an
+     * equal share, however much the other streams hold. */
     uint64_t conn_window;
-    /* Received but unconsumed bytes per stream (default 6 MiB). If this field and conn_window are both 0, a stream
-     * on a path with a large bandwidth-delay product gets up to 26 MiB more. */
+    /* Maximum number of received but unconsumed bytes per stream (default 6 MiB). If this field and conn_window are
+     * both 0, a stream on a path with a large bandwidth-delay product gets up to 26 MiB more. */
     uint64_t stream_window;
     /* Initial flow control window of a connection (default 1.5 MiB). The window doubles when the peer uses it up
      * within two round trips. */
     uint64_t conn_window_first;
-    /* Bytes that a stream may receive before any are consumed, if the connection has the capacity (default 1 MiB). */
+    /* Number of bytes that a stream may receive before the application consumes any (default 1 MiB). The stream gets
+     * less if the connection's flow control window is nearly used up. */
     uint64_t stream_window_first;
-    /* Written but unacknowledged bytes per stream (see gn_quic_stream_write). The default is 4 MiB, and grows with
-     * the bandwidth-delay product up to 32 MiB. */
+    /* Maximum number of written but unacknowledged bytes per stream (see gn_quic_stream_write). The default is 4
+     * MiB, and grows with the bandwidth-delay product up to 32 MiB. */
     uint64_t send_buffer;
-    /* Written but unacknowledged bytes per connection (default: no limit). Above this limit, gn_quic_stream_room
-     * allows each stream only a sixteenth of send_buffer. */
+    /* Limit on the written but unacknowledged bytes per connection (default: no limit). Above this limit,
+     * gn_quic_stream_room allows each stream only a sixteenth of send_buffer. */
     uint64_t conn_send_buffer;
     gn_time_us idle_timeout;      /* A connection closes after this much silence (default 30 s). */
     gn_time_us keep_alive;        /* A PING is sent after this much silence (default: never). */
@@ -108,12 +111,13 @@ struct gn_quic_config {
     /* Borrowed ALPN protocol name of at most 32 characters (default "ghostnet/1"). Both sides must use the same
      * name. */
     const char *alpn;
-    /* If not NULL, the endpoint is foreign and takes a reference to these credentials: a server's certificates, or
-     * the certificates that a client trusts. The protocols and the ticket key in the credentials are ignored. `seed`
-     * may then be any secret, net_id is ignored, and gn_quic_id is zero. */
+    /* If not NULL, the endpoint uses standard QUIC with X.509 certificates instead of ghostnet's node
+     * authentication, and is called "foreign". It takes a reference to these credentials, which hold a server's
+     * certificates or the certificates that a client trusts. The protocols and the ticket key in the credentials are
+     * ignored. `seed` may then be any secret, net_id is ignored, and gn_quic_id is zero. */
     struct gn_tls_cred *foreign;
-    /* Number of unidirectional streams that the peer may open (default 0, or 16 on a foreign endpoint). With ngtcp2
-     * 0.12 this is a total for the life of the connection, because that version never closes the peer's
+    /* Number of unidirectional streams that the peer may open. The default is 0, or 16 if `foreign` is set. With
+     * ngtcp2 0.12 this is a total for the life of the connection, because that version never closes the peer's
      * unidirectional streams. */
     uint32_t oneway_max;
 };
@@ -143,7 +147,8 @@ enum gn_quic_event_type {
     /* `data` has arrived at `offset` of `stream`, in order and without gaps. `data` may be empty if `fin` is set. */
     GN_QUIC_STREAM_DATA,
     GN_QUIC_WRITABLE, /* `stream` accepts data again after a write returned GN_E_FULL. */
-    /* The lent buffer identified by `token` is no longer needed. Its connection may already be closed. */
+    /* The buffer that was passed to gn_quic_stream_lend with `token` is no longer needed. Its connection may already
+     * be closed. */
     GN_QUIC_RELEASED,
     GN_QUIC_STREAM_RESET, /* The peer has reset `stream` with app_error, so no more data will arrive. */
     /* The peer has sent STOP_SENDING for `stream`, so further writes fail. This is detected when data is about to be
@@ -167,8 +172,9 @@ struct gn_quic_event {
     bool inbound, resumed, fin;
     bool small; /* True if either side dialled the connection with gn_quic_dial_small. */
     uint64_t offset;
-    struct gn_slice data; /* Valid until the next call of gn_quic_next_event, gn_quic_receive or gn_quic_free. */
-    uint64_t app_error;   /* The error code that the peer's application sent. */
+    /* The received bytes. They are valid until the next call of gn_quic_next_event, gn_quic_receive or gn_quic_free. */
+    struct gn_slice data;
+    uint64_t app_error; /* The error code that the peer's application sent. */
     void *token;
     /* The reason for a CLOSED event:
      * - GN_OK: the peer closed the connection.
@@ -202,8 +208,9 @@ void gn_quic_free(struct gn_quic *q);
 /* Returns the endpoint's node id, which is valid until gn_quic_free. */
 const struct gn_id *gn_quic_id(const struct gn_quic *q);
 
-/* Returns true if the packet belongs to a connection of this endpoint or could start one. On a shared port, the
- * foreign endpoint receives the packets that the node endpoint does not claim. */
+/* Returns true if the packet belongs to a connection of this endpoint or could start one. If a ghostnet endpoint
+ * shares its port with a standard QUIC endpoint, the standard endpoint receives the packets for which this function
+ * returns false. */
 bool gn_quic_claims(const struct gn_quic *q, const uint8_t *data, size_t len);
 /* Processes one datagram, which may contain untrusted data. `packet` is borrowed for the duration of the call. */
 void gn_quic_receive(struct gn_quic *q, const struct gn_udp_packet *packet, gn_time_us now);
@@ -219,17 +226,17 @@ void gn_quic_expire(struct gn_quic *q, gn_time_us now);
 bool gn_quic_next_event(struct gn_quic *q, struct gn_quic_event *out);
 
 /* Starts a new connection to the node `id` at `remote`. `local` is the source address, or NULL to let the kernel
- * choose. Existing connections are not reused. Returns GN_E_FULL at the connection limit, GN_E_INVALID for an
- * unusable address or id, GN_E_CLOSED after gn_quic_drain, and GN_E_UNSUPPORTED on a foreign endpoint. */
+ * choose. Existing connections are not reused. Returns GN_E_FULL at the connection limit, and GN_E_INVALID for an
+ * unusable address or id. Returns GN_E_CLOSED after gn_quic_drain, and GN_E_UNSUPPORTED if config.foreign is set. */
 GN_MUST_CHECK enum gn_err gn_quic_dial(struct gn_quic *q, gn_quic_conn *out, const struct gn_id *id,
                                        const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now);
 /* Works like gn_quic_dial, for a connection that carries only a few small messages. Both sides limit packets to
  * 1,200 bytes and skip path MTU discovery, which would cost more than the messages. */
 GN_MUST_CHECK enum gn_err gn_quic_dial_small(struct gn_quic *q, gn_quic_conn *out, const struct gn_id *id,
                                              const struct gn_addr *remote, gn_time_us now);
-/* Works like gn_quic_dial, but on a foreign endpoint. `host` is a name or an IP address in text form, and is copied.
- * If the server's certificate is not valid for `host`, the connection closes with GN_E_AUTH. Returns
- * GN_E_UNSUPPORTED on a node endpoint. */
+/* Works like gn_quic_dial, but connects to a standard QUIC server. `host` is a name or an IP address in text form,
+ * and is copied. If the server's certificate is not valid for `host`, the connection closes with GN_E_AUTH. Returns
+ * GN_E_UNSUPPORTED unless config.foreign is set. */
 GN_MUST_CHECK enum gn_err gn_quic_dial_host(struct gn_quic *q, gn_quic_conn *out, const char *host,
                                             const struct gn_addr *remote, const struct gn_addr *local, gn_time_us now);
 /* Migrates an outbound connection and its streams to another path (RFC 9000 section 9). The old path stays in use
@@ -270,8 +277,8 @@ enum gn_err gn_quic_set_user(struct gn_quic *q, gn_quic_conn conn, void *user);
 /* Sets the connection's keep-alive interval, which is capped at half of the idle timeout. 0 disables keep-alives.
  * Returns GN_E_CLOSED if the connection is closed. */
 enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time_us interval);
-/* Replaces the credentials that a foreign endpoint uses for new connections. The endpoint takes a reference to
- * `cred`. */
+/* Replaces the X.509 credentials (config.foreign) that the endpoint uses for new connections. The endpoint takes a
+ * reference to `cred`. */
 void gn_quic_set_foreign(struct gn_quic *q, struct gn_tls_cred *cred);
 /* Copies the endpoint's counters to `out`. */
 void gn_quic_counters(const struct gn_quic *q, struct gn_quic_counters *out);

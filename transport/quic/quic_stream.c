@@ -203,7 +203,8 @@ enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t
     if (err != GN_OK) {
         return err;
     }
-    if (s->in_over) { /* The stream's input is being discarded, so the peer needs no credit. */
+    if (s->in_over) {
+        /* The stream's incoming data is being discarded, so its flow control window need not be extended. */
         return GN_OK;
     }
     if (bytes > s->given - s->consumed) {

@@ -5,13 +5,14 @@
 
 #define SHARE_MIN UINT64_C(16384)
 #define ONEWAY UINT64_C(65536)
-/* On a path with a large BDP, a window may exceed config.stream_window: by this much for the streams of one connection,
- * and by four times as much for the whole endpoint. */
+/* On a path with a large bandwidth-delay product, stream windows may exceed config.stream_window. This is the
+ * maximum total excess for the streams of one connection. The whole endpoint may use four times as much. */
 #define EXTRA_MAX (UINT64_C(26) * 1024U * 1024U)
-/* A large window is reopened in steps of this size, so that it stays nearly open. */
+/* The peer's flow control limit is raised whenever this many bytes have been consumed, so that a large window stays
+ * nearly fully open. */
 #define STEP_MAX (UINT64_C(512) * 1024U)
-/* Target window in bandwidth-delay products. A packet that is lost twice holds three round trips of data, and the
- * sender must be able to speed up. */
+/* Target size of the receive window, as a multiple of the bandwidth-delay product. A packet that is lost twice
+ * blocks three round trips of data, and the sender also needs headroom to speed up. */
 #define BDPS 6U
 #define FAST 4U /* If half a window is consumed within this many round trips, the window may be the bottleneck. */
 
@@ -115,7 +116,8 @@ static bool is_fast(const struct gn_quic_stream *s)
     return gn_time_sub(s->link->q->now, s->granted_at) < limit * at_most(2U * s->due, s->window) / s->window;
 }
 
-/* Returns true if the bandwidth budget allows more credit for the peer. Otherwise schedules a retry. */
+/* Returns true if the bandwidth limit allows the peer's flow control window to be extended now. Otherwise schedules
+ * a retry. */
 static bool may_extend(const struct gn_quic_stream *s)
 {
     struct gn_quic_link *link = s->link;
@@ -136,7 +138,7 @@ void gn_qwindow_consumed(struct gn_quic_stream *s, uint64_t len)
     gn_qwindow_resume(s);
 }
 
-/* Adds to the window when the application consumes so quickly that the window holds fewer than BDPS round trips. */
+/* Enlarges the receive window if it holds less data than the application consumes in BDPS round trips. */
 static void grow_with_bdp(struct gn_quic_stream *s)
 {
     struct gn_quic_link *link = s->link;
@@ -163,7 +165,8 @@ static void grow_with_bdp(struct gn_quic_stream *s)
 
     set_extra(s, s->extra + more);
     extend_window(s, more);
-    /* ngtcp2 reopens the connection's window only when half of it is used, so that window gets a fixed addition. */
+    /* Enlarge the connection's window to match. The first time, add half of conn_window on top, because ngtcp2
+     * extends that window only after half of it has been used. */
     if (link->extra_windows > link->extra_credit) {
         ngtcp2_conn_extend_max_offset(link->conn, link->extra_windows - link->extra_credit +
                                                       (link->extra_credit == 0 ? q->config.conn_window / 2 : 0));
@@ -181,7 +184,7 @@ void gn_qwindow_resume(struct gn_quic_stream *s)
     uint64_t window =
         at_most(is_fast(s) ? at_least(2U * s->window, s->link->q->config.stream_window_first) : s->window, max);
 
-    /* Credit that was already granted cannot be withdrawn. */
+    /* The window cannot shrink below the limit that the peer has already been given. */
     window = at_least(window, s->window - at_most(s->due, s->window));
     extend_window(s, s->due + window - s->window);
     s->due = 0;

@@ -22,7 +22,7 @@
 #define GN_QUIC_CHUNK 16384U /* Size of a receive chunk, and maximum size of a copied send segment. */
 /* Number of free receive chunks that are cached, which is enough for one full read of the socket. */
 #define GN_QUIC_CHUNKS_KEPT 40U
-#define GN_QUIC_CIDS_MAX 16U          /* Maximum ids per connection. ngtcp2 uses at most 9. */
+#define GN_QUIC_CIDS_MAX 16U          /* Maximum number of connection ids per connection. ngtcp2 uses at most 9. */
 #define GN_QUIC_TOKENS_MAX 8U         /* Maximum stateless reset tokens stored per connection. */
 #define GN_QUIC_DATAGRAMS_OUT_MAX 32U /* Maximum outgoing DATAGRAM frames queued per connection. */
 /* Maximum received DATAGRAM frames queued per connection. Further frames are dropped. */
@@ -95,10 +95,11 @@ struct gn_quic_stream {
     uint64_t received, given, consumed;
     uint64_t window, share; /* The current and the initial receive window in bytes (see qwindow.h). */
     uint64_t extra;         /* Additional window on a path with a large bandwidth-delay product. */
-    uint64_t metered;       /* The value of `consumed` at the time metered_at. */
+    /* The value that `consumed` had at the time metered_at, for measuring how fast the application reads. */
+    uint64_t metered;
     gn_time_us metered_at;
-    uint64_t due;          /* Consumed bytes for which the peer has not yet been granted credit. */
-    gn_time_us granted_at; /* Time at which the peer was last granted credit. */
+    uint64_t due; /* Number of consumed bytes that have not been added back to the peer's flow control window yet. */
+    gn_time_us granted_at; /* Time at which the peer's flow control window was last extended. */
     uint64_t reset_error;
     bool fin_received, fin_given;
     bool in_over;   /* True if this side stopped the stream or the peer reset it. Further data is discarded. */
@@ -138,23 +139,27 @@ struct gn_quic_link {
     ngtcp2_conn *conn;        /* NULL unless the state is GN_QUIC_LIVE. */
     struct gn_qheap heap;     /* Tracks the memory that ngtcp2 allocates for `conn`. */
     gnutls_session_t session; /* NULL unless the state is GN_QUIC_LIVE. */
-    struct gn_tls_cred *cred; /* A reference to the credentials of a foreign TLS session. */
+    /* For standard QUIC (config.foreign), a reference to the X.509 credentials that the TLS session uses. */
+    struct gn_tls_cred *cred;
     ngtcp2_crypto_conn_ref ref;
     enum gn_quic_link_state state;
     void *user;
     struct gn_id peer; /* The id that was dialled, or that the handshake authenticated. */
-    char *host;        /* An owned copy of the dialled host name, on a foreign endpoint. */
+    /* For standard QUIC (config.foreign), a copy of the dialled host name. The connection owns the string. */
+    char *host;
     struct gn_addr local, remote;
     /* The previous path, or the path that is being validated. The family is GN_ADDR_NONE if there is none. */
     struct gn_addr other_local, other_remote;
-    bool path_unvalidated; /* A migration was not validated, so `remote` may differ from the path in use. */
+    /* True if validation of a new path failed after a migration, so `remote` may differ from the address that ngtcp2
+     * is using. */
+    bool path_unvalidated;
     struct gn_quic_path path;
     struct gn_quic_fallback fallback;
     bool inbound, connected, resumed, half_open;
     bool small; /* True if the connection was dialled with gn_quic_dial_small. */
     bool reset_received;
     bool streams_wanted; /* True if opening a stream failed, so that STREAMS_MORE must be reported later. */
-    enum gn_err fail;    /* The error for which one of this endpoint's callbacks failed, or GN_OK. */
+    enum gn_err fail;    /* The error that made one of the ngtcp2 callbacks fail, or GN_OK. */
     enum gn_err err;     /* The error that the CLOSED event reports. */
     uint64_t app_error;
     struct gn_map streams; /* Maps a stream id to its struct gn_quic_stream pointer. */
@@ -165,7 +170,8 @@ struct gn_quic_link {
     uint64_t windows; /* Sum of the receive windows of all streams. */
     /* The sum of the streams' `extra` windows, and the highest value that this sum has had. */
     uint64_t extra_windows, extra_credit;
-    uint32_t streams_granted_early; /* Stream credit that on_path_validation has granted in advance. */
+    /* Number of additional streams that on_path_validation has allowed the peer ahead of time. */
+    uint32_t streams_granted_early;
     uint32_t events;
     struct gn_list_node ready_node;  /* Entry in q->ready while the connection may have packets to send. */
     struct gn_list_node event_node;  /* Entry in q->event_links while events are pending. */
@@ -194,7 +200,8 @@ struct gn_quic {
     struct gn_rng rng;
     struct gn_qcid_keys cid_keys;
     uint8_t retry_secret[32];
-    gnutls_certificate_credentials_t credentials; /* The node's key, or NULL on a foreign endpoint. */
+    /* The TLS credentials with the node's key, or NULL for standard QUIC (config.foreign). */
+    gnutls_certificate_credentials_t credentials;
     gnutls_priority_t priority;
     gnutls_datum_t ticket_key;
     struct gn_qticket_store tickets;
@@ -203,7 +210,9 @@ struct gn_quic {
     /* Maps a stateless reset token to its connection, because a reset has no valid connection id. */
     struct gn_map tokens;
     struct gn_list ready, event_links, closed;
-    struct gn_list released; /* Lent segments (struct gn_quic_segment) whose RELEASED event is pending. */
+    /* Application buffers (struct gn_quic_segment) that are no longer needed and whose GN_QUIC_RELEASED event is
+     * pending. */
+    struct gn_list released;
     struct gn_heap timers;
     struct gn_ratelimit_table initials;
     struct gn_ratelimit resets;
@@ -212,17 +221,19 @@ struct gn_quic {
     bool draining;
     gn_qlimit_lookup_fn lookup_limit;
     void *lookup_limit_owner;
-    /* True if the size is not configured, and so grows with the bandwidth-delay product. */
+    /* Each flag is true if the corresponding size is not configured, and therefore grows with the bandwidth-delay
+     * product. */
     bool send_buffer_grows, stream_window_grows;
     uint64_t extra_windows; /* Sum of the `extra` windows of all streams of the endpoint. */
     bool creating;          /* True while ngtcp2 is creating a connection (see qcallback_rand). */
     struct gn_list chunks_free;
     uint32_t chunks_free_len;
-    struct gn_quic_chunk *lent_chunk; /* The chunk that the most recent event lent to the application. */
+    struct gn_quic_chunk *lent_chunk; /* The receive buffer chunk that the data of the most recent event points into. */
     struct gn_quic_dgram *lent_dgram;
     struct gn_list replies; /* Queued Retry, Version Negotiation and stateless reset packets. */
     uint32_t replies_len;
-    /* Holds a packet that could not join its batch. GN_QUIC_PAYLOAD_MAX bytes are allocated on first use. */
+    /* Holds a packet that did not fit into the current batch and is sent with the next batch. GN_QUIC_PAYLOAD_MAX
+     * bytes are allocated on first use. */
     uint8_t *stash;
     struct gn_udp_train stash_train;
     struct gn_quic_counters counters;

@@ -9,7 +9,9 @@ struct gn_uv_quic {
     struct gn_uv_quic_config config;
     uv_timer_t timer;
     gn_time_us now;
-    bool now_is_fresh; /* True if `now` was read after the last pump. All packets of one batch share that time. */
+    /* True if `now` has been updated since gn_uv_quic_pump last ran. All packets of one received batch use that same
+     * time. */
+    bool now_is_fresh;
     bool pumping, closing;
     void (*closed)(void *data);
     void *closed_data;

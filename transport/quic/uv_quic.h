@@ -17,8 +17,8 @@ struct gn_uv_quic;
 
 struct gn_uv_quic_config {
     uv_loop_t *loop;
-    struct gn_quic *quic;  /* The endpoint must outlive the driver. */
-    struct gn_uv_udp *udp; /* The port must outlive the driver. */
+    struct gn_quic *quic;  /* The QUIC endpoint, which must outlive this driver. */
+    struct gn_uv_udp *udp; /* The UDP port, which must outlive this driver. */
     const struct gn_alloc *alloc;
     /* Receives each event. The callback may call any gn_quic function except gn_quic_free. */
     void (*event)(void *owner, const struct gn_quic_event *event);

@@ -115,8 +115,8 @@ void gn_seal_slept(struct gn_seal *s, gn_time_us slept)
     s->context.clock.slept = slept;
 }
 
-/* If the verdict on the local clock has changed, logs the new verdict and forgets peers whose epochs are no longer
- * acceptable. */
+/* Handles a change in whether the local clock is considered correct. Logs the new state, and forgets the peers whose
+ * short-lived keys are now outside the accepted time range. */
 static void apply_clock_verdict(struct gn_seal *s)
 {
     struct gn_seal_clock *clock = &s->context.clock;

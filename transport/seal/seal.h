@@ -19,26 +19,37 @@
 #include "base/slice.h"
 #include "base/time.h"
 
-#define GN_SEAL_DATAGRAM_MAX 1232U /* The minimum IPv6 MTU minus the IPv6 and UDP headers. */
-#define GN_SEAL_QUERY_PAD 416U /* Queries are padded to this size, so that a reply is at most three times as large. */
-#define GN_SEAL_QUERY_MIN 160U /* Padded size of a brief query, whose reply has at most 200 bytes. */
-#define GN_SEAL_EPOCH_RECORD 104U        /* Size of an epoch record: key 32 | epoch u64 | signature 64. */
-#define GN_SEAL_QUERY_BODY_MAX 1135U     /* Largest body of an anonymous query. */
-#define GN_SEAL_QUERY_BODY_MAX_SELF 999U /* Largest body of a query that includes the sender's identity. */
+/* Maximum size of a datagram, which is the minimum IPv6 MTU minus the IPv6 and UDP headers. */
+#define GN_SEAL_DATAGRAM_MAX 1232U
+/* Queries are padded to this size, so that even the largest reply is at most three times as large as its query. This
+ * limits traffic amplification. */
+#define GN_SEAL_QUERY_PAD 416U
+#define GN_SEAL_QUERY_MIN 160U /* Padded size of a query whose reply is at most 200 bytes long. */
+/* Size of an epoch record, which is a node's short-lived public key signed with its identity. The layout is key 32 |
+ * epoch u64 | signature 64. */
+#define GN_SEAL_EPOCH_RECORD 104U
+#define GN_SEAL_QUERY_BODY_MAX 1135U     /* Maximum body size of a query that does not include the sender's identity. */
+#define GN_SEAL_QUERY_BODY_MAX_SELF 999U /* Maximum body size of a query that includes the sender's identity. */
 
 struct gn_seal_config {
     uint8_t identity_seed[32]; /* The node's Ed25519 seed. gn_seal_free wipes the derived keys. */
     uint8_t net_id[16];
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    uint32_t pending_max;     /* Maximum pending queries. 0 selects 1,024. */
-    uint32_t initiator_cache; /* Maximum queried peers whose keys are cached. 0 selects 4,096. */
-    uint32_t responder_cache; /* Maximum querying clients whose keys are cached. 0 selects 4,096. */
-    uint8_t rng_seed[32];     /* Secret seed for the seal's random number generator. */
-    /* The first epoch number, which must exceed those of earlier runs. 0 selects the current Unix time. */
+    uint32_t pending_max; /* Maximum pending queries. 0 selects 1,024. */
+    /* Maximum number of peers for which keys for outgoing queries are cached. 0 selects 4,096. */
+    uint32_t initiator_cache;
+    /* Maximum number of clients for which keys for incoming queries are cached. 0 selects 4,096. */
+    uint32_t responder_cache;
+    uint8_t rng_seed[32]; /* Secret seed for the random number generator. */
+    /* Sequence number of the node's first short-lived key (epoch key). It must exceed the numbers used in earlier
+     * runs. 0 selects the current Unix time. */
     gn_wall_s epoch;
-    bool clock; /* If true, peers are asked for the time, and their majority overrides `wall`. */
-    /* If true, replaying a captured packet reveals no member. All nodes of the network must use the same value. */
+    /* If true, peers are asked for the time, and the time on which most of them agree overrides the local wall
+     * clock. */
+    bool clock;
+    /* Enables hidden mode, in which an outsider cannot discover members by replaying a captured packet. All nodes of
+     * the network must use the same value. */
     bool hidden;
 };
 
@@ -48,7 +59,8 @@ struct gn_seal_counters {
     uint64_t dropped_malformed, dropped_auth, dropped_unknown, dropped_rate, dh_done, cache_hits;
 };
 
-/* The result of receiving a datagram. The slices in an event are valid until the next call on the seal. */
+/* The result of receiving a datagram. The slices in an event are valid until the next call on the same struct
+ * gn_seal. */
 enum gn_seal_event_type {
     GN_SEAL_NOTHING, /* The datagram was dropped or needs no further action. */
     GN_SEAL_SEND,    /* The caller must send `packet` to `addr`. It is a REKEY, a RETRY or a repeated query. */
@@ -60,10 +72,10 @@ enum gn_seal_event_type {
 struct gn_seal_reply_key {
     uint8_t k_r[32];
     uint8_t req_tag[8];
-    uint8_t src_token[16]; /* A token with which the initiator can prove its address in later queries. */
-    uint8_t dst_tag[4];    /* Identifies the epoch key for which the query was sealed. */
+    uint8_t src_token[16]; /* A token with which the sender can prove in later queries that it owns its address. */
+    uint8_t dst_tag[4]; /* Identifies which of this node's short-lived keys (epoch keys) the query was encrypted for. */
     struct gn_addr addr;
-    uint64_t told;      /* This node's clock if the initiator requested the time, and otherwise 0. */
+    uint64_t told;      /* This node's wall-clock time if the sender of the query requested it, and otherwise 0. */
     uint16_t reply_max; /* Maximum size of the REPLY datagram. */
     bool want_record;
 };
@@ -82,16 +94,16 @@ struct gn_seal_event {
     size_t reply_body_max;
     /* Fields for GN_SEAL_REPLY. */
     uint64_t cookie;        /* The cookie that was passed to gn_seal_query. */
-    struct gn_contact from; /* The responder's authenticated id, epoch key and address. */
+    struct gn_contact from; /* The responder's authenticated id, short-lived public key (epoch key) and address. */
     struct gn_addr observed;
 };
 
 struct gn_seal;
-/* Creates a seal and its first epoch key. The caller frees `*out` with gn_seal_free. The allocator and the log must
- * outlive the seal. Returns GN_E_NO_MEMORY if allocation fails. */
+/* Creates the state for encrypted datagrams, including the node's first short-lived key. The caller frees `*out`
+ * with gn_seal_free. The allocator and the log must outlive `*out`. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_seal_new(struct gn_seal **out, const struct gn_seal_config *config, gn_time_us now,
                                       gn_wall_s wall);
-/* Wipes all keys and frees the seal. */
+/* Wipes all keys and frees `s`. */
 void gn_seal_free(struct gn_seal *s);
 
 /* Returns true if the identity of an unknown sender is worth verifying. Otherwise the costly signature check is
@@ -102,16 +114,18 @@ void gn_seal_set_wants(struct gn_seal *s, gn_seal_wants_fn fn, void *owner);
 
 /* Returns this node's id, which is valid until gn_seal_free. */
 const struct gn_id *gn_seal_id(const struct gn_seal *s);
-/* Copies the current public epoch key to `epk`. The key may change during gn_seal_timer. */
+/* Copies this node's current short-lived public key (epoch key) to `epk`. The key may change during gn_seal_timer. */
 void gn_seal_epoch_key(const struct gn_seal *s, uint8_t epk[32]);
 
 struct gn_seal_request {
     uint64_t cookie; /* The caller's identifier for this query. */
-    /* The recipient. If its id is zero, any node at the address may respond, and its REKEY reveals the id. */
+    /* The recipient. If its id is zero, any node at the address may respond, and the id is learned from that node's
+     * REKEY packet. */
     const struct gn_contact *to;
     struct gn_slice body;
-    bool introduce; /* If true, the query includes this node's id and epoch record. */
-    bool brief;     /* If true, the reply is known to be short, so an anonymous query needs less padding. */
+    /* If true, the query includes this node's id and its signed short-lived public key (epoch record). */
+    bool introduce;
+    bool brief; /* If true, the reply is known to be short, so an anonymous query needs less padding. */
     gn_time_us expires_at;
 };
 
@@ -131,9 +145,9 @@ GN_MUST_CHECK enum gn_err gn_seal_query(struct gn_seal *s, uint8_t *packet, size
 /* Removes the pending query with this cookie, so that a late reply is dropped. */
 void gn_seal_cancel(struct gn_seal *s, uint64_t cookie);
 
-/* Writes a sealed reply to `packet`, which must hold GN_SEAL_DATAGRAM_MAX bytes. Returns GN_E_LIMIT if `body`
- * exceeds the query's reply_body_max, and GN_E_EXPIRED if the query requested the record of an epoch key that has
- * since been wiped. */
+/* Writes an encrypted reply to `packet`, which must hold GN_SEAL_DATAGRAM_MAX bytes. Returns GN_E_LIMIT if `body`
+ * exceeds the query's reply_body_max. Returns GN_E_EXPIRED if the reply must include one of this node's signed
+ * short-lived keys and that key has since been wiped. */
 GN_MUST_CHECK enum gn_err gn_seal_reply(struct gn_seal *s, uint8_t *packet, size_t *packet_len,
                                         const struct gn_seal_reply_key *key, struct gn_slice body, gn_time_us now);
 
@@ -146,13 +160,14 @@ void gn_seal_receive(struct gn_seal *s, struct gn_seal_event *event, const struc
 void gn_seal_timer(struct gn_seal *s, gn_time_us now, gn_wall_s wall);
 /* Returns when gn_seal_timer must be called next. */
 gn_time_us gn_seal_deadline(const struct gn_seal *s);
-/* Replaces the client key immediately. Call this function after an address change or a suspend. */
+/* Immediately replaces the ephemeral key that this node uses for outgoing queries. Call this function after an
+ * address change or a suspend. */
 void gn_seal_network_changed(struct gn_seal *s, gn_time_us now);
-/* Returns the seal's counters, which are valid until gn_seal_free. */
+/* Returns the counters of `s`, which are valid until gn_seal_free. */
 const struct gn_seal_counters *gn_seal_counters(const struct gn_seal *s);
 
 /* ---- Network time: the time on which most peers agree ---- */
-/* 2024-01-01. A clock that shows an earlier time is assumed to be unset. */
+/* Unix time of 2024-01-01. A clock that shows an earlier time is assumed to be unset. */
 #define GN_SEAL_TIME_SINCE UINT64_C(1704067200)
 enum gn_seal_time_state {
     GN_SEAL_TIME_UNKNOWN, /* Too few peers have reported the time, or they disagree. */
@@ -162,14 +177,15 @@ enum gn_seal_time_state {
 struct gn_seal_time {
     enum gn_seal_time_state state;
     int64_t ahead_s; /* Seconds by which this machine's clock is ahead of the peers, or 0 if they agree. */
-    uint32_t peers;  /* Number of peers in distinct address groups that agree on the time. */
+    uint32_t peers;  /* Number of peers that agree on the time, counting at most one per subnet. */
     uint32_t heard;  /* Number of peers that have reported the time. */
 };
 /* Compares the machine's clock with the peers' clocks, and writes the result to `out`. */
 void gn_seal_time(struct gn_seal *s, struct gn_seal_time *out, gn_time_us now, gn_wall_s wall);
-/* Returns the network time if the machine's clock is known to be wrong, and otherwise `wall`. */
+/* Returns the time on which the peers agree if the machine's clock is known to be wrong. Otherwise returns `wall`. */
 gn_wall_s gn_seal_wall(struct gn_seal *s, gn_time_us now, gn_wall_s wall);
-/* Returns the current hour since 1970 as the members of a hidden network count it. */
+/* Returns the number of hours since 1970 according to the clocks of the other members. Hidden mode binds packets to
+ * this value. */
 uint64_t gn_seal_hour(const struct gn_seal *s);
 /* Reports the total time for which the machine has been suspended, because `now` does not advance during a suspend. */
 void gn_seal_slept(struct gn_seal *s, gn_time_us slept);

@@ -12,7 +12,7 @@
 #include "base/alloc.h"
 #include "base/err.h"
 
-/* The header of every entry. The numbers are slot indexes plus 1, and 0 means none. */
+/* The header of every cache entry. Its links to other entries are array indexes plus 1, and 0 means no entry. */
 struct gn_seal_cache_entry {
     uint32_t place;
     uint32_t chain; /* The next entry in the hash chain or the free list. */
@@ -30,7 +30,7 @@ struct gn_seal_cache {
     uint32_t heads_len;
     uint32_t chunks_len;
     uint32_t limit;
-    uint32_t used; /* Number of slots that have ever been used. */
+    uint32_t used; /* Number of array positions that have been used at least once. */
     uint32_t len;
     uint32_t free_first;
     uint32_t oldest;

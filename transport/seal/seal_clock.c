@@ -6,7 +6,8 @@
 #include "base/hash.h"
 #include "transport/seal/seal_epoch.h"
 
-/* Maximum age of a current epoch key: 66 minutes plus a margin. */
+/* Maximum age in seconds of a peer's current short-lived key. Keys are replaced after at most 66 minutes, and a
+ * margin is added. */
 #define KEY_AGE_S 4200
 #define JUDGE_AGAIN GN_MINUTES(1)
 
@@ -20,8 +21,9 @@ static bool is_possible(uint64_t wall)
     return wall >= GN_SEAL_TIME_SINCE && wall <= GN_SEAL_CLOCK_LATEST;
 }
 
-/* Returns the group that shares one vote on the time, so that a single host cannot cast many votes. Public addresses
- * are grouped by /24 or /48. Each private IP address is its own group, and so is each loopback port. */
+/* Returns the group to which an address belongs when peers vote on the time. Each group has one vote, so that a
+ * single host cannot cast many. Public addresses are grouped by /24 or /48. Each private IP address is its own
+ * group, and so is each loopback port. */
 static uint64_t group_of(const struct gn_addr *from)
 {
     struct gn_addr source = *from;
@@ -38,7 +40,8 @@ static uint64_t group_of(const struct gn_addr *from)
     return gn_hash_table(bytes, sizeof bytes);
 }
 
-/* Returns the group's vote. A new group gets a free slot, or replaces the oldest vote if all slots are used. */
+/* Returns the entry that stores the time reported by an address group. A new group gets an unused entry, or replaces
+ * the oldest entry if all are in use. */
 static struct gn_seal_voice *voice_of(struct gn_seal_clock *c, uint64_t group)
 {
     struct gn_seal_voice *oldest = &c->voices[0];
@@ -124,8 +127,9 @@ static uint32_t count_at(const struct gn_seal_clock *c, int64_t at)
     return n;
 }
 
-/* Returns the time that lies within the intervals of the most votes. The local clock wins a tie. The maximum is
- * always reached at the end of an interval, so only the ends are checked. */
+/* Each peer's report gives an interval of possible times. Returns the time that lies within the most intervals,
+ * preferring the local clock in a tie. The maximum is always reached at the end of an interval, so only the ends are
+ * checked. */
 static int64_t most_shared(const struct gn_seal_clock *c)
 {
     int64_t best = c->own;
@@ -144,9 +148,9 @@ static int64_t most_shared(const struct gn_seal_clock *c)
     return best;
 }
 
-/* Returns the median of the exact times among the votes whose intervals contain `at`. If all of these votes come
- * from epoch numbers, returns the local time if it fits every interval, and otherwise the time of the latest epoch
- * number. */
+/* Estimates the time from the peers whose intervals of possible times contain `at`. The result is the median of the
+ * times that these peers reported. If none reported a time, only the creation times of their keys are known. The
+ * result is then the local time if it fits every interval, and otherwise the latest creation time. */
 static int64_t time_at(const struct gn_seal_clock *c, int64_t at)
 {
     int64_t told[GN_SEAL_CLOCK_VOICES];

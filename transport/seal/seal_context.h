@@ -24,7 +24,7 @@ struct gn_seal_context {
     struct gn_seal_epochs epochs;
     struct gn_seal_clock clock;
     struct gn_seal_hidden hidden;
-    gn_time_us now; /* The time of the current call. */
+    gn_time_us now; /* The monotonic time that the caller passed to the function that is running. */
     gn_wall_s wall; /* The machine's wall clock at the monotonic time wall_at. */
     gn_time_us wall_at;
     struct gn_seal_counters counters;

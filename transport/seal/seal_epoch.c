@@ -50,7 +50,8 @@ enum gn_err gn_seal_epoch_verify(const uint8_t record[GN_SEAL_EPOCH_RECORD], con
     return crypto_sign_verify_detached(record + UNSIGNED_LEN, text, sizeof text, id->b) == 0 ? GN_OK : GN_E_AUTH;
 }
 
-/* Returns true if the tag is nonzero and no retained epoch key uses it. The zero tag is reserved for probes. */
+/* Returns true if `tag` can identify a new short-lived key, because it is nonzero and no retained key uses it. The
+ * zero tag is reserved for queries whose sender knows no key yet. */
 static bool tag_is_usable(const struct gn_seal_epochs *e, const uint8_t tag[4])
 {
     static const uint8_t none[4];
@@ -58,8 +59,8 @@ static bool tag_is_usable(const struct gn_seal_epochs *e, const uint8_t tag[4])
     return memcmp(tag, none, sizeof none) != 0 && gn_seal_epochs_find(e, tag) == NULL;
 }
 
-/* Returns the next epoch number, which is normally the Unix time `wall`. The result exceeds `last`, unless `last` is
- * so far in the future that peers reject it. */
+/* Returns the sequence number for the next short-lived key, which is normally the Unix time `wall`. The result
+ * exceeds `last`, unless `last` is so far in the future that peers reject it. */
 static uint64_t next_number(uint64_t last, gn_wall_s wall)
 {
     if (last < wall) {

@@ -8,9 +8,11 @@
 
 #define LABEL_LEN 12U /* Length of "ghostnet/1 h" without a NUL. */
 #define HOUR_S 3600
-/* After this many seconds without a reply, queries are tagged for other hours, in case the local clock is wrong. */
+/* After this many seconds without a reply, query authentication tags are computed for earlier and later hours, in
+ * case the local clock is wrong. */
 #define PATIENCE_S 2U
-#define REKEY_TEXT (GN_SEAL_REKEY_LEN - GN_SEAL_R_AAD) /* Size of a REKEY's id and epoch record. */
+/* Size of the node id and the signed short-lived key in a REKEY packet. */
+#define REKEY_TEXT (GN_SEAL_REKEY_LEN - GN_SEAL_R_AAD)
 
 void gn_seal_hidden_init(struct gn_seal_hidden *h, const uint8_t net_id[16], const struct gn_id *self)
 {

@@ -21,7 +21,8 @@
 #include "transport/seal/seal_keys.h"
 #include "transport/seal/seal_wire.h"
 
-#define GN_SEAL_HIDDEN_HOURS 3U /* Tags of the previous, current and next hour are accepted. */
+/* Number of hours for which a query's authentication tag is accepted, namely the previous, current and next hour. */
+#define GN_SEAL_HIDDEN_HOURS 3U
 
 struct gn_seal_hidden {
     bool on;
@@ -30,10 +31,13 @@ struct gn_seal_hidden {
     uint8_t rekey_key[32];
     uint64_t hour; /* The middle one of the three hours for which `keys` was derived. */
     uint8_t keys[GN_SEAL_HIDDEN_HOURS][16];
-    int64_t ahead_s; /* The clock of the peer that replied after a silence, minus the local clock. */
+    /* Seconds by which the peers' clocks are ahead of the local clock. It is learned from the first reply after a
+     * period without replies. */
+    int64_t ahead_s;
     gn_wall_s since; /* Time of the first query since the last reply, or 0 if there was none. */
-    int64_t tried_s; /* The clock offset that the last query used. */
-    uint32_t tries;  /* Number of attempts since the last reply. */
+    /* Offset in seconds that was added to the local clock to compute the last query's authentication tag. */
+    int64_t tried_s;
+    uint32_t tries; /* Number of attempts since the last reply. */
 };
 
 /* Initializes the state. Accepted tags are bound to `self`, this node's id. */
@@ -42,15 +46,15 @@ void gn_seal_hidden_fini(struct gn_seal_hidden *h);
 
 /* Derives the tag key for one responder and hour: BLAKE2b-128("ghostnet/1 h" | id | hour, key = net_id). */
 void gn_seal_hidden_key(uint8_t key[16], const uint8_t net_id[16], const struct gn_id *answerer, uint64_t hour);
-/* Adds the network tag to a query whose header has been written. */
+/* Adds the tag that proves network membership to a query whose header has been written. */
 void gn_seal_hidden_tag(struct gn_seal_hidden *h, uint8_t *query, const struct gn_id *answerer, gn_wall_s wall);
-/* Returns the current hour as the network's members count it. */
+/* Returns the number of hours since 1970 according to the clocks of the other members. */
 uint64_t gn_seal_hidden_hour(const struct gn_seal_hidden *h, gn_wall_s wall);
 /* Returns true if the query's tag is valid for this node and this hour. The caller must have checked the query's
  * length. */
 bool gn_seal_hidden_check(struct gn_seal_hidden *h, const uint8_t *query, gn_wall_s wall);
-/* Records a reply from a peer whose clock shows `told`. If `told` is 0, the offset of the last query is assumed to
- * be right. */
+/* Records a reply from a peer whose clock shows `told`. If `told` is 0, the clock offset that the last query used is
+ * assumed to be right. */
 void gn_seal_hidden_heard(struct gn_seal_hidden *h, uint64_t told, gn_wall_s wall);
 
 /* Encrypts a REKEY that gn_seal_wire_put_rekey has written. */

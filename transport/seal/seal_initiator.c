@@ -70,7 +70,8 @@ static void peer_set_epoch(struct gn_seal_peer *peer, const uint8_t epk[32], uin
     peer->epoch = number;
 }
 
-/* Returns true if a newer epoch than `number` is known for the peer. */
+/* Returns true if the peer is known to have a short-lived key that is newer than the key with sequence number
+ * `number`. */
 static bool is_outdone(struct gn_seal_initiator *i, const struct gn_seal_peer *peer, uint64_t number)
 {
     struct gn_seal_context *c = i->context;
@@ -124,8 +125,8 @@ static enum gn_err derive_peer_keys(const struct gn_seal_initiator *i, struct gn
     return gn_seal_keys_client(keys, &i->client, epk, &i->context->net, id);
 }
 
-/* Returns the cached peer with keys for the current client key, or NULL if the peer is unknown or its epoch key is
- * invalid. */
+/* Returns the peer's cache entry, with its encryption keys derived from this node's current ephemeral key. Returns
+ * NULL if the peer is unknown or its public key is invalid. */
 static struct gn_seal_peer *keyed_peer(struct gn_seal_initiator *i, const struct gn_id *id)
 {
     struct gn_seal_peer *peer = gn_seal_cache_find(&i->peers, id->b);
@@ -144,15 +145,15 @@ static struct gn_seal_peer *keyed_peer(struct gn_seal_initiator *i, const struct
 
 /* ---- Transmission ----------------------------------------------------------------------------------------------- */
 
-/* The header fields of a query that depend on the responder. Both fields are zero for a probe. */
+/* The header fields of a query that depend on the recipient. Both are zero if the recipient's key is not known yet. */
 struct envelope {
     uint8_t token[GN_SEAL_TOKEN];
     uint8_t dst_tag[4];
 };
 
-/* Sets q->keys and `envelope` from the cached peer, or otherwise from the contact's epoch key. If the keys change,
- * replies to earlier transmissions can no longer be decrypted. Returns false if no usable epoch key is known, in
- * which case the caller sends a probe. */
+/* Sets q->keys and `envelope` from the peer's cache entry, or otherwise from the short-lived public key in the
+ * contact. If the keys change, replies to earlier transmissions can no longer be decrypted. Returns false if no
+ * usable key is known. The caller then sends a probe, which makes the peer return its key. */
 static bool prepare_query_keys(struct gn_seal_initiator *i, struct gn_seal_pending *q, struct envelope *envelope)
 {
     struct gn_seal_peer *peer = gn_id_is_zero(&q->to.id) ? NULL : keyed_peer(i, &q->to.id);
@@ -197,8 +198,8 @@ static size_t put_text(struct gn_seal_initiator *i, uint8_t *text, const struct 
     return gn_seal_wire_put_query(text, &question);
 }
 
-/* Writes the query into `packet` with a new nonce and request tag. Returns GN_E_EXISTS if the tag is already in use,
- * or GN_E_NO_MEMORY. */
+/* Writes the query into `packet` with a new nonce and request tag. Returns GN_E_EXISTS if the tag is already in use.
+ * Returns GN_E_NO_MEMORY if allocation fails. */
 static enum gn_err transmit_query(struct gn_seal_initiator *i, struct gn_seal_pending *q, uint8_t *packet,
                                   size_t *packet_len)
 {
@@ -225,7 +226,8 @@ static enum gn_err transmit_query(struct gn_seal_initiator *i, struct gn_seal_pe
     if (keyed) {
         *packet_len = gn_seal_keys_close(packet, put_text(i, packet + GN_SEAL_Q_HEADER, q), q->keys.q);
     } else {
-        /* A probe has a random payload, so that it looks like any other query. */
+        /* A query that only asks for the peer's key (a probe) has a random payload, so that it looks like any other
+         * query. */
         gn_rng_bytes(&context->rng, packet + GN_SEAL_Q_HEADER, GN_SEAL_QUERY_PAD - GN_SEAL_Q_HEADER);
         *packet_len = GN_SEAL_QUERY_PAD;
     }
@@ -275,7 +277,8 @@ enum gn_err gn_seal_initiator_query(struct gn_seal_initiator *i, uint8_t *packet
     }
     q->to = *request->to;
     if (gn_id_is_zero(&q->to.id)) {
-        memset(q->to.epk, 0, sizeof q->to.epk); /* An epoch key is useless without its owner's id. */
+        /* Discard the recipient's short-lived key, because it cannot be used without the recipient's id. */
+        memset(q->to.epk, 0, sizeof q->to.epk);
     }
     q->introduce = request->introduce;
     q->brief = request->brief;
@@ -309,8 +312,8 @@ static struct gn_seal_pending *find_answered_query(struct gn_seal_initiator *i, 
     return NULL;
 }
 
-/* Verifies that `record` is a current record of the epoch key that the query used, signed by the expected peer. Does
- * nothing if that key is already verified. */
+/* Verifies that the expected peer has signed the short-lived key that the query used, and that this signed `record`
+ * is still valid. Does nothing if that key is already verified. */
 static enum gn_err prove_epoch(struct gn_seal_initiator *i, struct gn_seal_pending *q, const uint8_t *record,
                                gn_wall_s wall)
 {
@@ -334,8 +337,8 @@ static enum gn_err prove_epoch(struct gn_seal_initiator *i, struct gn_seal_pendi
     return err;
 }
 
-/* Caches the responder's source token. Also caches its epoch key and the derived keys, unless a newer epoch is
- * known. Returns the cached peer, or NULL if memory is exhausted. */
+/* Caches the address validation token from the responder. Also caches the responder's short-lived key and the keys
+ * derived from it, unless a newer key is known. Returns the cache entry, or NULL if memory is exhausted. */
 static const struct gn_seal_peer *remember_seal_peer(struct gn_seal_initiator *i, const struct gn_seal_pending *q,
                                                      const uint8_t token[GN_SEAL_TOKEN])
 {
@@ -387,7 +390,7 @@ void gn_seal_initiator_reply(struct gn_seal_initiator *i, struct gn_seal_event *
     event->type = GN_SEAL_REPLY;
     event->cookie = q->cookie;
     event->from = q->to;
-    /* Report the peer's newest verified epoch key. */
+    /* Report the newest short-lived key of the peer that has been verified. */
     memcpy(event->from.epk, peer ? peer->epk : q->to.epk, sizeof event->from.epk);
     event->observed = answer.observed;
     event->body = answer.body;
@@ -395,8 +398,9 @@ void gn_seal_initiator_reply(struct gn_seal_initiator *i, struct gn_seal_event *
     gn_seal_pending_remove(&i->pendings, q);
 }
 
-/* Checks that a REKEY's record is signed by the expected peer, is currently valid, and is newer than the epoch that
- * the query used. Returns GN_E_FULL if GN_SEAL_REKEYS_MAX signatures were already verified for this query. */
+/* Checks the short-lived key in a REKEY packet. It must be signed by the expected peer, be currently valid, and be
+ * newer than the key that the query used. Returns GN_E_FULL if GN_SEAL_REKEYS_MAX signatures were already verified
+ * for this query. */
 static enum gn_err judge_rekey(struct gn_seal_initiator *i, struct gn_seal_pending *q, const struct gn_id *id,
                                const uint8_t *record, gn_wall_s wall)
 {

@@ -18,13 +18,14 @@ struct gn_seal_keypair {
     uint8_t sk[32];
 };
 
-/* The keys for both directions between one client key and one epoch key. */
+/* The encryption keys for queries and replies, derived from a client's ephemeral key and a responder's short-lived
+ * key. */
 struct gn_seal_keys {
     uint8_t q[32]; /* The key for queries. */
     uint8_t r[32]; /* The key for replies. */
 };
 
-/* The network id, and the key for network tags that is derived from it. */
+/* The network id, and the key derived from it for the tags that prove network membership. */
 struct gn_seal_net {
     uint8_t id[16];
     uint8_t tag_key[16];
@@ -33,7 +34,8 @@ struct gn_seal_net {
 void gn_seal_keys_net(struct gn_seal_net *net, const uint8_t net_id[16]);
 /* Generates an X25519 key pair from 32 bytes of `rng`. */
 void gn_seal_keys_pair(struct gn_seal_keypair *pair, struct gn_rng *rng);
-/* Computes the tag that identifies an epoch key in queries: the first 4 bytes of BLAKE2b-128(epk). */
+/* Computes the tag by which queries refer to the short-lived public key `epk`. The tag is the first 4 bytes of
+ * BLAKE2b-128(epk). */
 void gn_seal_keys_dst_tag(uint8_t tag[4], const uint8_t epk[32]);
 /* These functions derive the keys on the client's and the responder's side. For a low-order point they wipe `keys`
  * and return GN_E_AUTH. */

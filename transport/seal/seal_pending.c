@@ -33,8 +33,8 @@ void gn_seal_pendings_init(struct gn_seal_pendings *p, const struct gn_alloc *al
     gn_heap_init(&p->by_expiry, expires_before);
 }
 
-/* Zeroes the query and its body, and frees the body if it was allocated separately. The caller releases the slab
- * slot. */
+/* Zeroes the query and its body, and frees the body if it was allocated separately. The caller then returns the
+ * query's memory to the slab allocator. */
 static void wipe_pending(struct gn_seal_pendings *p, struct gn_seal_pending *q)
 {
     if (q->body && q->body != q->body_inline) {

@@ -20,26 +20,30 @@
 #include "transport/seal/seal_keys.h"
 #include "transport/seal/seal_wire.h"
 
-#define GN_SEAL_PENDING_TAGS 3U    /* Replies to this many recent transmissions are accepted. */
+/* When a query is retransmitted, a reply to any of this many most recent transmissions is accepted. */
+#define GN_SEAL_PENDING_TAGS 3U
 #define GN_SEAL_PENDING_INLINE 96U /* Bodies up to this size need no separate allocation. */
 
 /* One pending query. docs/reference/protocol.md section 2.4 describes its states. */
 struct gn_seal_pending {
     struct gn_heap_node node;
     uint32_t handle;
-    uint32_t generation; /* The generation of the client key from which `keys` was derived, or 0. */
+    /* Sequence number of this node's ephemeral key from which `keys` was derived, or 0 if `keys` is not set. */
+    uint32_t generation;
     uint64_t cookie;
     gn_time_us expires_at;
-    struct gn_contact to; /* The recipient, with the epoch key that the last transmission used. */
-    uint64_t epoch;       /* The number of that epoch key, or 0 while the key is unverified. */
+    /* The recipient, including the short-lived public key that the last transmission was encrypted for. */
+    struct gn_contact to;
+    uint64_t epoch; /* Sequence number of the recipient's short-lived key in `to`, or 0 while that key is unverified. */
     struct gn_seal_keys keys;
     uint8_t tags[GN_SEAL_PENDING_TAGS][GN_SEAL_REQ_TAG];
-    uint8_t token[GN_SEAL_TOKEN]; /* The source token from a RETRY. */
+    uint8_t token[GN_SEAL_TOKEN]; /* The address validation token from a RETRY packet. */
     uint8_t *body;
     uint16_t body_len;
     uint8_t tags_len;
     uint8_t rekeys_seen; /* Number of signatures verified for this query. */
-    bool proved;         /* True if the epoch key is verified, so the reply needs no record. */
+    /* True if the recipient's short-lived key is already verified, so the reply need not include its signature. */
+    bool proved;
     bool introduce;
     bool brief;
     bool rekeyed;
@@ -62,8 +66,8 @@ GN_MUST_CHECK enum gn_err gn_seal_pending_add(struct gn_seal_pendings *p, struct
                                               struct gn_slice body, gn_time_us expires_at);
 struct gn_seal_pending *gn_seal_pending_by_cookie(const struct gn_seal_pendings *p, uint64_t cookie);
 struct gn_seal_pending *gn_seal_pending_by_tag(const struct gn_seal_pendings *p, const uint8_t tag[GN_SEAL_REQ_TAG]);
-/* Registers the tag of a new transmission, replacing the oldest if necessary. Returns GN_E_EXISTS if the tag is in
- * use, or GN_E_NO_MEMORY. */
+/* Registers the request tag of a new transmission, replacing the query's oldest tag if necessary. Returns
+ * GN_E_EXISTS if the tag is in use. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_seal_pending_note(struct gn_seal_pendings *p, struct gn_seal_pending *q,
                                                const uint8_t tag[GN_SEAL_REQ_TAG]);
 void gn_seal_pending_set_expiry(struct gn_seal_pendings *p, struct gn_seal_pending *q, gn_time_us expires_at);
@@ -71,7 +75,7 @@ void gn_seal_pending_set_expiry(struct gn_seal_pendings *p, struct gn_seal_pendi
 void gn_seal_pending_remove(struct gn_seal_pendings *p, struct gn_seal_pending *q);
 /* Removes all expired queries. */
 void gn_seal_pendings_expire(struct gn_seal_pendings *p, gn_time_us now);
-/* Removes the queries whose client key is older than `generation`. */
+/* Removes the queries that were sent with an ephemeral key whose sequence number is less than `generation`. */
 void gn_seal_pendings_drop_before(struct gn_seal_pendings *p, uint32_t generation);
 /* Returns the earliest expiry time, or GN_TIME_NEVER if no query is pending. */
 gn_time_us gn_seal_pendings_deadline(const struct gn_seal_pendings *p);

@@ -49,8 +49,8 @@ struct visit {
     const struct gn_seal_arrival *in;
     struct gn_seal_event *event;
     const uint8_t *req_tag;
-    uint8_t token[GN_SEAL_TOKEN]; /* The current source token for the sender's address. */
-    bool proved;                  /* True if the query carried a valid source token. */
+    uint8_t token[GN_SEAL_TOKEN]; /* The current address validation token for the sender's address. */
+    bool proved; /* True if the query carried a valid token, which proves that the sender owns its address. */
     const struct gn_seal_epoch *epoch;
     struct gn_seal_client *client; /* The cached client, or NULL. */
     struct gn_seal_keys keys;
@@ -116,8 +116,8 @@ static bool load_note(struct gn_seal_responder *r, gn_time_us now, uint32_t cost
     return load->high;
 }
 
-/* Returns true if a key agreement is allowed. Under load, an unvalidated client gets a RETRY instead, and a
- * validated client must stay within the rate limit of its address group. */
+/* Returns true if a Diffie-Hellman computation is allowed for this query. Under load, a client with an unvalidated
+ * address gets a RETRY instead. A validated client must then stay within the rate limit of its subnet. */
 static bool may_cost_dh(struct gn_seal_responder *r, struct visit *v)
 {
     if (!load_note(r, v->in->now, 1)) {
@@ -167,7 +167,7 @@ static void remember_client(struct gn_seal_responder *r, struct visit *v)
     }
     struct gn_seal_client *client = gn_seal_cache_add(&r->clients, v->in->bytes.data + GN_SEAL_Q_CLIENT);
     if (!client) {
-        return; /* Without a cache entry, the next query needs another key agreement. */
+        return; /* The keys could not be cached, so the client's next query needs another Diffie-Hellman computation. */
     }
     client->keys = v->keys;
     memcpy(client->dst_tag, v->epoch->dst_tag, sizeof client->dst_tag);
@@ -185,9 +185,9 @@ static bool wants_sender(struct gn_seal_responder *r, const struct visit *v, con
     return !r->wants_self || r->wants_self(r->owner, &claimed, question->body);
 }
 
-/* Verifies the identity in the query's SELF field, and adds it to the event. Returns false if the signature is
- * wrong, in which case the caller drops the query. The query is treated as anonymous if the identity is stale, is
- * not needed, is this node's own, or would need a signature check under load. */
+/* Verifies the sender's identity in the query's SELF field, and adds it to the event. Returns false if the signature
+ * is wrong, in which case the caller drops the query. The query is treated as anonymous if the identity is stale, is
+ * not needed or is this node's own. Under load, that also applies to an identity that would need a signature check. */
 static bool check_sender(struct gn_seal_responder *r, struct visit *v, const struct gn_seal_question *question)
 {
     const uint8_t *self = question->self;
@@ -278,7 +278,8 @@ static void open_query(struct gn_seal_responder *r, struct visit *v)
     query_event(r, v, &question);
 }
 
-/* Returns true if the query has a valid network tag. This cheap check drops all packets from outsiders. */
+/* Returns true if the query has a valid tag that proves network membership. This cheap check drops all packets from
+ * outsiders. */
 static bool is_of_our_network(struct gn_seal_responder *r, struct gn_slice bytes)
 {
     uint8_t tag[8];

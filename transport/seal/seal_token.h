@@ -24,7 +24,7 @@ struct gn_seal_tokens {
 };
 
 void gn_seal_tokens_init(struct gn_seal_tokens *t, struct gn_rng *rng, gn_time_us now);
-/* Rotates the key if `now` is in a new bucket. Call this function before making or checking a token. */
+/* Replaces the token key if a new 5-minute period has started. Call this function before making or checking a token. */
 void gn_seal_tokens_turn(struct gn_seal_tokens *t, struct gn_rng *rng, gn_time_us now);
 /* Creates the current token for `addr`. */
 void gn_seal_tokens_make(const struct gn_seal_tokens *t, uint8_t token[GN_SEAL_TOKEN], const struct gn_addr *addr);

@@ -25,8 +25,8 @@ enum gn_seal_type { GN_SEAL_T_QUERY = 4, GN_SEAL_T_REPLY = 5, GN_SEAL_T_REKEY = 
 #define GN_SEAL_TOKEN 16U
 #define GN_SEAL_SELF (32U + GN_SEAL_EPOCH_RECORD)
 
-/* QUERY: type 1 | ver 1 | dst_tag 4 | src_token 16 | e_A 32 | nonce 24 | ciphertext and tag.
- * The nonce is 16 random bytes and 8 of network tag over all bytes before it. */
+/* Layout of a QUERY: type 1 | ver 1 | dst_tag 4 | src_token 16 | e_A 32 | nonce 24 | ciphertext and tag. The nonce
+ * consists of 16 random bytes and an 8-byte MAC of all preceding bytes, which proves network membership. */
 #define GN_SEAL_Q_DST_TAG 2U
 #define GN_SEAL_Q_TOKEN 6U
 #define GN_SEAL_Q_CLIENT 22U
@@ -52,23 +52,25 @@ enum gn_seal_type { GN_SEAL_T_QUERY = 4, GN_SEAL_T_REPLY = 5, GN_SEAL_T_REKEY = 
 #define GN_SEAL_MORE_TIME 0x01U
 /* Flags of the reply's plaintext. */
 #define GN_SEAL_F_RECORD 0x01U
-#define GN_SEAL_F_TIME 0x02U /* Set only if the query requested the time. */
+/* The reply includes the responder's time. This flag is set only if the query requested the time. */
+#define GN_SEAL_F_TIME 0x02U
 #define GN_SEAL_TIME_LEN 8U
 
 /* The plaintext of a query. */
 struct gn_seal_question {
     bool want_record;
-    bool brief;          /* If true, an anonymous query is padded only to GN_SEAL_QUERY_MIN. */
-    bool want_time;      /* Requests the responder's clock, if the query has padding to carry the flag. */
-    const uint8_t *self; /* The sender's id and epoch record, or NULL. */
+    bool brief;     /* If true, an anonymous query is padded only to GN_SEAL_QUERY_MIN. */
+    bool want_time; /* Requests the responder's clock, if the query has padding to carry the flag. */
+    /* The sender's id and signed short-lived key (epoch record), or NULL for an anonymous query. */
+    const uint8_t *self;
     struct gn_slice body;
 };
 
 /* The plaintext of a reply. */
 struct gn_seal_answer {
     struct gn_addr observed;
-    const uint8_t *token;  /* The 16-byte source token. */
-    const uint8_t *record; /* The 104-byte epoch record, or NULL. */
+    const uint8_t *token;  /* The 16-byte address validation token. */
+    const uint8_t *record; /* The responder's signed short-lived key (epoch record) of 104 bytes, or NULL. */
     uint64_t time;         /* The responder's clock, or 0 if it is not included. */
     struct gn_slice body;
 };

@@ -7,7 +7,9 @@
 #include "base/os_file.h"
 
 #define PEM_MAX ((size_t)1 << 20)
-#define DAYS 397U /* The longest validity that browsers accept from a certificate authority. */
+/* Validity of a generated certificate in days. This is the longest that browsers accept from a certificate
+ * authority. */
+#define DAYS 397U
 #define DAYS_LEFT 30U
 
 enum gn_err gn_os_cert_read(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *chain_path,
@@ -51,7 +53,8 @@ enum gn_err gn_os_cert_keep(struct gn_tls_cert *out, const struct gn_alloc *allo
         return GN_OK;
     if (err == GN_OK)
         gn_tls_cert_fini(out);
-    /* GN_E_CONFLICT results from a crash between writing the two files. */
+    /* GN_E_CONFLICT means that the key and the certificate do not match, which a crash between writing the two files
+     * can cause. */
     else if (err != GN_E_NOT_FOUND && err != GN_E_CONFLICT)
         return err;
     return make_cert_files(out, alloc, chain_path, key_path, names, names_len);

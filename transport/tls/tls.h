@@ -50,8 +50,8 @@ struct gn_tls_info {
 
 /* Creates a session, which takes its own reference to `cred`. A client passes the DNS name or IP address to verify
  * as `host`, and a server passes NULL. `ticket` is empty, or comes from gn_tls_ticket of a session with the same
- * host and verification settings. An unusable ticket is ignored. Returns GN_E_INVALID if `host` is invalid, or
- * GN_E_NO_MEMORY. */
+ * host and verification settings. An unusable ticket is ignored. Returns GN_E_INVALID if `host` is invalid. Returns
+ * GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_tls_new(struct gn_tls **out, struct gn_tls_cred *cred, const char *host,
                                      struct gn_slice ticket);
 void gn_tls_free(struct gn_tls *t); /* Does nothing if the argument is NULL. */

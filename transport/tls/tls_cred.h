@@ -21,7 +21,7 @@
 #include "base/slice.h"
 #include "transport/tls/tls_cert.h"
 
-struct gnutls_certificate_credentials_st; /* This struct and the next one are GnuTLS types. */
+struct gnutls_certificate_credentials_st; /* Forward declarations of two GnuTLS types. */
 struct gnutls_session_int;
 /* Sets the ALPN names if the configuration had none. Aborts if there are more than GN_TLS_CRED_ALPN_MAX names or a
  * name is not 1 to 15 bytes long. */

@@ -10,25 +10,34 @@
 #include "transport/traversal/io.h"
 
 #define SEARCHES_MAX 256U
-#define TARGETS_MAX 28U /* Enough for the hints, the addresses of a record and the verified addresses. */
+/* Maximum number of addresses that one search probes. It is enough for the cached addresses, the addresses in the
+ * peer's DHT record and the verified addresses. */
+#define TARGETS_MAX 28U
 #define PROBES_MAX 4U
-#define PROBES_PER_S 5U /* Probe rate per address group, for all searches together. */
+#define PROBES_PER_S 5U /* Maximum number of probes per second to one subnet, for all searches together. */
 #define PROBES_BURST 60U
-#define PRIVATE_PER_S 20U /* Probe rate for all private addresses together, because they span thousands of groups. */
+/* Maximum number of probes per second to all private addresses together. The limit per subnet is not enough here,
+ * because private ranges contain thousands of subnets. */
+#define PRIVATE_PER_S 20U
 #define PRIVATE_BURST 120U
 #define GROUPS_MAX 1024U
 #define PROBE_AGAIN GN_MS(300)
-#define RECORD_AFTER GN_MS(100) /* The record is not looked up if the peer responds to a probe within this time. */
-#define RECORD_AGAIN GN_MS(200) /* Base delay between record lookups. It doubles with each lookup. */
+/* Delay before the peer's address record is looked up in the DHT. The lookup is skipped if the peer responds to a
+ * probe within this time. */
+#define RECORD_AFTER GN_MS(100)
+/* Initial delay between DHT lookups of the peer's address record. It doubles with each lookup. */
+#define RECORD_AGAIN GN_MS(200)
 #define RECORDS_MAX 5U
-/* Interval between spare circuits, which is longer than the links wait for a migration. */
+/* Interval at which unused relay circuits are offered as a replacement path. It is longer than a connection waits
+ * for a migration to succeed. */
 #define OFFER_EVERY GN_MS(2100)
 #define FIND_NODE_AFTER GN_SECONDS(1)
 #define DIRECTORY_EVERY GN_SECONDS(1)
 #define LAST_PROBE_WAIT GN_SECONDS(4)
 #define SEARCH_IDLE_TIMEOUT GN_SECONDS(10) /* A search ends after this long without progress. */
 #define SEARCH_TIMEOUT GN_SECONDS(35)      /* A search ends after this long even if it makes progress. */
-#define CIRCUIT_SPARE GN_SECONDS(30)       /* An unused circuit is kept this long, in case the direct path fails. */
+/* An unused relay circuit is kept open for this long, in case the direct path fails. */
+#define CIRCUIT_SPARE GN_SECONDS(30)
 #define KEEP_ALIVE GN_SECONDS(15)
 #define CALLS_MAX 2U /* Maximum number of relays that are contacted for one peer. */
 
@@ -40,7 +49,9 @@ struct call {
     struct gn_relay_reader reader;
     struct gn_contact relay;
     struct gn_id peer;
-    struct gn_addr name; /* The circuit's relayed address. The family is GN_ADDR_NONE until the relay confirms. */
+    /* The virtual address that identifies the circuit. The family is GN_ADDR_NONE until the relay confirms the
+     * circuit. */
+    struct gn_addr name;
     const char *refused; /* The relay's reason for refusing, or NULL. */
     gn_time_us used_at;
 };
@@ -57,21 +68,22 @@ struct search {
     struct gn_list_node node;
     struct gn_traversal_dial *dial;
     struct gn_id peer;
-    uint64_t cookie; /* The probe to targets[i] uses this cookie plus i. */
+    uint64_t cookie; /* The probe to targets[i] is identified by this value plus i. */
     struct target targets[TARGETS_MAX];
     size_t targets_len;
     gn_time_us began_at;
     gn_time_us progress_at;  /* Time of the last successful step. Slow networks need several seconds per step. */
-    gn_time_us directory_at; /* Time at which the verified addresses are read again. */
+    gn_time_us directory_at; /* Time at which the peer's verified addresses are next fetched from the routing table. */
     bool node_looked_up;
     bool has_record;
     bool direct_only; /* True if the peer is needed as a relay, and so must be reached directly. */
     bool any;         /* True if any probe has received a response. */
     unsigned records_asked;
-    /* Time of the next record lookup, or GN_TIME_NEVER if a lookup is running or a relay is known. */
+    /* Time of the next DHT lookup of the peer's address record. It is GN_TIME_NEVER while a lookup is running or one
+     * of the peer's relays is known. */
     gn_time_us record_at;
-    gn_time_us offer_at; /* Time at which the next spare circuit is offered to the links. */
-    bool asking;         /* True while a record lookup is running. */
+    gn_time_us offer_at; /* Time at which the next unused relay circuit is offered as a replacement path. */
+    bool asking;         /* True while the peer's address record is being looked up in the DHT. */
     unsigned calls;
 };
 
@@ -79,7 +91,7 @@ struct gn_traversal_dial {
     const struct gn_traversal_env *env;
     struct gn_list searches, calls;
     size_t searches_len, calls_len;
-    struct gn_ratelimit_table probes; /* Rate limits for probes, per address group. */
+    struct gn_ratelimit_table probes; /* Rate limits for probes, with one token bucket per subnet. */
     struct gn_ratelimit private_probes;
     uint64_t next_cookie;
 };
@@ -166,7 +178,8 @@ static void on_call_closed(void *user, enum gn_err err)
         note_search_step(f, GN_TRAVERSAL_RELAY_FAILED, &c->peer, &c->relay, c->refused ? c->refused : gn_err_text(err));
     if (s && s->calls > 0)
         s->calls--;
-    if (s && s->calls == 0 && !s->asking) /* The record may have been stale, so look it up again. */
+    /* The peer's address record may have been out of date, so look it up in the DHT again. */
+    if (s && s->calls == 0 && !s->asking)
         s->record_at = gn_time_add(gn_traversal_io_now(f->env->io), RECORD_AGAIN << s->records_asked);
     gn_circuits_remove(f->env->circuits, &c->name);
     gn_list_remove(&c->node);
@@ -207,7 +220,8 @@ static void call_relay(struct search *s, const struct gn_contact *relay)
 
 /* ---- Record lookups ---- */
 
-/* The last slots are reserved for verified addresses, so that hints cannot crowd them out. */
+/* Adds an address to probe. The last array entries are reserved for verified addresses, so that unverified addresses
+ * cannot crowd them out. */
 static void add_target(struct search *s, const struct gn_addr *addr, bool verified)
 {
     for (size_t i = 0; i < s->targets_len; i++)
@@ -276,7 +290,7 @@ static void ask_record(struct search *s)
 
 /* ---- Searches ---- */
 
-/* Offers the links an unused circuit to the peer, as a replacement for a path that has failed. */
+/* Offers an unused relay circuit as a replacement for a path to the peer that has failed. */
 static void offer_circuit(struct search *s, gn_time_us now)
 {
     struct gn_traversal_dial *f = s->dial;
@@ -320,7 +334,7 @@ void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact
     }
     s = f->searches_len < SEARCHES_MAX ? gn_alloc_zeroed(f->env->alloc, 1, sizeof *s) : NULL;
     if (!s)
-        return; /* The links time out on their own if no search runs. */
+        return; /* No search can start. Streams that wait for the peer will time out. */
     s->dial = f;
     s->peer = peer->id;
     s->cookie = f->next_cookie;
@@ -329,7 +343,8 @@ void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact
     s->progress_at = s->began_at;
     s->direct_only = kind == GN_LINK_RELAY;
     add_target(s, &peer->addr, false);
-    /* Relays rarely change their address. */
+    /* If the peer is needed as a relay, delay the DHT lookup of its address, because relays rarely change their
+     * address. */
     const gn_time_us record_after = s->direct_only ? FIND_NODE_AFTER : RECORD_AFTER;
 
     s->record_at = gn_time_add(s->began_at, s->targets_len > 0 ? record_after : 0);
@@ -390,8 +405,8 @@ static void end_peer_search(struct search *s)
     gn_traversal_io_ways_over(f->env->io, &peer);
 }
 
-/* A record or link may name any address, including hosts in this node's LAN. The limits keep its author from using this
- * node to flood or scan them. */
+/* Returns true if the rate limits allow a probe to `addr`. A DHT record or a ghost: URL can name any address,
+ * including hosts in this node's LAN. The limits keep its author from using this node to flood or scan those hosts. */
 static bool may_probe(struct gn_traversal_dial *f, const struct gn_addr *addr, gn_time_us now)
 {
     const bool is_private = gn_addr_is_private(addr);
@@ -402,9 +417,11 @@ static bool may_probe(struct gn_traversal_dial *f, const struct gn_addr *addr, g
            (!is_private || gn_ratelimit_take(&f->private_probes, 1, now));
 }
 
-/* Some routers track an unsolicited packet for 30 s, and meanwhile give the peer another port towards its sender. A
- * probe from the node's own port would therefore defeat the hole punch that follows. The last probe uses that port only
- * if no relay leads to the peer, because a firewall may admit no other. */
+/* Returns true if the probe should be sent from a second local port. Some routers remember an unsolicited packet for
+ * 30 s, and during that time they assign a different external port to traffic towards its sender. A probe from the
+ * node's main port would therefore break the hole punching that follows. However, a firewall may admit only the main
+ * port, so the last probe uses it if no relay reaches the peer. Probes to verified addresses, private addresses and
+ * relays always use the main port. */
 static bool needs_second_port(const struct search *s, const struct target *t)
 {
     return !t->verified && !s->direct_only && !gn_addr_is_private(&t->addr) &&
@@ -446,7 +463,7 @@ static bool is_calling_relay(const struct search *s)
 
 static bool search_is_over(const struct search *s, gn_time_us now)
 {
-    /* Connecting to a relay takes four round trips, and nothing is reported in between. */
+    /* Allow more time while connecting to a relay, because that takes four round trips without any progress report. */
     const gn_time_us timeout = is_calling_relay(s) ? 2U * SEARCH_IDLE_TIMEOUT : SEARCH_IDLE_TIMEOUT;
     bool waits = s->records_asked < RECORDS_MAX || s->asking || s->calls > 0;
 
@@ -526,7 +543,7 @@ void gn_traversal_dial_free(struct gn_traversal_dial *f)
         return;
     for (struct gn_list_node *n; (n = gn_list_pop_front(&f->searches));)
         gn_alloc_free(f->env->alloc, GN_CONTAINER_OF(n, struct search, node));
-    GN_CHECK(gn_list_is_empty(&f->calls)); /* Stopping the links has closed all circuits. */
+    GN_CHECK(gn_list_is_empty(&f->calls)); /* All circuits were closed when gn_links_stop ended their streams. */
     gn_ratelimit_table_fini(&f->probes);
     gn_alloc_free(f->env->alloc, f);
 }

@@ -15,12 +15,13 @@ struct gn_traversal_dial;
 
 /* Creates the dialler, which borrows `env` and adds its circuits to env->circuits. */
 GN_MUST_CHECK enum gn_err gn_traversal_dial_new(struct gn_traversal_dial **out, const struct gn_traversal_env *env);
-void gn_traversal_dial_free(struct gn_traversal_dial *f); /* Call after the links have stopped. `f` may be NULL. */
+/* Frees `f`, which may be NULL. Call this function after gn_links_stop. */
+void gn_traversal_dial_free(struct gn_traversal_dial *f);
 
 /* Starts a search for the peer, or adds peer->addr to the running search. No callback runs during this call. */
 void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact *peer, enum gn_link_kind kind);
-/* Passes the untrusted value of the peer's record to its search. The next function reports that the lookup has
- * finished. */
+/* gn_traversal_dial_record passes the untrusted value of the peer's address record from the DHT to the search for
+ * that peer. gn_traversal_dial_record_over reports that the lookup has finished. */
 void gn_traversal_dial_record(struct gn_traversal_dial *f, const struct gn_id *peer, struct gn_slice bytes);
 void gn_traversal_dial_record_over(struct gn_traversal_dial *f, const struct gn_id *peer);
 /* Handles the response to a probe. Returns false if `cookie` belongs to no search. */

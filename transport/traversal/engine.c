@@ -12,12 +12,16 @@
 #include "transport/traversal/relay_server.h"
 
 #define TICK GN_SECONDS(1)
-#define TICK_STARTUP GN_MS(100) /* Faster ticks after startup, so that the node gets a relay quickly. */
+/* Timer interval shortly after startup. It is shorter than normal, so that the node finds a relay quickly. */
+#define TICK_STARTUP GN_MS(100)
 #define STARTUP_PERIOD GN_SECONDS(10)
-/* Rate limit of a circuit in the public network, after CIRCUIT_BURST bytes. */
+/* Rate limit of a relay circuit in the public network, in bytes per second. It applies after the first CIRCUIT_BURST
+ * bytes. */
 #define CIRCUIT_RATE ((uint64_t)256 * 1024)
 #define CIRCUIT_BURST ((uint64_t)4 * 1024 * 1024)
-#define PUBLISH_SOON GN_MS(50) /* Short delay, so that one record covers two reservations that are made together. */
+/* Delay before this node publishes its relays in the DHT, so that two reservations made at about the same time need
+ * only one update. */
+#define PUBLISH_SOON GN_MS(50)
 #define PUBLISH_EVERY GN_SECONDS(3600)
 #define PUBLISH_FAILED GN_SECONDS(10)
 #define RECORDING_HEADER_MAX 256U /* Maximum size of a recording's header. */
@@ -31,9 +35,12 @@ struct gn_traversal_engine {
     struct gn_traversal_relay_client *client;
     struct gn_traversal_dial *dial;
     struct gn_traversal_hole_punch *hole_punch;
-    uint64_t bytes_in, bytes_out; /* Traffic of this node's own relayed connections. */
+    /* Bytes that this node has received and sent on its own connections through relays. */
+    uint64_t bytes_in, bytes_out;
     gn_time_us started_at, ticked_at;
-    gn_time_us publish_at; /* Time of the next publication, or GN_TIME_NEVER if none is due. */
+    /* Time at which this node next publishes its addresses and relays in the DHT, or GN_TIME_NEVER if that is not
+     * scheduled. */
+    gn_time_us publish_at;
     bool publishing;
 };
 
@@ -50,7 +57,7 @@ static void publish_candidates(struct gn_traversal_engine *e, gn_time_us now)
     e->publish_at = GN_TIME_NEVER;
     candidates.relays_len = gn_traversal_relay_client_relays(e->client, candidates.relays);
     if (candidates.relays_len == 0)
-        return; /* The previously published record will expire. */
+        return; /* Without relays there is nothing to publish. Any record that was published earlier will expire. */
     for (size_t i = 0; i < len; i++)
         if (!gn_addr_is_private(&addrs[i]))
             candidates.addrs[candidates.addrs_len++] = addrs[i];
@@ -64,7 +71,8 @@ void gn_traversal_engine_published(struct gn_traversal_engine *e, enum gn_err er
     gn_traversal_io_record_input(
         e->env.io, &(struct gn_traversal_event){.what = GN_TRAVERSAL_IN_PUBLISHED, .number = (uint64_t)err});
     e->publishing = false;
-    if (e->publish_at == GN_TIME_NEVER) /* Keep an earlier time if the relays changed during publishing. */
+    /* If the relays changed while the record was being published, an earlier time is already set and is kept. */
+    if (e->publish_at == GN_TIME_NEVER)
         e->publish_at = gn_time_add(gn_traversal_io_now(e->env.io), err ? PUBLISH_FAILED : PUBLISH_EVERY);
 }
 
@@ -179,7 +187,9 @@ static void on_wanted(void *owner, const struct gn_contact *peer, enum gn_link_k
 {
     struct gn_traversal_engine *e = owner;
 
-    if (kind != GN_LINK_PUNCH) /* Hole punching needs no search, because the next tick finds the relayed connection. */
+    /* A request for hole punching needs no path search, because the next timer call finds the relayed connection and
+     * starts hole punching for it. */
+    if (kind != GN_LINK_PUNCH)
         gn_traversal_dial_peer(e->dial, peer, kind);
     gn_traversal_io_wake(e->env.io);
 }

@@ -26,7 +26,8 @@ enum gn_traversal_relay {
 struct gn_traversal_engine_config {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_links *links; /* Borrowed. The engine installs itself as the finder of these links. */
+    /* The connection manager, which the caller owns. The engine registers itself there to search for paths to peers. */
+    struct gn_links *links;
     struct gn_id self;
     uint8_t rng_seed[32];
     const struct gn_traversal_calls *calls; /* The callbacks and `ctx` must outlive the engine. */
@@ -48,7 +49,8 @@ struct gn_traversal_status {
     bool relaying;                     /* True if this node offers to relay for other nodes. */
     size_t reservations, circuits;     /* Reservations and circuits that this node holds for other nodes. */
     struct gn_relay_counters counters; /* Statistics of the traffic that this node has relayed. */
-    uint64_t bytes_in, bytes_out;      /* Traffic of this node's own relayed connections. */
+    /* Bytes that this node has received and sent on its own connections through relays. */
+    uint64_t bytes_in, bytes_out;
     /* The daemon (node/traversal) fills in the following fields for networks that block UDP. */
     size_t exits;       /* Number of nodes that currently tunnel through this node. */
     const char *tunnel; /* URL of the exit node that this node tunnels through, or NULL if UDP works. */
@@ -56,14 +58,14 @@ struct gn_traversal_status {
 
 GN_MUST_CHECK enum gn_err gn_traversal_engine_new(struct gn_traversal_engine **out,
                                                   const struct gn_traversal_engine_config *config);
-/* Creates an engine that replays a recording from the same build, without links or a node. `record` must outlive the
- * engine. Returns GN_E_MALFORMED if `record` is not a recording. */
+/* Creates an engine that replays a recording, without any real connections or node. The recording must come from the
+ * same build, and `record` must outlive the engine. Returns GN_E_MALFORMED if `record` is not a recording. */
 GN_MUST_CHECK enum gn_err gn_traversal_engine_again(struct gn_traversal_engine **out, const struct gn_alloc *alloc,
                                                     const struct gn_log *log, struct gn_slice record);
 /* Replays the next recorded input. Returns GN_E_NOT_FOUND at the end of the recording, GN_E_CHANGED if the engine's
  * calls differ from the recorded calls, and GN_E_MALFORMED if the recording is damaged. */
 GN_MUST_CHECK enum gn_err gn_traversal_engine_repeat(struct gn_traversal_engine *e);
-/* Detaches the engine from the links, so that no new searches start. */
+/* Detaches the engine from the connection manager, so that no new path searches start. */
 void gn_traversal_engine_stop(struct gn_traversal_engine *e);
 void gn_traversal_engine_free(struct gn_traversal_engine *e); /* `e` may be NULL. */
 
@@ -76,8 +78,8 @@ bool gn_traversal_engine_packet(struct gn_traversal_engine *e, enum gn_demux_kin
 /* Adds relay headers to a batch of QUIC packets for a relayed address. `buf` needs GN_CIRCUITS_TRAIN_ROOM spare
  * bytes. Returns false if the circuit no longer exists. */
 bool gn_traversal_engine_train(struct gn_traversal_engine *e, struct gn_udp_train *train, uint8_t *buf);
-/* These functions deliver the results of calls->probe, calls->look_up and calls->publish. The first returns false if
- * `cookie` is unknown. */
+/* These functions deliver the results of calls->probe, calls->look_up and calls->publish.
+ * gn_traversal_engine_answered returns false if `cookie` is unknown. */
 bool gn_traversal_engine_answered(struct gn_traversal_engine *e, uint64_t cookie, const struct gn_contact *from);
 void gn_traversal_engine_record(struct gn_traversal_engine *e, const struct gn_id *peer, struct gn_slice candidates);
 void gn_traversal_engine_record_over(struct gn_traversal_engine *e, const struct gn_id *peer);
@@ -89,7 +91,7 @@ void gn_traversal_engine_status(const struct gn_traversal_engine *e, struct gn_t
 /* Returns the trace of recent connection attempts, which the engine owns. */
 const struct gn_traversal_trace *gn_traversal_engine_trace(const struct gn_traversal_engine *e);
 struct gn_relay *gn_traversal_engine_book(const struct gn_traversal_engine *e);
-/* Returns the circuit that the relayed address `name` stands for, or NULL if the circuit has ended. */
+/* Returns the relay circuit that the virtual address `name` identifies, or NULL if the circuit has ended. */
 const struct gn_circuit *gn_traversal_engine_circuit(const struct gn_traversal_engine *e, const struct gn_addr *name);
 
 #endif

@@ -19,9 +19,10 @@
 
 /* Callbacks to the node. Only `deliver` may call back into the engine. */
 struct gn_traversal_calls {
-    /* Sends a small sealed query. The node reports the response with gn_traversal_engine_answered. */
+    /* Sends a small encrypted query to test an address. The node reports the response with
+     * gn_traversal_engine_answered. */
     void (*probe)(void *ctx, uint64_t cookie, const struct gn_contact *to);
-    /* Sends the same query from a second port. If NULL, `probe` is used. */
+    /* Works like `probe`, but sends from a second local port. If this is NULL, `probe` is used. */
     void (*probe_aside)(void *ctx, uint64_t cookie, const struct gn_contact *to);
     /* Sends one datagram from the node's port. A `ttl` of 0 selects the default TTL. */
     void (*send)(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram);
@@ -33,22 +34,24 @@ struct gn_traversal_calls {
     size_t (*relays)(void *ctx, struct gn_contact *out, size_t cap);
     /* Fills `out` with this node's own addresses, including LAN addresses. Returns their number. */
     size_t (*addrs)(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
-    /* Returns the reflexive address that most peers report, with family GN_ADDR_NONE if it is unknown. */
+    /* Returns this node's public address as most peers report it, with family GN_ADDR_NONE if it is unknown. */
     struct gn_addr (*observed)(void *ctx);
     /* Returns true if peers can dial this node directly. */
     bool (*is_dialled)(void *ctx);
-    /* Returns true if a reachable node still needs a relay for its other address family. May be NULL. */
+    /* Returns true if this node is directly reachable over only one of IPv4 and IPv6 and needs a relay for the
+     * other. May be NULL. */
     bool (*needs_relay)(void *ctx);
     /* Starts a lookup of the peer's signed record. The node calls gn_traversal_engine_record for each result, and
      * then gn_traversal_engine_record_over. Returns false if the lookup cannot start. */
     bool (*look_up)(void *ctx, const struct gn_id *peer);
-    /* Starts a DHT lookup of the node itself and passes its addresses to gn_links_hint. May be NULL. */
+    /* Starts a DHT lookup of the peer's node id and passes the addresses that it finds to gn_links_hint. May be
+     * NULL. */
     void (*find_node)(void *ctx, const struct gn_id *peer);
     /* Publishes this node's addresses and relays, and later calls gn_traversal_engine_published. Returns false if
      * publishing cannot start. */
     bool (*publish)(void *ctx, struct gn_slice candidates);
-    /* `hold` opens many ports and sends the probe from each, and `release` closes those ports. If both are NULL,
-     * port searches are disabled. */
+    /* `hold` opens many local ports and sends the hole punching probe from each, so that the peer can find one by
+     * probing random ports. `release` closes those ports. If both are NULL, this technique is disabled. */
     bool (*hold)(void *ctx, const struct gn_punch_packet *packet);
     void (*release)(void *ctx);
     /* Requests a call of gn_traversal_engine_tick as soon as possible. */

@@ -14,15 +14,20 @@
 #define REQUEST_HEADER (1U + GN_PUNCH_SECRET)
 #define MESSAGE_MAX (REQUEST_HEADER + GN_NAT_CANDIDATES_BYTES_MAX)
 #define SEARCH_EVERY GN_SECONDS(60)
-/* A simple hole punch succeeds within a second. After this time, a port search is tried. */
+/* Time limit for simple hole punching, which normally succeeds within a second. After this time, random ports are
+ * probed. */
 #define SIMPLE_PUNCH_TIMEOUT GN_MS(1500)
-#define HOLD_EVERY GN_SECONDS(3) /* Held ports are refreshed at this interval, because some packets are lost. */
-#define MIGRATE_RETRY GN_MS(100) /* Migration is retried, because QUIC may have no spare connection id yet. */
+/* Interval at which packets are sent again from the ports that are kept open for the peer's random probes, because
+ * some packets are lost. */
+#define HOLD_EVERY GN_SECONDS(3)
+/* Interval between attempts to migrate the connection. An attempt fails if QUIC has no spare connection id yet. */
+#define MIGRATE_RETRY GN_MS(100)
 
-/* Timeout for the candidate exchange. A round trip through a relay can take 5 s. */
+/* Timeout for exchanging addresses with the peer. A round trip through a relay can take 5 s. */
 #define EXCHANGE_TIMEOUT GN_SECONDS(12)
 
-/* The pauses between attempts. The third outlasts the 30 s for which a router remembers the probes that failed. */
+/* Delays between hole punching attempts. The third delay is longer than the 30 s for which a router remembers the
+ * failed probes. */
 static const gn_time_us pauses[] = {GN_SECONDS(2), GN_SECONDS(10), GN_SECONDS(35), GN_SECONDS(60)};
 
 enum state { EXCHANGING, PROBING, RESTING };
@@ -31,23 +36,27 @@ struct attempt {
     struct gn_list_node node;
     struct gn_traversal_hole_punch *hole_punch;
     struct gn_id peer;
-    struct gn_addr name; /* The circuit's relayed address. */
+    struct gn_addr name; /* The virtual address of the relay circuit that the connection uses. */
     struct gn_addr seen; /* The peer's address as the relay sees it. */
     enum state state;
     bool initiator;
     bool was_direct; /* True if the connection has been direct since the last attempt. */
     bool heard;      /* True if a probe from the peer has arrived. */
-    bool search;     /* True if this side offers or runs a port search. */
-    bool holds;      /* True if this side holds many ports open during the port search. */
+    /* True if this side offers or performs a port search, in which one peer keeps many ports open and the other
+     * probes random ports. */
+    bool search;
+    bool holds; /* True if this side holds many ports open during the port search. */
     enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
-    bool search_next; /* True if the next attempt follows immediately, with a port search. */
+    bool search_next; /* True if the next attempt starts immediately and probes random ports. */
     gn_time_us hold_at;
     gn_time_us opened_at; /* Time at which a direct path was found. */
     unsigned tries;
-    gn_time_us next_at; /* Start of the next attempt while RESTING, and otherwise the current attempt's timeout. */
+    /* In the state RESTING, the time at which the next attempt starts. In other states, the time at which the
+     * current attempt times out. */
+    gn_time_us next_at;
     struct gn_traversal_stream *stream;
     uint8_t secret[GN_PUNCH_SECRET];
-    uint8_t message[MESSAGE_MAX]; /* The candidate message received from the peer. */
+    uint8_t message[MESSAGE_MAX]; /* The message in which the peer sent its candidate addresses. */
     size_t message_len;
     struct gn_punch punch;
 };
@@ -120,8 +129,8 @@ static void note_attempt_step(const struct attempt *a, enum gn_traversal_what wh
 
 /* ---- Candidate exchange ---- */
 
-/* Returns true if a port search is allowed. A search costs thousands of packets, so it is rate-limited and follows
- * only a failed simple attempt. */
+/* Returns true if random ports may be probed now. Such a port search costs thousands of packets, so it is
+ * rate-limited and is used only after simple hole punching has failed. */
 static bool may_search(const struct attempt *a)
 {
     const struct gn_traversal_hole_punch *d = a->hole_punch;
@@ -282,7 +291,7 @@ static void *accept_attempt(void *owner, struct gn_traversal_stream *stream, con
     struct attempt *a = find_attempt(d, &peer->id, false);
 
     if (a && a->stream)
-        return NULL; /* A peer may run only one exchange at a time. */
+        return NULL; /* Only one address exchange per peer is allowed at a time. */
     if (a)
         remove_attempt(a);
     a = add_path_attempt(d, &peer->id, &name, false);
@@ -382,7 +391,7 @@ bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const str
 static void end_probing(struct attempt *a)
 {
     if (a->punch.found.family == GN_ADDR_NONE && !a->search_next) {
-        /* Do not count a failure if a port search follows immediately. */
+        /* Do not count this attempt as a failure if an attempt with random ports follows immediately. */
         gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, false);
         note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
                           a->heard ? "the peer's probes arrived, but it did not respond to this node's probes"
@@ -391,7 +400,8 @@ static void end_probing(struct attempt *a)
     rest_attempt(a);
 }
 
-/* A relay reports a peer's new address with a delay, so the report can arrive after probing has begun. */
+/* Handles a change of the peer's address during an attempt. A relay reports a new address with a delay, so the
+ * report can arrive after probing has begun. */
 static void follow_moved_peer(struct attempt *a, gn_time_us now)
 {
     const struct gn_circuit *circuit = gn_circuits_get(a->hole_punch->config.env->circuits, &a->name);

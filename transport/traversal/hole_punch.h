@@ -16,7 +16,7 @@
 struct gn_traversal_hole_punch;
 
 struct gn_traversal_hole_punch_config {
-    const struct gn_traversal_env *env; /* Must outlive the module. */
+    const struct gn_traversal_env *env; /* The shared traversal state, which must outlive this object. */
     /* Fills `out` with this node's addresses as its relays see them, newest last, and returns their number. */
     size_t (*seen)(void *owner, struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX]);
     void *owner;
@@ -25,7 +25,7 @@ struct gn_traversal_hole_punch_config {
 GN_MUST_CHECK enum gn_err gn_traversal_hole_punch_new(struct gn_traversal_hole_punch **out,
                                                       const struct gn_traversal_hole_punch_config *config);
 void gn_traversal_hole_punch_free(
-    struct gn_traversal_hole_punch *d); /* Call after the links have stopped. `d` may be NULL. */
+    struct gn_traversal_hole_punch *d); /* Frees `d`, which may be NULL. Call this function after gn_links_stop. */
 /* Handles a GN_DEMUX_PROBE packet. Returns true if it belongs to a running attempt. */
 bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const struct gn_udp_packet *packet);
 /* Starts attempts for relayed connections and sends the probes that are due. Returns the time of the next call. */

@@ -10,17 +10,18 @@
 #include "transport/link/link_paths.h"
 
 #define PACKET_SEEN 64U /* Only this many bytes of a packet are recorded, because the engine reads no more. */
-#define PIECE_MAX 4096U /* Maximum stream bytes in one entry. */
-#define ENTRY_MAX 8192U /* Large enough for GN_TRAVERSAL_CANDIDATES contacts. */
+#define PIECE_MAX 4096U /* Maximum number of stream bytes in one entry of a recording. */
+/* Maximum size of one entry of a recording. It is large enough for GN_TRAVERSAL_CANDIDATES contacts. */
+#define ENTRY_MAX 8192U
 #define BYTES_MAX 65536U
 
 enum entry {
-    /* Inputs from the links, numbered after enum gn_traversal_input. */
+    /* Entry types for inputs from the connection manager. Their numbers continue after enum gn_traversal_input. */
     WANTED = GN_TRAVERSAL_INPUTS,
     ACCEPTED,
     DATA,
     CLOSED,
-    /* Calls that the engine makes. */
+    /* Entry types for the calls that the engine makes. */
     USES,
     HEARS,
     CONNECTED,
@@ -54,7 +55,7 @@ struct gn_traversal_stream {
     struct gn_list_node node;
     struct gn_traversal_io *io;
     uint64_t number;
-    struct gn_link_stream *link; /* NULL during replay. */
+    struct gn_link_stream *link; /* The real stream, or NULL during replay. */
     const struct gn_link_stream_ops *ops;
     void *user;
     struct gn_id peer;
@@ -76,7 +77,7 @@ struct gn_traversal_io {
     struct served served[GN_LINK_KINDS];
     struct gn_reader record; /* The unread part of the recording, during replay. */
     enum gn_err err;         /* The error that stopped the replay. */
-    struct gn_writer w;      /* Writes the current entry into `room`. */
+    struct gn_writer w;      /* Writer that builds the current recording entry in the buffer `room`. */
     uint8_t room[ENTRY_MAX];
 };
 
@@ -90,7 +91,7 @@ static bool is_recorded(const struct gn_traversal_io *n)
 static void fail_replay(struct gn_traversal_io *n, enum gn_err err)
 {
     n->err = n->err ? n->err : err;
-    /* Discard the rest, so that all further calls return zeros. */
+    /* Discard the rest of the recording, so that all further calls return zeros. */
     (void)gn_reader_take(&n->record, gn_reader_left(&n->record));
 }
 
@@ -128,8 +129,8 @@ static void put_entry(struct gn_traversal_io *n)
     n->config.sink.put(n->config.sink.owner, gn_slice_of(n->room, n->w.len));
 }
 
-/* Checks that the next entry is the call `what`. First replays any path requests that the links made during that
- * call. */
+/* Checks that the next entry of the recording is the call `what`. First replays any requests for a path search that
+ * the connection manager made during that call. */
 static bool find_record_entry(struct gn_traversal_io *n, enum entry what)
 {
     struct gn_reader *r = &n->record;
@@ -585,7 +586,8 @@ bool gn_traversal_io_searches(const struct gn_traversal_io *n)
 void gn_traversal_io_hold(struct gn_traversal_io *n, const struct gn_punch_packet *packet)
 {
     if (io_is_live(n))
-        (void)n->config.calls->hold(n->config.ctx, packet); /* The search can work even if only some ports open. */
+        /* Ignore a failure, because the peer's random probes can succeed even if only some ports were opened. */
+        (void)n->config.calls->hold(n->config.ctx, packet);
     (void)code_number(n, HOLD, hash_call(n, NULL, &packet->to, empty_slice(), 0), 0);
 }
 

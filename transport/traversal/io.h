@@ -36,17 +36,20 @@ struct gn_traversal_event {
 
 struct gn_traversal_io_config {
     const struct gn_alloc *alloc;
-    struct gn_links *links; /* Borrowed. NULL selects replay. */
+    /* The connection manager, which the caller owns. If this is NULL, `record` is replayed instead of using real
+     * connections. */
+    struct gn_links *links;
     const struct gn_traversal_calls *calls;
     void *ctx;
     gn_time_us now;
-    struct gn_traversal_sink sink; /* Nothing is recorded if sink.put is NULL. */
+    struct gn_traversal_sink sink; /* Receives the recording. Nothing is recorded if sink.put is NULL. */
     struct gn_slice record;        /* The recording to replay. Replay stops at the first error. */
-    bool searches;                 /* During replay, true if the recorded node supported port searches. */
-    /* `wanted` reports that the links need a path to a peer. `take` delivers the next input during replay. */
+    bool searches; /* During replay, true if the recorded node could open many ports for hole punching. */
+    /* `wanted` reports that a connection needs a path to a peer. `take` delivers the next input during replay. */
     void (*wanted)(void *owner, const struct gn_contact *peer, enum gn_link_kind kind);
     void (*take)(void *owner, const struct gn_traversal_event *in);
-    /* This callback only reads the state of the engine, so its calls are not recorded. */
+    /* Looks up the rate limit of a relayed path. The callback only reads the engine's state, so its calls are not
+     * recorded. */
     gn_qlimit_lookup_fn lookup_limit;
     void *owner;
 };
@@ -64,10 +67,10 @@ struct gn_traversal_link {
 
 GN_MUST_CHECK enum gn_err gn_traversal_io_new(struct gn_traversal_io **out,
                                               const struct gn_traversal_io_config *config);
-/* Ends the streams that are still open after a replay. In a live node, the links end the streams instead. */
+/* Ends the streams that are still open after a replay. In a live node, gn_links_stop ends the streams instead. */
 void gn_traversal_io_close(struct gn_traversal_io *n);
 void gn_traversal_io_free(struct gn_traversal_io *n); /* `n` may be NULL. */
-/* Removes the engine's callbacks from the links. */
+/* Removes the engine's callbacks from the connection manager. */
 void gn_traversal_io_stop(struct gn_traversal_io *n);
 
 /* Records an input and updates the current time. Call this function before handling each input. */
@@ -79,7 +82,7 @@ GN_MUST_CHECK enum gn_err gn_traversal_io_replay(struct gn_traversal_io *n);
 /* Returns the arrival time of the input that is being handled. */
 gn_time_us gn_traversal_io_now(const struct gn_traversal_io *n);
 
-/* Recorded wrappers for the functions of link/links.h, link/link_paths.h and link/link_info.h. */
+/* Wrappers that record or replay calls to the functions of link/links.h, link/link_paths.h and link/link_info.h. */
 bool gn_traversal_io_uses(struct gn_traversal_io *n, const struct gn_addr *addr);
 bool gn_traversal_io_hears(struct gn_traversal_io *n, const struct gn_id *peer);
 bool gn_traversal_io_connected(struct gn_traversal_io *n, const struct gn_id *peer);
@@ -90,7 +93,7 @@ size_t gn_traversal_io_verified(struct gn_traversal_io *n, struct gn_addr out[GN
 void gn_traversal_io_way(struct gn_traversal_io *n, const struct gn_id *peer, const struct gn_addr *addr);
 void gn_traversal_io_ways_over(struct gn_traversal_io *n, const struct gn_id *peer);
 
-/* Recorded wrappers for streams. Received data is consumed automatically. */
+/* Wrappers that record or replay stream operations. Received data is consumed automatically. */
 void gn_traversal_io_serve(struct gn_traversal_io *n, enum gn_link_kind kind, gn_traversal_accept_fn accept,
                            void *owner);
 GN_MUST_CHECK enum gn_err gn_traversal_io_open(struct gn_traversal_io *n, struct gn_traversal_stream **out,
@@ -102,7 +105,7 @@ void gn_traversal_stream_keep_alive(struct gn_traversal_stream *s, gn_time_us in
 const struct gn_id *gn_traversal_stream_peer(const struct gn_traversal_stream *s);
 struct gn_addr gn_traversal_stream_addr(const struct gn_traversal_stream *s);
 
-/* Recorded wrappers for the callbacks in struct gn_traversal_calls. */
+/* Wrappers that record or replay the callbacks in struct gn_traversal_calls. */
 void gn_traversal_io_probe(struct gn_traversal_io *n, uint64_t cookie, const struct gn_contact *to, bool aside);
 void gn_traversal_io_send(struct gn_traversal_io *n, const struct gn_punch_packet *packet);
 void gn_traversal_io_forward(struct gn_traversal_io *n, const struct gn_addr *to, uint64_t token,
@@ -114,12 +117,14 @@ size_t gn_traversal_io_relays(struct gn_traversal_io *n, struct gn_contact out[G
 size_t gn_traversal_io_addrs(struct gn_traversal_io *n, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
 struct gn_addr gn_traversal_io_observed(struct gn_traversal_io *n);
 bool gn_traversal_io_is_dialled(struct gn_traversal_io *n);
-bool gn_traversal_io_peek_dialled(const struct gn_traversal_io *n); /* For statistics only. The call is not recorded. */
+/* Works like gn_traversal_io_is_dialled, but the call is not recorded. Use it only for statistics. */
+bool gn_traversal_io_peek_dialled(const struct gn_traversal_io *n);
 bool gn_traversal_io_needs_relay(struct gn_traversal_io *n);
 bool gn_traversal_io_lookup(struct gn_traversal_io *n, const struct gn_id *peer);
 void gn_traversal_io_find_node(struct gn_traversal_io *n, const struct gn_id *peer);
 bool gn_traversal_io_publish(struct gn_traversal_io *n, struct gn_slice candidates);
-bool gn_traversal_io_searches(const struct gn_traversal_io *n); /* Returns true if the node supports port searches. */
+/* Returns true if the node can open many ports for hole punching, so that the peer can probe random ports. */
+bool gn_traversal_io_searches(const struct gn_traversal_io *n);
 void gn_traversal_io_hold(struct gn_traversal_io *n, const struct gn_punch_packet *packet);
 void gn_traversal_io_release(struct gn_traversal_io *n);
 void gn_traversal_io_wake(struct gn_traversal_io *n);

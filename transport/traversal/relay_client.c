@@ -7,13 +7,19 @@
 #include "transport/traversal/io.h"
 
 #define REFUSED_MAX 64U
-#define RESERVE_TIMEOUT GN_SECONDS(15) /* A probe, a handshake and the request take up to five round trips. */
-#define KEEP_ALIVE GN_SECONDS(17)      /* Shorter than the 30 s after which home routers drop a mapping. */
-/* Delays before contacting a relay again after it never responded, refused (it may have just started), or was lost. */
+/* Time limit for obtaining a reservation. The probe, the QUIC handshake and the request together take up to five
+ * round trips. */
+#define RESERVE_TIMEOUT GN_SECONDS(15)
+/* Keep-alive interval for the connection to a relay. It is shorter than the 30 s after which home routers drop an
+ * idle NAT mapping. */
+#define KEEP_ALIVE GN_SECONDS(17)
+/* Delays before a relay is contacted again. AGAIN_NEVER_HEARD applies if the relay never responded. AGAIN_REFUSED
+ * applies if it refused, possibly because it has just started. AGAIN_LOST applies if a working reservation was lost. */
 #define AGAIN_NEVER_HEARD GN_SECONDS(600)
 #define AGAIN_REFUSED GN_SECONDS(15)
 #define AGAIN_LOST GN_SECONDS(5)
-#define AGAIN_LOST_LAST GN_SECONDS(1) /* The node is unreachable while it has no relay at all. */
+/* Delay after the last remaining reservation was lost. It is short because the node is unreachable without a relay. */
+#define AGAIN_LOST_LAST GN_SECONDS(1)
 
 enum state { FREE, RESERVING, UP };
 
@@ -59,7 +65,7 @@ static void rest_silent_relay(struct gn_traversal_relay_client *client, const st
 
     for (size_t i = 0; i < REFUSED_MAX; i++)
         repeated = repeated || (client->refused[i].was_silent && gn_id_eq(&client->refused[i].id, id));
-    /* Without any working relay, the silence may be an outage of this node's own uplink. */
+    /* If no relay is working, retry soon, because the cause may be an outage of this node's own internet connection. */
     if (has_relay)
         rest_relay(client, id, repeated ? AGAIN_NEVER_HEARD : AGAIN_REFUSED);
     else
@@ -85,7 +91,8 @@ static bool may_ask_relay(const struct gn_traversal_relay_client *client, const 
     return true;
 }
 
-/* Returns true if another reservation is in the same network as `c`, so that both relays could fail together. */
+/* Returns true if this node already uses a relay in the same IP network as `c`, so that both relays could fail
+ * together. */
 static bool is_near(const struct gn_traversal_relay_client *client, const struct gn_contact *c)
 {
     for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
@@ -95,8 +102,8 @@ static bool is_near(const struct gn_traversal_relay_client *client, const struct
     return false;
 }
 
-/* Chooses a relay at random to spread the load, preferring a network that is not yet used. Returns false if none is
- * available. */
+/* Chooses a relay at random to spread the load. It prefers an IP network in which this node has no relay yet.
+ * Returns false if no relay is available. */
 static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_contact *out)
 {
     const struct gn_traversal_env *env = client->config.env;
@@ -125,7 +132,8 @@ static void send_reserve(struct slot *p)
     uint8_t bytes[GN_RELAY_FRAME_MAX];
     const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_RESERVE});
 
-    if (gn_traversal_stream_write(p->stream, gn_slice_of(bytes, len), false)) /* A timeout will end the reservation. */
+    /* If the write fails, only log it, because a timeout will end the reservation. */
+    if (gn_traversal_stream_write(p->stream, gn_slice_of(bytes, len), false))
         GN_LOG(p->client->config.env->log, GN_LOG_DEBUG, "reach.relay.full", GN_F_ID("relay", &p->relay.id));
 }
 
@@ -212,7 +220,8 @@ static void on_closed(void *user, enum gn_err err)
     GN_LOG(client->config.env->log, was_up ? GN_LOG_INFO : GN_LOG_DEBUG,
            was_up ? "reach.relay.lost" : "reach.relay.refused", GN_F_ID("relay", &p->relay.id), GN_F_ERR("err", err));
     const size_t relays_len = gn_traversal_relay_client_relays(client, relays);
-    /* `p` is still counted, and a relay that drops each reservation immediately must not be asked every second. */
+    /* The count of relays still includes `p`. The shortest delay applies only if the reservation lasted a while, so
+     * that a relay that drops each reservation immediately is not contacted every second. */
     const bool lost_last =
         relays_len == 1 && gn_time_sub(gn_traversal_io_now(client->config.env->io), p->since) > AGAIN_LOST;
 

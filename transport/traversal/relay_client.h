@@ -8,20 +8,22 @@
 
 #include "transport/traversal/env.h"
 
-#define GN_TRAVERSAL_RELAYS 2U /* Number of concurrent reservations, so that one relay may fail. */
+/* Number of relays at which a node keeps a reservation, so that it stays reachable if one relay fails. */
+#define GN_TRAVERSAL_RELAYS 2U
 
 struct gn_traversal_relay_client;
 
 struct gn_traversal_relay_client_config {
-    const struct gn_traversal_env *env; /* Borrowed. Inbound circuits are added to env->circuits. */
-    void (*changed)(void *owner);       /* Called from the event loop when the set of relays changes. */
+    /* The shared traversal state, which the caller owns. Inbound circuits are added to env->circuits. */
+    const struct gn_traversal_env *env;
+    void (*changed)(void *owner); /* Called from the event loop when the set of relays changes. */
     void *owner;
 };
 
 GN_MUST_CHECK enum gn_err gn_traversal_relay_client_new(struct gn_traversal_relay_client **out,
                                                         const struct gn_traversal_relay_client_config *config);
-void gn_traversal_relay_client_free(
-    struct gn_traversal_relay_client *client); /* Call after the links have stopped. NULL is allowed. */
+/* Frees `client`, which may be NULL. Call this function after gn_links_stop. */
+void gn_traversal_relay_client_free(struct gn_traversal_relay_client *client);
 /* Requests, renews and ends reservations. Call about once per second, with `wanted` true if the node needs relays. */
 void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, bool wanted);
 /* Fills `out` with this node's addresses as its relays see them, newest last, and returns their number. */

@@ -50,7 +50,9 @@ static void on_reserve(struct client *v)
         refuse_client(v, GN_RELAY_NO_RELAY);
         return;
     }
-    if (gn_addr_is_relayed(&peer.addr) || gn_relay_reserve(s->relay, &peer, v)) { /* Relays cannot be chained. */
+    if (gn_addr_is_relayed(&peer.addr) || gn_relay_reserve(s->relay, &peer, v)) {
+        /* Either the reservation failed, or the client is itself connected through a relay. Relays cannot be
+         * chained. */
         refuse_client(v, GN_RELAY_FULL);
         return;
     }
@@ -93,7 +95,7 @@ static void on_connect(struct client *v, const struct gn_id *target)
     v->has_circuit = true;
     v->token = ends[0].token;
     ends[1].peer.addr =
-        /* The target may have moved since it made the reservation. */
+        /* Use the target's current address, which may have changed since it made the reservation. */
         gn_traversal_stream_addr(((const struct client *)ends[1].user)->stream);
     gn_relay_moved(s->relay, ends[1].token, &ends[1].peer.addr);
     /* Notify the target first, so that it knows the circuit when the first packet arrives. */

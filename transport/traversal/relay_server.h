@@ -17,16 +17,17 @@
 struct gn_traversal_relay_server;
 
 struct gn_traversal_relay_server_config {
-    const struct gn_traversal_env *env; /* Must outlive the module. */
-    struct gn_relay_config relay;       /* The fields alloc and rng_seed are taken from `env`. */
-    bool (*willing)(void *owner);       /* Returns true if this node currently offers to relay. */
+    const struct gn_traversal_env *env; /* The shared traversal state, which must outlive this object. */
+    /* Configuration of the relay. Its fields alloc and rng_seed are ignored and taken from `env` instead. */
+    struct gn_relay_config relay;
+    bool (*willing)(void *owner); /* Returns true if this node currently offers to relay. */
     void *owner;
 };
 
 GN_MUST_CHECK enum gn_err gn_traversal_relay_server_new(struct gn_traversal_relay_server **out,
                                                         const struct gn_traversal_relay_server_config *config);
 void gn_traversal_relay_server_free(
-    struct gn_traversal_relay_server *s); /* Call after the links have stopped. `s` may be NULL. */
+    struct gn_traversal_relay_server *s); /* Frees `s`, which may be NULL. Call this function after gn_links_stop. */
 /* Forwards a packet with a relay header. Returns false if its token belongs to no circuit. */
 bool gn_traversal_relay_server_packet(struct gn_traversal_relay_server *s, const struct gn_udp_packet *packet);
 /* Ends idle circuits and expired reservations. Call about once per second. */

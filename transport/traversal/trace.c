@@ -8,7 +8,8 @@ struct gn_traversal_trace {
     struct gn_traversal_step steps[GN_TRAVERSAL_STEPS]; /* Step number n is stored at index n % GN_TRAVERSAL_STEPS. */
     uint64_t end;                                       /* Number of the next step to be added. */
     struct gn_traversal_times times[GN_TRAVERSAL_SPANS];
-    /* Indexed by this node's NAT, the peer's NAT and success. */
+    /* Number of hole punching attempts, indexed by this node's NAT type, the peer's NAT type, and whether the
+     * attempt succeeded. */
     uint64_t tries[GN_NAT_CANDIDATES_PORTS][GN_NAT_CANDIDATES_PORTS][2];
 };
 

@@ -33,13 +33,14 @@ enum gn_traversal_what {
     GN_TRAVERSAL_RELAY_FAILED, /* The relay did not create a circuit, and `why` gives the reason. */
     /* Steps of hole punching. */
     GN_TRAVERSAL_PROBED, /* Hole punching probes are being sent to this address. */
-    GN_TRAVERSAL_SEARCH, /* A port search started, because one NAT has an endpoint-dependent mapping. */
+    /* Probing of random ports started, because one of the two NATs uses a different port for each destination. */
+    GN_TRAVERSAL_SEARCH,
     GN_TRAVERSAL_HEARD,  /* A probe from the peer arrived from this address. */
     GN_TRAVERSAL_OPEN,   /* The direct path works in both directions. */
     GN_TRAVERSAL_CLOSED, /* No direct path was found, and `why` gives the reason. */
 };
 const char *gn_traversal_what_name(enum gn_traversal_what what); /* Returns a stable name such as "record-found". */
-const char *gn_traversal_what_text(enum gn_traversal_what what); /* Returns a description for users. */
+const char *gn_traversal_what_text(enum gn_traversal_what what); /* Returns a human-readable description of the step. */
 
 struct gn_traversal_step {
     enum gn_traversal_what what;
@@ -49,8 +50,8 @@ struct gn_traversal_step {
     const char *why;       /* A string literal with the reason, or NULL. */
 };
 
-/* A histogram of durations. counts[i] counts those above the previous bound and up to gn_traversal_trace_bounds[i]
- * seconds. */
+/* A histogram of durations. counts[i] is the number of durations that are longer than gn_traversal_trace_bounds[i -
+ * 1] seconds and at most gn_traversal_trace_bounds[i] seconds. */
 struct gn_traversal_times {
     uint64_t counts[GN_TRAVERSAL_TIMES];
     uint64_t count; /* Total number of samples. */
@@ -60,7 +61,8 @@ extern const double gn_traversal_trace_bounds[GN_TRAVERSAL_TIMES];
 
 enum gn_traversal_span {
     GN_TRAVERSAL_FIRST_BYTE, /* Time from the start of a search until a connection is established. */
-    GN_TRAVERSAL_DIRECT, /* Time from establishment until the path is direct, or 0 if it was direct from the start. */
+    /* Time from establishing a connection until its path is direct, or 0 if it was direct from the start. */
+    GN_TRAVERSAL_DIRECT,
     GN_TRAVERSAL_SPANS,
 };
 

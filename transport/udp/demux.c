@@ -6,11 +6,15 @@
 
 #define STUN_HEADER 20U
 #define STUN_COOKIE UINT32_C(0x2112A442)
-#define QUIC_SHORT_MIN 21U /* One header byte, an 8-byte connection id, and the bytes that header protection needs. */
-#define QUIC_LONG_MIN 7U   /* One header byte, the version and two empty connection ids. */
-#define SEALED_MIN 16U     /* A sealed packet is at least as long as its authentication tag. */
+/* Minimum size of a QUIC short-header packet: one header byte, an 8-byte connection id, and the bytes that header
+ * protection needs. */
+#define QUIC_SHORT_MIN 21U
+/* Minimum size of a QUIC long-header packet: one header byte, the version and two empty connection ids. */
+#define QUIC_LONG_MIN 7U
+#define SEALED_MIN 16U /* Minimum size of an encrypted query or reply, which is the size of its authentication tag. */
 #define RELAYED 0x08U
-#define RELAYED_MIN (9U + QUIC_LONG_MIN) /* A relay header followed by the shortest QUIC packet. */
+/* Minimum size of a relayed packet: a relay header followed by the shortest QUIC packet. */
+#define RELAYED_MIN (9U + QUIC_LONG_MIN)
 #define PROBE 0x09U
 #define PROBE_LEN 27U
 

@@ -38,14 +38,15 @@ enum gn_demux_reason {
     GN_DEMUX_REASONS    /* The number of reasons. */
 };
 
-/* Datagram counts by kind and by reason. The caller owns the struct and zeroes it initially. */
+/* Numbers of received datagrams, by protocol and by the reason for dropping them. The caller owns the struct and
+ * zeroes it initially. */
 struct gn_demux_counters {
     uint64_t kinds[GN_DEMUX_KINDS];
     uint64_t reasons[GN_DEMUX_REASONS];
 };
 
-/* Returns the kind of an untrusted datagram, and stores the reason in `*reason` unless that is NULL. `data` may be
- * NULL if `len` is 0. */
+/* Returns the protocol of an untrusted datagram. Unless `reason` is NULL, `*reason` receives GN_DEMUX_ACCEPTED or
+ * the reason for rejecting the datagram. `data` may be NULL if `len` is 0. */
 enum gn_demux_kind gn_demux_classify(enum gn_demux_reason *reason, const uint8_t *data, size_t len);
 /* Classifies a datagram like gn_demux_classify, and increments the matching counters. */
 enum gn_demux_kind gn_demux_count(struct gn_demux_counters *counters, const uint8_t *data, size_t len);

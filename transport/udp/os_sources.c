@@ -8,7 +8,8 @@
 #include "base/slice.h"
 #include "transport/udp/os_sockaddr.h"
 
-/* A route lookup costs four system calls. Beyond this rate, peers are pinned without a lookup. */
+/* Maximum number of route lookups per second, because each costs four system calls. Beyond this rate the lookup is
+ * skipped, and datagrams to a new peer are always sent from the local address that the peer contacted. */
 #define LOOKUPS_PER_SECOND 1000U
 #define REFRESH GN_SECONDS(1)
 
@@ -113,8 +114,8 @@ void gn_os_sources_record(struct gn_os_sources *s, const struct gn_addr *remote,
     if (!p) {
         return;
     }
-    /* The decision is not revised while the peer keeps using one address. Otherwise, a late reply that arrives after a
-     * change of route would pin the address of the old route. */
+    /* Keep the choice of source address while the peer keeps contacting the same local address. Otherwise, a late
+     * reply that arrives after a route change would make this node keep sending from the old route's address. */
     if (err != GN_E_EXISTS || has_expired(p, now) || !gn_addr_eq(&p->local, local)) {
         s->pinned -= p->pinned;
         p->local = *local;

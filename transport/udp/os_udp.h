@@ -62,8 +62,9 @@ GN_MUST_CHECK enum gn_err gn_os_udp_open(struct gn_os_udp *s, const struct gn_ad
                                          const struct gn_os_udp_options *options);
 void gn_os_udp_close(struct gn_os_udp *s); /* Closes the socket. A second call does nothing. */
 
-#define GN_OS_UDP_RECV_BYTES ((size_t)512 * 1024) /* Receive buffer size: 8 messages with GRO, or 32 without it. */
-#define GN_OS_UDP_SEND_BATCH 64U                  /* Maximum number of messages per sendmmsg call. */
+/* Size of the receive buffer. It holds 8 messages with receive offload (GRO), or 32 without it. */
+#define GN_OS_UDP_RECV_BYTES ((size_t)512 * 1024)
+#define GN_OS_UDP_SEND_BATCH 64U /* Maximum number of messages per sendmmsg call. */
 
 /* Receives one batch into `buf`, which has GN_OS_UDP_RECV_BYTES, and passes each datagram to `receive`. If the
  * callback closes the socket, it must return false, and `s` is not used again. Sets `*more` if more datagrams may be
@@ -77,7 +78,9 @@ GN_MUST_CHECK enum gn_err gn_os_udp_receive(struct gn_os_udp *s, bool *more, uin
 struct gn_os_udp_out {
     struct gn_udp_train train;
     const uint8_t *data; /* The borrowed bytes of the batch. */
-    bool no_source;      /* Set by gn_os_udp_send after the source address was rejected. */
+    /* True if the kernel should choose the source address. gn_os_udp_send sets this after the requested source
+     * address was rejected. */
+    bool no_source;
 };
 
 /* Sends `count` batches in order, and returns how many were sent or dropped after a counted error. A result below

@@ -13,9 +13,11 @@
 #define UDP_SEGMENT 103
 #endif
 
-#define SEGMENTS_MAX 64U         /* The value of UDP_MAX_SEGMENTS before Linux 6.9. */
-#define MESSAGE_BYTES_MAX 65000U /* Leaves space for the IPv6 and UDP headers within 65,535 bytes. */
-#define ERRORS_PER_CALL 256U     /* Maximum retries in one call of gn_os_udp_send. */
+/* Maximum number of datagrams in one offloaded send. This is the value of UDP_MAX_SEGMENTS before Linux 6.9. */
+#define SEGMENTS_MAX 64U
+/* Maximum payload of one offloaded send. It leaves space for the IPv6 and UDP headers within 65,535 bytes. */
+#define MESSAGE_BYTES_MAX 65000U
+#define ERRORS_PER_CALL 256U /* Maximum retries in one call of gn_os_udp_send. */
 
 /* Buffer for control messages: packet info, traffic class and segment size. */
 struct control {
@@ -192,7 +194,9 @@ static enum send_action handle_send_error(struct gn_os_udp *s, struct gn_os_udp_
         c->other_errors++;
         return DROP;
     case EMSGSIZE:
-        if (*gso_suspected) { /* The earlier failure was caused by the size, so enable offload again. */
+        if (*gso_suspected) {
+            /* The datagram is too large even without segmentation offload, so offload did not cause the earlier
+             * failure. Enable it again. */
             s->gso = true;
             *gso_suspected = false;
         }

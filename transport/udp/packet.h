@@ -13,7 +13,7 @@ struct gn_udp_packet {
     struct gn_addr remote; /* The sender's address. */
     const uint8_t *data;   /* The payload, which is valid only during the call that receives this struct. */
     size_t len;
-    uint8_t ecn; /* the two ECN bits of the IP header (RFC 3168 section 5) */
+    uint8_t ecn; /* The two ECN bits of the IP header (RFC 3168 section 5). */
 };
 
 /* A train is a batch of datagrams to one address, stored consecutively in a buffer. Each datagram has `segment`

@@ -40,8 +40,11 @@ struct port_socket {
     struct gn_uv_udp *port;
     struct gn_list backlog;
     size_t backlog_bytes;
-    struct gn_os_sources sources;         /* used only if the socket is bound to a wildcard address */
-    const struct gn_udp_packet *arriving; /* the datagram that is being passed to the owner, or NULL */
+    /* Remembers which local address each peer contacted. It is used only if the socket is bound to a wildcard
+     * address. */
+    struct gn_os_sources sources;
+    /* The datagram that is currently being passed to the `receive` callback, or NULL. */
+    const struct gn_udp_packet *arriving;
     bool wildcard;
     bool retired;
 };
@@ -86,7 +89,8 @@ static bool is_stranded(const struct gn_uv_udp *u, const struct gn_addr *source)
     return false;
 }
 
-/* Returns the source address for a datagram whose sender named none, or NULL if the kernel should choose. */
+/* Returns the source address for an outgoing datagram that does not specify one, or NULL if the kernel should
+ * choose. */
 static const struct gn_addr *source_for(const struct port_socket *s, const struct gn_addr *remote)
 {
     if (s->arriving && gn_addr_eq(&s->arriving->remote, remote)) {
@@ -372,7 +376,8 @@ static void wait_for_kernel(struct port_socket *s, const struct gn_os_udp_out *o
     watch_socket(s);
 }
 
-/* Offers each datagram to the outlet. Returns true if the outlet accepted all of them. */
+/* Offers each datagram to the outlet callback, which can divert it into a tunnel. Returns true if the callback
+ * accepted all of them. */
 static bool give_to_outlet(const struct gn_uv_udp *u, const struct gn_os_udp_out *out)
 {
     const struct gn_udp_train *t = &out->train;
@@ -450,8 +455,8 @@ uint8_t *gn_uv_udp_reserve(struct gn_uv_udp *u)
     return pool->stage + pool->stage_len;
 }
 
-/* Appends `train` to the last staged batch if the addresses and datagram sizes are compatible. Returns true if it
- * was appended. */
+/* Appends the datagrams in `train` to the last queued batch if the addresses and datagram sizes are compatible.
+ * Returns true if they were appended. */
 static bool merge_train(struct gn_uv_udp_pool *pool, const struct port_socket *s, const struct gn_udp_train *train)
 {
     if (pool->staged_count == 0 || pool->staged_for[pool->staged_count - 1] != s) {

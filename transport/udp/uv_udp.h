@@ -32,14 +32,14 @@ struct gn_uv_udp;
  * gn_uv_udp_pool_close. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_uv_udp_pool_new(struct gn_uv_udp_pool **out, uv_loop_t *loop,
                                              const struct gn_alloc *alloc);
-/* Returns unused buffer pages to the system and keeps the staged datagrams. It must not be called from a port's
+/* Returns unused buffer pages to the system and keeps the queued datagrams. It must not be called from a port's
  * callback. */
 void gn_uv_udp_pool_trim(struct gn_uv_udp_pool *pool);
 /* Frees the pool asynchronously. All its ports must be closed first. `pool` may be NULL. */
 void gn_uv_udp_pool_close(struct gn_uv_udp_pool *pool);
 
 struct gn_uv_udp_config {
-    struct gn_uv_udp_pool *pool; /* The pool must outlive the port. */
+    struct gn_uv_udp_pool *pool; /* The buffer pool, which must outlive the port. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     /* Receives each datagram, which is valid only during the call. The callback may send datagrams or close the
@@ -66,48 +66,53 @@ GN_MUST_CHECK enum gn_err gn_uv_udp_new(struct gn_uv_udp **out, const struct gn_
 GN_MUST_CHECK enum gn_err gn_uv_udp_open(struct gn_uv_udp *u, const struct gn_addr *addr);
 /* Stores the bound address for `family` in `out`. Returns GN_E_NOT_FOUND if no socket of that family is open. */
 GN_MUST_CHECK enum gn_err gn_uv_udp_bound(const struct gn_uv_udp *u, struct gn_addr *out, uint8_t family);
-/* Sends the staged datagrams, closes the sockets and frees `u`. Calls `closed` afterwards, unless it is NULL. */
+/* Sends the queued datagrams, closes the sockets and frees `u`. Calls `closed` afterwards, unless it is NULL. */
 void gn_uv_udp_close(struct gn_uv_udp *u, void (*closed)(void *data), void *data);
 
-/* Stages a copy of a batch of train->len bytes. Network errors occur later and are only counted. Returns
- * GN_E_INVALID if the batch is empty, exceeds GN_UV_UDP_TRAIN_MAX or has no valid address, GN_E_UNREACHABLE if no
- * socket of that family is open, and GN_E_FULL if the backlog is full. */
+/* Queues a copy of a batch of train->len bytes for sending. Network errors occur later and are only counted. Returns
+ * GN_E_INVALID if the batch is empty, exceeds GN_UV_UDP_TRAIN_MAX or has no valid address. Returns GN_E_UNREACHABLE
+ * if no socket of that family is open, and GN_E_FULL if the backlog is full. */
 enum gn_err gn_uv_udp_send(struct gn_uv_udp *u, const struct gn_udp_train *train, const uint8_t *data);
-/* Stages one datagram like gn_uv_udp_send. If `local` is NULL, the source address is chosen automatically. */
+/* Queues one datagram for sending, like gn_uv_udp_send. If `local` is NULL, the source address is chosen
+ * automatically. */
 enum gn_err gn_uv_udp_send_one(struct gn_uv_udp *u, const struct gn_addr *to, const struct gn_addr *local,
                                const uint8_t *data, size_t len);
 #define GN_UV_UDP_TRAIN_MAX 65000U
-/* Sends one datagram immediately, ahead of the staged ones, and ignores errors. `ttl` is the IP hop limit, or 0 for
- * the default. A low limit opens the local NAT without reaching the peer. */
+/* Sends one datagram immediately, ahead of the queued datagrams, and ignores errors. `ttl` is the IP hop limit, or 0
+ * for the default. A low limit opens the local NAT without reaching the peer. */
 void gn_uv_udp_send_now(const struct gn_uv_udp *u, const struct gn_addr *to, uint8_t ttl, const uint8_t *data,
                         size_t len);
 
 /* Returns a buffer of GN_UV_UDP_TRAIN_MAX bytes for building a batch in place. The buffer is valid until the next
  * call on any port of the pool. Committing it is optional. */
 uint8_t *gn_uv_udp_reserve(struct gn_uv_udp *u);
-/* Stages the batch that was written to the buffer from gn_uv_udp_reserve. Returns the same errors as gn_uv_udp_send. */
+/* Queues a batch for sending. The caller has written it to the buffer from gn_uv_udp_reserve. Returns the same
+ * errors as gn_uv_udp_send. */
 enum gn_err gn_uv_udp_commit(struct gn_uv_udp *u, const struct gn_udp_train *train);
 
 /* An outlet diverts outgoing datagrams, for example to a tunnel where UDP is blocked. `packet` is valid only during
  * the call. If the outlet returns false, the socket sends the datagram. */
 typedef bool (*gn_uv_udp_outlet_fn)(void *owner, const struct gn_udp_packet *packet);
-/* Flushes the staged datagrams and sets the port's outlet. NULL removes the outlet. */
+/* Sends the queued datagrams, and then sets the callback that can divert outgoing datagrams into a tunnel. NULL
+ * removes the callback. */
 void gn_uv_udp_set_outlet(struct gn_uv_udp *u, gn_uv_udp_outlet_fn outlet, void *owner);
 /* `observe` sees each datagram that arrives at a socket, before the owner does. It does not see the datagrams of
  * gn_uv_udp_deliver, and it must not close the port. NULL removes the observer. */
 void gn_uv_udp_set_observer(struct gn_uv_udp *u, void (*observe)(void *data, const struct gn_udp_packet *packet),
                             void *data);
-/* Passes a datagram that arrived through the outlet's tunnel to the `receive` callback. `packet` is borrowed. */
+/* Passes a datagram that arrived through a tunnel instead of a socket to the `receive` callback. `packet` is not
+ * copied. */
 void gn_uv_udp_deliver(struct gn_uv_udp *u, const struct gn_udp_packet *packet);
 
-/* Names local addresses that are no longer routed to the internet. The kernel chooses the source of datagrams that
- * would leave from one of them. Copies at most GN_UV_UDP_STRANDED_MAX addresses, which replace the previous ones. */
+/* Sets the local addresses that no longer have a route to the internet. If a datagram would be sent from one of
+ * them, the kernel chooses its source address instead. Copies at most GN_UV_UDP_STRANDED_MAX addresses, which
+ * replace the previous list. */
 #define GN_UV_UDP_STRANDED_MAX 4U
 void gn_uv_udp_set_stranded(struct gn_uv_udp *u, const struct gn_addr *addrs, size_t len);
 
 /* Sets whether the open sockets keep the event loop running. */
 void gn_uv_udp_ref(struct gn_uv_udp *u, bool on);
-/* Sends all staged datagrams of the pool now. */
+/* Sends all queued datagrams of the pool now. */
 void gn_uv_udp_flush(struct gn_uv_udp *u);
 /* Returns true while a socket has a backlog. Senders that can wait should then wait for `writable`. */
 bool gn_uv_udp_blocked(const struct gn_uv_udp *u);

@@ -21,12 +21,15 @@ struct gn_uv_ws {
     bool over;            /* The engine has reported GN_WS_CLOSED or GN_WS_FAILED. */
     bool paused;          /* The exchange is paused. */
     bool app_pause;       /* The application has paused message delivery. */
-    bool full;            /* The send queue is full, so on_room is due when it drains. */
-    bool client;  /* A client keeps reading when its send queue is full, because both sides would otherwise deadlock. */
+    bool full;            /* True if the send queue is full, so on_room must be called when it has space again. */
+    /* True on the client side. A client keeps reading when its send queue is full, because both sides could
+     * otherwise deadlock. */
+    bool client;
     bool reading; /* process_messages is running. */
     bool ended;   /* The exchange has been ended, aborted or closed. */
-    bool final_read_done; /* A timeout has expired, and the loop was given one more chance to read. */
-    bool broken;          /* Abort the connection as soon as callbacks are allowed. */
+    /* True if a timeout has expired and the event loop was given one more iteration to read any pending input. */
+    bool final_read_done;
+    bool broken; /* Abort the connection as soon as callbacks are allowed. */
     /* Received bytes whose messages cannot be delivered yet. It holds at most one socket read. */
     struct gn_buffer rest;
     uv_timer_t timer;
@@ -57,7 +60,8 @@ static void flush_ws(struct gn_uv_ws *ws)
         size_t len = out.len < room ? out.len : room;
         if (out.len == 0)
             return;
-        /* If the queue is full, try to write one byte, because a rejected write schedules on_room. */
+        /* If the send queue is full, still try to write one byte, because only a rejected write causes on_room to be
+         * called later. */
         enum gn_err err = gn_exchange_write(ws->x, gn_slice_of(out.data, len > 0 ? len : 1));
         if (err == GN_E_FULL)
             return;
@@ -122,7 +126,8 @@ static void process_messages(struct gn_uv_ws *ws, struct gn_slice *in)
 
 static void process_rest(struct gn_uv_ws *ws)
 {
-    struct gn_buffer rest = ws->rest; /* Take over the buffer, because remember_end frees ws->rest. */
+    /* Move the buffer to a local variable, because remember_end may free ws->rest while the messages are processed. */
+    struct gn_buffer rest = ws->rest;
     struct gn_slice in = gn_buffer_slice(&rest);
     memset(&ws->rest, 0, sizeof ws->rest);
     process_messages(ws, &in);
@@ -175,7 +180,7 @@ enum gn_err gn_uv_ws_send(struct gn_uv_ws *ws, bool text, struct gn_slice data, 
     if (!err && !ws->reading)
         flush_ws(ws);
     if (!gn_ws_has_room(ws->engine))
-        ws->full = true; /* The application now expects on_room. */
+        ws->full = true; /* The queue is now full, so on_room must be called when it has space again. */
     return err;
 }
 
@@ -276,7 +281,8 @@ static void on_timer(uv_timer_t *timer)
     uint64_t now = uv_now(timer->loop);
     if (ws->ended)
         return;
-    if (ws->closed_at_ms > 0 && now - ws->closed_at_ms < ws->close_ms) { /* The timer fired early for another reason. */
+    if (ws->closed_at_ms > 0 && now - ws->closed_at_ms < ws->close_ms) {
+        /* The close timeout has not expired yet. The timer was started early to run deferred work. */
         (void)uv_timer_start(timer, on_timer, ws->close_ms - (now - ws->closed_at_ms), 0);
         settle_and_notify(ws);
         return;

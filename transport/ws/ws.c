@@ -17,13 +17,15 @@ struct gn_ws {
     /* Receive state. */
     uint8_t head[GN_WS_HEAD_MAX];
     uint8_t head_len;
-    bool in_frame;             /* The current frame's header has been parsed. */
-    bool in_message;           /* A message has started, and its final frame has not ended. */
-    bool text;                 /* The current message is text. */
-    bool compressed;           /* The current message is compressed. */
-    bool begun;                /* A piece of the current message has already been delivered. */
-    bool delivered;            /* `message` was delivered and is freed by the next read. */
-    enum gn_ws_event_type end; /* The final event, or GN_WS_MORE while the connection is open. */
+    bool in_frame;   /* The current frame's header has been parsed. */
+    bool in_message; /* A message has started, and its final frame has not ended. */
+    bool text;       /* The current message is text. */
+    bool compressed; /* The current message is compressed. */
+    bool begun;      /* A piece of the current message has already been delivered. */
+    bool delivered;  /* True if `message` has been delivered. The next gn_ws_read frees it. */
+    /* The event that ended the connection (GN_WS_CLOSED or GN_WS_FAILED), or GN_WS_MORE while the connection is
+     * open. */
+    enum gn_ws_event_type end;
     struct gn_ws_frame frame;
     uint64_t frame_at; /* Payload bytes of the current frame read so far. */
     uint64_t message_len;
@@ -475,7 +477,7 @@ enum gn_err gn_ws_send(struct gn_ws *w, bool text, struct gn_slice data, bool fi
         return GN_E_FULL;
     if (text && first && last && !gn_utf8_is_valid(data.data, data.len))
         return GN_E_INVALID;
-    if (first) /* A fragmented message ignores compress_min because its length is unknown. */
+    if (first) /* compress_min does not apply to a fragmented message, because its total length is not known yet. */
         w->compressing = w->deflate && (!last || data.len >= w->config.compress_min);
     struct gn_ws_frame frame = {.opcode = !first ? GN_WS_CONTINUATION
                                           : text ? GN_WS_TEXT

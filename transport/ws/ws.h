@@ -27,7 +27,7 @@ struct gn_rng;
 struct gn_ws;
 
 struct gn_ws_config {
-    const struct gn_alloc *alloc; /* Borrowed. It must outlive the engine. */
+    const struct gn_alloc *alloc; /* The allocator, which must outlive the engine. */
     bool server;
     struct gn_rng *rng;  /* Borrowed generator for a client's masking keys. NULL for a server. */
     size_t message_max;  /* Maximum size of a received message after decompression. 0 means 1 MiB. */
@@ -58,7 +58,7 @@ GN_MUST_CHECK enum gn_err gn_ws_send(struct gn_ws *w, bool text, struct gn_slice
 GN_MUST_CHECK enum gn_err gn_ws_ping(struct gn_ws *w, struct gn_slice data);
 /* Queues a Close frame. GN_WS_CODE_NONE sends no code and no reason. Returns GN_E_INVALID if `code` may not be sent,
  * or if `reason` exceeds GN_WS_REASON_MAX bytes or is not valid UTF-8. Returns GN_E_CLOSED if a Close frame was
- * already queued, or GN_E_NO_MEMORY. */
+ * already queued. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_ws_close(struct gn_ws *w, unsigned code, struct gn_slice reason);
 /* Returns true if a Close frame has been queued or sent. */
 bool gn_ws_close_sent(const struct gn_ws *w);

@@ -52,7 +52,7 @@ enum gn_err gn_ws_deflate_new(struct gn_ws_deflate **out, const struct gn_alloc 
     d->in_keep = server ? !params->client_no_takeover : !params->server_no_takeover;
     d->out_keep = server ? !params->server_no_takeover : !params->client_no_takeover;
     GN_CHECK(d->in_bits >= 8 && d->in_bits <= 15 && d->out_bits > 8 && d->out_bits <= 15);
-    /* memcpy drops const. zlib only passes the pointer to on_alloc and on_free. */
+    /* Copy the pointer with memcpy to drop const. zlib only passes the pointer to on_alloc and on_free. */
     memcpy(&d->in.opaque, &alloc, sizeof alloc);
     memcpy(&d->out.opaque, &alloc, sizeof alloc);
     d->in.zalloc = d->out.zalloc = on_alloc;

@@ -6,7 +6,9 @@
 
 #define NAME "permessage-deflate"
 #define BITS_MAX 15U
-#define BITS_OURS_MIN 9U /* zlib cannot compress raw deflate data with an 8-bit window. */
+/* Smallest compression window, in bits, that this side can use. zlib cannot compress raw deflate data with an 8-bit
+ * window. */
+#define BITS_OURS_MIN 9U
 
 /* The parameters of one permessage-deflate list element. A window size of 0 means that the parameter is absent. */
 struct offer {

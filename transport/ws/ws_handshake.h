@@ -27,7 +27,8 @@ struct gn_rng;
 
 /* The result of the negotiation. */
 struct gn_ws_agreement {
-    struct gn_slice protocol; /* The selected subprotocol, which points into the terms, or empty. */
+    /* The selected subprotocol, or an empty slice if there is none. It points into the caller's struct gn_ws_terms. */
+    struct gn_slice protocol;
     struct gn_ws_deflate_params deflate;
     /* Value of Sec-WebSocket-Accept. It is empty for HTTP/2 and HTTP/3, which use no key. */
     char accept[GN_WS_ACCEPT_LEN + 1];

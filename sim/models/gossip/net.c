@@ -12,7 +12,8 @@
 #include "sim/world/null_crypto.h"
 
 #define WALL UINT64_C(1800000000) /* Unix time at virtual time 0. */
-#define ACCESS_US 4000U           /* Maximum one-way delay between a member and its city. */
+/* Maximum one-way delay of a member's access link, which is added to the delay between cities. */
+#define ACCESS_US 4000U
 #define CACHE_BYTES (256U * 1024U)
 #define SEARCH_US 300000U      /* Minimum duration of a simulated DHT search. */
 #define SEARCH_MORE_US 700000U /* Maximum random time added to a simulated DHT search. */
@@ -22,7 +23,7 @@
 #define REF_SEARCH UINT32_MAX
 
 struct member {
-    struct gn_gossip *engine; /* NULL if the member is down. */
+    struct gn_gossip *engine; /* The member's gossip engine, or NULL if the member is down. */
     struct gn_env env;
     struct gn_crypto crypto;
     struct gn_null_signer signer;
@@ -133,8 +134,8 @@ static uint32_t place_of_addr(const struct gn_addr *a)
     return (uint32_t)a->ip[3] << 16U | (uint32_t)a->ip[2] << 8U | a->ip[1];
 }
 
-/* Returns a slot's address. Adjacent slots get different subnets, because a member remembers only a few peers per
- * subnet. */
+/* Returns the address of the member with index `place`. Adjacent indexes get different subnets, because a member
+ * remembers only a few peers per subnet. */
 static struct gn_addr addr_of_place(uint32_t place)
 {
     return (struct gn_addr){.ip = {11, (uint8_t)place, (uint8_t)(place >> 8U), (uint8_t)(place >> 16U)},
@@ -152,7 +153,8 @@ static void send_frame(struct gn_gnet *n, uint32_t from, const struct gn_gossip_
         return;
     gn_time_us delay = gn_latency_one_way(&n->latency, a->spot, b->spot) + a->access_us + b->access_us;
     if (fx->data.data[0] == GN_GOSSIP_NEIGHBOR)
-        delay *= 3U; /* A new neighbour needs a handshake first. */
+        /* The first frame to a new neighbour takes three one-way trips, because it needs a handshake first. */
+        delay *= 3U;
     n->frames[ref - 1U].uses++;
     queue_event(n, n->now + delay, to, from, ref);
 }
@@ -477,8 +479,8 @@ const struct gn_gnet_message *gn_gnet_messages(const struct gn_gnet *n, size_t *
     return n->messages;
 }
 
-/* Writes the slots of a member's mutual neighbours to `out` and returns their number. *all also counts the one-sided
- * neighbours. */
+/* Writes the indexes of a member's neighbours that also list it as a neighbour to `out`, and returns their number.
+ * *all receives the number of all its neighbours. */
 static size_t neighbours_of(const struct gn_gnet *n, uint32_t place, uint32_t out[GN_GOSSIP_ACTIVE_MAX], size_t *all)
 {
     struct gn_gossip_neighbour mine[GN_GOSSIP_ACTIVE_MAX], theirs[GN_GOSSIP_ACTIVE_MAX];

@@ -37,8 +37,8 @@ struct gn_gnet_message {
     gn_time_us at;
     uint32_t from;
     uint32_t hops;
-    gn_time_us last;    /* Time of the latest delivery. */
-    uint8_t *receivers; /* Bitmap of the slots that have received the message. */
+    gn_time_us last;    /* Time at which the message was most recently delivered to a member. */
+    uint8_t *receivers; /* Bitmap of the members that have received the message, by member index. */
 };
 
 struct gn_gnet_totals {
@@ -53,29 +53,29 @@ struct gn_gnet;
 
 GN_MUST_CHECK enum gn_err gn_gnet_new(struct gn_gnet **out, const struct gn_gnet_config *config);
 void gn_gnet_free(struct gn_gnet *n);
-/* Starts a new member in an empty slot. */
+/* Starts a new member at the index `place`, which must be unoccupied. */
 GN_MUST_CHECK enum gn_err gn_gnet_start(struct gn_gnet *n, uint32_t place, enum gn_gnet_kind kind);
 /* Crashes a member without notifying its neighbours. */
 void gn_gnet_stop(struct gn_gnet *n, uint32_t place);
-/* Starts or ends a partition between the odd and the even slots. */
+/* Starts or ends a partition between the members with odd indexes and those with even indexes. */
 void gn_gnet_cut(struct gn_gnet *n, bool cut);
-/* Makes the member in this slot publish a message of `len` bytes. */
+/* Makes the member with index `place` publish a message of `len` bytes. */
 GN_MUST_CHECK enum gn_err gn_gnet_publish(struct gn_gnet *n, uint32_t place, size_t len);
 /* Processes all events up to `until`. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_gnet_run(struct gn_gnet *n, gn_time_us until);
 
 gn_time_us gn_gnet_now(const struct gn_gnet *n);
-/* Returns the start time of the member in this slot, or GN_TIME_NEVER if the member is down or hostile. */
+/* Returns the start time of the member with index `place`, or GN_TIME_NEVER if the member is down or hostile. */
 gn_time_us gn_gnet_since(const struct gn_gnet *n, uint32_t place);
 const struct gn_gossip *gn_gnet_engine(const struct gn_gnet *n, uint32_t place);
 /* Returns all published messages. The array is valid until the next message is published. */
 const struct gn_gnet_message *gn_gnet_messages(const struct gn_gnet *n, size_t *len);
 bool gn_gnet_has(const struct gn_gnet_message *m, uint32_t place);
-/* Stores the number of honest members in *up, and the number that the first of them reaches through mutual
- * neighbours in *reached. May return GN_E_NO_MEMORY. */
+/* Checks whether the topic is connected. Stores the number of honest members in *up. Stores in *reached how many of
+ * them can be reached from the first member over two-way neighbour links. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_gnet_connected(const struct gn_gnet *n, uint32_t *reached, uint32_t *up);
-/* Returns the number of neighbour entries that the other side does not have, and stores the total number of entries
- * in *links. */
+/* Returns the number of one-sided links, where a member lists a neighbour that does not list it in return. Stores
+ * the total number of neighbour entries in *links. */
 uint32_t gn_gnet_asymmetric(const struct gn_gnet *n, uint32_t *links);
 void gn_gnet_totals(const struct gn_gnet *n, struct gn_gnet_totals *out);
 uint64_t gn_gnet_hash(const struct gn_gnet *n);

@@ -13,13 +13,14 @@
 #define AFTER GN_SECONDS(5)   /* Minimum time between the last message and the end of the run. */
 #define HEAL GN_SECONDS(65)   /* Time reserved for recovery between the end of a partition and the end of the run. */
 #define SETTLED \
-    GN_SECONDS(10) /* A member must have been up this long before a message to be expected to receive it. \
-                    */
+    GN_SECONDS(10) /* A member is expected to receive a message only if it had been up for this long when the message \
+                      was published. */
 #define MESSAGE_BYTES 64U
 /* Members publish for this long before the measurement, so that the broadcast tree can form. */
 #define TALK GN_SECONDS(20)
 #define NODES_MIN 20U
-/* Redundancy is checked only from this many members, because one extra edge distorts it in a small topic. */
+/* The share of duplicate messages is checked only in topics with at least this many members, because one extra link
+ * distorts it in a small topic. */
 #define COPIES_NODES 300U
 #define DURATION_MIN GN_MINUTES(1)
 #define DURATION_MAX GN_HOURS(24 * 7)
@@ -105,10 +106,12 @@ struct gn_gtrial {
     uint32_t nodes, hostile, joined;
     uint64_t seed, draws;
     gn_time_us end, begins, last_message, cut_for;
-    gn_time_us broken_at, whole_at; /* Start and end of the fault, or GN_TIME_NEVER if not reached yet. */
-    uint64_t churn;                 /* Accumulated crashes that are due, in millionths of a member. */
-    size_t judged;                  /* Number of messages whose delivery has been checked. */
-    struct gn_gnet_totals before;   /* Counters at the start of the measurement. */
+    /* Time at which the scenario's crash or partition started, and time at which the partition ended. Each is
+     * GN_TIME_NEVER until it has happened. */
+    gn_time_us broken_at, whole_at;
+    uint64_t churn; /* Accumulates the churn rate, in millionths of a member. Each full million crashes one member. */
+    size_t judged;  /* Number of messages whose delivery has been checked. */
+    struct gn_gnet_totals before; /* Counters at the start of the measurement. */
     uint64_t reach_sum, hops_sum, last_sum;
     uint64_t missed; /* Missed deliveries, summed over all messages. */
     struct gn_gtrial_report report;
@@ -190,15 +193,15 @@ static void cause_fault(struct gn_gtrial *t, gn_time_us now)
 
 /* ---- Messages ---- */
 
-/* Returns true if an honest member has been up in this slot continuously since `then`. */
+/* Returns true if the member with index `place` is honest and has been up continuously since `then`. */
 static bool is_member_since(const struct gn_gtrial *t, uint32_t place, gn_time_us then)
 {
     gn_time_us since = gn_gnet_since(t->net, place);
     return since != GN_TIME_NEVER && since <= then;
 }
 
-/* Returns the fraction, in ppm, of the long-standing members that have received a message. Stores the number that
- * have not in *missing. */
+/* Returns the fraction, in ppm, of the expected recipients that have received a message. Stores the number that have
+ * not in *missing. */
 static uint32_t reach_of(const struct gn_gtrial *t, const struct gn_gnet_message *m, uint64_t *missing)
 {
     uint64_t there = 0, have = 0;
@@ -267,7 +270,8 @@ enum gn_err gn_gtrial_run(struct gn_gtrial *t)
             err = gn_gnet_publish(t->net, honest_one(t), MESSAGE_BYTES);
         if (!err)
             err = gn_gnet_run(t->net, now + GN_SECONDS(1) * i / talk);
-        judge_due(t, false); /* Check after every step, so that a message gets no more than its allowed time. */
+        /* Check deliveries after every step, so that a message does not get more time than its deadline allows. */
+        judge_due(t, false);
     }
     return err;
 }
@@ -326,8 +330,8 @@ gn_time_us gn_gtrial_end(const struct gn_gtrial *t)
 
 /* ---- Reporting ---- */
 
-/* Fills in the member statistics. *reached is the size of the first member's component, and *links the number of
- * neighbour entries. */
+/* Fills in the member statistics. *reached receives the number of members that are connected to the first member,
+ * and *links the total number of neighbour entries. */
 static void count_members(struct gn_gtrial *t, uint32_t *reached, uint32_t *links)
 {
     struct gn_gtrial_report *r = &t->report;

@@ -11,11 +11,12 @@
 #include "sim/report/invariants.h"
 
 struct gn_gtrial_scenario {
-    const char *name; /* NULL marks the end of the table. */
+    const char *name; /* The scenario's name. A NULL name marks the end of the table. */
     const char *line; /* One-line description that `sim list` prints. */
     uint32_t nodes;   /* Defaults for --nodes and --duration. */
     gn_time_us duration;
-    uint32_t talk_per_s;        /* Messages per second from random members. 0 means one per second. */
+    /* Number of messages that random members publish per second in total. 0 means one per second. */
+    uint32_t talk_per_s;
     uint32_t churn_ppm_per_min; /* Fraction of the members that crash and are replaced each minute. */
     uint32_t crash_percent;     /* Percentage of the members that crash together, one eighth into the measurement. */
     gn_time_us cut_for; /* Duration of a partition into two halves, which starts one eighth into the measurement. */
@@ -25,7 +26,8 @@ struct gn_gtrial_scenario {
     gn_time_us within;   /* Deadline for delivering a message. 0 means the end of the run. */
     uint32_t reach_ppm;  /* Minimum fraction of members that a message must reach on average. */
     uint32_t lowest_ppm; /* Minimum fraction of members that every single message must reach. */
-    uint32_t copies_ppm; /* Maximum redundant copies per delivery, or 0 for no limit. */
+    /* Maximum allowed duplicate copies per delivered message, in parts per million, or 0 for no limit. */
+    uint32_t copies_ppm;
 };
 
 extern const struct gn_gtrial_scenario gn_gtrial_scenarios[];
@@ -34,7 +36,7 @@ const struct gn_gtrial_scenario *gn_gtrial_find(const char *name);
 
 struct gn_gtrial_options {
     const struct gn_gtrial_scenario *scenario;
-    uint32_t nodes;      /* 20 to GN_GNET_PLACES_MAX, or 0 for the scenario's default. */
+    uint32_t nodes;      /* Number of members, from 20 to GN_GNET_PLACES_MAX, or 0 for the scenario's default. */
     gn_time_us duration; /* Length of the measurement, or 0 for the scenario's default. */
     uint64_t seed;
     uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
@@ -47,18 +49,21 @@ struct gn_gtrial_report {
     gn_time_us virtual_us;
     uint64_t events, trace_hash, bytes_per_node;
     struct gn_sim_claims claims;
-    uint64_t messages;                      /* Number of messages whose delivery was checked. */
-    uint32_t reach_mean_ppm, reach_min_ppm; /* Fraction reached among the honest members that stayed up. */
-    uint32_t rmr_ppm;                       /* Relative message redundancy: copies received per delivery, minus 1. */
-    uint64_t ldh_mean_milli;                /* Mean of each message's highest hop count, in thousandths. */
-    gn_time_us last_mean_us, last_max_us;   /* Time until a message reached its last member. */
-    uint64_t traffic_bytes_per_node_s;      /* Frame bytes sent per member per second during the measurement. */
+    uint64_t messages; /* Number of messages whose delivery was checked. */
+    /* Mean and minimum fraction of members that a message reached, among the honest members that stayed up. */
+    uint32_t reach_mean_ppm, reach_min_ppm;
+    uint32_t rmr_ppm;        /* Relative message redundancy: copies received per delivery, minus 1. */
+    uint64_t ldh_mean_milli; /* Mean of each message's highest hop count, in thousandths. */
+    /* Mean and maximum time that a message took to reach the last member that received it. */
+    gn_time_us last_mean_us, last_max_us;
+    uint64_t traffic_bytes_per_node_s; /* Frame bytes sent per member per second during the measurement. */
     uint32_t neighbours_milli, lopsided, searches, banned;
 };
 
 struct gn_gtrial;
 
-/* Creates a run. Returns GN_E_INVALID if the node count or duration is out of range, or GN_E_NO_MEMORY. */
+/* Creates a simulation run. Returns GN_E_INVALID if the node count or duration is out of range. The only other error
+ * is GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_gtrial_new(struct gn_gtrial **out, const struct gn_gtrial_options *options);
 void gn_gtrial_free(struct gn_gtrial *t);
 /* Advances the run by one virtual second. May return GN_E_NO_MEMORY. */

@@ -80,7 +80,7 @@ void gn_krep_fini(struct gn_krep *r)
 
 /* ---- Rows ---- */
 
-/* Returns the index of the row with this key position, or the index at which such a row would be inserted. */
+/* Returns the index of the row with the key hash `place`, or the index at which such a row would be inserted. */
 static size_t index_of(const struct gn_krep *r, const uint8_t place[GN_KV_PLACE], bool *found)
 {
     size_t i = 0;

@@ -19,7 +19,7 @@ struct gn_krep_row {
 };
 struct gn_krep_rows {
     size_t len;
-    struct gn_krep_row rows[GN_KREP_KEYS]; /* Rows sorted by `place`, the key's position in the space. */
+    struct gn_krep_row rows[GN_KREP_KEYS]; /* The replica's entries, sorted by the hash of their key (`place`). */
 };
 
 struct gn_krep {

@@ -12,7 +12,7 @@ struct gn_ktalk;
 /* Starts a sync that borrows both replicas. `wall_ms` holds the wall clock of each side. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_ktalk_new(struct gn_ktalk **out, const struct gn_alloc *alloc,
                                        struct gn_krep *const replicas[2], const uint64_t wall_ms[2], uint64_t nonce);
-void gn_ktalk_free(struct gn_ktalk *t); /* Accepts NULL. */
+void gn_ktalk_free(struct gn_ktalk *t); /* Frees the sync. `t` may be NULL. */
 /* Transfers the pending output of side `from` to the other side. Sets *moved to true if there was any. Returns the
  * errors of the sync session. */
 GN_MUST_CHECK enum gn_err gn_ktalk_transfer(struct gn_ktalk *t, bool *moved, size_t from, const uint64_t wall_ms[2]);

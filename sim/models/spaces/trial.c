@@ -37,12 +37,12 @@ struct member {
     uint32_t life;
     int64_t skew_ms;
     uint64_t known[GN_KREP_KEYS]; /* The version of each key that the user read last. */
-    size_t open[OPEN_MAX];        /* History indexes of the writes that are not yet committed. */
+    size_t open[OPEN_MAX]; /* The member's writes that are not yet committed, as indexes into the history of writes. */
     size_t open_len;
 };
 
 struct sync_session {
-    struct gn_ktalk *talk; /* NULL if this entry is unused. */
+    struct gn_ktalk *talk; /* The running sync session, or NULL if this entry is unused. */
     uint32_t members[2], lives[2];
 };
 
@@ -125,7 +125,7 @@ static void broadcast_row(struct gn_ktrial *t, uint32_t from, const struct gn_kr
     while (slot < NEWS_MAX && t->news[slot].uses > 0)
         slot++;
     if (slot == NEWS_MAX)
-        return; /* Drop the gossip. A later sync will deliver the entry. */
+        return; /* The broadcast of the entry is dropped. A later sync will deliver the entry. */
     t->news[slot].row = *row;
     for (uint32_t i = 0; i < t->nodes; i++) {
         if (!can_sync(&t->members[from], &t->members[i]) || gn_draw_hit(draw_kv_trial(t), NEWS_LOST_PPM))

@@ -18,8 +18,8 @@
 #define GN_KTRIAL_DURATION GN_MINUTES(10)
 
 struct gn_ktrial_options {
-    uint32_t nodes;      /* 2 to GN_KTRIAL_NODES_MAX, or 0 for GN_KTRIAL_NODES. */
-    gn_time_us duration; /* 2 minutes to 7 days, or 0 for GN_KTRIAL_DURATION. */
+    uint32_t nodes;      /* Number of members, from 2 to GN_KTRIAL_NODES_MAX, or 0 for GN_KTRIAL_NODES. */
+    gn_time_us duration; /* Virtual duration of the run, from 2 minutes to 7 days, or 0 for GN_KTRIAL_DURATION. */
     uint64_t seed;
     uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
 };
@@ -39,7 +39,8 @@ struct gn_ktrial_report {
 
 struct gn_ktrial;
 
-/* Creates a run. Returns GN_E_INVALID if the node count or duration is out of range, or GN_E_NO_MEMORY. */
+/* Creates a simulation run. Returns GN_E_INVALID if the node count or duration is out of range. The only other error
+ * is GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_ktrial_new(struct gn_ktrial **out, const struct gn_ktrial_options *options);
 void gn_ktrial_free(struct gn_ktrial *t);
 /* Advances the run by one virtual second. May return GN_E_NO_MEMORY. */

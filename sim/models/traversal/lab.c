@@ -30,7 +30,7 @@ struct node {
     gn_time_us line;
     const struct gn_sim_router *router;
     struct gn_nat *nat;
-    struct gn_links *links; /* NULL if the node is down. */
+    struct gn_links *links; /* The node's connection manager, or NULL if the node is down. */
     struct gn_traversal_engine *engine;
     struct gn_addr addr; /* The node's public address. */
     struct gn_id id;
@@ -53,7 +53,8 @@ struct gn_lab {
     uint32_t len;
     struct gn_event_heap events;
     struct in_flight *in_flight;
-    uint32_t in_flight_len, in_flight_cap, free; /* `free` is the index of the first free packet plus 1, or 0. */
+    /* `free` is the index of the first unused entry of the packet array plus 1, or 0 if there is none. */
+    uint32_t in_flight_len, in_flight_cap, free;
     uint64_t happened, hash;
     enum gn_err err;
 };
@@ -446,7 +447,8 @@ enum gn_err gn_lab_fetch(struct gn_lab *l, struct gn_lab_fetch *fetch, uint32_t 
         return GN_E_NO_MEMORY;
     }
     if (l->nodes[from].router->public) {
-        peer.addr = l->nodes[from].addr; /* A provider record would contain the address of a public node. */
+        /* The fetching node is given a public provider's address, as a real provider record would include it. */
+        peer.addr = l->nodes[from].addr;
     }
     *fetch = (struct gn_lab_fetch){.asked_at = l->now};
     *f = (struct fetch_stream){.node = n, .fetch = fetch};

@@ -23,14 +23,16 @@ struct gn_lab_config {
     uint32_t nodes;       /* Maximum number of nodes, up to 65,536. */
     uint64_t relay_rate;  /* Bandwidth limit of each relay in bytes per second, or 0 for no limit. */
     gn_time_us line_most; /* Each node's one-way access delay is 1 ms plus a random time below this value. */
-    /* Receives the traversal record of the node `recorded`. Nothing is recorded if sink.put is NULL. */
+    /* Receives a recording of the NAT traversal of the node with number `recorded`. Nothing is recorded if sink.put
+     * is NULL. */
     struct gn_traversal_sink sink;
     uint32_t recorded;
 };
 
 /* The progress and result of a fetch. */
 struct gn_lab_fetch {
-    /* Times of the request, first byte, first direct byte and completion. 0 means not yet. */
+    /* Times at which the fetch was requested, received its first byte, received its first byte over a direct path,
+     * and completed. Each is 0 until then. */
     gn_time_us asked_at, first_at, direct_at, done_at;
     uint64_t got;
     bool is_direct; /* True if the latest data arrived over a direct path. */
@@ -38,7 +40,7 @@ struct gn_lab_fetch {
 };
 
 GN_MUST_CHECK enum gn_err gn_lab_new(struct gn_lab **out, const struct gn_lab_config *config);
-void gn_lab_free(struct gn_lab *l); /* Accepts NULL. */
+void gn_lab_free(struct gn_lab *l); /* Frees the simulation. `l` may be NULL. */
 
 /* Starts a node behind a NAT of this kind, and stores its number in *number. Nodes are numbered from 0. */
 GN_MUST_CHECK enum gn_err gn_lab_start(struct gn_lab *l, uint32_t *number, const struct gn_sim_router *kind);

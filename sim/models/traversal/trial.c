@@ -29,7 +29,8 @@ struct gn_rtrial {
     struct gn_rng rng;
     gn_time_us began;
     uint32_t homes, seconds;
-    struct gn_lab_fetch *fetches; /* Results of all fetches. They are not counted as node memory. */
+    /* Results of all fetches. This array does not count towards the reported memory per node. */
+    struct gn_lab_fetch *fetches;
     uint32_t fetches_len, fetches_cap;
     uint64_t *carried; /* Bytes that each node had relayed at the previous check. */
     struct gn_rtrial_report report;

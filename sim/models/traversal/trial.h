@@ -19,8 +19,8 @@
 #define GN_RTRIAL_DURATION GN_MINUTES(5)
 
 struct gn_rtrial_options {
-    uint32_t nodes;      /* 20 to GN_RTRIAL_NODES_MAX, or 0 for GN_RTRIAL_NODES. */
-    gn_time_us duration; /* 1 minute to 7 days, or 0 for GN_RTRIAL_DURATION. */
+    uint32_t nodes;      /* Number of nodes, from 20 to GN_RTRIAL_NODES_MAX, or 0 for GN_RTRIAL_NODES. */
+    gn_time_us duration; /* Virtual duration of the run, from 1 minute to 7 days, or 0 for GN_RTRIAL_DURATION. */
     uint64_t seed;
     uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
 };
@@ -30,19 +30,21 @@ struct gn_rtrial_report {
     uint32_t nodes, homes;
     gn_time_us virtual_us;
     uint64_t events, trace_hash, bytes_per_node;
-    uint32_t fetches, served, direct;      /* `direct` counts the fetches that received any data over a direct path. */
-    gn_time_us first_p50, first_p95;       /* Time from the request to the first byte. */
-    gn_time_us direct_p50, direct_p95;     /* Time from the request to the first byte over a direct path. */
-    size_t reservations_max, circuits_max; /* Peak numbers on any single relay. */
-    uint64_t relay_bytes_per_s_max;        /* Most bytes that any relay forwarded in one second. */
+    uint32_t fetches, served, direct;  /* `direct` counts the fetches that received any data over a direct path. */
+    gn_time_us first_p50, first_p95;   /* Time from the request to the first byte. */
+    gn_time_us direct_p50, direct_p95; /* Time from the request to the first byte over a direct path. */
+    /* The highest numbers of reservations and of relayed connections that any single relay had at one time. */
+    size_t reservations_max, circuits_max;
+    uint64_t relay_bytes_per_s_max; /* Most bytes that any relay forwarded in one second. */
     struct gn_sim_claims claims;
 };
 
 struct gn_rtrial;
 
-/* Creates a run. Returns GN_E_INVALID if the node count is out of range, or GN_E_NO_MEMORY. */
+/* Creates a simulation run. Returns GN_E_INVALID if the node count is out of range. The only other error is
+ * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rtrial_new(struct gn_rtrial **out, const struct gn_rtrial_options *options);
-void gn_rtrial_free(struct gn_rtrial *t); /* Accepts NULL. */
+void gn_rtrial_free(struct gn_rtrial *t); /* Frees the run. `t` may be NULL. */
 /* Advances the run by one virtual second. May return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_rtrial_run(struct gn_rtrial *t);
 bool gn_rtrial_is_over(const struct gn_rtrial *t);

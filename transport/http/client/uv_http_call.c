@@ -14,7 +14,7 @@
 #include <ghostnet/http_client.h>
 
 #define SOURCE_MAX 32768U
-#define URL_ROOM 512U /* Buffer size for the socket part of the URL. */
+#define URL_ROOM 512U /* Size of the buffer for the part of the URL that names the Unix socket. */
 
 struct gn_uv_http_call {
     const struct gn_alloc *alloc;
@@ -71,7 +71,8 @@ static void on_done(struct gn_http_transfer *a, enum gn_err err)
     struct gn_uv_http_call *c = a->app;
     c->transfer = NULL;
     c->result = err;
-    uv_stop(&c->loop); /* This runs from a timer, so stop the loop before it blocks in poll. */
+    /* This code runs from a timer callback, so stop the event loop before it blocks waiting for I/O. */
+    uv_stop(&c->loop);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
@@ -131,7 +132,8 @@ static enum gn_err send_request(struct gn_uv_http_call *c, const struct gn_uv_ht
 enum gn_err gn_uv_http_call_run(struct gn_uv_http_call *c, const struct gn_uv_http_call_request *req)
 {
     c->req = req;
-    uv_update_time(&c->loop); /* The loop's cached time is stale after the pause since the last request. */
+    /* The event loop has not run since the last request, so its cached time is out of date. */
+    uv_update_time(&c->loop);
     enum gn_err err = send_request(c, req);
     if (err)
         return err;

@@ -31,14 +31,14 @@ struct gn_uv_http_call_request {
     /* If a callback returns an error, the request ends with that error. */
     enum gn_err (*on_head)(void *data, unsigned status, struct gn_http_headers headers);
     enum gn_err (*on_bytes)(void *data, struct gn_slice bytes);
-    /* Optional source of a streamed request body. It writes up to `cap` bytes to `out`, sets *len to 0 at the end,
-     * and may block. */
+    /* Optional callback that supplies a streamed request body. It writes up to `cap` bytes to `out` and stores their
+     * number in *len, which is 0 at the end of the body. It may block. */
     enum gn_err (*source)(void *data, uint8_t *out, size_t *len, size_t cap);
     void *data;
 };
 
-/* Creates a client for the socket at `unix_path`. Returns GN_E_INVALID if the path is empty or too long,
- * GN_E_NO_MEMORY, GN_E_DESCRIPTORS or GN_E_SYSTEM. */
+/* Creates a client for the socket at `unix_path`. Returns GN_E_INVALID if the path is empty or too long. Other
+ * errors are GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_SYSTEM. */
 GN_MUST_CHECK enum gn_err gn_uv_http_call_new(struct gn_uv_http_call **out, const struct gn_alloc *alloc,
                                               const char *unix_path);
 void gn_uv_http_call_free(struct gn_uv_http_call *c); /* Does nothing if the argument is NULL. */

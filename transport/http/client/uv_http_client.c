@@ -83,7 +83,7 @@ static enum gn_err copy_config(struct gn_http_client *c, const struct gn_http_cl
     memcpy(c->trust, config->trust.data, config->trust.len);
     c->config.trust.data = c->trust;
     struct gn_tls_cred *cred;
-    /* Create the credentials now, to report invalid `trust` early. */
+    /* Create the TLS credentials now, so that invalid CA certificates in `trust` are reported early. */
     enum gn_err err = gn_http_link_cred(&cred, c, GN_HTTP_ANY);
     return err ? err : gn_os_random_seed(&c->rng);
 }

@@ -102,7 +102,7 @@ static void report_dial_failure(struct gn_http_link *l)
     l->on_dial(l, GN_HTTP_DIAL_FAILED, why);
 }
 
-/* Connects to the addresses that are due, and sets the timer for the next address. */
+/* Starts the connection attempts that are due, and sets the timer for the next attempt. */
 static void dial_due_addrs(struct gn_http_link *l)
 {
     struct gn_http_client *c = l->client;
@@ -232,8 +232,8 @@ static bool is_localhost(const char *host)
     return len >= own && strcmp(host + len - own, name) == 0 && (len == own || host[len - own - 1] == '.');
 }
 
-/* Fills `out` if the host is overridden, localhost or an IP address. Returns the number of addresses, or 0 if a
- * lookup is needed. */
+/* Fills `out` with the host's addresses if no DNS lookup is needed. That is the case for localhost, an IP address,
+ * or a host whose addresses the application has set. Returns the number of addresses, or 0 if a lookup is needed. */
 static size_t known_addrs(struct gn_addr out[GN_EYEBALLS_MAX], const struct gn_http_link *l)
 {
     static const struct gn_addr loopback[] = {{.family = GN_ADDR_V6, .ip = {[15] = 1}},

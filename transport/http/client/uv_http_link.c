@@ -104,14 +104,15 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
     l->state = GN_HTTP_LINK_CLOSED;
     gn_list_remove(&l->node);
     o->links_len--;
-    l->handles++; /* Keep the link alive until the end of this function. */
+    l->handles++; /* Hold a reference, so that the connection is not freed before this function ends. */
     gn_http_dial_close_tries(l);
     if (l->socket)
         gn_http_dial_close_socket(l->socket);
     l->socket = NULL;
     if (l->is_quic)
         l->ops->hang_up(l);
-    o->transfers++; /* Keep the origin from being evicted during the callbacks. */
+    /* Hold a reference, so that the origin (the server's connection pool) is not freed during the callbacks. */
+    o->transfers++;
     if (l->session)
         l->session->type->eof(l->session, err, l->clean);
     l->on_link(l, was_ready ? GN_HTTP_LINK_LOST : GN_HTTP_LINK_FAILED, err, why);
@@ -133,7 +134,8 @@ static void on_write(uv_write_t *req, int status)
     if (!is_open(l))
         return;
     if (status != 0) {
-        l->send_broken = true; /* Keep reading, because a response such as 413 may be waiting. */
+        /* Sending failed, but keep reading, because the server may already have sent a response such as 413. */
+        l->send_broken = true;
         return;
     }
     l->moved_at = gn_http_turns_now(&l->client->turns);
@@ -239,7 +241,7 @@ static void on_opened(struct gn_http_link *l)
 {
     struct gn_tls_info info;
     gn_tls_info(l->tls, &info);
-    GN_CHECK(l->origin); /* Only a closed link has no origin. */
+    GN_CHECK(l->origin); /* l->origin is NULL only after the connection has closed. */
     bool two = gn_http_slice_is(info.alpn, "h2");
     if (!two && l->origin->version == GN_HTTP_2)
         gn_http_link_close(l, GN_E_UNSUPPORTED, "the server does not support HTTP/2");
@@ -349,7 +351,8 @@ bool gn_http_link_is_alive(const struct gn_http_link *l)
         return false;
     ssize_t n = recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
     if (n > 0)
-        /* Pending bytes can be TLS tickets or HTTP/2 settings, but plain HTTP/1.1 sends nothing unsolicited. */
+        /* Unread bytes on an idle connection can be TLS session tickets or HTTP/2 settings. A plaintext HTTP/1.1
+         * server sends nothing without a request. */
         return l->tls || l->version == GN_HTTP_2;
     return n < 0 && (errno == EAGAIN || errno == EINTR);
 }
@@ -491,8 +494,8 @@ enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link
     gn_list_push_back(&o->links, &l->node);
     o->links_len++;
     c->links_len++;
-    gn_http_turns_later(&c->turns,
-                        &l->turn); /* Dial later, so that a failure is not reported from inside the caller. */
+    /* Connect later, from the event loop, so that a failure callback does not run inside the calling function. */
+    gn_http_turns_later(&c->turns, &l->turn);
     return GN_OK;
 }
 

@@ -25,7 +25,8 @@ static void free_origin(struct gn_http_origin *o)
     gn_alloc_free(c->config.alloc, o);
 }
 
-/* Evicts the least recently used idle origin if the table is full. Returns false if no slot can be freed. */
+/* Removes the least recently used idle origin if the table of origins is full. Returns false if the table is full
+ * and every origin is in use. */
 static bool evict_unused_origin(struct gn_http_client *c)
 {
     if (c->origins_len < ORIGINS_MAX)
@@ -204,8 +205,8 @@ static struct gn_http_link *idle_link(const struct gn_http_origin *o)
     return NULL;
 }
 
-/* Returns true if links_max allows another connection. Otherwise closes an idle connection that no other origin is
- * about to use. */
+/* Returns true if links_max allows another connection. Otherwise returns false, and tries to free capacity by
+ * closing an idle connection. Connections of other origins that have waiting requests are not closed. */
 static bool may_connect(const struct gn_http_origin *o)
 {
     struct gn_http_client *c = o->client;
@@ -216,7 +217,7 @@ static bool may_connect(const struct gn_http_origin *o)
         struct gn_http_link *l = other == o || other->waiting_len == 0 ? idle_link(other) : NULL;
         if (l) {
             gn_http_link_close(l, GN_E_CLOSED, "");
-            return false; /* gn_http_origin_wake retries once that connection has closed. */
+            return false; /* gn_http_origin_wake tries again once the idle connection has finished closing. */
         }
     }
     return false;
@@ -311,8 +312,8 @@ void gn_http_origin_pump(struct gn_http_origin *o)
         open_links(o);
 }
 
-/* Fails the waiting requests that allow only one attempt. Their callers can use another server, which is better than
- * waiting for a server that refuses new connections. */
+/* Fails the waiting requests that allow only one attempt. Their callers can then try a different server instead of
+ * waiting for this server, which refuses new connections. */
 static void fail_single_try_waiters(struct gn_http_origin *o, enum gn_err err, const char *why)
 {
     GN_LIST_FOR_SAFE (node, after, &o->waiting) {
@@ -332,7 +333,9 @@ void gn_http_origin_bad(struct gn_http_origin *o, const char *why)
 static void fail_origin(struct gn_http_origin *o, enum gn_err err, const char *why)
 {
     struct gn_http_waiter *w;
-    size_t n = o->waiting_len; /* Requests that requeue themselves during the loop wait for the next attempt. */
+    /* Process only the requests that are queued now. A request that is queued again during the loop waits for the
+     * next connection attempt. */
+    size_t n = o->waiting_len;
     gn_http_origin_bad(o, why);
     if (is_any_link_at_work(o)) {
         o->no_dial_until =

@@ -61,7 +61,9 @@ enum gn_err gn_http_proxy_read(struct gn_http_link *l, char why[GN_HTTP_WHY_MAX]
                        status, gn_http_reason(status));
         return forbidden ? GN_E_PERMISSION : GN_E_UNREACHABLE;
     }
-    if (in.len > 0) { /* The client sends first in the tunnel, so any earlier data is an error. */
+    if (in.len > 0) {
+        /* The client must be the first to send in the tunnel, so data that arrives directly after the proxy's
+         * response is an error. */
         (void)snprintf(why, GN_HTTP_WHY_MAX, "the proxy sent unexpected data after its response to CONNECT");
         return GN_E_MALFORMED;
     }

@@ -25,7 +25,7 @@ struct gn_http_quic {
     struct gn_uv_udp *udp;
     struct gn_quic *quic;
     struct gn_uv_quic *driver;
-    size_t busy; /* Number of busy or connecting links, which keep the event loop running. */
+    size_t busy; /* Number of QUIC connections that are busy or connecting. They keep the event loop running. */
     bool closing;
 };
 
@@ -76,7 +76,8 @@ static enum gn_err make_client_port(struct gn_http_quic *q)
     if (err)
         return err;
     err = gn_uv_udp_open(q->udp, &four);
-    return gn_uv_udp_open(q->udp, &six) ? err : GN_OK; /* It is enough if either IPv4 or IPv6 works. */
+    /* Succeed if either the IPv4 or the IPv6 socket can be opened. */
+    return gn_uv_udp_open(q->udp, &six) ? err : GN_OK;
 }
 
 static enum gn_err get_port(struct gn_http_client *c)
@@ -146,7 +147,7 @@ static void ping_while_busy(const struct gn_http_link *l)
         (void)gn_quic_set_keep_alive(l->client->quic->quic, l->quic[0], l->quic_busy ? PING_AFTER : 0);
 }
 
-/* Marks the link as busy or idle. Only busy links keep the event loop running. */
+/* Marks the connection as busy or idle. Only busy connections keep the event loop running. */
 static void set_busy(struct gn_http_link *l, bool busy)
 {
     struct gn_http_quic *q = l->client->quic;

@@ -9,7 +9,9 @@
 #include "transport/http/client/uv_http_state.h"
 #include "transport/http/cookie/cookie_jar.h"
 
-#define FIELDS_MAX 128U /* Enough for the 100 fields that a server accepts, plus those that a proxy adds. */
+/* Maximum number of header fields in a request. It allows for the 100 fields that a server accepts, plus the fields
+ * that a proxy adds. */
+#define FIELDS_MAX 128U
 #define EXTRA_FIELDS 5U
 #define COOKIES_MAX 8192U
 #define TIMEOUT GN_SECONDS(60)
@@ -43,8 +45,8 @@ static bool is_one_of(const char *method, const char *const *methods, size_t len
     return false;
 }
 
-/* Returns the body length for the session. An empty body gets Content-Length: 0 only if the method normally has a
- * body (RFC 9110 section 8.6). */
+/* Returns the request body length to pass to the HTTP session. An empty body gets Content-Length: 0 only if the
+ * method normally has a body (RFC 9110 section 8.6). */
 static uint64_t length_of(const struct gn_http_transfer_state *a)
 {
     static const char *const bodyless[] = {"GET", "HEAD", "DELETE", "OPTIONS", "TRACE"};
@@ -94,7 +96,7 @@ enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_ses
     gn_writer_init(&w, cookies, sizeof cookies);
     if (put_cookies(&w, a))
         fields[n++] = (struct gn_http_header){gn_slice_str("Cookie"), gn_slice_of(cookies, w.len)};
-    /* A request that the proxy forwards uses the absolute form (RFC 9112 section 3.2.2). */
+    /* A request that a proxy forwards has the full URL as its target (RFC 9112 section 3.2.2). */
     bool via_proxy = a->origin->proxy && !a->origin->tunnels;
     if (via_proxy && a->origin->proxy->login[0])
         fields[n++] = gn_http_header_of("Proxy-Authorization", a->origin->proxy->login);

@@ -53,12 +53,12 @@ struct gn_http_client {
     size_t transfers_len;
     struct gn_list origins; /* The list is ordered from least to most recently used. */
     size_t origins_len;
-    struct gn_list names; /* Overrides from gn_http_client_resolve. */
+    struct gn_list names; /* Host names whose addresses were set with gn_http_client_resolve. */
     size_t names_len;
-    size_t links_len; /* Number of links, including those that libuv is still closing. */
+    size_t links_len; /* Number of connections, including those that libuv is still closing. */
     struct gn_http_client_counters counters;
     struct gn_http_quic *quic;                     /* The QUIC endpoint, or NULL until it is needed. */
-    void (*part_closed)(struct gn_http_client *c); /* Called when a link or the QUIC endpoint has been freed. */
+    void (*part_closed)(struct gn_http_client *c); /* Called when a connection or the QUIC endpoint has been freed. */
     bool closing;
     bool turns_closed;
     void (*closed)(void *data);
@@ -73,11 +73,12 @@ struct gn_http_name {
     size_t len;
 };
 
-/* A server, combined with a requested HTTP version and proxy mode. Each origin has its own connection pool. */
+/* A server together with the HTTP version and proxy mode that are used to reach it. Each origin has its own
+ * connection pool. */
 struct gn_http_origin {
     struct gn_list_node node;
     struct gn_http_client *client;
-    struct gn_http_turn turn; /* Scheduled when a connection slot may have become free. */
+    struct gn_http_turn turn; /* Deferred task that runs when the connection limit may allow a new connection again. */
     char name[GN_URL_ORIGIN_MAX];
     enum gn_http_version version;
     bool secure;
@@ -92,8 +93,9 @@ struct gn_http_origin {
     size_t waiting_len;
     size_t transfers; /* Number of transfers that refer to this origin. */
     struct gn_breaker breaker;
-    char last[160];                  /* Error message of the most recent failure. */
-    gn_time_us no_dial_until;        /* After a failed dial, only existing connections are used until this time. */
+    char last[160]; /* Error message of the most recent failure. */
+    /* After a failed connection attempt, only existing connections are used until this time. */
+    gn_time_us no_dial_until;
     struct gn_http_timer again;      /* Fires at no_dial_until to allow dialing again. */
     enum gn_http_version negotiated; /* HTTP version of the last connection, or GN_HTTP_ANY before the first. */
     struct gn_addr good;             /* The address of the last successful connection. */
@@ -101,8 +103,8 @@ struct gn_http_origin {
     uint16_t quic_port;    /* UDP port advertised in Alt-Svc, or 0. */
     gn_time_us quic_until; /* Time at which the Alt-Svc advertisement expires. */
     gn_time_us quic_retry_at;
-    uint32_t quic_failures; /* Number of consecutive failures. */
-    bool quic_raced;        /* QUIC's head start has expired, so TCP is tried too. */
+    uint32_t quic_failures; /* Number of consecutive QUIC failures. */
+    bool quic_raced;        /* True if QUIC did not connect within its head start, so that TCP is tried in parallel. */
     uint8_t *ticket;        /* TLS session ticket for resumption, or NULL. */
     size_t ticket_len;
 };
@@ -123,7 +125,7 @@ struct gn_http_socket {
         uv_tcp_t tcp;
     } u;
     uv_connect_t connect;
-    struct gn_list_node node; /* Entry in the link's list of connection attempts. */
+    struct gn_list_node node; /* Entry in the connection's list of connection attempts. */
     struct gn_http_link *link;
     struct gn_addr addr;
 };
@@ -134,19 +136,19 @@ enum gn_http_dial_event {
     GN_HTTP_DIAL_FOUND,     /* QUIC only: the resolved addresses are in l->eyeballs. */
     GN_HTTP_DIAL_CONNECTED, /* l->socket is connected. */
     GN_HTTP_DIAL_FAILED,    /* Dialing failed with l->last_err. */
-    GN_HTTP_DIAL_RELEASED,  /* One of the link's libuv handles has closed. */
+    GN_HTTP_DIAL_RELEASED,  /* One of the connection's libuv handles has closed. */
 };
 
 enum gn_http_link_event {
-    GN_HTTP_LINK_ROOM,   /* The link may be able to accept requests. */
-    GN_HTTP_LINK_LOST,   /* An established link has closed. */
-    GN_HTTP_LINK_FAILED, /* The link could not be established. */
+    GN_HTTP_LINK_ROOM,   /* The connection may be able to accept requests now. */
+    GN_HTTP_LINK_LOST,   /* An established connection has closed. */
+    GN_HTTP_LINK_FAILED, /* The connection could not be established. */
 };
 
 typedef void gn_http_link_event_fn(struct gn_http_link *l, enum gn_http_link_event event, enum gn_err err,
                                    const char *why);
 
-/* The operations in which a QUIC link differs from a socket link. */
+/* The operations that a QUIC connection implements differently from a TCP or Unix socket connection. */
 struct gn_http_link_ops {
     void (*dial)(struct gn_http_link *l); /* Connects to the addresses in l->eyeballs. */
     void (*take_turn)(struct gn_http_link *l);
@@ -157,23 +159,25 @@ struct gn_http_link_ops {
 struct gn_http_link {
     struct gn_list_node node;
     struct gn_http_client *client;
-    struct gn_http_origin *origin;      /* NULL once the link is closed. */
-    const struct gn_http_link_ops *ops; /* The QUIC operations, or NULL for a socket link. */
-    gn_http_link_event_fn *on_link;     /* Reports the link's events to its origin. */
+    /* The origin to which the connection belongs, or NULL once the connection is closed. */
+    struct gn_http_origin *origin;
+    const struct gn_http_link_ops *ops; /* The QUIC operations, or NULL for a TCP or Unix socket connection. */
+    gn_http_link_event_fn *on_link;     /* Reports the connection's events to the origin that owns it. */
     void (*on_dial)(struct gn_http_link *l, enum gn_http_dial_event event, const char *why);
     struct gn_http_turn turn;
     struct gn_http_timer timer;
     enum gn_http_link_state state;
-    unsigned handles; /* Open libuv handles and temporary references. A closed link is freed at 0. */
-    /* State while dialing. */
+    /* Reference count, which includes open libuv handles. A closed connection is freed when the count reaches 0. */
+    unsigned handles;
+    /* The following fields are used while connecting. */
     uv_getaddrinfo_t lookup;
     bool resolving;
     struct gn_eyeballs eyeballs;
     struct gn_list tries;
     gn_time_us give_up_at;
     enum gn_err last_err;
-    int last_rc; /* The libuv error behind last_err, or 0. */
-    /* State once connected. */
+    int last_rc; /* The libuv error code that caused last_err, or 0. */
+    /* The following fields are used once the connection is established. */
     struct gn_http_socket *socket;
     struct gn_h1 tunnel; /* Parses the proxy's response to CONNECT. */
     struct gn_tls *tls;  /* The TLS session, or NULL for a plaintext connection. */
@@ -182,19 +186,19 @@ struct gn_http_link {
     uv_write_t write;
     struct gn_buffer out;    /* Session output that has not been encrypted yet. */
     struct gn_buffer flight; /* Bytes that libuv is currently writing. */
-    size_t busy;             /* Number of active requests on this link. */
+    size_t busy;             /* Number of active requests on this connection. */
     gn_time_us heard_at;
     gn_time_us moved_at; /* Time at which a byte was last sent or received. */
     bool reading;
-    bool used; /* At least one request has ended on this link. */
+    bool used; /* True if at least one request has ended on this connection. */
     bool probed;
     bool send_broken; /* Writing failed, but a response may still be readable. */
     bool clean;       /* The server closed cleanly, with close_notify or a plaintext EOF. */
-    /* State of a QUIC link, which has no socket or TLS session of its own. */
+    /* The following fields are for a QUIC connection, which has no socket or TLS session of its own. */
     bool is_quic;
     bool quic_busy;
-    bool dropped; /* The server has withdrawn HTTP/3, so the link gets no new requests. */
-    /* The racing connection attempts. Only the winner remains once the link is ready. */
+    bool dropped; /* True if the server no longer offers HTTP/3, so this connection gets no new requests. */
+    /* The parallel QUIC connection attempts. Once one of them succeeds, only that one remains. */
     gn_quic_conn quic[GN_EYEBALLS_MAX];
     size_t quic_len;
     gn_time_us quic_race_at;
@@ -212,22 +216,25 @@ enum gn_http_transfer_plan {
 struct gn_http_waiter {
     struct gn_list_node node;
     enum gn_pool_risk risk;
-    bool single_try; /* If dialing fails, fail instead of waiting for a busy connection. */
-    /* Offers the link `l` to the request, and returns true if the request uses it. If `l` is NULL, no link could be
-     * opened and `err` and `why` give the reason. */
+    /* If true, the request fails when a new connection cannot be opened, instead of waiting for a busy connection. */
+    bool single_try;
+    /* Offers the connection `l` to the request, and returns true if the request uses it. If `l` is NULL, no
+     * connection could be opened, and `err` and `why` give the reason. */
     bool (*on_turn)(struct gn_http_waiter *w, struct gn_http_link *l, enum gn_err err, const char *why);
 };
 
 struct gn_http_transfer_state {
     struct gn_http_transfer pub;
     struct gn_http_client *client;
-    struct gn_http_request request; /* The request's callbacks and options. Its strings and slices must not be used. */
+    /* Copy of the request, kept for its callbacks and options. Its strings and slices may be dangling and must not
+     * be used. */
+    struct gn_http_request request;
     struct gn_list_node node;
     struct gn_http_waiter wait;
     struct gn_http_turn turn;
     struct gn_http_timer deadline, idle, rest;
     struct gn_http_origin *origin;
-    struct gn_http_link *link; /* The link that carries the request, or NULL. */
+    struct gn_http_link *link; /* The connection that carries the request, or NULL. */
     struct gn_session_stream stream;
     /* Request state. */
     char method[32];
@@ -236,7 +243,7 @@ struct gn_http_transfer_state {
     char host[GN_URL_ORIGIN_MAX]; /* The caller's Host field, or empty to use the URL's host. */
     struct gn_http_fields fields;
     struct gn_buffer body; /* The request body. A streamed body is kept here for retries only while it is short. */
-    size_t body_at;        /* Bytes of `body` sent on the current link. */
+    size_t body_at;        /* Number of bytes of `body` that were sent on the current connection. */
     uint64_t written;      /* Bytes of a streamed body that the application has written. */
     bool refused;          /* A write returned GN_E_CLOSED, so the application has stopped sending the body. */
     bool body_ended;
@@ -250,7 +257,8 @@ struct gn_http_transfer_state {
     uint64_t dropped;
     uint32_t redirects;
     uint32_t tries;
-    /* Attempts that do not count towards tries_max, such as those that the server did not process. */
+    /* Number of attempts that do not count towards tries_max, for example because the server did not process the
+     * request. */
     uint32_t uncounted_tries;
     bool lost;                    /* The last attempt failed because a reused connection closed. */
     enum gn_http_version version; /* HTTP version for the next attempt. */
@@ -260,8 +268,9 @@ struct gn_http_transfer_state {
     bool tunnel;         /* A 101 response has turned the transfer into a tunnel. */
     bool head_delivered; /* The application has received the response head. */
     bool paused;
-    bool breaker_pending; /* The circuit breaker is waiting for this attempt's result. */
-    bool ended;           /* The result is known. on_done is called once the held bytes are delivered. */
+    bool breaker_pending; /* True if the result of this attempt must still be reported to the circuit breaker. */
+    /* True if the request has finished. on_done is called once the buffered body bytes have been delivered. */
+    bool ended;
     enum gn_err err;
     char why[GN_HTTP_WHY_MAX];
 };
@@ -277,7 +286,7 @@ GN_MUST_CHECK enum gn_err gn_http_dial(struct gn_http_link *l);
 void gn_http_dial_on_timer(struct gn_http_link *l);
 void gn_http_dial_close_tries(struct gn_http_link *l);
 void gn_http_dial_close_socket(struct gn_http_socket *s);
-/* Returns the address override for `host`, or NULL. */
+/* Returns the addresses that gn_http_client_resolve has set for `host`, or NULL. */
 struct gn_http_name *gn_http_dial_name(const struct gn_http_client *c, const char *host);
 
 /* ---- uv_http_proxy.c ---- */
@@ -298,18 +307,21 @@ GN_MUST_CHECK enum gn_err gn_http_proxy_read(struct gn_http_link *l, char why[GN
  * Returns the errors of gn_tls_cred_new. */
 GN_MUST_CHECK enum gn_err gn_http_link_cred(struct gn_tls_cred **out, struct gn_http_client *c,
                                             enum gn_http_version version);
-/* Creates a link, which starts to dial from the event loop. `ops` is NULL for TCP and Unix sockets. */
+/* Creates a connection object, which starts to connect later, from the event loop. `ops` is NULL for TCP and Unix
+ * sockets. */
 GN_MUST_CHECK enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link_ops *ops,
                                            gn_http_link_event_fn *on_link);
-/* Marks the link as ready after its session has been created. */
+/* Marks the connection as ready for requests after its HTTP session has been created. */
 void gn_http_link_ready(struct gn_http_link *l, enum gn_http_version version);
-/* Closes the link and fails its requests with `err`. A response that is delimited by a clean close succeeds instead. */
+/* Closes the connection and fails its requests with `err`. If the server closed cleanly, a response whose body ends
+ * with the connection succeeds. */
 void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why);
-/* Checks the socket of an idle link for a close that the event loop has not reported yet. */
+/* Returns true if an idle connection is still open. It checks the socket directly, because the event loop may not
+ * have reported a close yet. */
 bool gn_http_link_is_alive(const struct gn_http_link *l);
-/* Schedules the link to be serviced from the event loop. */
+/* Schedules the connection to be processed from the event loop. */
 void gn_http_link_kick(void *link);
-/* Decrements l->handles, and frees a closed link when the count reaches 0. */
+/* Decrements l->handles, and frees a closed connection when the count reaches 0. */
 void gn_http_link_unref(struct gn_http_link *l);
 void gn_http_link_free_all(struct gn_http_client *c);
 
@@ -328,15 +340,16 @@ bool gn_http_quic_is_wanted(const struct gn_http_origin *o);
 
 /* ---- uv_http_origin.c ---- */
 
-/* Finds or creates the origin for `url`. Returns GN_E_FULL if too many origins are in use, GN_E_UNSUPPORTED for
- * HTTP/3 through a proxy, or GN_E_NO_MEMORY. */
+/* Finds or creates the origin for `url`. Returns GN_E_FULL if too many origins are in use, or GN_E_UNSUPPORTED for
+ * HTTP/3 through a proxy. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct gn_http_client *c,
                                              const struct gn_url *url, enum gn_http_version version, bool upgrade);
 void gn_http_origin_wait(struct gn_http_origin *o, struct gn_http_waiter *w);
 void gn_http_origin_unwait(struct gn_http_origin *o, struct gn_http_waiter *w);
 /* Assigns waiting requests to connections, and opens more connections if needed. */
 void gn_http_origin_pump(struct gn_http_origin *o);
-/* Wakes the origins that may be blocked by links_max. Call it when a link closes or becomes idle. */
+/* Lets the origins that may be blocked by the connection limit links_max try again. Call it when a connection closes
+ * or becomes idle. */
 void gn_http_origin_wake(struct gn_http_client *c);
 /* Reports a failure to the origin's circuit breaker. */
 void gn_http_origin_bad(struct gn_http_origin *o, const char *why);

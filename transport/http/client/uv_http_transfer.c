@@ -13,7 +13,8 @@
 #define UNCOUNTED_TRIES_MAX 8U
 #define KEPT_MAX 65536U  /* Maximum bytes of a streamed body that are kept for a retry. */
 #define PIECE_MAX 16384U /* Maximum decompressed bytes per on_data call. */
-#define DROP_MAX 65536U  /* Maximum bytes of an unwanted response body to discard in order to keep the connection. */
+/* Maximum number of unwanted response body bytes that are read and discarded so that the connection can be reused. */
+#define DROP_MAX 65536U
 
 static struct gn_http_transfer_state *state_of(const struct gn_http_transfer *a)
 {
@@ -52,7 +53,8 @@ static void leave_link(struct gn_http_transfer_state *a)
     l->used = true;
     gn_http_turns_later(&a->client->turns, &l->turn);
     if (l->busy == 0)
-        /* This is queued after the link's turn, so the link's own origin can reuse it first. */
+        /* This is queued after the connection's own deferred work, so requests to the same origin get the first
+         * chance to reuse the connection. */
         gn_http_origin_wake(a->client);
 }
 
@@ -126,7 +128,8 @@ static void stop_transfer(struct gn_http_transfer_state *a)
     gn_http_turns_cancel(&a->client->turns, &a->rest);
 }
 
-/* Records the result. on_done is called from the event loop, after any held bytes are delivered. */
+/* Records the result of the transfer. on_done is called from the event loop, after any buffered body bytes are
+ * delivered. */
 static void end_soon(struct gn_http_transfer_state *a, enum gn_err err, const char *why)
 {
     if (a->ended)
@@ -275,7 +278,8 @@ static void feed_body(struct gn_http_transfer_state *a)
     while (a->body_at < a->body.len) {
         size_t room = type->room_of(&a->stream), left = a->body.len - a->body_at;
         size_t len = left < room ? left : room;
-        /* If the queue is full, try to write one byte, because a rejected write schedules on_room. */
+        /* If the send queue is full, still try to write one byte, because only a rejected write causes on_room to be
+         * called later. */
         enum gn_err err =
             type->write(&a->stream, gn_slice_of(gn_buffer_slice(&a->body).data + a->body_at, len ? len : 1));
         if (err == GN_E_NO_MEMORY)
@@ -328,7 +332,7 @@ enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_
         return GN_E_CLOSED;
     }
     if (!a->stream.session || is_replaying(a))
-        return GN_E_FULL; /* The request is not ready for data yet. on_room is called when it is. */
+        return GN_E_FULL; /* The request cannot accept body data yet. on_room is called when it can. */
     if (a->request.length > 0 && data.len > a->request.length - a->written)
         return GN_E_LIMIT;
     enum gn_err err = a->stream.session->type->write(&a->stream, data);
@@ -632,7 +636,8 @@ static enum gn_err begin_on_link(struct gn_http_transfer_state *a, struct gn_htt
     return GN_OK;
 }
 
-/* Sends the request on `l`, or fails the attempt if `l` is NULL. Returns true if the link is used. */
+/* Sends the request on the connection `l`, or fails the attempt if `l` is NULL. Returns true if the request uses the
+ * connection. */
 static bool on_turn(struct gn_http_waiter *w, struct gn_http_link *l, enum gn_err err, const char *why)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(w, struct gn_http_transfer_state, wait);
@@ -686,7 +691,7 @@ static void run_transfer_turn(struct gn_http_turn *turn)
         a->stream.session->type->pause(&a->stream, false);
 }
 
-/* Enforces the idle timeout. If the transfer has the connection to itself, any traffic on the connection counts as
+/* Enforces the idle timeout. If no other transfer uses the connection, any traffic on the connection counts as
  * progress. */
 static void on_idle(struct gn_http_timer *timer)
 {

@@ -23,7 +23,7 @@ struct gn_http_timer {
 };
 
 struct gn_http_turns {
-    uv_loop_t *loop; /* Borrowed. It must outlive the object that uses it. */
+    uv_loop_t *loop; /* The event loop, which must outlive this scheduler. */
     uv_timer_t clock;
     struct gn_timers timers;
     struct gn_list due;
@@ -34,7 +34,7 @@ struct gn_http_turns {
 
 /* Initializes the scheduler, which does not keep the event loop running by default. */
 void gn_http_turns_init(struct gn_http_turns *t, uv_loop_t *loop);
-/* Stops all timers and turns. Calls `closed` from the event loop afterwards. */
+/* Stops all timers and deferred tasks. Calls `closed` from the event loop afterwards. */
 void gn_http_turns_close(struct gn_http_turns *t, void (*closed)(struct gn_http_turns *t));
 /* Sets whether the scheduler keeps the event loop running. */
 void gn_http_turns_ref(struct gn_http_turns *t, bool wanted);

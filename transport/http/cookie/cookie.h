@@ -19,11 +19,11 @@
 #define GN_COOKIE_AGE_MAX (UINT64_C(400) * 86400)
 
 struct gn_cookie_text {
-    struct gn_slice name; /* The name may be empty if the value is not. */
+    struct gn_slice name; /* The cookie's name. It may be empty, but only if the value is not empty. */
     struct gn_slice value;
     struct gn_slice domain; /* The Domain attribute without a leading dot, or empty. */
-    struct gn_slice path;   /* The Path attribute, which starts with '/', or empty. */
-    gn_wall_s expires;      /* Expiry time, or GN_TIME_NEVER for a session cookie. */
+    struct gn_slice path; /* The Path attribute, which starts with '/'. It is empty if the cookie has no valid Path. */
+    gn_wall_s expires;    /* Expiry time, or GN_TIME_NEVER for a session cookie. */
     bool secure;
     bool http_only;
     enum gn_cookie_same_site same_site;

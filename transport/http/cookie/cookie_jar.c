@@ -63,7 +63,8 @@ static bool ends_with_dot(const char *name)
     return len > 0 && name[len - 1] == '.';
 }
 
-/* Returns true for a public suffix such as "com", "co.uk" or "github.io". The list has no names with a trailing dot. */
+/* Returns true for a public suffix such as "com", "co.uk" or "github.io". The public suffix list has no names with a
+ * trailing dot. */
 static bool is_public_suffix(const char *domain)
 {
     return psl_is_public_suffix2(psl_builtin(), domain, PSL_TYPE_ANY) != 0;
@@ -123,7 +124,8 @@ static bool satisfies_prefix(const struct gn_cookie *c)
     return true;
 }
 
-/* Returns true if `c` would shadow a stored Secure cookie, which a response without TLS must not do. */
+/* Returns true if the cookie `c` would override a stored Secure cookie. A response without TLS is not allowed to do
+ * that. */
 static bool shadows_secure(const struct gn_cookie_jar *j, const struct gn_cookie *c)
 {
     char domain[GN_URL_HOST_MAX + 1], other[GN_URL_HOST_MAX + 1];

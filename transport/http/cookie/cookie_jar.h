@@ -21,12 +21,12 @@
 #include "transport/http/url.h"
 
 /* Stores a copy of the cookie in `field`, the value of a Set-Cookie field in a response from `url`. After an error,
- * the jar is unchanged.
- *
- * Returns GN_E_INVALID if `field` is not a valid cookie, or GN_E_NO_MEMORY. Returns GN_E_REFUSED if the server may
- * not set the cookie: its domain is foreign or a public suffix, it is Secure without TLS, it violates its __Host- or
- * __Secure- prefix, or it has SameSite=None without Secure.
- */
+ * the jar is unchanged. Returns GN_E_INVALID if `field` is not a valid cookie, and GN_E_NO_MEMORY if allocation
+ * fails. Returns GN_E_REFUSED if the server may not set the cookie, for one of these reasons:
+ * - Its domain does not match the server, or is a public suffix.
+ * - It is Secure, but arrived without TLS.
+ * - It violates the rules of its __Host- or __Secure- prefix.
+ * - It has SameSite=None without Secure. */
 GN_MUST_CHECK enum gn_err gn_cookie_jar_take(struct gn_cookie_jar *j, const struct gn_url *url, struct gn_slice field,
                                              gn_wall_s now);
 

@@ -10,8 +10,9 @@
 #define BUF_FIRST 512U
 #define FIELDS_STEP 8U
 #define BUF_KEEP 4096U
-#define BLANK_LINES_MAX 4U /* RFC 9112 section 2.2 asks servers to skip at least one empty line. */
-#define INTERIMS_MAX 16U   /* Maximum number of 1xx responses before the final response. */
+/* Maximum number of empty lines to skip before a message. RFC 9112 section 2.2 asks servers to skip at least one. */
+#define BLANK_LINES_MAX 4U
+#define INTERIMS_MAX 16U /* Maximum number of 1xx responses before the final response. */
 
 void gn_h1_init(struct gn_h1 *h, const struct gn_alloc *alloc, bool server, const struct gn_h1_limits *limits)
 {
@@ -111,7 +112,8 @@ static enum gn_h1_event_type collect_h1_lines(struct gn_h1 *h, struct gn_h1_buff
 {
     enum gn_h1_event_type type = GN_H1_MORE;
     while (in->len > 0 && type == GN_H1_MORE) {
-        size_t room = h->limits.head_max - b->len; /* Never 0, because a full buffer was already rejected. */
+        /* The free space is never 0, because a message that filled the buffer was already rejected. */
+        size_t room = h->limits.head_max - b->len;
         size_t len = in->len < room ? in->len : room;
         const uint8_t *end = memchr(in->data, '\n', len);
         if (end)
@@ -153,8 +155,8 @@ static bool opens_tunnel(const struct gn_h1 *h)
     return h->tunnel != 0 && (h->tunnel == h->head->status || (h->tunnel == 200 && h->head->status / 100 == 2));
 }
 
-/* Copies the head, allocating only the fields that are present. A full field array would dominate the memory of an
- * idle connection. */
+/* Copies the parsed message head, allocating space only for the header fields that are present. An array of maximum
+ * size would be most of an idle connection's memory. */
 static bool keep_head(struct gn_h1 *h, const struct gn_h1_head *head)
 {
     const size_t before = offsetof(struct gn_h1_head, fields);

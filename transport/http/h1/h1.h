@@ -70,10 +70,12 @@ struct gn_h1 {
     uint64_t body_max; /* Body size limit of the current message. */
     struct gn_h1_chunk chunk;
     struct gn_h1_refusal refusal;
-    struct gn_h1_head *head; /* Reused for every message. The allocation holds only `head_fields` fields. */
+    /* The parsed message head, which is reused for every message. Its allocation has space for only `head_fields`
+     * header fields. */
+    struct gn_h1_head *head;
     size_t head_fields;
-    /* Client only: called for each interim response, because those produce no event. Set it after gn_h1_init, or
-     * leave it NULL. The callback must not call the parser. */
+    /* Client only: called for each interim (1xx) response, because gn_h1_read does not report them. Set it after
+     * gn_h1_init, or leave it NULL. The callback must not call the parser. */
     void (*on_interim)(struct gn_h1 *h, const struct gn_h1_head *head);
 };
 

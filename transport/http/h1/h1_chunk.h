@@ -15,7 +15,7 @@
 enum gn_h1_chunk_state {
     GN_H1_CHUNK_SIZE_FIRST,
     GN_H1_CHUNK_SIZE,
-    GN_H1_CHUNK_BLANK, /* In whitespace between the size and the ';' of an extension. */
+    GN_H1_CHUNK_BLANK, /* The parser is in the whitespace between the chunk size and the ';' of a chunk extension. */
     GN_H1_CHUNK_EXTENSION,
     GN_H1_CHUNK_SIZE_LF,
     GN_H1_CHUNK_DATA,

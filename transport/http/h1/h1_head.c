@@ -54,7 +54,8 @@ static enum gn_err read_framing(struct gn_h1_head *head, struct gn_h1_refusal *r
                 last = one;
                 chunked += gn_http_slice_like(one, "chunked");
             }
-            /* An unknown coding gets 501 if the framing is valid, which requires "chunked" exactly once, at the end. */
+            /* An unknown transfer coding gets status 501 only if the body's end can be determined. That requires
+             * "chunked" to appear exactly once, as the last coding. */
             unsigned status = chunked == 1 && gn_http_slice_like(last, "chunked") ? 501 : 400;
             return gn_h1_screen_refuse(refusal, status, "unsupported Transfer-Encoding: expected chunked");
         }
@@ -79,7 +80,8 @@ static enum gn_err read_host(struct gn_h1_head *head, struct gn_h1_refusal *refu
     uint16_t port;
     if (!err && gn_uri_parse_authority(&name, &port, head->host))
         return gn_h1_screen_refuse(refusal, 400, "invalid Host field: expected HOST or HOST:PORT");
-    if (head->uri.authority.len > 0) /* An absolute-form target overrides Host (RFC 9112 section 3.2.2). */
+    /* If the request target is a full URL, its host overrides the Host field (RFC 9112 section 3.2.2). */
+    if (head->uri.authority.len > 0)
         head->host = head->uri.authority;
     return GN_OK;
 }

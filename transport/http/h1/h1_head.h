@@ -44,7 +44,8 @@ struct gn_h1_head {
     struct gn_http_header fields[GN_H1_HEADERS_MAX];
 };
 
-/* Describes the response to a rejected head. The connection must be closed after that response. */
+/* Describes the error response for an invalid start line or header section. The connection must be closed after that
+ * response. */
 struct gn_h1_refusal {
     /* Status to send, such as 400, 414, 417, 431, 501 or 505. 0 means that the input is not HTTP and gets no
      * response. */

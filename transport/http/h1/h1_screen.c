@@ -15,7 +15,8 @@ enum gn_err gn_h1_screen_split(struct gn_slice *line, struct gn_slice *fields, s
 {
     if (bytes.len < 4 || memcmp(bytes.data + bytes.len - 4, "\r\n\r\n", 4) != 0)
         return gn_h1_screen_refuse(refusal, 400, "the header section does not end with an empty line");
-    const uint8_t *end = memchr(bytes.data, '\r', bytes.len); /* Never NULL, because the head ends with CRLF. */
+    /* memchr cannot return NULL here, because the header section ends with CRLF. */
+    const uint8_t *end = memchr(bytes.data, '\r', bytes.len);
     size_t len = (size_t)(end - bytes.data);
     if (end[1] != '\n')
         return gn_h1_screen_refuse(refusal, 400, "a line contains a CR that is not followed by LF");
@@ -24,7 +25,8 @@ enum gn_err gn_h1_screen_split(struct gn_slice *line, struct gn_slice *fields, s
     return GN_OK;
 }
 
-/* Finds the line that starts at `s`. Returns false if the first CR before `end` is missing or not followed by LF. */
+/* Finds the line that starts at `s`. Returns false if there is no CR before `end`, or if the first CR is not
+ * followed by LF. */
 static bool cut_line(struct gn_slice *line, const uint8_t *s, const uint8_t *end)
 {
     const uint8_t *cr = memchr(s, '\r', (size_t)(end - s));
@@ -101,7 +103,7 @@ enum gn_err gn_h1_screen_request_line(struct gn_h1_head *head, struct gn_h1_refu
     struct gn_slice version = gn_slice_of(blank + 1, rest.len - head->target.len - 1);
     struct gn_uri_target uri;
     if (!memchr(version.data, '/', version.len) && gn_uri_parse_target(&uri, head->target))
-        /* The line is just three words, so the sender would not understand a response. */
+        /* The line has three words but no HTTP version, so the sender is not an HTTP client and gets no response. */
         return gn_h1_screen_refuse(refusal, 0, "the data is not an HTTP message");
     return read_version(head, refusal, version);
 }

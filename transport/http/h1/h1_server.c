@@ -5,7 +5,8 @@
 #include "base/prefetch.h"
 #include "transport/http/h1/h1_write.h"
 
-/* Bytes of handler state to prefetch. This covers a WebSocket and the engine that is allocated after it. */
+/* Number of bytes of handler state to prefetch into the CPU cache. This covers a WebSocket and its protocol state,
+ * which is allocated directly after it. */
 #define APP_BYTES 768U
 
 struct gn_h1_server {
@@ -16,7 +17,7 @@ struct gn_h1_server {
     bool chunked; /* The current response uses the chunked coding. */
     bool draining;
     struct gn_h1 h1;
-    uint64_t since_ms; /* Time at which the last exchange ended or the current request head started. */
+    uint64_t since_ms; /* Time at which the previous response ended or the first byte of the current request arrived. */
     const struct gn_log *log;
     bool (*upgrade)(void *conn, const struct gn_h1_head *head);
 };
@@ -42,7 +43,7 @@ static bool put_output(struct gn_h1_server *h, const void *data, size_t len)
 
 static enum gn_err put_head(struct gn_h1_server *h, const struct gn_h1_response *response)
 {
-    size_t cap = 512; /* Space for the status line and the fields that the server adds. */
+    size_t cap = 512; /* Buffer size for the status line and the header fields that the server adds. */
     for (size_t i = 0; i < response->headers.len; i++)
         cap += response->headers.items[i].name.len + response->headers.items[i].value.len + 4;
     uint8_t *room = gn_buffer_room(&h->out->bytes, h->streams.config.alloc, cap);
@@ -350,7 +351,8 @@ enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bo
     if (h->disposition == GN_H1_ABORT)
         return GN_H1_ABORT;
     if (gn_http_stream_is_live(h->s)) {
-        /* A drain does not wait for a client that has not finished sending the body that its handler needs. */
+        /* A graceful shutdown does not wait for a handler that still needs the rest of the request body from the
+         * client. */
         bool half = response == GN_RESPONSE_AWAITED && !has_read_request(h) && gn_http_stream_wants_body(h->s);
         return (eof && response < GN_RESPONSE_ENDED) || (h->draining && half) ? GN_H1_ABORT : GN_H1_KEEP_OPEN;
     }

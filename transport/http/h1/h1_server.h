@@ -19,11 +19,13 @@
 
 struct gn_h1_server;
 
-/* The connection's pending output. The driver owns it, frees the buffer and closes the file. */
+/* The connection's pending output. The code that owns the socket also owns this struct, frees its buffer and closes
+ * its file. */
 struct gn_h1_output {
     struct gn_buffer bytes; /* Bytes that are waiting to be sent. */
-    size_t flight;          /* Bytes that the driver has removed from `bytes` but the kernel has not accepted yet. */
-    int file;               /* File to send after `bytes`. It is valid while file_left > 0. */
+    /* Number of bytes that were taken from `bytes` for writing, but that the kernel has not accepted yet. */
+    size_t flight;
+    int file; /* File to send after `bytes`. It is valid while file_left > 0. */
     uint64_t file_at;
     uint64_t file_left;
 };
@@ -32,13 +34,14 @@ struct gn_h1_server_config {
     struct gn_http_streams_config http;
     const struct gn_log *log;
     struct gn_h1_output *out;
-    bool sends_files; /* The driver can send the file in struct gn_h1_output. */
-    /* Called when a request asks for a protocol upgrade. To take over the connection, the driver calls
-     * gn_h1_server_switch, returns true and stops passing input to this server. May be NULL. */
+    /* True if the owner of the socket can send directly from a file, using the `file` field of struct gn_h1_output. */
+    bool sends_files;
+    /* Called when a request asks for a protocol upgrade. To take over the connection, the callback calls
+     * gn_h1_server_switch and returns true. No more input may then be passed to this server. May be NULL. */
     bool (*upgrade)(void *conn, const struct gn_h1_head *head);
 };
 
-/* The action that the driver must take on the connection. */
+/* The action that the owner of the socket must take on the connection. */
 enum gn_h1_disposition {
     GN_H1_KEEP_OPEN,
     GN_H1_CLOSE_AFTER_RESPONSE, /* Accept no further request. */
@@ -58,24 +61,24 @@ bool gn_h1_server_sent(struct gn_h1_server *h, uint64_t now_ms);
 GN_MUST_CHECK enum gn_err gn_h1_server_switch(struct gn_h1_server *h, const char *protocol);
 /* Stops accepting requests and calls on_drain for an open tunnel. May be called repeatedly. */
 void gn_h1_server_drain(struct gn_h1_server *h);
-/* Returns what the driver must do with the connection now. `eof` means that the client has closed its side. */
+/* Returns what the caller must do with the connection now. `eof` means that the client has closed its side. */
 enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bool eof);
 /* Returns true if a handler is working on a request. */
 bool gn_h1_server_is_busy(const struct gn_h1_server *h);
 /* Returns true if the handler has paused the request body. */
 bool gn_h1_server_is_paused(const struct gn_h1_server *h);
-/* The addresses of a connection's state, stored together so that all of it can be prefetched without following
- * pointers. */
+/* Pointers to the parts of a connection's state. They are stored together so that all parts can be prefetched into
+ * the CPU cache without following a chain of pointers. */
 struct gn_h1_prefetch_hints {
-    /* These pointers may dangle, so they are only prefetched and never dereferenced. */
+    /* These pointers may be dangling, so they are only used for CPU cache prefetching and are never dereferenced. */
     const struct gn_h1_server *server;
     const struct gn_http_stream *stream;
     const void *app;
 };
 void gn_h1_server_get_hints(const struct gn_h1_server *h, struct gn_h1_prefetch_hints *out);
 void gn_h1_server_prefetch(const struct gn_h1_prefetch_hints *hints);
-/* Enforces the timeouts for an idle connection, a request head and a stalled body. Calls `kick` if the driver has
- * work to do. */
+/* Enforces the timeouts for an idle connection, incomplete request headers and a stalled body. Calls the `kick`
+ * callback if the connection then needs to be processed. */
 void gn_h1_server_sweep(struct gn_h1_server *h, uint64_t now_ms, uint64_t idle_ms, uint64_t head_ms, uint64_t body_ms);
 
 #endif

@@ -16,7 +16,8 @@
 #include "transport/http/http.h"
 
 #define GN_H1_WRITE_CHUNKED UINT64_MAX /* Length value that selects the chunked coding. */
-/* Length value that omits both framing fields, for a message without a body or one that ends with the connection. */
+/* Length value that omits both Content-Length and Transfer-Encoding. Use it if the message has no body, or if the
+ * body ends when the connection closes. */
 #define GN_H1_WRITE_NO_LENGTH (UINT64_MAX - 1)
 
 struct gn_h1_response {

@@ -15,7 +15,7 @@
 #define CONTINUATIONS_MAX 8U /* Maximum CONTINUATION frames per header section. */
 #define FRAME_HEAD 9U
 #define OUT_FIRST 1024U /* Initial size of the output buffer, which avoids regrowing it for small responses. */
-/* Burst size and rate per second of the stream resets that a client may send or provoke. */
+/* Rate limit for the stream resets that a client sends or causes, as a burst size and a rate per second. */
 #define RESETS_BURST 1000U
 #define RESETS_RATE 33U
 #define SETTINGS_NO_RFC7540_PRIORITIES 9 /* Setting identifier from RFC 9218 section 2.1. */
@@ -25,14 +25,16 @@ struct gn_h2 {
     nghttp2_session *session;
     struct gn_h2_screen screen;
     struct gn_ratelimit faults;
-    struct gn_ratelimit waste;  /* Budget for decoding oversized header sections. See gn_mux_stream_field. */
+    /* Limits how many bytes of oversized header sections the connection may decode. See gn_mux_stream_field. */
+    struct gn_ratelimit waste;
     struct gn_mux_stream *last; /* Caches the most recently looked-up stream. */
     struct gn_list whole;       /* Requests without a body that have not been passed to a handler yet. */
     struct gn_buffer *out;      /* The output buffer, valid only during gn_h2_write. */
     size_t out_max;
     uint32_t streams_max;
     bool draining;
-    /* Free bytes in the arena after this struct. The arena is used only while the session is being created. */
+    /* Number of free bytes in the memory block that follows this struct. nghttp2 allocates from that block only
+     * while its session is being created. */
     size_t arena_left;
     const struct gn_alloc *home;
     const struct gn_alloc *library;
@@ -128,7 +130,7 @@ static void begin_bodyless_requests(struct gn_h2 *h)
     }
 }
 
-/* Returns connection-level credit immediately, so that a paused body blocks only its own stream. */
+/* Replenishes the connection's flow control window immediately, so that a paused body blocks only its own stream. */
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data, size_t len, void *user)
 {
     struct gn_mux_stream *m = find_h2_stream(user, id);
@@ -146,15 +148,15 @@ static int on_reset_sent(struct gn_h2 *h, uint32_t code)
      * resets the stream. */
     if (code == NGHTTP2_FLOW_CONTROL_ERROR)
         return nghttp2_session_terminate_session(h->session, NGHTTP2_FLOW_CONTROL_ERROR);
-    /* A client that provokes resets frees stream slots as quickly as one that sends them (CVE-2025-8671). nghttp2
-     * limits only the resets that the client sends. */
+    /* By causing the server to reset streams, a client can bypass the limit on concurrent streams (CVE-2025-8671).
+     * nghttp2 limits only the resets that the client sends itself. */
     if (code == NGHTTP2_PROTOCOL_ERROR && !gn_ratelimit_take(&h->faults, 1, h->streams.now_ms * 1000))
         return nghttp2_session_terminate_session(h->session, NGHTTP2_ENHANCE_YOUR_CALM);
     return 0;
 }
 
-/* Lingers if the response ends before the request does. RFC 9113 section 8.1 allows an immediate reset, but clients
- * that have not read the response yet would drop it. */
+/* Keeps the stream open for a while if the response ends before the request does. RFC 9113 section 8.1 allows an
+ * immediate reset, but a client that has not read the response yet would then discard the response. */
 static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 {
     struct gn_mux_stream *m = find_h2_stream(user, frame->hd.stream_id);
@@ -342,7 +344,7 @@ static void *library_realloc(void *ptr, size_t size, void *h2)
     void *moved = library_malloc(size, h);
     if (!ptr || !moved)
         return moved;
-    /* The old size is unknown, so use the end of the arena as a bound. */
+    /* The old size of the allocation is unknown, so use the distance to the end of the arena as an upper bound. */
     size_t most = GN_H2_ARENA - (size_t)((uint8_t *)ptr - (uint8_t *)h);
     memmove(moved, ptr, size < most ? size : most);
     return moved;
@@ -514,7 +516,7 @@ enum gn_err gn_h2_read(struct gn_h2 *h, struct gn_slice bytes, uint64_t now_ms)
     ssize_t n = nghttp2_session_mem_recv(h->session, bytes.data, good);
     if (n >= 0)
         begin_bodyless_requests(h);
-    if (code && n >= 0) /* The screen found a connection error, so the remaining input is ignored. */
+    if (code && n >= 0) /* gn_h2_screen_read found a connection error, so the remaining input is ignored. */
         n = nghttp2_session_terminate_session(h->session, code);
     gn_http_streams_turn(&h->streams);
     gn_http_streams_leave(&h->streams);

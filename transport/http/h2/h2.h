@@ -29,16 +29,18 @@ struct gn_h2;
 #define GN_H2_PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" /* The client connection preface (RFC 9113 section 3.4). */
 #define GN_H2_PREFACE_LEN 24U
 
-/* Size of a connection's memory block. With an allocator's header, it fills seven pages. */
+/* Size in bytes of the memory block that holds a connection's state. Together with the allocator's header, the block
+ * fills seven pages. */
 #define GN_H2_ARENA 28656U
 
 struct gn_h2_config {
     struct gn_http_streams_config http;
     uint32_t streams_max; /* Maximum concurrent streams. 0 means 128. */
-    /* Borrowed allocator for nghttp2, or NULL for the C library. It must not fail artificially, because nghttp2 1.52
-     * has a double free when an allocation for a queued frame fails. */
+    /* Allocator for nghttp2, or NULL for the C library's allocator. It is not copied. Do not use an allocator that
+     * injects failures, because nghttp2 1.52 has a double free when the allocation for a queued frame fails. */
     const struct gn_alloc *library;
-    /* Borrowed allocator for the block of GN_H2_ARENA bytes, most of which is never written. NULL means http.alloc. */
+    /* Allocator for the block of GN_H2_ARENA bytes, most of which is never written. It is not copied. NULL means
+     * http.alloc. */
     const struct gn_alloc *home;
 };
 
@@ -69,7 +71,7 @@ GN_MUST_CHECK enum gn_err gn_h2_read(struct gn_h2 *h, struct gn_slice bytes, uin
 /* Appends frames while `out` holds fewer than `max` bytes. After GN_E_NO_MEMORY, the connection can only be freed. */
 GN_MUST_CHECK enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint64_t now_ms);
 bool gn_h2_wants_write(const struct gn_h2 *h);
-/* Returns true if there is nothing more to read or write, so the driver should close the connection. */
+/* Returns true if there is nothing more to read or write, so the caller should close the connection. */
 bool gn_h2_is_over(const struct gn_h2 *h);
 /* Sends GOAWAY. Open streams may finish, but new streams are not accepted. */
 void gn_h2_drain(struct gn_h2 *h);

@@ -57,7 +57,8 @@ static uint32_t check_h2_frame(struct gn_h2_screen *s)
         s->closed |= bit_of(s, id);
     if (type == NGHTTP2_PRIORITY &&
         (id == 0 || (s->have > GN_H2_SCREEN_HEAD && (gn_load_u32(s->head + GN_H2_SCREEN_HEAD) & INT32_MAX) == id)))
-        /* PRIORITY needs a stream (RFC 9113 section 6.3), which must not depend on itself (RFC 7540 section 5.3.1). */
+        /* A PRIORITY frame must name a stream (RFC 9113 section 6.3), and that stream must not depend on itself (RFC
+         * 7540 section 5.3.1). */
         return NGHTTP2_PROTOCOL_ERROR;
     return NGHTTP2_NO_ERROR;
 }

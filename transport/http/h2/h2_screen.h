@@ -20,8 +20,8 @@ struct gn_h2_screen {
     uint8_t head[GN_H2_SCREEN_HEAD + 4];
     size_t have;     /* Number of bytes collected in `head`. */
     uint32_t last;   /* The highest stream id that the client has opened. */
-    uint64_t begun;  /* Bit n is set if the client opened stream last - 2n. */
-    uint64_t closed; /* Bit n is set if the client ended stream last - 2n. */
+    uint64_t begun;  /* Bit n is set if the client opened the stream with the id `last - 2 * n`. */
+    uint64_t closed; /* Bit n is set if the client ended the stream with the id `last - 2 * n`. */
 };
 
 /* Initializes the checker. `preface` is the number of bytes before the first frame. */

@@ -7,7 +7,7 @@
 #include "transport/http/mux/mux.h"
 
 #define STREAMS_MAX 128U
-/* Burst size and rate per second of the cancelled or malformed requests that a client may send. */
+/* Rate limit for a client's cancelled or malformed requests, as a burst size and a rate per second. */
 #define CANCEL_BURST 1000U
 #define CANCEL_RATE 33U
 /* Delay between GOAWAY and closing the connection, so that requests in flight are rejected properly. */
@@ -17,7 +17,8 @@ struct gn_h3 {
     struct gn_h3_core core;
     struct gn_http_streams streams;
     struct gn_ratelimit cancellations;
-    struct gn_ratelimit waste; /* Budget for decoding oversized header sections. See gn_mux_stream_field. */
+    /* Limits how many bytes of oversized header sections the connection may decode. See gn_mux_stream_field. */
+    struct gn_ratelimit waste;
     uint32_t streams_max;
     uint64_t streams_seen;
     uint64_t drain_ms;
@@ -105,8 +106,8 @@ static int on_end_stream(nghttp3_conn *conn, int64_t id, void *user, void *strea
     return 0;
 }
 
-/* Rate-limits streams that close before their response is sent. A client can free stream slots early by cancelling
- * requests (Rapid Reset) or by sending malformed ones (CVE-2025-8671). */
+/* Rate-limits streams that close before their response is sent. Otherwise a client could bypass the limit on
+ * concurrent streams by cancelling requests (Rapid Reset) or by sending malformed requests (CVE-2025-8671). */
 static int on_stream_close(nghttp3_conn *conn, int64_t id, uint64_t code, void *user, void *stream_user)
 {
     struct gn_h3 *h = h3_of_core(user);
@@ -327,7 +328,8 @@ void gn_h3_sweep(struct gn_h3 *h, uint64_t now_ms, uint64_t body_ms, uint64_t wr
 {
     gn_http_streams_sweep(&h->streams, now_ms, body_ms, write_ms);
     if (h->draining)
-        gn_http_streams_drain(&h->streams); /* Notify tunnels that opened after the drain started. */
+        /* Call on_drain for the tunnels that opened after the graceful shutdown started. */
+        gn_http_streams_drain(&h->streams);
     if (h->draining && h->streams.len == 0 && now_ms - h->drain_ms >= GOAWAY_MS)
         gn_h3_core_close(&h->core, NGHTTP3_H3_NO_ERROR);
 }

@@ -29,11 +29,11 @@ struct gn_h3_config {
 };
 
 /* Creates a connection, opens its three unidirectional streams and queues SETTINGS. Returns GN_E_REFUSED if the
- * client does not allow those streams, or GN_E_NO_MEMORY. */
+ * client does not allow those streams. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_h3_new(struct gn_h3 **out, const struct gn_h3_config *config);
 void gn_h3_free(struct gn_h3 *h); /* Does nothing if the argument is NULL. */
 
-/* Processes one QUIC event. `now_ms` is a monotonic time. The driver handles GN_QUIC_CONNECTED and GN_QUIC_CLOSED
+/* Processes one QUIC event. `now_ms` is a monotonic time. The caller handles GN_QUIC_CONNECTED and GN_QUIC_CLOSED
  * itself. */
 void gn_h3_event(struct gn_h3 *h, const struct gn_quic_event *event, uint64_t now_ms);
 /* Writes as much pending output as QUIC accepts. */

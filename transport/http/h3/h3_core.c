@@ -230,7 +230,8 @@ nghttp3_ssize gn_h3_core_lend(struct gn_h3_core *c, nghttp3_vec *vec, uint32_t *
 {
     size_t left = out.len - *lent;
     size_t len = left < PIECE_MAX ? left : PIECE_MAX;
-    uintptr_t at = (uintptr_t)out.data + *lent; /* The cast drops const, which nghttp3_vec lacks. */
+    /* The cast drops const, because the pointer in nghttp3_vec is not const. */
+    uintptr_t at = (uintptr_t)out.data + *lent;
     if (len == left && ends) {
         *flags |= NGHTTP3_DATA_FLAG_EOF;
     } else if (len == 0) {
@@ -280,7 +281,8 @@ void gn_h3_core_write(struct gn_h3_core *c)
             gn_h3_core_fail(c, (int)count);
             return;
         }
-        if (id < 0 && !c->stream_empty) /* If only one stream was empty, continue, because another may have data. */
+        /* If nghttp3 only found one stream without data, try again, because a different stream may have data. */
+        if (id < 0 && !c->stream_empty)
             return;
         if (id >= 0 && !send_pieces(c, id, vec, (size_t)count, fin != 0))
             return;
@@ -291,7 +293,7 @@ void gn_h3_core_write(struct gn_h3_core *c)
 
 nghttp3_nv gn_h3_core_nv(const struct gn_http_header *field)
 {
-    /* The casts drop const, which nghttp3 0.8 lacks. */
+    /* The casts drop const, because the pointers in nghttp3 0.8 are not const. */
     uintptr_t name = (uintptr_t)field->name.data, value = (uintptr_t)field->value.data;
     return (nghttp3_nv){
         .name = (uint8_t *)name, .namelen = field->name.len, .value = (uint8_t *)value, .valuelen = field->value.len};

@@ -26,17 +26,18 @@ struct gn_h3_core {
 struct gn_h3_core_config {
     const struct gn_alloc *alloc;
     struct gn_h3_quic quic;
-    /* The nghttp3 callbacks, whose user data is the gn_h3_core. The core supplies stop_sending, reset_stream and
-     * deferred_consume. */
+    /* The nghttp3 callbacks, which receive the struct gn_h3_core as their user data. The callbacks stop_sending,
+     * reset_stream and deferred_consume are filled in automatically. */
     const nghttp3_callbacks *callbacks;
     size_t head_max;
-    uint32_t streams_max; /* A server's limit of concurrent requests. 0 creates a client. */
+    uint32_t streams_max; /* For a server, the maximum number of concurrent requests. Set it to 0 to create a client. */
     /* Called after the last byte of a request or response was written. */
     void (*on_written)(struct gn_h3_core *c, int64_t stream);
 };
 
-/* Initializes the core. Returns GN_E_REFUSED if the peer does not allow the three unidirectional streams that HTTP/3
- * needs (RFC 9114 section 6.2), or GN_E_NO_MEMORY. Call gn_h3_core_fini only after success. */
+/* Initializes the HTTP/3 connection state. Returns GN_E_REFUSED if the peer does not allow the three unidirectional
+ * streams that HTTP/3 needs (RFC 9114 section 6.2). Returns GN_E_NO_MEMORY if allocation fails. Call gn_h3_core_fini
+ * only after success. */
 GN_MUST_CHECK enum gn_err gn_h3_core_init(struct gn_h3_core *c, const struct gn_h3_core_config *config);
 void gn_h3_core_fini(struct gn_h3_core *c);
 

@@ -26,7 +26,7 @@ struct gn_h3_quic_conn {
     gn_quic_conn id;
     gn_time_us (*now)(void);
 };
-/* Returns the operations for the connection `c`, which must outlive them. */
+/* Returns the QUIC operations bound to the connection `c`. `c` must stay valid while they are used. */
 struct gn_h3_quic gn_h3_quic_on(struct gn_h3_quic_conn *c);
 
 #endif

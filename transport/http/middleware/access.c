@@ -127,7 +127,7 @@ bool gn_middle_cors(struct gn_exchange *x, const void *config)
     const struct gn_http_header *field = gn_http_headers_find(x->request.headers, "origin");
     const struct gn_slice origin = field ? field->value : gn_slice_str("");
     bool all = has_text(c->origins, gn_slice_str("*"));
-    /* For any other origin, the browser hides the response from the page. */
+    /* If the origin is not allowed, the browser hides the response from the page. */
     bool allowed = all || has_text(c->origins, origin);
     bool preflight = field && allowed && x->request.method == GN_HTTP_OPTIONS &&
                      gn_http_headers_find(x->request.headers, "access-control-request-method");

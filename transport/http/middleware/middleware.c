@@ -1,5 +1,5 @@
-/* transport/http/middleware/middleware.c - runs middleware chains, and wraps the server's carrier to add fields and
- * compress responses. */
+/* transport/http/middleware/middleware.c - runs middleware chains, and intercepts responses to add fields and
+ * compress them. */
 #include "transport/http/middleware/middleware.h"
 
 #include <stdio.h>
@@ -17,7 +17,7 @@
 struct gn_middle_deflate {
     struct gn_encode *encode;
     struct gn_buffer out;
-    bool whole; /* The body's length is known, so pieces need not be flushed individually. */
+    bool whole; /* True if the body's length is known, so the compressor need not be flushed after each write. */
 };
 
 static bool has_prefix(struct gn_slice s, const char *prefix)
@@ -41,7 +41,8 @@ static bool is_worth_deflating(struct gn_slice type)
 
 #define MARK "--" /* Separates the handler's entity tag from the name of the coding. */
 
-/* Returns the length of the coding suffix at the end of the unquoted `tag`, or 0 if it has none. */
+/* Returns the length of the compression suffix, such as "--gzip", at the end of the unquoted entity tag `tag`.
+ * Returns 0 if there is no such suffix. */
 static size_t mark_length(struct gn_slice tag)
 {
     for (unsigned i = GN_ENCODE_ZSTD; i < GN_ENCODE_CODINGS; i++) {
@@ -53,7 +54,8 @@ static size_t mark_length(struct gn_slice tag)
     return 0;
 }
 
-/* Appends the coding suffix to the entity tag *value. Returns false if the tag is weak or there is no space. */
+/* Appends a compression suffix such as "--gzip" to the entity tag *value. Returns false if the tag is weak or there
+ * is no space. */
 static bool mark_tag(struct gn_middle_exchange *m, struct gn_slice *value, enum gn_encode_coding coding)
 {
     struct gn_slice tag;
@@ -80,15 +82,16 @@ static void weaken_tag(struct gn_middle_exchange *m, struct gn_slice *value)
     m->text_len += value->len;
 }
 
-/* Returns true if the coding suffixes should be removed from this field. If-Match is left unchanged in a range
- * request, so that a client resuming a compressed download gets 412 instead of uncompressed bytes. */
+/* Returns true if compression suffixes such as "--gzip" should be removed from the entity tags in this field.
+ * If-Match is left unchanged in a range request, so that a client resuming a compressed download gets 412 instead of
+ * uncompressed bytes. */
 static bool is_restored(struct gn_slice name, struct gn_http_headers asked)
 {
     return gn_http_slice_like(name, "if-none-match") ||
            (gn_http_slice_like(name, "if-match") && !gn_http_headers_find(asked, "range"));
 }
 
-/* Copies a list of entity tags without their coding suffixes and returns the new length. */
+/* Copies a list of entity tags without their compression suffixes, such as "--gzip", and returns the new length. */
 static size_t restore_tags(uint8_t *out, struct gn_slice list)
 {
     size_t len = 0, open = 0; /* `open` is the offset after the current tag's opening quote, or 0 outside a tag. */
@@ -131,7 +134,8 @@ static bool restore_conditions(struct gn_middle_exchange *m)
     return true;
 }
 
-/* Adds the coding suffix to the ETag of a 304 response if the client's cached copy has that suffix. */
+/* Adds a compression suffix such as "--gzip" to the ETag of a 304 response if the client's cached copy has that
+ * suffix. */
 static void mark_known_tag(struct gn_middle_exchange *m, struct gn_slice *value)
 {
     for (unsigned i = GN_ENCODE_ZSTD; i < GN_ENCODE_CODINGS; i++) {
@@ -188,7 +192,9 @@ enum gn_err gn_middle_deflate_write(struct gn_middle_exchange *m, struct gn_slic
 {
     struct gn_middle_deflate *d = m->deflate;
     if (bounded && data.len > m->carrier->room(m->x))
-        return m->carrier->write(m->x, data, true); /* This write fails with GN_E_FULL and schedules on_room. */
+        /* The data does not fit into the send queue. Write anyway, because a write that fails with GN_E_FULL causes
+         * on_room to be called later. */
+        return m->carrier->write(m->x, data, true);
     enum gn_err err = gn_encode_write(d->encode, &d->out, data,
                                       last       ? GN_ENCODE_END
                                       : d->whole ? GN_ENCODE_GO_ON
@@ -419,8 +425,8 @@ static void time_out_response(struct gn_exchange *x)
 {
     if (x->ended)
         return; /* The handler responded in time, and only the client is slow. */
-    /* Close the handler now instead of after the 504 is sent. The client can delay that indefinitely, and the
-     * handler could respond in the meantime. */
+    /* Close the handler now instead of after the 504 response is sent. A slow client can delay that response
+     * indefinitely, and the handler could try to respond in the meantime. */
     gn_exchange_take(x);
     if (x->started)
         gn_exchange_abort(x);

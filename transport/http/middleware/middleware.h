@@ -16,15 +16,16 @@
 #include "transport/http/encode.h"
 #include "transport/http/exchange.h"
 
-/* State that all middleware of one server shares. */
+/* State that is shared by all middleware of one server. */
 struct gn_middle_host {
     const struct gn_alloc *alloc;
     const struct gn_log *log;  /* Log for gn_middle_log, or NULL for no logging. */
     struct gn_rng rng;         /* Generates request ids. */
     struct gn_list live;       /* The exchanges that have a deadline. */
-    gn_time_us now;            /* The current time, which the driver keeps up to date. */
+    gn_time_us now;            /* The current time, which the owner of this struct keeps up to date. */
     gn_time_us (*clock)(void); /* Reads the time at the end of a response, for the log. If NULL, `now` is used. */
-    /* Called when a deadline is set, so that the driver starts to call gn_middle_sweep periodically. May be NULL. */
+    /* Called when a deadline is set, so that the owner of this struct starts to call gn_middle_sweep periodically.
+     * May be NULL. */
     void (*wake)(struct gn_middle_host *h);
 };
 
@@ -33,10 +34,11 @@ struct gn_middle_deflate;
 struct gn_middle_exchange {
     struct gn_middle_host *host;
     struct gn_exchange *x;
-    const struct gn_exchange_carrier *carrier; /* The server's carrier, which the middleware wraps. */
-    struct gn_list_node node;                  /* Entry in host->live. */
+    /* The server's own operations for sending the response, which the middleware wraps. */
+    const struct gn_exchange_carrier *carrier;
+    struct gn_list_node node; /* Entry in host->live. */
     gn_time_us began;
-    gn_time_us deadline; /* GN_TIME_NEVER if the exchange has no deadline. */
+    gn_time_us deadline; /* Time at which the exchange times out, or GN_TIME_NEVER if it has no deadline. */
     uint64_t body_max;
     struct gn_http_header fields[GN_MIDDLE_FIELDS_MAX];
     size_t fields_len;
@@ -68,7 +70,7 @@ struct gn_middle_exchange *gn_middle_of(const struct gn_exchange *x);
  * Returns false if the response stays uncompressed. */
 bool gn_middle_deflate_begin(struct gn_middle_exchange *m, struct gn_http_header *fields, size_t len, uint64_t length);
 /* Compresses `data` and queues the output. `last` ends the compressed stream. Returns GN_E_FULL if `bounded` is set
- * and the send queue has no space, or GN_E_NO_MEMORY. */
+ * and the send queue has no space. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_middle_deflate_write(struct gn_middle_exchange *m, struct gn_slice data, bool bounded,
                                                   bool last);
 /* Frees the compression state, if there is any. */

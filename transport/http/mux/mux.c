@@ -60,8 +60,8 @@ void gn_mux_waste_init(struct gn_ratelimit *waste)
     gn_ratelimit_init(waste, WASTE_RATE, WASTE_BURST, 0);
 }
 
-/* Counts a field against the header size limit. An oversized section is still decoded, to keep the compression state
- * in sync, but is charged to `waste` and discarded. */
+/* Counts a field against the header size limit. An oversized header section is still decoded, to keep the header
+ * compression state in sync. Its fields are discarded and count against the rate limit `waste`. */
 static enum gn_err count_field(struct gn_mux_stream *m, struct gn_ratelimit *waste, struct gn_slice name,
                                struct gn_slice value)
 {
@@ -168,7 +168,9 @@ static unsigned finish_head(struct gn_mux_stream *m, struct gn_exchange_request 
     r->tunnel = pseudo_of(m, ":protocol");
     r->tunnel_is_connect = r->tunnel.len > 0;
     if (r->tunnel_is_connect)
-        r->method = GN_HTTP_GET; /* A WebSocket request is a GET in HTTP/1.1, and routes must work for all versions. */
+        /* Treat the request as GET, as a WebSocket request is in HTTP/1.1, so that the same routes match in all
+         * versions. */
+        r->method = GN_HTTP_GET;
     *why = "CONNECT is not supported because this server is not a forward proxy";
     if (gn_http_slice_is(r->method_text, "CONNECT") && !r->tunnel_is_connect)
         return 501;

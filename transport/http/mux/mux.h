@@ -19,7 +19,8 @@
 #include "transport/http/stream.h"
 
 #define GN_MUX_FIELDS_MAX 100U
-#define GN_MUX_RESPONSE_MAX (GN_MUX_FIELDS_MAX + 5U) /* Includes :status and the fields that the server adds. */
+/* Maximum number of header fields in a response, including :status and the fields that the server adds. */
+#define GN_MUX_RESPONSE_MAX (GN_MUX_FIELDS_MAX + 5U)
 
 struct gn_mux_stream {
     struct gn_http_stream *s;
@@ -38,7 +39,8 @@ struct gn_mux_stream {
 
 /* Creates a stream. Returns NULL if memory runs out. */
 struct gn_mux_stream *gn_mux_stream_new(struct gn_http_streams *all, int64_t id);
-void gn_mux_stream_free(struct gn_mux_stream *m, bool complete); /* Frees the stream and closes its exchange. */
+/* Frees the stream and ends its request, which calls the handler's on_close. */
+void gn_mux_stream_free(struct gn_mux_stream *m, bool complete);
 void gn_mux_free_all(struct gn_http_streams *all);
 /* Adds a request field. `waste`, set up by gn_mux_waste_init, limits how many bytes of oversized header sections the
  * connection may decode, because a few bytes of HPACK can expand to megabytes. Returns GN_E_LIMIT if that budget is

@@ -14,7 +14,8 @@
 #include "base/alloc.h"
 #include "base/list.h"
 
-#define GN_OS_BLOCKS_WARM 64U /* Maximum number of free blocks that keep their pages for reuse. */
+/* Maximum number of free blocks whose memory is kept for reuse instead of being returned to the kernel. */
+#define GN_OS_BLOCKS_WARM 64U
 
 struct gn_os_blocks {
     struct gn_alloc alloc; /* The allocator interface. Requests for more than `size` bytes fail. */

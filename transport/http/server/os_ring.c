@@ -15,7 +15,9 @@
 struct gn_os_ring {
     struct io_uring ring;
     const struct gn_alloc *alloc;
-    bool failed; /* The ring holds entries that the kernel did not accept, so it must never be submitted again. */
+    /* True if the io_uring queue holds entries that the kernel did not accept. The queue must then never be
+     * submitted again. */
+    bool failed;
 };
 
 enum gn_err gn_os_ring_new(struct gn_os_ring **out, const struct gn_alloc *alloc)
@@ -42,7 +44,7 @@ void gn_os_ring_free(struct gn_os_ring *r)
     gn_alloc_free(r->alloc, r);
 }
 
-/* Runs the transfers through the ring. Returns how many of them, counted from the first, have a result. */
+/* Runs the socket operations through io_uring. Returns n, where the first n operations have a result. */
 static size_t run_in_ring(struct gn_os_ring *r, struct gn_os_ring_transfer *transfers, size_t len, bool sends)
 {
     for (size_t i = 0; i < len; i++) {

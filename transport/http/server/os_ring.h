@@ -14,7 +14,8 @@
 #include "base/alloc.h"
 #include "base/err.h"
 
-/* Maximum transfers per call. Larger batches are no cheaper and push connection state out of the CPU cache. */
+/* Maximum number of socket operations per call. Larger batches save no more time and push connection state out of
+ * the CPU cache. */
 #define GN_OS_RING_MAX 32U
 
 struct gn_os_ring;
@@ -29,8 +30,8 @@ struct gn_os_ring_transfer {
     ssize_t result; /* Number of bytes transferred, or -errno. */
 };
 
-/* Creates a ring. `alloc` must outlive it. Returns GN_E_UNSUPPORTED if the kernel is older than 5.18 or refuses
- * io_uring, GN_E_DESCRIPTORS or GN_E_NO_MEMORY. */
+/* Creates an io_uring instance. `alloc` must outlive it. Returns GN_E_UNSUPPORTED if the kernel is older than 5.18
+ * or refuses io_uring. Other errors are GN_E_DESCRIPTORS and GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_os_ring_new(struct gn_os_ring **out, const struct gn_alloc *alloc);
 void gn_os_ring_free(struct gn_os_ring *r); /* Does nothing if the argument is NULL. */
 

@@ -29,30 +29,33 @@ struct gn_uv_http_batch;
 
 struct gn_uv_http_base {
     struct gn_uv_http_server_config config;
-    struct gn_http_pool pool;         /* Pool on top of config.alloc, for connections and their buffers. */
-    struct gn_http_pool library_pool; /* Pool on top of the C library's allocator, for nghttp2. */
+    struct gn_http_pool pool;         /* Caching allocator on top of config.alloc, for connections and their buffers. */
+    struct gn_http_pool library_pool; /* Caching allocator on top of the C library's allocator, for nghttp2. */
     struct gn_os_blocks h2_arenas;    /* Allocates the memory blocks of HTTP/2 connections. */
     struct gn_tls_cred *cred;         /* Credentials for new TLS connections. */
     char server_name[64];
-    char alt_svc[40];  /* Alt-Svc value for responses over TLS, or empty to omit it. */
-    unsigned thread;   /* Index among the threads that share the ports. It is 0 for a single server. */
+    char alt_svc[40]; /* Alt-Svc value for responses over TLS, or empty to omit it. */
+    /* Index of this server's thread among the threads that share the listening ports. It is 0 if there is only one
+     * thread. */
+    unsigned thread;
     size_t client_max; /* Maximum connections per client, or 0 for no limit. */
     struct gn_uv_http_server_counters counters;
     bool draining;
-    struct gn_list conns;                     /* uv_http_conn.c manages this list and the next three fields. */
-    struct gn_uv_http_batch *batch;           /* Batch I/O state, or NULL if libuv reads each connection separately. */
-    size_t open[2];                           /* Number of open TCP ([0]) and Unix socket ([1]) connections. */
-    uint8_t read_buffer[GN_UV_HTTP_READ_MAX]; /* Shared by all connections, so that idle ones need no read buffer. */
-    struct gn_list quics;                     /* The HTTP/3 listeners, as struct gn_uv_http_quic. */
-    unsigned handles;                         /* Number of open libuv handles. */
+    struct gn_list conns;           /* uv_http_conn.c manages this list and the next three fields. */
+    struct gn_uv_http_batch *batch; /* Batch I/O state, or NULL if libuv reads each connection separately. */
+    size_t open[2];                 /* Number of open TCP ([0]) and Unix socket ([1]) connections. */
+    /* Read buffer that all connections share, so that idle connections need no buffer of their own. */
+    uint8_t read_buffer[GN_UV_HTTP_READ_MAX];
+    struct gn_list quics; /* The HTTP/3 listeners, as struct gn_uv_http_quic. */
+    unsigned handles;     /* Number of open libuv handles. */
     /* Callbacks that the server provides. */
     void (*on_opened)(struct gn_uv_http_base *b); /* Called for each new connection, to start the timeout checks. */
     void (*on_closed)(struct gn_uv_http_base *b); /* Called after a handle has closed and `handles` was decremented. */
     /* The remaining fields are private to uv_http_base.c. */
     struct gn_list turns;
-    uv_idle_t idle; /* Active while `turns` is not empty. */
+    uv_idle_t idle; /* Idle handle that runs the deferred tasks. It is active while the list `turns` is not empty. */
     struct gn_uv_http_turn *after_poll;
-    uv_check_t check; /* Runs `after_poll`. */
+    uv_check_t check; /* Check handle that runs the task in `after_poll` after each poll for I/O. */
     uint64_t date_s;  /* The Unix time that `date` represents. */
     uint64_t date_ms; /* Loop time at which `date` was last checked. */
     char date[GN_H1_DATE_LEN + 1];
@@ -76,8 +79,9 @@ void gn_uv_http_base_enqueue(struct gn_uv_http_base *b, struct gn_uv_http_turn *
 void gn_uv_http_base_after_poll(struct gn_uv_http_base *b, struct gn_uv_http_turn *t);
 /* Returns the current value of the Date field. */
 const char *gn_uv_http_base_date(struct gn_uv_http_base *b);
-/* Returns the stream configuration for a connection. The caller fills in kick, conn, peer and local. `extra` marks a
- * connection above connections_max, which gets only urgent requests served while the server is full. */
+/* Returns the stream configuration for a connection. The caller fills in kick, conn, peer and local. Set `extra` for
+ * a connection that exceeds connections_max. While the server is full, only urgent requests are served on such a
+ * connection. */
 struct gn_http_streams_config gn_uv_http_base_streams(struct gn_uv_http_base *b, bool secure, bool extra);
 
 #endif

@@ -57,9 +57,10 @@ struct conn {
     bool reading;
     bool eof;
     bool pumping;
-    bool batched;            /* The connection is in the pending read batch. */
-    bool held;               /* Output is held back to be sent with the rest of the batch. */
-    uint64_t progress_ms;    /* Time of the last progress or of the start of the current phase. */
+    bool batched; /* The connection is in the pending read batch. */
+    bool held;    /* Output is held back to be sent with the rest of the batch. */
+    /* Time at which the connection last made progress or entered its current phase, whichever is later. */
+    uint64_t progress_ms;
     struct gn_tls *tls;      /* The TLS session, or NULL for a plaintext connection. */
     struct gn_h1_server *h1; /* Either h1 or h2 is set once the HTTP version is known. */
     struct gn_h2 *h2;
@@ -74,12 +75,15 @@ struct conn {
     struct gn_addr local;
     struct gn_addr peer;
     bool is_unix;
-    bool extra; /* The connection was accepted above connections_max, for urgent requests only. */
+    /* True if the connection was accepted although connections_max was reached. While the server is full, it serves
+     * only urgent requests, such as health checks. */
+    bool extra;
 };
 
 struct gn_uv_http_batch {
     struct gn_os_ring *ring;
-    struct gn_uv_http_turn turn; /* Serves a partial batch after polling. */
+    /* Deferred task that processes an incomplete batch of connections after libuv has polled the sockets. */
+    struct gn_uv_http_turn turn;
     struct conn *conns[GN_OS_RING_MAX];
     size_t len;
     uint8_t *bytes; /* Read buffer of BATCH_BYTES bytes. */
@@ -119,7 +123,9 @@ static void on_closed(uv_handle_t *handle)
     struct gn_uv_http_base *b = c->base;
     const struct gn_alloc *alloc = &b->pool.alloc;
     free_http(c);
-    GN_CHECK(!c->batched); /* libuv runs close callbacks after the check handle that empties the batch. */
+    /* The connection cannot be in a read batch, because libuv runs close callbacks after the check handle that
+     * processes the batch. */
+    GN_CHECK(!c->batched);
     gn_list_remove(&c->node);
     gn_list_remove(&c->turn.node);
     b->counters.connections--;
@@ -163,8 +169,8 @@ static bool is_all_sent(const struct conn *c)
     return c->out.bytes.len == 0 && c->flight.len == 0 && c->out.file_left == 0;
 }
 
-/* Returns a buffer's memory to the pool, so that idle connections hold none and the next sender reuses cached
- * memory. */
+/* Returns a buffer's memory to the pool. Idle connections then hold no buffer memory, and the next connection that
+ * sends can reuse it. */
 static void empty_buffer(const struct conn *c, struct gn_buffer *b)
 {
     gn_buffer_fini(b, &c->base->pool.alloc);
@@ -204,7 +210,7 @@ static ssize_t count_sent(struct conn *c, ssize_t result)
 {
     if (result > 0)
         c->base->counters.bytes_out += (size_t)result;
-    if (result > 0 && c->phase != OPENING) /* The handshake timeout is not extended by progress. */
+    if (result > 0 && c->phase != OPENING) /* Progress restarts the timeout, except during the handshake. */
         c->progress_ms = now_ms(c);
     return is_try_again(result) ? 0 : result;
 }
@@ -213,7 +219,7 @@ static ssize_t count_sent(struct conn *c, ssize_t result)
  * Uses send(2) because uv_try_write calls write(2), which takes a slower path through the kernel. */
 static ssize_t try_write(struct conn *c, struct gn_slice data)
 {
-    GN_CHECK(c->flight.len == 0); /* Otherwise these bytes would overtake the pending write. */
+    GN_CHECK(c->flight.len == 0); /* No write may be pending, because these bytes would be sent before its data. */
     const ssize_t n = send(c->fd, data.data, data.len, MSG_NOSIGNAL);
     return count_sent(c, n < 0 ? -errno : n);
 }
@@ -301,7 +307,7 @@ static bool flush_conn(struct conn *c)
     if (c->flight.len > 0)
         return true;
     if (c->held && has_output(c)) {
-        enqueue_conn(c); /* The pending turn keeps the connection open until the held output is sent. */
+        enqueue_conn(c); /* Schedule deferred work, which keeps the connection open until the delayed output is sent. */
         return true;
     }
     if (c->tls)
@@ -407,7 +413,8 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     struct conn *c = handle->data;
     (void)suggested;
     gn_prefetch(&c->base, offsetof(struct conn, write) - offsetof(struct conn, base));
-    gn_h1_server_prefetch(&c->hints); /* The prefetch overlaps with the read system call. */
+    /* Prefetch the connection's state now, so that it loads into the CPU cache during the read system call. */
+    gn_h1_server_prefetch(&c->hints);
     *buf = uv_buf_init((char *)c->base->read_buffer, c->base->batch ? 0 : sizeof c->base->read_buffer);
 }
 
@@ -503,12 +510,14 @@ static enum gn_h1_disposition disposition_of(const struct conn *c)
 {
     if (c->phase == HTTP_1)
         return gn_h1_server_disposition(c->h1, c->eof);
-    if (c->phase == HTTP_2 && !c->eof) /* A half-closed HTTP/2 connection is aborted. */
+    /* An HTTP/2 connection is aborted once the client has closed its sending side. */
+    if (c->phase == HTTP_2 && !c->eof)
         return gn_h2_is_over(c->h2) && is_all_sent(c) ? GN_H1_CLOSE_AFTER_RESPONSE : GN_H1_KEEP_OPEN;
     return c->eof || c->base->draining ? GN_H1_ABORT : GN_H1_KEEP_OPEN;
 }
 
-/* Decides after processing whether the connection closes, lingers or keeps reading. */
+/* Decides, after input has been processed, whether to close the connection, to wait for the client to close it, or
+ * to keep reading. */
 static void settle_conn(struct conn *c)
 {
     if (c->phase >= LINGERING)
@@ -592,7 +601,7 @@ static void fail_tls(struct conn *c, const char *reason)
     c->base->counters.refused++;
     free_http(c);
     empty_buffer(c, &c->out.bytes);
-    begin_lingering(c); /* Linger so that the client receives the TLS alert. */
+    begin_lingering(c); /* Wait for the client to close the connection, so that it receives the TLS alert. */
 }
 
 static void end_input(struct conn *c)
@@ -881,7 +890,8 @@ static void begin_conn(struct conn *c, enum gn_uv_http_kind kind)
         read_if_wanted(c);
 }
 
-/* Closes the oldest connection above the limit, so that idle clients cannot block urgent requests. */
+/* Closes the oldest of the connections that were accepted beyond connections_max, so that idle clients cannot block
+ * urgent requests. */
 static void close_oldest_extra(struct gn_uv_http_base *b, bool is_unix)
 {
     GN_LIST_FOR (node, &b->conns) {

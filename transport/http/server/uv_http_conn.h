@@ -22,7 +22,8 @@ GN_MUST_CHECK enum gn_err gn_uv_http_conn_accept(struct gn_uv_http_base *b, uv_s
 GN_MUST_CHECK enum gn_err gn_uv_http_conn_begin_batches(struct gn_uv_http_base *b);
 /* Frees the batch state. All connections must be closed. */
 void gn_uv_http_conn_end_batches(struct gn_uv_http_base *b);
-/* Starts to drain all connections. Idle connections close, tunnels get on_drain, and active requests may finish. */
+/* Starts a graceful shutdown of all connections. Idle connections close, tunnels get on_drain, and active requests
+ * may finish. */
 void gn_uv_http_conn_drain_all(struct gn_uv_http_base *b);
 /* Enforces the timeouts of all connections. `force` closes all of them because the drain deadline has passed. */
 void gn_uv_http_conn_sweep_all(struct gn_uv_http_base *b, bool force);

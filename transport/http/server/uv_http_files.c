@@ -128,7 +128,8 @@ static const struct type types[] = {
     {NULL, "application/octet-stream", false},
 };
 
-/* The precompressed variants. Among codings with equal weight, the one that usually compresses best comes first. */
+/* The file name suffixes of precompressed files, ordered from best to worst typical compression. If the client gives
+ * several codings the same weight, the first of them is used. */
 static const struct packed {
     enum gn_encode_coding coding;
     const char *end;
@@ -285,7 +286,8 @@ static void send_file_pieces(struct gn_exchange *x)
         }
         size_t room = gn_exchange_room(x);
         size_t len = s->ready.len < room ? s->ready.len : room;
-        /* If the queue is full, try to write one byte, because a rejected write schedules on_room. */
+        /* If the send queue is full, still try to write one byte, because only a rejected write causes on_room to be
+         * called later. */
         len = len > 0 ? len : 1;
         enum gn_err err = gn_exchange_write(x, gn_slice_of(s->ready.data, len));
         if (err == GN_E_FULL)
@@ -323,7 +325,7 @@ static void send_through_memory(const struct gn_uv_http_files *files, struct gn_
 
 struct response {
     unsigned status;
-    enum gn_encode_coding pack; /* The coding to apply while sending. */
+    enum gn_encode_coding pack; /* The compression to apply while sending. */
     struct gn_http_header fields[FIELDS_MAX];
     size_t len;
 };
@@ -382,8 +384,8 @@ static void make_validators(struct validator_fields *n, const struct stat *st, e
     gn_h1_write_date(n->date, n->v.modified);
 }
 
-/* Chooses the coding for on-the-fly compression. A range request, or a precondition with the uncompressed file's
- * tag, gets the uncompressed file. */
+/* Chooses the coding for on-the-fly compression. The file is sent uncompressed for a range request, and for a
+ * precondition that names the uncompressed file's entity tag. */
 static enum gn_encode_coding choose_coding(const struct stat *st, struct gn_http_headers headers)
 {
     struct validator_fields plain;
@@ -478,7 +480,9 @@ static bool respond_with_slash(struct gn_exchange *x)
     while (path.len > 0 && (path.data[0] == '/' || path.data[0] == '\\'))
         path = gn_slice_of(path.data + 1, path.len - 1);
     if (path.len == 0 || path.data[path.len - 1] == '/')
-        return false; /* The application mapped the client's path to a different one. */
+        /* The application serves this request from a different path than the client requested, so no redirect URL
+         * can be built. */
+        return false;
     gn_writer_init(&w, (uint8_t *)to, sizeof to - 1);
     gn_writer_u8(&w, '/');
     put_ascii(&w, path);

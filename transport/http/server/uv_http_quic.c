@@ -16,11 +16,12 @@
 #define STREAM_WINDOW (UINT64_C(1024) * 1024U) /* Maximum flow control window of a request body. */
 /* Initial window of a request body. It grows if the handler reads quickly. */
 #define STREAM_WINDOW_FIRST (UINT64_C(256) * 1024U)
-/* Large enough that paused bodies do not block other streams. */
+/* Flow control window of a connection. It is large enough that paused request bodies do not block other streams. */
 #define CONN_WINDOW (STREAMS_MAX * STREAM_WINDOW_FIRST)
 #define SEND_BUFFER (UINT64_C(512) * 1024U) /* Maximum unacknowledged bytes of one response. */
 #define HOST_MAX 65U                        /* Buffer size for the machine's host name, including the NUL. */
-#define INITIALS_PER_SECOND 1000U /* Initial packets accepted per address group, which may contain many browsers. */
+/* Maximum number of QUIC Initial packets per second from one subnet, which may contain many browsers. */
+#define INITIALS_PER_SECOND 1000U
 
 struct conn {
     struct gn_list_node node;
@@ -37,7 +38,7 @@ struct gn_uv_http_quic {
     struct gn_uv_udp *udp;
     struct gn_quic *quic;
     struct gn_uv_quic *driver;
-    uv_idle_t kick; /* Active while `kicked` is not empty. */
+    uv_idle_t kick; /* Idle handle that sends pending output. It is active while the list `kicked` is not empty. */
     struct gn_list conns;
     struct gn_list kicked;
     size_t conns_len;

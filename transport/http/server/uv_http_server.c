@@ -17,7 +17,8 @@
 
 #define SWEEP_MIN_MS 10U
 #define SWEEP_MAX_MS 1000U
-#define BACKLOG 4096 /* Connections that can queue while the loop is busy. The kernel may allow fewer. */
+/* Number of connections that can wait to be accepted while the loop is busy. The kernel may allow fewer. */
+#define BACKLOG 4096
 
 struct gn_uv_http_server {
     struct gn_uv_http_base base;
@@ -39,8 +40,8 @@ struct listener {
     struct gn_uv_http_server *server;
     struct gn_list_node node;
     enum gn_uv_http_kind kind;
-    /* Accepts and drops a connection when memory runs out, because libuv stops accepting until the pending one is
-     * taken. */
+    /* Spare handle that is used to accept and drop a connection when memory runs out. libuv stops listening until
+     * the pending connection is accepted. */
     uv_tcp_t spare_tcp;
     uv_pipe_t spare_pipe;
     bool spare_busy;

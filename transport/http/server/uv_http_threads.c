@@ -145,7 +145,9 @@ enum gn_err gn_uv_http_threads_set_tls(struct gn_uv_http_threads *t, const struc
     for (unsigned i = 0; i < t->count; i++) {
         struct gn_tls_cred *cred;
         enum gn_err err = gn_tls_cred_new(&cred, config);
-        if (err) /* Invalid settings fail for the first thread. Later failures mean that memory ran out. */
+        /* Invalid settings already cause an error for the first thread, so an error for a later thread means that
+         * memory ran out. */
+        if (err)
             return err;
         gn_tls_cred_free(atomic_exchange(&t->workers[i].next, cred));
         (void)uv_async_send(&t->workers[i].wake);

@@ -4,14 +4,20 @@
 
 #include "base/check.h"
 
-#define TRIES 3U /* Requests are sent after 0, 0.25 and 0.75 s, and time out after 1.75 s. */
+/* Maximum number of times that a PCP request is sent. It is sent after 0, 0.25 and 0.75 s, and times out after 1.75
+ * s. */
+#define TRIES 3U
 #define FIRST_WAIT GN_MS(250)
-#define REST GN_MINUTES(10)      /* Longest pause before all protocols are tried again. */
-#define CHECK GN_MINUTES(2)      /* Interval between checks of the PCP server's epoch. */
-#define RENEW GN_MINUTES(10)     /* Longest renewal interval for NAT-PMP and UPnP. */
-#define FIRST_REST GN_SECONDS(5) /* First pause after a mapping was lost. It doubles up to REST. */
-#define NETWORK_FAILURE 7U       /* The PCP result code for a router without an external address. */
-#define SHORTEST GN_SECONDS(10)  /* Shortest renewal interval, whatever lifetime the router grants. */
+/* Maximum delay before all port mapping protocols are tried again after they have failed. */
+#define REST GN_MINUTES(10)
+/* Interval between checks of whether the PCP server has restarted, which its epoch time reveals. */
+#define CHECK GN_MINUTES(2)
+#define RENEW GN_MINUTES(10) /* Maximum interval between renewals of a NAT-PMP or UPnP port mapping. */
+/* Initial delay before trying again after a port mapping was lost. The delay doubles up to REST. */
+#define FIRST_REST GN_SECONDS(5)
+#define NETWORK_FAILURE 7U /* The PCP result code for a router without an external address. */
+/* Minimum interval between renewals of a port mapping, even if the router grants a very short lifetime. */
+#define SHORTEST GN_SECONDS(10)
 
 void gn_portmap_init(struct gn_portmap *p, struct gn_rng *rng)
 {
@@ -47,7 +53,8 @@ static void begin_mapping(struct gn_portmap *p, enum gn_portmap_way way, gn_time
 /* Handles a request that the gateway refused or did not respond to. */
 static void on_mapping_failed(struct gn_portmap *p, gn_time_us now)
 {
-    if (p->granted && p->ends_at > now) { /* The mapping is still valid, so retry after half of its remaining life. */
+    if (p->granted && p->ends_at > now) {
+        /* The existing mapping is still valid, so try to renew it again after half of its remaining lifetime. */
         p->phase = GN_PORTMAP_HOLDS;
         p->due = gn_time_min(p->ends_at, now + gn_time_max(SHORTEST, gn_time_min(RENEW, (p->ends_at - now) / 2)));
     } else if (p->granted) {
@@ -77,7 +84,9 @@ static void on_mapping_granted(struct gn_portmap *p, const struct gn_addr *exter
     gn_time_us life = lifetime_s ? GN_SECONDS(lifetime_s) : GN_TIME_NEVER;
     p->phase = GN_PORTMAP_HOLDS;
     p->granted = true;
-    p->rest = FIRST_REST; /* Retry soon after a loss, because a restarted router's services start late. */
+    /* If this mapping is lost later, retry soon, because a restarted router takes a moment to start its mapping
+     * service. */
+    p->rest = FIRST_REST;
     p->map.external = *external;
     p->map.lifetime_s = lifetime_s;
     p->ends_at = gn_time_add(now, life);
@@ -93,7 +102,8 @@ static void send_map(struct gn_portmap *p, struct gn_portmap_event *ev, uint32_t
 {
     struct gn_pcp_map map = p->map;
     map.lifetime_s = lifetime_s;
-    if (!lifetime_s) /* A deletion suggests no external address (RFC 6887 section 15.1). */
+    /* A request that deletes the mapping must not contain a suggested external address (RFC 6887 section 15.1). */
+    if (!lifetime_s)
         map.external = (struct gn_addr){0};
     gn_pcp_write_map(ev->packet, &map);
     ev->type = GN_PORTMAP_SEND;
@@ -101,7 +111,8 @@ static void send_map(struct gn_portmap *p, struct gn_portmap_event *ev, uint32_t
     p->due = gn_time_add(now, FIRST_WAIT << p->tries++);
 }
 
-/* Asks the driver to send a NAT-PMP or UPnP request, and waits for gn_portmap_answered. */
+/* Emits an event that asks the caller to send a NAT-PMP or UPnP request. The caller reports the result with
+ * gn_portmap_answered. */
 static void request_mapping(struct gn_portmap *p, struct gn_portmap_event *ev, uint32_t lifetime_s)
 {
     ev->type = GN_PORTMAP_ASK;
@@ -169,14 +180,16 @@ void gn_portmap_again(struct gn_portmap *p, const struct gn_addr *client, gn_tim
     static const struct gn_addr none = {0};
     if (p->phase >= GN_PORTMAP_REMOVES)
         return;
-    if (!client || !gn_addr_eq(client, &p->map.client)) { /* A mapping from the previous network is useless here. */
+    if (!client || !gn_addr_eq(client, &p->map.client)) {
+        /* The local address has changed, so forget the mapping from the previous network. */
         p->map.client = client ? *client : none;
         p->map.external = (struct gn_addr){.port = p->map.client.port};
         p->granted = false;
         p->epoch_at = 0;
         set_portmap_news(p, client ? GN_PORTMAP_ASKING : GN_PORTMAP_NOT_NEEDED);
     }
-    p->ends_at = now; /* the router may have restarted, so the mapping counts as lost unless it is granted again */
+    /* The router may have restarted, so treat the mapping as lost until the router grants it again. */
+    p->ends_at = now;
     p->stale = p->waiting;
     if (!p->waiting)
         begin_mapping(p, p->granted ? p->way : GN_PORTMAP_PCP, now);
@@ -195,7 +208,8 @@ void gn_portmap_remove(struct gn_portmap *p, gn_time_us now)
 
 /* ---- Responses ---- */
 
-/* Returns true if the router's epoch shows that it has lost its state (RFC 6887 section 8.5). */
+/* Returns true if the epoch time in the router's response shows that the router has lost its mappings (RFC 6887
+ * section 8.5). */
 static bool has_restarted(struct gn_portmap *p, uint32_t epoch_s, gn_time_us now)
 {
     uint64_t ours = gn_time_sub(now, p->epoch_at) / GN_SECONDS(1), its = epoch_s - (uint64_t)p->epoch_s;
@@ -215,7 +229,7 @@ void gn_portmap_receive(struct gn_portmap *p, const uint8_t *data, size_t len, g
     bool asked = p->phase == GN_PORTMAP_ASKS && p->tries > 0;
     if (p->way != GN_PORTMAP_PCP || err == GN_E_MALFORMED)
         return;
-    if (err) { /* The router speaks another version, probably NAT-PMP. */
+    if (err) { /* The router uses a different protocol version, probably NAT-PMP. */
         if (asked)
             on_mapping_failed(p, now);
         return;
@@ -223,7 +237,8 @@ void gn_portmap_receive(struct gn_portmap *p, const uint8_t *data, size_t len, g
     bool restarted = has_restarted(p, answer.epoch_s, now);
     if (answer.external.family == GN_ADDR_NONE) {
         if (restarted && p->phase == GN_PORTMAP_HOLDS) {
-            p->ends_at = now; /* The mapping counts as lost unless it is granted again. */
+            /* The router has restarted, so treat the mapping as lost until the router grants it again. */
+            p->ends_at = now;
             begin_mapping(p, GN_PORTMAP_PCP, now);
         }
         return;
@@ -257,7 +272,8 @@ void gn_portmap_answered(struct gn_portmap *p, const struct gn_portmap_answer *a
     GN_CHECK(p->waiting);
     p->waiting = false;
     if (p->phase == GN_PORTMAP_REMOVES) {
-        /* This response is for the deletion, or for an earlier request whose mapping must now be deleted. */
+        /* The mapping is being removed. This is the response either to the delete request, or to an earlier request
+         * that created a mapping which must now be deleted. */
         if (!answer->err)
             p->map.external = answer->external;
         p->granted = p->tries == 0 && (p->granted || !answer->err);

@@ -36,10 +36,10 @@ struct gn_portmap_news {
     uint32_t lifetime_s;     /* Lifetime of the mapping, or 0 if it is permanent. */
 };
 
-/* A NAT-PMP or UPnP request that the driver sends. */
+/* A NAT-PMP or UPnP request that the caller must send to the router. */
 struct gn_portmap_question {
     struct gn_addr client;  /* This node's address on the gateway's LAN. */
-    struct gn_addr gateway; /* The only host that receives the request. */
+    struct gn_addr gateway; /* The router. The request is sent to no other host. */
     uint16_t port;          /* The external port to request or to delete. */
     uint32_t lifetime_s;    /* Requested lifetime, or 0 to delete the mapping. */
 };
@@ -81,13 +81,13 @@ struct gn_portmap {
     unsigned tries;
     bool granted;
     bool refused;  /* True if any protocol refused the request. */
-    bool carrier;  /* True if the router reported that it has no public address. */
-    bool waiting;  /* True until the driver calls gn_portmap_answered. */
+    bool carrier;  /* True if the router reported that it has no public address, which suggests carrier-grade NAT. */
+    bool waiting;  /* True while a NAT-PMP or UPnP request is pending, until gn_portmap_answered is called. */
     bool stale;    /* True if the pending response is outdated and must be ignored. */
     bool news_due; /* True if `news` has not been reported yet. */
     gn_time_us due;
-    gn_time_us rest;     /* the wait after the next round in which no protocol grants a mapping */
-    gn_time_us check_at; /* Time of the next epoch check. */
+    gn_time_us rest;     /* Delay before the next try if all protocols fail to obtain a mapping. */
+    gn_time_us check_at; /* Time of the next check of whether the PCP server has restarted. */
     gn_time_us ends_at;  /* Time at which the mapping expires. */
     uint32_t epoch_s;
     gn_time_us epoch_at; /* Time at which epoch_s was received, or 0 if it never was. */

@@ -20,7 +20,8 @@ static void put_ip(struct gn_writer *w, const struct gn_addr *a)
     }
     gn_writer_zeros(w, 10);
     gn_writer_u16(w, 0xffff);
-    gn_writer_bytes(w, a->ip, 4); /* All zeros means that any address is acceptable. */
+    /* An address of all zeros tells the router that any external address is acceptable. */
+    gn_writer_bytes(w, a->ip, 4);
 }
 
 static void put_header(struct gn_writer *w, unsigned op, uint32_t lifetime_s, const struct gn_addr *client)

@@ -32,7 +32,8 @@ struct gn_pcp_answer {
 };
 
 void gn_pcp_write_map(uint8_t out[GN_PCP_MAP], const struct gn_pcp_map *map);
-/* Writes an ANNOUNCE request, which only retrieves the server's epoch (RFC 6887 section 14.1). */
+/* Writes an ANNOUNCE request. Its only purpose is to get the server's epoch time, which reveals a restart (RFC 6887
+ * section 14.1). */
 void gn_pcp_write_announce(uint8_t out[GN_PCP_HEADER], const struct gn_addr *client);
 /* Parses a MAP or ANNOUNCE response. Returns GN_E_VERSION if the server speaks another version such as NAT-PMP, and
  * GN_E_MALFORMED for any other message. */

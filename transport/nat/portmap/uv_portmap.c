@@ -8,8 +8,9 @@
 #include "transport/nat/portmap/uv_portmap_natpmp.h"
 #include "transport/nat/portmap/uv_portmap_upnp.h"
 
-#define GATEWAY_PORT 5351U          /* The server port of PCP and NAT-PMP. */
-#define CLOSE_TIMEOUT GN_SECONDS(3) /* Longest time that closing waits for the router. */
+#define GATEWAY_PORT 5351U /* The server port of PCP and NAT-PMP. */
+/* Maximum time to wait for the router to delete the mapping when this object is closed. */
+#define CLOSE_TIMEOUT GN_SECONDS(3)
 
 struct gn_uv_portmap {
     struct gn_uv_portmap_config config;
@@ -177,7 +178,7 @@ static bool find_router(const struct gn_addr *listen, struct gn_addr *gateway, s
     *client = route.source;
     client->port = listen->port;
     if (memcmp(listen->ip, any, sizeof any) != 0 && !gn_addr_same_ip(listen, client))
-        return false; /* The node listens on another interface than the default route uses. */
+        return false; /* The node does not listen on the interface that the default route uses. */
     return gn_addr_is_private(client) && !gn_addr_is_loopback(client);
 }
 
@@ -200,9 +201,11 @@ void gn_uv_portmap_again(struct gn_uv_portmap *u)
     if (found && !(gn_addr_eq(&gateway, &u->gateway) && gn_addr_eq(&client, &u->map.map.client))) {
         const struct gn_portmap_question question = {
             .client = client, .gateway = gateway, .lifetime_s = GN_PORTMAP_LIFETIME_S};
-        if (gn_addr_eq(&client, &u->map.map.client)) /* only the router differs, so its mapping must be forgotten */
+        /* The local address is the same but the router has changed, so forget the old router's mapping. */
+        if (gn_addr_eq(&client, &u->map.map.client))
             gn_portmap_again(&u->map, NULL, now_of(u));
-        found = connect_pcp_socket(u, &gateway); /* connecting fixes the socket's source address */
+        /* Connect the socket again, because its source address is chosen when it connects. */
+        found = connect_pcp_socket(u, &gateway);
         gn_uv_upnp_prepare(u->upnp, &question);
     }
     u->gateway = found ? gateway : (struct gn_addr){.family = GN_ADDR_NONE};

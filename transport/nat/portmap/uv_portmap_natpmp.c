@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 
-#define TRIES 3 /* The library waits 0.25, 0.5 and 1 s for these three attempts. */
+#define TRIES 3 /* Number of attempts per request. libnatpmp waits 0.25, 0.5 and 1 s for the three responses. */
 
 struct gn_uv_natpmp {
     natpmp_t lib;
@@ -16,7 +16,8 @@ struct gn_uv_natpmp {
     unsigned open; /* Number of libuv handles that are still open. */
     struct gn_portmap_question question;
     struct gn_portmap_answer answer;
-    bool knows_address; /* True once the external address is known, which precedes the mapping request. */
+    /* True once the router has reported its external address. The mapping is requested only after that. */
+    bool knows_address;
     void (*answered)(void *owner, const struct gn_portmap_answer *answer);
     void *owner;
 };
@@ -103,7 +104,7 @@ static void read_response(struct gn_uv_natpmp *n)
         on_response(n, &response);
     else if (rc == NATPMP_TRYAGAIN && n->lib.try_number <= TRIES)
         wait_for_response(n);
-    /* This range holds the error codes that the server returns. */
+    /* libnatpmp uses this range of codes for errors that the router returned. */
     else if (rc <= NATPMP_ERR_UNDEFINEDERROR && rc > NATPMP_TRYAGAIN)
         on_natpmp_refused(n, rc);
     else
@@ -132,7 +133,7 @@ enum gn_err gn_uv_natpmp_request(struct gn_uv_natpmp **out, uv_loop_t *loop, con
     *n = (struct gn_uv_natpmp){.question = *question, .answered = answered, .owner = owner, .open = 2};
     memcpy(&gateway, question->gateway.ip, sizeof gateway);
     if (initnatpmp(&n->lib, 1, gateway) != 0) {
-        if (n->lib.s > 0) /* the library leaves its socket open when it fails */
+        if (n->lib.s > 0) /* libnatpmp leaves its socket open when initialization fails. */
             (void)closenatpmp(&n->lib);
         free(n);
         return GN_E_DESCRIPTORS;

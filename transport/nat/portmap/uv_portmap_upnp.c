@@ -21,9 +21,9 @@ enum { CONFLICT = 718 };
 /* State that the worker thread owns while `running` is true, and that the event loop owns otherwise. */
 struct work {
     uv_mutex_t lock;
-    uv_async_t *wake; /* NULL after the owner has closed. */
+    uv_async_t *wake; /* Wakes the event loop when the worker thread has finished. NULL after gn_uv_upnp_close. */
     bool running;
-    bool searched; /* True if a search has finished and no request has followed it. */
+    bool searched; /* True if a search for the router has finished and no mapping request has been made since. */
     bool found;    /* True if `urls` and `data` describe the gateway's service. */
     struct gn_addr found_at;
     struct UPNPUrls urls;
@@ -31,7 +31,8 @@ struct work {
     struct gn_portmap_question question;
     bool only_prepare;
     struct gn_portmap_answer answer;
-    struct gn_portmap_question granted; /* the latest request that succeeded, with the port that it received */
+    /* The most recent request that succeeded, with the external port that the router granted. */
+    struct gn_portmap_question granted;
 };
 
 struct gn_uv_upnp {
@@ -104,7 +105,8 @@ static void forget_router(struct work *w)
 
 static void search_router(struct work *w)
 {
-    /* These types are searched in turn. Version 2 routers also respond to version 1. */
+    /* The UPnP device and service types to search for, in order. Version 2 routers also respond to a search for
+     * version 1. */
     static const char *const services[] = {"urn:schemas-upnp-org:device:InternetGatewayDevice:1",
                                            "urn:schemas-upnp-org:service:WANIPConnection:1", NULL};
     char gateway[IP_TEXT], client[IP_TEXT];
@@ -151,7 +153,8 @@ static struct gn_addr get_external_addr(struct work *w, unsigned port)
     return out;
 }
 
-/* After this machine has received a new address, the router may still forward the port to the previous address. */
+/* Deletes this node's earlier mapping if the machine's LAN address has changed, because the router may still forward
+ * the port to the old address. */
 static void remove_outdated_mapping(struct work *w)
 {
     char port[8], previous[IP_TEXT], client[IP_TEXT] = "", inside[8] = "";
@@ -165,7 +168,9 @@ static void remove_outdated_mapping(struct work *w)
         (void)UPNP_DeletePortMapping(w->urls.controlURL, w->data.first.servicetype, port, "UDP", NULL);
 }
 
-/* A router that grants only permanent leases should return 725, but 402 and 501 are common as well. */
+/* Adds a port mapping. If the router refuses it for any reason other than a port conflict, tries again with a
+ * permanent lease. A router that grants only permanent leases should return error 725, but many return 402 or 501
+ * instead. */
 static int add_with_any_lease(struct work *w, unsigned port, uint32_t *lifetime_s)
 {
     const int code = add_port_mapping(w, port, *lifetime_s);
@@ -196,7 +201,8 @@ static void map_port(struct work *w)
     }
 }
 
-/* A router that has restarted may serve UPnP on another port or path, so a failure with cached URLs causes a search. */
+/* Requests the mapping from the router. If the cached URLs fail, it searches for the router again, because a
+ * restarted router may serve UPnP on a different port or path. */
 static void find_router_and_map(struct work *w)
 {
     const bool cached = w->found;
@@ -347,7 +353,7 @@ void gn_uv_upnp_close(struct gn_uv_upnp *u)
     struct work *w = u->work;
     uv_mutex_lock(&w->lock);
     bool running = w->running;
-    w->wake = NULL; /* A running thread now frees `w` itself. */
+    w->wake = NULL; /* If the worker thread is still running, clearing this pointer tells it to free `w` itself. */
     uv_mutex_unlock(&w->lock);
     if (!running)
         free_work(w);

@@ -24,11 +24,13 @@
 struct gn_circuit {
     struct gn_contact relay; /* The relay that forwards the packets. */
     uint64_t token;
-    struct gn_id peer;    /* The peer's id according to the relay. The QUIC handshake verifies it. */
-    struct gn_addr seen;  /* The peer's current address as the relay sees it. */
-    uint32_t group;       /* The peer's initial address group, which gn_circuits_add makes part of the name. */
+    struct gn_id peer;   /* The peer's id according to the relay. The QUIC handshake verifies it. */
+    struct gn_addr seen; /* The peer's current address as the relay sees it. */
+    /* Identifies the subnet that the peer was in when the circuit was created. gn_circuits_add includes it in the
+     * circuit's virtual address. */
+    uint32_t group;
     bool inbound;         /* True if the peer requested the circuit. */
-    uint32_t rate, burst; /* the limit that the relay announced; a rate of 0 means no limit */
+    uint32_t rate, burst; /* The rate limit that the relay announced for this circuit. A rate of 0 means no limit. */
     void *user;           /* Reserved for the caller. */
 };
 
@@ -41,13 +43,14 @@ struct gn_circuits {
 void gn_circuits_init(struct gn_circuits *c, const struct gn_alloc *alloc, const uint8_t hash_key[16]);
 void gn_circuits_fini(struct gn_circuits *c);
 
-/* Adds a copy of `circuit` and stores its relayed address in `name`. Returns GN_E_EXISTS if the relay's token is
- * already in use, or GN_E_FULL or GN_E_NO_MEMORY. */
+/* Adds a copy of `circuit` and stores the virtual address that identifies it in `name`. Returns GN_E_EXISTS if the
+ * relay's token is already in use. Other errors are GN_E_FULL and GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_circuits_add(struct gn_circuits *c, struct gn_addr *name,
                                           const struct gn_circuit *circuit);
-/* Returns the circuit, which is valid until the table changes, or NULL if `name` is unknown. */
+/* Returns the circuit with the virtual address `name`, or NULL if there is none. The pointer is valid until the
+ * table changes. */
 const struct gn_circuit *gn_circuits_get(const struct gn_circuits *c, const struct gn_addr *name);
-/* Finds the name of the circuit with this relay and token. Returns false if there is none. */
+/* Finds the virtual address of the circuit with this relay and token. Returns false if there is no such circuit. */
 bool gn_circuits_find(const struct gn_circuits *c, struct gn_addr *name, const struct gn_id *relay, uint64_t token);
 /* Updates the peer's address as the relay sees it. Returns false if the circuit is unknown. */
 bool gn_circuits_seen(struct gn_circuits *c, const struct gn_id *relay, uint64_t token, const struct gn_addr *addr);
@@ -65,8 +68,8 @@ bool gn_circuits_next(const struct gn_circuits *c, uint32_t *cursor, struct gn_a
 /* Inserts a relay header before each packet in `buf`, and redirects the batch to the relay. `buf` needs
  * GN_CIRCUITS_TRAIN_ROOM spare bytes. Returns false if the circuit has ended. */
 bool gn_circuits_wrap(const struct gn_circuits *c, struct gn_udp_train *train, uint8_t *buf);
-/* Removes the relay header from `packet`, and sets inner->remote to the circuit's name. Returns false if the packet
- * belongs to no circuit that ends here. */
+/* Removes the relay header from `packet`, and sets inner->remote to the circuit's virtual address. Returns false if
+ * the packet belongs to no circuit that ends at this node. */
 bool gn_circuits_unwrap(const struct gn_circuits *c, struct gn_udp_packet *inner, const struct gn_udp_packet *packet);
 
 #endif

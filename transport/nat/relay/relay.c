@@ -19,8 +19,9 @@ struct reservation {
 struct gn_relay_circuit {
     struct gn_list_node node; /* Entry in r->circuits. */
     struct gn_relay_end ends[2];
-    struct gn_addr reported[2]; /* Each end's address as last reported to the other end. */
-    uint64_t group;             /* The initiator's address group. */
+    /* For each end of the circuit, the address that was last reported to the opposite end. */
+    struct gn_addr reported[2];
+    uint64_t group; /* The subnet (/24 or /48) of the node that requested the circuit. */
     gn_time_us used_at;
     struct gn_ratelimit bytes;
 };
@@ -58,7 +59,8 @@ enum gn_err gn_relay_new(struct gn_relay **out, const struct gn_relay_config *co
     gn_map_set_hash_key(&r->reservations, hash_key);
     gn_list_init(&r->circuits);
     gn_ratelimit_init(&r->bytes, config->rate, 2U * config->rate, now);
-    /* The burst is one day's share, and the refill rate keeps any 30 days within the monthly limit. */
+    /* The token bucket holds one day's share of the monthly limit. Its refill rate is chosen so that no period of 30
+     * days exceeds that limit. */
     const uint64_t day = config->month / MONTH_DAYS;
     gn_ratelimit_init(&r->month, (config->month - day) / (MONTH_DAYS * 24U * 3600U), day, now);
     return GN_OK;
@@ -95,7 +97,7 @@ enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, 
     }
     v->peer = *peer;
     v->user = user;
-    if (v->circuits > 0) { /* Existing circuits use the new stream for notifications from now on. */
+    if (v->circuits > 0) { /* From now on, send notifications about the peer's existing circuits on its new stream. */
         GN_LIST_FOR (n, &r->circuits) {
             struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
             if (gn_id_eq(&c->ends[1].peer.id, &peer->id)) {

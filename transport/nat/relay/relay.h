@@ -23,7 +23,7 @@
 #define GN_RELAY_PER_CLIENT_MAX 8U   /* Maximum reservations from one client address. */
 #define GN_RELAY_CIRCUITS_MAX 1024U  /* Maximum circuits in total. */
 #define GN_RELAY_PER_TARGET_MAX 128U /* Maximum circuits to one node. */
-#define GN_RELAY_PER_GROUP_MAX 64U   /* Maximum circuits requested from one address group. */
+#define GN_RELAY_PER_GROUP_MAX 64U   /* Maximum number of circuits that nodes in one subnet (/24 or /48) may request. */
 #define GN_RELAY_CIRCUIT_IDLE GN_SECONDS(120)
 
 struct gn_relay;
@@ -31,18 +31,20 @@ struct gn_relay;
 struct gn_relay_config {
     const struct gn_alloc *alloc;
     uint8_t rng_seed[32];
-    uint32_t reservations_max; /* 0 selects GN_RELAY_RESERVATIONS_MAX. */
-    uint64_t circuit_rate;     /* Bytes per second per circuit in both directions together, or 0 for no limit. */
-    uint64_t circuit_burst;    /* Bytes that a circuit may send before circuit_rate applies. */
-    uint64_t rate;             /* Bytes per second for all circuits together, or 0 for no limit. */
-    uint64_t month;            /* Bytes in any 30 days, or 0 for no limit. */
+    uint32_t reservations_max; /* Maximum number of reservations. 0 selects GN_RELAY_RESERVATIONS_MAX. */
+    /* Rate limit of each circuit in bytes per second, for both directions together. 0 means no limit. */
+    uint64_t circuit_rate;
+    uint64_t circuit_burst; /* Bytes that a circuit may send before circuit_rate applies. */
+    uint64_t rate;          /* Rate limit of all circuits together in bytes per second, or 0 for no limit. */
+    uint64_t month;         /* Maximum number of bytes to relay in any 30 days, or 0 for no limit. */
 };
 
 struct gn_relay_counters {
-    uint64_t packets, bytes;         /* Traffic that was forwarded. */
-    uint64_t dropped_limit;          /* Packets that were dropped because of a rate limit. */
-    uint64_t dropped_unknown;        /* Packets that were dropped for an unknown token or a wrong source address. */
-    uint64_t circuits, refused_busy; /* Circuits that were created, and requests that a limit refused. */
+    uint64_t packets, bytes;  /* Traffic that was forwarded. */
+    uint64_t dropped_limit;   /* Packets that were dropped because of a rate limit. */
+    uint64_t dropped_unknown; /* Packets that were dropped for an unknown token or a wrong source address. */
+    /* Number of circuits that were created, and number of circuit requests that were refused because of a limit. */
+    uint64_t circuits, refused_busy;
 };
 
 /* One end of a circuit. */
@@ -58,8 +60,8 @@ void gn_relay_free(struct gn_relay *r); /* `r` may be NULL. */
 /* Creates or replaces the reservation of `peer`, keeping its circuits. `user` is the caller's handle for the client.
  * Returns GN_E_FULL if there are too many reservations in total or from this address. */
 GN_MUST_CHECK enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, void *user);
-/* Removes the reservation of `user` and all references to `user`. gn_relay_ended then returns the reservation's
- * circuits. */
+/* Removes the reservation of `user` and all references to `user`. Later calls of gn_relay_ended return the circuits
+ * that used the reservation. */
 void gn_relay_forget(struct gn_relay *r, const void *user);
 
 /* Creates a circuit, with the initiator in ends[0] and `target` in ends[1]. Returns GN_E_NOT_FOUND if the target has
@@ -84,11 +86,12 @@ void gn_relay_moved(struct gn_relay *r, uint64_t token, const struct gn_addr *ad
 /* Charges `len` bytes of relayed or tunnelled traffic to the overall limits. Returns false if a limit is reached. */
 bool gn_relay_spend(struct gn_relay *r, size_t len, gn_time_us now);
 
-/* Finds an unreported address change. `moved` is the end whose address changed, and `to` is the end to notify.
- * Returns false if there is none. */
+/* Finds a circuit end whose address has changed and whose opposite end has not been notified yet. `moved` receives
+ * the end that changed, and `to` receives the end to notify. Returns false if there is no such change. */
 bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_end *moved, bool *to_initiator);
 
-/* The token bucket that enforces `month`, for saving and restoring its level. Its burst is 0 without a limit. */
+/* Returns the token bucket that enforces the 30-day limit, so that the caller can save and restore its level. If
+ * there is no limit, the bucket's burst is 0. */
 struct gn_ratelimit *gn_relay_month_bucket(struct gn_relay *r);
 size_t gn_relay_reservations(const struct gn_relay *r);
 size_t gn_relay_circuits(const struct gn_relay *r);

@@ -64,12 +64,12 @@ struct gn_relay_reader {
     size_t len;
 };
 
-/* Parses the next known frame and advances `data`. Returns GN_E_NOT_FOUND after buffering an incomplete frame or
- * reaching the end, and GN_E_MALFORMED if a body is invalid. */
+/* Parses the next frame of a known type and advances `data`. Returns GN_E_NOT_FOUND if `data` holds no further
+ * complete frame, in which case any partial frame is buffered. Returns GN_E_MALFORMED if a frame's body is invalid. */
 GN_MUST_CHECK enum gn_err gn_relay_frame_read(struct gn_relay_reader *r, struct gn_relay_frame *out,
                                               struct gn_slice *data);
 
-/* Returns a description of a refusal for users. Never returns NULL. */
+/* Returns a human-readable description of the reason for which a relay refused a request. Never returns NULL. */
 const char *gn_relay_reason_text(unsigned reason);
 
 #endif

@@ -9,9 +9,10 @@
 #include "transport/seal/seal_wire.h"
 #include "transport/udp/demux.h"
 
-#define ANSWERED GN_SECONDS(600) /* After a peer responds, all protocols may be sent to it for this long. */
-#define OPEN GN_SECONDS(120)     /* A peer's packets are accepted for this long after the last packet to it. */
-#define UNSOLICITED_PER_S 50U    /* Packets per second to peers that have not responded. */
+/* After a peer has responded, the tunnel's client may send it packets of any protocol for this long. */
+#define ANSWERED GN_SECONDS(600)
+#define OPEN GN_SECONDS(120)  /* A peer's packets are accepted for this long after the last packet to it. */
+#define UNSOLICITED_PER_S 50U /* Maximum number of packets per second to peers that have not responded. */
 #define UNSOLICITED_BURST 200U
 #define TAG_BYTES 8U
 
@@ -100,7 +101,8 @@ bool gn_tunnel_proves_membership(const struct gn_tunnel *t, struct gn_slice data
     return valid;
 }
 
-/* Returns true if the datagram may be sent to an unknown peer: a query of this network or a hole punching probe. */
+/* Returns true if the datagram may be sent to a peer that has not responded yet. Only DHT queries of this network
+ * and hole punching probes are allowed. */
 static bool is_first_contact(const struct gn_tunnel *t, struct gn_slice d)
 {
     if (d.data[0] == GN_PUNCH_PACKET) {

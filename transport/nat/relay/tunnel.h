@@ -39,8 +39,10 @@ struct gn_tunnel_config {
     const struct gn_alloc *alloc;
     uint8_t hash_key[16];
     uint8_t net_id[16];
-    struct gn_id self;  /* the id of the node that runs the exit */
-    bool hidden;        /* True in a hidden network, where only a query's recipient can check its tag. */
+    struct gn_id self; /* The id of the exit node, which forwards the tunnel's datagrams over UDP. */
+    /* True if the network runs in hidden mode, in which only the recipient of a query can check that it comes from a
+     * member. */
+    bool hidden;
     bool private_peers; /* True if datagrams may be sent to private addresses. */
 };
 
@@ -54,9 +56,9 @@ struct gn_tunnel {
 
 void gn_tunnel_init(struct gn_tunnel *t, const struct gn_tunnel_config *config, gn_time_us now);
 void gn_tunnel_fini(struct gn_tunnel *t);
-/* Returns true if the datagram is a query that only a member of the network can create. In a hidden network the query
- * must be addressed to this node, within an hour of `wall`. The owner forwards nothing until this has been true once.
- */
+/* Returns true if the datagram is a query that only a member of the network can create. In a hidden network, the
+ * query must be addressed to this node and be dated within an hour of `wall`. The caller must not forward anything
+ * for a tunnel until one of its datagrams has passed this check. */
 bool gn_tunnel_proves_membership(const struct gn_tunnel *t, struct gn_slice datagram, gn_wall_s wall);
 /* Returns true if the tunnel's client may send this datagram to `to`. */
 bool gn_tunnel_out(struct gn_tunnel *t, const struct gn_addr *to, struct gn_slice datagram, gn_time_us now);

@@ -7,7 +7,7 @@ void gn_nat_type_reset(struct gn_nat_type *t)
     memset(t, 0, sizeof *t);
 }
 
-/* Returns the size of the largest set of observations with the same address. */
+/* Returns the largest number of peers that have reported the same address for this node. */
 static unsigned count_agreeing(const struct gn_nat_seen seen[GN_NAT_TYPE_PEERS])
 {
     unsigned most = 0;
@@ -23,7 +23,8 @@ static unsigned count_agreeing(const struct gn_nat_seen seen[GN_NAT_TYPE_PEERS])
 static void update_mapping(struct gn_nat_type *t)
 {
     const unsigned same = count_agreeing(t->seen);
-    const enum gn_nat_mapping result = same + 1 >= GN_NAT_TYPE_PEERS ? GN_NAT_INDEPENDENT /* Tolerate one lying peer. */
+    /* One peer may disagree, because it could be lying. */
+    const enum gn_nat_mapping result = same + 1 >= GN_NAT_TYPE_PEERS ? GN_NAT_INDEPENDENT
                                        : same == 1                   ? GN_NAT_DEPENDENT
                                                                      : GN_NAT_UNKNOWN;
     memcpy(t->last, t->seen, sizeof t->last);

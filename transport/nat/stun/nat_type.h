@@ -33,17 +33,18 @@ struct gn_nat_seen {
 
 struct gn_nat_type {
     enum gn_nat_mapping mapping;
-    /* The observations of the last result. The family is GN_ADDR_NONE before the first result. */
+    /* The address reports from which the last result was computed. Their family is GN_ADDR_NONE before the first
+     * result. */
     struct gn_nat_seen last[GN_NAT_TYPE_PEERS];
-    struct gn_nat_seen seen[GN_NAT_TYPE_PEERS]; /* The observations collected for the next result. */
+    struct gn_nat_seen seen[GN_NAT_TYPE_PEERS]; /* The address reports that have been collected for the next result. */
     uint8_t seen_len;
     uint8_t against; /* Number of consecutive results that contradict `mapping`. */
 };
 
 /* Records that the peer at `by` sees this node at `addr`. Only public IPv4 addresses are counted. */
 void gn_nat_type_hear(struct gn_nat_type *t, const struct gn_addr *by, const struct gn_addr *addr, gn_time_us now);
-/* Sets a result that was obtained from STUN servers, with `seen` as the reflexive address. It applies until three
- * results in a row contradict it. */
+/* Sets the NAT's mapping behaviour as STUN servers have determined it. `seen` is this node's public address. The
+ * setting applies until three consecutive results from peers contradict it. */
 void gn_nat_type_set(struct gn_nat_type *t, enum gn_nat_mapping mapping, const struct gn_addr *seen, gn_time_us now);
 /* Discards all observations. Call this function after a network change. */
 void gn_nat_type_reset(struct gn_nat_type *t);

@@ -29,7 +29,7 @@ enum gn_stun_method {
     GN_STUN_CHANNEL_BIND = 0x009,
 };
 
-/* Attribute types. Types below 0x8000 are comprehension-required (RFC 8489 section 14). */
+/* STUN attribute types. A receiver must understand every attribute whose type is below 0x8000 (RFC 8489 section 14). */
 enum gn_stun_attribute {
     GN_STUN_MAPPED_ADDRESS = 0x0001,
     GN_STUN_CHANGE_REQUEST = 0x0003,
@@ -64,8 +64,10 @@ struct gn_stun {
     uint16_t method; /* A value of enum gn_stun_method, or an unknown method. */
     const uint8_t *id;
     struct gn_slice bytes;
-    size_t counts_to; /* Offset after which attributes are ignored, because they follow an integrity attribute. */
-    size_t sha1_at;   /* Offset of MESSAGE-INTEGRITY, or 0 if it is absent. */
+    /* Offset at which the attributes to be used end. Attributes that follow a message integrity attribute are
+     * ignored. */
+    size_t counts_to;
+    size_t sha1_at; /* Offset of MESSAGE-INTEGRITY, or 0 if it is absent. */
     size_t sha256_at;
 };
 

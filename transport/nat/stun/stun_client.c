@@ -5,8 +5,8 @@
 #include "base/check.h"
 
 #define FIRST_WAIT GN_MS(500)
-#define TIMES 7U                   /* Number of transmissions (Rc in RFC 8489). */
-#define LAST_WAIT FIRST_WAIT * 16U /* Wait after the last transmission (Rm in RFC 8489). */
+#define TIMES 7U                   /* Maximum number of times that a request is sent (Rc in RFC 8489). */
+#define LAST_WAIT FIRST_WAIT * 16U /* Time to wait for a response after the last transmission (Rm in RFC 8489). */
 
 void gn_stun_client_init(struct gn_stun_client *c, struct gn_rng *rng)
 {

@@ -13,12 +13,13 @@
 #include "base/time.h"
 #include "transport/nat/stun/stun.h"
 
-#define GN_STUN_QUESTIONS_MAX 64U /* Enough for four servers with 16 addresses each. */
+/* Maximum number of pending requests. It is enough for four servers with 16 addresses each. */
+#define GN_STUN_QUESTIONS_MAX 64U
 #define GN_STUN_QUESTION_MAX 28U
 
 struct gn_stun_question {
     struct gn_addr server;
-    gn_time_us due; /* Time of the next transmission or the timeout, or GN_TIME_NEVER if the slot is free. */
+    gn_time_us due; /* Time at which the request is next sent or times out. GN_TIME_NEVER marks an unused entry. */
     uint32_t change;
     uint8_t sent;
     uint8_t id[GN_STUN_ID];
@@ -38,7 +39,7 @@ struct gn_stun_event {
     /* The packet to send, for GN_STUN_SEND_TO. */
     uint8_t packet[GN_STUN_QUESTION_MAX];
     size_t len;
-    /* The result, for GN_STUN_ANSWER. */
+    /* The following fields hold the result of a GN_STUN_ANSWER event. */
     unsigned error;        /* The server's error code, or 0 for success. */
     struct gn_addr mapped; /* This node's address as the server sees it. */
     struct gn_addr other;  /* The server's alternate address (RFC 5780), or family GN_ADDR_NONE if it has none. */

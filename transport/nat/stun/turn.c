@@ -6,14 +6,17 @@
 #include "base/check.h"
 
 #define FIRST_WAIT GN_MS(500)
-#define TRIES 7U             /* Transmissions of a request, which then times out after 39.5 s. */
-#define LAST_TRIES 2U        /* Transmissions of the request that deletes the allocation. */
-#define LAST_WAIT 16U        /* The final wait, as a multiple of FIRST_WAIT. */
-#define REBIND GN_MINUTES(4) /* Permissions last 5 minutes and channels 10 (RFC 8656 sections 9 and 12). */
+/* Maximum number of times that a request is sent. With this value, a request times out after 39.5 s. */
+#define TRIES 7U
+#define LAST_TRIES 2U /* Maximum number of times that the request to delete the allocation is sent. */
+#define LAST_WAIT 16U /* Time to wait for a response after the last transmission, as a multiple of FIRST_WAIT. */
+/* Interval at which a channel is refreshed. Its permission expires after 5 minutes, and the channel itself after 10
+ * (RFC 8656 sections 9 and 12). */
+#define REBIND GN_MINUTES(4)
 #define CHANNEL GN_MINUTES(10)
-#define UNUSED GN_MINUTES(5) /* Wait before an expired channel number is reused (RFC 8656 section 12). */
+#define UNUSED GN_MINUTES(5) /* Delay before an expired channel's number is reused (RFC 8656 section 12). */
 #define PERMISSION GN_MINUTES(5)
-#define PERMISSION_MARGIN GN_MINUTES(2) /* a permission that is in use is renewed this long before it expires */
+#define PERMISSION_MARGIN GN_MINUTES(2) /* A permission that is in use is renewed this long before it expires. */
 #define FIRST_CHANNEL 0x4000U
 #define UDP (UINT32_C(17) << 24)
 
@@ -251,12 +254,14 @@ static void on_allocation(struct gn_turn *t, const struct gn_stun *m, gn_time_us
         begin_turn_request(t, &t->allocation, now);
         return;
     }
-    if (t->phase == GN_TURN_CLOSES) { /* Any response completes the deletion. */
+    if (t->phase == GN_TURN_CLOSES) {
+        /* While the allocation is being deleted, any response ends the wait, even an error. */
         t->allocation.sent = LAST_TRIES;
         t->allocation.due = now;
         return;
     }
-    /* RFC 8489 section 10: the redirection of a signed request must be signed, too. */
+    /* If the request was authenticated, a response that redirects to a different server must be authenticated too
+     * (RFC 8489 section 10). */
     if (t->phase == GN_TURN_ALLOCATES && code == GN_TURN_TRY_ALTERNATE &&
         ((t->has_key && gn_stun_authentic(m, t->key, sizeof t->key)) ||
          !gn_stun_find_addr(m, &t->alternate, GN_STUN_ALTERNATE_SERVER)))

@@ -16,14 +16,16 @@
 #define GN_TURN_TEXT_MAX 128U  /* Maximum length of a username, password, realm or nonce. */
 #define GN_TURN_CHANNEL_HEADER 4U
 #define GN_TURN_PERMITS_MAX 256U        /* Maximum permissions for peers without a channel. The oldest is replaced. */
-#define GN_TURN_INDICATION_OVERHEAD 64U /* at most this many bytes surround the payload of a Send indication */
+#define GN_TURN_INDICATION_OVERHEAD 64U /* Maximum number of bytes that a Send indication adds to its payload. */
 #define GN_TURN_TRY_ALTERNATE 300U
 
 enum gn_turn_event_type {
     GN_TURN_NOTHING,
-    GN_TURN_SEND,    /* Send the event's packet to the server. */
-    GN_TURN_READY,   /* The allocation has been created. */
-    GN_TURN_BOUND,   /* gn_turn_wrap now works for this peer, or gn_turn_indicate for its IP address. */
+    GN_TURN_SEND,  /* Send the event's packet to the server. */
+    GN_TURN_READY, /* The allocation has been created. */
+    /* Data can now be sent to this peer, with gn_turn_wrap if it has a channel, or with gn_turn_indicate if its IP
+     * address has a permission. */
+    GN_TURN_BOUND,
     GN_TURN_REFUSED, /* The channel request for this peer was refused or timed out. */
     GN_TURN_FAILED,  /* The allocation has failed. Start again with a new socket. */
     GN_TURN_GONE,    /* The deletion that gn_turn_close started has finished. */
@@ -33,9 +35,10 @@ struct gn_turn_event {
     enum gn_turn_event_type type;
     uint8_t packet[640];
     size_t len;
-    struct gn_addr relayed; /* For READY, the relayed transport address. */
-    struct gn_addr mapped;  /* For READY, the server-reflexive address. */
-    /* The peer for BOUND and REFUSED, or the alternate server for FAILED with GN_TURN_TRY_ALTERNATE. */
+    struct gn_addr relayed; /* For GN_TURN_READY, the address that the server has allocated for this node. */
+    struct gn_addr mapped;  /* For GN_TURN_READY, this node's address as the server sees it. */
+    /* For GN_TURN_BOUND and GN_TURN_REFUSED, the peer's address. For GN_TURN_FAILED with the code
+     * GN_TURN_TRY_ALTERNATE, the address of the alternate server. */
     struct gn_addr peer;
     unsigned code; /* For REFUSED and FAILED, the server's error code, or 0 if it sent none. */
 };
@@ -56,7 +59,9 @@ enum gn_turn_peer_state {
 struct gn_turn_peer {
     struct gn_addr addr;
     enum gn_turn_peer_state state;
-    struct gn_turn_request bind;  /* The ChannelBind request. In the state LEFT, `due` is when the slot becomes free. */
+    /* The ChannelBind request. In the state GN_TURN_LEFT, its `due` field is the time at which the channel number
+     * can be reused. */
+    struct gn_turn_request bind;
     gn_time_us bound_to;          /* Expiry time of the channel, or 0 if it is not bound. */
     enum gn_turn_event_type news; /* A BOUND or REFUSED event that has not been reported yet. */
     unsigned code;
@@ -64,7 +69,7 @@ struct gn_turn_peer {
 
 /* A permission (RFC 8656 section 9) for a peer that has no channel. */
 struct gn_turn_permit {
-    struct gn_addr addr; /* The family is GN_ADDR_NONE if the entry is free. */
+    struct gn_addr addr; /* The peer's address. The family is GN_ADDR_NONE if the entry is unused. */
     struct gn_turn_request request;
     gn_time_us valid_to;
     bool granted; /* True if the permission was granted and the owner has not been notified yet. */
@@ -118,7 +123,8 @@ GN_MUST_CHECK enum gn_err gn_turn_wrap(const struct gn_turn *t, uint8_t header[G
  * due. */
 size_t gn_turn_indicate(struct gn_turn *t, uint8_t *out, const struct gn_addr *peer, struct gn_slice payload,
                         gn_time_us now);
-/* Refreshes the allocation now. GN_TURN_FAILED follows if the server has lost it, as after a change of our address. */
+/* Refreshes the allocation now, to check that it still exists. GN_TURN_FAILED follows if the server no longer has
+ * it, for example because this node's address has changed. */
 void gn_turn_verify(struct gn_turn *t, gn_time_us now);
 /* Deletes the allocation. GN_TURN_GONE follows when the server responds, or after 1.5 s. */
 void gn_turn_close(struct gn_turn *t, gn_time_us now);

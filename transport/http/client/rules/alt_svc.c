@@ -5,7 +5,7 @@
 
 #include "transport/http/http.h"
 
-#define MAX_AGE_S 86400U /* Default lifetime of an advertisement (RFC 7838 section 3.1). */
+#define MAX_AGE_S 86400U /* Default lifetime of an Alt-Svc advertisement in seconds (RFC 7838 section 3.1). */
 #define MAX_AGE_MAX (UINT64_C(365) * 86400U)
 
 /* Removes the text up to the first `mark` from *rest and returns that text without surrounding whitespace. */

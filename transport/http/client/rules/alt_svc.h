@@ -8,7 +8,7 @@
 #include "base/slice.h"
 
 struct gn_alt_svc {
-    uint16_t port; /* UDP port on the same host. 0 means that the server has withdrawn HTTP/3. */
+    uint16_t port; /* UDP port on which the same host serves HTTP/3. 0 means that the server no longer offers HTTP/3. */
     uint64_t max_age_s;
 };
 

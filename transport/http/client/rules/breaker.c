@@ -25,7 +25,8 @@ void gn_breaker_good(struct gn_breaker *b)
     gn_backoff_reset(&b->rest);
 }
 
-/* Returns a random suspension time of at least half the backoff ceiling. Full jitter could return almost zero. */
+/* Returns a random time for which to block requests. It is at least half of the current backoff maximum, because a
+ * fully random delay could be almost zero. */
 static gn_time_us suspension_of(struct gn_breaker *b, struct gn_rng *rng)
 {
     gn_time_us half = gn_backoff_ceiling(&b->rest) / 2;
@@ -40,7 +41,7 @@ void gn_breaker_bad(struct gn_breaker *b, struct gn_rng *rng, gn_time_us now)
         b->failures++;
     if (b->failures_max == 0 || b->failures < b->failures_max)
         return;
-    /* Failures of requests that were already in flight do not extend the suspension. */
+    /* Failures of requests that were already in flight do not extend the time for which requests are blocked. */
     if (tested || b->blocked_until == 0)
         b->blocked_until = gn_time_add(now, suspension_of(b, rng));
 }

@@ -16,11 +16,11 @@ struct gn_breaker {
     uint32_t failures; /* Number of consecutive failures. */
     struct gn_backoff rest;
     gn_time_us blocked_until; /* Requests are blocked until this time. 0 means that requests are allowed. */
-    bool testing;             /* The trial request is in flight. */
+    bool testing; /* True while the single request that tests whether the server has recovered is in flight. */
 };
 
-/* Initializes a breaker. The first suspension lasts about `first_us`, and the longest lasts `cap_us`. If
- * `failures_max` is 0, requests are never blocked. */
+/* Initializes a circuit breaker. It blocks requests for about `first_us` the first time, and never for longer than
+ * `cap_us`. If `failures_max` is 0, requests are never blocked. */
 void gn_breaker_init(struct gn_breaker *b, uint32_t failures_max, gn_time_us first_us, gn_time_us cap_us);
 /* Returns true if a request may be sent now. The caller must then report its result with gn_breaker_good, _bad or
  * _unknown. */

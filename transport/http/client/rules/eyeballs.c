@@ -30,9 +30,10 @@ void gn_eyeballs_init(struct gn_eyeballs *e, const struct gn_addr *addrs, size_t
     bool more = true;
     memset(e, 0, sizeof *e);
     for (size_t i = 0; i < len && e->len == 0; i++)
-        if (gn_addr_eq(&addrs[i], first)) /* Prefer `first` only if the host still has that address. */
+        /* Try the preferred address `first` before the others only if it is still one of the host's addresses. */
+        if (gn_addr_eq(&addrs[i], first))
             (void)add_unique_addr(e, first);
-    /* Alternate between the families. Without a preferred address, the resolver's first result decides which family
+    /* Alternate between IPv4 and IPv6. Without a preferred address, the resolver's first result decides which family
      * starts. */
     const uint8_t leads = e->len == 1 ? first->family : len > 0 ? addrs[0].family : GN_ADDR_NONE;
     const uint8_t other = leads == GN_ADDR_V6 ? GN_ADDR_V4 : GN_ADDR_V6;

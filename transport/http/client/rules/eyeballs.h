@@ -14,8 +14,9 @@
 #include "base/addr.h"
 #include "base/time.h"
 
-#define GN_EYEBALLS_MAX 16U          /* Maximum number of addresses. Further addresses are ignored. */
-#define GN_EYEBALLS_DELAY GN_MS(250) /* Delay between attempts (RFC 8305 section 5). */
+#define GN_EYEBALLS_MAX 16U /* Maximum number of addresses. Further addresses are ignored. */
+/* Delay between connection attempts to different addresses (RFC 8305 section 5). */
+#define GN_EYEBALLS_DELAY GN_MS(250)
 
 struct gn_eyeballs {
     struct gn_addr addrs[GN_EYEBALLS_MAX];
@@ -25,7 +26,8 @@ struct gn_eyeballs {
     gn_time_us next_at;
 };
 
-/* Orders the addresses. `first` is the address that worked last time, or has the family GN_ADDR_NONE. */
+/* Puts the addresses in the order in which they are tried. `first` is the address that worked last time. If there is
+ * no such address, its family is GN_ADDR_NONE. */
 void gn_eyeballs_init(struct gn_eyeballs *e, const struct gn_addr *addrs, size_t len, const struct gn_addr *first);
 /* Returns the address to try now, or NULL if no attempt is due. */
 const struct gn_addr *gn_eyeballs_next(struct gn_eyeballs *e, gn_time_us now);

@@ -22,7 +22,9 @@ struct gn_pool_link {
     size_t busy;     /* Number of active requests. */
     size_t capacity; /* Number of additional requests that the connection accepts now. It is 0 while connecting. */
     gn_time_us heard_at;
-    bool certain; /* Using the connection is safe, because it is new or its protocol reports unprocessed requests. */
+    /* True if a request can safely use this connection, because the connection is new or its protocol reports which
+     * requests the server did not process. */
+    bool certain;
 };
 
 /* Returns the index of the least busy usable connection, or GN_POOL_NONE. Ties go to the most recently active

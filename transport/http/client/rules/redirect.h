@@ -29,7 +29,7 @@ bool gn_redirect_changes_method(unsigned status, struct gn_slice method);
 /* Returns true if a request field may be sent to another origin. Credentials such as Authorization and Cookie may
  * not. */
 bool gn_redirect_keeps_field(struct gn_slice name);
-/* Returns true for the Content-* fields, which are dropped together with the body. */
+/* Returns true for the Content-* header fields, which are dropped when a redirect drops the request body. */
 bool gn_redirect_is_of_body(struct gn_slice name);
 
 #endif

@@ -34,7 +34,7 @@ struct gn_session_request {
     struct gn_slice authority;
     struct gn_http_headers headers; /* The request fields, excluding Host and the framing fields. */
     uint64_t length;                /* Body length, GN_SESSION_NO_BODY or GN_SESSION_STREAMED. */
-    bool secure;                    /* The scheme is https. */
+    bool secure;                    /* True if the URL's scheme is https. */
     bool tunnel; /* The request asks for an upgrade, and a 101 response opens a tunnel. Only HTTP/1.1 supports this. */
 };
 
@@ -45,7 +45,8 @@ struct gn_session_handler {
     void (*on_interim)(struct gn_session_stream *s, unsigned status, struct gn_http_headers headers);
     void (*on_data)(struct gn_session_stream *s, struct gn_slice data);
     void (*on_room)(struct gn_session_stream *s);
-    /* HTTP/2 and HTTP/3 only: request body bytes were sent. The callback must not call the session. */
+    /* HTTP/2 and HTTP/3 only: called after bytes of the request body were sent. The callback must not call the
+     * session. */
     void (*on_sent)(struct gn_session_stream *s);
     /* Called exactly once, as the last callback. GN_OK means that the response is complete. `untouched` means that
      * the server did not process the request, so any method can be retried. GN_E_UNSUPPORTED means that the server
@@ -61,8 +62,8 @@ struct gn_session_stream {
 };
 
 struct gn_session_type {
-    /* Starts a request and copies its head. Returns GN_E_FULL if the session has no capacity, GN_E_INVALID if a
-     * field cannot be sent, or GN_E_NO_MEMORY. */
+    /* Starts a request and copies its method, target and header fields. Returns GN_E_FULL if the session has no
+     * capacity, or GN_E_INVALID if a field cannot be sent. Returns GN_E_NO_MEMORY if allocation fails. */
     enum gn_err (*request)(struct gn_session *s, struct gn_session_stream *stream, const struct gn_session_request *q);
     /* Queues a piece of the request body. Returns GN_E_FULL if it does not fit, and calls on_room later. Returns
      * GN_E_CLOSED if the server accepts no more. */
@@ -70,7 +71,8 @@ struct gn_session_type {
     size_t (*room_of)(const struct gn_session_stream *stream);
     /* Ends the request body. For a tunnel, on_end is called after the queued bytes are sent. */
     void (*end)(struct gn_session_stream *stream);
-    /* Pauses or resumes the response. Up to one read buffer or flow control window may still be delivered. */
+    /* Pauses or resumes delivery of the response. After a pause, data that was already in flight may still be
+     * delivered, up to the size of one read buffer or flow control window. */
     void (*pause)(struct gn_session_stream *stream, bool paused);
     void (*cancel)(struct gn_session_stream *stream); /* Abandons the request. No further callback is called. */
     /* Returns the number of additional requests that can start now. */
@@ -81,7 +83,7 @@ struct gn_session_type {
     /* Processes bytes that were received from the server. */
     void (*read)(struct gn_session *s, struct gn_slice bytes, uint64_t now_ms);
     /* Reports that the connection has closed, and fails all streams with `err`. `clean` means that the peer sent a
-     * FIN or a TLS close_notify. A response that is delimited by a clean close succeeds instead. */
+     * FIN or a TLS close_notify. After a clean close, a response whose body ends with the connection succeeds. */
     void (*eof)(struct gn_session *s, enum gn_err err, bool clean);
     /* Appends about `max` bytes of pending output to `out`. Returns GN_E_NO_MEMORY if allocation fails. */
     enum gn_err (*take)(struct gn_session *s, struct gn_buffer *out, size_t max);
@@ -92,19 +94,20 @@ struct gn_session_type {
 
 struct gn_session {
     const struct gn_session_type *type;
-    /* Asks the driver to service the connection, because there is new output or reading can resume. */
+    /* Asks the code that owns the socket to process the connection, because there is new output or reading can
+     * resume. */
     void (*kick)(void *ctx);
     void *ctx;
 };
 
 struct gn_session_config {
-    const struct gn_alloc *alloc; /* Borrowed. It must outlive the session. */
+    const struct gn_alloc *alloc; /* The allocator. It is not copied and must outlive the session. */
     void (*kick)(void *ctx);
     void *ctx;
     size_t head_max;  /* Maximum size of a response's header section in bytes. 0 means 64 KiB. */
     size_t queue_max; /* Size of a request body's send queue in bytes. 0 means 256 KiB. */
     uint32_t window;  /* HTTP/2 only: flow control window of a response in bytes. 0 means 256 KiB. */
-    /* Maximum concurrent requests for HTTP/2 and HTTP/3, if the server allows that many. 0 means 100. */
+    /* Maximum number of concurrent HTTP/2 or HTTP/3 requests. The server may set a lower limit. 0 means 100. */
     uint32_t streams;
 };
 

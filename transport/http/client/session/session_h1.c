@@ -21,7 +21,7 @@ struct h1_session {
     uint64_t left;                    /* Remaining bytes of a request body with a declared length. */
     bool chunked;
     bool sent_all;
-    bool low; /* The writer is waiting for on_room. */
+    bool low; /* True if the sender of the request body is waiting for the on_room callback. */
     bool tunnel;
     bool tunnel_ended; /* Close the tunnel once the queued bytes are sent. */
     bool paused;
@@ -62,7 +62,7 @@ static void cancel_h1_stream(struct gn_session_stream *stream)
 {
     struct h1_session *s = h1_session_of_stream(stream);
     s->stream = NULL;
-    s->over = true; /* The unread response makes the connection unusable. */
+    s->over = true; /* The response has not been read, so the connection cannot be reused. */
     stream->session = NULL;
     s->base.kick(s->base.ctx);
 }
@@ -272,7 +272,8 @@ static void read_h1_response(struct gn_session *base, struct gn_slice in, uint64
             break;
         case GN_H1_END:
             if (in.len > 0)
-                s->over = true; /* Unsolicited bytes follow the response. */
+                /* The server sent unexpected bytes after the response, so the connection cannot be reused. */
+                s->over = true;
             end_h1_stream(s, GN_OK, false);
             return;
         case GN_H1_REFUSED:

@@ -91,7 +91,8 @@ static void consume_h2_response(struct gn_session_mux_stream *s, size_t len)
     (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
-/* Returns connection-level credit immediately, so that a paused response blocks only its own stream. */
+/* Replenishes the connection's flow control window immediately, so that a paused response blocks only its own
+ * stream. */
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data, size_t len, void *user)
 {
     struct gn_session_mux_stream *s = find_h2_request(user, id);
@@ -167,7 +168,7 @@ static enum gn_err submit_h2_request(struct gn_session_mux_stream *s, const stru
 static void resume_h2_request(struct gn_session_mux_stream *s)
 {
     int rc = nghttp2_session_resume_data(nghttp2_session_of(s), (int32_t)s->id);
-    (void)rc; /* An error only means that the stream was not deferred. */
+    (void)rc; /* An error only means that nghttp2 was not waiting for more data on this stream. */
 }
 
 static void abandon_h2_request(struct gn_session_mux_stream *s)

@@ -75,7 +75,8 @@ static int on_data(nghttp3_conn *conn, int64_t id, const uint8_t *data, size_t l
     struct gn_session_mux_stream *s = stream_user;
     (void)conn;
     if (s && s->paused) {
-        s->unconsumed += len; /* Count the bytes first, because on_data may resume the stream. */
+        /* Count the bytes before calling on_data, because that callback may resume the paused stream. */
+        s->unconsumed += len;
         s->stream->handler->on_data(s->stream, gn_slice_of(data, len));
         return 0;
     }
@@ -169,14 +170,15 @@ static int on_acked(nghttp3_conn *conn, int64_t id, uint64_t len, void *user, vo
 static void on_written(struct gn_h3_core *c, int64_t id)
 {
     (void)c;
-    (void)id; /* There is nothing to do, because a request ends with its response. */
+    (void)id; /* There is nothing to do here, because a request is finished when its response ends. */
 }
 
 static enum gn_err open_h3_request_stream(struct h3_session *h, int64_t *id)
 {
     enum gn_err err = h->core.quic.open(h->core.quic.ctx, id, false);
     if (err == GN_E_FULL)
-        h->full = true; /* GN_QUIC_STREAMS_MORE clears this flag. */
+        /* This flag is cleared when the event GN_QUIC_STREAMS_MORE reports that more streams can be opened. */
+        h->full = true;
     return err == GN_E_CLOSED ? GN_E_FULL : err;
 }
 

@@ -11,7 +11,7 @@
 #include "transport/http/h3/h3_quic.h"
 
 /* Creates a session on an established QUIC connection. Returns GN_E_REFUSED if the server does not allow the streams
- * that HTTP/3 needs, or GN_E_NO_MEMORY. */
+ * that HTTP/3 needs. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_session_h3(struct gn_session **out, const struct gn_session_config *config,
                                         const struct gn_h3_quic *quic);
 void gn_session_h3_event(struct gn_session *base, const struct gn_quic_event *event);

@@ -8,7 +8,9 @@
 #define QUEUE_MAX ((size_t)256 * 1024)
 #define WINDOW ((uint32_t)256 * 1024)
 #define STREAMS 100U
-#define FIELD_OVERHEAD 32U /* Bytes counted per field (RFC 9113 section 6.5.2, RFC 9114 section 4.2.2). */
+/* Bytes that each field adds to the header size, in addition to its name and value (RFC 9113 section 6.5.2, RFC 9114
+ * section 4.2.2). */
+#define FIELD_OVERHEAD 32U
 #define NUMBER_MAX 21U
 
 static struct gn_session_mux *session_mux_of(struct gn_session *base)
@@ -65,7 +67,7 @@ void gn_session_mux_end_all(struct gn_session_mux *m, enum gn_err err)
 
 void gn_session_mux_eof(struct gn_session *base, enum gn_err err, bool clean)
 {
-    (void)clean; /* HTTP/2 and HTTP/3 responses are never delimited by the connection's close. */
+    (void)clean; /* Unlike in HTTP/1.1, closing the connection never marks the end of an HTTP/2 or HTTP/3 response. */
     gn_session_mux_end_all(session_mux_of(base), err);
 }
 
@@ -90,7 +92,7 @@ bool gn_session_mux_field(struct gn_session_mux_stream *s, struct gn_slice name,
         return true;
     }
     if (gn_http_slice_is(name, ":status")) {
-        /* nghttp2 and nghttp3 have already checked for three digits. */
+        /* nghttp2 or nghttp3 has already checked that the status has three digits. */
         s->status = gn_http_number(&status, value) ? 0 : (unsigned)status;
         return true;
     }
@@ -179,7 +181,7 @@ void gn_session_mux_sent(struct gn_session_mux_stream *s, size_t len)
         s->stream->handler->on_sent(s->stream);
 }
 
-/* Tells the wire and the driver that the stream has more to send. */
+/* Tells the HTTP/2 or HTTP/3 layer and the owner of the socket that the stream has more data to send. */
 static void resume_session_request(struct gn_session_mux_stream *s)
 {
     s->mux->wire->resume(s);

@@ -12,7 +12,7 @@
 #include "transport/http/fields.h"
 
 #define GN_SESSION_MUX_FIELDS_MAX 256U
-/* Includes the four pseudo-header fields and Content-Length. */
+/* Maximum number of header fields in a request, including the four pseudo-header fields and Content-Length. */
 #define GN_SESSION_MUX_REQUEST_MAX (GN_SESSION_MUX_FIELDS_MAX + 5U)
 
 struct gn_session_mux;
@@ -26,25 +26,27 @@ struct gn_session_mux_stream {
     size_t head_cost;
     struct gn_buffer out; /* Request body bytes that have not been sent. */
     size_t lent;          /* Bytes at the start of `out` that nghttp3 is about to send. */
-    size_t unconsumed;    /* Bytes received while paused, for which the server has no flow control credit yet. */
+    /* Number of bytes received while the response is paused. They have not been added back to the flow control
+     * window yet. */
+    size_t unconsumed;
     unsigned status;
     bool head_done;
     bool body_ended;
-    bool low; /* The writer is waiting for on_room. */
+    bool low; /* True if the sender of the request body is waiting for the on_room callback. */
     bool paused;
     bool too_big;
 };
 
 /* The operations that HTTP/2 and HTTP/3 implement differently. */
 struct gn_session_mux_wire {
-    /* Sends the request head and sets s->id. A body follows unless s->body_ended is set. Returns GN_E_FULL if no
-     * stream is available, or GN_E_NO_MEMORY. */
+    /* Sends the request headers and sets s->id. A body follows unless s->body_ended is set. Returns GN_E_FULL if no
+     * stream is available. Returns GN_E_NO_MEMORY if allocation fails. */
     enum gn_err (*submit)(struct gn_session_mux_stream *s, const struct gn_http_header *fields, size_t len);
     void (*resume)(struct gn_session_mux_stream *s); /* Reports that `out` has more bytes or that the body has ended. */
     /* Gives the server flow control credit for `len` bytes. */
     void (*consume)(struct gn_session_mux_stream *s, size_t len);
     void (*abandon)(struct gn_session_mux_stream *s); /* Resets the stream in both directions. */
-    /* Drops the library's pointer to `s`, which is about to be freed. */
+    /* Makes nghttp2 or nghttp3 drop its pointer to the stream `s`, which is about to be freed. */
     void (*forget)(struct gn_session_mux_stream *s);
 };
 
