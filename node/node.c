@@ -277,7 +277,7 @@ static enum gn_err start_traversal(struct gn_node *n, struct gn_traversal_config
     config->turn = *turn ? turn : NULL;
     enum gn_err err = *turn && *login ? read_login(config, &text, &len, login) : GN_OK;
     if (err) {
-        (void)gn_why_fail(why, err, "cannot read the TURN login from", login,
+        (void)gn_why_fail(why, err, "cannot read the TURN credentials from", login,
                           "expected a file with one line, USER:PASSWORD");
     } else {
         err = gn_traversal_new(&n->reach, config);

@@ -214,7 +214,8 @@ const char *gn_overlay_why(enum gn_query_why why)
 #define TUNING_K_MAX 20U /* The k of the Kademlia paper. Buckets and replies keep their sizes. */
 #define REFRESH_LEAST_S 60U
 
-_Static_assert(GN_OVERLAY_TABLE_BYTES == GN_TABLE_SAVE_BYTES, "the public size is that of the snapshot");
+_Static_assert(GN_OVERLAY_TABLE_BYTES == GN_TABLE_SAVE_BYTES,
+               "the public size constant must equal the size of a saved routing table");
 
 /* ---- Callbacks for the server and the publisher ---- */
 

@@ -15,8 +15,8 @@ const struct gn_cli_option gn_cli_globals[] = {
     {"json", 0, NULL,
      "print JSON, as one document or one line per item; stored values and file contents are printed unchanged"},
     {"timeout", 0, "T", "give up after this time, such as 500ms, 30s, 10m or 2h"},
-    {"quiet", 'q', NULL, "print only data and errors; with run, log only errors"},
-    {"verbose", 'v', NULL, "print more detail; with run, log at debug level"},
+    {"quiet", 'q', NULL, "print only data and errors; with 'ghostnet run', log only errors"},
+    {"verbose", 'v', NULL, "print more detail; with 'ghostnet run', log at debug level"},
     {"help", 'h', NULL, "show this help"},
     {0},
 };

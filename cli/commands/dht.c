@@ -178,7 +178,7 @@ static const struct gn_cli_option find_options[] = {
     {"explain", 0, NULL, "print each query of the lookup as it completes"},
     {"secure", 0, NULL, "search along four disjoint paths to resist malicious nodes"},
     {"want", 0, "WHAT",
-     "look for nodes (default), value, providers or public-providers; public-providers reveals TARGET to the queried "
+     "the kind of result: nodes (default), value, providers or public-providers, which reveals TARGET to the queried "
      "nodes"},
     {0},
 };
@@ -284,7 +284,7 @@ static int print_republished(struct gn_cli *cli, const json_t *answer)
     if (cli->json)
         gn_cli_print_json(answer);
     else if (published + failed == 0)
-        gn_cli_say(cli, "this node has nothing to publish");
+        gn_cli_say(cli, "this node has no records to publish");
     else if (published > 0)
         (void)printf("%.0f key%s published again: %.0f cop%s, at least %.0f per key, in %.1f s\n", published,
                      gn_cli_plural(published), copies, copies == 1 ? "y" : "ies", gn_cli_number(answer, "copies_min"),

@@ -522,10 +522,9 @@ static const struct gn_cli_option files_options[] = {
     {"unshare", 0, "ID", "stop sharing; deletes only copies inside the data folder"},
     {"cancel", 0, "ID", "cancel a download and delete its partial data"},
     {"pin", 0, "ID", "protect a downloaded file from --gc and from automatic removal"},
-    {"unpin", 0, "ID", "allow --gc and automatic removal again"},
+    {"unpin", 0, "ID", "remove the protection of --pin from a downloaded file"},
     {"gc", 0, NULL,
-     "remove downloads from the data folder, least recently used first, until the 'fetched' limit is met; keeps files "
-     "that no peer has"},
+     "delete the least recently used downloads until the 'fetched' limit is met. Files that no peer has are kept"},
     {"keep", 0, "SIZE", "with --gc: remove files until SIZE is left; 0 removes every download that a peer also has"},
     {"dry-run", 'n', NULL, "with --gc: only list the files that would be removed"},
     {"force", 'f', NULL, "with --gc: also remove files that no peer has"},

@@ -204,7 +204,7 @@ static const struct gn_cli_option kv_put_options[] = {
     {"wait", 0, "N",
      "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
     {"space", 0, "SPACE", "write to this replicated space instead of this node's own keys"},
-    {"from", 0, "FILE", "store the keys in FILE, or in stdin for '-', as 'kv import' does"},
+    {"from", 0, "FILE", "read the keys from FILE, or from stdin for '-', as 'kv import' does"},
     {0},
 };
 
@@ -520,7 +520,7 @@ static int cmd_kv_import(struct gn_cli *cli)
 
 static const struct gn_cli_option kv_import_options[] = {
     {"space", 0, "SPACE", "write to this replicated space instead of this node's own keys"},
-    {"ttl", 0, "T", "time until the keys expire, from 1s to 48h, unless the file sets a time"},
+    {"ttl", 0, "T", "time until the keys expire, from 1s to 48h, for keys that have no expiry time in the file"},
     {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
     {0},
 };

@@ -124,7 +124,7 @@ static void print_reachability(const json_t *nat)
         {"public", "public"},
         {"private", "local network only"},
         {"relayed", "through relays: "},
-        {"unproved", "not confirmed by a peer yet"},
+        {"unproved", "no peer has confirmed yet that it can reach this node"},
         {"unknown", "not known yet"},
         {"behind-nat", "behind NAT; only peers that this node contacts can reach it"},
     };

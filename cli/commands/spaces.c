@@ -287,8 +287,8 @@ static void print_revocation(struct gn_cli *cli, const json_t *report)
 {
     const double pending = gn_cli_number(report, "pending");
     if (json_is_true(json_object_get(report, "writer_unreached")))
-        gn_cli_say(cli, "revoked, but the writer's own node could not be synced. Entries that it has not sent to any "
-                        "other member will be discarded");
+        gn_cli_say(cli, "the writer was revoked, but its node could not be reached. Entries that exist only on that "
+                        "node will be discarded");
     if (pending > 0)
         gn_cli_say(cli,
                    "revoked, but %.0f %s not been synced yet. This node collects the writer's entries from each member "
@@ -441,7 +441,8 @@ static int cmd_kv_space(struct gn_cli *cli)
 
 static const struct gn_cli_option kv_space_options[] = {
     {"public", 0, NULL, "with new: let any node read the space with 'kv get KEY --space ID'"},
-    {"sealed", 0, NULL, "with new: encrypt keys and values; together with --public, readers need a ticket"},
+    {"sealed", 0, NULL,
+     "with new: encrypt keys and values. A space that is also --public can then be read only with a ticket"},
     {"write", 0, NULL, "with export: create a ticket that can also write (only the owner can do this)"},
     {"owner", 0, NULL, "with export: create a ticket with full ownership, to move or back up the space"},
     {"keep", 0, NULL,

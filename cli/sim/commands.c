@@ -9,15 +9,17 @@ static const struct gn_cli_option show_options[] = {
 static const struct gn_cli_option sim_options[] = {
     {"set", 0, "NAME=VALUE", "change a setting, such as network.loss=1%; repeat the option for more settings"},
     {"fidelity", 0, "LEVEL",
-     "model (default), sealed (real encryption and signatures) or quic (also real QUIC streams)"},
+     "level of detail: model (default), sealed (with real encryption and signatures) or quic (also with real QUIC "
+     "streams)"},
     {"nodes", 0, "N", "number of nodes, 20 to 1048576 (default: set by the scenario)"},
     {"seed", 0, "S", "random seed; the same seed gives the same run (default 1)"},
-    {"duration", 0, "T", "virtual time to measure, at least 1m (default: set by the scenario)"},
+    {"duration", 0, "T", "simulated duration, at least 1m (default: set by the scenario)"},
     {"memory", 0, "SIZE", "stop the run if the simulation needs more memory than this"},
     {"threads", 0, "N", "number of threads (default: one per CPU for 20000 nodes or more, otherwise one)"},
     {"warm", 0, NULL, "start with full routing tables instead of joining the nodes one by one"},
     {"record", 0, "FILE", "write the run's plan (its list of actions) to this file, for `sim replay`"},
-    {"keep", 0, "FILE", "file for the plan if the run fails (default: a new file in the current folder)"},
+    {"keep", 0, "FILE",
+     "file to which the plan is written if the run fails (default: a new file in the current folder)"},
     {"only-plan", 0, NULL, "write the plan to the --record file without running it"},
     {"ladder", 0, "FILE", "write a digest file for `sim diff`, with one state hash per virtual second"},
     {"events-of", 0, "SECOND", "also write every event of this second to the --ladder file"},
@@ -29,13 +31,14 @@ static const struct gn_cli_option sim_options[] = {
 static const struct gn_cli_option replay_options[] = {
     {"threads", 0, "N", "number of threads (default: one per CPU for 20000 nodes or more, otherwise one)"},
     {"memory", 0, "SIZE", "stop the run if the simulation needs more memory than this"},
-    {"latency", 0, "FILE", "latency table, required if the recorded run used one"},
+    {"latency", 0, "FILE", "file with the latency table, which is required if the recorded run used one"},
     {"ladder", 0, "FILE", "write a digest file for `sim diff`, with one state hash per virtual second"},
     {"events-of", 0, "SECOND", "also write every event of this second to the --ladder file"},
     {"force", 0, NULL, "accept a plan from a different build, although the run may differ"},
     {"report", 0, "FILE", "write a report in HTML (.html) or JSON (.json); repeat the option to get both"},
     {"baseline", 0, "FILE", "compare the run with this earlier JSON report; requires --report"},
-    {"explain", 0, NULL, "for a node's journal, print each step of connecting to a peer, like `connect --explain`"},
+    {"explain", 0, NULL,
+     "when replaying a real node's recording, print each connection step, as `connect --explain` does"},
     {0},
 };
 
@@ -43,26 +46,26 @@ static const struct gn_cli_option shrink_options[] = {
     {"output", 'o', "FILE", "write the reduced plan to this file"},
     {"budget", 0, "T", "stop after this much real time (default 10m)"},
     {"runs", 0, "N", "stop after this many runs"},
-    {"memory", 0, "SIZE", "memory limit for each run; a run that exceeds it counts as passing"},
-    {"latency", 0, "FILE", "latency table, required if the recorded run used one"},
+    {"memory", 0, "SIZE", "memory limit for each run; a run that exceeds it is treated as not failing"},
+    {"latency", 0, "FILE", "file with the latency table, which is required if the recorded run used one"},
     {"force", 0, NULL, "accept a plan from a different build"},
     {0},
 };
 
 static const struct gn_cli_option fork_options[] = {
-    {"at", 0, "T,T,...", "virtual times to branch from (default: eight times, up to the plan's failure or end)"},
+    {"at", 0, "T,T,...", "virtual times at which to branch (default: eight points before the plan fails or ends)"},
     {"branches", 0, "N", "number of branches from each point in time (default 20)"},
     {"jobs", 'j', "N", "branches to run in parallel, 1 to 64 (default: one per CPU)"},
     {"plans", 0, "FOLDER", "folder for the plans of failed branches (default: do not save them)"},
     {"memory", 0, "SIZE", "memory limit for the run and for each branch"},
-    {"latency", 0, "FILE", "latency table, required if the recorded run used one"},
+    {"latency", 0, "FILE", "file with the latency table, which is required if the recorded run used one"},
     {"force", 0, NULL, "accept a plan from a different build"},
     {0},
 };
 
 static const struct gn_cli_option diff_options[] = {
     {"memory", 0, "SIZE", "memory limit for each run"},
-    {"latency", 0, "FILE", "latency table, required if the recorded runs used one"},
+    {"latency", 0, "FILE", "file with the latency table, which is required if the recorded runs used one"},
     {"force", 0, NULL, "accept plans from a different build"},
     {0},
 };
@@ -71,12 +74,12 @@ static const struct gn_cli_option sweep_options[] = {
     {"set", 0, "NAME=A,B,C", "run the seeds with each value of a setting, such as churn.rate=5%/h,20%/h"},
     {"csv", 0, "FILE", "write the metrics of each run to this CSV file"},
     {"report", 0, "FILE", "write an HTML page that plots each metric against the values of --set"},
-    {"fidelity", 0, "LEVEL", "model (default), sealed or quic; see `sim run`"},
+    {"fidelity", 0, "LEVEL", "level of detail: model (default), sealed or quic; see `sim run`"},
     {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
     {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
     {"plans", 0, "FOLDER", "folder for the plans of failed seeds (default: the current folder)"},
     {"nodes", 0, "N", "number of nodes (default: set by the scenario)"},
-    {"duration", 0, "T", "virtual time to measure (default: set by the scenario)"},
+    {"duration", 0, "T", "simulated duration (default: set by the scenario)"},
     {"warm", 0, NULL, "start with full routing tables instead of joining the nodes one by one"},
     {"memory", 0, "SIZE", "memory limit for each run"},
     {0},
@@ -84,12 +87,12 @@ static const struct gn_cli_option sweep_options[] = {
 
 static const struct gn_cli_option compare_options[] = {
     {"set", 0, "NAME=VALUE", "change a setting in both scenarios, such as network.loss=1%"},
-    {"fidelity", 0, "LEVEL", "model (default), sealed or quic; see `sim run`"},
+    {"fidelity", 0, "LEVEL", "level of detail: model (default), sealed or quic; see `sim run`"},
     {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
     {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
     {"plans", 0, "FOLDER", "folder for the plans of failed seeds (default: the current folder)"},
     {"nodes", 0, "N", "number of nodes (default: set by the scenario)"},
-    {"duration", 0, "T", "virtual time to measure (default: set by the scenario)"},
+    {"duration", 0, "T", "simulated duration (default: set by the scenario)"},
     {"warm", 0, NULL, "start with full routing tables instead of joining the nodes one by one"},
     {"memory", 0, "SIZE", "memory limit for each run"},
     {0},
@@ -122,11 +125,10 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "inevitable where that number jumps. The exit code is 1 if any branch failed.",
      fork_options, 1, 1, gn_cli_sim_fork},
     {"sim diff", "A B", "find the first difference between two runs",
-     "A and B are two plans, which are run, or two digest files written by --ladder, for example on two machines.\n"
-     "Prints the first virtual second that differs. For plans, and for digest files with --events-of that second, it\n"
-     "also prints the first event that differs. The exit code is 0 if the runs are the same, 1 if they differ, and 2 "
-     "or\n"
-     "more if they cannot be compared.",
+     "A and B are either two plans or two digest files from --ladder, such as files from two machines. Plans are run\n"
+     "first. Prints the first virtual second that differs. It also prints the first event that differs, unless the\n"
+     "digest files were written without --events-of for that second. The exit code is 0 if the runs are the same,\n"
+     "1 if they differ, and 2 or more if they cannot be compared.",
      diff_options, 2, 2, gn_cli_sim_diff},
     {"sim sweep", "SCENARIO|FILE.ini", "run a scenario with many seeds",
      "Runs the seeds in parallel processes, and prints the outcome, trace hash and main metrics of each seed. If a "
@@ -150,7 +152,7 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "a\n"
      "seed that was run twice must have the same trace hash. The exit code is 1 if any seed failed.",
      NULL, 1, 1000, gn_cli_sim_merge},
-    {"sim cities", "", "list the cities that can name a region",
+    {"sim cities", "", "list the cities that a scenario can use as regions",
      "Prints one city per line. Use these names for `places` in the [regions] section of a scenario.", NULL, 0, 0,
      gn_cli_sim_cities},
     {"sim list", "", "list the built-in scenarios", "Prints the name, default size and description of each scenario.",

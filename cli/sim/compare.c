@@ -121,9 +121,10 @@ static int report_no_comparison(const struct gn_cli *cli, const json_t *a, const
                            "least %u. Use more --seeds",
                            cli->args[0], json_array_size(a), cli->args[1], json_array_size(b), common, PAIRS_LEAST);
     }
-    return gn_cli_fail(GN_EXIT_USAGE,
-                       "%s and %s have %zu seeds in common, but no metric. Compare runs of the same kind of scenario",
-                       cli->args[0], cli->args[1], common);
+    return gn_cli_fail(
+        GN_EXIT_USAGE,
+        "%s and %s have %zu seeds in common, but no metric in common. Compare runs of the same kind of scenario",
+        cli->args[0], cli->args[1], common);
 }
 
 static int report_comparison(const struct gn_cli *cli, const json_t *a, const json_t *b)

@@ -136,7 +136,7 @@ static int print_difference(const struct gn_cli *cli, const struct side *a, cons
     if (cli->json) {
         print_json(d);
     } else if (d->same) {
-        (void)printf("the runs are the same in all %zu seconds\n", a->digest.seconds_len);
+        (void)printf("the runs are identical for all %zu simulated seconds\n", a->digest.seconds_len);
     } else if (d->shorter && !d->has_events) {
         (void)printf("the runs are the same for %" PRIu64 " seconds, and then one run ends\n", d->second);
     } else {

@@ -61,7 +61,8 @@ static void print_faults(const struct gn_sim_report *r)
     }
     if (r->disk_errors + r->disk_forgotten + r->disk_torn + r->disk_rotten + r->disk_spared > 0) {
         (void)printf("  disks       %" PRIu64 " errors, %" PRIu64 " writes lost, %" PRIu64 " torn, %" PRIu64
-                     " records corrupted, %" PRIu64 " faults skipped to protect a last copy\n",
+                     " records corrupted, %" PRIu64
+                     " faults skipped because they would destroy the last copy of a value\n",
                      r->disk_errors, r->disk_forgotten, r->disk_torn, r->disk_rotten, r->disk_spared);
     }
 }
@@ -135,9 +136,9 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     print_other_lookups(r);
     print_faults(r);
     if (r->heals.ended > 0) {
-        (void)printf("  partitions  %u ended; the network reconnected after %u of them, using at most %.0f s and %.1f "
-                     "kB per node\n",
-                     r->heals.ended, r->heals.whole, (double)r->heals.most_us / 1e6, (double)r->heals.bytes / 1e3);
+        (void)printf(
+            "  partitions  %u ended, and %u of them healed; healing took at most %.0f s and %.1f kB per node\n",
+            r->heals.ended, r->heals.whole, (double)r->heals.most_us / 1e6, (double)r->heals.bytes / 1e3);
     }
     if (r->puts_started > 0) {
         (void)printf("  values      %" PRIu64 " of %" PRIu64 " puts acknowledged, %" PRIu64 " of %" PRIu64

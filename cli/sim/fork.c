@@ -226,7 +226,7 @@ static int fork_at(struct forks *f, gn_time_us at)
                            (double)gn_sim_now(f->sim) / 1e6, gn_err_text(err));
     }
     if (claims->violated > 0) {
-        return gn_cli_fail(GN_EXIT_FAILED, "the run itself violates %s at %.3f s, so it cannot be forked at %.3f s",
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot fork the run: it violates %s at %.3f s, before the fork at %.3f s",
                            claims->failures[0].invariant, (double)claims->failures[0].at / 1e6, (double)at / 1e6);
     }
     int code = run_branches(f, &t);

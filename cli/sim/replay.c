@@ -127,9 +127,8 @@ static int replay_node(const struct gn_cli *cli)
         err = gn_replay_run(&report, gn_alloc_default(), gn_slice_of(bytes, len), explain ? &watch : NULL);
     }
     gn_alloc_free(gn_alloc_default(), bytes);
-    int code = err == GN_OK
-                   ? report_replayed_node(&report, &steps, path)
-                   : gn_cli_fail(GN_EXIT_FAILED, "the journal %s cannot be repeated: %s", path, gn_err_text(err));
+    int code = err == GN_OK ? report_replayed_node(&report, &steps, path)
+                            : gn_cli_fail(GN_EXIT_FAILED, "cannot replay the journal %s: %s", path, gn_err_text(err));
     json_decref(steps.list);
     return code;
 }

@@ -123,7 +123,8 @@ static int report_shrink_end(const struct task *t, enum gn_err err, const char *
         return GN_EXIT_INTERRUPTED;
     }
     if (err == GN_E_CANCELLED) {
-        (void)fprintf(stderr, "ghostnet: the budget is used up. To continue, run `sim shrink` on the reduced plan\n");
+        (void)fprintf(
+            stderr, "ghostnet: the time or run limit was reached. To continue, run `sim shrink` on the reduced plan\n");
     } else if (err != GN_OK) {
         return gn_cli_fail(GN_EXIT_FAILED, "shrinking %s stopped: %s. The smallest plan so far was saved", plan,
                            gn_err_text(err));
@@ -155,7 +156,7 @@ static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task 
     } else if (!t->trial.wanted.invariant) {
         code = t->interrupted
                    ? GN_EXIT_INTERRUPTED
-                   : gn_cli_fail(GN_EXIT_FAILED, "%s did not fail within the budget. Raise --budget", cli->args[0]);
+                   : gn_cli_fail(GN_EXIT_FAILED, "%s did not fail before the time limit. Raise --budget", cli->args[0]);
     } else {
         enum gn_err written = gn_cli_sim_close_output(to, write_small(to->file, p, t));
         if (written != GN_OK) {

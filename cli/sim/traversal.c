@@ -33,7 +33,8 @@ static void print_report(const struct gn_rtrial_report *r, double wall)
     (void)printf("  time        %.1f s virtual in %.2f s\n", (double)r->virtual_us / 1e6, wall);
     (void)printf("  events      %" PRIu64 "; trace hash %016" PRIx64 "\n", r->events, r->trace_hash);
     (void)printf("  memory      %" PRIu64 " bytes per node at peak\n", r->bytes_per_node);
-    (void)printf("  fetches     %u of 4 MiB, %u served, %u of them directly\n", r->fetches, r->served, r->direct);
+    (void)printf("  fetches     %u started (4 MiB each), %u completed, %u over a direct path\n", r->fetches, r->served,
+                 r->direct);
     (void)printf("  first byte  p50 %.0f ms, p95 %.0f ms; over a direct path p50 %.0f ms, p95 %.0f ms\n",
                  (double)r->first_p50 / 1e3, (double)r->first_p95 / 1e3, (double)r->direct_p50 / 1e3,
                  (double)r->direct_p95 / 1e3);

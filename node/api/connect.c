@@ -108,11 +108,11 @@ static const char *explain_relayed_path(const struct attempt *c)
         return c->searches ? "hole punching is trying many ports, and may open a direct path within 15 s"
                            : "hole punching is still in progress";
     if (c->port == PORT_CHANGES)
-        return "the peer's router uses a different port for each destination, and the local router accepts only known "
-               "ports";
+        return "the peer's router uses a different port for each destination, and the local router drops packets from "
+               "unexpected ports";
     if (c->port == PORT_KEPT)
-        return "the peer's router accepts only known ports, and the local router appears to use a different port for "
-               "each destination";
+        return "the peer's router drops packets from unexpected ports, and the local router appears to use a different "
+               "port for each destination";
     return c->direct_error;
 }
 
@@ -248,7 +248,7 @@ static void start_attempt(struct attempt *c)
     const struct gn_addr nowhere = {.family = GN_ADDR_NONE};
     struct gn_contact known;
     if (gn_id_eq(&c->peer, gn_host_id(c->node->host))) {
-        gn_api_fail(end_attempt(c), GN_E_INVALID, "the given id is this node's own id");
+        gn_api_fail(end_attempt(c), GN_E_INVALID, "cannot connect to this id, because it is the id of this node");
         return;
     }
     const bool established = gn_link_info_find(gn_host_links(c->node->host), &link, &c->peer) && !link.small;

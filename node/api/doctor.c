@@ -23,9 +23,10 @@ static void check_sockets(struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, bound[i].family == GN_ADDR_V4 ? "udp4" : "udp6", "ok", NULL, "listening on %s", text);
     }
     if (!v4)
-        gn_machine_say(r, "udp4", "warn", "add --listen 0.0.0.0:4747 unless this is intended", "no IPv4 socket");
+        gn_machine_say(r, "udp4", "warn", "add --listen 0.0.0.0:4747 if the node should also use IPv4",
+                       "no IPv4 socket");
     if (!v6)
-        gn_machine_say(r, "udp6", "warn", "add --listen [::]:4747 unless this is intended", "no IPv6 socket");
+        gn_machine_say(r, "udp6", "warn", "add --listen [::]:4747 if the node should also use IPv6", "no IPv6 socket");
 }
 
 static void check_peers(struct gn_node *n, struct gn_machine_report *r)
@@ -37,7 +38,8 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
     const char *failed = n->bootstrap ? gn_bootstrap_failure(n->bootstrap, &err) : NULL;
     gn_traversal_status(n->reach, &reach);
     if (failed && (err == GN_E_NOT_FOUND || (peers > 0 && !gn_advice_knows_public_peer(n->host))))
-        gn_machine_say(r, "bootstrap", "warn", "check the address and the uplink; the node keeps trying",
+        gn_machine_say(r, "bootstrap", "warn",
+                       "check the bootstrap address and this machine's Internet connection. The node keeps trying",
                        "no bootstrap peer can be reached: %.120s %s", failed,
                        err == GN_E_NOT_FOUND ? "does not resolve to an address" : "does not respond");
     if (peers > 0)

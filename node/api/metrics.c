@@ -26,8 +26,8 @@ static const struct row overlay_rows[] = {
     ROW(gn_overlay_counters, queries_received, "ghostnet_dht_queries_total", "DHT queries.", "direction", "in"),
     ROW(gn_overlay_counters, replies_sent, "ghostnet_dht_replies_total", "DHT replies.", "direction", "out"),
     ROW(gn_overlay_counters, replies_received, "ghostnet_dht_replies_total", "DHT replies.", "direction", "in"),
-    ROW(gn_overlay_counters, replies_late, "ghostnet_dht_late_replies_total", "Replies after the soft timeout.", NULL,
-        NULL),
+    ROW(gn_overlay_counters, replies_late, "ghostnet_dht_late_replies_total",
+        "DHT responses that arrived later than expected, but before the query timed out.", NULL, NULL),
     ROW(gn_overlay_counters, timeouts_soft, "ghostnet_dht_timeouts_total", "DHT queries that timed out.", "kind",
         "soft"),
     ROW(gn_overlay_counters, timeouts_hard, "ghostnet_dht_timeouts_total", "DHT queries that timed out.", "kind",
@@ -35,14 +35,18 @@ static const struct row overlay_rows[] = {
     ROW(gn_overlay_counters, retransmits, "ghostnet_dht_retransmits_total", "DHT queries that were retransmitted.",
         NULL, NULL),
     ROW(gn_overlay_counters, lookups_started, "ghostnet_lookups_started_total", "Lookups started.", NULL, NULL),
-    ROW(gn_overlay_counters, stores_accepted, "ghostnet_stores_total", "Store requests from peers.", "outcome",
-        "accepted"),
-    ROW(gn_overlay_counters, stores_refused, "ghostnet_stores_total", "Store requests from peers.", "outcome",
-        "refused"),
-    ROW(gn_overlay_counters, stores_quota, "ghostnet_stores_total", "Store requests from peers.", "outcome", "quota"),
-    ROW(gn_overlay_counters, tokens_bad, "ghostnet_dht_bad_total", "Invalid input from peers.", "what", "token"),
-    ROW(gn_overlay_counters, records_bad, "ghostnet_dht_bad_total", "Invalid input from peers.", "what", "record"),
-    ROW(gn_overlay_counters, malformed, "ghostnet_dht_bad_total", "Invalid input from peers.", "what", "body"),
+    ROW(gn_overlay_counters, stores_accepted, "ghostnet_stores_total", "Requests from peers to store a record.",
+        "outcome", "accepted"),
+    ROW(gn_overlay_counters, stores_refused, "ghostnet_stores_total", "Requests from peers to store a record.",
+        "outcome", "refused"),
+    ROW(gn_overlay_counters, stores_quota, "ghostnet_stores_total", "Requests from peers to store a record.", "outcome",
+        "quota"),
+    ROW(gn_overlay_counters, tokens_bad, "ghostnet_dht_bad_total",
+        "Invalid tokens, records and messages received from peers.", "what", "token"),
+    ROW(gn_overlay_counters, records_bad, "ghostnet_dht_bad_total",
+        "Invalid tokens, records and messages received from peers.", "what", "record"),
+    ROW(gn_overlay_counters, malformed, "ghostnet_dht_bad_total",
+        "Invalid tokens, records and messages received from peers.", "what", "body"),
     ROW(gn_overlay_counters, rate_limited, "ghostnet_dht_rate_limited_total",
         "Queries dropped because their source address exceeded its rate limit.", NULL, NULL),
     ROW(gn_overlay_counters, contacts_added, "ghostnet_contacts_total", "Routing table changes.", "change", "added"),
@@ -98,9 +102,10 @@ static const struct row host_rows[] = {
     ROW(gn_host_counters, quic.dropped_unknown, "ghostnet_quic_dropped_total", "QUIC datagrams dropped.", "reason",
         "unknown"),
     ROW(gn_host_counters, quic.path_changes, "ghostnet_quic_path_changes_total",
-        "Validated changes of a peer's address.", NULL, NULL),
-    ROW(gn_host_counters, store_commits, "ghostnet_store_commits_total", "Commits to the store.", NULL, NULL),
-    ROW(gn_host_counters, store_errors, "ghostnet_store_errors_total", "Failed writes to the store.", NULL, NULL),
+        "Changes of a peer's address that this node has verified.", NULL, NULL),
+    ROW(gn_host_counters, store_commits, "ghostnet_store_commits_total", "Transactions committed to the database.",
+        NULL, NULL),
+    ROW(gn_host_counters, store_errors, "ghostnet_store_errors_total", "Failed writes to the database.", NULL, NULL),
 };
 
 static void emit_rows(const struct row *rows, size_t len, const void *counters, gn_api_metric_fn emit, void *data)
@@ -118,9 +123,9 @@ static void emit_rows(const struct row *rows, size_t len, const void *counters, 
 
 static const struct row files_rows[] = {
     ROW(gn_files_stats, fetched_bytes, "ghostnet_file_bytes_total",
-        "File bytes that were received and verified, or sent.", "direction", "in"),
+        "Bytes of files that were sent, or received and verified.", "direction", "in"),
     ROW(gn_files_stats, served_bytes, "ghostnet_file_bytes_total",
-        "File bytes that were received and verified, or sent.", "direction", "out"),
+        "Bytes of files that were sent, or received and verified.", "direction", "out"),
 };
 
 static void emit_gauge(gn_api_metric_fn emit, void *data, const char *name, const char *help, double value)
@@ -159,15 +164,15 @@ static void emit_streams(const struct gn_node_streams *s, gn_api_metric_fn emit,
 static void emit_limits(const struct gn_node *n, gn_api_metric_fn emit, void *data)
 {
     struct gn_limit_state states[GN_LIMIT_KINDS];
-    struct gn_api_metric value = {
-        .name = "ghostnet_limit",
-        .help = "Current resource limits, in bytes, bytes per second, connections or peers per second.",
-        .type = GN_API_GAUGE,
-        .label = "limit"};
-    struct gn_api_metric binds = {.name = "ghostnet_limit_binds",
-                                  .help = "1 if the limit delayed or refused anything in the last minute.",
+    struct gn_api_metric value = {.name = "ghostnet_limit",
+                                  .help = "Current value of each resource limit. The unit depends on the limit.",
                                   .type = GN_API_GAUGE,
                                   .label = "limit"};
+    struct gn_api_metric binds = {
+        .name = "ghostnet_limit_binds",
+        .help = "1 if the limit delayed or refused any traffic or request in the last minute, otherwise 0.",
+        .type = GN_API_GAUGE,
+        .label = "limit"};
     if (!n->limits)
         return;
     gn_limits_state(n->limits, states);
@@ -249,7 +254,8 @@ static void emit_clock(const struct gn_node *n, gn_api_metric_fn emit, void *dat
     emit_gauge(emit, data, "ghostnet_clock_ahead_seconds",
                "Offset of the local clock from the clocks of most peers. 0 if they agree.", (double)time.ahead_s);
     emit_gauge(emit, data, "ghostnet_clock_peers",
-               "Peers whose clocks agree and serve as the reference for the local clock.", time.peers);
+               "Number of peers whose clocks agree with each other. The local clock is compared with theirs.",
+               time.peers);
     emit_gauge(emit, data, "ghostnet_clock_wrong", "1 if the local clock disagrees with the clocks of most peers.",
                time.state == GN_SEAL_TIME_WRONG ? 1 : 0);
 }
@@ -292,8 +298,9 @@ static void emit_paths(struct gn_node *n, const struct gn_traversal_status *reac
         .name = "ghostnet_connection_paths", .help = "Established connections, by path.", .type = GN_API_GAUGE};
     emit_path(emit, data, &m, "direct", NULL, gn_link_info_count(links, false));
     emit_path(emit, data, &m, "relayed", NULL, gn_link_info_count(links, true));
-    m = (struct gn_api_metric){
-        .name = "ghostnet_connection_bytes_total", .help = "Bytes of QUIC packets, by path.", .type = GN_API_COUNTER};
+    m = (struct gn_api_metric){.name = "ghostnet_connection_bytes_total",
+                               .help = "Bytes of QUIC packets, labelled as direct or relayed.",
+                               .type = GN_API_COUNTER};
     emit_path(emit, data, &m, "direct", "in", quic.bytes_in - reach->bytes_in);
     emit_path(emit, data, &m, "direct", "out", quic.bytes_out - reach->bytes_out);
     emit_path(emit, data, &m, "relayed", "in", reach->bytes_in);
@@ -323,7 +330,7 @@ static void emit_tries(const struct gn_node *n, gn_api_metric_fn emit, void *dat
             {"own_port", ports[own]}, {"peer_port", ports[peer]}, {"outcome", i % 2 ? "open" : "closed"}};
         const struct gn_api_metric m = {
             .name = "ghostnet_direct_tries_total",
-            .help = "Hole punching attempts, by whether each router uses the same port for all peers.",
+            .help = "Hole punching attempts, labelled with the NAT types of the two routers.",
             .type = GN_API_COUNTER,
             .labels = labels,
             .labels_len = GN_ARRAY_LEN(labels),
@@ -338,9 +345,10 @@ static void emit_reach(struct gn_node *n, gn_api_metric_fn emit, void *data)
     gn_traversal_status(n->reach, &reach);
     emit_paths(n, &reach, emit, data);
     emit_times(n, GN_TRAVERSAL_FIRST_BYTE, "ghostnet_connect_duration_seconds",
-               "Time from a connection request until any path could carry data.", emit, data);
+               "Time from requesting a connection until the connection could carry data.", emit, data);
     emit_times(n, GN_TRAVERSAL_DIRECT, "ghostnet_relayed_duration_seconds",
-               "Time that connections were relayed before they became direct. 0 if a connection was never relayed.",
+               "How long each connection was relayed before it became direct. A connection that was never relayed "
+               "counts as 0.",
                emit, data);
     emit_tries(n, emit, data);
     emit_rows(reach_rows, GN_ARRAY_LEN(reach_rows), &reach, emit, data);
@@ -385,7 +393,7 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     emit_gauge(emit, data, "ghostnet_connections", "Open QUIC connections.",
                (double)gn_links_len(gn_host_links(n->host)));
     emit_gauge(emit, data, "ghostnet_operations", "Running DHT operations.", (double)gn_overlay_ops_len(overlay));
-    emit_gauge(emit, data, "ghostnet_dht_server", "1 when this node serves the DHT.",
+    emit_gauge(emit, data, "ghostnet_dht_server", "1 if this node acts as a DHT server, otherwise 0.",
                gn_overlay_is_server(overlay) ? 1 : 0);
     if (gn_store_stats(n->store, &stats) == GN_OK) {
         emit_gauge(emit, data, "ghostnet_records", "Records stored on this node.", (double)stats.all.count);
@@ -393,7 +401,8 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
                    (double)stats.all.bytes);
         emit_gauge(emit, data, "ghostnet_records_owned", "Records that this node publishes itself.",
                    (double)stats.owned.count);
-        emit_gauge(emit, data, "ghostnet_files", "Files shared or fetched.", (double)stats.file_count);
+        emit_gauge(emit, data, "ghostnet_files", "Number of files that this node has shared or fetched.",
+                   (double)stats.file_count);
     }
 }
 

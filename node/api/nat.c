@@ -78,14 +78,14 @@ static const char *check_unproved(struct gn_node *n, struct gn_machine_report *r
     if (strcmp(gn_config_text(n->config, GN_CONF_MODE), "server") == 0) {
         gn_machine_say(
             r, name, "warn", "make sure that the firewall allows incoming UDP on this port",
-            "configured as a server and seen at %s, but no dial-back has confirmed that peers can reach this node",
+            "this node is configured as a server and peers see it at %s, but no peer has confirmed that it can connect",
             text);
         return "unproved";
     }
     if (gn_host_is_own_ip(n->host, observed)) {
-        gn_machine_say(
-            r, name, "warn", "allow UDP for this port in the firewall",
-            "peers see this node at its local address %s, but no dial-back has confirmed that they can reach it", text);
+        gn_machine_say(r, name, "warn", "allow UDP for this port in the firewall",
+                       "peers see this node at its local address %s, but no peer has confirmed that it can connect",
+                       text);
         return "unproved";
     }
     gn_machine_say(r, name, "warn", advice,
@@ -113,8 +113,8 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
         return "relayed";
     }
     if (reached > 0) {
-        gn_machine_say(r, name, "ok", NULL, "%llu dial-backs from previously uncontacted peers have reached this node",
-                       reached);
+        gn_machine_say(r, name, "ok", NULL,
+                       "%llu connection tests from previously uncontacted peers have reached this node", reached);
         return gn_overlay_is_server(o) ? "public" : "unproved";
     }
     if (is_all_private(n)) {

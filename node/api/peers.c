@@ -286,7 +286,7 @@ static void peer_ping(void *node, struct gn_api_call *call, const struct gn_id *
         return;
     op->target = *id;
     if (gn_id_eq(id, gn_host_id(n->host))) {
-        gn_api_op_fail(op, GN_E_INVALID, "the given id is this node's own id");
+        gn_api_op_fail(op, GN_E_INVALID, "the id belongs to this node, not to a peer");
         return;
     }
     if (gn_api_find_peer(n, &op->contact, id)) {

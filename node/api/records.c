@@ -167,7 +167,8 @@ static void fail_missing(struct gn_api_op *op, bool deleted)
 {
     const struct get_state *g = op->extra;
     if (g->peer_error && !deleted)
-        gn_api_op_fail(op, g->peer_error, "a node that may store the value could not read its store. Try again later");
+        gn_api_op_fail(op, g->peer_error,
+                       "a node that may have the value could not read its database. Try again later");
     else
         gn_api_op_fail(op, GN_E_NOT_FOUND,
                        deleted ? "the value was deleted"

@@ -79,7 +79,7 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
     }
     if (ev->err) {
         gn_api_op_fail(op, newer_elsewhere ? GN_E_CONFLICT : ev->err,
-                       newer_elsewhere ? "a different version was stored during this write"
+                       newer_elsewhere ? "another write stored a different version of the value during this write"
                                        : gn_signed_write_not_stored(ev->err));
         return;
     }

@@ -270,7 +270,7 @@ static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
     gn_alloc_free(gn_alloc_default(), text);
     if (malformed)
         return reject_value(why, "--turn-login", path, "expected a file with one line, USER:PASSWORD");
-    return err ? gn_why_fail(why, err, "cannot read the login of the TURN server", path, NULL) : GN_OK;
+    return err ? gn_why_fail(why, err, "cannot read the TURN credentials from", path, NULL) : GN_OK;
 }
 
 /* ---- Listening ports ---- */

@@ -406,9 +406,9 @@ static const char *hop_reason_name(const struct gn_hop *hop)
 {
     switch (hop->reason) {
     case GN_HOP_FROM_TABLE:
-        return "closest in our table";
+        return "closest known peer to the target";
     case GN_HOP_FROM_REPLY:
-        return "named by a closer peer";
+        return "returned by a closer peer";
     case GN_HOP_RETRY:
         return "asked once more";
     }

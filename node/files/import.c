@@ -788,7 +788,7 @@ void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *c
 {
     struct upload *u = find_upload(import, req->handle);
     if (!u || u->call) {
-        gn_api_fail(call, GN_E_NOT_FOUND, "no such upload, or the upload is still handling another request");
+        gn_api_fail(call, GN_E_NOT_FOUND, "the upload does not exist, or is still handling another request");
         return;
     }
     if (req->data.len > GN_MERKLE_LENGTH_MAX - u->at) {
@@ -866,7 +866,7 @@ void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *
 {
     struct upload *u = find_upload(import, req->handle);
     if (!u || u->call) {
-        gn_api_fail(call, GN_E_NOT_FOUND, "no such upload, or the upload is still handling another request");
+        gn_api_fail(call, GN_E_NOT_FOUND, "the upload does not exist, or is still handling another request");
         return;
     }
     u->call = call;

@@ -9,7 +9,8 @@
 #define SAVED_VERSION 2U
 #define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX)
 
-_Static_assert(3U + GN_FILES_TRANSFERS_MAX * SAVED_ENTRY_MAX <= GN_STORE_META_MAX, "all of them fit one value");
+_Static_assert(3U + GN_FILES_TRANSFERS_MAX * SAVED_ENTRY_MAX <= GN_STORE_META_MAX,
+               "the list of transfers must fit into one stored value");
 
 static void write_saved_text(struct gn_writer *w, const char *text)
 {

@@ -313,7 +313,7 @@ static void end_oldest_stream(struct gn_files_server *server)
 #define LENT_MAX 112U
 #define HEADS_ROOM ((uint64_t)64 * 1024U)
 
-_Static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral has space for any contact");
+_Static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral must have space for any contact");
 
 /* Returns true if the stream's send buffer has space for `bufs` more buffers of `bytes` in total. */
 static bool can_lend(const struct stream *s, unsigned bufs, uint64_t bytes)
@@ -730,7 +730,8 @@ static void begin_next_request(struct stream *s)
 #define BUNDLE_HEAD \
     (GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF + 32U * (GN_MERKLE_UNCLES_MAX + GN_FILES_SHORT / GN_MERKLE_LEAF))
 
-_Static_assert(BUNDLE_MAX *BUNDLE_HEAD + 2U * GN_FILES_SHORT <= GN_FILES_BUF, "two always fit a buffer");
+_Static_assert(BUNDLE_MAX *BUNDLE_HEAD + 2U * GN_FILES_SHORT <= GN_FILES_BUF,
+               "two bundled replies must fit into one buffer");
 
 /* Returns the item if the n-th queued request is for a complete small file, and NULL otherwise. */
 static const struct gn_files_item *small_file_wanted(const struct stream *s, unsigned n)

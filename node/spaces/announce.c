@@ -489,11 +489,11 @@ static void watch_free(struct watch *w)
 static const char *why_watch_fails(enum gn_err err)
 {
     if (err == GN_E_STALE)
-        return "this replica has not issued the cursor; the node may have been restored from a backup. Discard your "
-               "copy and watch again from cursor 0";
+        return "the cursor is unknown to this node, which may have been restored from a backup. Discard your copy of "
+               "the keys and watch again from cursor 0";
     if (err == GN_E_EXPIRED)
-        return "keys were removed after the cursor, and the replica has no record of them. Discard your copy and watch "
-               "again from cursor 0";
+        return "the cursor is too old: keys were deleted since then, and this node no longer knows which. Discard your "
+               "copy of the keys and watch again from cursor 0";
     return NULL;
 }
 

@@ -9,12 +9,14 @@
 
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 
-_Static_assert(GN_CIPHER_NONCE == crypto_stream_xchacha20_NONCEBYTES, "nonce size for names");
-_Static_assert(GN_CIPHER_NONCE == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES, "nonce size for values");
+_Static_assert(GN_CIPHER_NONCE == crypto_stream_xchacha20_NONCEBYTES,
+               "the nonce of an encrypted key must have the cipher's nonce size");
+_Static_assert(GN_CIPHER_NONCE == crypto_aead_xchacha20poly1305_ietf_NPUBBYTES,
+               "the nonce of an encrypted value must have the cipher's nonce size");
 _Static_assert(GN_CIPHER_NONCE + GN_CIPHER_NAME_MAX + 1U <= GN_KV_ENTRY_KEY_MAX,
-               "an encrypted name fits into an entry");
+               "an encrypted key must fit into an entry");
 _Static_assert(GN_CIPHER_NONCE + GN_CIPHER_VALUE_MAX + 1U + TAG <= GN_KV_ENTRY_VALUE_MAX,
-               "an encrypted value fits into an entry");
+               "an encrypted value must fit into an entry");
 
 static void derive_seal_key(uint8_t out[32], const char *label, const struct gn_id *space, const uint8_t key[32])
 {

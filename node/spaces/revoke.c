@@ -440,9 +440,10 @@ static void tick_revocation(struct revocation *r)
     }
     if (!r->signed_at && gn_replica_is_checking(r->all->replica)) {
         if (r->call && gn_spaces_store_lost(r->all->store) != r->lost)
-            fail_revocation(r, GN_E_NO_SPACE,
-                            "the writer is revoked, but its entries could not be signed again. Free disk space or "
-                            "raise 'spaces-max', and the node will complete the revocation");
+            fail_revocation(
+                r, GN_E_NO_SPACE,
+                "the writer is revoked, but this node could not store the writer's entries under the owner's "
+                "signature. Free disk space or raise 'spaces-max', and the node will complete the revocation");
         return;
     }
     if (!r->signed_at) {

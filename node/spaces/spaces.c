@@ -480,7 +480,7 @@ static void on_batch_signed(void *data)
 
 void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch *req)
 {
-    _Static_assert(GN_API_KV_BATCH_MAX <= GN_SPACE_BATCH, "a batch of the API fits into one commit");
+    _Static_assert(GN_API_KV_BATCH_MAX <= GN_SPACE_BATCH, "a batch from the API must fit into one commit");
     char why[GN_API_DETAIL_MAX];
     struct gn_batch *batch = NULL;
     if (req->len > GN_API_KV_BATCH_MAX) {
@@ -799,8 +799,8 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
     const struct gn_kv_ticket *ours = gn_replica_ticket(sp->replica);
     if (t->seal && !ours->seal && (ours->can_write || ours->is_owner)) {
         gn_api_fail(call, GN_E_INVALID,
-                    "the ticket is for a sealed space, but this node joined the space as an unsealed writer. Leave the "
-                    "space and join again");
+                    "the ticket is for an encrypted space, but this node joined the space with a ticket that writes "
+                    "unencrypted data. Leave the space and join again");
         return NULL;
     }
     enum gn_err err = gn_replica_improve(sp->replica, t);

@@ -92,7 +92,7 @@ static void compare_clock_with_peers(struct gn_machine_report *r, const struct g
         gn_machine_say(
             r, "clock", "fail",
             "set the clock (timedatectl set-ntp true). Until then, the node uses the time that its peers report",
-            "this machine's clock is %s %s that of %u peer%s", by, side, time->peers, s);
+            "this machine's clock is %s %s the clocks of %u peer%s", by, side, time->peers, s);
     else if (time->peers < time->heard)
         gn_machine_say(r, "clock", "warn", "compare this machine's clock with a reliable time source",
                        "peers do not agree on the time: %u of %u %s", time->peers, time->heard,
@@ -100,7 +100,7 @@ static void compare_clock_with_peers(struct gn_machine_report *r, const struct g
                                           : "report a time that differs from this machine's clock");
     else if (time->ahead_s != 0)
         gn_machine_say(r, "clock", "warn", "find out which clock is wrong, and set it (timedatectl set-ntp true)",
-                       "this machine's clock is %s %s that of the only %u peer%s that reported a time", by, side,
+                       "this machine's clock is %s %s the clocks of the only %u peer%s that reported a time", by, side,
                        time->peers, s);
     else
         gn_machine_say(r, "clock", "ok", NULL, "%u peer%s %s the same time", time->peers, s,
@@ -112,7 +112,8 @@ void gn_machine_check_clock(struct gn_machine_report *r, const struct gn_seal_ti
     if (time && time->heard > 0 && (time->state != GN_SEAL_TIME_RIGHT || time->peers == time->heard))
         compare_clock_with_peers(r, time);
     else if (time && time->state == GN_SEAL_TIME_RIGHT)
-        gn_machine_say(r, "clock", "ok", NULL, "%u of %u peers have the same time", time->peers, time->heard);
+        gn_machine_say(r, "clock", "ok", NULL, "%u of %u peers report the same time as this machine", time->peers,
+                       time->heard);
     /* The date is impossibly early, which breaks record expiry and the rotation of encryption keys. */
     else if (gn_os_clock_wall() < GN_SEAL_TIME_SINCE)
         gn_machine_say(r, "clock", "fail", "set the clock (timedatectl set-ntp true)", "the clock is wrong");

@@ -311,7 +311,8 @@ void gn_kv_push_end(struct gn_writer *out)
 bool gn_kv_push_succeeded(const uint8_t reply[GN_KV_PUSH_REPLY])
 {
     static const uint8_t none_refused[4U * GN_KV_REFUSALS];
-    _Static_assert(GN_KV_PUSH_REPLY == GN_KV_HEADER + 4U + sizeof none_refused, "the size of a RESULT frame");
+    _Static_assert(GN_KV_PUSH_REPLY == GN_KV_HEADER + 4U + sizeof none_refused,
+                   "the size constant must match the RESULT frame");
     return reply[0] == GN_KV_RESULT_FRAME && load_u24(reply + 1) == GN_KV_PUSH_REPLY - GN_KV_HEADER &&
            memcmp(reply + GN_KV_HEADER + 4U, none_refused, sizeof none_refused) == 0;
 }

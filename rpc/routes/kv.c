@@ -161,8 +161,8 @@ const struct gn_rpc_route gn_rpc_kv_routes[] = {
     {GN_HTTP_GET, "/v1/kv/{space}", "List the keys of a space in sorted order", .right = GN_RPC_RIGHT_SPACE_READ,
      .op = GN_RPC_OP(kv_list), .request = list_json, .response = listing_json, .on_result = on_listed},
     {GN_HTTP_GET, "/v1/kv/{space}/{key}",
-     "Get the value of a key. With the key \"watch\", stream the changes of the space over a WebSocket or as JSON "
-     "lines",
+     "Get the value of a key. The key name \"watch\" is reserved: that path streams the space's changes over a "
+     "WebSocket or as JSON lines",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_get), .request = get_json, .media = GN_RPC_BYTES,
      .feed = gn_rpc_kv_event_json, .begin = begin_get},
     {GN_HTTP_PUT, "/v1/kv/{space}/{key}",

@@ -107,7 +107,7 @@ static void emit_own(struct page *p, const struct gn_rpc_server *s)
          c->refused},
         {"ghostnet_api_timeouts_total", "API connections that were closed because they were slow or idle.",
          GN_API_COUNTER, c->timeouts},
-        {"ghostnet_api_gone_total", "Clients that disconnected before their response was complete.", GN_API_COUNTER,
+        {"ghostnet_api_gone_total", "API clients that disconnected before their response was complete.", GN_API_COUNTER,
          c->gone},
         {"ghostnet_api_connections", "Open connections of the control API.", GN_API_GAUGE, c->connections},
         {"ghostnet_api_received_bytes_total", "Bytes received by the control API.", GN_API_COUNTER, c->bytes_in},

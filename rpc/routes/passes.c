@@ -42,13 +42,15 @@ static void begin_pass(struct gn_rpc_task *t, void *request)
     const struct pass_request *req = request;
     if (!t->server->config.token)
         gn_rpc_task_fail(t, GN_E_UNSUPPORTED,
-                         "cannot issue a pass, because this node has no API token and listens only on its Unix socket");
+                         "cannot issue a browser credential (pass), because this node has no API token and listens "
+                         "only on its Unix socket");
     else if (req->purpose != FOR_PATH && req->path)
         gn_rpc_task_fail(t, GN_E_INVALID, "the field \"path\" is allowed only if the field \"for\" is \"path\"");
     else if (req->purpose == FOR_PATH && (!req->path || strncmp(req->path, "/v1/files/", 10) != 0))
         gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected a path that starts with /v1/files/");
     else if (t->login_only && req->purpose != FOR_SESSION)
-        gn_rpc_task_fail(t, GN_E_PERMISSION, "a login pass can be used only to request a session pass");
+        gn_rpc_task_fail(t, GN_E_PERMISSION,
+                         "the credential in a login link can be used only to request a session credential");
     else
         issue_pass(t, kinds[req->purpose], req->path);
 }

@@ -64,7 +64,9 @@ const struct gn_rpc_route gn_rpc_storage_routes[] = {
      GN_RPC_PLAIN(files_clean, clean_json, cleaned_json)},
     {GN_HTTP_POST, "/v1/storage/check", "Verify all files against their content ids",
      GN_RPC_PLAIN(files_check, check_json, checked_json), .part_name = "progress", .part = progress_json},
-    {GN_HTTP_POST, "/v1/storage/stat", "Identify the file that the node finds at a path (Unix socket only)",
+    {GN_HTTP_POST, "/v1/storage/stat",
+     "Return the device and inode of a local path, so that a client can check that the node sees the same file (Unix "
+     "socket only)",
      .op = GN_RPC_OP(path_stat), .request = gn_rpc_path_json, .response = stat_json, .begin = begin_stat},
     {.pattern = NULL},
 };

@@ -19,7 +19,7 @@ struct gn_event {
     uint32_t ref;  /* Event kind and argument, encoded as described in sim/world/world_state.h. */
 };
 
-_Static_assert(sizeof(struct gn_event) == 24, "an event has 24 bytes");
+_Static_assert(sizeof(struct gn_event) == 24, "an event must be 24 bytes long");
 
 static inline bool gn_event_before(const struct gn_event *a, const struct gn_event *b)
 {

@@ -23,14 +23,14 @@ static const char *const net_words[] = {
 /* These lists follow the order of enum gn_groups_kind, enum gn_adversary_kind and enum gn_nat_kind. */
 static const char *const split_words[] = {"islands", "one-way", "flapping", "clogged", "chain", NULL};
 static const char *const hostile_words[] = {"dropper", "eclipse", "poison", "replay", "flood", NULL};
-_Static_assert(sizeof hostile_words / sizeof *hostile_words == GN_ADVERSARY_KINDS + 1U, "a word for each kind");
+_Static_assert(sizeof hostile_words / sizeof *hostile_words == GN_ADVERSARY_KINDS + 1U, "every kind must have a name");
 
 static const char *const nat_words[] = {"none",    "full-cone", "address", "port", "symmetric",
                                         "carrier", "blocked",   "open",    NULL};
 static const char *const disk_words[] = {[GN_DISK_FULL] = "full", [GN_DISK_FREE] = "free", NULL};
 
-_Static_assert(sizeof split_words / sizeof *split_words == GN_GROUPS_KINDS + 1U, "a word for each kind");
-_Static_assert(sizeof nat_words / sizeof *nat_words == GN_NAT_KINDS + 1U, "a word for each kind");
+_Static_assert(sizeof split_words / sizeof *split_words == GN_GROUPS_KINDS + 1U, "every kind must have a name");
+_Static_assert(sizeof nat_words / sizeof *nat_words == GN_NAT_KINDS + 1U, "every kind must have a name");
 
 static enum gn_err run_start(struct gn_sim *s, const struct gn_plan_entry *e)
 {
@@ -165,7 +165,8 @@ static enum gn_err run_read_all(struct gn_sim *s, const struct gn_plan_entry *e)
 }
 
 const struct gn_action gn_actions[GN_ACTIONS] = {
-    [GN_ACTION_START] = {"start", "starts a new node, or restarts the slot's last node with its saved data",
+    [GN_ACTION_START] = {"start",
+                         "starts a new node, or restarts the previous node with this number from its saved data",
                          GN_ACTION_NODE, .words = start_words, .run = run_start},
     [GN_ACTION_CRASH] = {"crash", "crashes the node without notifying its peers", GN_ACTION_FAULT, .run = run_crash},
     [GN_ACTION_CUT] = {"cut", "partitions the network into two halves", GN_ACTION_FAULT, .worldwide = true,
@@ -180,7 +181,7 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
                        .args = {{"value", GN_SHAPE_NUMBER, 0, UINT32_MAX},
                                 {"bytes", GN_SHAPE_NUMBER, 1, GN_SIM_VALUE_MAX}},
                        .run = run_put},
-    [GN_ACTION_GET] = {"get", "reads a value if its put was acknowledged", GN_ACTION_WORK,
+    [GN_ACTION_GET] = {"get", "reads a value, provided that its write was acknowledged", GN_ACTION_WORK,
                        .args = {{"value", GN_SHAPE_NUMBER, 0, UINT32_MAX}}, .run = run_get},
     [GN_ACTION_READ_ALL] = {"read-all", "reads every acknowledged value within 30 seconds", GN_ACTION_WORK,
                             .worldwide = true, .run = run_read_all},
@@ -191,8 +192,8 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
                          .args = {{"groups", GN_SHAPE_NUMBER, 2, GN_GROUPS_MAX},
                                   {"time", GN_SHAPE_TIME, 0, UINT32_MAX}},
                          .run = run_cut},
-    [GN_ACTION_NAT] = {"nat", "puts an empty node slot behind a NAT", GN_ACTION_FAULT, .words = nat_words,
-                       .run = run_nat},
+    [GN_ACTION_NAT] = {"nat", "places the next node that starts with this number behind a NAT", GN_ACTION_FAULT,
+                       .words = nat_words, .run = run_nat},
     [GN_ACTION_DRIFT] = {"drift", "makes the node's clocks run fast by the given parts per million", GN_ACTION_FAULT,
                          .args = {{"ppm", GN_SHAPE_SIGNED, 0, GN_CLOCK_DRIFT_MAX}}, .run = run_clock},
     [GN_ACTION_JUMP] = {"jump", "moves the node's wall clock forward by the given microseconds", GN_ACTION_FAULT,
@@ -208,13 +209,14 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
     [GN_ACTION_HOSTILE] = {"hostile", "starts a hostile node that is closer to the given value than any honest node",
                            GN_ACTION_FAULT, .words = hostile_words,
                            .args = {{"value", GN_SHAPE_NUMBER, 0, GN_SIM_VALUE_NONE}}, .run = run_hostile},
-    [GN_ACTION_SEVER] = {"sever", "disconnects a region from another region, or from all regions (0)", GN_ACTION_FAULT,
-                         .worldwide = true,
+    [GN_ACTION_SEVER] = {"sever", "disconnects a region from another region. The argument 0 means all other regions",
+                         GN_ACTION_FAULT, .worldwide = true,
                          .args = {{"region", GN_SHAPE_NUMBER, 1, GN_REGIONS_MAX},
                                   {"from", GN_SHAPE_NUMBER, 0, GN_REGIONS_MAX}},
                          .run = run_sever},
-    [GN_ACTION_RESEED] = {"reseed", "switches to different random losses, delays and node decisions", GN_ACTION_FAULT,
-                          .worldwide = true, .args = {{"branch", GN_SHAPE_NUMBER, 0, UINT32_MAX}}, .run = run_reseed},
+    [GN_ACTION_RESEED] = {"reseed", "changes the random seed, so that later losses, delays and node decisions differ",
+                          GN_ACTION_FAULT, .worldwide = true, .args = {{"branch", GN_SHAPE_NUMBER, 0, UINT32_MAX}},
+                          .run = run_reseed},
 };
 
 const struct gn_action *gn_action_find(const char *name, size_t len)

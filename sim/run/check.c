@@ -133,7 +133,7 @@ static void judge_table(struct gn_sim *s, const struct gn_sim_check *l, uint32_t
     (void)gn_sim_holds(s, l->twice == 0, "table.no_duplicate", "node %u has %u duplicate contacts", place, l->twice);
     (void)gn_sim_holds(s, l->sound, "table.sound", "node %u has an inconsistent routing table or timers", place);
     (void)gn_sim_holds(s, l->alike <= GN_TABLE_BUCKET_PER_GROUP, "table.diversity",
-                       "node %u has %u contacts from the same address group in one bucket", place, l->alike);
+                       "node %u has %u contacts from the same subnet in one bucket", place, l->alike);
 }
 
 void gn_sim_check_tables(struct gn_sim *s)

@@ -33,7 +33,8 @@ struct gn_plan_entry {
     uint64_t args[2];
 };
 
-_Static_assert(sizeof(struct gn_plan_entry) == 32, "plans of big worlds are held in memory");
+_Static_assert(sizeof(struct gn_plan_entry) == 32,
+               "a plan entry must stay small, because large plans are held in memory");
 
 /* The settings of a run, without its entries. Times are relative to the start of the run. */
 struct gn_plan_head {

@@ -13,7 +13,7 @@
 #define SILENT GN_MINUTES(10)
 /* In a network without churn, the overlay pings a contact after it has been silent for about this long. */
 #define SILENT_CALM GN_MINUTES(40)
-_Static_assert(SILENT_CALM * 14U / 10U < GN_SIM_GROWN_AGE, "the world is old enough");
+_Static_assert(SILENT_CALM * 14U / 10U < GN_SIM_GROWN_AGE, "the virtual clock must start late enough for a warm start");
 
 /* Number of contacts that are inserted as one batch. It is the largest batch that gn_book_expect accepts. */
 #define GROUP 16U

@@ -208,7 +208,7 @@ static void describe_names(struct words *w, enum gn_param_shape shape)
     for (const struct gn_scenario *s = gn_scenarios; shape == GN_PARAM_LIKE && s->name[0] != '\0'; s++) {
         append(w, "%s%s", s == gn_scenarios ? "" : ", ", s->name);
     }
-    append(w, "%s", shape == GN_PARAM_LIKE ? " (like must be the first setting)" : "");
+    append(w, "%s", shape == GN_PARAM_LIKE ? " (the setting 'like' must be the first setting)" : "");
 }
 
 static void describe_param(struct words *w, const struct gn_param *k)

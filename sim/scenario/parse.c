@@ -630,12 +630,13 @@ static enum gn_err check_network(const struct reader *r)
     }
     if ((s->gone_region > 0) != (s->gone_for > 0) || (s->severed_region > 0) != (s->severed_for > 0)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
-                            "in [regions], gone and gone_for must be set together, and so must cut and cut_for");
+                            "in [regions], 'gone' requires 'gone_for' and 'cut' requires 'cut_for', and vice versa");
     }
     if (s->severed_region > 0 && (s->cut_for > 0 || s->severed_from == s->severed_region)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
-                            s->cut_for > 0 ? "[regions] cut cannot be combined with a [partition]"
-                                           : "[regions] cut and cut_from must be different regions");
+                            s->cut_for > 0
+                                ? "the setting 'cut' in [regions] cannot be combined with a [partition] section"
+                                : "'cut' and 'cut_from' in [regions] must name different regions");
     }
     return GN_OK;
 }
@@ -649,8 +650,9 @@ static enum gn_err check_demands(struct reader *r)
         of_lookups && s->lookup_every == 0             ? "the lookup criteria in [pass] require [users] lookup_every"
         : s->pass.reads_found > 0 && s->get_every == 0 ? "[pass] reads_found requires [users] get_every"
         : s->pass.values_kept > 0 && s->put_every == 0 ? "[pass] values_kept requires [users] put_every"
-        : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0 ? "[hostile] kind requires share or sybils"
-                                                                     : NULL;
+        : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0
+            ? "the setting 'kind' in [hostile] requires 'share' or 'sybils'"
+            : NULL;
 
     return missing ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s, which is not set", missing) : GN_OK;
 }
@@ -670,7 +672,7 @@ static enum gn_err check_consistency(struct reader *r)
     }
     if (s->cut_for > 0 && timed && s->cut_time == 0) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
-                            "a [partition] of kind flapping or clogged requires the setting 'time'");
+                            "a [partition] whose kind is 'flapping' or 'clogged' requires the setting 'time'");
     }
     if ((s->net.burst_gap_us > 0) != (s->net.burst_us > 0)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0, "[network] burst_gap and burst_length must be set together");

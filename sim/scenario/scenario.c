@@ -18,7 +18,7 @@
 
 const struct gn_scenario gn_scenarios[] = {
     {.name = "lookup",
-     .line = "no faults: every lookup must find the closest node and learn of all 16 closest nodes",
+     .line = "a network without faults. Every lookup must find the closest node and learn of all 16 closest nodes",
      USUAL,
      .nodes = 1000,
      .duration = GN_HOURS(1),
@@ -173,8 +173,8 @@ const struct gn_scenario gn_scenarios[] = {
      .suspend_for = GN_MINUTES(10),
      .recover = GN_TIME_NEVER},
     {.name = "disks",
-     .line = "disks are slow, fill up, fail, and lose or corrupt data, except for a value's last copy: no value may be "
-             "lost",
+     .line =
+         "disks are slow, fill up, fail, and lose or corrupt data, but never a value's last copy. No value may be lost",
      USUAL,
      .nodes = 300,
      .duration = GN_HOURS(1),
@@ -223,8 +223,8 @@ const struct gn_scenario gn_scenarios[] = {
      .sybil_keys = 8,
      .recover = GN_TIME_NEVER},
     {.name = "eclipse",
-     .line = "forty hostile nodes surround each of four values and return only each other as contacts: no value may be "
-             "lost",
+     .line = "each of four values has forty hostile nodes with ids close to its key, which return only each other as "
+             "contacts. No value may be lost",
      USUAL,
      .nodes = 500,
      .duration = GN_HOURS(1),
@@ -250,8 +250,8 @@ const struct gn_scenario gn_scenarios[] = {
      .hostile_percent = 20,
      .recover = GN_TIME_NEVER},
     {.name = "week",
-     .line = "a week in a public network: half of the new nodes leave within two hours, a core stays, and activity "
-             "varies by hour",
+     .line = "a week in a public network: half of the new nodes leave within two hours, some nodes always stay, and "
+             "activity varies by hour",
      USUAL,
      .nodes = 200,
      .duration = GN_HOURS(24 * 7),

@@ -140,7 +140,7 @@ uint64_t gn_world_hash(const struct gn_world *w)
 }
 
 /* The totals must consist only of 64-bit counters, because add_totals sums them as an array. */
-_Static_assert(sizeof(struct gn_world_totals) % sizeof(uint64_t) == 0, "totals are numbers of 64 bits");
+_Static_assert(sizeof(struct gn_world_totals) % sizeof(uint64_t) == 0, "every counter must be a 64-bit number");
 
 static void add_totals(struct gn_world_totals *out, const struct gn_world_totals *more)
 {

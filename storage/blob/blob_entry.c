@@ -10,7 +10,8 @@
 #define VERSION 1U
 #define FIXED_BYTES (1U + 4U + 32U + 32U + 5U * 8U + 2U)
 #define SUM_BYTES 8U
-_Static_assert(FIXED_BYTES + GN_BLOB_PATH_MAX + SUM_BYTES <= GN_BLOB_ENTRY_MAX, "the longest path fits");
+_Static_assert(FIXED_BYTES + GN_BLOB_PATH_MAX + SUM_BYTES <= GN_BLOB_ENTRY_MAX,
+               "the longest path must fit into an encoded entry");
 
 size_t gn_blob_entry_encode(uint8_t out[GN_BLOB_ENTRY_MAX], const struct gn_blob_entry *e)
 {

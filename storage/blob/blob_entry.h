@@ -40,7 +40,7 @@ struct gn_blob_entry {
 };
 
 #define GN_BLOB_ENTRY_MAX (GN_BLOB_PATH_MAX + 160U)
-_Static_assert(GN_BLOB_ENTRY_MAX <= GN_STORE_FILE_MAX, "an entry fits the index");
+_Static_assert(GN_BLOB_ENTRY_MAX <= GN_STORE_FILE_MAX, "an entry must fit into a value of the index");
 
 /* Encodes `e` and returns the length. Returns 0 if the path is empty, relative or too long. */
 size_t gn_blob_entry_encode(uint8_t out[GN_BLOB_ENTRY_MAX], const struct gn_blob_entry *e);

@@ -59,8 +59,10 @@ struct meta_head {
     uint64_t last_page;
     uint64_t txn;
 };
-_Static_assert(sizeof(struct page_head) == 16 && sizeof(struct node_head) == 8, "the layout matches LMDB's");
-_Static_assert(sizeof(struct tree_head) == 48 && sizeof(struct meta_head) == 136, "the layout matches LMDB's");
+_Static_assert(sizeof(struct page_head) == 16 && sizeof(struct node_head) == 8,
+               "the struct layout must match LMDB's page layout");
+_Static_assert(sizeof(struct tree_head) == 48 && sizeof(struct meta_head) == 136,
+               "the struct layout must match LMDB's page layout");
 
 struct check {
     const struct gn_alloc *alloc;

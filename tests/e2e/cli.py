@@ -334,7 +334,7 @@ def everything_is_published_again_when_asked():
     check(re.fullmatch(r"\d+ keys published again: \d+ copies, at least [34] per key, in \d+\.\d s\n", text), text)
     with Swarm() as pair:
         owner, other = pair.start(2)
-        check("has nothing" in ask("republish", node=owner)[1], "nothing to publish")
+        check("has no records" in ask("republish", node=owner)[1], "nothing to publish")
         ask("put", "x", node=owner)
         other.kill()
         for timeout, says in (("30s", "1 of 1 key could not be stored"), ("2h", "at most 3600 seconds")):

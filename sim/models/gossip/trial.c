@@ -27,8 +27,8 @@
 
 const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
     {.name = "gossip",
-     .line = "random members publish to a topic while 1% crash each minute: nearly all must receive every message "
-             "within 2 s",
+     .line = "random members publish to a topic while 1% of the members crash each minute. Nearly all members must "
+             "receive every message within 2 s",
      .nodes = 1000,
      .duration = GN_MINUTES(3),
      .churn_ppm_per_min = 10000,
@@ -47,8 +47,8 @@ const struct gn_gtrial_scenario gn_gtrial_scenarios[] = {
      .lowest_ppm = 990000,
      .copies_ppm = 100000},
     {.name = "islands",
-     .line =
-         "a topic runs for a long time without faults: neighbour shuffling must not disconnect any group of members",
+     .line = "a topic runs for a long time without faults. The periodic exchange of neighbours must not disconnect any "
+             "group of members",
      .nodes = 1000,
      .duration = GN_MINUTES(25),
      .within = GN_SECONDS(3),

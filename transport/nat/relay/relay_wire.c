@@ -138,9 +138,9 @@ const char *gn_relay_reason_text(unsigned reason)
     case GN_RELAY_FULL:
         return "the relay is full";
     case GN_RELAY_UNKNOWN:
-        return "the peer has no reservation at this relay";
+        return "the peer is not registered at this relay";
     case GN_RELAY_BUSY:
-        return "the relay has reached a limit on circuits";
+        return "the relay has reached its limit on relayed connections";
     default:
         return "the relay refused the request";
     }
