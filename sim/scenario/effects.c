@@ -56,7 +56,7 @@ static const char *check_churn_effect(const struct gn_scenario *s, const struct 
     return find_broken(rules, sizeof rules / sizeof *rules, k);
 }
 
-const char *gn_params_why_unused(const struct gn_scenario *s, const struct gn_param *k)
+const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_param *k)
 {
     const struct gn_world_net *n = &s->net;
     const struct rule rules[] = {

@@ -52,9 +52,9 @@ void gn_params_begin(struct gn_scenario *s);
 /* Writes a human-readable description of the values that setting `k` accepts. */
 void gn_params_allowed(char *out, size_t cap, const struct gn_param *k);
 /* Returns the reason why setting `k` has no effect in `s`, such as "without crash", or NULL if it has an effect. */
-const char *gn_params_why_unused(const struct gn_scenario *s, const struct gn_param *k);
+const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_param *k);
 /* Writes the value of setting `k` as a scenario file would contain it. */
-void gn_params_print(char out[GN_SCENARIO_PATH_MAX], const struct gn_scenario *s, const struct gn_param *k);
+void gn_scenario_print_param(char out[GN_SCENARIO_PATH_MAX], const struct gn_scenario *s, const struct gn_param *k);
 static inline const void *gn_params_at(const struct gn_scenario *s, const struct gn_param *k)
 {
     return (const uint8_t *)s + k->offset;

@@ -512,7 +512,7 @@ static bool is_switched_off(const struct gn_scenario *s, const struct gn_param *
 {
     char text[GN_SCENARIO_PATH_MAX];
 
-    gn_params_print(text, s, k);
+    gn_scenario_print_param(text, s, k);
     return strcmp(text, "0") == 0 || strcmp(text, "0%") == 0 || strcmp(text, "0s") == 0 || strcmp(text, "never") == 0;
 }
 
@@ -522,8 +522,8 @@ static enum gn_err check_effects(const struct reader *r, const struct gn_scenari
 {
     for (size_t i = 0; i < gn_params_len; i++) {
         const struct gn_param *k = &gn_params[i];
-        const char *why = r->given[i] != 0 ? gn_params_why_unused(r->s, k) : NULL;
-        if (why && !is_switched_off(r->s, k) && (r->given[i] == BY_CHANGE || gn_params_why_unused(file, k))) {
+        const char *why = r->given[i] != 0 ? gn_scenario_why_unused(r->s, k) : NULL;
+        if (why && !is_switched_off(r->s, k) && (r->given[i] == BY_CHANGE || gn_scenario_why_unused(file, k))) {
             return gn_text_fail(r->e, GN_E_INVALID, r->given[i], "[%s] %s has no effect %s", k->section, k->name, why);
         }
     }
@@ -549,7 +549,7 @@ static void reset_unused(struct gn_scenario *s)
     gn_params_begin(&defaults);
     for (size_t i = 0; i < 2U * gn_params_len; i++) {
         const struct gn_param *k = &gn_params[i % gn_params_len];
-        if (k->shape != GN_PARAM_PRESET && k->shape != GN_PARAM_TURNOVER && gn_params_why_unused(s, k)) {
+        if (k->shape != GN_PARAM_PRESET && k->shape != GN_PARAM_TURNOVER && gn_scenario_why_unused(s, k)) {
             memcpy(param_value_at(s, k), gn_params_at(&defaults, k), size_of_value(k));
         }
     }
@@ -562,8 +562,8 @@ static void correct_description(struct gn_scenario *s)
 
     for (const struct gn_scenario *b = gn_scenarios; b->name[0] != '\0'; b++) {
         for (size_t i = 0; i < gn_params_len && strcmp(s->line, b->line) == 0; i++) {
-            gn_params_print(one, s, &gn_params[i]);
-            gn_params_print(other, b, &gn_params[i]);
+            gn_scenario_print_param(one, s, &gn_params[i]);
+            gn_scenario_print_param(other, b, &gn_params[i]);
             if (strcmp(gn_params[i].section, "scenario") != 0 && strcmp(one, other) != 0) {
                 describe_as_modified(s, b);
             }

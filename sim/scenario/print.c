@@ -185,7 +185,7 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
     }
 }
 
-void gn_params_print(char out[GN_SCENARIO_PATH_MAX], const struct gn_scenario *s, const struct gn_param *k)
+void gn_scenario_print_param(char out[GN_SCENARIO_PATH_MAX], const struct gn_scenario *s, const struct gn_param *k)
 {
     out[0] = '\0';
     put_value(&(struct printer){.out = out, .cap = GN_SCENARIO_PATH_MAX}, s, k);
@@ -201,8 +201,8 @@ size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
     for (size_t i = 0; i < gn_params_len; i++) {
         const struct gn_param *k = &gn_params[i];
         char one[GN_SCENARIO_PATH_MAX], other[GN_SCENARIO_PATH_MAX];
-        gn_params_print(one, s, k);
-        gn_params_print(other, &empty, k);
+        gn_scenario_print_param(one, s, k);
+        gn_scenario_print_param(other, &empty, k);
         if (k->shape == GN_PARAM_PRESET || k->shape == GN_PARAM_LIKE ||
             (strcmp(one, other) == 0 && strcmp(k->section, "scenario") != 0)) {
             continue;
