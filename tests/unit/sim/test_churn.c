@@ -389,8 +389,8 @@ static void published_formats_give_the_same_trace(void **state)
 {
     static const char *const texts[] = {
         "0 a up\n0 b up\n10 a crash\n20 c up\n30 a up\n",
-        "node,start,end\nc,1700000020,1700000090\na,1700000030,1700000090\na,1700000000,1700000010\nb,1700000000,"
-        "1700000090\n",
+        ("node,start,end\nc,1700000020,1700000090\na,1700000030,1700000090\na,1700000000,1700000010\nb,1700000000,"
+         "1700000090\n"),
         "end;country;peer_id;start\n10;de;a;0\n;de;a;30\n50;fr;b;0\n;fr;b;40\n-;us;c;20\n",
         "a 0 4\na 4 10\nb 0 90\nc 20 90\na 30 90\n",
         "# AVT\na\t2\t0.0\t10.0000000001\t30\t90\nb 1 0 90\nc 1 20 90\n",
