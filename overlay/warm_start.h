@@ -1,4 +1,4 @@
-/* overlay/warm_start.h - gives a simulated overlay the knowledge of a node that has been running for hours. */
+/* overlay/warm_start.h - lets the simulator initialize a node's DHT state as if the node had been running for hours. */
 #ifndef GN_OVERLAY_WARM_START_H
 #define GN_OVERLAY_WARM_START_H
 

@@ -15,7 +15,8 @@ static bool join_export_path(char out[PATH_MAX], const char *folder, const json_
     return name[0] != '\0' && name[0] != '.' && !strchr(name, '/') && len > 0 && len < PATH_MAX;
 }
 
-/* Writes all files, unless one of them exists, because the user may have edited an earlier export. */
+/* Writes the exported files to `folder`. Writes nothing if any of the files already exists, because the user may
+ * have edited an earlier export. */
 static int write_export(const char *folder, const json_t *files)
 {
     char path[PATH_MAX];
@@ -33,7 +34,8 @@ static int write_export(const char *folder, const json_t *files)
         (void)join_export_path(path, folder, json_array_get(files, i));
         err = gn_os_file_write(path, text, strlen(text), 0644);
     }
-    for (size_t i = 0; err && i < json_array_size(files); i++) /* An incomplete export would block the next attempt. */
+    /* After an error, delete the files that were written, because the next export would refuse to overwrite them. */
+    for (size_t i = 0; err && i < json_array_size(files); i++)
         if (join_export_path(path, folder, json_array_get(files, i)))
             (void)unlink(path);
     return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot write to %s: %s", folder, gn_err_text(err)) : GN_EXIT_DONE;

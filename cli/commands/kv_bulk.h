@@ -5,12 +5,14 @@
 
 #include "cli/commands/cmd.h"
 
-/* Builds the API path of `key` in the space that the command line selects, or of the space if `key` is NULL. */
+/* Builds the API path of `key` in the key-value space that the command line selects. If `key` is NULL, builds the
+ * path of the space itself. */
 typedef int (*gn_cli_kv_target_fn)(struct gn_cli *cli, struct gn_rpc_target *target, const char *key);
 
-/* Checks the entire file at `path`, or stdin for "-", and then stores its keys. Applies --ttl and --wait. */
+/* Validates the entire file at `path`, or stdin for "-", and then stores its keys on the node. Uses the options
+ * --ttl and --wait. */
 int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn target_of);
-/* Prints the keys that start with `prefix` and their values. Applies --format. */
+/* Prints every key that starts with `prefix`, together with its value, in the format that --format selects. */
 int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn target_of);
 
 #endif

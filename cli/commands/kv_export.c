@@ -11,7 +11,8 @@ struct export
 {
     struct gn_cli *cli;
     struct gn_rpc_target space;
-    struct gn_rpc_target listing; /* The route that lists the keys. In a replicated space, it includes the values. */
+    /* The API path that lists the keys. For a replicated space, the response also includes the values. */
+    struct gn_rpc_target listing;
     bool as_pairs;
     size_t printed;
 };
@@ -54,7 +55,8 @@ static int export_listed_value(struct export *ex, const json_t *entry)
     return code;
 }
 
-/* Reads the value of one of the node's own keys and prints both. Skips a key that was deleted after it was listed. */
+/* Requests and prints the value of a key that this node has published in the DHT. Skips the key if it was deleted
+ * after it was listed. */
 static int export_own_key(struct export *ex, const json_t *entry)
 {
     struct gn_rpc_target target = ex->space;
@@ -71,7 +73,8 @@ static int export_own_key(struct export *ex, const json_t *entry)
     return print_entry(ex, entry, response.body);
 }
 
-/* Replaces `*page` with the next page of the listing. `*page` is NULL for the first page. */
+/* Requests the next page of keys from the node, and stores it in `*page`. On entry, `*page` is the previous page, or
+ * NULL to request the first page. */
 static int next_page(const struct export *ex, json_t **page, const char *prefix)
 {
     struct gn_rpc_target target = ex->listing;

@@ -7,7 +7,7 @@
 #include "base/base64.h"
 #include "base/utf8.h"
 
-/* In double quotes, a backslash and a character of ESCAPES stand for the character at the same index of ESCAPED. */
+/* The escape sequences inside double quotes. A backslash followed by ESCAPES[i] is decoded to ESCAPED[i]. */
 #define ESCAPES "nrt\"\\$`"
 #define ESCAPED "\n\r\t\"\\$`"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -165,8 +165,8 @@ static enum gn_err check_fields(struct gn_kv_file *f, json_t *object)
     return GN_OK;
 }
 
-/* Copies the key and the value of `object` over the current line. They fit, because decoding never lengthens a JSON
- * string. */
+/* Extracts the key and the value from the JSON `object`, and stores them in the input buffer in place of the current
+ * line. They always fit, because a decoded JSON string is never longer than its source. */
 static enum gn_err read_object(struct gn_kv_file *f, struct gn_kv_file_item *out, json_t *object)
 {
     if (check_fields(f, object))

@@ -17,19 +17,22 @@ struct gn_kv_file_item {
     struct gn_slice key, value; /* The key is non-empty UTF-8 text without NUL. */
     uint64_t ttl_s;             /* The value of the JSON field "ttl", or 0 if it is absent. */
     gn_wall_s expires;          /* The value of the JSON field "expires", or 0 if it is absent. */
-    unsigned line;              /* The line on which the item starts. */
-    bool keeps_hash;            /* The value includes a '#' that the author may have meant as a comment. */
+    unsigned line;              /* Number of the input line on which the item starts. */
+    /* True if the value includes a '#' that the file's author may have meant as the start of a comment. */
+    bool keeps_hash;
 };
 
-/* A parser. Set `at` and `end` to text with LF line endings, and zero the other fields. */
+/* The state of the parser for an import file. To start, point `at` and `end` at text with LF line endings, and zero
+ * the other fields. */
 struct gn_kv_file {
     uint8_t *at, *end;
-    unsigned lines; /* Number of lines before `at`. */
+    unsigned lines; /* Number of input lines that have been consumed. */
     char problem[200];
 };
 
-/* Parses the next item. The item is decoded in place, so it points into the text. Returns GN_E_NOT_FOUND at the end of
- * the text. Returns GN_E_MALFORMED and sets f->problem and out->line if a line is invalid. */
+/* Parses the next key and value. They are decoded in place, so `out` points into the input text. Returns
+ * GN_E_NOT_FOUND at the end of the text. If a line is invalid, returns GN_E_MALFORMED and sets f->problem and
+ * out->line. */
 GN_MUST_CHECK enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_file_item *out);
 
 /* Returns true if `bytes` is UTF-8 text whose only control characters are tabs and line endings. */

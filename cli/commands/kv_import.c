@@ -20,12 +20,12 @@ struct limits {
 
 struct import {
     struct gn_cli *cli;
-    const char *file; /* The name of the input, for messages. */
+    const char *file; /* The name of the input file as it appears in messages. */
     gn_cli_kv_target_fn target_of;
     struct gn_rpc_target space;
     bool is_replicated;
     struct limits limits;
-    uint64_t ttl_s; /* The value of --ttl, or 0. */
+    uint64_t ttl_s; /* Time to live in seconds from the option --ttl, or 0 if the option is absent. */
     struct gn_kv_file_item *items;
     size_t len, cap;
     size_t stored;
@@ -38,7 +38,8 @@ static int fail_for_memory(const struct import *im)
 
 /* ---- Checking the file ---- */
 
-/* Finds out whether the target is a replicated space, and which limits apply to it. */
+/* Asks the node whether the import's destination is a replicated space, and sets the limits on key size, value size
+ * and time to live accordingly. */
 static int inspect_space(struct import *im)
 {
     json_t *answer = NULL, *space = NULL;
@@ -60,7 +61,7 @@ static int inspect_space(struct import *im)
     return code;
 }
 
-/* Returns the time to live with which `item` is stored now, or 0 for the default. */
+/* Returns the time to live in seconds to request for `item`, or 0 to use the node's default. */
 static uint64_t ttl_of(const struct import *im, const struct gn_kv_file_item *item)
 {
     const gn_wall_s now = gn_os_clock_wall();
@@ -145,7 +146,8 @@ static int compare_keys_and_lines(const void *left, const void *right)
     return order ? order : compare_lines(left, right);
 }
 
-/* Keeps only the last line for each key, because a batch must not contain a key twice. */
+/* If a key appears on several lines of the file, keeps only the last of those lines, because a batch must not
+ * contain a key twice. */
 static void drop_repeated_keys(struct import *im)
 {
     size_t kept = 0;
@@ -170,8 +172,8 @@ static void drop_repeated_keys(struct import *im)
 
 /* ---- Storing the keys ---- */
 
-/* Stores the next key with its own request. Keys outside a replicated space are separate DHT records, so they cannot
- * be written in batches. */
+/* Stores the next key with a separate PUT request. Keys outside a replicated space are separate DHT records, so they
+ * cannot be written in batches. */
 static int store_one(struct import *im)
 {
     const struct gn_kv_file_item *item = &im->items[im->stored];
@@ -195,7 +197,8 @@ static int store_one(struct import *im)
     return code;
 }
 
-/* Returns the operations for as many of the remaining keys as fit into a batch, or NULL if there is no memory. */
+/* Returns a JSON array of write operations for as many of the remaining keys as fit into one batch request. Returns
+ * NULL if memory runs out. */
 static json_t *next_operations(const struct import *im)
 {
     json_t *operations = json_array();
@@ -203,7 +206,7 @@ static json_t *next_operations(const struct import *im)
     for (size_t i = im->stored; i < im->len && i - im->stored < GN_API_KV_BATCH_MAX; i++) {
         const struct gn_kv_file_item *item = &im->items[i];
         const uint64_t ttl_s = ttl_of(im, item);
-        /* JSON needs up to six bytes for a byte of a key, and up to two for a byte of a value. */
+        /* JSON escaping can expand each byte of a key to six bytes, and each byte of a value to two bytes. */
         bytes += OPERATION_OVERHEAD + 6U * item->key.len + 2U * item->value.len;
         if (bytes > GN_API_KV_BATCH_BYTES)
             break;

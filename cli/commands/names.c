@@ -21,7 +21,7 @@ int gn_cli_find_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_
     if (!gn_names_is_valid(name))
         return GN_EXIT_NOT_FOUND;
     const bool allowed = cli->allow_not_found;
-    cli->allow_not_found = true; /* An older node has no such route. */
+    cli->allow_not_found = true; /* A node that runs an older version responds to /v1/names with 404. */
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/names"}, REQUEST_TIMEOUT,
                               NULL, &response);
     cli->allow_not_found = allowed;

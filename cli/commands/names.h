@@ -8,15 +8,16 @@
 
 #include "cli/commands/cmd.h"
 
-/* Fills `id` with the id that has the name `name`. A NULL `kind` accepts both kinds. Returns GN_EXIT_NOT_FOUND
- * without printing an error if there is no such name. */
+/* Looks up the peer or space called `name`, and writes its id to `id`. If `kind` is NULL, both peers and spaces are
+ * searched. Returns GN_EXIT_NOT_FOUND without printing an error if there is no such name. */
 int gn_cli_find_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_slice name, const char *kind);
 
 int gn_cli_set_name(struct gn_cli *cli, const char *name, const char *id, const char *kind);
 int gn_cli_remove_name(struct gn_cli *cli, const char *name, const char *kind);
 int gn_cli_list_names(struct gn_cli *cli, const char *kind);
 
-/* Returns true if an object in the JSON array `items` has a name. A table omits its name column otherwise. */
+/* Returns true if any object in the JSON array `items` has a "name" field. Callers use this to decide whether to
+ * print a name column. */
 bool gn_cli_any_named(const json_t *items);
 
 #endif

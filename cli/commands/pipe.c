@@ -1,7 +1,8 @@
 /* cli/commands/pipe.c - the command `pipe`, which connects stdin and stdout to a peer's service.
  *
- * The command uses the API's stream WebSocket with credit. stdin and stdout can be files, terminals or pipes that other
- * processes share, so they are left in blocking mode, and worker threads read and write them.
+ * The data travels over a WebSocket to the local node, with credit-based flow control. stdin and stdout can be
+ * files, terminals or pipes that other processes share, so they are left in blocking mode, and worker threads read
+ * and write them.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -27,21 +28,23 @@
 struct pipe {
     struct gn_cli *cli;
     uv_loop_t loop;
-    uv_timer_t timeout; /* Limits the time until the stream opens. */
+    uv_timer_t timeout; /* Timer that fails the command if the stream does not open within --timeout. */
     struct gn_http_client *http;
     struct gn_uv_ws *ws; /* NULL unless the WebSocket is open. */
     int code;            /* The exit code of the first failure. */
-    /* From stdin to the node. */
+    /* State for copying data from stdin to the node. */
     uv_work_t reader;
-    int cancel; /* An eventfd that interrupts the reader. */
+    int cancel; /* An eventfd that interrupts the thread that reads stdin. */
     bool reading, input_ended, skip_input;
     uint8_t input[PIECE_MAX];
-    ssize_t input_len; /* The result of the last read, or a negative errno. */
+    ssize_t input_len; /* Number of bytes that the last read from stdin returned, or a negative errno. */
     size_t unacknowledged;
-    /* From the node to stdout. */
+    /* State for copying data from the node to stdout. */
     uv_work_t writer;
     bool writing, fin_received, output_closed;
-    struct gn_buffer queued, flight; /* The writer's thread uses `flight` while `writing` is set. */
+    /* `queued` holds data that is waiting for stdout. `flight` holds the data that the worker thread is currently
+     * writing. */
+    struct gn_buffer queued, flight;
     int write_error;
 };
 
@@ -53,7 +56,8 @@ static void fail(struct pipe *p, int code, const char *message, const char *deta
         gn_uv_ws_close(p->ws, GN_WS_CODE_GOING_AWAY, "");
 }
 
-/* Sends a message. The window is smaller than the send queue, so an error means that the WebSocket is closing. */
+/* Sends a WebSocket message to the node. Flow control keeps the send queue from filling up, so a send normally fails
+ * only if the WebSocket is closing. */
 static void send_message(struct pipe *p, bool text, struct gn_slice data)
 {
     const enum gn_err err = p->ws ? gn_uv_ws_send(p->ws, text, data, true, true) : GN_E_CLOSED;
@@ -100,7 +104,7 @@ static void on_input(uv_work_t *work, int status)
     start_reader(p);
 }
 
-/* Makes the reader report the end of the input. */
+/* Interrupts the thread that reads stdin, which then behaves as if stdin had reached end of file. */
 static void end_input(struct pipe *p)
 {
     (void)eventfd_write(p->cancel, 1);
@@ -123,16 +127,19 @@ static void write_output(uv_work_t *work)
     }
 }
 
-/* Lets the reader of stdout see the end of the data while this process continues to send. */
+/* Closes stdout, so that the program that reads it sees end of file while this process continues to send stdin to
+ * the peer. */
 static void close_output(struct pipe *p)
 {
     struct stat in, out;
     p->output_closed = true;
     if (fstat(STDIN_FILENO, &in) == 0 && fstat(STDOUT_FILENO, &out) == 0 && in.st_ino == out.st_ino)
-        (void)shutdown(STDOUT_FILENO, SHUT_WR); /* Closing is not enough if stdin is the same socket. */
+        /* If stdin and stdout are the same socket, closing stdout alone would not signal end of file. */
+        (void)shutdown(STDOUT_FILENO, SHUT_WR);
     if (close(STDOUT_FILENO) != 0)
         fail(p, GN_EXIT_FAILED, "cannot write to stdout: ", strerror(errno));
-    (void)open("/dev/null", O_WRONLY | O_CLOEXEC); /* No other file may get the number of stdout. */
+    /* Occupy descriptor 1, so that a file that is opened later does not become stdout. */
+    (void)open("/dev/null", O_WRONLY | O_CLOEXEC);
     if (isatty(STDIN_FILENO))
         end_input(p);
 }
@@ -284,7 +291,8 @@ static void run_loop(struct pipe *p, const char *peer, const char *service, cons
 static int run_pipe(struct gn_cli *cli, const char *peer, const char *service, const char *ticket)
 {
     struct pipe p = {.cli = cli, .cancel = eventfd(0, EFD_CLOEXEC)};
-    /* Nobody types at a terminal while the output is redirected, and the stream would otherwise never end. */
+    /* If stdin is a terminal but stdout is redirected, assume that the user only wants to receive data. Reading the
+     * terminal would keep the command running after the transfer has finished. */
     p.skip_input = gn_cli_value(cli, "recv-only") || (isatty(STDIN_FILENO) && !isatty(STDOUT_FILENO));
     if (p.cancel >= 0 && uv_loop_init(&p.loop) == 0) {
         run_loop(&p, peer, service, ticket);
@@ -313,7 +321,8 @@ static int cmd_pipe(struct gn_cli *cli)
     code = gn_cli_expect_stdin(cli, NULL);
     if (code)
         return code;
-    gn_rpc_client_free(cli->client); /* The node limits the number of API connections. */
+    /* Close the API connection before opening the WebSocket, because the node limits the number of API connections. */
+    gn_rpc_client_free(cli->client);
     cli->client = NULL;
     if (has_ticket)
         gn_id_print(id, &remote.peer);

@@ -30,7 +30,7 @@ int gn_cli_stream_peer(char out[GN_SPEC_TICKET_MAX], const char *peer, const cha
     return GN_EXIT_DONE;
 }
 
-/* Returns the peer's local name if the object has one, and its id otherwise. */
+/* Returns the field "peer_name" of the JSON object if it is set, and the peer's id otherwise. */
 static const char *peer_label(const json_t *object)
 {
     return gn_cli_text(object, *gn_cli_text(object, "peer_name") ? "peer_name" : "peer");
@@ -96,8 +96,8 @@ struct session {
     int code; /* The exit code of a failure that has already been reported. */
 };
 
-/* Prints the ticket of a service that has just been exposed. The request needs its own connection, because the
- * command's connection is carrying the service's events. */
+/* Prints the access ticket of a service that has just been exposed. The request uses a second API connection,
+ * because the first connection is busy receiving the service's events. */
 static int print_default_ticket(struct gn_cli *cli)
 {
     struct gn_rpc_client *events = cli->client;
@@ -146,7 +146,8 @@ static enum gn_err on_event(void *data, struct gn_slice line)
     return s->code ? GN_E_CANCELLED : gn_cli_end_line(s->cli);
 }
 
-/* Posts `body`, which this function releases, and prints the events until Ctrl-C. */
+/* Sends `body` in a POST request, and prints the events of the response until the user presses Ctrl-C. Takes
+ * ownership of `body`. */
 static int run_session(struct gn_cli *cli, const char *target, json_t *body, bool exposes)
 {
     struct session s = {.cli = cli, .exposes = exposes};

@@ -4,10 +4,10 @@
 
 #include "node/streams/spec.h"
 
-/* Copies the argument PEER to `out`, or reads the ticket that a file:PATH argument names. `service` is the next
- * argument, which may be NULL only after a ticket. Returns an exit code. */
+/* Copies the command-line argument `peer` to `out`. If the argument is file:PATH, reads an access ticket from that
+ * file instead. `service` may be NULL only if the result is a ticket. Returns an exit code. */
 int gn_cli_stream_peer(char out[GN_SPEC_TICKET_MAX], const char *peer, const char *service);
-/* Returns true if `peer` has the prefix of a ticket. */
+/* Returns true if the argument `peer` starts with "ghostservice:", which identifies an access ticket. */
 bool gn_cli_stream_is_ticket(const char *peer);
 
 #endif

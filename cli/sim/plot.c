@@ -1,4 +1,5 @@
-/* cli/sim/plot.c - the HTML report of a sweep, which plots each metric against the values of one setting. */
+/* cli/sim/plot.c - the HTML report of `ghostnet sim sweep`, which plots each metric against the values of one
+ * setting. */
 #include <string.h>
 
 #include "cli/sim/cli_sim.h"
@@ -23,7 +24,8 @@ static const char page_head[] =
     "text{fill:currentColor;font-size:12px}.grid{stroke:#8884}.data{stroke:#2a7fd0;stroke-width:2;fill:none}"
     "circle{fill:#2a7fd0}td,th{padding:0 10px;text-align:right}\n</style></head><body>\n";
 
-/* The minimum, mean and maximum of one metric over the seeds of one point. */
+/* The minimum, mean and maximum of one metric over all runs that used the same setting value with different random
+ * seeds. */
 struct summary {
     size_t runs;
     double least, mean, most;
@@ -61,7 +63,8 @@ static void put_escaped_html(FILE *file, const char *text)
     }
 }
 
-/* Returns the smallest of 1, 2, 2.5 and 5 times a power of ten for which GRID_STEPS steps reach `most`. */
+/* Returns the spacing of the chart's grid lines. It is the smallest round number (1, 2, 2.5 or 5 times a power of
+ * ten) for which GRID_STEPS intervals cover the value `most`. */
 static double grid_step(double most)
 {
     static const double steps[] = {1, 2, 2.5, 5};

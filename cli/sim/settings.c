@@ -1,4 +1,5 @@
-/* cli/sim/settings.c - the option --set, and the settings that it can change in a topic scenario. */
+/* cli/sim/settings.c - the simulator's option --set, and the settings that it can change in a publish/subscribe
+ * (topic) scenario. */
 #include <string.h>
 
 #include "base/units.h"
@@ -38,8 +39,9 @@ enum topic_setting { CRASH, CHURN, HOSTILE, MESSAGES, PARTITION, WITHIN, RECOVER
 
 static const struct {
     const char *name;
-    const char *unit; /* The text that follows a number, or NULL if the value is a duration. */
-    unsigned places;  /* The number is stored multiplied by 10^places. */
+    const char *unit; /* The unit suffix that the value must have, such as "%", or NULL if the value is a duration. */
+    /* Number of decimal places that the value may have. The value is stored multiplied by 10^places. */
+    unsigned places;
     uint64_t least, most;
     const char *expected;
 } topic_settings[TOPIC_SETTINGS] = {

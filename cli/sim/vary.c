@@ -1,4 +1,4 @@
-/* cli/sim/vary.c - `ghostnet sim sweep` with several values of one setting, and the sweep's CSV file. */
+/* cli/sim/vary.c - runs `ghostnet sim sweep` for several values of one setting, and writes the results as CSV. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,13 +12,14 @@ struct vary {
     struct gn_cli *cli;
     size_t option; /* Index in cli->given of the --set option with several values, or SIZE_MAX if there is none. */
     struct gn_cli_sim_series series;
-    char changes[GN_CLI_SIM_POINTS_MAX][CHANGE_MAX]; /* The argument of --set for each point. */
+    char changes[GN_CLI_SIM_POINTS_MAX][CHANGE_MAX]; /* One NAME=VALUE argument of --set for each value in the list. */
     char name[CHANGE_MAX];
 };
 
 /* ---- Options ---- */
 
-/* Returns true for a --set option with a list of values. The value of regions.places contains commas itself. */
+/* Returns true if option `i` is a --set with a comma-separated list of values. The setting regions.places is
+ * excluded, because a single value of it contains commas. */
 static bool is_list(const struct gn_cli *cli, size_t i)
 {
     const char *equals = strcmp(cli->given[i].option->name, "set") == 0 ? strchr(cli->given[i].value, '=') : NULL;
@@ -76,7 +77,8 @@ static void select_point(struct vary *v, size_t point)
     }
 }
 
-/* Checks every value before the first run, so that a mistyped last value does not waste the earlier runs. */
+/* Validates every value of the varied setting before the first simulation starts, so that a typo in the last value
+ * is reported immediately. */
 static int check_points(struct vary *v)
 {
     const char *name = v->cli->args[0];
@@ -168,7 +170,8 @@ static int finish_file(struct gn_cli_sim_output *o, int code)
 
 /* ---- Running ---- */
 
-/* Runs the seeds for each value. A value whose seeds fail does not stop the sweep. Returns the exit code. */
+/* Runs the simulation with all random seeds for each value of the varied setting. A failed run does not stop the
+ * remaining runs. Returns the exit code. */
 static int run_points(struct vary *v)
 {
     int code = GN_EXIT_DONE;

@@ -1,7 +1,8 @@
 /* include/ghostnet/peer.h - a ghostnet node that runs inside your program.
  *
- * A peer joins the same network as `ghostnet run`. It stores values and keys, shares and downloads files, and sends
- * and receives messages. A program can open several peers, each with its own data folder.
+ * In this header, "the peer" is that embedded node. It joins the same network as `ghostnet run`. It stores values
+ * and keys, shares and downloads files, and sends and receives messages. A program can open several peers, each with
+ * its own data folder.
  *
  *     struct gn_peer_config config;
  *     struct gn_peer *peer;
@@ -16,8 +17,8 @@
  *
  * Errors. Functions return GN_OK or a code from ghostnet/errors.h. On failure, `why` receives a one-line message for
  * the user. On success, it receives an empty string. `why` may be NULL. Besides the errors that are listed for each
- * function, a call can return GN_E_NO_MEMORY, GN_E_FULL if GN_PEER_OPS_MAX operations are running, and GN_E_CLOSED or
- * GN_E_CANCELLED if another thread closes the peer. The library prints nothing and installs no signal handlers.
+ * function, a call can return GN_E_NO_MEMORY, GN_E_FULL if GN_PEER_OPS_MAX operations are running, and GN_E_CLOSED
+ * or GN_E_CANCELLED if another thread closes the peer. The library prints nothing and installs no signal handlers.
  *
  * Ownership. The library copies all arguments before a function returns. A result that is returned through a pointer
  * to a pointer belongs to the caller, and is set to NULL on failure. Unless a function says otherwise, one call of
@@ -27,8 +28,8 @@
  * time. A function blocks until its work is done. The gn_peer_start_* functions return immediately instead.
  *
  * Processes. A child that is created by fork() cannot use its parent's peers. All calls on them fail with
- * GN_E_CLOSED, and gn_peer_close does nothing. The child does not keep their data folders locked or their ports open,
- * and it can open peers of its own.
+ * GN_E_CLOSED, and gn_peer_close does nothing. The child does not keep their data folders locked or their ports
+ * open, and it can open peers of its own.
  */
 #ifndef GN_GHOSTNET_PEER_H
 #define GN_GHOSTNET_PEER_H
@@ -44,10 +45,10 @@
 extern "C" {
 #endif
 
-/* The three buffer sizes include the terminating NUL. */
-#define GN_PEER_WHY_MAX 512     /* Size of an error message. */
-#define GN_PEER_KEY_MAX 53      /* Size of a value's key, a node id or a space id. */
-#define GN_PEER_ADDRESS_MAX 128 /* Size of an address in the form ID@HOST:PORT. */
+/* The following three buffer sizes include the terminating NUL. */
+#define GN_PEER_WHY_MAX 512     /* Buffer size for an error message. */
+#define GN_PEER_KEY_MAX 53      /* Buffer size for the text of a value's hash key, a node id or a space id. */
+#define GN_PEER_ADDRESS_MAX 128 /* Buffer size for an address in the form ID@HOST:PORT. */
 #define GN_PEER_OPS_MAX 4096    /* Maximum number of calls and operations that one peer runs at the same time. */
 
 struct gn_peer;
@@ -67,13 +68,13 @@ struct gn_peer_config {
      * section and name of a setting, such as "limits.up=1MB". */
     const char *const *options;
     unsigned join_timeout_s;  /* Seconds that gn_peer_join waits for a response, at most 60. 0 selects 3. */
-    unsigned fetch_timeout_s; /* Seconds that a download may go without receiving data. 0 selects 60. */
+    unsigned fetch_timeout_s; /* A download fails if it receives no data for this many seconds. 0 selects 60. */
     /* Receives each log line, without a newline. The function runs on the peer's threads and during gn_peer_new, and
      * must not call gn_peer functions. NULL disables logging. */
     void (*log)(void *data, const char *line);
     void *log_data; /* First argument of `log`. */
-    /* If true, the peer serves the control API on the socket api.sock in its data folder. Commands such as
-     * `ghostnet status --data-dir FOLDER` then work on this peer. No TCP port is opened for the API. */
+    /* If true, the embedded node serves the control API on the socket api.sock in its data folder. Commands such as
+     * `ghostnet status --data-dir FOLDER` can then control the node. No TCP port is opened for the API. */
     bool serve_api;
 };
 
@@ -97,12 +98,14 @@ GN_EXPORT enum gn_err gn_peer_close(struct gn_peer *peer);
 
 /* ---- The network ---- */
 
-/* Joins the network through the node at `address`, which is "ID@HOST:PORT" or "HOST:PORT". HOST may be a DNS name. The
- * data folder remembers other nodes, so one successful call is enough. To join in the background instead, use the
- * option "bootstrap=ADDRESS". Returns GN_E_TIMEOUT or GN_E_UNREACHABLE if the node does not respond, GN_E_NOT_FOUND if
- * the name cannot be resolved, or GN_E_INVALID if the address is malformed. */
+/* Joins the network through the node at `address`, which is "ID@HOST:PORT" or "HOST:PORT". HOST may be a DNS name.
+ * The addresses of other nodes are saved in the data folder, so the call need not be repeated after a restart. To
+ * join in the background instead, use the option "bootstrap=ADDRESS". Returns GN_E_TIMEOUT or GN_E_UNREACHABLE if
+ * the node does not respond, GN_E_NOT_FOUND if the name cannot be resolved, or GN_E_INVALID if the address is
+ * malformed. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *address);
-/* Writes an address through which other nodes can join this peer. The address can change with the local network. */
+/* Writes this node's ID@HOST:PORT to `address`. Other nodes can pass that address to gn_peer_join. The address can
+ * change when the local network changes. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_address(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                     char address[GN_PEER_ADDRESS_MAX]);
 
@@ -110,14 +113,15 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_address(struct gn_peer *peer, char w
 struct gn_peer_status {
     char id[GN_PEER_KEY_MAX]; /* The peer's node id. */
     bool ready;               /* True if the peer has joined the network, or has no bootstrap node. */
-    char reachability[16];    /* "public", "relayed", "private", "unproved", "behind-nat" or "unknown". */
-    uint64_t peers;           /* Number of nodes in the routing table. */
-    uint64_t connections;     /* Number of open connections. */
-    uint64_t network_size;    /* Estimated number of nodes in the network, or 0 if unknown. */
-    uint64_t records;         /* Number of DHT records that the peer stores. */
-    uint64_t files;           /* Number of shared and downloaded files. */
-    uint64_t bytes_in;        /* Bytes received since the peer was opened. */
-    uint64_t bytes_out;       /* Bytes sent since the peer was opened. */
+    /* How other nodes can reach this node: "public", "relayed", "private", "unproved", "behind-nat" or "unknown". */
+    char reachability[16];
+    uint64_t peers;        /* Number of nodes in the routing table. */
+    uint64_t connections;  /* Number of open connections. */
+    uint64_t network_size; /* Estimated number of nodes in the network, or 0 if unknown. */
+    uint64_t records;      /* Number of DHT records that the peer stores. */
+    uint64_t files;        /* Number of shared and downloaded files. */
+    uint64_t bytes_in;     /* Bytes received since the peer was opened. */
+    uint64_t bytes_out;    /* Bytes sent since the peer was opened. */
 };
 /* Returns the peer's current state in `*status`, which the caller frees. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get_status(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
@@ -125,9 +129,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get_status(struct gn_peer *peer, cha
 
 /* ---- Values that are stored under their hash ---- */
 
-/* Stores up to 64 KiB in the DHT for two hours, and writes the hash of the value to `key`. Returns GN_E_LIMIT if the
- * value is too long. Returns GN_E_UNREACHABLE if no node accepted the value. The peer then keeps the value and
- * publishes it again later. */
+/* Stores a value of up to 64 KiB in the DHT for two hours, and writes the hash of the value to `key`. Returns
+ * GN_E_LIMIT if the value is too long. Returns GN_E_UNREACHABLE if no node accepted the value. In that case, the
+ * local node keeps the value and tries to publish it again later. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                 char key[GN_PEER_KEY_MAX], const void *value, size_t len);
 /* Looks up the value for a key from gn_peer_put. `*value` has `*len` bytes followed by a NUL, and the caller frees it.
@@ -143,22 +147,23 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[G
 
 /* Flags for gn_peer_space_create. */
 #define GN_PEER_SPACE_PUBLIC 1U /* Also publishes the keys in the DHT, where nodes that are not members read them. */
-#define GN_PEER_SPACE_SEALED 2U /* Encrypts keys and values, so that only holders of a ticket can read them. */
+/* Encrypts the space's keys and values, so that only nodes with an access ticket can read them. */
+#define GN_PEER_SPACE_SEALED 2U
 
-/* The right that a ticket grants. */
+/* The permission that an access ticket grants in a space. */
 enum gn_peer_right {
-    GN_PEER_READ,  /* The holder can read the space. */
-    GN_PEER_WRITE, /* The holder can read and write. */
-    GN_PEER_OWN,   /* The holder can also add and revoke writers. */
-    GN_PEER_KEEP,  /* The holder stores a sealed space, but cannot read it. */
+    GN_PEER_READ,  /* The ticket's holder can read the space. */
+    GN_PEER_WRITE, /* The ticket's holder can read and write the space. */
+    GN_PEER_OWN,   /* The ticket's holder can read and write the space, and can add and revoke writers. */
+    GN_PEER_KEEP,  /* The ticket's holder stores a replica of an encrypted space, but cannot decrypt it. */
 };
 
 /* Describes a space that the peer is a member of. Later versions may add fields at the end. */
 struct gn_peer_space {
-    char id[GN_PEER_KEY_MAX]; /* The id, which other functions accept as `space`. */
-    enum gn_peer_right right; /* This peer's right in the space. */
+    char id[GN_PEER_KEY_MAX]; /* The space's id, which other functions accept as the argument `space`. */
+    enum gn_peer_right right; /* The local node's permission in the space. */
     unsigned flags;           /* A combination of GN_PEER_SPACE_PUBLIC and GN_PEER_SPACE_SEALED. */
-    uint64_t members;         /* Number of other known members. */
+    uint64_t members;         /* Number of known members of the space, not counting the local node. */
     uint64_t reached;         /* Number of members with which the last sync succeeded. */
 };
 
@@ -182,9 +187,10 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_leave(struct gn_peer *peer, ch
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                        struct gn_peer_space ***spaces);
 
-/* Gives the space or node `id` a local name, which replaces its previous name. A NULL `id` removes the name. A name has
- * 1 to 32 letters, digits, '.', '_' or '-', and only this peer knows it. Returns GN_E_EXISTS if another id has the
- * name, GN_E_INVALID if the name or id is malformed, or GN_E_NOT_FOUND if a name to be removed does not exist. */
+/* Assigns a local name to the space or node `id`, and removes any previous name of that id. If `id` is NULL, deletes
+ * `name`. A name has 1 to 32 letters, digits, '.', '_' or '-', and is never sent to other nodes. Returns GN_E_EXISTS
+ * if another id has the name, or GN_E_INVALID if the name or id is malformed. Returns GN_E_NOT_FOUND if the name to
+ * delete does not exist. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_set_name(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *name,
                                                      const char *id);
 
@@ -196,22 +202,28 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_set_name(struct gn_peer *peer, char 
 
 /* A key with its value. Later versions may add fields at the end. */
 struct gn_peer_entry {
-    const char *key;   /* The key as a NUL-terminated string. */
-    const char *value; /* `len` bytes followed by a NUL. NULL in a listing and in the result of a write. */
-    size_t len;        /* Length of the value in bytes. */
-    uint64_t version;  /* A number that increases with each write to the key. */
-    uint64_t expires;  /* Expiry time in seconds since 1970, or 0 if the key never expires. */
-    bool deleted;      /* True if a watch reports that the key was deleted or has expired. */
-    uint64_t cursor;   /* Position of a watched change. Pass it to gn_peer_kv_watch to resume after that change. */
-    uint64_t missed;   /* Number of changes that a watch on the peer's own keys dropped just before this change. */
+    const char *key; /* The key as a NUL-terminated string. */
+    /* The value, which is `len` bytes followed by a NUL. The pointer is NULL in the results of gn_peer_kv_list and
+     * of a write. */
+    const char *value;
+    size_t len;       /* Length of the value in bytes. */
+    uint64_t version; /* A number that increases with each write to the key. */
+    uint64_t expires; /* Expiry time in seconds since 1970, or 0 if the key never expires. */
+    bool deleted;     /* True if a watch reports that the key was deleted or has expired. */
+    /* Position of this change in the sequence of changes. Pass it to gn_peer_kv_watch to resume watching after this
+     * change. */
+    uint64_t cursor;
+    /* Number of changes that were dropped just before this change because the reader was too slow. Changes are
+     * dropped only when watching the node's own keys, not a space. */
+    uint64_t missed;
 };
 
 /* A condition for a write. It is checked against the local replica only, so it is not a distributed lock. */
 enum gn_peer_condition {
     GN_PEER_ALWAYS,     /* The write has no condition. */
-    GN_PEER_IF_VERSION, /* The key must have the version that is given in the write. */
-    GN_PEER_IF_EXISTS,  /* The key must exist. */
-    GN_PEER_IF_ABSENT,  /* The key must not exist. */
+    GN_PEER_IF_VERSION, /* The key's current version must equal the field `version` of struct gn_peer_write. */
+    GN_PEER_IF_EXISTS,  /* The write succeeds only if the key exists. */
+    GN_PEER_IF_ABSENT,  /* The write succeeds only if the key does not exist. */
 };
 
 /* Describes one write. Set unused fields to zero. */
@@ -232,13 +244,15 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_get(struct gn_peer *peer, char wh
  * peer may not write to the space, or GN_E_LIMIT if the key or the value is too long. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
                                                    const char *key, const void *value, size_t len);
-/* Deletes `key`. Returns the errors of gn_peer_kv_put, or GN_E_NOT_FOUND if a space has no such key. */
+/* Deletes `key`. Returns GN_E_NOT_FOUND if `space` is a replicated space that does not contain the key. Other errors
+ * are the same as for gn_peer_kv_put. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                       const char *space, const char *key);
-/* Writes or deletes one key, with a lifetime or a condition. The new version is stored in `*version` unless `version`
- * is NULL. If `replicas` is above 1, the function waits up to 10 seconds until that many replicas, including the local
- * one, have the write. It then returns GN_E_TIMEOUT, but the write is not undone. Also returns GN_E_CONFLICT if the
- * condition does not hold, and the errors of gn_peer_kv_delete. */
+/* Writes or deletes one key, optionally with a time to live or a condition. The new version is stored in `*version`
+ * unless `version` is NULL. If `replicas` is above 1, the function waits until that many replicas, including the
+ * local one, have stored the write. If that takes more than 10 seconds, it returns GN_E_TIMEOUT, but the write is
+ * not undone. Returns GN_E_CONFLICT if the condition does not hold. Other errors are the same as for
+ * gn_peer_kv_delete. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_write(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], uint64_t *version,
                                                      const char *space, const struct gn_peer_write *write,
                                                      unsigned replicas);
@@ -248,11 +262,13 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_write(struct gn_peer *peer, char 
  * if a key appears twice. The peer's own keys cannot be written in batches. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
                                                      const struct gn_peer_write *writes, size_t len, unsigned replicas);
-/* Sets a key that exists only as long as this program does, for example to announce a service. The peer renews the key
- * until you pass `*hold` to gn_peer_op_free or close the peer, and then deletes it. If the process dies, the key
- * expires within `write->ttl_s` seconds. That time must be at least 2 seconds, and 0 selects 15. A held key is not a
- * lock. If another write replaces it, gn_peer_op_wait on `*hold` returns GN_E_CONFLICT. Returns the errors of
- * gn_peer_kv_write, or GN_E_LIMIT if the peer already holds 1,024 keys. */
+/* Sets a key that exists only while this program runs, for example to announce a service. The node keeps renewing
+ * the key, and deletes it when you pass `*hold` to gn_peer_op_free or call gn_peer_close. If the process dies, the
+ * key expires within `write->ttl_s` seconds. That time must be at least 2 seconds, and 0 selects 15.
+ *
+ * The key is not a lock. If another write replaces it, gn_peer_op_wait on `*hold` returns GN_E_CONFLICT. This
+ * function returns the errors of gn_peer_kv_write, or GN_E_LIMIT if the node is already renewing 1,024 keys.
+ */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_hold(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                     struct gn_peer_op **hold, const char *space,
                                                     const struct gn_peer_write *write);
@@ -263,8 +279,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_list(struct gn_peer *peer, char w
                                                     struct gn_peer_entry ***entries, const char *space,
                                                     const char *prefix, const char *after);
 
-#define GN_PEER_WATCH_ALL UINT64_C(0) /* Makes a watch report all existing keys first. Requires a space. */
-#define GN_PEER_WATCH_NEW UINT64_MAX  /* Makes a watch report only future changes. */
+/* Makes gn_peer_kv_watch report all existing keys before it reports changes. The argument `space` must not be NULL. */
+#define GN_PEER_WATCH_ALL UINT64_C(0)
+#define GN_PEER_WATCH_NEW UINT64_MAX /* Makes gn_peer_kv_watch report only future changes. */
 
 /* Starts to watch the keys that begin with `prefix`, which may be NULL. `after` is GN_PEER_WATCH_ALL,
  * GN_PEER_WATCH_NEW or the cursor of an earlier change. Read the changes with gn_peer_watch_next, and end the watch
@@ -282,8 +299,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_watch_next(struct gn_peer_op *watch,
 
 /* ---- Files ---- */
 
-/* Shares the file or folder at `path` without copying it. `*link` lets other nodes download it while a peer is open on
- * this data folder. The caller frees the link. Returns GN_E_NOT_FOUND or GN_E_PERMISSION if `path` cannot be read. */
+/* Shares the file or folder at `path` without copying it, and returns a download link in `*link`, which the caller
+ * frees. The link works whenever a node is running with this data folder. Returns GN_E_NOT_FOUND or GN_E_PERMISSION
+ * if `path` cannot be read. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link,
                                                   const char *path);
 /* Stops sharing the content that `link` names. `link` may also be a content id. Files outside the data folder are not
@@ -305,10 +323,12 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_publish(struct gn_peer *peer, char w
 
 /* A received message, which is valid until the callback returns. Later versions may add fields at the end. */
 struct gn_peer_message {
-    const char *topic;     /* Name of the topic. */
-    const char *publisher; /* Id of the node that signed the message. A peer also receives its own messages. */
-    const void *data;      /* The payload, which has `len` bytes. */
-    size_t len;            /* Length of the payload in bytes. */
+    const char *topic; /* Name of the topic. */
+    /* Id of the node that signed the message. This can be the local node, because a subscriber also receives its own
+     * messages. */
+    const char *publisher;
+    const void *data; /* The payload, which has `len` bytes. */
+    size_t len;       /* Length of the payload in bytes. */
     /* Number of messages that were lost just before this one, either in the network or because 1,024 messages were
      * already waiting for the callback. */
     uint64_t missed;
@@ -337,29 +357,32 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_topic_neighbours(struct gn_peer *pee
  * To use operations in an event loop, poll the descriptor from gn_peer_fd. When it is readable, call
  * gn_peer_next_ready until it returns NULL. */
 
-/* Starts gn_peer_join. */
+/* Non-blocking version of gn_peer_join. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                        struct gn_peer_op **op, const char *address);
-/* Starts gn_peer_put. gn_peer_op_text returns the key. */
+/* Non-blocking version of gn_peer_put. When the operation has succeeded, gn_peer_op_text returns the key. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                       struct gn_peer_op **op, const void *value, size_t len);
-/* Starts gn_peer_get. gn_peer_op_entry returns the value. */
+/* Non-blocking version of gn_peer_get. When the operation has succeeded, gn_peer_op_entry returns the value. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                       struct gn_peer_op **op, const char *key);
-/* Starts gn_peer_kv_get. gn_peer_op_entry returns the entry. */
+/* Non-blocking version of gn_peer_kv_get. When the operation has succeeded, gn_peer_op_entry returns the entry. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_kv_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                          struct gn_peer_op **op, const char *space, const char *key);
-/* Starts gn_peer_kv_write. gn_peer_op_entry returns the new version and expiry time. */
+/* Non-blocking version of gn_peer_kv_write. When the operation has succeeded, gn_peer_op_entry returns the new
+ * version and expiry time. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_kv_write(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                            struct gn_peer_op **op, const char *space,
                                                            const struct gn_peer_write *write, unsigned replicas);
-/* Starts gn_peer_share. gn_peer_op_progress counts the hashed bytes, and gn_peer_op_text returns the link. */
+/* Non-blocking version of gn_peer_share. gn_peer_op_progress reports how many bytes have been hashed. When the
+ * operation has succeeded, gn_peer_op_text returns the link. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                         struct gn_peer_op **op, const char *path);
-/* Starts gn_peer_fetch. gn_peer_op_progress counts the verified bytes, and gn_peer_op_text returns the final path. */
+/* Non-blocking version of gn_peer_fetch. gn_peer_op_progress reports how many bytes have been verified. When the
+ * operation has succeeded, gn_peer_op_text returns the path of the download. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                         struct gn_peer_op **op, const char *link, const char *path);
-/* Starts gn_peer_publish. */
+/* Non-blocking version of gn_peer_publish. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                           struct gn_peer_op **op, const char *topic, const void *data,
                                                           size_t len);

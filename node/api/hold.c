@@ -1,7 +1,7 @@
 /* node/api/hold.c - the operation kv_hold, which renews a key until the call is cancelled and then deletes the key.
  *
- * Each renewal and the final deletion are conditional on the version that the hold wrote last. A hold therefore never
- * overwrites or deletes a newer value that this node has received.
+ * Each renewal and the final deletion succeed only if the key still has the version that this operation wrote last.
+ * The operation therefore never overwrites or deletes a newer value that this node has received.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -24,8 +24,10 @@ struct hold {
     uint64_t version; /* The version of the key that this call wrote most recently, or 0 before the first write. */
     gn_wall_s expires;
     bool writing;
-    enum gn_err stop; /* The reason for which the key is being released, or GN_OK while it is still being renewed. */
-    uint8_t bytes[];  /* The key, followed by the value. */
+    /* The reason why renewal has stopped and the key is being deleted, or GN_OK while the key is still being
+     * renewed. */
+    enum gn_err stop;
+    uint8_t bytes[]; /* The key, followed by the value. */
 };
 
 typedef void (*finish_fn)(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result);
@@ -51,7 +53,8 @@ static void start_write(struct hold *h, bool del, finish_fn finish)
     gn_api_kv_write_held(h->node, &h->write, &h->req, del);
 }
 
-/* A failed deletion is not reported, because the key has been replaced or will expire. */
+/* Finishes the call after the attempt to delete the key. A failed deletion is not reported, because the key has
+ * either been replaced or will expire by itself. */
 static void on_released(struct gn_api_call *write, enum gn_err err, const char *detail, const void *result)
 {
     struct hold *h = write->asker;

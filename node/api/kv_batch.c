@@ -1,4 +1,5 @@
-/* node/api/kv_batch.c - passes requests for many keys to the replicated space that they are for. */
+/* node/api/kv_batch.c - dispatches batch writes and paged reads of keys to the replicated space that the request
+ * names. */
 #include "node/api/api.h"
 
 static void kv_batch(void *node, struct gn_api_call *call, const struct gn_api_kv_batch *req)

@@ -14,7 +14,7 @@ static int shown_len(struct gn_slice name)
     return (int)gn_utf8_cut(name.data, name.len, 40);
 }
 
-/* Fails the call with an error of gn_names_set or gn_names_remove. */
+/* Fails the API call with a message that explains `err`, which gn_names_set or gn_names_remove has returned. */
 static void fail_change(struct gn_node *n, struct gn_api_call *call, enum gn_err err, struct gn_slice name)
 {
     char why[GN_API_DETAIL_MAX];
@@ -89,8 +89,8 @@ static struct gn_slice name_of(void *node, const struct gn_id *id)
     return gn_names_of(((struct gn_node *)node)->names, id);
 }
 
-/* ---- Spaces. The functions gn_spaces_make, gn_spaces_join and gn_spaces_writers finish their calls before they
- * return, so the inner calls below can be on the stack. ---- */
+/* ---- Spaces. gn_spaces_make, gn_spaces_join and gn_spaces_writers complete synchronously, so the call structs that
+ * are passed to them can be on the stack. ---- */
 
 struct naming {
     struct gn_node *node;
@@ -123,7 +123,8 @@ static void space_add(void *node, struct gn_api_call *call, const struct gn_api_
     struct gn_api_call inner = {.finish = on_space_added, .asker = &naming};
     struct gn_kv_ticket ticket;
     if (req->ticket && gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) == GN_OK)
-        naming.entry.id = ticket.space; /* A space may be joined again under the name that it already has. */
+        /* Set the id, so that the name check allows rejoining a space under its current name. */
+        naming.entry.id = ticket.space;
     gn_kv_ticket_wipe(&ticket);
     const enum gn_err err = gn_names_check(naming.node->names, &naming.entry);
     if (err)
@@ -141,7 +142,8 @@ struct writer_search {
     enum gn_err err;
 };
 
-/* Revoked writers are considered only if no active writer has the name, because a name can be used again. */
+/* Searches the space's writers for the requested name. Revoked writers are considered only if no active writer
+ * matches, because the name of a revoked writer can be reused. */
 static void on_writers_listed(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
 {
     struct writer_search *search = inner->asker;

@@ -1,4 +1,4 @@
-/* node/api/streams.c - the API's operations on services, forwards, tickets and streams. */
+/* node/api/streams.c - API operations that expose services, forward ports, manage access tickets and open streams. */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,8 +17,8 @@ static struct gn_node_streams *require_streams(struct gn_node *n, struct gn_api_
     return n->streams;
 }
 
-/* Replaces a peer's local name at the start of `*text` with its id. Prefixes of ids are never expanded, because anyone
- * can generate a key whose id has a given short prefix. */
+/* If `*text` starts with the local name of a peer, replaces that name with the peer's id. Abbreviated ids are not
+ * accepted, because anyone can generate a key whose id has a given short prefix. */
 static enum gn_err expand_name(const struct gn_node *n, struct gn_slice *text, char buffer[GN_NAMES_ADDRESS_MAX],
                                char why[GN_SPEC_WHY_MAX])
 {
@@ -54,7 +54,7 @@ static enum gn_err parse_allowed(const struct gn_node *n, struct gn_service_spec
     return err ? err : gn_spec_allow(spec, why, peer);
 }
 
-/* ---- Services and forwards that last as long as their call ---- */
+/* ---- Services and port forwards that exist until the API call that created them ends ---- */
 
 struct session {
     struct gn_node *node;
@@ -243,7 +243,7 @@ static void service_revoke_peer(void *node, struct gn_api_call *call, const stru
     finish_call(call, err ? err : gn_services_revoke_peer(&n->streams->services, why, spec.name, &spec.allow[0]), why);
 }
 
-/* ---- A call as the local end of a stream ---- */
+/* ---- Streams whose local endpoint is an API client instead of a socket ---- */
 
 static size_t offer(struct gn_api_call *call, enum gn_api_stream_step step, struct gn_slice data)
 {

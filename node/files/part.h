@@ -115,7 +115,8 @@ struct gn_files_write {
     struct gn_files_work work;
     struct gn_list_node node;
     struct gn_files_part *part;
-    /* A proof to verify first, without calling its `done`, or NULL if the proof is verified already. */
+    /* The Merkle proof for the leaf hashes, which this job verifies before it writes any data. The proof's own
+     * `done` callback is not called. NULL if the proof has already been verified. */
     struct gn_files_accept *proof;
     uint64_t first;                      /* Index of the first leaf. */
     const struct gn_merkle_hash *leaves; /* The hashes of the leaves, starting with leaf `first`. */

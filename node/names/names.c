@@ -19,7 +19,7 @@
 struct gn_names {
     struct gn_host *host;
     struct gn_store *store;
-    uint8_t *value; /* A copy of the stored value, or NULL if the store has none. */
+    uint8_t *value; /* The encoded list of names as it is saved in the store, or NULL if no list has been saved. */
     size_t len;
 };
 
@@ -108,7 +108,8 @@ static void write_entry(struct gn_writer *w, const struct gn_api_name *entry)
     gn_writer_bytes(w, entry->name.data, entry->name.len);
 }
 
-/* Replaces the entry of `id` with `added`, which may be NULL. The names in memory change only after the commit. */
+/* Removes the name of `id`, adds the entry `added` unless it is NULL, and saves the list. The list in memory changes
+ * only if it was saved successfully. */
 static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id, const struct gn_api_name *added)
 {
     const size_t cap = 1U + names->len + ENTRY_HEAD + GN_API_NAME_MAX;
@@ -124,7 +125,8 @@ static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id,
             write_entry(&w, &entry);
     if (added)
         write_entry(&w, added);
-    gn_host_flush(names->host); /* Commit the host's open batch, so that the next write is durable by itself. */
+    /* Commit the pending database transaction, so that the next write is committed to disk immediately. */
+    gn_host_flush(names->host);
     const enum gn_err err = gn_store_meta_put(names->store, VALUE_NAME, gn_slice_of(value, w.len));
     if (err) {
         free(value);

@@ -32,20 +32,24 @@ const char *gn_names_expand_peer(const struct gn_names *names, char buffer[GN_NA
 
 /* Returns true if `name` follows GN_NAMES_SYNTAX and is not the reserved word "own". */
 bool gn_names_is_valid(struct gn_slice name);
-/* Assigns a name durably, and removes any previous name of the id. Returns GN_E_INVALID for an invalid name,
- * GN_E_EXISTS if another id has the name, GN_E_LIMIT if there are GN_NAMES_MAX names, or an error of the store. */
+/* Assigns a name, removes any previous name of the id, and saves the change to disk. Returns GN_E_INVALID for an
+ * invalid name, or GN_E_EXISTS if another id has the name. Returns GN_E_LIMIT if there are already GN_NAMES_MAX
+ * names. Can also return a database error. */
 GN_MUST_CHECK enum gn_err gn_names_set(struct gn_names *names, const struct gn_api_name *entry);
-/* Returns the error that gn_names_set would return before it writes to the store. */
+/* Checks whether gn_names_set would accept `entry`, without changing anything. Returns GN_E_INVALID, GN_E_EXISTS or
+ * GN_E_LIMIT if it would not. */
 GN_MUST_CHECK enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_name *entry);
-/* Removes the name of `id` durably. Returns GN_E_NOT_FOUND if the id has no name, or an error of the store. */
+/* Removes the name of `id`, and saves the change to disk. Returns GN_E_NOT_FOUND if the id has no name. Can also
+ * return a database error. */
 GN_MUST_CHECK enum gn_err gn_names_remove(struct gn_names *names, const struct gn_id *id);
 
-/* Returns the encoded entries, which are valid until the names change. */
+/* Returns all names in encoded form, for iteration with gn_names_next. The slice is valid until the names change. */
 struct gn_slice gn_names_entries(const struct gn_names *names);
 /* Decodes the first entry of `entries` and advances the slice. Returns false at the end or at an invalid entry. */
 bool gn_names_next(struct gn_api_name *out, struct gn_slice *entries);
 
-/* Loads the names. Borrows `host` and `store`. Returns GN_E_VERSION, GN_E_CORRUPT or an error of the store. */
+/* Loads the names from `store`. `host` and `store` must outlive the result. Returns GN_E_VERSION if the saved format
+ * is too new, or GN_E_CORRUPT if the data is damaged. Can also return a database error. */
 GN_MUST_CHECK enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_store *store);
 void gn_names_free(struct gn_names *names);
 

@@ -1,4 +1,4 @@
-/* node/observe/export.c - groups the observed peers into sites, fits a churn model, and prints the scenario. */
+/* node/observe/export.c - groups the observed peers by subnet, fits a churn model, and prints a simulator scenario. */
 #include "node/observe/export.h"
 
 #include <inttypes.h>
@@ -6,15 +6,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* These limits are those of a scenario file. */
+/* The following limits keep the export within the ranges that the simulator accepts in a scenario file. */
 #define SITES_MAX 6U
 #define NODES_MIN 20U
-#define NODES_MAX 10000U /* A larger network would make the first run take too long. */
+/* Maximum number of nodes in an exported scenario. More nodes would take too long to simulate. */
+#define NODES_MAX 10000U
 #define MEAN_MAX_S (UINT64_C(30) * 86400U)
 #define RTT_MAX_US 60000000U
 
 #define WITHIN_SITE_US 1000U
-#define DEPARTURES_MIN 3U /* With fewer departures, the mean session length would be a guess. */
+/* Minimum number of peers that must have gone offline before the mean session length is estimated. */
+#define DEPARTURES_MIN 3U
 
 const char *const gn_export_names[GN_EXPORT_FILES] = {"swarm.ini", "latency.csv", "sessions.csv"};
 
@@ -46,9 +48,10 @@ __attribute__((format(printf, 2, 3))) static void put_text(struct printer *p, co
         p->failed = true;
 }
 
-/* ---- Sites ---- */
+/* ---- Grouping peers into sites by subnet ---- */
 
-/* The peers of one /24 or /48 network. The last site may combine several networks. */
+/* A site is the group of peers in one /24 (IPv4) or /48 (IPv6) subnet. If there are too many subnets, the last site
+ * combines the smallest ones. */
 struct site {
     struct gn_addr addr; /* The address of one of the peers. */
     uint32_t peers, measured, percent;
@@ -99,7 +102,8 @@ static void find_sites(struct sites *s, const struct gn_peer_history *h)
         last->rtt_sum_us += s->list[s->len - 1U].rtt_sum_us;
         last->is_mixed = true;
     }
-    rest -= (uint32_t)s->len; /* Every site gets 1%, and the rest is divided by size. */
+    /* Give every site 1% of the nodes, and divide the remainder in proportion to each site's number of peers. */
+    rest -= (uint32_t)s->len;
     for (size_t i = 0; i < s->len && peers > 0; i++) {
         const uint32_t share = (rest * s->list[i].peers + peers / 2U) / peers;
         s->list[i].percent = 1U + share;
@@ -113,8 +117,9 @@ static uint64_t site_rtt(const struct site *s)
     return s->measured > 0 ? s->rtt_sum_us / s->measured : WITHIN_SITE_US;
 }
 
-/* The triangle inequality puts the time between two sites between the difference and the sum of their times from
- * this node. The larger of the two times is the middle of that range. */
+/* Prints the table of round-trip times between sites. Only the times from this node to each site were measured. The
+ * time between two sites is estimated as the larger of their two measured times, which is the middle of the range
+ * that the triangle inequality allows. */
 static void put_latency(struct printer *p, const struct sites *s)
 {
     for (size_t i = 0; i < s->len; i++)
@@ -166,7 +171,7 @@ static void put_sessions(struct printer *p, const struct gn_peer_history *h)
             put_text(p, "peer%" PRIu32 ",%" PRIu32 ",-\n", h->peers[i].number, h->peers[i].changed_s);
 }
 
-/* Returns the total length of all sessions, including the unfinished ones. */
+/* Returns the total number of seconds that all observed peers have been online, including their current sessions. */
 static uint64_t total_online_s(const struct gn_peer_history *h)
 {
     uint64_t total = h->online_s;
@@ -176,7 +181,8 @@ static uint64_t total_online_s(const struct gn_peer_history *h)
     return total;
 }
 
-/* Returns the maximum likelihood estimate for the mean of exponential sessions. There must have been a departure. */
+/* Estimates the mean time in seconds that a peer stays online, assuming an exponential distribution (maximum
+ * likelihood estimate). h->departures must not be 0. */
 static uint64_t mean_session_s(const struct gn_peer_history *h)
 {
     return gn_time_min(gn_time_max(total_online_s(h) / h->departures, 1), MEAN_MAX_S);
@@ -204,7 +210,8 @@ static void put_churn(struct printer *p, const struct gn_peer_history *h)
 
 /* ---- The scenario ---- */
 
-/* Returns the number of node slots with which the simulation has as many running nodes as the real network. */
+/* Returns the number of nodes to simulate. The number includes offline nodes, so that as many simulated nodes are
+ * online as in the real network. */
 static uint64_t count_nodes(const struct gn_peer_history *h, uint32_t network_size)
 {
     uint64_t servers = 0, clients = 0;

@@ -8,14 +8,15 @@
 
 enum gn_export_file { GN_EXPORT_SCENARIO, GN_EXPORT_LATENCY, GN_EXPORT_SESSIONS, GN_EXPORT_FILES };
 
-/* The file names by which the scenario refers to the other files. */
+/* The names of the exported files, indexed by enum gn_export_file. */
 extern const char *const gn_export_names[GN_EXPORT_FILES];
-/* Sentences that describe how the sample differs from the real network. The list ends with NULL. */
+/* Warnings for the user about how the observed peers may differ from the whole network. The list ends with NULL. */
 extern const char *const gn_export_biases[];
 
-/* Appends the NUL-terminated text of each file to `files`, which the caller frees with gn_buffer_fini in either case.
- * `network_size` is the node's estimate, or 0. Returns GN_E_NOT_FOUND if the history has no peer with a direct
- * address, or GN_E_NO_MEMORY. */
+/* Generates the files of a simulator scenario from the history, and appends each file's NUL-terminated text to its
+ * buffer in `files`. The caller frees the buffers with gn_buffer_fini, even after an error. `network_size` is the
+ * estimated number of nodes, or 0 if unknown. Returns GN_E_NOT_FOUND if no observed peer has a direct address. Can
+ * also return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_peer_history_export(struct gn_buffer files[GN_EXPORT_FILES], const struct gn_alloc *alloc,
                                                  const struct gn_peer_history *h, uint32_t network_size);
 

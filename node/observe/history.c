@@ -1,4 +1,5 @@
-/* node/observe/history.c - derives the peers' sessions from the differences between samples. */
+/* node/observe/history.c - detects when peers come online and go offline by comparing periodic samples of the peer
+ * list. */
 #include "node/observe/history.h"
 
 #include "base/slice.h"

@@ -13,8 +13,10 @@
 #include "base/id.h"
 #include "base/time.h"
 
-#define GN_PEER_HISTORY_PEERS 1024U    /* When the table is full, the peer that has been absent longest is dropped. */
-#define GN_PEER_HISTORY_SESSIONS 2048U /* Only the latest finished sessions are kept. The totals include all. */
+/* Maximum number of peers in the history. When the table is full, the peer that has been absent longest is dropped. */
+#define GN_PEER_HISTORY_PEERS 1024U
+/* Number of most recent finished sessions that the history stores. Older sessions still count in the totals. */
+#define GN_PEER_HISTORY_SESSIONS 2048U
 
 /* The ways in which a peer was seen, from the least to the most reachable. */
 enum gn_peer_reach {
@@ -26,22 +28,25 @@ enum gn_peer_reach {
 struct gn_peer_sighting {
     struct gn_id id;
     struct gn_addr addr;
-    gn_time_us rtt_us; /* 0 if not measured. */
+    gn_time_us rtt_us; /* Round-trip time to the peer, or 0 if it has not been measured. */
     enum gn_peer_reach reach;
 };
 
 /* The times in the following structures are seconds since the first sample. */
 struct gn_observed_peer {
     uint64_t key;    /* A 64-bit digest of the peer's id. */
-    uint32_t number; /* The peer's name in an export, which does not reveal its id. */
-    uint32_t rtt_us; /* The lowest round-trip time, or 0 if none was measured. */
+    uint32_t number; /* A sequence number that identifies the peer in exported files without revealing its id. */
+    uint32_t rtt_us; /* The lowest measured round-trip time to the peer, or 0 if none was measured. */
     uint32_t seen_s;
-    uint32_t changed_s;  /* The start of the current session or absence. */
-    struct gn_addr addr; /* The latest direct address. The family is GN_ADDR_NONE if there was none. */
-    uint8_t reach;       /* The highest enum gn_peer_reach so far. */
-    /* Only servers have sessions, because the end of a connection does not show that a client has stopped. */
+    uint32_t changed_s; /* The time at which the peer last came online or went offline. */
+    /* The peer's most recent address that was not a relay address. The family is GN_ADDR_NONE if the peer was seen
+     * only through relays. */
+    struct gn_addr addr;
+    uint8_t reach; /* The best reachability (enum gn_peer_reach) that has been observed for the peer. */
+    /* True while the peer is in the routing table. Other peers never count as online, because a closed connection
+     * does not show whether such a peer has stopped. */
     bool is_online;
-    bool is_sighted; /* True if the current sample lists the peer as a server. */
+    bool is_sighted; /* True if the sample that is being processed lists the peer as an entry of the routing table. */
 };
 
 struct gn_observed_session {
@@ -51,14 +56,15 @@ struct gn_observed_session {
 struct gn_peer_history {
     struct gn_observed_peer peers[GN_PEER_HISTORY_PEERS];
     size_t peers_len;
-    struct gn_observed_session sessions[GN_PEER_HISTORY_SESSIONS]; /* A ring, indexed by `departures`. */
+    /* Ring buffer of finished sessions. The next index to write is `departures` modulo the buffer's size. */
+    struct gn_observed_session sessions[GN_PEER_HISTORY_SESSIONS];
     gn_time_us first_at;
     uint32_t now_s;
-    uint32_t numbers; /* The number of peers that were ever added. */
+    uint32_t numbers; /* Total number of peers that have been added to the history, including evicted ones. */
     uint64_t samples;
     uint64_t departures, returns;
-    uint64_t online_s; /* The total length of the finished sessions. */
-    uint64_t absent_s; /* The total length of the absences that ended with a return. */
+    uint64_t online_s; /* Total duration in seconds of all peer sessions that have ended. */
+    uint64_t absent_s; /* Total number of seconds that peers were offline before they came back online. */
 };
 
 /* Records the peers that are present at the monotonic time `now`. A peer may be listed more than once. A zeroed struct

@@ -1,4 +1,5 @@
-/* node/observe/sample.c - lists the peers that count as present. */
+/* node/observe/sample.c - collects the peers that are currently online from the routing table and the open
+ * connections. */
 #include "node/observe/sample.h"
 
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 
 #define CONTACTS_MAX 2048U
 #define LINKS_MAX 512U
-#define MISSES_MAX 1U /* A contact that has missed more replies than this counts as absent. */
+#define MISSES_MAX 1U /* A peer that has left more requests than this unanswered is treated as offline. */
 
 struct sample {
     struct gn_peer_info contacts[CONTACTS_MAX];
@@ -29,7 +30,8 @@ void gn_peer_history_observe(struct gn_peer_history *h, struct gn_host *host)
     const size_t contacts = gn_overlay_peers(gn_host_overlay(host), s->contacts, CONTACTS_MAX);
     for (size_t i = 0; i < contacts && i < CONTACTS_MAX; i++) {
         const struct gn_peer_info *p = &s->contacts[i];
-        /* Spare contacts are left out, because the node does not check whether they are still running. */
+        /* Skip the routing table's replacement candidates, because the node does not check whether they are still
+         * online. */
         if (!p->replacement && p->last_seen != 0 && p->misses <= MISSES_MAX)
             s->peers[len++] = (struct gn_peer_sighting){p->contact.id, p->contact.addr, p->srtt_us, GN_PEER_SERVER};
     }

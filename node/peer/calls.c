@@ -1,4 +1,5 @@
-/* node/peer/calls.c - an embedded peer's calls that join the network, report its state, and put and get DHT values. */
+/* node/peer/calls.c - library functions that join the network, report the embedded node's state, and put and get DHT
+ * values. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -139,7 +140,7 @@ enum gn_err gn_peer_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **
     const enum gn_err err = gn_peer_op_run(peer, why, &result, &get_op, &(struct gn_peer_args){.subject = key});
     const struct gn_peer_entry *entry = result;
     *len = entry ? entry->len : 0;
-    /* Move the value to the start of its block, because the caller passes `*value` to free(). */
+    /* Move the value to the start of the allocation, because the caller passes `*value` to free(). */
     *value = entry ? memmove(result, entry->value, *len + 1U) : NULL;
     return err;
 }

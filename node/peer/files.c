@@ -1,4 +1,4 @@
-/* node/peer/files.c - an embedded peer's calls that share, unshare and download files. */
+/* node/peer/files.c - library functions that share, unshare and download files through the embedded node. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -90,7 +90,8 @@ enum gn_err gn_peer_unshare(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], con
 
 /* ---- Downloading ---- */
 
-/* The state of a fetch. The call `start` creates the transfer, and the operation's own call then watches it. */
+/* The state of a download. The API call `start` creates the transfer, and a second call, op->call, then receives its
+ * progress. */
 struct fetch {
     struct gn_api_call start;
     uint64_t transfer, have;
@@ -132,7 +133,8 @@ static void note_fetch_progress(struct gn_peer_op *op, const void *part)
     gn_peer_op_stop_soon(op);
 }
 
-/* Ends the transfer, unless another operation fetches the same link to the same path and therefore shares it. */
+/* Stops the download, unless another operation is still waiting for the same download (the same link and
+ * destination). */
 static void stop_fetch(struct gn_peer_op *op, bool cancelled)
 {
     const struct fetch *f = op->state;

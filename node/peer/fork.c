@@ -1,8 +1,8 @@
-/* node/peer/fork.c - closes the descriptors of embedded peers in a child that was created by fork().
+/* node/peer/fork.c - closes the file descriptors of embedded nodes in a child that was created by fork().
  *
- * A handler of pthread_atfork receives no argument, so it has to find the peers by itself. Each peer describes its
- * resources in a memfd with a known name, and the handler looks for such descriptors in /proc/self/fd. This needs no
- * global variable and no lock, because fork copies the descriptor table atomically.
+ * A pthread_atfork handler receives no argument, so it has to find the nodes by itself. Each node lists its
+ * resources in a memfd with a known name, called the guard, and the handler looks for such descriptors in
+ * /proc/self/fd. This needs no global variable and no lock, because fork copies the descriptor table atomically.
  */
 #include "node/peer/fork.h"
 
@@ -21,11 +21,15 @@
 #include "base/check.h"
 
 #define GUARD_NAME "ghostnet-peer"
-#define SOCKETS_MAX 32U /* A node that has just started has about ten sockets. */
+/* Maximum number of sockets that are recorded for closing in a forked child. A node that has just started has about
+ * ten. */
+#define SOCKETS_MAX 32U
 
-/* The content of a guard's memfd. It has paths and inodes, because the node closes and reuses descriptor numbers. */
+/* Identifies the files and sockets that a forked child must close. They are identified by path and inode, because
+ * the node closes and reuses descriptor numbers. */
 struct guard {
-    char data_dir[PATH_MAX]; /* The path without symbolic links, as /proc shows it. */
+    /* The data folder's path with symbolic links resolved, which is how it appears in /proc/self/fd. */
+    char data_dir[PATH_MAX];
     ino_t sockets[SOCKETS_MAX];
     size_t sockets_len;
 };

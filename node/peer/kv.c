@@ -1,4 +1,4 @@
-/* node/peer/kv.c - an embedded peer's calls that read, write, hold, list and watch keys. */
+/* node/peer/kv.c - library functions that read, write, renew, list and watch keys through the embedded node. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,7 +20,8 @@ static struct gn_slice optional_text(const char *text)
     return gn_slice_str(text ? text : "");
 }
 
-/* Fails the operation and returns false if `key` is invalid. The node checks the limit of the particular space. */
+/* Fails the operation and returns false if `key` is invalid. Some spaces have a lower limit on key length, which the
+ * node checks later. */
 static bool check_key(struct gn_peer_op *op, struct gn_slice key)
 {
     if (key.len > GN_API_KV_KEY_MAX)
@@ -77,7 +78,8 @@ static bool check_write(struct gn_peer_op *op, const struct gn_peer_write *w)
     return false;
 }
 
-/* Converts the operation's only write to a request. Fails the operation and returns false if the write is invalid. */
+/* Builds the node's write request from op->args.writes[0]. Fails the operation and returns false if the write is
+ * invalid. */
 static bool read_write(struct gn_peer_op *op, struct gn_api_kv_write *out)
 {
     const struct gn_peer_write *w = op->args.writes;
@@ -143,7 +145,7 @@ enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], c
     return gn_peer_kv_write(peer, why, NULL, space, &(struct gn_peer_write){.key = key, .deleted = true}, 0);
 }
 
-/* ---- Held keys ---- */
+/* ---- Keys that are renewed while the program runs ---- */
 
 static void begin_hold(struct gn_peer_op *op)
 {
@@ -221,7 +223,8 @@ static void begin_list(struct gn_peer_op *op)
         gn_api_kv_list(op->peer->node, &op->call, &request);
 }
 
-/* Returns one block with a NULL-terminated array of pointers, the entries that they point to, and the keys. */
+/* Copies a key listing into a single allocation, which holds a NULL-terminated array of pointers, then the entries,
+ * then the key strings. */
 static void *copy_listing(struct gn_peer_op *op, const void *result)
 {
     const struct gn_api_kv_entries *from = result;
@@ -281,7 +284,9 @@ static void queue_change(struct gn_peer_op *op, const void *part)
         gn_peer_op_set_error(op, err, NULL);
         gn_peer_op_stop_soon(op);
     }
-    /* A space reports a rejected change again after `on_room`. The node's own keys have no history to repeat. */
+    /* Count a change that did not fit into the queue as missed, unless the node will send it again. A watch on a
+     * replicated space has an `on_room` callback and resends such changes. A watch on the node's own keys cannot
+     * resend them. */
     *missed = err && !op->call.on_room ? *missed + 1U : 0;
 }
 

@@ -203,7 +203,8 @@ static void end_subscription(struct gn_peer_subscription *s)
     gn_peer_unlock(p);
 }
 
-/* Makes the ended subscription the result of the operation, so that it is freed with the operation. */
+/* Ends the subscription to the topic. The subscription struct is stored in op->result, so that it is freed together
+ * with the operation. */
 static void begin_unsubscribe(struct gn_peer_op *op)
 {
     struct gn_peer_subscription *s = find_subscription(op->peer, op->args.subject);
@@ -278,7 +279,8 @@ enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
     if (err)
         return err;
     err = gn_peer_op_wait(op, why, -1);
-    /* Wait for the subscription's running callback, unless that callback is the caller. */
+    /* If the subscription's callback is running, wait until it returns. Do not wait if this function was called from
+     * that callback. */
     gn_peer_lock(peer);
     while (!err && peer->delivering == op->result && !pthread_equal(pthread_self(), peer->callback_thread))
         GN_CHECK(pthread_cond_wait(&peer->changed, &peer->mutex) == 0);

@@ -10,8 +10,11 @@
 
 #include "base/check.h"
 
-#define ARGS_MAX ((size_t)64 << 20U) /* Limits the copy of the arguments. The node applies the real, lower limits. */
-#define CHANGES_MAX 256U             /* Limits the unread changes of a watch. Each value can be 64 KiB long. */
+/* Maximum total size of the arguments that are copied for one operation. The node later applies lower limits to keys
+ * and values. */
+#define ARGS_MAX ((size_t)64 << 20U)
+/* Maximum number of unread changes that are queued for one watch. Each change can hold a 64 KiB value. */
+#define CHANGES_MAX 256U
 #define INHERITED "the peer belongs to the parent process, and cannot be used after fork"
 
 struct change {
@@ -96,7 +99,7 @@ static void release_op(struct gn_peer_op *op)
 
 /* ---- Copying the arguments ---- */
 
-/* Hands out consecutive parts of one allocation. If `base` is NULL, it only adds up their sizes. */
+/* A bump allocator over one block of memory. If `base` is NULL, it only computes the total size that is needed. */
 struct arena {
     char *base;
     size_t used;
@@ -150,7 +153,7 @@ static struct gn_peer_op *lay_out_op(struct arena *a, const struct gn_peer_op_ty
     return op;
 }
 
-/* ---- The two queues. The caller holds the mutex. ---- */
+/* ---- The queues of pending and of ready operations. The caller must hold the mutex. ---- */
 
 static void queue_for_loop(struct gn_peer_op *op)
 {
@@ -182,11 +185,11 @@ static void unmark_ready(struct gn_peer_op *op)
         (void)eventfd_read(op->peer->ready_fd, &count);
 }
 
-/* ---- The event loop's side ---- */
+/* ---- Functions that run on the event loop's thread ---- */
 
 void gn_peer_op_set_error(struct gn_peer_op *op, enum gn_err err, const char *detail)
 {
-    /* gn_peer_op_wait reserves GN_E_AGAIN for an operation that is still running. */
+    /* Replace GN_E_AGAIN, because gn_peer_op_wait returns that code only for an operation that is still running. */
     op->err = err == GN_E_AGAIN ? GN_E_FULL : err;
     (void)snprintf(op->detail, sizeof op->detail, "%s", detail ? detail : gn_err_text(err));
 }
@@ -312,8 +315,8 @@ static bool run_first_queued(struct gn_peer *p)
 
 void gn_peer_run_queued(struct gn_peer *p)
 {
-    /* The limit lets the event loop serve the network while other threads keep starting operations. Each operation that
-     * is queued in the meantime wakes the loop again. */
+    /* Limit the operations per call, so that the event loop still handles network I/O while other threads keep
+     * adding operations. No operation is forgotten, because queueing one wakes the loop again. */
     for (size_t i = 0; i < GN_PEER_OPS_MAX && run_first_queued(p); i++)
         continue;
 }
@@ -343,7 +346,8 @@ void gn_peer_fail_running(struct gn_peer *p)
 
 /* ---- Starting operations ---- */
 
-/* Queues `op` and returns GN_OK, or sets `*detail` to the reason why the peer cannot run it. */
+/* Queues `op` for the event loop. If the operation cannot be accepted, returns an error and sets `*detail` to a
+ * message. */
 static enum gn_err admit_op(struct gn_peer *p, const char **detail, struct gn_peer_op *op)
 {
     enum gn_err err = GN_OK;
@@ -393,7 +397,7 @@ enum gn_err gn_peer_op_start_private(struct gn_peer *p, char why[GN_PEER_WHY_MAX
     return gn_peer_explain(why, err, type->failure, args->subject, detail);
 }
 
-/* Lets gn_peer_next_ready return `op`, which now belongs to the application. */
+/* Transfers `op` to the application. From now on, gn_peer_next_ready can return the operation. */
 static void hand_over(struct gn_peer_op *op)
 {
     gn_peer_lock(op->peer);
@@ -463,7 +467,8 @@ enum gn_err gn_peer_op_run_text(struct gn_peer *p, char why[GN_PEER_WHY_MAX], ch
     return err;
 }
 
-/* ---- The public functions. A forked child must not take the mutex, which another thread may have held. ---- */
+/* ---- Public functions. In a forked child they must not lock the mutex, because another thread may have held it at
+ * the time of the fork. ---- */
 
 /* Waits until `op` has finished or, if `for_change` is true, has an unread change. The caller holds the mutex. */
 static void await_op(struct gn_peer_op *op, bool for_change, int timeout_ms)

@@ -18,7 +18,7 @@
 #define JOIN_TIMEOUT_S 3U
 #define JOIN_TIMEOUT_S_MAX 60U
 #define FETCH_TIMEOUT_S 60U
-#define API_DRAIN_TIMEOUT GN_MS(200) /* Time that API requests get to finish when the peer is closed. */
+#define API_DRAIN_TIMEOUT GN_MS(200) /* Time that pending API requests get to finish during gn_peer_close. */
 #define OPTION_MAX 64U
 
 _Static_assert(GN_PEER_WHY_MAX == GN_WHY_MAX, "the node's error messages must fit the caller's buffer");
@@ -81,8 +81,8 @@ static enum gn_err set_option(struct gn_config *config, char why[GN_PEER_WHY_MAX
     return gn_peer_explain(why, err, "option", option, *detail ? detail : gn_err_text(err));
 }
 
-/* Listens on a free port unless `listen` was set. The value stays marked as a default, so that the node still starts
- * on a machine without IPv6. */
+/* Configures the node to listen on a free port, unless the application has set `listen`. The setting stays marked as
+ * a default value, because the node then tolerates a missing IPv6 stack. */
 static enum gn_err listen_anywhere(struct gn_config *config, char why[GN_PEER_WHY_MAX])
 {
     struct gn_config_value *listen = &config->values[GN_CONF_LISTEN];
@@ -163,7 +163,8 @@ static void close_node(struct gn_peer *p)
 static void on_wake(uv_async_t *wake)
 {
     struct gn_peer *p = wake->data;
-    /* Read the flag first. No operation is queued after it is set, so none is left in the queue. */
+    /* Read the closing flag before draining the queue. No operation can be queued once the flag is set, so none is
+     * left behind at shutdown. */
     const bool closing = is_closing(p);
     gn_peer_run_queued(p);
     if (!closing)
@@ -270,7 +271,7 @@ static enum gn_err open_without_signals(struct gn_peer *p, char why[GN_PEER_WHY_
     return err;
 }
 
-/* Returns a peer that has no node yet, or NULL if memory has run out. */
+/* Allocates and initializes a struct gn_peer, without creating its node. Returns NULL if memory runs out. */
 static struct gn_peer *allocate_peer(void)
 {
     pthread_condattr_t monotonic;

@@ -1,4 +1,4 @@
-/* node/peer/spaces.c - an embedded peer's calls that create, join, list, name and leave replicated spaces. */
+/* node/peer/spaces.c - library functions that create, join, list, name and leave replicated spaces. */
 #include "node/peer/spaces.h"
 
 #include <stdlib.h>
@@ -82,7 +82,8 @@ static void begin_join(struct gn_peer_op *op)
 enum gn_err gn_peer_space_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char id[GN_PEER_KEY_MAX],
                                const char *ticket)
 {
-    /* The ticket is not the subject of the operation, because a secret must not appear in error messages. */
+    /* Pass the ticket in `text` instead of `subject`, because error messages quote `subject` and the ticket is a
+     * secret. */
     static const struct gn_peer_op_type type = {
         .failure = "cannot join the space", .begin = begin_join, .copy_result = copy_space_id};
     return gn_peer_op_run_text(peer, why, id, GN_PEER_KEY_MAX, &type, &(struct gn_peer_args){.text = ticket});
@@ -143,7 +144,8 @@ static enum gn_peer_right right_of(const char *role)
     return GN_PEER_READ;
 }
 
-/* Returns one block with a NULL-terminated array of pointers, followed by the structs that they point to. */
+/* Copies the list of spaces into a single allocation, which holds a NULL-terminated array of pointers followed by
+ * the structs that they point to. */
 static void *copy_spaces(struct gn_peer_op *op, const void *result)
 {
     const struct gn_api_spaces *from = result;

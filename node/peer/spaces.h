@@ -1,4 +1,4 @@
-/* node/peer/spaces.h - resolves the `space` argument of an embedded peer's operations. */
+/* node/peer/spaces.h - converts the `space` argument of a library function to a space id. */
 #ifndef GN_NODE_PEER_SPACES_H
 #define GN_NODE_PEER_SPACES_H
 

@@ -31,24 +31,27 @@ struct gn_peer {
     void (*log)(void *data, const char *line);
     void *log_data;
     pthread_t loop_thread, callback_thread;
-    pid_t pid;      /* The process that opened the peer. */
+    pid_t pid;      /* The process that called gn_peer_new. */
     int ready_fd;   /* An eventfd that is readable while `ready` is not empty. */
     int fork_guard; /* The descriptor from gn_peer_fork_guard_open, or -1. */
 
     /* Only the event loop's thread uses the next four fields. */
     struct gn_node *node;
-    struct gn_rpc_server *api; /* NULL unless the peer serves api.sock. */
-    struct gn_list running;    /* The operations that have begun but not finished. */
+    /* The control API server on the socket api.sock, or NULL if the application did not set serve_api. */
+    struct gn_rpc_server *api;
+    struct gn_list running; /* The operations that have begun but not finished. */
     struct gn_list subscriptions;
 
     pthread_mutex_t mutex; /* Protects all fields below. */
     pthread_cond_t changed;
     uv_async_t wake; /* Wakes the event loop. Application threads must not use it once `closing` is set. */
     bool closing;
-    size_t refs;           /* The application holds one reference until gn_peer_close, and each operation holds one. */
+    /* Reference count. The application holds one reference until gn_peer_close, and each operation holds another. */
+    size_t refs;
     size_t unfinished_ops; /* The number of operations that were started and have not finished. */
     struct gn_list queued; /* The operations that the event loop has to begin, stop or resume. */
-    struct gn_list ready;  /* The operations that gn_peer_next_ready returns. */
+    /* Operations that have a result or an unread change, and are waiting to be returned by gn_peer_next_ready. */
+    struct gn_list ready;
     struct gn_list messages;
     size_t messages_len;
     const struct gn_peer_subscription *delivering; /* The subscription whose callback is running, or NULL. */

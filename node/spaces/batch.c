@@ -1,4 +1,4 @@
-/* node/spaces/batch.c - prepares, signs and stores the entries of a batch. */
+/* node/spaces/batch.c - prepares, signs and stores the entries for an atomic write of several keys. */
 #include "node/spaces/batch.h"
 
 #include <stdio.h>
@@ -11,10 +11,11 @@
 #include "node/spaces/cipher.h"
 #include "overlay/sodium_crypto.h"
 
-#define SIGNERS_MAX 4U         /* Maximum number of worker threads for one batch. */
-#define SIGNER_ENTRIES_MIN 32U /* A worker thread is used only if it gets at least this many entries. */
-#define SEAL_OVERHEAD 160U     /* Upper bound on the bytes that encryption adds to a key and its value. */
-#define KEY_SHOWN 60U          /* Bytes of a key that an error message quotes. */
+#define SIGNERS_MAX 4U /* Maximum number of worker threads for one batch. */
+/* Minimum number of entries per signing thread. A smaller batch is signed on the event loop's thread. */
+#define SIGNER_ENTRIES_MIN 32U
+#define SEAL_OVERHEAD 160U /* Upper bound on the bytes that encryption adds to a key and its value. */
+#define KEY_SHOWN 60U      /* Maximum number of bytes of a key that an error message quotes. */
 
 struct item {
     struct gn_kv_change change;
@@ -37,7 +38,7 @@ struct gn_batch {
     struct gn_crypto crypto;
     size_t len;
     struct item *items;
-    struct gn_replica_signed *entries; /* One entry for each item. */
+    struct gn_replica_signed *entries; /* The signed entries to store, in the same order as `items`. */
     uint8_t *bytes;                    /* Storage for the keys, values and signed entries. */
     size_t bytes_len, bytes_cap;
     struct signer signers[SIGNERS_MAX];
@@ -127,7 +128,8 @@ static int compare_names(const void *left, const void *right)
     return order ? order : (x->index > y->index) - (x->index < y->index);
 }
 
-/* Rejects a key that appears twice, because every condition refers to the state before the batch. */
+/* Rejects a batch that contains the same key twice, because all conditions are checked against the state before the
+ * batch. */
 static enum gn_err check_unique(const struct gn_batch *b, char why[GN_API_DETAIL_MAX])
 {
     struct indexed_name *names = gn_alloc_zeroed(b->env->alloc, b->len + 1U, sizeof *names);
@@ -263,8 +265,8 @@ void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data)
 
 /* ---- Storing ---- */
 
-/* Checks operation `i` against the replica, and sets `*version` to the version of its entry, or to 0 if the operation
- * has nothing to do. */
+/* Checks the condition of operation `i` against the key's current state in the replica. Sets `*version` to the
+ * version that will be written, or to 0 if the operation deletes a key that does not exist. */
 static enum gn_err settle_operation(struct gn_batch *b, uint64_t *version, char why[GN_API_DETAIL_MAX],
                                     struct gn_replica *replica, size_t i)
 {

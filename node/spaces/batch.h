@@ -14,7 +14,8 @@
 
 struct gn_batch;
 
-/* Converts an operation of the API to the form that overlay/spaces uses. */
+/* Converts a put or delete from the control API's struct to the struct that the replication code (overlay/spaces)
+ * uses. */
 struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op);
 
 /* Copies and encrypts the operations of `req`, and gives them timestamps. The batch borrows `env`, but keeps no
@@ -29,9 +30,10 @@ void gn_batch_free(struct gn_batch *b);
 /* Signs the entries and calls `done`, either before this function returns or later from the event loop. */
 void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data);
 
-/* Checks the conditions and writes the signed entries to the store's open batch. Fills `versions` with the new version
- * for each operation, and sets `*written` to the number of entries. After an error nothing is written. Returns
- * GN_E_CONFLICT or GN_E_AGAIN with a message in `why`, or an error of the store. */
+/* Checks the conditions, and writes the signed entries in the store's current transaction. Fills `versions` with the
+ * new version for each operation, and sets `*written` to the number of entries. After an error nothing is written.
+ * Returns GN_E_CONFLICT if a condition fails, or GN_E_AGAIN if the node's ticket for the space has changed. In both
+ * cases, `why` receives a message. Can also return a database error. */
 GN_MUST_CHECK enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *written,
                                          char why[GN_API_DETAIL_MAX], struct gn_replica *replica);
 

@@ -16,7 +16,8 @@ struct collector {
     enum gn_err err;
 };
 
-/* Adds the same keys that a listing shows. */
+/* Adds a key and its value to the page. Skips keys that are deleted, expired or not valid text. Returns false to
+ * stop the iteration. */
 static bool collect_pair(void *data, const struct gn_space_entry *row)
 {
     struct collector *c = data;

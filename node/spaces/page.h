@@ -6,8 +6,8 @@
 #include "rpc/api/call.h"
 #include "rpc/api/kv_batch.h"
 
-/* Finishes `call` with a struct gn_api_kv_page of at most req->limit keys and 1 MiB of values. After an error, returns
- * the error of the store or GN_E_NO_MEMORY, and does not finish the call. */
+/* Completes the API `call` with one page of keys and values (struct gn_api_kv_page). A page has at most req->limit
+ * keys and 1 MiB of values. On failure, returns a database error or GN_E_NO_MEMORY, and leaves the call unfinished. */
 GN_MUST_CHECK enum gn_err gn_page_report(struct gn_api_call *call, const struct gn_alloc *alloc,
                                          struct gn_replica *replica, const struct gn_api_kv_list *req);
 

@@ -1,4 +1,5 @@
-/* node/streams/bridge.c - the life of one stream to or from a service: response, flow control and endings. */
+/* node/streams/bridge.c - opens, flow-controls and closes a bridge, which copies data between a stream to a peer and
+ * a local endpoint such as a socket. */
 #include "node/streams/bridge.h"
 
 #include <stdio.h>
@@ -7,14 +8,15 @@
 #include "base/os_clock.h"
 
 #define TICK_MS 1000U
-#define CONNECT_TIMEOUT GN_SECONDS(10) /* Time limit for connecting to a service's target. */
+#define CONNECT_TIMEOUT GN_SECONDS(10) /* Time limit for connecting to the local socket that a service exposes. */
 #define OPEN_TIMEOUT GN_SECONDS(60)    /* Time limit for finding the peer and receiving its response. */
-/* Additional inbound bridges per peer, because a new stream can overtake the end of the stream that it replaces. */
+/* Number of inbound streams that a peer may have above the normal limit. The margin is needed because a peer's new
+ * stream can arrive before the packet that closes its previous stream. */
 #define INBOUND_SLACK 32U
 
 static void on_tick(uv_timer_t *timer);
 
-/* ---- Endings ---- */
+/* ---- Closing ---- */
 
 static void notify(const struct gn_bridge *b, enum gn_bridge_event_type type)
 {
@@ -22,7 +24,8 @@ static void notify(const struct gn_bridge *b, enum gn_bridge_event_type type)
         b->owner->notify(b->owner->data, type, &b->peer, b->why);
 }
 
-/* Makes the timer free ended bridges and report new capacity in the next loop iteration. */
+/* Runs on_tick in the next event loop iteration, to free the bridges that have ended and to let paused listeners
+ * accept connections again. */
 static void schedule_tick(struct gn_bridges *all)
 {
     (void)uv_timer_start(&all->timer, on_tick, 0, TICK_MS);
@@ -77,9 +80,10 @@ static void free_bridge(struct gn_bridge *b)
     gn_alloc_free(all->alloc, b);
 }
 
-/* ---- From the peer to the local end ---- */
+/* ---- From the peer to the local endpoint ---- */
 
-/* Offers `data` to the local end, and returns the number of bytes that the end has accepted. */
+/* Writes data from the peer to the local endpoint, such as a socket. Returns the number of bytes that the endpoint
+ * accepted. */
 static size_t deliver(struct gn_bridge *b, struct gn_slice data)
 {
     const size_t len = data.len > 0 && b->open && !b->ended ? b->ops->write(b->end, data) : 0;
@@ -190,18 +194,18 @@ static void on_link_closed(void *user, enum gn_err err)
         end_bridge(b, GN_E_IO, "the connection to the peer was closed");
 }
 
-/* ---- From the local end to the peer ---- */
+/* ---- From the local endpoint to the peer ---- */
 
 uint64_t gn_bridge_room(const struct gn_bridge *b)
 {
-    /* A caller may send before the response arrives, which saves a round trip. */
+    /* The side that opened the stream may send data before the peer's response arrives, which saves a round trip. */
     return b->link && !b->fin_sent && (b->open || !b->inbound) ? gn_link_room(b->link) : 0;
 }
 
 static bool write_link(struct gn_bridge *b, struct gn_slice data, bool fin)
 {
     const enum gn_err err = gn_link_write(b->link, data, fin);
-    /* If the stream has ended, on_link_closed follows with the reason. */
+    /* If the write failed because the stream has already ended, on_link_closed will report the reason later. */
     if (err && !gn_link_is_over(b->link))
         end_bridge(b, err == GN_E_CANCELLED ? GN_E_IO : err,
                    err == GN_E_CANCELLED ? "the other side aborted the stream" : gn_err_text(err));
@@ -237,8 +241,9 @@ void gn_bridge_respond(struct gn_bridge *b, const char *failure)
 static const struct gn_link_stream_ops link_ops = {
     .data = on_link_data, .writable = on_link_writable, .closed = on_link_closed};
 
-/* Returns true if an inbound bridge only waits for an acknowledgement or for its cleanup. The caller has already seen
- * such a stream end, and may open another one in its place. */
+/* Returns true if an inbound stream has finished and needs only a final acknowledgement or cleanup. Such a stream
+ * does not count towards the limit per peer, because the peer considers it closed and may already be opening
+ * another. */
 static bool is_ending(const struct gn_bridge *b)
 {
     return b->inbound &&
@@ -256,7 +261,8 @@ bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *p
         same_peer += same && !is_ending(b);
         opening += same && !b->open && !inbound;
     }
-    /* Each direction leaves a quarter of the bridges to the other direction. */
+    /* Neither inbound nor outbound streams may use more than three quarters of the total limit, so that neither kind
+     * can starve the other. */
     return all->len < all->max && same_direction < all->max - all->max / 4 && same_peer < per_peer &&
            opening < GN_BRIDGES_OPENING_MAX;
 }

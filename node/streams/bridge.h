@@ -1,13 +1,13 @@
-/* node/streams/bridge.h - copies bytes between a stream to a peer and a local end, such as a socket.
+/* node/streams/bridge.h - a bridge copies bytes between a stream to a peer and a local endpoint, such as a socket.
  *
  * Each direction ends separately. A bridge succeeds only if both directions have finished, the peer has acknowledged
- * all bytes, and the local end has accepted all bytes. Any other outcome aborts both sides.
+ * all bytes, and the local endpoint has accepted all bytes. Any other outcome aborts both sides.
  *
- * The peer gets flow control credit only for bytes that the local end has accepted, and the local end sends only
- * while the stream has space. QUIC's windows therefore bound the memory of a bridge.
+ * The peer gets flow control credit only for bytes that the local endpoint has accepted, and the local endpoint
+ * sends only while the stream has buffer space. QUIC's windows therefore bound the memory of a bridge.
  *
- * All functions must be called on the event loop's thread. No function frees a bridge. The loop does that later,
- * after it has called the end's `closed` callback.
+ * All functions must be called on the event loop's thread. No function frees a bridge. The event loop frees it
+ * later, after calling the endpoint's `closed` callback.
  */
 #ifndef GN_NODE_STREAMS_BRIDGE_H
 #define GN_NODE_STREAMS_BRIDGE_H
@@ -19,37 +19,44 @@
 #include "node/streams/spec.h"
 #include "transport/link/links.h"
 
-#define GN_BRIDGES_MAX 1024U       /* Bridges per node. A low limit on open files reduces this number. */
-#define GN_BRIDGES_PER_PEER 192U   /* Bridges per peer and direction. The connection's other streams stay available. */
-#define GN_BRIDGES_OPENING_MAX 48U /* Outbound bridges per peer that wait for their response. */
-#define GN_BRIDGE_WHY_MAX 124U     /* The size of an explanation, which fits a WebSocket Close frame. */
+/* Maximum number of service streams per node. The node uses a lower maximum if its limit on open files is low. */
+#define GN_BRIDGES_MAX 1024U
+/* Maximum number of service streams per peer in each direction. The limit leaves some of the connection's QUIC
+ * streams free for other uses. */
+#define GN_BRIDGES_PER_PEER 192U
+/* Maximum number of outbound streams to one peer that may be waiting for the peer to accept them. */
+#define GN_BRIDGES_OPENING_MAX 48U
+/* Buffer size for the message that explains why a stream ended. The message must fit into a WebSocket Close frame. */
+#define GN_BRIDGE_WHY_MAX 124U
 
 struct gn_bridge;
 
-/* The local end of a bridge. */
+/* Callbacks of the local endpoint, such as a socket, that a stream to a peer is connected to. */
 struct gn_bridge_end {
-    /* Offers bytes from the peer, and returns the number that the end has accepted. If that is less than data.len,
-     * the end calls gn_bridge_flush when it can accept more. */
+    /* Passes bytes from the peer to the local endpoint, and returns the number of bytes accepted. An endpoint that
+     * accepts fewer than data.len must call gn_bridge_flush when it can accept more. */
     size_t (*write)(void *end, struct gn_slice data);
-    /* Reports that the peer has finished sending. Returns false if the end will call gn_bridge_flush to get this
-     * report again. */
+    /* Notifies the local endpoint that the peer has finished sending. If the endpoint cannot handle that yet, it
+     * returns false and later calls gn_bridge_flush to be notified again. */
     bool (*finish)(void *end);
-    void (*opened)(void *end); /* Reports that the service has admitted the stream. May be NULL. */
-    /* Reports that gn_bridge_room may have become positive. */
+    void (*opened)(void *end); /* Called when the service has accepted the stream. May be NULL. */
+    /* Called when the local endpoint may be able to send again. gn_bridge_room returns how many bytes it may send. */
     void (*resume)(void *end);
-    /* The last callback. b->err and b->why hold the outcome. */
+    /* Called last, just before the bridge is freed. b->err and b->why describe how the stream ended. */
     void (*closed)(void *end, const struct gn_bridge *b);
 };
 
 enum gn_bridge_event_type { GN_BRIDGE_OPENED, GN_BRIDGE_CLOSED, GN_BRIDGE_FAILED, GN_BRIDGE_DENIED };
 
-/* Receives the events of a service or a forward. `notify` may be NULL, and must not change any service or forward. */
+/* Is notified when a stream of an exposed service or a port forward opens, closes, fails or is denied. `notify` may
+ * be NULL. It must not change any service or port forward. */
 struct gn_bridge_observer {
     void (*notify)(void *data, enum gn_bridge_event_type type, const struct gn_id *peer, const char *why);
     void *data;
 };
 
-/* Other modules may read the fields. They may write only `expires`. */
+/* Connects one stream to a peer with a local endpoint. Other modules may read all fields, but may write only
+ * `expires`. */
 struct gn_bridge {
     struct gn_list_node node;
     struct gn_bridges *all;
@@ -57,28 +64,33 @@ struct gn_bridge {
     struct gn_id peer;
     struct gn_service_request request;
     bool inbound;
-    bool open;     /* The response GN_SERVICE_OPEN has been sent or received. */
-    bool declined; /* The target is unreachable, and the bridge only waits for the peer to receive that response. */
+    bool open; /* The response GN_SERVICE_OPEN has been sent or received. */
+    /* True if connecting to the service's local socket failed. The stream stays open only until the error response
+     * has been delivered to the peer. */
+    bool declined;
     bool ended;
     bool fin_received, fin_delivered, fin_sent;
-    const struct gn_bridge_observer *owner; /* The observer of the service or forward, or NULL. */
-    struct gn_link_stream *link;            /* NULL after the stream has ended. */
+    /* Receives this stream's events on behalf of its service or port forward. May be NULL. */
+    const struct gn_bridge_observer *owner;
+    struct gn_link_stream *link; /* The stream to the peer, or NULL after that stream has ended. */
     const struct gn_bridge_end *ops;
     void *end;
-    struct gn_buffer pending; /* Bytes from the peer that the local end has not accepted yet. */
+    struct gn_buffer pending; /* Bytes from the peer that the local endpoint has not accepted yet. */
     uint64_t sent, received;
     gn_time_us started;
-    gn_wall_s expires; /* The time at which the caller's access ends, or UINT64_MAX. */
+    /* The time at which the calling peer's access ticket expires, or UINT64_MAX if its access never expires. */
+    gn_wall_s expires;
     enum gn_err err;
     char why[GN_BRIDGE_WHY_MAX];
 };
 
 struct gn_bridge_counters {
-    uint64_t sent, received;    /* Payload bytes. */
-    uint64_t completed, failed; /* Bridges that have ended. */
+    uint64_t sent, received;    /* Total payload bytes sent to peers and received from peers. */
+    uint64_t completed, failed; /* Number of streams that ended successfully, and number that ended with an error. */
 };
 
-/* All bridges of a node. The owner sets the fields up to `data` before gn_bridges_init, and may read the others. */
+/* The set of all service streams (bridges) of a node. Set the fields from `loop` to `data` before calling
+ * gn_bridges_init. The remaining fields are read-only for other modules. */
 struct gn_bridges {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
@@ -97,36 +109,41 @@ struct gn_bridges {
 void gn_bridges_init(struct gn_bridges *all);
 /* Aborts and frees all bridges, and closes the timer. The struct must stay valid until `closed` has run. */
 void gn_bridges_close(struct gn_bridges *all, uv_close_cb closed);
-/* Returns true if the limits allow another bridge with `peer`. */
+/* Returns true if another service stream with `peer` would stay within the limits per node and per peer. */
 bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, bool inbound);
-/* Aborts the bridges that belong to `owner`, which is not notified again. */
+/* Aborts all streams that report their events to the observer `owner`. The observer receives no further
+ * notifications. */
 void gn_bridges_abort_owned(struct gn_bridges *all, const struct gn_bridge_observer *owner, const char *why);
 
-/* Opens a stream to a remote service. The caller must call gn_bridge_attach next. Returns GN_E_FULL at a limit,
- * GN_E_NO_MEMORY, or an error of gn_links_open. */
+/* Opens a stream to a peer's service. Call gn_bridge_attach next. Returns GN_E_FULL if too many streams are open.
+ * Can also return GN_E_NO_MEMORY or an error from gn_links_open. */
 GN_MUST_CHECK enum gn_err gn_bridge_dial(struct gn_bridges *all, struct gn_bridge **out,
                                          const struct gn_service_remote *remote,
                                          const struct gn_bridge_observer *owner);
-/* Takes over an inbound stream whose request has passed the access check. The caller must call gn_bridge_attach next.
- * Returns GN_E_FULL at a limit, or GN_E_NO_MEMORY. */
+/* Creates a bridge for an inbound stream whose request has passed the access check. Call gn_bridge_attach next.
+ * Returns GN_E_FULL if too many streams are open. Can also return GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_bridge_accept(struct gn_bridges *all, struct gn_bridge **out, struct gn_link_stream *link,
                                            const struct gn_service_request *request,
                                            const struct gn_bridge_observer *owner);
-/* Sets the local end. Borrows `ops`. */
+/* Attaches the local endpoint `end` and its callbacks to the bridge. `ops` is not copied, so it must outlive the
+ * bridge. */
 void gn_bridge_attach(struct gn_bridge *b, const struct gn_bridge_end *ops, void *end);
-/* Passes bytes from the peer to an inbound bridge, if they arrived together with the request. */
+/* Passes data from the peer to the bridge. Use this function for payload that arrived together with the peer's
+ * request, before the bridge existed. */
 void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin);
-/* Sends the response of an inbound bridge. `failure` is NULL if the target is connected, and the reason otherwise. */
+/* Sends the response to the peer that opened the stream. `failure` is NULL if the node has connected to the
+ * service's local socket. Otherwise it describes why connecting failed. */
 void gn_bridge_respond(struct gn_bridge *b, const char *failure);
 
-/* Returns the number of bytes that the local end may send now. */
+/* Returns the number of bytes that the local endpoint may currently send to the peer. */
 uint64_t gn_bridge_room(const struct gn_bridge *b);
-/* Sends a copy of `data`, and ends this direction if `fin` is set. gn_bridge_room must be positive, but one call may
- * exceed it. An error aborts the bridge. */
+/* Sends a copy of `data` to the peer, and ends the sending direction if `fin` is set. Call this only if
+ * gn_bridge_room is above 0. `data` may be longer than that value. An error aborts the bridge. */
 void gn_bridge_send(struct gn_bridge *b, struct gn_slice data, bool fin);
-/* Offers the pending bytes to the local end again. */
+/* Tries again to write the buffered data from the peer to the local endpoint. */
 void gn_bridge_flush(struct gn_bridge *b);
-/* Aborts both sides. With GN_E_PERMISSION, the peer learns that its access has ended. */
+/* Aborts the stream and closes the local endpoint. If `err` is GN_E_PERMISSION, the peer is told that its access was
+ * revoked. */
 void gn_bridge_abort(struct gn_bridge *b, enum gn_err err, const char *why);
 
 #endif

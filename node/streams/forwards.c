@@ -1,4 +1,5 @@
-/* node/streams/forwards.c - listens on the local ports of forwards, and opens a stream for each connection. */
+/* node/streams/forwards.c - listens on forwarded local ports, and opens a stream to a peer's service for each TCP
+ * connection. */
 #include "node/streams/forwards.h"
 
 #include <errno.h>

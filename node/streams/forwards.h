@@ -1,8 +1,9 @@
-/* node/streams/forwards.h - local TCP ports whose connections lead to a peer's service.
+/* node/streams/forwards.h - port forwards, which are local TCP ports whose connections are tunnelled to a peer's
+ * service.
  *
- * Each connection gets its own stream, so a forward keeps working after its peer has been offline. At the limits of
- * node/streams/bridge.h, new connections wait in the kernel's backlog. All functions must be called on the event
- * loop's thread.
+ * Each connection gets its own stream, so a port forward keeps working after its peer has been offline. When a
+ * stream limit in node/streams/bridge.h is reached, new connections wait in the kernel's listen backlog. All
+ * functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_STREAMS_FORWARDS_H
 #define GN_NODE_STREAMS_FORWARDS_H
@@ -14,9 +15,10 @@
 struct gn_forward {
     struct gn_list_node node;
     struct gn_forward_spec spec;
-    struct gn_addr bound; /* The listening address, with the actual port. */
+    /* The address that the socket is bound to. If port 0 was requested, this holds the port that the kernel chose. */
+    struct gn_addr bound;
     struct gn_bridge_observer observer;
-    bool permanent; /* True if the forward is defined in the configuration file. */
+    bool permanent; /* True if the port forward is defined in the configuration file. */
     struct gn_bridges *bridges;
     const struct gn_alloc *alloc;
     int fd;
@@ -24,19 +26,20 @@ struct gn_forward {
     uv_timer_t retry; /* Resumes accepting after the process has run out of file descriptors. */
 };
 
-/* The owner sets `bridges` and initializes `list`. */
+/* All port forwards of a node. Set `bridges` and initialize `list` before use. */
 struct gn_forwards {
     struct gn_bridges *bridges;
     struct gn_list list;
     size_t len;
 };
 
-/* Starts to listen. Returns GN_E_FULL, GN_E_NO_MEMORY or the error of the socket, and explains it in `why`. */
+/* Creates a port forward and starts listening on its local port. Returns GN_E_FULL if there are GN_FORWARDS_MAX
+ * forwards. Can also return GN_E_INVALID, GN_E_NO_MEMORY or a socket error. On failure, `why` receives a message. */
 GN_MUST_CHECK enum gn_err gn_forwards_add(struct gn_forwards *all, struct gn_forward **out, char why[GN_SPEC_WHY_MAX],
                                           const struct gn_forward_spec *spec);
-/* Closes the port, aborts its streams and frees the forward. */
+/* Closes the listening port of `f`, aborts its streams and frees `f`. */
 void gn_forwards_remove(struct gn_forwards *all, struct gn_forward *f);
-/* Makes the forwards that had reached a limit try to accept connections again. */
+/* Resumes accepting connections on the forwarded ports that were paused because too many streams were open. */
 void gn_forwards_resume(struct gn_forwards *all);
 
 #endif

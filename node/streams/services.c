@@ -1,4 +1,5 @@
-/* node/streams/services.c - reads the requests of callers, checks their access, and connects them to targets. */
+/* node/streams/services.c - reads service requests from peers, checks their access, and connects them to the exposed
+ * local sockets. */
 #include "node/streams/services.h"
 
 #include <errno.h>
@@ -14,9 +15,11 @@
 #include "transport/udp/os_sockaddr.h"
 
 #define TICK_MS 1000U
-#define CALLER_TIMEOUT GN_SECONDS(10) /* Time that a caller has to send its request and to receive a rejection. */
+/* Time limit for a peer to send its service request and, if the request is rejected, to receive the response. */
+#define CALLER_TIMEOUT GN_SECONDS(10)
 
-/* An inbound stream that has no bridge. QUIC's limits on connections and streams bound the number of callers. */
+/* An inbound stream whose service request is incomplete or was rejected. QUIC's limits on connections and streams
+ * bound the number of these structs. */
 struct caller {
     struct gn_list_node node;
     struct gn_services *all;
@@ -123,7 +126,8 @@ static void reject_caller(struct caller *c, enum gn_service_status status)
         gn_link_abort(c->link, GN_LINK_INTERNAL);
 }
 
-/* Checks the caller's access, and passes its stream to a bridge. `payload` holds the bytes after the request. */
+/* Checks that the peer may use the requested service. If it may, connects its stream to the service's local socket.
+ * `payload` holds the data that followed the request. */
 static void admit_caller(struct caller *c, const struct gn_service_request *request, struct gn_slice payload, bool fin)
 {
     struct gn_services *all = c->all;
@@ -140,7 +144,8 @@ static void admit_caller(struct caller *c, const struct gn_service_request *requ
             service->observer.notify(service->observer.data, GN_BRIDGE_DENIED, peer, "access denied");
         return;
     }
-    /* Unknown peers must not be able to lock the allowed peers out of other services. */
+    /* A service that is open to anyone accepts streams only while less than half of the node's stream limit is in
+     * use, so that unknown peers cannot starve the other services. */
     const bool crowded = service->spec.anyone && all->bridges->len >= all->bridges->max / 2;
     if (crowded || gn_bridge_accept(all->bridges, &b, c->link, request, &service->observer)) {
         reject_caller(c, GN_SERVICE_BUSY);
@@ -148,7 +153,9 @@ static void admit_caller(struct caller *c, const struct gn_service_request *requ
     }
     free_caller(c);
     b->expires = until;
-    if (is_control_api(all, &service->spec.target)) /* Addresses and paths can change while a service is exposed. */
+    /* Check again for each stream, because the target's address or path may have come to refer to the control API
+     * since the service was exposed. */
+    if (is_control_api(all, &service->spec.target))
         gn_bridge_respond(b, "the target is the node's control API");
     else
         gn_bridge_socket_connect(b, &service->spec.target);
@@ -210,7 +217,9 @@ static void *accept_caller(void *owner, struct gn_link_stream *link, const struc
     struct caller *c = gn_alloc_zeroed(all->bridges->alloc, 1, sizeof *c);
     (void)peer;
     if (!c) {
-        gn_link_abort(link, GN_LINK_BUSY); /* The default code would tell the caller that this node is too old. */
+        /* Abort with an explicit error code, because the peer would interpret the default code as "this node does
+         * not support services". */
+        gn_link_abort(link, GN_LINK_BUSY);
         return NULL;
     }
     *c = (struct caller){.all = all, .link = link, .started = gn_os_clock_now()};

@@ -21,7 +21,8 @@ struct gn_service {
     bool permanent; /* True if the service is defined in the configuration file. */
 };
 
-/* The owner sets the first three fields before gn_services_init, and may read the others. */
+/* All services that a node exposes. Set `bridges`, `data_dir` and `tickets` before calling gn_services_init. The
+ * remaining fields are read-only for other modules. */
 struct gn_services {
     struct gn_bridges *bridges;
     const char *data_dir;
@@ -38,32 +39,36 @@ struct gn_services {
 void gn_services_init(struct gn_services *all);
 /* Removes all services and closes the timer. The struct must stay valid until `closed` has run. */
 void gn_services_close(struct gn_services *all, uv_close_cb closed);
-/* Records a TCP port of the control API, which no service may have as its target on this machine. */
+/* Records that the control API listens on the TCP port `port`, so that this local port cannot be exposed as a
+ * service. */
 void gn_services_protect_port(struct gn_services *all, uint16_t port);
 
 /* Returns the service called `name`, or NULL. */
 struct gn_service *gn_services_find(const struct gn_services *all, const char *name);
-/* Exposes a service until gn_services_remove. Returns GN_E_EXISTS if the name is in use, GN_E_PERMISSION if the
- * target is the control API, GN_E_INVALID if the access rules are invalid, GN_E_FULL or GN_E_NO_MEMORY. */
+/* Exposes a service until gn_services_remove is called. Returns GN_E_EXISTS if the name is in use, or
+ * GN_E_PERMISSION if the target is the control API. Returns GN_E_INVALID if the access rules are invalid. Other
+ * errors are GN_E_FULL and GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_services_add(struct gn_services *all, struct gn_service **out, char why[GN_SPEC_WHY_MAX],
                                           const struct gn_service_spec *spec);
 /* Replaces the access rules of a service. `spec` must have the same name and target. */
 void gn_services_update(struct gn_services *all, struct gn_service *service, const struct gn_service_spec *spec);
-/* Aborts the streams of the service, and frees it. The service's tickets stay stored. */
+/* Aborts the streams of the service, and frees the service. Its access tickets are not deleted. */
 void gn_services_remove(struct gn_services *all, struct gn_service *service);
 
-/* Fills `out` with the ticket called `name` of a service that admits tickets, and creates the ticket if necessary. If
- * `ttl` is not 0, the ticket expires that long from now. The caller must commit the store's open batch first. Returns
- * GN_E_NOT_FOUND, GN_E_INVALID, GN_E_FULL or an error of the store. */
+/* Fills `out` with the access ticket `name` of `service`, and creates the ticket if it does not exist. If `ttl` is
+ * not 0, the ticket expires that long from now. Commit the store's pending transaction before the call. Returns
+ * GN_E_NOT_FOUND if the service is not exposed, or GN_E_INVALID if it does not accept tickets. Can also return
+ * GN_E_FULL or a database error. */
 GN_MUST_CHECK enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket *out,
                                             char why[GN_SPEC_WHY_MAX], const char *service, const char *name,
                                             gn_time_us ttl);
-/* Deletes a ticket, even if its service is not exposed at present. The caller must commit the store's open batch
- * first. Returns GN_E_NOT_FOUND or an error of the store. */
+/* Deletes an access ticket, even if its service is not currently exposed. Commit the store's pending transaction
+ * before the call. Returns GN_E_NOT_FOUND if the ticket does not exist. Can also return a database error. */
 GN_MUST_CHECK enum gn_err gn_services_revoke_ticket(struct gn_services *all, char why[GN_SPEC_WHY_MAX],
                                                     const char *service, const char *name);
-/* Removes a peer from the peers that a service allows. Returns GN_E_NOT_FOUND, or GN_E_REFUSED for a permanent
- * service, which would allow the peer again after a restart. */
+/* Removes `peer` from the service's allow list. Returns GN_E_NOT_FOUND if the service does not exist or does not
+ * list the peer. Returns GN_E_REFUSED if the service is defined in the configuration file, because a restart would
+ * undo the change. */
 GN_MUST_CHECK enum gn_err gn_services_revoke_peer(struct gn_services *all, char why[GN_SPEC_WHY_MAX],
                                                   const char *service, const struct gn_id *peer);
 

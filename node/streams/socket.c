@@ -1,7 +1,7 @@
-/* node/streams/socket.c - reads and writes the local socket of a bridge.
+/* node/streams/socket.c - reads and writes the local socket that a stream to a peer is connected to.
  *
- * The socket is polled directly. libuv's streams report a write error in a later callback, and a read in between
- * would see a reset connection as a normal end of the data.
+ * The socket is polled directly instead of through a libuv stream. libuv reports a write error in a later callback,
+ * and a read before that callback would mistake a reset connection for a normal end of file.
  */
 #include "node/streams/socket.h"
 
@@ -17,7 +17,8 @@
 #include "transport/udp/os_sockaddr.h"
 
 #define READ_BYTES 65536U
-#define READS_PER_EVENT 4U /* More reads would delay the other sockets of the event loop. */
+/* Maximum number of reads per poll event, so that one busy socket does not delay the others. */
+#define READS_PER_EVENT 4U
 
 struct local_socket {
     uv_poll_t poll;
@@ -26,7 +27,7 @@ struct local_socket {
     int fd;
     int events; /* The events that `poll` is waiting for. */
     bool connecting;
-    bool blocked; /* The kernel has not accepted all bytes of the last write. */
+    bool blocked; /* True if the last write was incomplete because the socket's send buffer was full. */
 };
 
 void gn_bridge_socket_reset_on_close(int fd, bool reset)
@@ -78,7 +79,7 @@ static void on_poll(uv_poll_t *poll, int status, int events)
 {
     struct local_socket *s = poll->data;
     if (status < 0)
-        s->events = 0; /* libuv has stopped polling. */
+        s->events = 0; /* libuv stops polling the socket after an error. */
     if (s->connecting) {
         s->connecting = false;
         gn_bridge_respond(s->bridge, status < 0 ? uv_strerror(-pending_error(s->fd)) : NULL);

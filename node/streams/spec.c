@@ -10,7 +10,7 @@
 #include "base/os_file.h"
 #include "base/utf8.h"
 
-#define SHOWN_MAX 64U /* Bytes of invalid input that an error message repeats. */
+#define SHOWN_MAX 64U /* Maximum number of bytes of invalid input that an error message quotes. */
 #define TICKET_VERSION 1U
 #define CHECKSUM_BYTES 4U
 #define TICKET_BYTES_MAX \
@@ -42,7 +42,7 @@ static bool strip_prefix(struct gn_slice *text, const char *prefix)
     return true;
 }
 
-/* Returns the next word of `*line`, which is empty at the end of the line, and advances `*line`. */
+/* Returns the next word of `*line`, and advances `*line` past it. Returns an empty slice at the end of the line. */
 static struct gn_slice next_word(const char **line)
 {
     const char *start = *line + strspn(*line, " \t");
@@ -172,7 +172,8 @@ static bool decode_ticket(struct gn_service_remote *out, const uint8_t *bytes, s
     return true;
 }
 
-/* Parses the text after a ticket's prefix. The error messages do not repeat the ticket, because it is a secret. */
+/* Parses an access ticket whose "ghostservice:" prefix has been removed. The error messages do not quote the ticket,
+ * because it is a secret. */
 static enum gn_err parse_ticket(struct gn_service_remote *out, char why[GN_SPEC_WHY_MAX], struct gn_slice text,
                                 struct gn_slice service)
 {

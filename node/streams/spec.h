@@ -12,17 +12,17 @@
 #define GN_SPEC_WHY_MAX 256U
 #define GN_SPEC_ALLOW_MAX 64U
 #define GN_SPEC_HINTS_MAX 8U
-#define GN_SPEC_PATH_MAX 108U   /* The size of a Unix socket's path, including the NUL. */
-#define GN_SPEC_TARGET_MAX 120U /* The size of a target as text. */
-#define GN_SPEC_TICKET_MAX 512U /* The size of a ticket as text. */
+#define GN_SPEC_PATH_MAX 108U   /* Buffer size for a Unix socket's path, including the NUL. */
+#define GN_SPEC_TARGET_MAX 120U /* Buffer size for a service's local address as text (HOST:PORT or unix:PATH). */
+#define GN_SPEC_TICKET_MAX 512U /* Buffer size for an access ticket as text. */
 #define GN_SPEC_TICKET_PREFIX "ghostservice:"
 #define GN_SPEC_FILE_PREFIX "file:"
 
-/* The local socket that a service leads to. */
+/* The local TCP or Unix socket that a service exposes to peers. */
 struct gn_service_target {
-    struct gn_addr addr; /* The family is GN_ADDR_NONE for a Unix socket. */
+    struct gn_addr addr; /* The TCP address. Its family is GN_ADDR_NONE if the target is a Unix socket. */
     char path[GN_SPEC_PATH_MAX];
-    char text[GN_SPEC_TARGET_MAX]; /* The canonical text form. */
+    char text[GN_SPEC_TARGET_MAX]; /* The target as text, either HOST:PORT or unix:PATH. */
 };
 
 struct gn_service_spec {
@@ -30,7 +30,7 @@ struct gn_service_spec {
     struct gn_service_target target;
     struct gn_id allow[GN_SPEC_ALLOW_MAX];
     size_t allow_len;
-    bool tickets; /* If true, the service admits the holders of its tickets. */
+    bool tickets; /* If true, any peer that presents a valid access ticket may use the service. */
     bool anyone;
 };
 
@@ -41,7 +41,7 @@ struct gn_service_remote {
     struct gn_addr hints[GN_SPEC_HINTS_MAX];
     size_t hints_len;
     bool has_key;
-    uint8_t key[GN_SERVICE_KEY_BYTES]; /* The key of a ticket. */
+    uint8_t key[GN_SERVICE_KEY_BYTES]; /* The secret key from the access ticket. Valid only if `has_key` is true. */
 };
 
 struct gn_forward_spec {
@@ -49,24 +49,28 @@ struct gn_forward_spec {
     struct gn_service_remote remote;
 };
 
-/* Copies the name of a service or a ticket. `what` names the kind for the error message. */
+/* Validates the name of a service or a ticket, and copies it to `out`. `what` is a label for error messages, such as
+ * "service name". */
 GN_MUST_CHECK enum gn_err gn_spec_name(char out[GN_SERVICE_NAME_MAX + 1], char why[GN_SPEC_WHY_MAX], const char *what,
                                        struct gn_slice text);
 /* Parses PORT, localhost:PORT or a numeric HOST:PORT. The first two forms mean 127.0.0.1. */
 GN_MUST_CHECK enum gn_err gn_spec_listen(struct gn_addr *out, char why[GN_SPEC_WHY_MAX], struct gn_slice text);
-/* Parses the forms of gn_spec_listen, or unix:PATH with an absolute path. */
+/* Parses the local address of a service. The address is PORT, localhost:PORT, a numeric HOST:PORT, or unix:PATH with
+ * an absolute path. */
 GN_MUST_CHECK enum gn_err gn_spec_target(struct gn_service_target *out, char why[GN_SPEC_WHY_MAX],
                                          struct gn_slice text);
-/* Adds a complete id to the peers that the service admits. */
+/* Parses `text` as a full peer id, and adds the id to the service's allow list. */
 GN_MUST_CHECK enum gn_err gn_spec_allow(struct gn_service_spec *spec, char why[GN_SPEC_WHY_MAX], struct gn_slice text);
-/* Checks that the service either names its callers or admits anyone. */
+/* Checks the service's access rules. A service must either be open to anyone, or be restricted by an allow list or
+ * tickets, but not both. */
 GN_MUST_CHECK enum gn_err gn_spec_check_access(char why[GN_SPEC_WHY_MAX], const struct gn_service_spec *spec);
 /* Parses `peer`, which is an id, ID@HOST:PORT or a ticket. With a ticket, `service` may be empty. */
 GN_MUST_CHECK enum gn_err gn_spec_remote(struct gn_service_remote *out, char why[GN_SPEC_WHY_MAX], struct gn_slice peer,
                                          struct gn_slice service);
-/* Writes the ticket for a remote service that has a key. */
+/* Encodes the peer id, service name, secret key and addresses in `remote` as the text of an access ticket. */
 void gn_spec_print_ticket(char out[GN_SPEC_TICKET_MAX], const struct gn_service_remote *remote);
-/* Reads the ticket in the file `path`. Can also return the error from reading the file. */
+/* Reads an access ticket from the file `path`. Returns GN_E_INVALID if the file contains no ticket, or a file error
+ * if it cannot be read. */
 GN_MUST_CHECK enum gn_err gn_spec_read_ticket(char out[GN_SPEC_TICKET_MAX], char why[GN_SPEC_WHY_MAX],
                                               const char *path);
 

@@ -1,4 +1,4 @@
-/* node/streams/streams.c - creates the stream module, and applies its settings. */
+/* node/streams/streams.c - creates the module for exposed services and port forwards, and applies its settings. */
 #include "node/streams/streams.h"
 
 #include <stdio.h>
@@ -77,7 +77,7 @@ static enum gn_err add_forward(struct gn_node_streams *s, char why[GN_SPEC_WHY_M
     GN_LIST_FOR (n, &s->forwards.list) {
         f = GN_CONTAINER_OF(n, struct gn_forward, node);
         if (f->permanent && is_same_forward(&f->spec, &spec)) {
-            f->spec = spec; /* The address hints may have changed. */
+            f->spec = spec; /* Copy the new settings, because the peer's addresses in them may have changed. */
             return GN_OK;
         }
     }

@@ -28,14 +28,15 @@ struct gn_node_streams_config {
     const char *data_dir;
 };
 
-/* Creates the module without any service. Returns GN_E_NO_MEMORY or an error of gn_service_tickets_load. */
+/* Creates the module that manages services and port forwards, initially with none of either. Returns GN_E_NO_MEMORY
+ * or an error from gn_service_tickets_load. */
 GN_MUST_CHECK enum gn_err gn_node_streams_new(struct gn_node_streams **out,
                                               const struct gn_node_streams_config *config);
 /* Aborts all streams. The event loop frees the module later. `s` may be NULL. */
 void gn_node_streams_close(struct gn_node_streams *s);
-/* Makes the permanent services and forwards match `settings`. Streams stay open if their entry is unchanged and their
- * caller still has access. An entry that fails does not stop the others. Returns the first error and explains it in
- * `why`. */
+/* Adds, updates and removes services and port forwards to match the sections [expose] and [forward] of `settings`.
+ * An open stream survives if its setting is unchanged and its peer still has access. If one setting cannot be
+ * applied, the others are still applied. Returns the first error and explains it in `why`. */
 GN_MUST_CHECK enum gn_err gn_node_streams_configure(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX],
                                                     const struct gn_config *settings);
 

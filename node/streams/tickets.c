@@ -90,7 +90,8 @@ const struct gn_service_ticket *gn_service_tickets_find(const struct gn_service_
     return NULL;
 }
 
-/* Saves a new list without `removed` and the expired tickets, and with `added`. Both pointers may be NULL. */
+/* Removes the ticket `removed` and all expired tickets, adds the ticket `added`, and saves the list. `removed` and
+ * `added` may be NULL. */
 static enum gn_err replace(struct gn_service_tickets *t, const struct gn_service_ticket *removed,
                            const struct gn_service_ticket *added, gn_wall_s now)
 {

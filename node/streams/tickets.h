@@ -16,10 +16,11 @@ struct gn_service_ticket {
     char service[GN_SERVICE_NAME_MAX + 1];
     char name[GN_SERVICE_NAME_MAX + 1];
     uint8_t key[GN_SERVICE_KEY_BYTES];
-    gn_wall_s expires; /* GN_SERVICE_TICKET_NEVER if the ticket does not expire. */
+    gn_wall_s expires; /* Expiry time in Unix seconds, or GN_SERVICE_TICKET_NEVER if the ticket does not expire. */
 };
 
-/* The owner sets `alloc` and `store`, and may read the other fields. */
+/* The list of access tickets that the node has issued. Set `alloc` and `store` before use. The other fields are
+ * read-only for other modules. */
 struct gn_service_tickets {
     const struct gn_alloc *alloc;
     struct gn_store *store;
@@ -27,15 +28,16 @@ struct gn_service_tickets {
     size_t len;
 };
 
-/* Reads the stored tickets. Returns GN_E_VERSION for a newer format, GN_E_CORRUPT, or an error of the store. */
+/* Loads the tickets from the store. Returns GN_E_VERSION if the saved format is too new, or GN_E_CORRUPT if the data
+ * is damaged. Can also return a database error. */
 GN_MUST_CHECK enum gn_err gn_service_tickets_load(struct gn_service_tickets *t);
 void gn_service_tickets_fini(struct gn_service_tickets *t);
-/* Returns the ticket with these names, or NULL if it does not exist or has expired. The next change invalidates the
- * result. */
+/* Returns the ticket `name` of `service`, or NULL if it does not exist or has expired. The pointer is valid until
+ * the list of tickets changes. */
 const struct gn_service_ticket *gn_service_tickets_find(const struct gn_service_tickets *t, const char *service,
                                                         const char *name, gn_wall_s now);
-/* Stores a copy of `ticket`, replacing a ticket with the same names, and deletes the expired tickets. Returns
- * GN_E_FULL if GN_SERVICE_TICKETS_MAX tickets are valid. */
+/* Stores a copy of `ticket`, which replaces any ticket with the same service and name. Also deletes the expired
+ * tickets. Returns GN_E_FULL if there would be more than GN_SERVICE_TICKETS_MAX tickets. */
 GN_MUST_CHECK enum gn_err gn_service_tickets_put(struct gn_service_tickets *t, const struct gn_service_ticket *ticket,
                                                  gn_wall_s now);
 /* Deletes a ticket. Returns GN_E_NOT_FOUND if it does not exist or has expired. */

@@ -14,9 +14,10 @@ struct gn_api_scenario {
     uint64_t observed_s; /* How long the node has observed its peers. */
     uint64_t peers;
     uint64_t departures;
-    const char *const *biases; /* Sentences that describe how the sample differs from the real network. */
+    /* Warnings for the user about how the observed peers may differ from the whole network. */
+    const char *const *biases;
     size_t biases_len;
-    const struct gn_api_scenario_file *files; /* The scenario file comes first. */
+    const struct gn_api_scenario_file *files; /* The exported files. The first one is the scenario file. */
     size_t files_len;
 };
 

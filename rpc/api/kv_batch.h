@@ -6,12 +6,12 @@
 
 #define GN_API_KV_BATCH_MAX 4096U       /* Maximum number of operations in a batch. */
 #define GN_API_KV_BATCH_BYTES 4194304U  /* Maximum size of the JSON request for a batch. */
-#define GN_API_KV_TTL_MAX_S 3153600000U /* Maximum time to live in a batch, which is 100 years. */
+#define GN_API_KV_TTL_MAX_S 3153600000U /* Maximum time to live for a key that is written in a batch (100 years). */
 
 struct gn_api_kv_operation {
     struct gn_slice key;
     struct gn_slice value; /* The value to store. It is ignored by a delete. */
-    bool del;              /* Delete the key. The operation does nothing if the key does not exist. */
+    bool del; /* If true, the operation deletes the key. Deleting a key that does not exist has no effect. */
     enum gn_api_kv_if cond;
     uint64_t version;
     uint64_t ttl_s; /* Time to live of a put, or 0 if the key never expires. */
@@ -20,7 +20,8 @@ struct gn_api_kv_batch {
     struct gn_id space;
     const struct gn_api_kv_operation *items; /* The operations of the batch. No key may appear twice. */
     size_t len;
-    uint64_t wait, timeout_s; /* These fields have the same meaning as in struct gn_api_kv_write. */
+    /* Number of replicas that must store the batch before the call returns, and the time limit for that in seconds. */
+    uint64_t wait, timeout_s;
 };
 struct gn_api_kv_batch_result {
     const uint64_t *versions; /* The new version for each operation, or 0 for the deletion of a missing key. */
@@ -33,10 +34,10 @@ struct gn_api_kv_pair {
     uint64_t version;
     gn_wall_s expires;
 };
-struct gn_api_kv_page { /* The pairs are sorted bytewise by key. */
+struct gn_api_kv_page { /* One page of a key listing with values, sorted bytewise by key. */
     const struct gn_api_kv_pair *items;
     size_t len;
-    bool more; /* More keys follow the last pair. */
+    bool more; /* True if more keys follow after this page. */
 };
 
 #endif

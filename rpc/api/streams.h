@@ -13,35 +13,42 @@
 
 struct gn_api_expose {
     struct gn_slice name, target;
-    const struct gn_slice *allow; /* Ids or local names of peers. */
+    const struct gn_slice *allow; /* The peers that may use the service, each given by its id or local name. */
     size_t allow_len;
     bool tickets, anyone;
 };
 struct gn_api_forward_request {
     struct gn_slice listen;
-    struct gn_slice peer;    /* An id, a local name, either of them followed by @HOST:PORT, or a ticket. */
-    struct gn_slice service; /* May be empty if `peer` is a ticket. */
+    /* The peer that offers the service, given by its id or local name, optionally followed by @HOST:PORT. May
+     * instead be an access ticket. */
+    struct gn_slice peer;
+    /* The name of the peer's service. May be empty if `peer` is an access ticket, which includes the name. */
+    struct gn_slice service;
 };
-/* An event of a service or a forward. The first event has the type "ready". */
+/* An event of an exposed service or a port forward. The first event has the type "ready". */
 struct gn_api_stream_event {
     const char *type; /* "ready", "opened", "closed", "failed" or "denied". */
     uint64_t at_ms;
-    struct gn_id peer; /* Zero in the first event of a service. */
+    struct gn_id peer; /* The remote peer. The id is all zeros in the "ready" event of an exposed service. */
     struct gn_slice peer_name;
     const char *service;
-    const char *local;  /* The target of a service, or the listening address of a forward. */
-    const char *detail; /* The reason for "failed" and "denied". */
+    const char *local;  /* The local socket that a service exposes, or the address on which a port forward listens. */
+    const char *detail; /* The error message if the event's type is "failed" or "denied", and NULL otherwise. */
 };
 
 struct gn_api_service_access {
     struct gn_slice service;
-    struct gn_slice name; /* The name of a ticket, or the id or local name of a peer. */
-    uint32_t ttl_s;       /* The lifetime of a ticket, or 0 to leave it unchanged. A new ticket then never expires. */
+    /* The name of the ticket to create or revoke. When a peer's access is revoked, this is the peer's id or local
+     * name instead. */
+    struct gn_slice name;
+    /* Seconds until the ticket expires. With 0, an existing ticket keeps its expiry time, and a new ticket never
+     * expires. */
+    uint32_t ttl_s;
 };
 struct gn_api_service_ticket {
     const char *service, *name;
-    gn_wall_s expires; /* UINT64_MAX if the ticket does not expire. */
-    const char *text;  /* The secret text of the ticket. Listings leave it NULL. */
+    gn_wall_s expires; /* Expiry time in Unix seconds, or UINT64_MAX if the ticket does not expire. */
+    const char *text;  /* The secret text of the ticket, or NULL when tickets are only being listed. */
 };
 
 struct gn_api_exposed {
@@ -63,7 +70,7 @@ struct gn_api_stream {
     struct gn_slice peer_name;
     const char *service;
     bool inbound;
-    const char *path; /* "connecting", "direct", "relayed" or "closing". */
+    const char *path; /* The state of the stream's network path: "connecting", "direct", "relayed" or "closing". */
     gn_time_us rtt_us, age_us;
     uint64_t sent, received;
 };
@@ -75,19 +82,23 @@ struct gn_api_streams {
     size_t services_len, tickets_len, forwards_len, streams_len;
 };
 
-/* In a WebSocket with credit, each side may send this many bytes that the other side has not acknowledged. */
+/* Flow control window of a stream's WebSocket. If acknowledgements are enabled (?credit=1), each side may have this
+ * many unacknowledged bytes in flight. */
 #define GN_API_STREAM_WINDOW ((size_t)512 * 1024)
-#define GN_API_STREAM_MESSAGE_MAX ((size_t)1024 * 1024) /* The largest message that a client may send. */
-#define GN_API_STREAM_CLOSE_BASE 4000U /* The close code of a failed stream is this number plus an enum gn_err. */
+#define GN_API_STREAM_MESSAGE_MAX ((size_t)1024 * 1024) /* Maximum size of a WebSocket message from a client. */
+/* When a stream fails, its WebSocket close code is this number plus the enum gn_err value. */
+#define GN_API_STREAM_CLOSE_BASE 4000U
 
 struct gn_api_stream_open {
     struct gn_slice peer, service;
-    struct gn_slice ticket; /* Empty, or a ticket for the same peer and service. */
-    bool credit;            /* If true, the WebSocket uses acknowledgements for flow control. */
+    /* An optional access ticket, which must be for `peer` and `service`. Empty if there is none. */
+    struct gn_slice ticket;
+    bool credit; /* If true, the WebSocket uses acknowledgements for flow control. */
 };
 enum gn_api_stream_step { GN_API_STREAM_OPENED, GN_API_STREAM_WRITABLE, GN_API_STREAM_DATA, GN_API_STREAM_FIN };
-/* For DATA, the caller sets `*accepted` to the number of bytes that it has taken. For FIN, it sets 1. If the caller
- * takes less, it later calls `on_room` to receive the rest. */
+/* A stream event that the node passes to the API client. For GN_API_STREAM_DATA, the receiver sets `*accepted` to
+ * the number of bytes that it consumed. For GN_API_STREAM_FIN, it sets `*accepted` to 1. A receiver that cannot
+ * accept everything calls `on_room` later to get the rest. */
 struct gn_api_stream_part {
     enum gn_api_stream_step step;
     struct gn_slice data;

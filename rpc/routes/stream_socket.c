@@ -1,8 +1,9 @@
 /* rpc/routes/stream_socket.c - carries a stream to a peer's service over a WebSocket.
  *
- * Binary messages are data, an empty binary message is FIN, and the close code is the result. Without credit, flow
- * control pauses the entire WebSocket. With credit, each side acknowledges data in text messages, so one direction can
- * stall while the other direction, heartbeats and errors keep moving. docs/reference/api.md has the details.
+ * Binary messages carry the data, an empty binary message ends one direction, and the close code reports the result.
+ * By default, flow control pauses the entire WebSocket. With ?credit=1, each side instead acknowledges data in text
+ * messages, so one direction can stall while the other direction, heartbeats and errors keep moving.
+ * docs/reference/api.md has the details.
  */
 #include <stdio.h>
 
@@ -13,15 +14,19 @@
 #include "transport/ws/uv_ws.h"
 
 #define PIECE_MAX ((size_t)65536)
-#define PLAIN_CLOSE_TIMEOUT GN_SECONDS(60) /* A slow client may still be reading the data before the Close frame. */
+/* Time limit for the WebSocket's closing handshake. It is long because a slow client must first read all data that
+ * precedes the Close frame. */
+#define PLAIN_CLOSE_TIMEOUT GN_SECONDS(60)
 
 struct stream_socket {
     struct gn_rpc_task *task;
     struct gn_uv_ws *ws; /* NULL after the WebSocket has closed. */
     bool credit;
-    size_t unacknowledged;    /* Bytes that the client has not acknowledged. Always 0 without credit. */
-    struct gn_buffer backlog; /* Bytes from the client for which the stream had no space. */
-    size_t owed;              /* Bytes from the client that were forwarded but not acknowledged yet. */
+    size_t unacknowledged; /* Bytes sent to the client that it has not acknowledged. Always 0 if `credit` is false. */
+    struct gn_buffer backlog; /* Data from the client that is waiting until the stream to the peer can accept it. */
+    /* Number of bytes from the client that were forwarded to the peer, and for which the client has not been sent an
+     * acknowledgement yet. */
+    size_t owed;
     bool fin_received, fin_forwarded;
     bool failed; /* The WebSocket is closing with an error, so further messages are ignored. */
 };

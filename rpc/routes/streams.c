@@ -47,8 +47,8 @@ static GN_JSON_TABLE(open_json, struct gn_api_stream_open, NULL, GN_FIELD(peer, 
                      GN_FIELD(service, GN_IN_PATH), GN_FIELD_AS("ghostnet-ticket", ticket, GN_IN_HEADER),
                      GN_FIELD(credit, GN_IN_QUERY));
 
-/* Responds with an error and returns false unless the request arrived on the Unix socket. Otherwise the holder of an
- * API token could reach every local service of the machine. */
+/* Responds with an error and returns false unless the request arrived on the Unix socket. Without this check, anyone
+ * with an API token could reach every local service of the machine. */
 static bool require_unix_socket(struct gn_rpc_task *t)
 {
     if (t->x->request.from_unix)
@@ -57,7 +57,8 @@ static bool require_unix_socket(struct gn_rpc_task *t)
     return false;
 }
 
-/* Opens the feed with the first event, so that an earlier error gets a normal error response. */
+/* Sends an event to the client. The streaming response starts only with the first event, so that an error before
+ * then can still be sent as a normal HTTP error. */
 static void on_event(struct gn_rpc_task *t, const void *part)
 {
     const struct gn_api_stream_event *event = part;

@@ -38,7 +38,8 @@ static void begin_list(struct gn_rpc_task *t, void *request)
 struct create_request {
     const char *name;
     bool read_only;
-    const struct gn_slice *spaces; /* NULL if the request has no such field. */
+    /* The spaces that the token may access, or NULL if the request has no "spaces" field. */
+    const struct gn_slice *spaces;
     size_t spaces_len;
     const struct gn_slice *topics;
     size_t topics_len;

@@ -1,4 +1,4 @@
-/* rpc/server/access.c - applies the permissions of limited tokens to requests. */
+/* rpc/server/access.c - checks whether an API token with limited permissions allows a request. */
 #include "rpc/server/access.h"
 
 #include "base/os_clock.h"
@@ -127,7 +127,7 @@ static void disconnect_task(struct gn_rpc_task *t)
         gn_rpc_feed_end(t);
         return;
     }
-    if (t->feed.open) { /* Close the feed, so that the error is sent as the last line of the stream. */
+    if (t->feed.open) { /* Mark the event stream as closed, so that the error is sent as its last line. */
         t->feed.open = false;
         t->answered = false;
     }
@@ -139,7 +139,7 @@ static void disconnect_task(struct gn_rpc_task *t)
 
 void gn_rpc_access_disconnect(struct gn_rpc_server *s, const struct gn_id *hash)
 {
-    /* Closing one exchange can free other tasks of the same connection, so the search restarts after each task. */
+    /* Ending one request can free other tasks of the same connection, so restart the search after each match. */
     for (struct gn_list_node *at = gn_list_first(&s->tasks); at;) {
         struct gn_rpc_task *t = GN_CONTAINER_OF(at, struct gn_rpc_task, node);
         if (t->x && t->limited && !t->revoked && gn_id_eq(&t->token_hash, hash)) {

@@ -5,17 +5,20 @@
 #include "rpc/server/auth.h"
 #include "rpc/server/route.h"
 
-/* Checks the request's token or pass. If the credential belongs to a limited token, records that token in the task. */
+/* Checks the request's API token or browser session token. If the credential belongs to a token with limited
+ * permissions, records that token in the task. */
 enum gn_auth_verdict gn_rpc_access_authenticate(struct gn_rpc_task *t);
-/* Returns the secret of the task's token, with which the task's passes must be signed. */
+/* Returns the secret of the API token that authenticated the request. Browser session tokens for that client must be
+ * signed with this secret. */
 struct gn_auth_secret gn_rpc_access_secret(const struct gn_rpc_task *t);
 
-/* Returns true if the task's token grants `right` on the space or topic in the request's path. Returns false if the
- * token has been revoked since the request arrived. */
+/* Returns true if the request's API token has the permission `right` for the space or topic in the request's path.
+ * Returns false if the token has been revoked since the request arrived. */
 bool gn_rpc_access_allows(const struct gn_rpc_task *t, enum gn_rpc_right right);
-/* Returns true if the task's token may read `space`. */
+/* Returns true if the API token of request `t` may read `space`. */
 bool gn_rpc_access_may_read(const struct gn_rpc_task *t, const struct gn_id *space);
-/* Returns true if the task's token may use the task's route. Otherwise responds with 403 and returns false. */
+/* Returns true if the request's API token has the permission that the route requires. Otherwise responds with 403
+ * and returns false. */
 bool gn_rpc_access_require(struct gn_rpc_task *t);
 
 /* Ends all requests, watches and WebSockets that were authenticated by the token with this hash. */

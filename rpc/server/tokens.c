@@ -11,7 +11,9 @@
 #include "rpc/json/table.h"
 
 #define FORMAT 1U
-#define FILE_MAX ((size_t)32 * 1024 * 1024) /* Fits the longest topic names, even if every byte must be escaped. */
+/* Maximum size of the token file. It is enough for the longest topic names, even if every byte must be escaped in
+ * JSON. */
+#define FILE_MAX ((size_t)32 * 1024 * 1024)
 
 static GN_JSON_TABLE(token_json, struct gn_token, NULL, GN_FIELD(name), GN_FIELD(hash), GN_FIELD(created),
                      GN_FIELD(read_only), GN_FIELD_VALUES("spaces", spaces, spaces_len, .max = GN_TOKEN_SCOPES_MAX),
@@ -53,7 +55,8 @@ enum gn_err gn_tokens_load(struct gn_tokens *out, const char *path)
     return err;
 }
 
-/* Saves and adopts a list without `removed` and with `added`. Either may be NULL. */
+/* Removes the token `removed`, adds the token `added`, and saves the list to `path`. Either token may be NULL.
+ * `tokens` changes only if saving succeeds. */
 static enum gn_err change_list(struct gn_tokens *tokens, const struct gn_token *removed, const struct gn_token *added,
                                const char *path)
 {

@@ -18,13 +18,15 @@
 #define GN_TOKEN_PREFIX "gnt_"  /* Lets secret scanners and people recognize a token. */
 #define GN_TOKEN_TEXT_MAX (sizeof GN_TOKEN_PREFIX + GN_ID_TEXT_LEN)
 
-/* A token without spaces and topics can read the entire node, and is always read-only. */
+/* An API token with limited permissions. A token that lists no spaces and no topics can read everything on the node,
+ * and is always read-only. */
 struct gn_token {
     const char *name;
     struct gn_id hash;
     gn_wall_s created;
     bool read_only;
-    const struct gn_id *spaces; /* The all-zero id stands for the node's own keys. */
+    /* The spaces that the token may access. The all-zero id stands for the node's own keys. */
+    const struct gn_id *spaces;
     size_t spaces_len;
     const struct gn_slice *topics;
     size_t topics_len;
@@ -35,12 +37,14 @@ struct gn_tokens {
     const struct gn_token *items;
     size_t len;
     unsigned format;
-    json_t *doc; /* Owns the strings in `items`. */
+    json_t *doc; /* The parsed JSON document, which owns the strings in `items`. */
 };
 
-/* Reads the file at `path`. A missing file is an empty list. Returns GN_E_CORRUPT, GN_E_VERSION or a file error. */
+/* Loads the tokens from the file at `path`. A missing file gives an empty list. Returns GN_E_CORRUPT if the file is
+ * invalid, or GN_E_VERSION if its format is too new. Can also return a file error. */
 GN_MUST_CHECK enum gn_err gn_tokens_load(struct gn_tokens *out, const char *path);
-/* Works like gn_tokens_load, on the content of a file. */
+/* Parses the content of a token file. Returns GN_E_CORRUPT if the text is invalid, or GN_E_VERSION if its format is
+ * too new. */
 GN_MUST_CHECK enum gn_err gn_tokens_parse(struct gn_tokens *out, struct gn_slice text);
 void gn_tokens_fini(struct gn_tokens *tokens);
 
@@ -55,8 +59,8 @@ GN_MUST_CHECK enum gn_err gn_tokens_remove(struct gn_tokens *tokens, const struc
 const struct gn_token *gn_tokens_by_name(const struct gn_tokens *tokens, struct gn_slice name);
 const struct gn_token *gn_tokens_by_hash(const struct gn_tokens *tokens, const struct gn_id *hash);
 
-/* Derives the values that authenticate `token` and its passes. The key for passes depends on the node's secret, so
- * the file alone is not enough to forge a pass. */
+/* Derives the secret that authenticates `token` and signs its browser session tokens. The signing key also depends
+ * on the node's secret, so the token file alone is not enough to forge a session token. */
 void gn_tokens_secret(struct gn_auth_secret *out, const struct gn_token *token, const struct gn_auth_secret *node);
 
 #endif

@@ -544,8 +544,8 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
         v->misses = 0;
         return;
     }
-    /* A read that misses the value does not count towards losing it during a partition, or if the value has already
-     * expired by the reader's clock. */
+    /* A value is declared lost after RECHECKS consecutive reads have failed to find it. A failed read is not counted
+     * during a network partition, or if the value has already expired according to the reader's clock. */
     bool unsure = is_unsure(s, v, event);
     bool excused = unsure || s->cut || gn_world_wall_of(s->world, op->place) >= v->expires_at;
     v->misses += !excused;

@@ -1,4 +1,4 @@
-/* sim/scenario/effects.c - the conditions under which a setting has no effect. */
+/* sim/scenario/effects.c - detects scenario settings that have no effect because of the values of other settings. */
 #include <string.h>
 
 #include "sim/scenario/params.h"
@@ -6,7 +6,7 @@
 /* A group of settings that has an effect only if `holds` is true. */
 struct rule {
     const char *section;
-    const char *names; /* Each name is enclosed in spaces. */
+    const char *names; /* The names of the settings, with a space before and after each name. */
     bool holds;
     const char *why;
 };

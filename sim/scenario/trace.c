@@ -1,4 +1,5 @@
-/* sim/scenario/trace.c - reads the rows of a trace, groups them by node, and sorts the resulting steps by time. */
+/* sim/scenario/trace.c - parses a churn trace, which records when nodes start and stop, into a list of steps that is
+ * sorted by time. */
 #include "sim/scenario/trace.h"
 
 #include <stdlib.h>
@@ -9,18 +10,21 @@
 
 #define TIME_MAX (UINT64_C(1) << 62U)
 #define UNUSED_SLOTS_MAX 10000U
-#define COLUMNS_MAX 64U /* Columns after this number are not searched for a name. */
+#define COLUMNS_MAX 64U /* Maximum number of header columns that are searched for known column names. */
 
 enum format { EVENTS, SESSIONS, AVT };
 
-/* One event, or one start or end of a session. */
+/* A start or stop of one node, as read from the trace. A session produces two rows. */
 struct row {
     struct gn_slice name;
-    gn_time_us at; /* GN_TIME_NEVER for an AVT node without sessions, and for the end of an open session. */
+    /* Time of the start or stop. It is GN_TIME_NEVER for the end of a session that is still open, and for a node
+     * without sessions in an .avt file. */
+    gn_time_us at;
     uint32_t line;
     uint32_t place;
     enum gn_churn_act act;
-    bool is_step; /* True if the row changes the node's state. */
+    /* True if the row starts or stops the node. False if it has no effect, for example because sessions overlap. */
+    bool is_step;
 };
 
 struct reader {
@@ -29,7 +33,8 @@ struct reader {
     struct gn_csv table;
     enum format format;
     bool has_header;
-    unsigned node_column, start_column, end_column; /* The column numbers of the format SESSIONS. */
+    /* Indexes of the columns that hold the node, the start time and the end time in a table of sessions. */
+    unsigned node_column, start_column, end_column;
     struct row *rows;
     size_t len, cap;
 };
@@ -271,8 +276,8 @@ static int by_time_and_place(const void *a, const void *b)
     return x->at != y->at ? compare_numbers(x->at, y->at) : by_place_and_time(a, b);
 }
 
-/* Uses the node names as slot numbers. Returns false if a name is not a valid slot number, or if the numbers are so
- * sparse that they must be ids. */
+/* Interprets each node name as the index of a simulated node. Returns false if a name is not a valid index, or if
+ * the numbers are so far apart that they are probably ids. */
 static bool use_numbers(struct reader *r)
 {
     uint32_t places = 0;
@@ -308,7 +313,8 @@ static enum gn_err assign_places(struct reader *r)
                               GN_CHURN_TRACE_NODES_MAX);
 }
 
-/* Checks that each node's events alternate. A node whose first event is a start begins absent. */
+/* Checks that each node's starts and stops alternate. A node whose first event is a start is offline when the trace
+ * begins. */
 static enum gn_err check_events(struct reader *r)
 {
     enum { UNSEEN, UP, DOWN };

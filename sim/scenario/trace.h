@@ -35,9 +35,10 @@ struct gn_churn_trace {
     const struct gn_alloc *alloc;
     struct gn_churn_step *steps; /* Steps in chronological order. */
     size_t len;
-    uint32_t places; /* The highest node slot in the trace plus 1. */
-    bool *absent;    /* For each slot below `places`, true if the slot is empty when the measurement starts. */
-    /* True if the trace names slots by number. Otherwise the nodes were given consecutive slots. */
+    uint32_t places; /* The highest index of a simulated node in the trace, plus 1. */
+    bool *absent;    /* For each node index below `places`, true if that node is offline when the measurement starts. */
+    /* True if the trace identifies nodes by their index in the simulation. If false, the parser has numbered the
+     * nodes consecutively. */
     bool numbered;
 };
 

@@ -1,4 +1,4 @@
-/* storage/spaces/space_row.c - the row formats of the spaces store. */
+/* storage/spaces/space_row.c - encodes and decodes the database rows that hold the entries of replicated spaces. */
 #include "storage/spaces/space_row.h"
 
 #include <string.h>
@@ -6,13 +6,19 @@
 #include "base/check.h"
 #include "base/hash.h"
 
-/* The hash of a longer entry is stored, because computing it for every read would be too slow. */
+/* The hash of an entry of up to this many bytes is recomputed on each read instead of being stored. Recomputing the
+ * hash of a longer entry would be too slow. */
 #define REHASH_MAX 512U
 
 enum row_flag {
-    HAS_ENDS = 1U, /* Without this flag, the entry is never discarded. */
-    HAS_HASH = 2U, /* Without this flag, the hash is the BLAKE2b-256 of the bytes. */
-    HAS_KEY = 4U,  /* Without this flag, the key is a part of the bytes. */
+    /* The row stores the time at which the entry is discarded. Without this flag, the entry is never discarded. */
+    HAS_ENDS = 1U,
+    /* The row stores the entry's hash. Without this flag, the hash is computed as the BLAKE2b-256 of the encoded
+     * entry. */
+    HAS_HASH = 2U,
+    /* The row stores the key separately. Without this flag, the row stores the key's offset within the encoded
+     * entry. */
+    HAS_KEY = 4U,
 };
 
 static struct gn_id hash_bytes(struct gn_slice bytes)
@@ -30,7 +36,8 @@ static bool can_derive_hash(const struct gn_space_entry *e)
     return gn_id_eq(&hash, &e->hash);
 }
 
-/* Returns false if the key does not occur near the start of the bytes, as is the case in a sealed space. */
+/* Searches for the key within the encoded entry, and sets `*offset` to its position. Returns false if the key does
+ * not start in the first 256 bytes, for example because the entry is encrypted. */
 static bool find_key(uint8_t *offset, const struct gn_space_entry *e)
 {
     for (size_t at = 0; at <= UINT8_MAX && at + e->key.len <= e->bytes.len; at++) {

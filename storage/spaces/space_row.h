@@ -15,10 +15,10 @@
 
 #define GN_SPACE_ROW_MAX (GN_SPACE_PLACE + 50U + GN_SPACE_KEY_MAX + GN_SPACE_BYTES_MAX)
 
-/* Encodes `e` in format 2, and returns the length of the row. */
+/* Encodes the entry `e` as a database row in the current format (2), and returns the length of the row. */
 size_t gn_space_row_encode(uint8_t out[GN_SPACE_ROW_MAX], const struct gn_space_entry *e);
-/* These two functions set the fields of `*out` that the row holds. The slices point into `row`. They return
- * GN_E_CORRUPT if the row is invalid. */
+/* These two functions decode a database row in format 2 and format 1, respectively. The slices in `*out` point into
+ * `row`. Both functions return GN_E_CORRUPT if the row is invalid. */
 GN_MUST_CHECK enum gn_err gn_space_row_decode(struct gn_space_entry *out, struct gn_slice row);
 GN_MUST_CHECK enum gn_err gn_space_row_decode_format_1(struct gn_space_entry *out, struct gn_slice row);
 

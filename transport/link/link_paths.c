@@ -109,7 +109,8 @@ static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     return !dead || !err;
 }
 
-/* Held streams cannot change to another connection, so each connection that carries them must follow the peer. */
+/* Migrates to `addr` each connection to `peer` that carries a long-lived stream (see gn_link_hold), such as a login
+ * session. Such a stream cannot be restarted on a new connection. */
 static void move_held(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr)
 {
     GN_LIST_FOR (n, &l->conns) {

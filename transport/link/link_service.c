@@ -1,4 +1,5 @@
-/* transport/link/link_service.c - encodes and decodes service requests, and computes the proofs of tickets. */
+/* transport/link/link_service.c - encodes and decodes service requests, and computes the MAC that proves possession
+ * of an access ticket. */
 #include "transport/link/link_service.h"
 
 #include <sodium.h>
@@ -8,7 +9,8 @@
 
 #define VERSION 1U
 #define FLAG_PROOF 1U
-#define FIXED_BYTES 3U /* The version, the flags and the length of the name. */
+/* Size of a request's header, which has one byte each for the version, the flags and the length of the service name. */
+#define FIXED_BYTES 3U
 
 bool gn_link_service_is_name(struct gn_slice name)
 {

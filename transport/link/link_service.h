@@ -17,9 +17,10 @@
 #define GN_SERVICE_KEY_BYTES 32U
 #define GN_SERVICE_PROOF_BYTES 32U
 #define GN_SERVICE_REQUEST_MAX (3U + GN_SERVICE_NAME_MAX + GN_SERVICE_PROOF_BYTES)
-#define GN_SERVICE_CODE_REVOKED 5U /* The code that aborts a stream whose caller no longer has access. */
+/* Error code with which a stream is aborted when the calling peer no longer has access to the service. */
+#define GN_SERVICE_CODE_REVOKED 5U
 
-/* The response, which is the first byte that the exposing node sends. */
+/* The response to a service request. It is the first byte that the node with the service sends on the stream. */
 enum gn_service_status {
     GN_SERVICE_OPEN = 0,
     GN_SERVICE_DENIED = 1, /* The service does not exist, or the caller has no access to it. */
@@ -31,7 +32,8 @@ enum gn_service_status {
 struct gn_service_request {
     char name[GN_SERVICE_NAME_MAX + 1];
     bool has_proof;
-    uint8_t proof[GN_SERVICE_PROOF_BYTES]; /* Shows that the caller knows the key of a ticket. */
+    /* A MAC that proves that the caller knows the secret key of an access ticket. */
+    uint8_t proof[GN_SERVICE_PROOF_BYTES];
 };
 
 /* Returns true if `name` has 1 to 63 letters, digits, '.', '_' or '-', and starts with a letter or digit. */
@@ -41,11 +43,12 @@ size_t gn_link_service_encode(uint8_t out[GN_SERVICE_REQUEST_MAX], const struct 
 /* Decodes the request at the start of `data`, and sets `*len` to its length. Returns GN_E_AGAIN if more bytes are
  * needed, GN_E_VERSION for an unknown version or flag, and GN_E_MALFORMED for an invalid name. */
 GN_MUST_CHECK enum gn_err gn_link_service_decode(struct gn_service_request *out, size_t *len, struct gn_slice data);
-/* Adds the proof of a ticket's `key` to a request that already has its name. The proof is valid only for this pair of
- * nodes, so a node that receives it cannot use it elsewhere. */
+/* Adds a MAC to `request` that proves knowledge of the ticket's secret `key`. request->name must already be set. The
+ * MAC covers the ids of both nodes, so the server cannot reuse it with another node. */
 void gn_link_service_prove(struct gn_service_request *request, const uint8_t key[GN_SERVICE_KEY_BYTES],
                            const struct gn_id *caller, const struct gn_id *server);
-/* Returns true if the request carries the proof of `key`. The comparison takes constant time. */
+/* Returns true if the request's MAC proves that the caller knows the ticket's secret `key`. The comparison takes
+ * constant time. */
 bool gn_link_service_verify(const struct gn_service_request *request, const uint8_t key[GN_SERVICE_KEY_BYTES],
                             const struct gn_id *caller, const struct gn_id *server);
 

@@ -1,9 +1,11 @@
-/* transport/quic/qfallback.c - estimates which paths ngtcp2 may be keeping as its fallback. */
+/* transport/quic/qfallback.c - tracks which earlier network paths ngtcp2 may fall back to while it validates a
+ * client's new path. */
 #include "transport/quic/qfallback.h"
 
 #include "transport/quic/qaddr.h"
 
-/* A validation takes at most three probe timeouts. One more and a second are added as a margin. */
+/* QUIC path validation takes at most three probe timeouts (PTO). One more PTO and one second are added as a safety
+ * margin. */
 #define VALIDATION_PTOS 4U
 #define VALIDATION_MARGIN GN_SECONDS(1)
 
@@ -31,7 +33,8 @@ void gn_qfallback_choose(struct gn_quic_link *link, struct gn_addr *local, struc
     const bool is_validated = gn_addr_eq(remote, &link->remote) && gn_addr_eq(local, &link->local);
 
     if (is_validated && link->q->now >= f->until) {
-        /* No validation is running, and this packet may start one. */
+        /* No path validation is running, but this packet may start one. Record the current path, because ngtcp2
+         * would keep it as its fallback. */
         *f = (struct gn_quic_fallback){.local = *local, .remote = *remote, .pto = current_pto(link)};
     } else if (f->paths > 1 || arrived_on(packet, &f->local, &f->remote) ||
                arrived_on(packet, &link->local, &link->remote)) {
@@ -41,8 +44,9 @@ void gn_qfallback_choose(struct gn_quic_link *link, struct gn_addr *local, struc
     *remote = packet->remote;
 }
 
-/* If the first challenge was a small packet, ngtcp2 reports a success, but validates the path once more and keeps its
- * fallback meanwhile. A further migration during that time inherits the fallback. */
+/* Extends the period in which ngtcp2 may still have a fallback path. If the first PATH_CHALLENGE was sent in a small
+ * packet, ngtcp2 reports success, but then validates the path a second time and keeps the fallback path until that
+ * finishes. If the client migrates again during that time, the same fallback path is kept. */
 void gn_qfallback_validated(struct gn_quic_link *link)
 {
     struct gn_quic_fallback *f = &link->fallback;
@@ -56,7 +60,8 @@ void gn_qfallback_validated(struct gn_quic_link *link)
     f->until = gn_time_add(link->q->now, VALIDATION_PTOS * f->pto + VALIDATION_MARGIN);
 }
 
-/* Once a validation has ended for good, ngtcp2 drops its fallback and sends a challenge on that old path. */
+/* Detects that ngtcp2 has dropped its fallback path. ngtcp2 sends a PATH_CHALLENGE on that old path when validation
+ * of the new path is completely finished. */
 void gn_qfallback_sent(struct gn_quic_link *link, const ngtcp2_path *path)
 {
     struct gn_quic_fallback *f = &link->fallback;

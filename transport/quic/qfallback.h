@@ -1,11 +1,11 @@
-/* transport/quic/qfallback.h - keeps a client's quick return to an earlier path away from a failing assertion in
- * ngtcp2.
+/* transport/quic/qfallback.h - works around an assertion failure in ngtcp2 when a client quickly returns to its
+ * previous network path.
  *
- * While a server validates a client's new path, ngtcp2 remembers an earlier path as its fallback. If the client returns
- * to that path, ngtcp2 0.12 and 1.11 start their own MTU discovery, and abort the process because gn_qpath_init has
- * turned it off. A packet that could arrive on the fallback path is therefore attributed to the current path. If the
- * current path does not work, its validation fails and ngtcp2 falls back by itself. Otherwise the return is delayed by
- * a few seconds.
+ * While a server validates a client's new path, ngtcp2 remembers an earlier path as its fallback. If the client
+ * returns to that path, ngtcp2 0.12 and 1.11 start their own MTU discovery, and abort the process because
+ * gn_qpath_init has turned it off. A packet that may have arrived on the fallback path is therefore reported to
+ * ngtcp2 as having arrived on the current path. If the current path does not work, its validation fails and ngtcp2
+ * falls back by itself. Otherwise the client's return is delayed by a few seconds.
  */
 #ifndef GN_QUIC_QFALLBACK_H
 #define GN_QUIC_QFALLBACK_H

@@ -1,4 +1,4 @@
-/* sim/models/traversal/routers.c - the table of routers. */
+/* sim/models/traversal/routers.c - the NAT behaviour of each kind of simulated router. */
 #include "sim/models/traversal/routers.h"
 
 #include <string.h>

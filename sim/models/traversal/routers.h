@@ -8,7 +8,8 @@ struct gn_sim_router {
     const char *name;
     enum gn_nat_kind kind;
     struct gn_nat_rules rules;
-    bool public; /* True if the node itself has the public address. */
+    /* True if the node behind this router has a public address, so that no address translation takes place. */
+    bool public;
 };
 
 /* Returns the router with this name, such as "fullcone", or NULL if there is none. */
