@@ -86,7 +86,7 @@ static bool check_item(const struct import *im, struct gn_kv_file *f, const stru
                        im->limits.value);
     else if (ttl_of(im, item) > im->limits.ttl_s)
         (void)snprintf(f->problem, sizeof f->problem,
-                       "the key expires too late: expected a ttl of at most %llu seconds",
+                       "the key's time to live is too long: expected a ttl of at most %llu seconds",
                        (unsigned long long)im->limits.ttl_s);
     else
         return true;
@@ -259,9 +259,9 @@ static int store_all(struct import *im)
     while (!code && im->stored < im->len)
         code = im->is_replicated ? store_batch(im) : store_one(im);
     if (code)
-        return gn_cli_fail(code,
-                           "%s:%u: the import stopped at this line, after %zu of %zu keys. It is safe to repeat it",
-                           im->file, im->items[im->stored].line, im->stored, im->len);
+        return gn_cli_fail(
+            code, "%s:%u: the import stopped at this line, after %zu of %zu keys. You can safely run the import again",
+            im->file, im->items[im->stored].line, im->stored, im->len);
     gn_cli_say(im->cli, "%zu key%s stored", im->stored, gn_cli_plural((double)im->stored));
     return GN_EXIT_DONE;
 }

@@ -195,10 +195,10 @@ static int cmd_expose(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option expose_options[] = {
-    {"allow", 0, "PEER", "admit the peer with this name or complete id (repeatable)"},
-    {"ticket", 0, NULL, "admit the holders of the service's tickets, and print the ticket called 'default'"},
-    {"ttl", 0, "TIME", "let the printed ticket expire after this time"},
-    {"anyone", 0, NULL, "admit every peer of the network"},
+    {"allow", 0, "PEER", "allow the peer with this name or complete id to connect (repeatable)"},
+    {"ticket", 0, NULL, "print a secret access ticket (named 'default'), and allow any peer with a valid ticket"},
+    {"ttl", 0, "TIME", "make the printed ticket expire after this time"},
+    {"anyone", 0, NULL, "allow every peer in the network to connect"},
     {0},
 };
 
@@ -209,7 +209,7 @@ const struct gn_cli_command gn_cli_cmd_expose = {
     .help = "Offers TARGET as the service NAME until you press Ctrl-C. TARGET is PORT, a numeric HOST:PORT or\n"
             "unix:PATH. Peers connect with 'ghostnet forward' or 'ghostnet pipe'. The section [expose] of\n"
             "config.ini makes a service permanent.\n\n"
-            "The service admits nobody without --allow, --ticket or --anyone. The target sees every caller as a\n"
+            "No peer can connect unless you pass --allow, --ticket or --anyone. The target sees every caller as a\n"
             "local connection from the node, so do not expose a program that trusts local connections to peers\n"
             "that you do not trust. The node's own API cannot be exposed.",
     .options = expose_options,
@@ -233,7 +233,7 @@ static int cmd_forward(struct gn_cli *cli)
 const struct gn_cli_command gn_cli_cmd_forward = {
     .name = "forward",
     .args = "PORT PEER [SERVICE]",
-    .summary = "give a peer's service a local TCP port",
+    .summary = "forward a local TCP port to a peer's service",
     .help = "Listens on 127.0.0.1:PORT until you press Ctrl-C, and connects each client to the service of PEER.\n"
             "Prints the listening address. Port 0 picks a free port, and HOST:PORT listens on another address.\n"
             "Everyone who can connect to the port uses this node's access to the service.\n\n"
@@ -263,7 +263,7 @@ static void print_service(const json_t *service)
         (void)printf("         allows %s\n", json_string_value(peer));
     }
     if (json_is_true(json_object_get(service, "tickets")))
-        (void)puts("         allows the holders of its tickets");
+        (void)puts("         allows any peer with a valid ticket");
     if (json_is_true(json_object_get(service, "anyone")))
         (void)puts("         allows anyone");
 }
@@ -347,10 +347,10 @@ static int cmd_streams(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option streams_options[] = {
-    {"invite", 0, NULL, "print the ticket NAME of SERVICE, and create it if necessary"},
-    {"ttl", 0, "TIME", "with --invite, let the ticket expire after this time"},
+    {"invite", 0, NULL, "print the access ticket called NAME for SERVICE, and create it if necessary"},
+    {"ttl", 0, "TIME", "with --invite, make the ticket expire after this time"},
     {"revoke", 0, NULL, "stop allowing the peer NAME to use SERVICE"},
-    {"revoke-ticket", 0, NULL, "delete the ticket NAME of SERVICE"},
+    {"revoke-ticket", 0, NULL, "delete the access ticket called NAME for SERVICE"},
     {0},
 };
 

@@ -44,8 +44,8 @@ static int cmd_token_new(struct gn_cli *cli)
 
 static const struct gn_cli_option token_new_options[] = {
     {"read-only", 0, NULL, "forbid writing and publishing"},
-    {"space", 0, "SPACE", "allow the keys of this space, given by id or name, or 'own'; can be repeated"},
-    {"topic", 0, "TOPIC", "allow this topic; can be repeated"},
+    {"space", 0, "SPACE", "allow access to this space (an id, a name, or 'own' for this node's keys); can be repeated"},
+    {"topic", 0, "TOPIC", "allow access to this topic; can be repeated"},
     {0},
 };
 

@@ -105,7 +105,8 @@ int gn_cli_sim_change_topic(const struct gn_cli *cli, struct gn_gtrial_scenario 
         }
     }
     if (given[HOSTILE] && s->hostile_percent == 0) {
-        return gn_cli_fail(GN_EXIT_USAGE, "topic.hostile has no effect in %s. Use silencer or liar", s->name);
+        return gn_cli_fail(GN_EXIT_USAGE, "topic.hostile has no effect in %s. Use the scenario 'silencer' or 'liar'",
+                           s->name);
     }
     if (given[RECOVER] && !given[CRASH] && s->crash_percent == 0) {
         return gn_cli_fail(GN_EXIT_USAGE, "topic.recover has no effect without topic.crash");

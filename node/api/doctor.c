@@ -65,7 +65,8 @@ static void check_packets(struct gn_node *n, struct gn_machine_report *r)
     const struct gn_seal_counters *s = gn_host_seal_counters(n->host);
     if (c.udp.packets_out > 10 && c.udp.packets_in == 0)
         gn_machine_say(r, "packets", "fail",
-                       "allow UDP for this port in the firewall; compare --network and --network-key",
+                       "allow UDP for this port in the firewall, and check that all nodes use the same --network and "
+                       "--network-key",
                        "%llu packets sent and none received. The packets are being dropped, or the peers belong to a "
                        "different network",
                        (unsigned long long)c.udp.packets_out);
@@ -74,7 +75,8 @@ static void check_packets(struct gn_node *n, struct gn_machine_report *r)
                        (unsigned long long)c.udp.packets_in, (unsigned long long)c.udp.packets_out,
                        (unsigned long long)c.udp.not_permitted);
     if (s->dropped_auth > 100 && s->replies_opened == 0)
-        gn_machine_say(r, "network", "fail", "compare --network and --network-key with those of the other nodes",
+        gn_machine_say(r, "network", "fail",
+                       "check that this node uses the same --network and --network-key as the other nodes",
                        "%llu packets could not be decrypted, probably because they belong to a different network",
                        (unsigned long long)s->dropped_auth);
     if (c.udp.dropped_full > 0 || c.udp.again > c.udp.calls_out / 10)

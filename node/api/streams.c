@@ -298,7 +298,8 @@ static enum gn_err parse_open(const struct gn_node *n, struct gn_service_remote 
         return err;
     const bool other = !gn_id_eq(&peer, &out->peer);
     (void)snprintf(why, GN_SPEC_WHY_MAX, "%s",
-                   other ? "the ticket is for another peer" : "the peer is this node itself");
+                   other ? "the ticket is for another peer"
+                         : "cannot open a stream to this node itself: expected another peer");
     return other || gn_id_eq(&peer, gn_host_id(n->host)) ? GN_E_INVALID : GN_OK;
 }
 

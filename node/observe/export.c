@@ -234,8 +234,8 @@ static void put_scenario(struct printer *p, const struct gn_peer_history *h, con
         put_text(p, "# - %s\n", gn_export_biases[i]);
     put_text(p, "\n[scenario]\nname = swarm\nline = a forecast from the observations of one node\nduration = 30m\n");
     if (nodes < NODES_MIN || nodes > NODES_MAX)
-        put_text(p, "# The network has about %" PRIu64 " nodes, but an export has from %u to %u.\n", nodes, NODES_MIN,
-                 NODES_MAX);
+        put_text(p, "# The network has about %" PRIu64 " nodes, but exports are limited to between %u and %u nodes.\n",
+                 nodes, NODES_MIN, NODES_MAX);
     put_text(p, "nodes = %" PRIu64 "\n", gn_time_min(gn_time_max(nodes, NODES_MIN), NODES_MAX));
     put_text(p, "\n[users]\nlookup_every = 2m\nput_every = 10m\nget_every = 4m\n");
     put_sites(p, s);

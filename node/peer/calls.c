@@ -44,7 +44,7 @@ static void begin_address(struct gn_peer_op *op)
 
 enum gn_err gn_peer_address(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char address[GN_PEER_ADDRESS_MAX])
 {
-    static const struct gn_peer_op_type type = {.failure = "cannot get this peer's address", .begin = begin_address};
+    static const struct gn_peer_op_type type = {.failure = "cannot get this node's address", .begin = begin_address};
     return gn_peer_op_run(peer, why, NULL, &type, &(struct gn_peer_args){.pointer = address});
 }
 
@@ -76,7 +76,7 @@ static void *copy_status(struct gn_peer_op *op, const void *result)
 enum gn_err gn_peer_get_status(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_status **status)
 {
     static const struct gn_peer_op_type type = {
-        .failure = "cannot get this peer's status", .begin = begin_status, .copy_result = copy_status};
+        .failure = "cannot get this node's status", .begin = begin_status, .copy_result = copy_status};
     void *result = NULL;
     const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &(struct gn_peer_args){0});
     *status = result;

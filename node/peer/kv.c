@@ -151,7 +151,7 @@ static void begin_hold(struct gn_peer_op *op)
 {
     struct gn_api_kv_write request;
     if (op->args.writes->deleted)
-        gn_api_fail(&op->call, GN_E_INVALID, "a deletion cannot be held");
+        gn_api_fail(&op->call, GN_E_INVALID, "gn_peer_kv_hold cannot delete a key, so write->deleted must be false");
     else if (read_write(op, &request))
         gn_api_hold_ops.kv_hold(op->peer->node, &op->call, &request);
 }

@@ -15,7 +15,7 @@
 #define ARGS_MAX ((size_t)64 << 20U)
 /* Maximum number of unread changes that are queued for one watch. Each change can hold a 64 KiB value. */
 #define CHANGES_MAX 256U
-#define INHERITED "the peer belongs to the parent process, and cannot be used after fork"
+#define INHERITED "the embedded node belongs to the parent process, and cannot be used after fork"
 
 struct change {
     struct gn_list_node node;
@@ -357,7 +357,7 @@ static enum gn_err admit_op(struct gn_peer *p, const char **detail, struct gn_pe
         *detail = "the log callback must not call gn_peer functions";
     } else if (p->closing) {
         err = GN_E_CLOSED;
-        *detail = "the peer is being closed";
+        *detail = "the embedded node is shutting down";
     } else if (p->unfinished_ops == GN_PEER_OPS_MAX) {
         err = GN_E_FULL;
         *detail = "too many operations are running: the limit is 4096";
@@ -519,7 +519,7 @@ enum gn_err gn_peer_watch_next(struct gn_peer_op *watch, char why[GN_PEER_WHY_MA
     if (!finished)
         return gn_peer_explain(why, GN_E_AGAIN, "no change yet", NULL, "the watch is still running");
     return watch->err ? explain_op(watch, why, watch->err, watch->detail)
-                      : explain_op(watch, why, GN_E_CLOSED, "the peer has left the space");
+                      : explain_op(watch, why, GN_E_CLOSED, "this node has left the space");
 }
 
 int gn_peer_fd(struct gn_peer *peer)

@@ -32,16 +32,16 @@ static enum gn_err read_config(struct gn_peer_config *out, char why[GN_PEER_WHY_
     const size_t least = offsetof(struct gn_peer_config, log_data) + sizeof from->log_data, most = 4096;
     memset(out, 0, sizeof *out);
     if (from->size < least || from->size > most)
-        return gn_peer_explain(why, GN_E_INVALID, "cannot open a peer", "",
+        return gn_peer_explain(why, GN_E_INVALID, "cannot start the embedded node", "",
                                "the configuration was not initialized. Call gn_peer_config_init first");
     for (size_t i = sizeof *out; i < from->size; i++)
         if (((const unsigned char *)from)[i] != 0)
             return gn_peer_explain(
-                why, GN_E_UNSUPPORTED, "cannot open a peer", "",
+                why, GN_E_UNSUPPORTED, "cannot start the embedded node", "",
                 "the program sets a configuration field that this version of libghostnet does not support");
     memcpy(out, from, from->size < sizeof *out ? from->size : sizeof *out);
     if (!out->data_dir || !*out->data_dir)
-        return gn_peer_explain(why, GN_E_INVALID, "cannot open a peer", "",
+        return gn_peer_explain(why, GN_E_INVALID, "cannot start the embedded node", "",
                                "no data folder is configured. Set data_dir");
     return GN_OK;
 }
@@ -220,14 +220,15 @@ static enum gn_err start_loop(struct gn_peer *p, char why[GN_PEER_WHY_MAX])
 {
     const enum gn_err err = gn_peer_fork_guard_open(&p->fork_guard, &p->node->loop, p->node->dir.path);
     if (err)
-        return gn_peer_explain(why, err, "cannot open a peer", "", gn_err_text(err));
+        return gn_peer_explain(why, err, "cannot start the embedded node", "", gn_err_text(err));
     /* This cannot fail, because the loop has already created its eventfd. */
     (void)uv_async_init(&p->node->loop, &p->wake, on_wake);
     p->wake.data = p;
     if (start_threads(p))
         return GN_OK;
     uv_close((uv_handle_t *)&p->wake, NULL);
-    return gn_peer_explain(why, GN_E_SYSTEM, "cannot open a peer", "", "the system refused to start another thread");
+    return gn_peer_explain(why, GN_E_SYSTEM, "cannot start the embedded node", "",
+                           "the system refused to start another thread");
 }
 
 static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const struct gn_peer_config *from)
@@ -302,10 +303,11 @@ enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX], const 
         return err;
     struct gn_peer *p = allocate_peer();
     if (!p)
-        return gn_peer_explain(why, GN_E_NO_MEMORY, "cannot open a peer", "", gn_err_text(GN_E_NO_MEMORY));
+        return gn_peer_explain(why, GN_E_NO_MEMORY, "cannot start the embedded node", "", gn_err_text(GN_E_NO_MEMORY));
     p->ready_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (p->ready_fd < 0)
-        err = gn_peer_explain(reason, GN_E_DESCRIPTORS, "cannot open a peer", "", gn_err_text(GN_E_DESCRIPTORS));
+        err = gn_peer_explain(reason, GN_E_DESCRIPTORS, "cannot start the embedded node", "",
+                              gn_err_text(GN_E_DESCRIPTORS));
     if (!err)
         err = read_options(p, reason, &from);
     if (!err)

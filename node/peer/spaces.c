@@ -93,7 +93,7 @@ static void begin_ticket(struct gn_peer_op *op)
 {
     struct gn_api_space_export request = {.right = (enum gn_api_space_right)op->args.number, .name = op->args.text};
     if (op->args.number > GN_PEER_KEEP)
-        gn_api_fail(&op->call, GN_E_INVALID, "unknown right: expected a value of enum gn_peer_right");
+        gn_api_fail(&op->call, GN_E_INVALID, "unknown permission: expected a value of enum gn_peer_right");
     else if (gn_peer_resolve_space(op, &request.space))
         gn_api_space_export(op->peer->node, &op->call, &request);
 }

@@ -183,7 +183,7 @@ static void on_link_closed(void *user, enum gn_err err)
     else if (code == GN_LINK_BAD_REQUEST && !b->open && !b->inbound)
         end_bridge(b, GN_E_UNSUPPORTED, "the peer's version of ghostnet is too old for streams. Upgrade the peer");
     else if (code == GN_SERVICE_CODE_REVOKED && !b->inbound)
-        end_bridge(b, GN_E_REFUSED, "the peer revoked the access or withdrew the service");
+        end_bridge(b, GN_E_REFUSED, "the peer revoked this node's access or stopped offering the service");
     else if (!err || err == GN_E_REFUSED)
         end_bridge(b, GN_E_IO, "the other side aborted the stream");
     else if (err == GN_E_TIMEOUT)

@@ -284,7 +284,8 @@ enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket 
     if (!exposed)
         return fail(why, GN_E_NOT_FOUND, service, "no service with this name is exposed");
     if (!exposed->spec.tickets)
-        return fail(why, GN_E_INVALID, service, "the service does not admit tickets. Expose it with 'ticket'");
+        return fail(why, GN_E_INVALID, service,
+                    "the service does not accept tickets. Expose it with --ticket, or add 'ticket' to its setting");
     *out = existing ? *existing : (struct gn_service_ticket){.expires = GN_SERVICE_TICKET_NEVER};
     if (existing && ttl == 0)
         return GN_OK;

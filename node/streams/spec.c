@@ -113,7 +113,7 @@ enum gn_err gn_spec_check_access(char why[GN_SPEC_WHY_MAX], const struct gn_serv
 {
     const bool restricted = spec->allow_len > 0 || spec->tickets;
     if (spec->anyone && restricted)
-        return explain(why, "'anyone' admits every peer, so it cannot be combined with 'allow' or 'ticket'");
+        return explain(why, "'anyone' lets every peer connect, so it cannot be combined with 'allow' or 'ticket'");
     if (!spec->anyone && !restricted)
         return explain(why, "the service admits nobody: expected 'allow' with a peer's id, 'ticket' or 'anyone'");
     return GN_OK;
@@ -266,7 +266,8 @@ enum gn_err gn_spec_forward_line(struct gn_forward_spec *out, char why[GN_SPEC_W
         return err;
     struct gn_slice peer = next_word(&line);
     if (strip_prefix(&peer, GN_SPEC_TICKET_PREFIX))
-        return explain(why, "the API shows settings, so they cannot contain a ticket. Save the ticket in a file, and "
+        return explain(why, "a setting must not contain a secret ticket, because API clients can read settings. Save "
+                            "the ticket in a file, and "
                             "write file:PATH instead");
     if (strip_prefix(&peer, GN_SPEC_FILE_PREFIX)) {
         const char *path = (const char *)peer.data; /* The path is the rest of the line, and may contain spaces. */

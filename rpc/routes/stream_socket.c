@@ -91,7 +91,8 @@ static void handle_acknowledgement(struct stream_socket *s, struct gn_slice text
 {
     uint64_t count = 0;
     if (!s->credit || gn_http_number(&count, text) || count > s->unacknowledged) {
-        close_with(s, GN_E_INVALID, "unexpected text message: expected binary data, or a valid count of bytes");
+        close_with(s, GN_E_INVALID,
+                   "unexpected text message: expected binary data, or a valid number of acknowledged bytes");
         return;
     }
     s->unacknowledged -= (size_t)count;

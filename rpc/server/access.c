@@ -104,7 +104,7 @@ static const char *why_refused(const struct gn_rpc_task *t)
         return "a limited token cannot make this request. It requires the token in api.token";
     if (token->read_only && (right == GN_RPC_RIGHT_SPACE_WRITE || right == GN_RPC_RIGHT_TOPIC_WRITE))
         return "this token is read-only";
-    return "this token is restricted to certain spaces and topics, and the request is outside them";
+    return "this token is restricted to certain spaces and topics, and does not permit this request";
 }
 
 bool gn_rpc_access_require(struct gn_rpc_task *t)

@@ -622,7 +622,9 @@ static enum gn_err check_network(const struct reader *r)
     }
     if (s->net.regions[0] != 0 && s->net.latency != (r->has_sites ? GN_LATENCY_MATRIX : GN_LATENCY_CITIES)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] places requires [network] latency = %s",
-                            r->has_sites ? "FILE.csv, because sites are rows of a latency table" : "cities");
+                            r->has_sites
+                                ? "FILE.csv, because the region names site1, site2 and so on refer to rows of that file"
+                                : "cities");
     }
     if (!is_region_listed(s, s->gone_region) || !is_region_listed(s, s->severed_region) ||
         !is_region_listed(s, s->severed_from)) {
