@@ -190,9 +190,9 @@ uint32_t gn_world_behind(const struct gn_world *w, uint32_t place, uint16_t port
 
 static void rules_of(const struct gn_world *w, struct gn_nat_rules *rules)
 {
-    rules->timeout_us = w->config.net.nat_timeout_us;
-    rules->rebind_us = w->config.net.nat_rebind_us;
-    rules->preserve = w->config.net.nat_preserve != 0;
+    *rules = (struct gn_nat_rules){.timeout_us = w->config.net.nat_timeout_us,
+                                   .rebind_us = w->config.net.nat_rebind_us,
+                                   .preserve = w->config.net.nat_preserve != 0};
 }
 
 bool gn_world_translate_out(struct gn_shard *l, const struct gn_world_node *from, const struct gn_world_node *to,
