@@ -243,7 +243,7 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
     }
     if (has_lost_settings(path, folder))
         (void)snprintf(why, GN_BACKUP_WHY_MAX,
-                       "the backup does not include the settings, because the file %.300s is gone", path);
+                       "the backup does not include the settings, because the file %.300s no longer exists", path);
     return GN_OK;
 }
 

@@ -211,11 +211,19 @@ static void describe_names(struct words *w, enum gn_param_shape shape)
     append(w, "%s", shape == GN_PARAM_LIKE ? " (the setting 'like' must be the first setting)" : "");
 }
 
-static void describe_param(struct words *w, const struct gn_param *k)
+static void describe_distributions(struct words *w)
 {
     struct gn_distribution unused;
     const char *why = "";
 
+    /* Parsing an empty string fails and yields the description of the allowed forms. */
+    if (gn_distribution_parse(&unused, &why, "", 0) != GN_OK) {
+        append(w, "%s", why);
+    }
+}
+
+static void describe_param(struct words *w, const struct gn_param *k)
+{
     switch (k->shape) {
     case GN_PARAM_NAME:
         append(w, "a name of letters, digits, - and _, at most %u bytes long", (unsigned)k->most - 1U);
@@ -266,10 +274,7 @@ static void describe_param(struct words *w, const struct gn_param *k)
         describe_times(w, k);
         break;
     case GN_PARAM_SPAN:
-        if (gn_distribution_parse(&unused, &why, "", 0) != GN_OK) {
-            /* Parsing an empty string fails and yields the description of the allowed forms. */
-            append(w, "%s", why);
-        }
+        describe_distributions(w);
         break;
     case GN_PARAM_YES:
     case GN_PARAM_CALM:

@@ -128,7 +128,7 @@ def a_member_with_a_full_disk_keeps_its_word_and_catches_up_when_there_is_room()
         trouble = lambda: large.json("GET", "/v1/spaces")["spaces"][0]["trouble"] or ""
         wait = lambda seconds: large.ask("PUT", f"/v1/kv/{space}/both?wait=2&timeout={seconds}", b"?")
         status, _, answer = wait(2)
-        check(status == 504 and b"1 of 2 replicas" in answer and "disk is full" in trouble(), f"{status} {answer} {trouble()}")
+        check(status == 504 and b"1 of 2 replicas" in answer and "disk may be full" in trouble(), f"{status} {answer} {trouble()}")
         for node in small, large:
             wait_for("what was acknowledged", lambda: all(has(node, f"own{i}", i) for i in range(own)), 30)
         os.unlink(filler)

@@ -189,7 +189,7 @@ def peers_and_ping_tell_who_answers():
         port = silent.getsockname()[1]
         ask("ping", f"{other.id}@127.0.0.1:{port}", "--timeout", "500ms", code=5)
     _, error = ask("ping", me.id, code=2)
-    check("node's own id" in error, error)
+    check("belongs to this node" in error, error)
 
 
 def connect_reaches_a_peer_and_says_what_was_tried():
@@ -209,7 +209,7 @@ def connect_reaches_a_peer_and_says_what_was_tried():
         nobody = f"127.0.0.1:{silent.getsockname()[1]}"
         text, error = ask("connect", f"{MISSING}@{nobody}", "--explain", code=1)
         check(f"{nobody}" in text.decode() and "no response" in text.decode() and "Check that the peer is running" in error, f"{text} {error}")
-    for target, word in ((me.id, "node's own id"), (f"ghost:{KEY}", "contains no peer address"), ("ghost:x", "invalid peer"), ("a@b", "invalid peer")):
+    for target, word in ((me.id, "id of this node"), (f"ghost:{KEY}", "contains no peer address"), ("ghost:x", "invalid peer"), ("a@b", "invalid peer")):
         check(word in ask("connect", target, code=2)[1], target)
 
 

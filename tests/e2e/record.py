@@ -28,7 +28,7 @@ def a_recorded_node_is_repeated_to_the_same_table():
         with open(path, "wb") as f:
             f.write(whole[:len(whole) // 2])
         done = run("sim", "replay", path)
-        check(done.returncode == 1 and b"cannot be repeated" in done.stderr, f"half a journal: {done}")
+        check(done.returncode == 1 and b"cannot replay the journal" in done.stderr, f"half a journal: {done}")
     return f"{text.strip()}; {len(whole)} bytes"
 
 

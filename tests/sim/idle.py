@@ -9,7 +9,7 @@ import sys
 import tempfile
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/guides/limits.md"
-promise = re.search(r"sends and receives at most ([\d,]+)\s+bytes a second", PAGE.read_text(encoding="utf-8"))
+promise = re.search(r"sends at most ([\d,]+)\s+bytes a second", PAGE.read_text(encoding="utf-8"))
 if not promise:
     sys.exit(f"{PAGE} names no figure for idling")
 most = int(promise[1].replace(",", ""))

@@ -137,7 +137,7 @@ less = lines[:out] + lines[out + 1:-1] + [f"end {int(lines[-1].split()[1]) - 1}"
 less = [line for line in less if not line.startswith("hash ")]
 pathlib.Path("less.plan").write_text("\n".join(less) + "\n", encoding="utf-8")
 run = sim("diff", "a.plan", "a.plan")
-check(run.returncode == 0 and "the same in all" in run.stdout, "a plan is the same as itself")
+check(run.returncode == 0 and "identical for all" in run.stdout, "a plan is the same as itself")
 run = sim("diff", "a.plan", "less.plan", "--json")
 where = json.loads(run.stdout)
 check(run.returncode == 1 and not where["same"] and at - 1 <= where["second"] <= at + 30
@@ -283,7 +283,7 @@ for moment in [m for m in moments if m["first"]][::3]:
 run = sim("fork", "a.plan", "--at", "0s,2m", "--branches", "2")
 check(run.returncode == 0 and [line.split()[:3] for line in run.stdout.splitlines()[1:]] == [["0.000", "2", "0"], ["120.000", "2", "0"]],
       "a sound run forks at the moments that are named, and no branch fails")
-check(one_line(sim("fork", "lossy.plan", "--at", f"{int(failed_at) + 1}s"), 1, "itself violates"), "behind the failure there is nothing to fork")
+check(one_line(sim("fork", "lossy.plan", "--at", f"{int(failed_at) + 1}s"), 1, "it violates"), "behind the failure there is nothing to fork")
 for at in ("2m,1m", "1m,", "9h", "soon"):
     check(one_line(sim("fork", "a.plan", "--at", at), 2, "--at"), f"--at {at} is refused")
 check(one_line(sim("fork", "a.plan", "--plans", "a.plan/x"), 1, "--plans"), "a folder for branches that cannot be made is told")
