@@ -71,3 +71,9 @@ void gn_uv_ws_client_cancel(struct gn_uv_ws_client *c)
 {
     GN_CHECK(!c);
 }
+
+void gn_uv_ws_pause(struct gn_uv_ws *ws, bool paused)
+{
+    (void)ws;
+    (void)paused;
+}
