@@ -133,7 +133,8 @@ static void close_output(struct pipe *p)
 {
     struct stat in, out;
     p->output_closed = true;
-    if (fstat(STDIN_FILENO, &in) == 0 && fstat(STDOUT_FILENO, &out) == 0 && in.st_ino == out.st_ino)
+    if (fstat(STDIN_FILENO, &in) == 0 && fstat(STDOUT_FILENO, &out) == 0 && in.st_dev == out.st_dev &&
+        in.st_ino == out.st_ino)
         /* If stdin and stdout are the same socket, closing stdout alone would not signal end of file. */
         (void)shutdown(STDOUT_FILENO, SHUT_WR);
     if (close(STDOUT_FILENO) != 0)
