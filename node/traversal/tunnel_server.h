@@ -22,8 +22,9 @@
 #include "transport/udp/uv_udp.h"
 
 #define GN_TUNNEL_SERVER_MAX 256U
-#define GN_TUNNEL_SERVER_PER_GROUP 16U /* Maximum number of tunnels from one subnet (/24 or /48, see gn_addr_group). \
-                                        */
+#define GN_TUNNEL_SERVER_PER_GROUP \
+    16U /* Maximum number of tunnels from one subnet (/24 or /48, see gn_addr_group). \
+         */
 /* The most TCP connections per client, including those that are not tunnels yet. */
 #define GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT 32U
 #define GN_TRAVERSAL_TUNNEL_PROTOCOL "ghostnet-datagrams"

@@ -13,8 +13,9 @@
 /* Messages that were published while this node had no neighbour are sent to its first new neighbour, if they are at
  * most this many seconds old. */
 #define UNSENT_S 10U
-#define DUPLICATES_MAX 3U /* A link is switched to lazy push (pruned) after this many consecutive duplicate messages. \
-                           */
+#define DUPLICATES_MAX \
+    3U /* A link is switched to lazy push (pruned) after this many consecutive duplicate messages. \
+        */
 /* For payloads of more than LARGE bytes, a link is switched to lazy push after this many duplicate messages. */
 #define DUPLICATES_LARGE 1U
 #define LARGE 1200U

@@ -388,8 +388,9 @@ static void server_wait_free(struct gn_server *s, struct gn_server_wait *w)
 
 /* ---- RECORDS: key transfer to a neighbour ---- */
 
-#define BATCH 16U /* Number of records per read of the store. It is small because the store returns complete records. \
-                   */
+#define BATCH \
+    16U /* Number of records per read of the store. It is small because the store returns complete records. \
+         */
 #define SCANS_MAX 8U /* Maximum number of store requests per query. The requester continues with another query. */
 #define LIFE_LEFT_S 60U
 

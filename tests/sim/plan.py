@@ -120,7 +120,7 @@ check(run.returncode == 1 and "violated: lookup.right at" in run.stderr and f": 
       "the small plan fails as was told, with its own nodes")
 check(one_line(sim("shrink", "broken.plan"), 1, "broken.small.plan", "-o"), "a small plan is not overwritten")
 run = sim("shrink", "broken.plan", "-o", "x.plan", "--runs", "3")
-check(run.returncode == 0 and "budget" in run.stderr and sim("replay", "x.plan").returncode == 1,
+check(run.returncode == 0 and "limit was reached" in run.stderr and sim("replay", "x.plan").returncode == 1,
       "a budget that is used up leaves the smallest so far")
 run = sim("shrink", "broken.plan", "-o", "y.plan", "--budget", "1ms")
 check(run.returncode == 1 and "budget" in run.stderr and not os.path.exists("y.plan"), "too small a budget is told")

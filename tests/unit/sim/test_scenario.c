@@ -241,7 +241,7 @@ static void regions_settings_and_demands_are_read(void **state)
                  {"[pass]\nlookup_p50 = 1s\n", "lookup_every, which is not set"},
                  {"[pass]\nreads_found = 99%\n", "get_every, which is not set"},
                  {"[pass]\nvalues_kept = 99%\n", "put_every, which is not set"},
-                 {"[hostile]\nkind = eclipse\n", "share or sybils, which is not set"}};
+                 {"[hostile]\nkind = eclipse\n", "'share' or 'sybils', which is not set"}};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         assert_int_equal(parse(&s, &e, wrong[i].text), GN_E_INVALID);
         assert_non_null(strstr(e.why, wrong[i].why));
