@@ -22,6 +22,12 @@ find_package(Python3 COMPONENTS Interpreter)
 set(all_folders gn_node gn_rpc gn_transport gn_storage gn_overlay gn_base)
 set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
 
+# Several hundred test programs are linked, and lld does that in a third of the time. It cannot read gcc's LTO objects.
+include(CheckLinkerFlag)
+if(NOT GN_LTO AND NOT CMAKE_CROSSCOMPILING)
+    check_linker_flag(C -fuse-ld=lld GN_HAS_LLD)
+endif()
+
 # gn_test_program(NAME SOURCE LIBRARY...) builds an executable with gn_flags, _GNU_SOURCE and the test helpers.
 function(gn_test_program name source)
     add_executable(${name} ${source})
@@ -31,6 +37,13 @@ function(gn_test_program name source)
     if(GN_LTO AND NOT name MATCHES "^bench_")
         target_compile_options(${name} PRIVATE -fno-lto)
         target_link_options(${name} PRIVATE -fno-lto)
+    endif()
+    if(GN_HAS_LLD AND NOT GN_LTO)
+        target_link_options(${name} PRIVATE -fuse-ld=lld)
+    endif()
+    # With sanitizers, optimising a test's own code takes longer than running that code.
+    if(GN_SANITIZE AND name MATCHES "^(unit|e2e|conformance|bench)_")
+        target_compile_options(${name} PRIVATE -O0)
     endif()
     # Fuzz targets may ignore return values, because errors are expected for random input.
     if(name MATCHES "^fuzz_")

@@ -11,7 +11,7 @@ import tempfile
 from _lint import BUILD, ROOT, must_refuse
 
 PARTS = ("HTTP2", "HTTP3", "WEBSOCKET")
-tree = BUILD / "parts"
+tree = BUILD.with_name(f"{BUILD.name}-parts")
 
 
 def run(*command, **kwargs):
@@ -26,7 +26,10 @@ def needed(program):
 
 
 must_refuse(needed(BUILD / "ghostnet"), "a program with all parts as one without HTTP/2 and 3")
-run("cmake", "-G", "Ninja", "-S", ROOT, "-B", tree, "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS=-O0 -g0", "-DGN_WERROR=ON",
+# With the options of the main build, a compiler cache already has almost every file.
+SAME = "CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_SLOW_CHECKS"
+options = [f"-D{line}" for line in re.findall(rf"^(?:{SAME}):.*", (BUILD / "CMakeCache.txt").read_text(), re.M)]
+run("cmake", "-G", "Ninja", "-S", ROOT, "-B", tree, *options, "-DGN_WERROR=ON",
     "-DGN_TESTS=OFF", "-DGN_SHARED=ON", *(f"-DGN_{part}=OFF" for part in PARTS))
 run("cmake", "--build", tree, "-j", os.environ.get("GN_JOBS", "2"))
 if needed(tree / "ghostnet"):
