@@ -1,0 +1,49 @@
+/* node/folders/content.h - the description of a synced folder that serve.h and pull.h share.
+ *
+ * Content is identified by its length and its Merkle root (storage/blob/merkle.h). All paths are relative to the
+ * folder's root, and are opened on worker threads without leaving the root.
+ */
+#ifndef GN_NODE_FOLDERS_CONTENT_H
+#define GN_NODE_FOLDERS_CONTENT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <uv.h>
+
+#include "base/alloc.h"
+#include "base/id.h"
+#include "base/log.h"
+#include "storage/blob/merkle.h"
+
+#define GN_FOLDER_COPY_PATH_MAX 4095U
+#define GN_FOLDER_COPIES_MAX 4U /* Maximum number of local copies of one content that are tried. */
+
+struct gn_budget;
+struct gn_links;
+
+/* The node's resources. The struct is copied, and the resources are borrowed. */
+struct gn_folder_transfer_env {
+    uv_loop_t *loop;
+    struct gn_links *links;
+    struct gn_budget *budget; /* The bandwidth limits of the connections, or NULL. */
+    struct gn_id self;
+    const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
+    const struct gn_log *log;
+};
+
+/* The local files of one folder. The struct and `path` are copied. The callbacks run on the event loop, and must not
+ * call functions of serve.h or pull.h. */
+struct gn_folder_copies {
+    const char *path; /* Absolute path of the folder's root. */
+    uint8_t seal_key[32];
+    void *data;
+    /* Writes the path of the local file number `nth` (counted from 0) that is believed to have this content. Returns
+     * false if there are no more such files. */
+    bool (*locate)(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
+                   uint64_t length, unsigned nth);
+    /* Reports that a file from `locate` is missing or appears to have other content. The owner should hash the file
+     * again, whatever its fingerprint is. */
+    void (*changed)(void *data, const char *path);
+};
+
+#endif
