@@ -21,6 +21,7 @@
 #include "node/spaces/members.h"
 #include "node/spaces/page.h"
 #include "node/spaces/push.h"
+#include "node/spaces/reserve.h"
 #include "node/spaces/revoke.h"
 #include "node/spaces/store.h"
 #include "node/spaces/sync.h"
@@ -32,6 +33,8 @@
 #define AWAITING_MAX 1024U /* Maximum number of writes that wait for other replicas. */
 #define REMOVED_MAX 125U   /* Maximum number of revoked entries that are removed in one tick. */
 #define CLOCK_SET_MS 10000 /* A wall-clock jump of this size between two ticks means that the clock was set. */
+
+#define NOTE_RESERVED "reserved" /* Name of the metadata value that holds the settings of a reserved space. */
 
 struct space {
     struct gn_list_node node;
@@ -45,6 +48,7 @@ struct space {
     bool has_undelivered; /* True if a write is waiting for replicas and has not been sent to the members yet. */
     gn_time_us opened_at; /* When the space was created, joined or loaded from disk. */
     struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
+    bool reserved;
     char unreached[160];
 };
 
@@ -91,6 +95,15 @@ bool gn_spaces_parts(struct gn_spaces *s, const struct gn_id *space, struct gn_s
     return sp != NULL;
 }
 
+/* Fails the call and returns true if the space is reserved and the call comes from outside the node. */
+static bool refuse_reserved(const struct space *sp, struct gn_api_call *call)
+{
+    if (!sp->reserved || call->asker == sp->spaces)
+        return false;
+    gn_api_fail(call, GN_E_REFUSED, "the id belongs to a synced folder, not to a space. Use the 'folder' commands");
+    return true;
+}
+
 /* Returns the space with this id. If there is none, fails the call and returns NULL. */
 static struct space *need_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id)
 {
@@ -101,7 +114,7 @@ static struct space *need_space(const struct gn_spaces *s, struct gn_api_call *c
     else if (!sp)
         gn_api_fail(call, GN_E_NOT_FOUND,
                     "this node is not a member of that space. Join it with a ticket from 'kv space export'");
-    return sp;
+    return sp && refuse_reserved(sp, call) ? NULL : sp;
 }
 
 /* Works like need_space, but also fails the call if this node cannot decrypt the space. */
@@ -635,10 +648,45 @@ void gn_spaces_all(struct gn_spaces *s, struct gn_api_call *call)
     size_t len = 0;
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (!sp->leave_call)
+        if (!sp->leave_call && !sp->reserved)
             items[len++] = describe_space(sp);
     }
     gn_api_done(call, &(struct gn_api_spaces){.items = items, .len = len});
+}
+
+bool gn_spaces_describe(struct gn_spaces *s, struct gn_api_space *out, const struct gn_id *space)
+{
+    struct space *sp = find_space(s, space);
+    if (sp)
+        *out = describe_space(sp);
+    return sp != NULL;
+}
+
+/* ---- Reserving a space for another module ---- */
+
+enum gn_err gn_spaces_reserve(struct gn_spaces *s, const struct gn_id *space, struct gn_slice settings)
+{
+    struct space *sp = find_space(s, space);
+    enum gn_err err = sp ? gn_replica_set_urgent_note(sp->replica, NOTE_RESERVED, settings) : GN_E_NOT_FOUND;
+    if (!err)
+        err = gn_spaces_store_commit(s->store);
+    if (!err)
+        sp->reserved = true;
+    return err;
+}
+
+bool gn_spaces_reserved_at(struct gn_spaces *s, struct gn_id *space, struct gn_slice *settings, size_t index)
+{
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (!sp->reserved || sp->leave_call || index-- > 0)
+            continue;
+        *space = gn_replica_ticket(sp->replica)->space;
+        if (gn_replica_note(sp->replica, settings, NOTE_RESERVED))
+            *settings = gn_slice_of(NULL, 0);
+        return true;
+    }
+    return false;
 }
 
 /* ---- Creating and joining spaces ---- */
@@ -682,6 +730,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
         free_space(sp);
         return GN_E_NO_MEMORY;
     }
+    sp->reserved = gn_replica_note(replica, &members, NOTE_RESERVED) == GN_OK;
     if (gn_replica_note(replica, &members, "members") == GN_OK)
         gn_members_load(sp->members, members);
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
@@ -794,6 +843,8 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
     struct space *sp = find_space(s, &t->space);
     if (!sp)
         return install_space(s, call, t, false);
+    if (refuse_reserved(sp, call))
+        return NULL;
     /* This node may already have written unencrypted entries, so its replica cannot be converted to an encrypted
      * replica. */
     const struct gn_kv_ticket *ours = gn_replica_ticket(sp->replica);
