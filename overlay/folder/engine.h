@@ -1,0 +1,218 @@
+/* overlay/folder/engine.h - keeps one directory tree equal to the trees of a synced folder's other members.
+ *
+ * The engine scans the disk, publishes changes as batches of records, merges the batches of other members, and changes
+ * the disk to match. Its owner carries batches through a space, and transfers file contents. docs/design/folders.md
+ * explains the rules.
+ *
+ * The engine is synchronous and not thread-safe. The owner runs it on a worker thread, in this loop:
+ *
+ *   pass all queued inputs to the engine, in the order in which they happened
+ *   if gn_folder_engine_deadline(e) <= now: gn_folder_engine_step(e, now)
+ *   else: sleep until the deadline or the next input
+ *
+ * After each start, the owner passes every batch of the space to gn_folder_engine_add_batch, and then calls
+ * gn_folder_engine_retain, before the first step. Inputs therefore need not be durable. All paths are relative to the
+ * root and consist of raw bytes, so they must be escaped for display.
+ */
+#ifndef GN_OVERLAY_FOLDER_ENGINE_H
+#define GN_OVERLAY_FOLDER_ENGINE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/alloc.h"
+#include "base/err.h"
+#include "base/id.h"
+#include "base/time.h"
+#include "overlay/folder/db.h"
+#include "overlay/folder/disk.h"
+
+#define GN_FOLDER_BATCH_MAX 15360U     /* Maximum size of a batch. Its key is gn_hash_256 of its bytes. */
+#define GN_FOLDER_ENTRIES_MAX 1000000U /* Further paths are reported as problems, and are not synced. */
+#define GN_FOLDER_FETCHES_MAX 4096U    /* Maximum number of unanswered fetch requests. */
+#define GN_FOLDER_UNACKED_MAX 256U     /* Maximum number of batches that were output but not acknowledged. */
+
+/* A request for a file's content. The strings are valid only during the callback. */
+struct gn_folder_fetch {
+    struct gn_folder_root root; /* Identifies the request. Only one request per root is open at a time. */
+    uint64_t length;            /* Never 0. */
+    struct gn_id author;        /* The member that published the version. Ask this member first. */
+    const char *path;           /* A path that needs the content, for display. */
+    /* The file to write, in GN_FOLDER_TMP_DIR. The name depends only on the root. The file may exist already, with
+     * arbitrary bytes from an interrupted transfer. */
+    const char *staging;
+    const char *old_path; /* A file that probably shares blocks with the content, or NULL. It can change any time. */
+};
+
+/* The engine calls these functions from gn_folder_engine_step. They must not call the engine. */
+struct gn_folder_output {
+    void *ctx;
+    /* Asks the owner to store a batch in the space, and to call gn_folder_engine_published once the batch is durable
+     * there. The owner retries after a failure. After a restart, the engine outputs unacknowledged batches again. */
+    void (*publish)(void *ctx, const struct gn_id *key, struct gn_slice batch);
+    /* Asks the owner to delete a batch from the space, and then to call gn_folder_engine_remove_batch. The engine
+     * repeats the request after a later sync if that call is missing. */
+    void (*retract)(void *ctx, const struct gn_id *key);
+    /* Asks the owner to fetch content. Each request must be answered by exactly one gn_folder_engine_fetched. */
+    void (*fetch)(void *ctx, const struct gn_folder_fetch *fetch);
+    /* Reports that an open request is no longer needed. The owner still answers it, usually with GN_E_CANCELLED. */
+    void (*cancel)(void *ctx, const struct gn_folder_root *root);
+};
+
+struct gn_folder_config {
+    const struct gn_alloc *alloc; /* Borrowed. May be NULL. */
+    struct gn_folder_disk disk;
+    struct gn_folder_db db;
+    struct gn_folder_output output;
+    struct gn_id folder; /* The id of the folder's space. */
+    struct gn_id member; /* This node's id. */
+    uint8_t seed[32];    /* Random bytes, which must differ in every run. */
+    bool writable;       /* False for a read-only member, which publishes nothing. */
+    /* True if the folder was joined with a ticket. If the database is new, the engine then leaves the tree alone until
+     * the first gn_folder_engine_synced. */
+    bool joined;
+    uint64_t trash_bytes_max; /* Size above which files older than a day leave the trash. 0 selects 10 GiB. */
+    uint32_t compact_after;   /* Obsolete records that trigger a compaction. 0 selects a default that suits nodes. */
+};
+
+struct gn_folder_engine;
+
+/* Creates an engine from a copy of `config`, without using the disk or the database. With an empty database, the first
+ * step creates GN_FOLDER_OWN_DIR and merges the existing files with the folder. Returns GN_E_NO_MEMORY on failure. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_folder_config *config);
+/* Frees the engine, without using the disk, the database or the outputs. `e` may be NULL. */
+void gn_folder_engine_free(struct gn_folder_engine *e);
+
+/* Does a bounded amount of work: a few thousand paths, or about 256 MiB of hashing plus one file. `now` is a monotonic
+ * time. Failures appear in the status, and the engine retries by itself. */
+void gn_folder_engine_step(struct gn_folder_engine *e, gn_time_us now);
+/* Returns the time of the next step. The result is 0 if work is waiting. Any input can change the deadline. */
+gn_time_us gn_folder_engine_deadline(const struct gn_folder_engine *e);
+
+/* ---- Inputs from the file system ---- */
+
+/* Reports an event for `path`, which the engine examines after 300 ms without further events. Report the entry that
+ * changed and not its parent, because a directory is scanned with everything below it. Report both paths of a rename.
+ * `written` forces hashing. Set it for IN_MODIFY and IN_CLOSE_WRITE, and if served bytes fail verification. Paths in
+ * GN_FOLDER_OWN_DIR may be reported too. If too many paths are waiting, the engine scans the whole folder. */
+void gn_folder_engine_dirty(struct gn_folder_engine *e, gn_time_us now, const char *path, bool written);
+/* Requests a scan of the whole folder, for example after lost events. The engine also scans at start and hourly. */
+void gn_folder_engine_rescan(struct gn_folder_engine *e);
+
+/* ---- Inputs from the space ---- */
+
+/* Copies a batch that the space holds. Known batches, including the engine's own, are ignored. Returns GN_E_MALFORMED
+ * if the batch is invalid or `key` is not its hash, and GN_E_VERSION if it has a newer format. The owner skips such a
+ * batch. Any other error means that the database or the memory failed, and the owner must offer the batch again. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key,
+                                                     struct gn_slice batch);
+/* Returns true if the database holds the batch, so that the owner can skip reading it at start. */
+bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *key);
+/* Reports that a batch has left the space. This never deletes files. Records that are still needed are published
+ * again. */
+void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key);
+/* Reports the keys of all batches in the space, in any order. Other acknowledged batches count as removed. Call this
+ * at start, and whenever entries may have vanished without notice, as after a revocation. */
+void gn_folder_engine_retain(struct gn_folder_engine *e, const struct gn_id *keys, size_t keys_len);
+/* Acknowledges a `publish` output. */
+void gn_folder_engine_published(struct gn_folder_engine *e, const struct gn_id *key);
+/* Reports that a sync with a member has finished, and that all of its batches were passed to the engine. The engine
+ * also retries unavailable content then. */
+void gn_folder_engine_synced(struct gn_folder_engine *e);
+/* Changes the right to publish, for example after this member was revoked. */
+void gn_folder_engine_set_writable(struct gn_folder_engine *e, bool writable);
+
+/* ---- Input from the transfer ---- */
+
+/* Answers a `fetch` output. The owner must have closed the staging file. GN_OK means that the file is complete and that
+ * every byte was verified against the root. The engine sets its attributes and syncs it. GN_E_UNREACHABLE or
+ * GN_E_NOT_FOUND means that no reachable member has the content. Report that promptly, because open requests hold up
+ * other paths. Other errors, such as GN_E_NO_SPACE, appear in the status. The engine repeats failed requests, and
+ * deletes staging files that it no longer needs. */
+void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder_root *root, enum gn_err result);
+
+/* ---- Commands of the user. These functions use the disk and the database before they return. ---- */
+
+/* Publishes the held deletions, and sets `*count` to their number. In the state GN_FOLDER_MISSING, accepts the
+ * directory that is now at the folder's path, and merges it as in a join. Returns GN_E_NOT_FOUND if nothing awaits
+ * confirmation, and GN_E_UNREACHABLE if the root does not exist. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, gn_time_us now, uint64_t *count);
+/* If `path` is NULL, cancels the held deletions, so that the files are fetched again. Otherwise restores the newest
+ * trashed version of every deleted file at or below `path`, which may be "". If `path` names a file that exists, its
+ * newest trashed version is restored beside it under a conflict name. Sets `*count` to the number of files. Returns
+ * GN_E_NOT_FOUND if there is nothing to restore, and GN_E_UNREACHABLE if the folder is missing. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path,
+                                                   uint64_t *count);
+/* Stops or resumes all work on the tree. Batches are still accepted. The owner remembers the setting across runs. */
+void gn_folder_engine_pause(struct gn_folder_engine *e, bool paused);
+
+/* ---- Status ---- */
+
+/* The engine knows nothing about connections. The owner reports GN_FOLDER_SYNCED only if no input is queued and the
+ * space equals that of every reachable member, and reports "alone" if no member is reachable. */
+enum gn_folder_state {
+    GN_FOLDER_SYNCED,
+    GN_FOLDER_SCANNING,
+    GN_FOLDER_SYNCING,
+    GN_FOLDER_HELD,    /* Deletions await gn_folder_engine_confirm or gn_folder_engine_restore. */
+    GN_FOLDER_BLOCKED, /* All possible work is done, but some paths have problems, or the database fails. */
+    GN_FOLDER_PAUSED,  /* The user paused the folder, or its ignore rules cannot be read. */
+    GN_FOLDER_MISSING, /* The root or its marker is missing, or the marker is older than the database. */
+};
+
+struct gn_folder_status {
+    enum gn_folder_state state;
+    const char *reason;          /* A static sentence about a problem of the whole folder, or NULL. */
+    enum gn_err error;           /* The error behind `reason`, or GN_OK. */
+    uint64_t files, dirs, bytes; /* The synced entries on this disk. Symbolic links count as files. */
+    uint64_t pending;            /* Paths that are waiting to be scanned, fetched or changed. */
+    uint64_t fetch_bytes;        /* Total length of the open fetch requests. */
+    uint64_t held;               /* Files whose deletion is held. */
+    uint64_t problems;           /* Number of entries that gn_folder_engine_problems can list. */
+    uint64_t trash_files, trash_bytes;
+    bool polling; /* True if some directories cannot be watched, so that the folder is scanned every minute. */
+};
+
+enum gn_folder_reason {
+    GN_FOLDER_UNREADABLE = 1, /* The path cannot be read or listed. */
+    GN_FOLDER_BUSY,           /* The file is still being written. */
+    GN_FOLDER_UNAVAILABLE,    /* No reachable member has the content. */
+    GN_FOLDER_UNWRITABLE,     /* The path cannot be created, replaced or removed on this disk. */
+    GN_FOLDER_COLLISION,      /* This disk does not distinguish the name from that of another entry. */
+    GN_FOLDER_OVER_LIMIT,     /* The path is too long or reserved, or the folder has too many entries. */
+    GN_FOLDER_DELETION_HELD,
+    /* The remaining reasons do not prevent the state GN_FOLDER_SYNCED. */
+    GN_FOLDER_SKIPPED,      /* The path is a special file or another mount. */
+    GN_FOLDER_LOCAL_CHANGE, /* A read-only member changed the path, and cannot publish the change. */
+};
+
+struct gn_folder_problem {
+    const char *path; /* Valid only during the callback. */
+    enum gn_folder_reason reason;
+    enum gn_err error;   /* The error of the failed operation, or GN_OK. */
+    struct gn_id author; /* For GN_FOLDER_UNAVAILABLE, the member that published the version. */
+};
+typedef void (*gn_folder_problem_fn)(void *data, const struct gn_folder_problem *problem);
+
+/* Fills `out` from memory. The call is cheap enough to follow every step. */
+void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_status *out);
+/* Calls `fn` for at most `max` paths that have a problem. Reads the database. `fn` must not call the engine. */
+void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder_problem_fn fn, void *data);
+/* These functions return static strings: a name for programs, such as "synced" or "unavailable", or a sentence. */
+const char *gn_folder_state_name(enum gn_folder_state state);
+const char *gn_folder_reason_name(enum gn_folder_reason reason);
+const char *gn_folder_reason_text(enum gn_folder_reason reason);
+
+/* ---- Finding content, from any thread ---- */
+
+/* Receives the path of a candidate, which is valid only during the call. Returns false to end the search. */
+typedef bool (*gn_folder_locate_fn)(void *data, const char *path);
+
+/* Calls `fn` for each file in the tree or the trash that had the content `root` when the engine last examined it. The
+ * file may have changed since, so the caller must verify the bytes. Only `get` and `seek` of `reader` are used, so it
+ * can wrap a read transaction of another thread. Returns GN_E_NOT_FOUND if there is no candidate. */
+GN_MUST_CHECK enum gn_err gn_folder_locate(const struct gn_folder_db *reader, const struct gn_folder_root *root,
+                                           gn_folder_locate_fn fn, void *data);
+
+#endif
