@@ -169,6 +169,7 @@ struct gn_folder_status {
     uint64_t pending;            /* Paths that are waiting to be scanned, fetched or changed. */
     uint64_t fetch_bytes;        /* Total length of the open fetch requests. */
     uint64_t held;               /* Files whose deletion is held. */
+    uint64_t conflicts;          /* Files on this disk that have a conflict name. */
     uint64_t problems;           /* Number of entries that gn_folder_engine_problems can list. */
     uint64_t trash_files, trash_bytes;
     bool polling; /* True if some directories cannot be watched, so that the folder is scanned every minute. */
@@ -195,6 +196,16 @@ struct gn_folder_problem {
 };
 typedef void (*gn_folder_problem_fn)(void *data, const struct gn_folder_problem *problem);
 
+struct gn_folder_trashed {
+    const char *path; /* The file's path before it was displaced. Valid only during the callback. */
+    uint64_t size;
+    gn_wall_s trashed_at;
+};
+typedef void (*gn_folder_trashed_fn)(void *data, const struct gn_folder_trashed *file);
+
+/* Calls `fn` for the newest `max` files in the trash, oldest first. Reads the database. `fn` must not call the
+ * engine. */
+void gn_folder_engine_trash(struct gn_folder_engine *e, size_t max, gn_folder_trashed_fn fn, void *data);
 /* Fills `out` from memory. The call is cheap enough to follow every step. */
 void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_status *out);
 /* Calls `fn` for at most `max` paths that have a problem. Reads the database. `fn` must not call the engine. */
