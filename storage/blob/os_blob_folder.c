@@ -157,6 +157,29 @@ enum gn_err gn_blob_folder_open(int *fd, const char *path, size_t root_len, bool
     return *fd >= 0 ? GN_OK : open_error(error, true);
 }
 
+enum gn_err gn_blob_folder_open_file(int *fd, const char *root, const char *path, int flags)
+{
+    char below[GN_BLOB_PATH_MAX + 1U];
+    const char *name = gn_blob_folder_name(path);
+    const size_t len = (size_t)(name - path);
+    *fd = -1;
+    if (len > GN_BLOB_PATH_MAX)
+        return GN_E_INVALID;
+    memcpy(below, path, len);
+    below[len] = '\0';
+    const int top = open(root, FLAGS);
+    if (top < 0)
+        return open_error(errno, false);
+    const int parent = len > 0 ? open_beneath(top, below) : top;
+    if (parent >= 0)
+        *fd = openat(parent, name, flags | O_NOFOLLOW | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);
+    const int error = errno;
+    if (parent >= 0 && parent != top)
+        (void)close(parent);
+    (void)close(top);
+    return *fd >= 0 ? GN_OK : open_error(error, true);
+}
+
 /* ---- Caching an open folder ---- */
 
 bool gn_blob_folder_find_held(const struct gn_blob_folder_held *h, int *fd, const char *path, size_t root_len)

@@ -11,7 +11,7 @@
 /* Maximum number of bytes that a stream buffers before it opens. This is enough for one DHT query that carries a
  * value. */
 #define GN_LINK_EARLY_MAX (80U * 1024U)
-#define GN_LINK_KINDS_ALL 8U /* The kinds of enum gn_link_kind, and GN_LINK_SERVICE. */
+#define GN_LINK_KINDS_ALL 11U /* The kinds of enum gn_link_kind, and those from GN_LINK_SERVICE upwards. */
 
 struct gn_links {
     const struct gn_alloc *alloc;

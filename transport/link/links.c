@@ -377,7 +377,7 @@ static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out
     (*out)->peer = *peer;
     (*out)->dialled_at = gn_links_now(l);
     (*out)->searching = true;
-    gn_links_search(l, peer, kind == GN_LINK_SERVICE ? GN_LINK_FILE : kind);
+    gn_links_search(l, peer, kind >= GN_LINK_SERVICE ? GN_LINK_FILE : kind);
     return GN_OK;
 }
 
