@@ -16,11 +16,13 @@
 #include "cli/term/progress.h"
 #include "cli/term/table.h"
 #include "overlay/files/link.h"
+#include "rpc/api/files.h"
 
 /* Number of attempts to fetch a file to stdout. A concurrent `fetch -o -` can delete the node's copy, which makes a
  * retry necessary. */
 #define STDOUT_ATTEMPTS 3U
 #define NAME_SHOWN 256U              /* The most bytes of a file name that are printed. */
+#define LABEL_SHOWN 2560U            /* The size of a file name together with the names of 64 peers. */
 #define WHY_SHOWN 320U               /* The most bytes that are printed of the reason why a transfer is stalled. */
 #define IDLE_TIMEOUT GN_SECONDS(120) /* A transfer fails if the node sends nothing for this long. */
 /* If there is no progress bar, the command prints a notice after it has searched for providers for this long. */
@@ -130,26 +132,83 @@ static int make_public(struct gn_cli *cli, json_t **file)
     return gn_cli_request(cli, &request, GN_SECONDS(10), NULL, file);
 }
 
+/* Adds the values of all --to options to the request `body`, and returns `body`. */
+static json_t *with_peers(const struct gn_cli *cli, json_t *body)
+{
+    json_t *to = body && gn_cli_value(cli, "to") ? json_array() : NULL;
+    if (!to && gn_cli_value(cli, "to")) {
+        json_decref(body);
+        return NULL;
+    }
+    for (size_t i = 0; to && i < cli->given_len; i++) {
+        if (strcmp(cli->given[i].option->name, "to") == 0)
+            (void)json_array_append_new(to, json_string(cli->given[i].value));
+    }
+    if (to && json_object_set_new(body, "to", to) != 0) {
+        json_decref(body);
+        return NULL;
+    }
+    return body;
+}
+
+/* Adds the field "to" to the description of a restricted file. A file that was just unshared is left unchanged. */
+static void load_peers(struct gn_cli *cli, json_t *file)
+{
+    char target[GN_ID_TEXT_LEN + 32];
+    json_t *response = NULL;
+    if (!json_is_true(json_object_get(file, "restricted")))
+        return;
+    (void)snprintf(target, sizeof target, "/v1/files/%.52s/peers", gn_cli_text(file, "root"));
+    cli->allow_not_found = true;
+    if (!gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target}, GN_SECONDS(10), NULL,
+                        &response))
+        (void)json_object_update(file, response);
+    cli->allow_not_found = false;
+    json_decref(response);
+}
+
+/* Formats the file's name, followed by its peers if the file is restricted. */
+static void show_name(char out[LABEL_SHOWN], const json_t *file)
+{
+    const json_t *to = json_object_get(file, "to");
+    gn_cli_sanitize(out, NAME_SHOWN, gn_cli_text(file, "name"));
+    if (!json_is_true(json_object_get(file, "restricted")))
+        return;
+    size_t len = strlen(out);
+    for (size_t i = 0; i < json_array_size(to) && i < GN_API_SHARE_PEERS_MAX; i++) {
+        const char *name = gn_cli_text(json_array_get(to, i), "name");
+        len += (size_t)snprintf(out + len, LABEL_SHOWN - len, "%s%.*s", i ? ", " : " (only for ", *name ? 32 : 8,
+                                *name ? name : gn_cli_text(json_array_get(to, i), "id"));
+    }
+    (void)snprintf(out + len, LABEL_SHOWN - len, "%s%s)", json_array_size(to) ? "" : " (restricted, not served",
+                   json_is_true(json_object_get(file, "exposed")) ? "; also in an unrestricted folder" : "");
+}
+
 static int share_one(struct gn_cli *cli, const char *argument)
 {
-    char path[PATH_MAX], name[NAME_SHOWN], size[GN_UNITS_TEXT_MAX];
+    char path[PATH_MAX], name[LABEL_SHOWN], size[GN_UNITS_TEXT_MAX];
     json_t *file = NULL;
     int code = gn_cli_absolute(path, argument);
     if (!code)
         code = gn_cli_same_path_source(cli, path);
     if (!code)
-        code = post_stream(cli, "/v1/files", gn_cli_with_path(json_object(), path), &file);
+        code = post_stream(cli, "/v1/files", with_peers(cli, gn_cli_with_path(json_object(), path)), &file);
+    if (!code)
+        load_peers(cli, file);
     if (!code && gn_cli_value(cli, "public"))
         code = make_public(cli, &file);
     if (!code && cli->json)
         gn_cli_print_json(file);
     else if (!code) {
-        gn_cli_sanitize(name, sizeof name, gn_cli_text(file, "name"));
+        show_name(name, file);
         gn_units_show_size(size, (uint64_t)gn_cli_number(file, "size"));
         (void)printf("%s\n", gn_cli_text(file, "link"));
         gn_cli_say(cli, "sharing %s (%s, %s) while the node is running", name, gn_cli_text(file, "kind"), size);
         if (json_is_true(json_object_get(file, "public")))
             gn_cli_say(cli, "%s is public: any node of the network can fetch it without the link", name);
+        if (json_is_true(json_object_get(file, "exposed")))
+            gn_cli_say(cli, "warning: a shared folder contains the same file, so the holders of that folder's link can "
+                            "also fetch it");
     }
     json_decref(file);
     return code;
@@ -175,6 +234,8 @@ static void warn_if_only_lan_reaches(struct gn_cli *cli)
 static int cmd_share(struct gn_cli *cli)
 {
     int code = GN_EXIT_DONE;
+    if (gn_cli_value(cli, "to") && gn_cli_value(cli, "public"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--to and --public cannot be combined");
     for (int i = 0; i < cli->args_len; i++) {
         int one = share_one(cli, cli->args[i]);
         if (one == GN_EXIT_NO_NODE)
@@ -189,6 +250,7 @@ static int cmd_share(struct gn_cli *cli)
 
 static const struct gn_cli_option share_options[] = {
     {"public", 0, NULL, "announce the content id openly, so that any node of the network can fetch the content"},
+    {"to", 0, "PEER", "serve the content only to the peer with this name or complete id; can be repeated"},
     {0},
 };
 
@@ -198,7 +260,8 @@ const struct gn_cli_command gn_cli_cmd_share = {
     .summary = "share files or folders and print their links",
     .help = "Shares each PATH for as long as the node runs, without copying it. Prints one link per PATH:\n"
             "  ghost:<id>?name=...&size=...&peer=...\n"
-            "Only holders of the link can fetch the content, unless you pass --public.",
+            "Only holders of the link can fetch the content, unless you pass --public.\n"
+            "With --to, only the named peers can fetch the content, and they do not serve it to other peers.",
     .options = share_options,
     .args_min = 1,
     .args_max = -1,
@@ -400,11 +463,11 @@ const struct gn_cli_command gn_cli_cmd_fetch = {
 
 static void list_file(struct gn_listing *l, const json_t *file)
 {
-    char size[GN_UNITS_TEXT_MAX], served[GN_UNITS_TEXT_MAX], name[NAME_SHOWN], have[16] = "all";
+    char size[GN_UNITS_TEXT_MAX], served[GN_UNITS_TEXT_MAX], name[LABEL_SHOWN], have[16] = "all";
     const double total = gn_cli_number(file, "size"), here = gn_cli_number(file, "have");
     gn_units_show_size(size, (uint64_t)total);
     gn_units_show_size(served, (uint64_t)gn_cli_number(file, "served"));
-    gn_cli_sanitize(name, sizeof name, gn_cli_text(file, "name"));
+    show_name(name, file);
     if (total > here || strcmp(gn_cli_text(file, "state"), "fetching") == 0)
         (void)snprintf(have, sizeof have, "%.0f%%", total > 0 ? here * 100 / total : 0);
     const char *const cells[] = {
@@ -415,7 +478,7 @@ static void list_file(struct gn_listing *l, const json_t *file)
 /* Prints a file in the stable format that scripts read. */
 static void print_file(const json_t *file)
 {
-    char size[GN_UNITS_TEXT_MAX], served[GN_UNITS_TEXT_MAX], name[NAME_SHOWN];
+    char size[GN_UNITS_TEXT_MAX], served[GN_UNITS_TEXT_MAX], name[LABEL_SHOWN];
     double total = gn_cli_number(file, "size"), have = gn_cli_number(file, "have");
     gn_units_show_size(size, (uint64_t)total);
     gn_units_show_size(served, (uint64_t)gn_cli_number(file, "served"));
@@ -423,7 +486,7 @@ static void print_file(const json_t *file)
                  size);
     if (total > have)
         (void)printf(" %3.0f%%", total > 0 ? have * 100 / total : 0);
-    gn_cli_sanitize(name, sizeof name, gn_cli_text(file, "name"));
+    show_name(name, file);
     (void)printf("  %s served  %s\n", served, name);
 }
 
@@ -492,6 +555,7 @@ static int print_files(struct gn_cli *cli)
     gn_listing_init(&listing, columns);
     json_array_foreach(json_object_get(answer, "files"), i, file)
     {
+        load_peers(cli, file);
         if (cli->json)
             gn_cli_print_json(file);
         else if (width)

@@ -14,7 +14,9 @@
 #define META_VERSION 1U
 #define OTHERS_MAX (GN_FILES_OTHER_PATHS * (GN_BLOB_PATH_MAX + 1U))
 #define META_MAX \
-    (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + OTHERS_MAX + 2U + GN_PRIVATE_MAX + 9U)
+    (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + OTHERS_MAX + 2U + GN_PRIVATE_MAX + 9U + 1U + \
+     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES)
+#define ACCESS_FLAGS ((uint32_t)(GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED))
 #define META_NAME_MAX (GN_ID_TEXT_LEN + 6U)
 #define PAGE 256U      /* Number of entries that are read from the store in one call. */
 #define FLUSH_MAX 256U /* Maximum number of entries in one transaction. Each entry needs two writes. */
@@ -33,8 +35,9 @@ struct gn_files_catalog {
     size_t pending_len;
     struct gn_list discards; /* Removed content whose files wait to be deleted from the disk. */
     struct gn_list claims;
-    bool index_broken; /* The stored index has entries that cannot be decoded. */
-    size_t lost;       /* Number of items that have `lost` set. */
+    struct gn_list audiences; /* The audiences of all restricted shares. */
+    bool index_broken;        /* The stored index has entries that cannot be decoded. */
+    size_t lost;              /* Number of items that have `lost` set. */
     gn_files_suspect_fn suspect;
     void *suspect_data;
 };
@@ -104,6 +107,7 @@ static void item_free(struct gn_files_catalog *c, struct gn_files_item *item)
     gn_alloc_free(c->env->alloc, item->path);
     gn_alloc_free(c->env->alloc, item->copy);
     gn_alloc_free(c->env->alloc, item->private_files);
+    gn_files_audience_free(item->audience, c->env->alloc);
     gn_alloc_free(c->env->alloc, item);
 }
 
@@ -217,6 +221,10 @@ static size_t meta_encode(uint8_t out[META_MAX], const struct gn_files_item *ite
     gn_writer_bytes(&w, private_files, strlen(private_files));
     gn_writer_u8(&w, item->pinned ? 1U : 0U);
     gn_writer_u64(&w, item->used_at);
+    if (item->audience) {
+        gn_writer_u8(&w, (uint8_t)item->audience->peers_len);
+        gn_writer_bytes(&w, item->audience->peers, item->audience->peers_len * sizeof(struct gn_id));
+    }
     return w.overflow ? 0 : w.len;
 }
 
@@ -254,6 +262,17 @@ static void read_other_paths(struct gn_files_catalog *c, struct gn_files_item *i
     item->path = all;
 }
 
+/* Reads the peers of a restricted share. If the list is damaged, the share is served to nobody. */
+static enum gn_err read_audience(struct gn_files_catalog *c, const struct gn_files_item *item, struct gn_reader *r)
+{
+    struct gn_id peers[GN_API_SHARE_PEERS_MAX];
+    const size_t len = gn_reader_u8(r);
+    if (len > GN_API_SHARE_PEERS_MAX)
+        return GN_OK;
+    gn_reader_copy(r, peers, len * sizeof *peers);
+    return r->failed ? GN_OK : gn_files_item_admit(c, &item->id, peers, len);
+}
+
 static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_slice bytes)
 {
     struct gn_reader r;
@@ -272,7 +291,7 @@ static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item 
         item->pinned = gn_reader_u8(&r) != 0;
         item->used_at = gn_reader_u64(&r);
     }
-    return err;
+    return err || !(item->flags & GN_BLOB_UNANNOUNCED) ? err : read_audience(c, item, &r);
 }
 
 static enum gn_err queue_bytes(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
@@ -423,7 +442,80 @@ enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn
     return err;
 }
 
+/* ---- restricted shares ---- */
+
+enum gn_err gn_files_item_admit(struct gn_files_catalog *c, const struct gn_id *id, const struct gn_id *peers,
+                                size_t len)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item || !item->name)
+        return GN_E_NOT_FOUND;
+    if (!item->audience) {
+        item->audience = gn_alloc_zeroed(c->env->alloc, 1, sizeof *item->audience);
+        if (!item->audience)
+            return GN_E_NO_MEMORY;
+        item->audience->share = *id;
+        gn_list_push_back(&c->audiences, &item->audience->node);
+    }
+    return gn_files_audience_add(item->audience, peers, len);
+}
+
+/* Returns true if the share is a folder that contains the file `id`. The manifest is read at the first call. */
+static bool is_in_share(struct gn_files_catalog *c, struct gn_files_audience *a, const struct gn_id *id)
+{
+    struct gn_id *contents = NULL;
+    size_t len = 0;
+    if (!a->contents && (gn_files_item_edit(c, &a->share)->flags & GN_BLOB_MANIFEST) &&
+        gn_files_folder_contents(c, &contents, &len, &a->share) == GN_OK)
+        gn_files_audience_set_contents(a, contents, len);
+    return gn_files_audience_has_content(a, id);
+}
+
+bool gn_files_item_allows(struct gn_files_catalog *c, const struct gn_files_item *item, const struct gn_id *peer)
+{
+    if (!(item->flags & GN_BLOB_RESTRICTED) || (item->audience && gn_files_audience_has_peer(item->audience, peer)))
+        return true;
+    GN_LIST_FOR (n, &c->audiences) {
+        struct gn_files_audience *a = GN_CONTAINER_OF(n, struct gn_files_audience, node);
+        if (gn_files_audience_has_peer(a, peer) && is_in_share(c, a, &item->id))
+            return true;
+    }
+    return false;
+}
+
+void gn_files_item_unrestrict(struct gn_files_catalog *c, const struct gn_id *id, bool is_root)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (item)
+        item->flags &= ~(is_root ? ACCESS_FLAGS : (uint32_t)GN_BLOB_RESTRICTED);
+}
+
+enum gn_err gn_files_item_restrict(struct gn_files_catalog *c, struct gn_files_item *item)
+{
+    struct gn_blob_entry entry;
+    item->flags |= GN_BLOB_RESTRICTED;
+    const enum gn_err err = gn_blob_entry_get(c->env->store, &entry, &item->id);
+    if (err)
+        return err;
+    entry.flags |= GN_BLOB_RESTRICTED;
+    return queue_write(c, &entry, item);
+}
+
+/* Returns the access flags that `item` has after `entry` was put into the index. `item` is NULL for new content. */
+static uint32_t access_after_put(const struct gn_files_item *item, const struct gn_blob_entry *entry, bool is_named)
+{
+    const uint32_t flags = item ? item->flags & ACCESS_FLAGS : entry->flags & GN_BLOB_RESTRICTED;
+    const bool becomes_root = !(item && item->name) && (is_named || (entry->flags & GN_BLOB_MANIFEST));
+    return becomes_root && ((flags | entry->flags) & GN_BLOB_RESTRICTED) ? flags | GN_BLOB_UNANNOUNCED : flags;
+}
+
 /* ---- announcements and links ---- */
+
+static bool is_unannounced(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_files_item_edit(c, id);
+    return item && (item->flags & ACCESS_FLAGS);
+}
 
 static bool is_public_item(struct gn_files_catalog *c, const struct gn_id *id)
 {
@@ -433,7 +525,7 @@ static bool is_public_item(struct gn_files_catalog *c, const struct gn_id *id)
 
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide)
 {
-    if (provide)
+    if (provide && !is_unannounced(c, id))
         gn_files_announce(c->announcer, id, is_public_item(c, id));
     else
         gn_files_announce_withdraw(c->announcer, id);
@@ -441,7 +533,8 @@ void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool p
 
 void gn_files_provide_restore(struct gn_files_catalog *c, const struct gn_id *id)
 {
-    gn_files_announce_restore(c->announcer, id, is_public_item(c, id));
+    if (!is_unannounced(c, id))
+        gn_files_announce_restore(c->announcer, id, is_public_item(c, id));
 }
 
 /* Puts the file's raw name into the link, because the catalog stores only the sanitized name. A file that was
@@ -463,6 +556,7 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     link.folder = (item->flags & GN_BLOB_MANIFEST) != 0;
     link.is_public = (item->flags & GN_BLOB_PUBLIC) != 0;
+    link.restricted = (item->flags & GN_BLOB_UNANNOUNCED) != 0;
     if (link.folder)
         (void)snprintf(link.private_files, sizeof link.private_files, "%s",
                        item->private_files ? item->private_files : "");
@@ -495,7 +589,9 @@ void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out,
         .served = item->served + item->sent_members,
         .kept = !item->path,
         .pinned = item->pinned,
-        .is_public = (item->flags & GN_BLOB_PUBLIC) != 0};
+        .is_public = (item->flags & GN_BLOB_PUBLIC) != 0,
+        .restricted = (item->flags & GN_BLOB_UNANNOUNCED) != 0,
+        .exposed = (item->flags & ACCESS_FLAGS) == GN_BLOB_UNANNOUNCED};
 }
 
 void gn_files_catalog_describe(struct gn_files_catalog *c, struct gn_api_file *out,
@@ -522,6 +618,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
     struct gn_files_item *item = gn_files_item_edit(c, &entry->id);
     enum gn_err err = GN_OK;
     bool known = item != NULL;
+    const uint32_t access = access_after_put(item, entry, name != NULL);
     const bool shared_by_user =
         (name && !(entry->flags & GN_BLOB_FETCHED)) || (known && item->name && !(item->flags & GN_BLOB_FETCHED));
     if (!item)
@@ -538,6 +635,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
         /* The copy in the data folder is preferred to the user's file, because no other program modifies it. */
         e = old;
     e.flags = (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & GN_BLOB_PUBLIC);
+    e.flags = (e.flags & ~ACCESS_FLAGS) | access;
     if (!item->name)
         e.flags |= GN_BLOB_MEMBER;
     /* Content that the user has shared is never evicted, even if it was also fetched or repaired. */
@@ -672,6 +770,8 @@ enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn
     struct gn_files_item *item = gn_files_item_edit(c, id);
     if (!item || !item->name)
         return GN_E_NOT_FOUND;
+    if (is_public && (item->flags & ACCESS_FLAGS))
+        return GN_E_REFUSED;
     enum gn_err err = gn_files_item_entry(c, &entry, id);
     if (err)
         return err;
@@ -694,11 +794,13 @@ void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item
     gn_alloc_free(c->env->alloc, item->path);
     item->name = NULL;
     item->path = NULL;
-    item->flags = (item->flags | GN_BLOB_MEMBER) & ~(uint32_t)GN_BLOB_PUBLIC;
+    gn_files_audience_free(item->audience, c->env->alloc);
+    item->audience = NULL;
+    item->flags = (item->flags | GN_BLOB_MEMBER) & ~(uint32_t)(GN_BLOB_PUBLIC | GN_BLOB_UNANNOUNCED);
     gn_files_provide(c, &item->id, false);
     if (gn_files_item_entry(c, &entry, &item->id))
         return;
-    entry.flags = (entry.flags | GN_BLOB_MEMBER) & ~(uint32_t)GN_BLOB_PUBLIC;
+    entry.flags = (entry.flags | GN_BLOB_MEMBER) & ~(uint32_t)(GN_BLOB_PUBLIC | GN_BLOB_UNANNOUNCED);
     if (queue_write(c, &entry, item))
         GN_LOG(c->env->log, GN_LOG_WARN, "files.unlist.failed", GN_F_ID("content", &item->id));
 }
@@ -993,6 +1095,7 @@ enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_
     gn_list_init(&c->pending);
     gn_list_init(&c->discards);
     gn_list_init(&c->claims);
+    gn_list_init(&c->audiences);
     enum gn_err err = gn_files_announcer_new(&c->announcer, env, pool);
     if (!err)
         err = load_index(c);

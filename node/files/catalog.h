@@ -6,6 +6,7 @@
 #ifndef GN_NODE_FILES_CATALOG_H
 #define GN_NODE_FILES_CATALOG_H
 
+#include "node/files/audience.h"
 #include "node/files/pool.h"
 #include "overlay/files/link.h"
 #include "overlay/files/manifest.h"
@@ -49,6 +50,7 @@ struct gn_files_item {
     /* The list of a folder's files that only their owner may read, in the format of overlay/files/private.h. May be
      * NULL. */
     char *private_files;
+    struct gn_files_audience *audience; /* The peers of a restricted share, or NULL for any other item. */
     bool spare; /* True if the copy in the data folder should be deleted as soon as a different copy is found. */
     /* Used together with `spare`. True if a folder contains this file, so the copy in the data folder must stay if
      * no other copy is found. */
@@ -147,8 +149,28 @@ void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id);
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide);
 /* Brings the stored announcements of the content up to date after the node has started. */
 void gn_files_provide_restore(struct gn_files_catalog *c, const struct gn_id *id);
-/* Sets whether the content id itself is announced. Returns GN_E_NOT_FOUND if the content is not listed. */
+/* Sets whether the content id itself is announced. Returns GN_E_NOT_FOUND if the content is not listed, and
+ * GN_E_REFUSED for an attempt to announce restricted content. */
 GN_MUST_CHECK enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn_id *id, bool is_public);
+
+/* ---- restricted shares ----
+ *
+ * A new item is restricted if its entry has GN_BLOB_RESTRICTED. gn_files_item_put never changes whether a known item
+ * is restricted, so a download or a repair cannot expose a file.
+ */
+
+/* Returns true if the item may be served to `peer`. */
+bool gn_files_item_allows(struct gn_files_catalog *c, const struct gn_files_item *item, const struct gn_id *peer);
+/* Adds peers to the restricted share `id`. gn_files_item_rewrite stores them. Returns GN_E_NOT_FOUND, GN_E_NO_MEMORY,
+ * or GN_E_LIMIT if the share would have more than GN_API_SHARE_PEERS_MAX peers. */
+GN_MUST_CHECK enum gn_err gn_files_item_admit(struct gn_files_catalog *c, const struct gn_id *id,
+                                              const struct gn_id *peers, size_t len);
+/* Lifts the restriction of an item that the user is sharing without restriction. `is_root` is false for a file inside
+ * the shared folder. The next gn_files_item_put stores the change. An unknown id is ignored. */
+void gn_files_item_unrestrict(struct gn_files_catalog *c, const struct gn_id *id, bool is_root);
+/* Restricts an item that no unrestricted share contains any more. The item must have no pending write. Returns the
+ * errors of the store. */
+GN_MUST_CHECK enum gn_err gn_files_item_restrict(struct gn_files_catalog *c, struct gn_files_item *item);
 
 /* ---- changed and damaged files ---- */
 

@@ -292,14 +292,38 @@ void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out)
 
 /* ---- the control API ---- */
 
+void gn_files_share(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req)
+{
+    gn_files_import_share(f->import, call, req);
+}
+
+void gn_files_open_upload(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req)
+{
+    gn_files_import_open(f->import, call, req);
+}
+
+enum gn_err gn_files_admit_peer(struct gn_files *f, const struct gn_id *root, const struct gn_id *peer)
+{
+    const struct gn_files_item *item = gn_files_item_get(f->catalog, root);
+    return item && item->audience ? gn_files_item_admit(f->catalog, root, peer, 1) : GN_E_NOT_FOUND;
+}
+
+bool gn_files_peers_of(struct gn_files *f, const struct gn_id **peers, size_t *len, const struct gn_id *root)
+{
+    const struct gn_files_item *item = gn_files_item_get(f->catalog, root);
+    *peers = item && item->audience ? item->audience->peers : NULL;
+    *len = *peers ? item->audience->peers_len : 0;
+    return item && item->name && (item->flags & GN_BLOB_UNANNOUNCED);
+}
+
 void gn_files_api_share(void *files, struct gn_api_call *call, const struct gn_api_share *req)
 {
-    gn_files_import_share(((struct gn_files *)files)->import, call, req);
+    gn_files_share(files, call, &(struct gn_files_share){.path = req->path});
 }
 
 void gn_files_api_upload_open(void *files, struct gn_api_call *call, const struct gn_api_share *req)
 {
-    gn_files_import_open(((struct gn_files *)files)->import, call, req);
+    gn_files_open_upload(files, call, &(struct gn_files_share){.path = req->path});
 }
 
 void gn_files_api_upload_write(void *files, struct gn_api_call *call, const struct gn_api_chunk *req)
@@ -349,7 +373,11 @@ void gn_files_api_pin(void *files, struct gn_api_call *call, const struct gn_api
 void gn_files_api_set_public(void *files, struct gn_api_call *call, const struct gn_api_set_public *req)
 {
     struct gn_files *f = files;
-    reply_with_file(f, call, &req->root, gn_files_item_set_public(f->catalog, &req->root, req->is_public));
+    const enum gn_err err = gn_files_item_set_public(f->catalog, &req->root, req->is_public);
+    if (err == GN_E_REFUSED)
+        gn_api_fail(call, err, "a file that is restricted to named peers cannot be made public. Unshare it first");
+    else
+        reply_with_file(f, call, &req->root, err);
 }
 
 void gn_files_api_clean(void *files, struct gn_api_call *call, const struct gn_api_clean *req)

@@ -14,6 +14,7 @@
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "node/files/share.h"
 #include "node/host/host.h"
 #include "rpc/api/api.h"
 #include "storage/store/store.h"
@@ -54,6 +55,16 @@ void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out);
 /* Ends the transfer `id` if it is running. Its incomplete files are deleted if `discard` is true. Otherwise they are
  * kept, and a later fetch of the same link continues with them. */
 void gn_files_stop_transfer(struct gn_files *f, uint64_t id, bool discard);
+
+/* These functions work like gn_files_api_share and gn_files_api_upload_open, and can also restrict the share. */
+void gn_files_share(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req);
+void gn_files_open_upload(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req);
+/* Adds `peer` to the restricted share `root` until the node stops. Returns GN_E_NOT_FOUND if there is no such share,
+ * and GN_E_LIMIT if the share has too many peers. */
+GN_MUST_CHECK enum gn_err gn_files_admit_peer(struct gn_files *f, const struct gn_id *root, const struct gn_id *peer);
+/* Sets *peers to the peers of the restricted share `root`. The array is valid until the event loop continues. Returns
+ * false if there is no such share. */
+bool gn_files_peers_of(struct gn_files *f, const struct gn_id **peers, size_t *len, const struct gn_id *root);
 
 void gn_files_api_share(void *files, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_files_api_upload_open(void *files, struct gn_api_call *call, const struct gn_api_share *req);

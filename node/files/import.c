@@ -27,6 +27,13 @@ struct gn_files_import {
     bool closing;
 };
 
+/* The peers for which a share or an upload is meant. */
+struct access {
+    bool restricted;
+    size_t to_len;
+    struct gn_id to[GN_API_SHARE_PEERS_MAX];
+};
+
 struct share;
 static bool is_share_idle(const struct share *s);
 static void index_some_files(struct share *s);
@@ -72,6 +79,7 @@ struct share {
     struct gn_files_import *import;
     struct gn_api_call *call; /* The API call that waits for the result, or NULL if there is none. */
     char *path;
+    struct access access;
     struct gn_walk walk;
     atomic_bool stop;
     bool busy; /* A job is walking the folder, building the manifest, or pausing between batches of index writes. */
@@ -91,6 +99,58 @@ struct share {
     enum gn_err err;
     char detail[256];
 };
+
+/* ---- restricted shares ---- */
+
+static void copy_access(struct access *out, const struct gn_files_share *req)
+{
+    GN_CHECK(req->to_len <= GN_API_SHARE_PEERS_MAX);
+    *out = (struct access){.restricted = req->restricted, .to_len = req->to_len};
+    for (size_t i = 0; i < req->to_len; i++)
+        out->to[i] = req->to[i];
+}
+
+/* Returns an error message if the content is already listed with the other kind of access, and NULL otherwise.
+ * Switching would either break the links that were handed out, or give restricted content to every holder of a link. */
+static const char *find_conflict(const struct gn_files_import *import, const struct access *a, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_files_item_get(import->catalog, id);
+    if (!item || !item->name || a->restricted == ((item->flags & GN_BLOB_UNANNOUNCED) != 0))
+        return NULL;
+    return a->restricted ? "this content is already shared with everyone who has its link. To restrict it, first "
+                           "remove it with 'ghostnet files --unshare ID'"
+                         : "this content is restricted to named peers. To share it with everyone who has its link, "
+                           "first remove it with 'ghostnet files --unshare ID'";
+}
+
+/* Prepares `entry` and the catalog for the gn_files_item_put that adds a file of the share. */
+static void apply_access(struct gn_files_import *import, const struct access *a, struct gn_blob_entry *entry,
+                         bool is_root)
+{
+    if (a->restricted)
+        entry->flags |= GN_BLOB_RESTRICTED;
+    else
+        gn_files_item_unrestrict(import->catalog, &entry->id, is_root);
+}
+
+/* Adds the shared file or folder to the list of files. After an error, `*detail` is a message or NULL. */
+static enum gn_err list_root(struct gn_files_import *import, const char **detail, const struct access *a,
+                             const struct gn_blob_entry *root, const struct gn_api_file *file)
+{
+    struct gn_blob_entry entry = *root;
+    *detail = find_conflict(import, a, &entry.id);
+    if (*detail)
+        return GN_E_EXISTS;
+    apply_access(import, a, &entry, true);
+    enum gn_err err = gn_files_item_put(import->catalog, &entry, file->name, file->path, file->size);
+    if (!err && a->restricted) {
+        err = gn_files_item_admit(import->catalog, &entry.id, a->to, a->to_len);
+        *detail = err == GN_E_LIMIT ? "too many peers: a file or folder can be shared with at most 64" : NULL;
+        if (!err)
+            err = gn_files_item_rewrite(import->catalog, gn_files_item_get(import->catalog, &entry.id));
+    }
+    return err ? err : gn_files_items_flush(import->catalog);
+}
 
 /* ---- ending a share ---- */
 
@@ -226,6 +286,12 @@ static void on_pause_over(struct gn_files_work *w)
 static enum gn_err begin_indexing(struct share *s)
 {
     const struct gn_files_item *item = gn_files_item_get(s->import->catalog, &s->manifest.id);
+    const char *conflict = find_conflict(s->import, &s->access, &s->manifest.id);
+    if (conflict) {
+        (void)snprintf(s->detail, sizeof s->detail, "%s", conflict);
+        return GN_E_EXISTS;
+    }
+    apply_access(s->import, &s->access, &s->manifest, true);
     s->was_listed = item && item->name;
     s->indexing = true;
     gn_files_claim(s->import->catalog, &s->claim, GN_FILES_CLAIM_INDEX, &s->manifest.id);
@@ -239,10 +305,12 @@ static void list_share(struct share *s)
     gn_name_sanitize(name, gn_slice_str(base_name(s->walk.root)));
     enum gn_err err =
         s->walk.folder ? gn_files_item_private(import->catalog, &s->manifest.id, s->private_files) : GN_OK;
+    const struct gn_api_file file = {.name = name, .path = s->walk.root, .size = s->walk.total};
+    const char *detail = NULL;
     if (!err)
-        err = gn_files_item_put(import->catalog, &s->manifest, name, s->walk.root, s->walk.total);
-    if (!err)
-        err = gn_files_items_flush(import->catalog);
+        err = list_root(import, &detail, &s->access, &s->manifest, &file);
+    if (detail)
+        (void)snprintf(s->detail, sizeof s->detail, "%s", detail);
     if (err)
         fail_share(s, err, NULL);
     else
@@ -260,8 +328,10 @@ static void index_some_files(struct share *s)
         if (!s->found[s->indexed])
             continue;
         err = gn_blob_entry_decode(&e, gn_slice_of(s->found[s->indexed], s->found_len[s->indexed]));
-        if (!err)
-            err = gn_files_item_put(s->import->catalog, &e, NULL, NULL, e.length);
+        if (err)
+            break;
+        apply_access(s->import, &s->access, &e, false);
+        err = gn_files_item_put(s->import->catalog, &e, NULL, NULL, e.length);
     }
     if (!err)
         err = gn_files_items_flush(s->import->catalog);
@@ -640,7 +710,7 @@ static void on_share_cancel(struct gn_api_call *call)
     /* The call is finished when the worker threads have stopped. */
 }
 
-void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req)
+void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
 {
     if (import->closing) {
         gn_api_fail(call, GN_E_CLOSED, NULL);
@@ -659,7 +729,8 @@ void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *c
     s->import = import;
     s->call = call;
     s->walk.alloc = import->env->alloc;
-    s->walk.never = import->env->never;
+    s->walk.never = req->never ? req->never : import->env->never;
+    copy_access(&s->access, req);
     atomic_init(&s->stop, false);
     for (size_t i = 0; i < HASHERS; i++)
         s->hashers[i].share = s;
@@ -687,6 +758,7 @@ struct upload {
     struct gn_files_claim claim; /* Protects the uploaded content from deletion while it is being hashed and renamed. */
     struct gn_files_import *import;
     uint64_t handle;
+    struct access access;
     char name[GN_NAME_COMPONENT_MAX + 1U];
     char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the temporary file, or an empty string after the commit. */
     int fd;
@@ -720,7 +792,7 @@ static void free_upload(struct upload *u)
     gn_files_ended(import->pool);
 }
 
-void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req)
+void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
 {
     size_t n = 0;
     GN_LIST_FOR (at, &import->uploads)
@@ -732,6 +804,7 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
         return;
     }
     u->import = import;
+    copy_access(&u->access, req);
     u->handle = import->next_handle++;
     gn_name_sanitize(u->name, gn_slice_str(req->path ? req->path : ""));
     gn_list_push_back(&import->uploads, &u->node);
@@ -847,13 +920,15 @@ static void on_upload_committed(struct gn_files_work *w)
     struct gn_api_file out;
     enum gn_err err = u->err;
     gn_files_claim_drop(&u->claim);
+    const char *detail = NULL;
     if (!err)
-        err = gn_files_item_put(import->catalog, &u->entry, u->name, NULL, u->entry.length);
-    if (!err)
-        err = gn_files_items_flush(import->catalog);
+        err = list_root(import, &detail, &u->access, &u->entry,
+                        &(struct gn_api_file){.name = u->name, .size = u->entry.length});
+    if (detail && err == GN_E_EXISTS)
+        gn_files_discard(import->catalog, &u->entry.id, GN_BLOB_OWN_FILE);
     const struct gn_files_item *item = gn_files_item_get(import->catalog, &u->entry.id);
     if (err || !item) {
-        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, NULL);
+        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, detail);
     } else {
         gn_files_provide(import->catalog, &item->id, true);
         gn_files_item_describe(import->catalog, &out, link, item);

@@ -6,6 +6,7 @@
 #ifndef GN_NODE_FILES_IMPORT_H
 #define GN_NODE_FILES_IMPORT_H
 
+#include "node/files/share.h"
 #include "node/files/unshare.h"
 
 struct gn_files_import;
@@ -17,8 +18,8 @@ void gn_files_import_close(struct gn_files_import *import); /* Cancels all share
 void gn_files_import_free(struct gn_files_import *import);  /* Frees the module. No share or upload may be left. */
 
 /* The following functions implement the share and upload operations of struct gn_api_ops (rpc/api/api.h). */
-void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req);
-void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_share *req);
+void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req);
+void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req);
 void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_chunk *req);
 void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_handle *req);
 void gn_files_import_abort(struct gn_files_import *import, uint64_t handle);

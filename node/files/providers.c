@@ -144,8 +144,10 @@ void gn_files_providers_explain(const struct gn_files_providers *all, char out[G
     gn_id_print(peer, b.peer);
     gn_addr_print(addr, &b.addr);
     const bool others = b.why != STALL_OFFLINE && b.offline > 0;
-    const char *advice =
-        b.why == STALL_OFFLINE ? gn_advice_unreachable(all->config.env->host, &b.addr) : stall_texts[b.why].advice;
+    const char *advice = b.why == STALL_GONE && all->config.link->restricted
+                             ? "the content was unshared, or is not shared with this node's id"
+                         : b.why == STALL_OFFLINE ? gn_advice_unreachable(all->config.env->host, &b.addr)
+                                                  : stall_texts[b.why].advice;
     (void)snprintf(out, GN_FILES_DETAIL, "peer %.*s at %s %s%s%s: %s", PEER_SHOWN, peer, addr,
                    stall_texts[b.why].before, name, stall_texts[b.why].after,
                    others ? "the download continues if an offline peer that has the file returns" : advice);
@@ -212,7 +214,7 @@ void gn_files_providers_search(struct gn_files_providers *all)
 {
     struct gn_id key;
     gn_files_providers_add_link(all, all->config.link);
-    if (all->searches > 0)
+    if (all->searches > 0 || all->config.link->restricted)
         return;
     gn_discovery_key(&key, &all->config.link->root);
     look_up_providers(all, &key);

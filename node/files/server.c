@@ -619,7 +619,9 @@ static bool refer_request(struct stream *s, uint32_t block)
     uint8_t reply[GN_FILE_WIRE_REPLY + GN_CONTACT_TEXT_MAX];
     char *text = (char *)reply + GN_FILE_WIRE_REPLY;
     const struct stream *other = s->open && (s->now.flags & GN_FILE_WIRE_MAY_REFER) ? find_receiver(s, block) : NULL;
-    if (!other)
+    const struct gn_files_item *item = other ? gn_files_item_get(s->server->catalog, &s->now.content) : NULL;
+    /* The downloaders of restricted content do not serve it. */
+    if (!item || (item->flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED)))
         return false;
     const struct gn_contact contact = {.id = other->peer, .addr = gn_link_addr(other->stream)};
     if (gn_addr_is_relayed(&contact.addr))
@@ -708,6 +710,12 @@ static void begin_next_request(struct stream *s)
     s->working = true;
     const struct gn_files_item *item = gn_files_item_get(server->catalog, &s->now.content);
     s->download = item ? NULL : gn_files_part_pin(server->parts, &s->now.content);
+    /* A peer without access gets the same reply as for unknown content. */
+    if ((item && !gn_files_item_allows(server->catalog, item, &s->peer)) ||
+        (s->download && (gn_files_part_target(s->download)->flags & GN_BLOB_RESTRICTED))) {
+        send_status(s, GN_E_NOT_FOUND);
+        return;
+    }
     if (s->download) {
         s->part = gn_files_part_blob(s->download);
         s->length = gn_files_part_target(s->download)->length;
@@ -742,7 +750,8 @@ static const struct gn_files_item *small_file_wanted(const struct stream *s, uns
     if (r->op != GN_FILE_WIRE_OP_RANGE || r->first != 0)
         return NULL;
     const struct gn_files_item *item = gn_files_item_get(s->server->catalog, &r->content);
-    const bool small = item && item->state == GN_FILES_SHARED && item->length <= GN_FILES_SHORT;
+    const bool small = item && item->state == GN_FILES_SHARED && item->length <= GN_FILES_SHORT &&
+                       gn_files_item_allows(s->server->catalog, item, &s->peer);
     return small && r->count == gn_merkle_leaves(item->length) ? item : NULL;
 }
 

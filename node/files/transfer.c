@@ -266,6 +266,8 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
         .opened = on_part_opened,
         .finished = on_part_finished,
     };
+    if (t->link.restricted)
+        config.what.flags |= GN_BLOB_RESTRICTED;
     GN_CHECK(t->files_len < OPEN_FILES_MAX);
     struct file *file = &t->files[t->files_len];
     enum gn_err err = gn_files_part_new(&file->part, t->shared->parts, &config);
@@ -481,6 +483,8 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     const struct gn_files_transfer_shared *shared = t->shared;
     struct gn_blob_entry entry;
     enum gn_err err = gn_files_item_entry(shared->catalog, &entry, &t->link.root);
+    if (!err && t->link.restricted)
+        entry.flags |= GN_BLOB_RESTRICTED;
     if (!err && t->link.folder)
         err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files);
     if (!err)
@@ -793,7 +797,7 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
 static void note_written(struct gn_files_transfer *t, uint64_t bytes)
 {
     t->shared->fetched_bytes += bytes;
-    if (!t->announced && t->fetch && !t->shared->closing) {
+    if (!t->announced && !t->link.restricted && t->fetch && !t->shared->closing) {
         t->announced = true; /* Peers can fetch the finished ranges before the download is complete. */
         gn_files_provide(t->shared->catalog, &t->link.root, true);
     }
@@ -1200,7 +1204,7 @@ enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_file
         gn_files_transfer_free(t);
         return err;
     }
-    t->announced = origin == GN_FILES_TRANSFER_RESUMED;
+    t->announced = origin == GN_FILES_TRANSFER_RESUMED && !t->link.restricted;
     if (t->announced)
         gn_files_provide_restore(shared->catalog, &t->link.root);
     *out = t;
@@ -1349,6 +1353,7 @@ bool gn_files_transfer_describe_file(const struct gn_files_transfer *t, struct g
                                 .path = t->target,
                                 .kind = t->link.folder ? "folder" : "file",
                                 .state = "fetching",
+                                .restricted = t->link.restricted,
                                 .link = t->link_text,
                                 .size = t->total,
                                 .have = count_have(t)};

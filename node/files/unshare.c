@@ -14,12 +14,15 @@ struct unshare {
     bool evicting;        /* The item is being evicted. It stays if the user shares or pins it in the meantime. */
     struct gn_id *others; /* The ids of all other manifests in the catalog. */
     size_t others_len;
+    size_t open_len; /* Number of ids at the start of `others` that belong to unrestricted folders. */
     struct gn_id *members;
     size_t members_len;
-    struct gn_map needed; /* The set of files that the other manifests list. */
-    char *copy;           /* The path of the user's own copy of an evicted item, or NULL. */
-    bool elsewhere;       /* A file or folder exists at `copy`. */
-    uint64_t manifests;   /* The value of gn_files_catalog_manifests when `others` was collected. */
+    /* Maps each file that the other manifests list to a bool, which is true if an unrestricted folder lists the file.
+     */
+    struct gn_map needed;
+    char *copy;         /* The path of the user's own copy of an evicted item, or NULL. */
+    bool elsewhere;     /* A file or folder exists at `copy`. */
+    uint64_t manifests; /* The value of gn_files_catalog_manifests when `others` was collected. */
     enum gn_err err;
 };
 
@@ -31,7 +34,7 @@ static void clear_unshare(struct unshare *u)
     gn_alloc_free(u->unsharer->env->alloc, u->others);
     gn_alloc_free(u->unsharer->env->alloc, u->members);
     u->others = u->members = NULL;
-    u->others_len = u->members_len = 0;
+    u->others_len = u->open_len = u->members_len = 0;
 }
 
 static void end_unshare(struct unshare *u)
@@ -75,7 +78,7 @@ static enum gn_err find_members(struct unshare *u)
     return err;
 }
 
-static enum gn_err find_needed_members(struct unshare *u, const struct gn_id *other)
+static enum gn_err find_needed_members(struct unshare *u, const struct gn_id *other, bool is_open)
 {
     struct gn_manifest m;
     struct gn_manifest_entry e;
@@ -86,7 +89,8 @@ static enum gn_err find_needed_members(struct unshare *u, const struct gn_id *ot
         if (e.type == GN_MANIFEST_FOLDER)
             continue;
         gn_files_member_id(&id, &e);
-        err = gn_map_set(&u->needed, &id, NULL);
+        if (!gn_map_get(&u->needed, &id))
+            err = gn_map_set(&u->needed, &id, &is_open);
     }
     gn_alloc_free(u->unsharer->env->alloc, bytes);
     return err;
@@ -100,7 +104,31 @@ static void run_read_manifests(struct gn_files_work *w)
     if (u->folder)
         u->err = find_members(u);
     for (size_t i = 0; !u->err && i < u->others_len; i++)
-        u->err = find_needed_members(u, &u->others[i]);
+        u->err = find_needed_members(u, &u->others[i], i < u->open_len);
+}
+
+/* Restricts the file `id` if it stays in the index only because of restricted shares. */
+static enum gn_err restrict_remaining(struct unshare *u, const struct gn_id *id)
+{
+    struct gn_files_item *item = gn_files_item_edit(u->unsharer->catalog, id);
+    const bool *in_open_folder = gn_map_get(&u->needed, id);
+    if (!item || (item->flags & GN_BLOB_RESTRICTED) || (in_open_folder && *in_open_folder))
+        return GN_OK;
+    const bool stays_listed = item->name && !gn_id_eq(id, &u->id);
+    const bool only_restricted = stays_listed ? (item->flags & GN_BLOB_UNANNOUNCED) != 0 : in_open_folder != NULL;
+    return only_restricted ? gn_files_item_restrict(u->unsharer->catalog, item) : GN_OK;
+}
+
+static enum gn_err restrict_all_remaining(struct unshare *u)
+{
+    const bool flushed = gn_files_items_flush(u->unsharer->catalog) == GN_OK;
+    enum gn_err err = restrict_remaining(u, &u->id);
+    for (size_t i = 0; i < u->members_len; i++) {
+        const enum gn_err one = restrict_remaining(u, &u->members[i]);
+        err = err ? err : one;
+    }
+    /* A full store must not prevent the removal, which frees space. The files are restricted in memory in any case. */
+    return flushed ? err : GN_OK;
 }
 
 static void remove_members(struct unshare *u)
@@ -147,6 +175,10 @@ static void on_manifests_read(struct gn_files_work *w)
         return;
     }
     const bool wanted_again = u->evicting && item && (item->pinned || !gn_files_item_is_cached(item));
+    /* An evicted item that the user has a copy of stays shared, and so does an item that is being shared again. */
+    const bool stays = u->elsewhere || gn_files_is_claimed(u->unsharer->catalog, GN_FILES_CLAIM_INDEX, &u->id);
+    if (!u->err && !wanted_again && !stays)
+        u->err = restrict_all_remaining(u);
     if (!u->err && !wanted_again) {
         remove_unshared(u, item);
         u->err = gn_files_items_flush(u->unsharer->catalog);
@@ -165,8 +197,13 @@ static enum gn_err collect_other_manifests(struct unshare *u)
     if (!u->others)
         return GN_E_NO_MEMORY;
     for (uint32_t cursor = 0; (item = gn_files_item_next(u->unsharer->catalog, &cursor));) {
-        if ((item->flags & GN_BLOB_MANIFEST) && !gn_id_eq(&item->id, &u->id))
-            u->others[u->others_len++] = item->id;
+        if (!(item->flags & GN_BLOB_MANIFEST) || gn_id_eq(&item->id, &u->id))
+            continue;
+        u->others[u->others_len++] = item->id;
+        if (!(item->flags & GN_BLOB_UNANNOUNCED)) {
+            u->others[u->others_len - 1U] = u->others[u->open_len];
+            u->others[u->open_len++] = item->id;
+        }
     }
     return GN_OK;
 }
@@ -200,7 +237,7 @@ void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_ca
     u->folder = (item->flags & GN_BLOB_MANIFEST) != 0;
     u->evicting = !call && gn_files_item_is_cached(item);
     u->copy = u->evicting && item->copy ? gn_files_text(unsharer->env, item->copy) : NULL;
-    gn_map_init(&u->needed, unsharer->env->alloc, GN_ID_BYTES, 0, 0);
+    gn_map_init(&u->needed, unsharer->env->alloc, GN_ID_BYTES, sizeof(bool), 0);
     read_manifests(u);
 }
 

@@ -8,6 +8,8 @@
 
 #define SCHEME "ghost:"
 #define SCHEME_LEN 6U
+#define RESTRICTED "/restricted"
+#define RESTRICTED_LEN 11U
 #define VALUE_MAX 1024U /* Maximum size of a parameter's value after decoding. */
 
 /* ---- reading ---- */
@@ -90,7 +92,7 @@ static void parse_parameter(struct gn_file_link *out, struct gn_slice key, struc
     else if (is_key(key, "kind"))
         out->folder = is_key(v, "folder");
     else if (is_key(key, "public"))
-        out->is_public = is_key(v, "1");
+        out->is_public = is_key(v, "1") && !out->restricted;
     else if (is_key(key, "peer"))
         parse_peer(out, v);
 }
@@ -167,6 +169,9 @@ enum gn_err gn_file_link_parse(struct gn_file_link *out, const char *text, size_
         return GN_E_INVALID;
     err = gn_id_parse(&out->root, link, GN_ID_TEXT_LEN);
     struct gn_slice rest = gn_slice_of(link + GN_ID_TEXT_LEN, len - GN_ID_TEXT_LEN);
+    out->restricted = rest.len >= RESTRICTED_LEN && is_key(gn_slice_of(rest.data, RESTRICTED_LEN), RESTRICTED);
+    if (out->restricted)
+        rest = gn_slice_of(rest.data + RESTRICTED_LEN, rest.len - RESTRICTED_LEN);
     /* Browsers add a slash after the id. */
     if (rest.len > 0 && rest.data[0] == '/' && (rest.len == 1 || rest.data[1] == '?'))
         rest = gn_slice_of(rest.data + 1, rest.len - 1U);
@@ -236,6 +241,8 @@ void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_li
     gn_id_print(id, &link->root);
     append_link_text(&t, SCHEME, SCHEME_LEN);
     append_link_text(&t, id, GN_ID_TEXT_LEN);
+    if (link->restricted)
+        append_link_text(&t, RESTRICTED, RESTRICTED_LEN);
     if (link->file_name[0] != '\0' || link->name[0] != '\0')
         put_parameter(&t, "name", link->file_name[0] != '\0' ? link->file_name : link->name);
     if (link->has_size) {

@@ -4,6 +4,9 @@
  *
  * <root> is the content id as 52 characters of base32. The parameters are hints, and fetched data is verified
  * against the content id alone. Unknown parameters are skipped, so that later releases can add more.
+ *
+ * The link of a restricted share has "/restricted" after <root>. Earlier releases reject such a link, which keeps them
+ * from serving the content to other peers.
  */
 #ifndef GN_OVERLAY_FILES_LINK_H
 #define GN_OVERLAY_FILES_LINK_H
@@ -28,6 +31,7 @@ struct gn_file_link {
     /* Set by public=1 in the link. The content is then announced in the DHT under its real id, and may be looked up
      * by that id. */
     bool is_public;
+    bool restricted; /* The content is shared with named peers only, so a downloader must not serve or announce it. */
     bool has_size;
     uint64_t size; /* Size of the file, or the total size of the folder's files. */
     /* The sanitized name for display, or an empty string if the link has no name. */

@@ -13,6 +13,21 @@
 struct gn_api_share {
     const char *path; /* An absolute path for `share`, or a display name for `upload_open`. */
 };
+#define GN_API_SHARE_PEERS_MAX 64U
+/* A request to share content with named peers only. */
+struct gn_api_share_to {
+    const char *path;          /* The same as in struct gn_api_share. */
+    const struct gn_slice *to; /* The names or complete ids of the peers, as unvalidated text. */
+    size_t to_len;
+};
+struct gn_api_file_peer {
+    struct gn_id id;
+    struct gn_slice name; /* The peer's local name, or an empty slice. */
+};
+struct gn_api_file_peers {
+    const struct gn_api_file_peer *items;
+    size_t len;
+};
 struct gn_api_progress {
     const char *stage; /* One of "scan", "hash", "skip" or "announce". */
     /* The file that is being processed. In the stage "skip", this text names the skipped file and the reason. */
@@ -34,6 +49,8 @@ struct gn_api_file {
     bool kept;       /* The content is stored in the data folder. */
     bool pinned;     /* The file is exempt from eviction. */
     bool is_public;  /* The content id is announced in the DHT, so any node can fetch the file. */
+    bool restricted; /* The file was shared with named peers only, by this node or by the node that sent it. */
+    bool exposed;    /* The file is restricted, but a folder that is shared without restriction also contains it. */
 };
 struct gn_api_set_public {
     struct gn_id root;

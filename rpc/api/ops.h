@@ -129,7 +129,11 @@
     /* Reports struct gn_api_stream_part, and succeeds when both directions of the stream are complete. */ \
     REQUEST(stream_open, struct gn_api_stream_open, void) \
     /* Sends on a pending stream_open call. Returns false if the caller must wait for GN_API_STREAM_WRITABLE. */ \
-    DIRECT(stream_send, bool, (void *self, struct gn_api_call *stream, struct gn_slice data, bool fin))
+    DIRECT(stream_send, bool, (void *self, struct gn_api_call *stream, struct gn_slice data, bool fin)) \
+    /* Reports its progress as struct gn_api_progress. */ \
+    REQUEST(share_to, struct gn_api_share_to, struct gn_api_file) \
+    REQUEST(upload_open_to, struct gn_api_share_to, struct gn_api_handle) \
+    REQUEST(file_peers, struct gn_id, struct gn_api_file_peers)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -106,10 +106,10 @@ export async function download(root, name) {
   link.click();
 }
 
-export function upload(file, onProgress) {
+export function upload(file, onProgress, to = []) {
   return new Promise((resolve, reject) => {
     const request = new XMLHttpRequest(); // fetch() does not report upload progress.
-    request.open("POST", `/v1/files?name=${encodeURIComponent(file.name)}`);
+    request.open("POST", `/v1/files?name=${encodeURIComponent(file.name)}${to.length ? `&to=${encodeURIComponent(to.join(","))}` : ""}`);
     request.setRequestHeader("Authorization", `Bearer ${pass()}`);
     request.setRequestHeader("Content-Type", "application/octet-stream");
     request.responseType = "json";

@@ -15,7 +15,7 @@ const ENDED = ["done", "failed", "cancelled"], ENDED_SHOWN = 8;
 let uploads = []; // Uploads continue when the user switches pages.
 let redraw = () => {};
 
-async function share(files) {
+async function share(files, to) {
   for (const file of files) {
     const job = { number: (uploads.at(-1)?.number ?? 0) + 1, name: file.name, done: 0, total: file.size };
     uploads.push(job);
@@ -24,8 +24,8 @@ async function share(files) {
       await api.upload(file, (done, total) => {
         Object.assign(job, { done, total });
         redraw();
-      });
-      toast(`Shared ${file.name}.`);
+      }, to);
+      toast(`Shared ${file.name}${to.length ? ` with ${to.join(", ")}` : ""}.`);
     } catch (error) {
       toast(`${file.name}: ${sentence(error.message)}`, true);
     }
@@ -35,27 +35,29 @@ async function share(files) {
   }
 }
 
-function drop(event) {
+function drop(event, to) {
   const files = [...event.dataTransfer.files], entries = [...event.dataTransfer.items].filter((i) => i.kind === "file").map((i) => i.webkitGetAsEntry());
   for (const folder of entries.filter((entry) => entry?.isDirectory))
     toast(`${folder.name} is a folder, which the dashboard cannot upload. Run ghostnet share in a terminal instead.`, true);
-  share(files.filter((_, i) => !entries[i]?.isDirectory));
+  share(files.filter((_, i) => !entries[i]?.isDirectory), to);
 }
 
 function dropZone() {
+  const peers = h("input", { type: "text", spellcheck: "false", autocomplete: "off", placeholder: "everyone who has the link" });
+  const to = () => peers.value.split(/[\s,]+/).filter(Boolean);
   const input = h("input", { type: "file", multiple: true, class: "unseen", id: "pick", onchange: () => {
-    share([...input.files]);
+    share([...input.files], to());
     input.value = "";
   } });
-  const zone = h("label", { class: "drop", for: "pick" }, h("b", {}, "Drop files here to share them"), h("span", {}, "or click to choose files. Anyone who has a file's link can download the file."));
+  const zone = h("label", { class: "drop", for: "pick" }, h("b", {}, "Drop files here to share them"), h("span", {}, "or click to choose files. Anyone who has a file's link can download the file, unless you name peers below."));
   const over = (on) => (event) => {
     event.preventDefault();
     zone.classList.toggle("over", on);
   };
   const box = h("div", { ondragover: over(true), ondragleave: over(false), ondrop: (event) => {
     over(false)(event);
-    drop(event);
-  } }, input, zone);
+    drop(event, to());
+  } }, input, zone, field("Share only with these peers (names or ids)", peers));
   return box;
 }
 
@@ -124,6 +126,14 @@ async function togglePublic(file) {
   await loadFiles();
 }
 
+async function showPeers(file) {
+  const { to } = await api.ask("GET", `/v1/files/${file.root}/peers`);
+  const exposed = file.exposed ? " A shared folder contains the same file, so the holders of that folder's link can also download it." : "";
+  toast((to.length ? `${file.name} is shared only with ${to.map((peer) => peer.name ?? short(peer.id)).join(", ")}.` : `${file.name} is not served to other peers.`) + exposed);
+}
+
+const stateOf = (file) => (file.restricted && isWhole(file) ? (file.state === "shared" ? "shared with named peers" : "downloaded, restricted") : STATES[file.state] ?? file.state);
+
 function actions(file) {
   const link = file.link && copyButton(file.link, "the link", "Copy link");
   if (file.state === "fetching") return h("span", { class: "actions" }, link); // The transfer list has the Cancel button.
@@ -134,8 +144,8 @@ function actions(file) {
   const out = file.kind === "file" ? get : !file.path && copyButton(`ghostnet fetch '${file.link}'`, "the command that downloads this folder", "Copy fetch command");
   const keep = h("button", { type: "button", class: "quiet", title: "When space runs low, the node deletes the least recently used downloads that are not pinned" }, file.pinned ? "Unpin" : "Pin");
   keep.addEventListener("click", act(keep, () => pin(file)));
-  const publicity = h("button", { type: "button", class: "quiet" }, file.public ? "Make link-only" : "Make public");
-  publicity.addEventListener("click", act(publicity, () => togglePublic(file)));
+  const publicity = h("button", { type: "button", class: "quiet" }, file.restricted ? "Show peers" : file.public ? "Make link-only" : "Make public");
+  publicity.addEventListener("click", act(publicity, () => (file.restricted ? showPeers(file) : togglePublic(file))));
   return h("span", { class: "actions" }, isWhole(file) && [link, out, publicity, !file.path && file.state === "complete" && keep], stop);
 }
 
@@ -175,9 +185,9 @@ export default {
     const table = new Table("Files", [
       { name: "Name", kind: "most", sort: (f) => f.name.toLowerCase(), cell: (f) => f.name + (f.kind === "folder" ? "/" : "") },
       { name: "Size", kind: "number", sort: (f) => f.size, cell: (f) => (f.size === 0 && f.state === "fetching" ? "" : bytes(f.size)) },
-      { name: "State", sort: (f) => f.state, stamp: (f) => f.state, cell: (f) => h("span", { "data-status": TROUBLE.includes(f.state) && "warn" }, STATES[f.state] ?? f.state) },
+      { name: "State", sort: (f) => f.state, stamp: stateOf, cell: (f) => h("span", { "data-status": TROUBLE.includes(f.state) && "warn" }, stateOf(f)) },
       { name: "Sent to peers", kind: "number extra", sort: (f) => f.served, cell: (f) => bytes(f.served) },
-      { name: "", stamp: (f) => f.state + f.link + f.path + f.pinned, cell: actions },
+      { name: "", stamp: (f) => f.state + f.link + f.path + f.pinned + f.exposed, cell: actions },
     ], (f) => f.root, "cards");
     const none = h("p", { class: "empty", hidden: true }, "Nothing is shared yet.");
     const list = h("ul", { class: "transfers" }), running = h("section", { "aria-label": "Transfers", hidden: true }, h("h2", {}, "Transfers"), list);

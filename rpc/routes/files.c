@@ -6,22 +6,43 @@
 #include "rpc/server/state.h"
 
 #define NAME_MAX_BYTES 255U
+#define TO_MAX_BYTES 3400U /* Enough for GN_API_SHARE_PEERS_MAX ids and their commas. */
 
 GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_FIELD(name),
               GN_FIELD(path, GN_NULLABLE, .write = gn_rpc_path_write), GN_FIELD(kind, .choices = "file|folder"),
               GN_FIELD(state), GN_FIELD(link, GN_NULLABLE), GN_FIELD(size), GN_FIELD(have), GN_FIELD(served),
-              GN_FIELD(kept), GN_FIELD(pinned), GN_FIELD_AS("public", is_public));
+              GN_FIELD(kept), GN_FIELD(pinned), GN_FIELD_AS("public", is_public), GN_FIELD(restricted),
+              GN_FIELD(exposed));
 
 static GN_JSON_TABLE(files_json, struct gn_api_files, NULL, GN_FIELD_LIST("files", items, len, gn_rpc_file_json));
 
 static GN_JSON_TABLE(root_json, struct gn_id, NULL, GN_FIELD_SELF("root", GN_IN_PATH));
 
+static GN_JSON_TABLE(file_peer_json, struct gn_api_file_peer, NULL, GN_FIELD(id), GN_FIELD(name, GN_NULL_IF_ZERO));
+
+static GN_JSON_TABLE(file_peers_json, struct gn_api_file_peers, NULL, GN_FIELD_LIST("to", items, len, file_peer_json));
+
+struct share_request {
+    struct gn_rpc_path path;
+    const struct gn_slice *to; /* NULL if the request has no such field. */
+    size_t to_len;
+};
+
+struct upload_request {
+    struct gn_slice name;
+    struct gn_slice to; /* The peers, separated by commas. */
+};
+
 /* An upload uses the same route as a shared path, so this table also documents the upload's name and body. */
-static GN_JSON_TABLE(share_json, struct gn_rpc_path, NULL, GN_FIELD(path), GN_FIELD(escaped, GN_OPTIONAL),
+static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path", path.path),
+                     GN_FIELD_AS("escaped", path.escaped, GN_OPTIONAL),
+                     GN_FIELD_VALUES("to", to, to_len, GN_OPTIONAL, .max = GN_API_SHARE_PEERS_MAX),
+                     GN_FIELD_COMPUTED("to", GN_TYPE_STRING, GN_IN_QUERY),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_IN_QUERY),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_IN_BYTES));
 
-static GN_JSON_TABLE(upload_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_IN_QUERY, .max = NAME_MAX_BYTES));
+static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN_IN_QUERY, .max = NAME_MAX_BYTES),
+                     GN_FIELD(to, GN_IN_QUERY, .max = TO_MAX_BYTES));
 
 static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(stage), GN_FIELD(name, GN_NULLABLE),
                      GN_FIELD(done), GN_FIELD(total), GN_FIELD(files));
@@ -111,9 +132,23 @@ static void on_close(struct gn_exchange *x, bool complete)
 
 static const struct gn_exchange_handler upload_handler = {.on_data = on_data, .on_end = on_end, .on_close = on_close};
 
+static void open_restricted_upload(struct gn_rpc_task *t, const char *name, struct gn_slice list)
+{
+    struct gn_slice peers[GN_API_SHARE_PEERS_MAX + 1U]; /* The operation reports a list that is too long. */
+    struct gn_api_share_to req = {.path = name, .to = peers};
+    while (list.len > 0 && req.to_len < GN_ARRAY_LEN(peers)) {
+        const uint8_t *comma = memchr(list.data, ',', list.len);
+        const size_t len = comma ? (size_t)(comma - list.data) : list.len, used = comma ? len + 1U : len;
+        peers[req.to_len++] = gn_slice_of(list.data, len);
+        list = gn_slice_of(list.data + used, list.len - used);
+    }
+    GN_RPC_CALL(t, upload_open_to, &req, on_opened, NULL);
+}
+
 static void begin_upload(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_slice *text = request;
+    const struct upload_request *upload = request;
+    const struct gn_slice *text = &upload->name;
     char name[NAME_MAX_BYTES + 1];
     memcpy(name, text->data, text->len);
     name[text->len] = '\0';
@@ -133,14 +168,26 @@ static void begin_upload(struct gn_rpc_task *t, void *request)
         return;
     }
     const struct gn_api_share req = {.path = name};
-    GN_RPC_CALL(t, upload_open, &req, on_opened, NULL);
+    uint8_t first;
+    size_t len = 0;
+    /* An empty `to` is an error, and must not share the upload without restriction. */
+    if (gn_router_query(&first, &len, 1, t->x->request.query, "to") != GN_E_NOT_FOUND)
+        open_restricted_upload(t, name, upload->to);
+    else
+        GN_RPC_CALL(t, upload_open, &req, on_opened, NULL);
 }
 
 static void begin_share(struct gn_rpc_task *t, void *request)
 {
     char buffer[GN_RPC_PATH_MAX];
     struct gn_api_share req;
-    if (gn_rpc_path_decode(t, &req.path, buffer, request))
+    const struct share_request *share = request;
+    if (!gn_rpc_path_decode(t, &req.path, buffer, &share->path))
+        return;
+    const struct gn_api_share_to restricted = {.path = req.path, .to = share->to, .to_len = share->to_len};
+    if (share->to)
+        GN_RPC_CALL(t, share_to, &restricted, gn_rpc_respond, t->lines ? gn_rpc_respond_part : NULL);
+    else
         gn_rpc_request_run(t, &req, t->lines);
 }
 
@@ -163,6 +210,8 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
      .part_name = "progress", .part = progress_json, .on_head = on_post_head, .begin = begin_share},
     {GN_HTTP_GET, "/v1/files", "List the shared and downloaded files", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(files, gn_json_none, files_json)},
+    {GN_HTTP_GET, "/v1/files/{root}/peers", "List the peers that may download a restricted file or folder",
+     .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(file_peers, root_json, file_peers_json)},
     {GN_HTTP_DELETE, "/v1/files/{root}", "Stop sharing a file, and delete the file if it is stored in the data folder",
      GN_RPC_PLAIN(unshare, root_json, gn_json_none), .status = 204},
     {.pattern = NULL},

@@ -8,10 +8,18 @@
 /* Format of an entry: version u8 | flags u32 | id 32 | root 32 | length u64 | mtime u64 | inode u64 | dev u64 |
  * added_at u64 | path length u16 | path | checksum u64. */
 #define VERSION 1U
+/* Restricted content has the same format under another version number. Earlier releases would serve the content to
+ * any peer, and this number makes them skip its entry. */
+#define VERSION_RESTRICTED 2U
 #define FIXED_BYTES (1U + 4U + 32U + 32U + 5U * 8U + 2U)
 #define SUM_BYTES 8U
 _Static_assert(FIXED_BYTES + GN_BLOB_PATH_MAX + SUM_BYTES <= GN_BLOB_ENTRY_MAX,
                "the longest path must fit into an encoded entry");
+
+static uint8_t version_of(uint32_t flags)
+{
+    return flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED) ? VERSION_RESTRICTED : VERSION;
+}
 
 size_t gn_blob_entry_encode(uint8_t out[GN_BLOB_ENTRY_MAX], const struct gn_blob_entry *e)
 {
@@ -21,7 +29,7 @@ size_t gn_blob_entry_encode(uint8_t out[GN_BLOB_ENTRY_MAX], const struct gn_blob
         return 0;
     struct gn_writer w;
     gn_writer_init(&w, out, GN_BLOB_ENTRY_MAX);
-    gn_writer_u8(&w, VERSION);
+    gn_writer_u8(&w, version_of(e->flags));
     gn_writer_u32(&w, e->flags);
     gn_writer_bytes(&w, e->id.b, sizeof e->id.b);
     gn_writer_bytes(&w, e->root.b, sizeof e->root.b);
@@ -42,7 +50,7 @@ enum gn_err gn_blob_entry_decode(struct gn_blob_entry *out, struct gn_slice byte
     memset(out, 0, sizeof *out);
     gn_reader_init(&r, bytes);
     uint8_t version = gn_reader_u8(&r);
-    if (!r.failed && version != VERSION)
+    if (!r.failed && version != VERSION && version != VERSION_RESTRICTED)
         return GN_E_VERSION;
     if (bytes.len < FIXED_BYTES + SUM_BYTES || bytes.len > GN_BLOB_ENTRY_MAX ||
         gn_load_u64(bytes.data + bytes.len - SUM_BYTES) != gn_hash_table(bytes.data, bytes.len - SUM_BYTES))
@@ -56,7 +64,8 @@ enum gn_err gn_blob_entry_decode(struct gn_blob_entry *out, struct gn_slice byte
     out->dev = gn_reader_u64(&r);
     out->added_at = gn_reader_u64(&r);
     uint16_t path_len = gn_reader_u16(&r);
-    if (path_len != bytes.len - FIXED_BYTES - SUM_BYTES || path_len == 0 || path_len > GN_BLOB_PATH_MAX)
+    if (version != version_of(out->flags) || path_len != bytes.len - FIXED_BYTES - SUM_BYTES || path_len == 0 ||
+        path_len > GN_BLOB_PATH_MAX)
         return GN_E_CORRUPT;
     gn_reader_copy(&r, out->path, path_len);
     if (out->path[0] != '/' || memchr(out->path, '\0', path_len))

@@ -25,6 +25,10 @@ enum gn_blob_flag {
     GN_BLOB_PRIVATE = 32U, /* The file's permissions allow only its owner to read it. */
     /* The content is announced in the DHT under its real id, in addition to the derived key that hides the id. */
     GN_BLOB_PUBLIC = 64U,
+    /* Only restricted shares contain the file, so it is served only to the peers that those shares name. */
+    GN_BLOB_RESTRICTED = 128U,
+    /* The entry is a restricted share, or was downloaded from one. It is never announced in the DHT. */
+    GN_BLOB_UNANNOUNCED = 256U,
 };
 
 struct gn_blob_entry {

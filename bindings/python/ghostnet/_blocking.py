@@ -156,6 +156,7 @@ class Client:
     tokens = _blocking(aio.Client.tokens)
     share = _blocking(aio.Client.share)
     upload = _blocking(aio.Client.upload)
+    file_peers = _blocking(aio.Client.file_peers)
     fetch = _blocking(aio.Client.fetch)
     read_file = _blocking(aio.Client.read_file)
     files = _blocking(aio.Client.files)

@@ -39,8 +39,15 @@ def _path_fields(path: Path) -> dict[str, Any]:
     return {"path": urllib.parse.quote(os.fsencode(os.path.abspath(path))), "escaped": True}
 
 
+def _peer_list(peers: Iterable[str]) -> list[str]:
+    result = [peers] if isinstance(peers, str) else list(peers)
+    if not result:
+        raise ValueError("cannot share with an empty list of peers")
+    return result
+
+
 def _content_id(link: str) -> str:
-    return link.strip().removeprefix("ghost:").partition("?")[0]
+    return link.strip().removeprefix("ghost:").partition("?")[0].partition("/")[0]
 
 
 class Stream(Generic[T]):
@@ -391,19 +398,29 @@ class Client:
 
     # ---- Files ----
 
-    async def share(self, path: Path, *, progress: Callable[[ShareProgress], object] | None = None) -> File:
-        """Shares a file or folder without copying it. Other nodes download it with the `link` of the result."""
-        request = Request("POST", "/v1/files", body=_path_fields(path))
+    async def share(self, path: Path, *, to: Iterable[str] | None = None,
+                    progress: Callable[[ShareProgress], object] | None = None) -> File:
+        """Shares a file or folder without copying it. Other nodes download it with the `link` of the result.
+
+        With `to`, only the peers with these names or complete ids can download the content.
+        """
+        body = {**_path_fields(path), **({} if to is None else {"to": _peer_list(to)})}
+        request = Request("POST", "/v1/files", body=body)
         with contextlib.closing(await self._http.stream(request)) as connection:
             while "result" not in (line := await connection.read_object(None)):
                 if progress:
                     progress(decode(ShareProgress, line["progress"]))
         return decode(File, line["result"])
 
-    async def upload(self, name: str, content: bytes | str) -> File:
-        """Stores `content` in the node's data folder and shares it as a file called `name`."""
-        request = Request("POST", "/v1/files", query={"name": name}, body=_to_bytes(content))
-        return decode(File, await self._http.call(request))
+    async def upload(self, name: str, content: bytes | str, *, to: Iterable[str] | None = None) -> File:
+        """Stores `content` in the node's data folder and shares it as a file called `name`. See `share` for `to`."""
+        query = {"name": name, **({} if to is None else {"to": ",".join(_peer_list(to))})}
+        return decode(File, await self._http.call(Request("POST", "/v1/files", query=query, body=_to_bytes(content))))
+
+    async def file_peers(self, link: str) -> list[str]:
+        """Returns the ids of the peers that may download a restricted file or folder."""
+        response = await self._http.call(Request("GET", "/v1/files/{root}/peers", _content_id(link)))
+        return [peer["id"] for peer in response["to"]]
 
     async def fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False, timeout: float | None = 60,
                     progress: Callable[[Transfer], object] | None = None) -> Transfer:

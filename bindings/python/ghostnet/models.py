@@ -163,6 +163,8 @@ class File:
     kept: bool
     pinned: bool
     public: bool
+    restricted: bool = False
+    exposed: bool = False
 
 
 @dataclass(frozen=True)

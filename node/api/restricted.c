@@ -1,0 +1,68 @@
+/* node/api/restricted.c - the operations that share content with named peers only. */
+#include <stdio.h>
+
+#include "node/api/api.h"
+
+/* Converts names and complete ids to ids, or fails the call and returns false. Abbreviated ids are not accepted,
+ * because anyone can generate a key whose id has a given short prefix. */
+static bool resolve_peers(const struct gn_node *n, struct gn_api_call *call, struct gn_id out[GN_API_SHARE_PEERS_MAX],
+                          const struct gn_api_share_to *req)
+{
+    char why[GN_API_DETAIL_MAX];
+    if (!n->files) {
+        gn_api_fail(call, GN_E_CLOSED, NULL);
+        return false;
+    }
+    if (req->to_len == 0 || req->to_len > GN_API_SHARE_PEERS_MAX) {
+        gn_api_fail(call, GN_E_INVALID, "invalid list of peers to share with: expected 1 to 64 peers");
+        return false;
+    }
+    for (size_t i = 0; i < req->to_len; i++) {
+        const struct gn_slice text = req->to[i];
+        if (gn_names_find_peer(n->names, &out[i], text) ||
+            (text.len == GN_ID_TEXT_LEN && gn_id_parse(&out[i], (const char *)text.data, text.len) == GN_OK))
+            continue;
+        const struct gn_slice shown = gn_names_is_valid(text) ? text : gn_slice_str("...");
+        (void)snprintf(why, sizeof why, "unknown peer '%.*s': expected a peer's name or its complete id",
+                       (int)shown.len, (const char *)shown.data);
+        gn_api_fail(call, GN_E_INVALID, why);
+        return false;
+    }
+    return true;
+}
+
+static void share_to(void *node, struct gn_api_call *call, const struct gn_api_share_to *req)
+{
+    const struct gn_node *n = node;
+    struct gn_id peers[GN_API_SHARE_PEERS_MAX];
+    const struct gn_files_share share = {.path = req->path, .restricted = true, .to = peers, .to_len = req->to_len};
+    if (resolve_peers(n, call, peers, req))
+        gn_files_share(n->files, call, &share);
+}
+
+static void upload_open_to(void *node, struct gn_api_call *call, const struct gn_api_share_to *req)
+{
+    const struct gn_node *n = node;
+    struct gn_id peers[GN_API_SHARE_PEERS_MAX];
+    const struct gn_files_share share = {.path = req->path, .restricted = true, .to = peers, .to_len = req->to_len};
+    if (resolve_peers(n, call, peers, req))
+        gn_files_open_upload(n->files, call, &share);
+}
+
+static void file_peers(void *node, struct gn_api_call *call, const struct gn_id *root)
+{
+    const struct gn_node *n = node;
+    struct gn_api_file_peer peers[GN_API_SHARE_PEERS_MAX];
+    struct gn_api_file_peers out = {.items = peers};
+    const struct gn_id *ids = NULL;
+    if (!n->files || !gn_files_peers_of(n->files, &ids, &out.len, root)) {
+        gn_api_fail(call, GN_E_NOT_FOUND, "no file with this id is restricted to named peers");
+        return;
+    }
+    for (size_t i = 0; i < out.len; i++)
+        peers[i] = (struct gn_api_file_peer){.id = ids[i], .name = gn_names_of(n->names, &ids[i])};
+    gn_api_done(call, &out);
+}
+
+const struct gn_api_ops gn_api_restricted_ops = {
+    .share_to = share_to, .upload_open_to = upload_open_to, .file_peers = file_peers};
