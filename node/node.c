@@ -387,6 +387,7 @@ static enum gn_err open_streams(struct gn_node *n, char why[GN_WHY_MAX])
     const struct gn_node_streams_config config = {.loop = &n->loop,
                                                   .host = n->host,
                                                   .store = n->store,
+                                                  .names = n->names,
                                                   .alloc = n->alloc,
                                                   .log = &n->log,
                                                   .data_dir = n->dir.path};

@@ -1,4 +1,5 @@
-/* cli/commands/pipe.c - the command `pipe`, which connects stdin and stdout to a peer's service.
+/* cli/commands/pipe.c - the command `pipe`, which connects stdin and stdout to a peer's service, or to one
+ * caller of a temporary service.
  *
  * The data travels over a WebSocket to the local node, with credit-based flow control. stdin and stdout can be
  * files, terminals or pipes that other processes share, so they are left in blocking mode, and worker threads read
@@ -7,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -248,20 +250,21 @@ static void on_refused(void *app, enum gn_err err, unsigned status, const char *
          status == 404 ? "the running node is too old for streams. Restart it" : why);
 }
 
-static enum gn_err open_socket(struct pipe *p, const char *peer, const char *service, const char *ticket)
+/* Starts the URL of a route on the node's Unix socket. */
+static void start_url(struct gn_rpc_target *url, const struct gn_cli *cli, const char *path)
+{
+    gn_rpc_target_init(url, "unix:");
+    gn_rpc_target_segment(url, gn_slice_str(cli->data_dir));
+    gn_rpc_target_raw(url, "/api.sock:");
+    gn_rpc_target_raw(url, path);
+}
+
+static enum gn_err open_socket(struct pipe *p, const char *url, const char *ticket)
 {
     static const struct gn_uv_ws_handler handler = {.on_message = on_message, .on_close = on_close};
     const struct gn_http_header header = gn_http_header_of("Ghostnet-Ticket", ticket);
-    struct gn_rpc_target url;
-    gn_rpc_target_init(&url, "unix:");
-    gn_rpc_target_segment(&url, gn_slice_str(p->cli->data_dir));
-    gn_rpc_target_raw(&url, "/api.sock:/v1/streams/");
-    gn_rpc_target_segment(&url, gn_slice_str(peer));
-    gn_rpc_target_raw(&url, "/");
-    gn_rpc_target_segment(&url, gn_slice_str(service));
-    gn_rpc_target_raw(&url, "?credit=1");
     const struct gn_uv_ws_client_config config = {
-        .url = url.text,
+        .url = url,
         .headers = {.items = &header, .len = *ticket ? 1 : 0},
         .ws = {.message_max = GN_API_STREAM_MESSAGE_MAX, .out_max = 4 * GN_API_STREAM_WINDOW},
         .handler = &handler,
@@ -271,13 +274,13 @@ static enum gn_err open_socket(struct pipe *p, const char *peer, const char *ser
     return gn_uv_ws_client_open(NULL, p->http, &config);
 }
 
-static void run_loop(struct pipe *p, const char *peer, const char *service, const char *ticket)
+static void run_loop(struct pipe *p, const char *url, const char *ticket)
 {
     enum gn_err err = gn_http_client_new(&p->http, &(struct gn_http_client_config){.loop = &p->loop});
     if (!err) {
         (void)uv_timer_init(&p->loop, &p->timeout);
         p->timeout.data = p->reader.data = p->writer.data = p;
-        err = open_socket(p, peer, service, ticket);
+        err = open_socket(p, url, ticket);
         if (err)
             finish(p);
     }
@@ -289,14 +292,14 @@ static void run_loop(struct pipe *p, const char *peer, const char *service, cons
     gn_buffer_fini(&p->flight, gn_alloc_default());
 }
 
-static int run_pipe(struct gn_cli *cli, const char *peer, const char *service, const char *ticket)
+static int run_pipe(struct gn_cli *cli, const char *url, const char *ticket)
 {
     struct pipe p = {.cli = cli, .cancel = eventfd(0, EFD_CLOEXEC)};
     /* If stdin is a terminal but stdout is redirected, assume that the user only wants to receive data. Reading the
      * terminal would keep the command running after the transfer has finished. */
     p.skip_input = gn_cli_value(cli, "recv-only") || (isatty(STDIN_FILENO) && !isatty(STDOUT_FILENO));
     if (p.cancel >= 0 && uv_loop_init(&p.loop) == 0) {
-        run_loop(&p, peer, service, ticket);
+        run_loop(&p, url, ticket);
         (void)uv_loop_close(&p.loop);
     } else {
         fail(&p, GN_EXIT_FAILED, "cannot start the event loop. Check the limit on open files", "");
@@ -306,8 +309,88 @@ static int run_pipe(struct gn_cli *cli, const char *peer, const char *service, c
     return p.code;
 }
 
-static int cmd_pipe(struct gn_cli *cli)
+/* ---- Waiting for a caller ---- */
+
+struct listener {
+    struct gn_cli *cli;
+    const char *service;
+    int code; /* The command's exit code, which is valid once cli->stream_complete is set. */
+};
+
+static int accept_stream(const struct listener *l, const json_t *event)
 {
+    struct gn_rpc_target url;
+    char rest[64];
+    (void)snprintf(rest, sizeof rest, "/streams/%.0f?credit=1", gn_cli_number(event, "stream"));
+    start_url(&url, l->cli, "/v1/services/");
+    gn_rpc_target_segment(&url, gn_slice_str(l->service));
+    gn_rpc_target_raw(&url, rest);
+    /* The request for the service's events handles these signals, but its event loop does not run during the stream. */
+    (void)signal(SIGINT, SIG_DFL);
+    (void)signal(SIGTERM, SIG_DFL);
+    return run_pipe(l->cli, url.text, "");
+}
+
+/* Handles an event of the service. The whole stream runs inside this callback, because the service, and its stream
+ * with it, ends when the request ends. */
+static enum gn_err on_service_event(void *data, struct gn_slice line)
+{
+    struct listener *l = data;
+    json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
+    if (!event)
+        return GN_E_MALFORMED;
+    const json_t *fields = json_object_get(event, "data");
+    const char *type = gn_cli_text(event, "type");
+    const char *peer = gn_cli_text(fields, *gn_cli_text(fields, "peer_name") ? "peer_name" : "peer");
+    if (strcmp(type, "ready") == 0) {
+        if (gn_cli_value(l->cli, "ticket"))
+            l->code = gn_cli_stream_print_default_ticket(l->cli, stderr, l->service);
+        l->cli->stream_complete = l->code != GN_EXIT_DONE;
+        if (!l->code)
+            gn_cli_say(l->cli, "waiting for one caller of '%s'", l->service);
+    } else if (strcmp(type, "incoming") == 0) {
+        gn_cli_say(l->cli, "connected to %s", peer);
+        l->code = accept_stream(l, fields);
+        l->cli->stream_complete = true;
+    } else if (strcmp(type, "denied") == 0) {
+        gn_cli_say(l->cli, "%s: access denied", peer);
+    }
+    json_decref(event);
+    return l->cli->stream_complete ? GN_E_CANCELLED : GN_OK;
+}
+
+static int listen_once(struct gn_cli *cli, const char *service)
+{
+    struct listener l = {.cli = cli, .service = service};
+    json_t *body = NULL;
+    if (cli->args_len > 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "unexpected peer: with --listen, choose the callers with --allow PEER");
+    int code = gn_cli_stream_service(cli, &body, service);
+    if (code)
+        return code;
+    const bool built =
+        json_object_set_new(body, "accept", json_true()) == 0 && json_object_set_new(body, "once", json_true()) == 0;
+    char *text = built ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    if (!text)
+        return gn_cli_fail(GN_EXIT_FAILED, "pipe: out of memory");
+    struct gn_rpc_request request = {.method = "POST",
+                                     .target = "/v1/services",
+                                     .body = gn_slice_str(text),
+                                     .on_line = on_service_event,
+                                     .data = &l};
+    code = gn_cli_request(cli, &request, 0, NULL, NULL);
+    free(text);
+    if (cli->stream_complete)
+        return l.code;
+    return code ? code : gn_cli_fail(GN_EXIT_FAILED, "pipe: the node stopped before a peer connected");
+}
+
+/* ---- The command ---- */
+
+static int dial(struct gn_cli *cli)
+{
+    struct gn_rpc_target url;
     char peer[GN_SPEC_TICKET_MAX], id[GN_ID_TEXT_LEN + 1], why[GN_SPEC_WHY_MAX];
     struct gn_service_remote remote;
     const char *service = cli->args_len > 1 ? cli->args[1] : NULL;
@@ -327,25 +410,48 @@ static int cmd_pipe(struct gn_cli *cli)
     cli->client = NULL;
     if (has_ticket)
         gn_id_print(id, &remote.peer);
-    return run_pipe(cli, has_ticket ? id : peer, remote.name, has_ticket ? peer : "");
+    start_url(&url, cli, "/v1/streams/");
+    gn_rpc_target_segment(&url, gn_slice_str(has_ticket ? id : peer));
+    gn_rpc_target_raw(&url, "/");
+    gn_rpc_target_segment(&url, gn_slice_str(remote.name));
+    gn_rpc_target_raw(&url, "?credit=1");
+    return run_pipe(cli, url.text, has_ticket ? peer : "");
+}
+
+static int cmd_pipe(struct gn_cli *cli)
+{
+    if (gn_cli_value(cli, "listen"))
+        return listen_once(cli, gn_cli_value(cli, "listen"));
+    if (gn_cli_value(cli, "allow") || gn_cli_value(cli, "ticket") || gn_cli_value(cli, "ttl") ||
+        gn_cli_value(cli, "anyone"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--allow, --ticket, --ttl and --anyone require --listen NAME");
+    if (cli->args_len == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "missing argument: expected PEER SERVICE, a ticket, or --listen NAME");
+    return dial(cli);
 }
 
 static const struct gn_cli_option pipe_options[] = {
     {"recv-only", 0, NULL, "send nothing, and do not read stdin"},
+    {"listen", 0, "NAME", "offer the service NAME, and connect stdin and stdout to its first caller"},
+    {"allow", 0, "PEER", "with --listen, allow the peer with this name or complete id (repeatable)"},
+    {"ticket", 0, NULL, "with --listen, print a secret access ticket to stderr, and allow peers with a valid ticket"},
+    {"ttl", 0, "TIME", "make the printed ticket expire after this time"},
+    {"anyone", 0, NULL, "with --listen, allow every peer in the network"},
     {0},
 };
 
 const struct gn_cli_command gn_cli_cmd_pipe = {
     .name = "pipe",
-    .args = "PEER [SERVICE]",
+    .args = "[PEER [SERVICE]]",
     .summary = "connect stdin and stdout to a peer's service",
     .help = "Sends stdin to the service of PEER, and writes the service's output to stdout. Each direction ends\n"
             "separately. The exit code is 0 only if both directions were complete. If stdin is a terminal and\n"
             "stdout is not, nothing is sent. --timeout limits the time to open the stream.\n\n"
             "PEER is a name, a complete id or ID@HOST:PORT. A ticket, or file:PATH for a file that contains one,\n"
-            "replaces both arguments. For ssh, use -o ProxyCommand='ghostnet pipe %h ssh'.",
+            "replaces both arguments. For ssh, use -o ProxyCommand='ghostnet pipe %h ssh'.\n\n"
+            "With --listen, the command waits for one caller instead, and exits when that stream has ended. No\n"
+            "peer can connect unless you pass --allow, --ticket or --anyone.",
     .options = pipe_options,
-    .args_min = 1,
     .args_max = 2,
     .run = cmd_pipe,
 };

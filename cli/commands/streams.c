@@ -66,7 +66,7 @@ static int parse_ttl(const struct gn_cli *cli, json_int_t *seconds)
     return GN_EXIT_DONE;
 }
 
-static int print_ticket(struct gn_cli *cli, const char *service, const char *name)
+static int print_ticket(struct gn_cli *cli, FILE *out, const char *service, const char *name)
 {
     struct gn_rpc_target target;
     json_t *response = NULL;
@@ -79,10 +79,10 @@ static int print_ticket(struct gn_cli *cli, const char *service, const char *nam
     access_target(&target, service, "/tickets");
     struct gn_rpc_request request = {.method = "POST", .target = target.text, .body = gn_slice_str(body)};
     const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &response);
-    if (!code && cli->json)
+    if (!code && cli->json && out == stdout)
         gn_cli_print_json(response);
     else if (!code)
-        (void)puts(gn_cli_text(response, "ticket"));
+        (void)fprintf(out, "%s\n", gn_cli_text(response, "ticket"));
     json_decref(response);
     free(body);
     return code;
@@ -96,13 +96,11 @@ struct session {
     int code; /* The exit code of a failure that has already been reported. */
 };
 
-/* Prints the access ticket of a service that has just been exposed. The request uses a second API connection,
- * because the first connection is busy receiving the service's events. */
-static int print_default_ticket(struct gn_cli *cli)
+int gn_cli_stream_print_default_ticket(struct gn_cli *cli, FILE *out, const char *service)
 {
     struct gn_rpc_client *events = cli->client;
     cli->client = NULL;
-    const int code = print_ticket(cli, cli->args[0], DEFAULT_TICKET);
+    const int code = print_ticket(cli, out, service, DEFAULT_TICKET);
     gn_rpc_client_free(cli->client);
     cli->client = events;
     return code;
@@ -136,7 +134,7 @@ static enum gn_err on_event(void *data, struct gn_slice line)
         return GN_E_MALFORMED;
     const char *type = gn_cli_text(event, "type");
     if (strcmp(type, "ready") == 0 && s->exposes && gn_cli_value(s->cli, "ticket"))
-        s->code = print_default_ticket(s->cli);
+        s->code = gn_cli_stream_print_default_ticket(s->cli, stdout, s->cli->args[0]);
     if (!s->code && s->cli->json)
         gn_cli_print_json(event);
     else if (!s->code)
@@ -164,9 +162,8 @@ static int run_session(struct gn_cli *cli, const char *target, json_t *body, boo
     return code ? code : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has stopped", cli->command->name);
 }
 
-static int cmd_expose(struct gn_cli *cli)
+int gn_cli_stream_service(const struct gn_cli *cli, json_t **body, const char *name)
 {
-    char target[PATH_MAX + 5] = "unix:";
     const bool tickets = gn_cli_value(cli, "ticket") != NULL, anyone = gn_cli_value(cli, "anyone") != NULL;
     json_int_t ttl = 0;
     if (!tickets && !anyone && !gn_cli_value(cli, "allow"))
@@ -174,13 +171,8 @@ static int cmd_expose(struct gn_cli *cli)
                            "the service would admit nobody: expected --allow PEER, --ticket or --anyone");
     if (!tickets && gn_cli_value(cli, "ttl"))
         return gn_cli_fail(GN_EXIT_USAGE, "--ttl is the lifetime of a ticket, so it requires --ticket");
-    int code = parse_ttl(cli, &ttl);
-    if (strncmp(cli->args[1], "unix:", 5) != 0)
-        (void)snprintf(target, sizeof target, "%s", cli->args[1]);
-    else if (!code)
-        code = gn_cli_absolute(target + 5, cli->args[1] + 5);
-    if (code)
-        return code;
+    if (parse_ttl(cli, &ttl))
+        return GN_EXIT_USAGE;
     json_t *allow = json_array();
     for (size_t i = 0; i < cli->given_len; i++)
         if (strcmp(cli->given[i].option->name, "allow") == 0 &&
@@ -188,10 +180,25 @@ static int cmd_expose(struct gn_cli *cli)
             json_decref(allow);
             return gn_cli_fail(GN_EXIT_USAGE, "invalid --allow: expected a peer's name or its complete id");
         }
-    return run_session(cli, "/v1/services",
-                       json_pack("{s:o, s:s, s:s, s:b, s:b}", "allow", allow, "name", cli->args[0], "target", target,
-                                 "tickets", tickets, "anyone", anyone),
-                       true);
+    *body = json_pack("{s:o, s:s, s:b, s:b}", "allow", allow, "name", name, "tickets", tickets, "anyone", anyone);
+    return *body ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "invalid service name: expected UTF-8 text");
+}
+
+static int cmd_expose(struct gn_cli *cli)
+{
+    char target[PATH_MAX + 5] = "unix:";
+    json_t *body = NULL;
+    int code = gn_cli_stream_service(cli, &body, cli->args[0]);
+    if (strncmp(cli->args[1], "unix:", 5) != 0)
+        (void)snprintf(target, sizeof target, "%s", cli->args[1]);
+    else if (!code)
+        code = gn_cli_absolute(target + 5, cli->args[1] + 5);
+    if (!code && json_object_set_new(body, "target", json_string(target)) != 0)
+        code = gn_cli_fail(GN_EXIT_USAGE, "invalid target: expected UTF-8 text");
+    if (!code)
+        return run_session(cli, "/v1/services", body, true);
+    json_decref(body);
+    return code;
 }
 
 static const struct gn_cli_option expose_options[] = {
@@ -257,7 +264,8 @@ static void print_service(const json_t *service)
     json_t *peer = NULL;
     size_t i = 0;
     gn_cli_sanitize(target, sizeof target, gn_cli_text(service, "target"));
-    (void)printf("service  %s -> %s%s\n", gn_cli_text(service, "name"), target, permanence(service));
+    (void)printf("service  %s -> %s%s\n", gn_cli_text(service, "name"), *target ? target : "a program",
+                 permanence(service));
     json_array_foreach(json_object_get(service, "allow"), i, peer)
     {
         (void)printf("         allows %s\n", json_string_value(peer));
@@ -343,7 +351,8 @@ static int cmd_streams(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_USAGE, "--ttl is the lifetime of a ticket, so it requires --invite");
     if (actions == 0)
         return list_streams(cli);
-    return invite ? print_ticket(cli, cli->args[0], cli->args[1]) : revoke_access(cli, peer ? "/peers/" : "/tickets/");
+    return invite ? print_ticket(cli, stdout, cli->args[0], cli->args[1])
+                  : revoke_access(cli, peer ? "/peers/" : "/tickets/");
 }
 
 static const struct gn_cli_option streams_options[] = {

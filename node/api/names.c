@@ -7,6 +7,7 @@
 
 #include "base/utf8.h"
 #include "node/api/api.h"
+#include "node/streams/streams.h"
 #include "overlay/spaces/ticket.h"
 
 static int shown_len(struct gn_slice name)
@@ -51,6 +52,21 @@ static void list_names(void *node, struct gn_api_call *call)
     free(items);
 }
 
+/* Fails the call and returns true if the settings contain the peer name `name`. If such a name could be removed, an API
+ * token could give the name to another peer, and that peer would get access to a service after the next reload. */
+static bool refuse_if_configured(const struct gn_node *n, struct gn_api_call *call, struct gn_slice name)
+{
+    char why[GN_API_DETAIL_MAX];
+    if (!gn_node_streams_uses_name(n->config, name))
+        return false;
+    (void)snprintf(why, sizeof why,
+                   "config.ini uses the name '%.*s' in [expose] or [forward]. Remove the name there, and run 'ghostnet "
+                   "config reload'",
+                   shown_len(name), (const char *)name.data);
+    gn_api_fail(call, GN_E_REFUSED, why);
+    return true;
+}
+
 static void name_set(void *node, struct gn_api_call *call, const struct gn_api_name *req)
 {
     struct gn_node *n = node;
@@ -60,6 +76,10 @@ static void name_set(void *node, struct gn_api_call *call, const struct gn_api_n
                                             : "the id belongs to a space, not to a peer. Use 'ghostnet kv space name'");
         return;
     }
+    const struct gn_slice previous = gn_names_of(n->names, &req->id);
+    const bool unchanged = req->kind == GN_API_NAME_PEER && gn_slice_eq(previous, req->name);
+    if (!unchanged && refuse_if_configured(n, call, previous))
+        return;
     const enum gn_err err = gn_names_set(n->names, req);
     if (err)
         fail_change(n, call, err, req->name);
@@ -71,6 +91,8 @@ static void name_remove(void *node, struct gn_api_call *call, const struct gn_sl
 {
     struct gn_node *n = node;
     struct gn_api_name entry;
+    if (refuse_if_configured(n, call, *name))
+        return;
     const enum gn_err err =
         gn_names_find(n->names, &entry, *name) ? gn_names_remove(n->names, &entry.id) : GN_E_NOT_FOUND;
     if (err)

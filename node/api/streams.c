@@ -1,4 +1,6 @@
 /* node/api/streams.c - API operations that expose services, forward ports, manage access tickets and open streams. */
+#include "node/api/streams.h"
+
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,7 +65,8 @@ struct session {
     struct gn_forward *forward;
 };
 
-static void report(const struct session *s, const char *type, const struct gn_id *peer, const char *detail)
+static void report(const struct session *s, const char *type, const struct gn_id *peer, const char *detail,
+                   uint64_t stream)
 {
     char listen[GN_ADDR_TEXT_MAX] = "";
     struct timespec now = {0};
@@ -77,7 +80,8 @@ static void report(const struct session *s, const char *type, const struct gn_id
                                               .service =
                                                   s->service ? s->service->spec.name : s->forward->spec.remote.name,
                                               .local = s->service ? s->service->spec.target.text : listen,
-                                              .detail = detail};
+                                              .detail = detail,
+                                              .stream = stream};
     gn_api_part(s->call, &event);
 }
 
@@ -87,7 +91,12 @@ static void on_bridge_event(void *data, enum gn_bridge_event_type type, const st
                                         [GN_BRIDGE_CLOSED] = "closed",
                                         [GN_BRIDGE_FAILED] = "failed",
                                         [GN_BRIDGE_DENIED] = "denied"};
-    report(data, types[type], peer, type == GN_BRIDGE_FAILED || type == GN_BRIDGE_DENIED ? why : NULL);
+    report(data, types[type], peer, type == GN_BRIDGE_FAILED || type == GN_BRIDGE_DENIED ? why : NULL, 0);
+}
+
+static void on_incoming(void *data, struct gn_bridge *b)
+{
+    report(data, "incoming", &b->peer, NULL, b->number);
 }
 
 static void end_session(struct gn_api_call *call)
@@ -119,7 +128,7 @@ static void start_session(struct session *s, struct gn_bridge_observer *observer
     *observer = (struct gn_bridge_observer){.notify = on_bridge_event, .data = s};
     s->call->work = s;
     s->call->cancel = end_session;
-    report(s, "ready", peer, NULL);
+    report(s, "ready", peer, NULL, 0);
 }
 
 static void expose(void *node, struct gn_api_call *call, const struct gn_api_expose *req)
@@ -132,8 +141,12 @@ static void expose(void *node, struct gn_api_call *call, const struct gn_api_exp
     if (!s)
         return;
     enum gn_err err = gn_spec_name(spec.name, why, "service name", req->name);
-    if (!err)
+    if (!err && !req->accept)
         err = gn_spec_target(&spec.target, why, req->target);
+    if (!err && req->accept && req->target.len > 0) {
+        (void)snprintf(why, sizeof why, "expected either 'target' or 'accept', but not both");
+        err = GN_E_INVALID;
+    }
     for (size_t i = 0; !err && i < req->allow_len; i++)
         err = parse_allowed(n, &spec, why, req->allow[i]);
     if (!err)
@@ -143,6 +156,8 @@ static void expose(void *node, struct gn_api_call *call, const struct gn_api_exp
         gn_api_fail(call, err, why);
         return;
     }
+    s->service->on_incoming = req->accept ? on_incoming : NULL;
+    s->service->once = req->once;
     start_session(s, &s->service->observer, &nobody);
 }
 
@@ -284,7 +299,7 @@ static void on_call_room(struct gn_api_call *call)
 
 static void on_call_cancel(struct gn_api_call *call)
 {
-    gn_bridge_abort(call->work, GN_E_CANCELLED, "the local client disconnected");
+    gn_bridge_abort(call->work, GN_E_CANCELLED, "the local program aborted the stream");
 }
 
 static enum gn_err parse_open(const struct gn_node *n, struct gn_service_remote *out, char why[GN_SPEC_WHY_MAX],
@@ -303,33 +318,72 @@ static enum gn_err parse_open(const struct gn_node *n, struct gn_service_remote 
     return other || gn_id_eq(&peer, gn_host_id(n->host)) ? GN_E_INVALID : GN_OK;
 }
 
-static void stream_open(void *node, struct gn_api_call *call, const struct gn_api_stream_open *req)
+struct gn_bridge *gn_api_stream_dial(struct gn_node *n, struct gn_api_call *call, const struct gn_api_stream_open *req)
+{
+    struct gn_service_remote remote;
+    struct gn_bridge *b = NULL;
+    char why[GN_SPEC_WHY_MAX];
+    if (!require_streams(n, call))
+        return NULL;
+    enum gn_err err = parse_open(n, &remote, why, req);
+    if (err) {
+        gn_api_fail(call, err, why);
+        return NULL;
+    }
+    err = gn_bridge_dial(&n->streams->bridges, &b, &remote, NULL);
+    if (err) {
+        gn_api_fail(call, err, err == GN_E_FULL ? "this node has too many open streams" : NULL);
+        return NULL;
+    }
+    call->work = b;
+    call->cancel = on_call_cancel;
+    return b;
+}
+
+struct gn_bridge *gn_api_stream_claim(struct gn_node *n, struct gn_api_call *call, const struct gn_api_stream_open *req)
+{
+    char name[GN_SERVICE_NAME_MAX + 1], why[GN_SPEC_WHY_MAX];
+    if (!require_streams(n, call))
+        return NULL;
+    if (gn_spec_name(name, why, "service name", req->service)) {
+        gn_api_fail(call, GN_E_INVALID, why);
+        return NULL;
+    }
+    struct gn_bridge *b = gn_services_find_waiting(&n->streams->services, name, req->number);
+    if (!b) {
+        gn_api_fail(call, GN_E_NOT_FOUND, "the stream is not waiting: it was already accepted, or has ended");
+        return NULL;
+    }
+    call->work = b;
+    call->cancel = on_call_cancel;
+    return b;
+}
+
+static void attach_call(struct gn_bridge *b, struct gn_api_call *call)
 {
     static const struct gn_bridge_end end = {.write = write_call,
                                              .finish = finish_call_input,
                                              .opened = open_call,
                                              .resume = resume_call,
                                              .closed = close_call};
-    struct gn_node *n = node;
-    struct gn_service_remote remote;
-    struct gn_bridge *b = NULL;
-    char why[GN_SPEC_WHY_MAX];
-    if (!require_streams(n, call))
-        return;
-    enum gn_err err = parse_open(n, &remote, why, req);
-    if (err) {
-        gn_api_fail(call, err, why);
-        return;
-    }
-    err = gn_bridge_dial(&n->streams->bridges, &b, &remote, NULL);
-    if (err) {
-        gn_api_fail(call, err, err == GN_E_FULL ? "this node has too many open streams" : NULL);
-        return;
-    }
     gn_bridge_attach(b, &end, call);
-    call->work = b;
-    call->cancel = on_call_cancel;
     call->on_room = on_call_room;
+}
+
+static void stream_open(void *node, struct gn_api_call *call, const struct gn_api_stream_open *req)
+{
+    struct gn_bridge *b = gn_api_stream_dial(node, call, req);
+    if (b)
+        attach_call(b, call);
+}
+
+static void stream_accept(void *node, struct gn_api_call *call, const struct gn_api_stream_open *req)
+{
+    struct gn_bridge *b = gn_api_stream_claim(node, call, req);
+    if (!b)
+        return;
+    attach_call(b, call);
+    gn_bridge_respond(b, NULL);
 }
 
 static bool stream_send(void *node, struct gn_api_call *stream, struct gn_slice data, bool fin)
@@ -425,5 +479,6 @@ const struct gn_api_ops gn_api_streams_ops = {
     .service_revoke_ticket = service_revoke_ticket,
     .service_revoke_peer = service_revoke_peer,
     .stream_open = stream_open,
+    .stream_accept = stream_accept,
     .stream_send = stream_send,
 };

@@ -394,8 +394,8 @@ void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_ro
         [GN_CONF_COUNT] = "number",
         [GN_CONF_BOOL] = "yes|no",
         [GN_CONF_SCHEDULE] = "[DAY[-DAY] ]HH:MM-HH:MM up=SIZE down=SIZE",
-        [GN_CONF_SERVICE] = "NAME TARGET, then allow=ID, ticket or anyone",
-        [GN_CONF_PORT] = "PORT ID SERVICE or PORT file:PATH",
+        [GN_CONF_SERVICE] = "NAME TARGET, then allow=PEER, ticket or anyone",
+        [GN_CONF_PORT] = "PORT PEER SERVICE or PORT file:PATH",
     };
     char min[GN_UNITS_TEXT_MAX], max[GN_UNITS_TEXT_MAX];
     if (row->type == GN_CONF_CHOICE) {
@@ -553,9 +553,9 @@ static enum gn_err check_value(char why[GN_CONF_WHY_MAX], const struct gn_config
                    ? reject_value(why, text, "hours and rates such as mon-fri 08:00-18:00 up=200kB down=1MB")
                    : GN_OK;
     case GN_CONF_SERVICE:
-        return gn_spec_service_line(&(struct gn_service_spec){.anyone = false}, why, text);
+        return gn_spec_service_line(&(struct gn_service_spec){.anyone = false}, why, text, NULL);
     case GN_CONF_PORT:
-        return gn_spec_forward_line(&(struct gn_forward_spec){.listen.port = 0}, why, text, false);
+        return gn_spec_forward_line(&(struct gn_forward_spec){.listen.port = 0}, why, text, false, NULL);
     }
     return GN_E_INVALID;
 }

@@ -232,6 +232,8 @@ enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn
     if (!next)
         return GN_E_NO_MEMORY;
     enum gn_err err = read_settings(n, &next->config, why);
+    if (!err && n->streams)
+        err = gn_node_streams_check_names(n->streams, why, &next->config);
     if (!err)
         err = compare_settings(n, &next->config, out, len);
     if (!err)

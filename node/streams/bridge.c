@@ -169,7 +169,7 @@ static void on_link_data(void *user, struct gn_slice data, bool fin)
 static void on_link_writable(void *user)
 {
     struct gn_bridge *b = user;
-    if (!b->declined)
+    if (b->ops && !b->declined)
         b->ops->resume(b->end);
 }
 

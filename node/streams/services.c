@@ -42,6 +42,16 @@ struct gn_service *gn_services_find(const struct gn_services *all, const char *n
     return NULL;
 }
 
+struct gn_bridge *gn_services_find_waiting(const struct gn_services *all, const char *name, uint64_t number)
+{
+    GN_LIST_FOR (n, &all->bridges->list) {
+        struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
+        if (b->number == number)
+            return b->inbound && !b->ops && !b->ended && !b->declined && strcmp(b->request.name, name) == 0 ? b : NULL;
+    }
+    return NULL;
+}
+
 /* Returns the time until which `peer` may use the service, or 0 if the peer has no access. `service` may be NULL. */
 static gn_wall_s access_until(const struct gn_services *all, const struct gn_service *service, const struct gn_id *peer,
                               const struct gn_service_request *request)
@@ -147,15 +157,19 @@ static void admit_caller(struct caller *c, const struct gn_service_request *requ
     /* A service that is open to anyone accepts streams only while less than half of the node's stream limit is in
      * use, so that unknown peers cannot starve the other services. */
     const bool crowded = service->spec.anyone && all->bridges->len >= all->bridges->max / 2;
-    if (crowded || gn_bridge_accept(all->bridges, &b, c->link, request, &service->observer)) {
+    if (crowded || (service->once && service->used) ||
+        gn_bridge_accept(all->bridges, &b, c->link, request, &service->observer)) {
         reject_caller(c, GN_SERVICE_BUSY);
         return;
     }
     free_caller(c);
     b->expires = until;
-    /* Check again for each stream, because the target's address or path may have come to refer to the control API
-     * since the service was exposed. */
-    if (is_control_api(all, &service->spec.target))
+    service->used = true;
+    /* The target is checked again for each stream, because its address or path may have come to refer to the control
+     * API since the service was exposed. */
+    if (service->on_incoming)
+        service->on_incoming(service->observer.data, b);
+    else if (is_control_api(all, &service->spec.target))
         gn_bridge_respond(b, "the target is the node's control API");
     else
         gn_bridge_socket_connect(b, &service->spec.target);

@@ -18,6 +18,11 @@ struct gn_service {
     struct gn_list_node node;
     struct gn_service_spec spec;
     struct gn_bridge_observer observer;
+    /* Set only for a service without a target, whose streams a program accepts. Is called with observer.data for each
+     * admitted stream. The stream then waits until the program claims it with gn_services_find_waiting. */
+    void (*on_incoming)(void *data, struct gn_bridge *b);
+    bool once;      /* If true, the service admits only one stream, and later callers are told that it is busy. */
+    bool used;      /* True if the service has admitted a stream. */
     bool permanent; /* True if the service is defined in the configuration file. */
 };
 
@@ -45,6 +50,9 @@ void gn_services_protect_port(struct gn_services *all, uint16_t port);
 
 /* Returns the service called `name`, or NULL. */
 struct gn_service *gn_services_find(const struct gn_services *all, const char *name);
+/* Returns the stream with this number if it is waiting for a program to accept it for the service `name`, and NULL
+ * otherwise. To accept the stream, attach an endpoint and call gn_bridge_respond. */
+struct gn_bridge *gn_services_find_waiting(const struct gn_services *all, const char *name, uint64_t number);
 /* Exposes a service until gn_services_remove is called. Returns GN_E_EXISTS if the name is in use, or
  * GN_E_PERMISSION if the target is the control API. Returns GN_E_INVALID if the access rules are invalid. Other
  * errors are GN_E_FULL and GN_E_NO_MEMORY. */

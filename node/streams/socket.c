@@ -24,6 +24,8 @@ struct local_socket {
     uv_poll_t poll;
     const struct gn_alloc *alloc;
     struct gn_bridge *bridge;
+    const struct gn_bridge_socket_watcher *watcher; /* NULL unless `fd` is one end of a socket pair. */
+    void *watcher_data;
     int fd;
     int events; /* The events that `poll` is waiting for. */
     bool connecting;
@@ -59,7 +61,9 @@ static void read_socket(struct local_socket *s)
     uint8_t data[READ_BYTES];
     for (unsigned i = 0; i < READS_PER_EVENT && gn_bridge_room(s->bridge) > 0; i++) {
         const ssize_t len = recv(s->fd, data, sizeof data, 0);
-        if (len >= 0)
+        if (len == 0 && s->watcher && s->watcher->is_aborted(s->watcher_data))
+            gn_bridge_abort(s->bridge, GN_E_CANCELLED, "the local program aborted the stream");
+        else if (len >= 0)
             gn_bridge_send(s->bridge, gn_slice_of(data, (size_t)len), len == 0);
         else if (errno != EAGAIN && errno != EINTR)
             fail(s, errno);
@@ -110,9 +114,18 @@ static size_t write_socket(void *end, struct gn_slice data)
 static bool finish_socket(void *end)
 {
     struct local_socket *s = end;
+    if (s->watcher)
+        s->watcher->input_complete(s->watcher_data);
     if (shutdown(s->fd, SHUT_WR) != 0)
         fail(s, pending_error(s->fd));
     return true;
+}
+
+static void on_opened(void *end)
+{
+    const struct local_socket *s = end;
+    if (s->watcher)
+        s->watcher->opened(s->watcher_data);
 }
 
 static void resume_socket(void *end)
@@ -129,16 +142,23 @@ static void on_poll_closed(uv_handle_t *handle)
 static void close_socket(void *end, const struct gn_bridge *b)
 {
     struct local_socket *s = end;
+    if (s->watcher) {
+        s->watcher->closed(s->watcher_data, b);
+        (void)shutdown(s->fd, SHUT_RDWR); /* A child process may still have a copy of the descriptor. */
+    }
     if (!b->err)
         gn_bridge_socket_reset_on_close(s->fd, false);
     uv_close((uv_handle_t *)&s->poll, on_poll_closed);
     (void)close(s->fd);
 }
 
-static void attach_socket(struct gn_bridge *b, int fd, bool connecting)
+static struct local_socket *attach_socket(struct gn_bridge *b, int fd, bool connecting)
 {
-    static const struct gn_bridge_end ops = {
-        .write = write_socket, .finish = finish_socket, .resume = resume_socket, .closed = close_socket};
+    static const struct gn_bridge_end ops = {.write = write_socket,
+                                             .finish = finish_socket,
+                                             .opened = on_opened,
+                                             .resume = resume_socket,
+                                             .closed = close_socket};
     const int on = 1;
     struct local_socket *s = gn_alloc_zeroed(b->all->alloc, 1, sizeof *s);
     gn_bridge_socket_reset_on_close(fd, true);
@@ -147,7 +167,7 @@ static void attach_socket(struct gn_bridge *b, int fd, bool connecting)
         gn_alloc_free(b->all->alloc, s);
         (void)close(fd);
         gn_bridge_abort(b, GN_E_NO_MEMORY, "the node is out of memory");
-        return;
+        return NULL;
     }
     s->poll.data = s;
     s->alloc = b->all->alloc;
@@ -156,11 +176,23 @@ static void attach_socket(struct gn_bridge *b, int fd, bool connecting)
     s->connecting = connecting;
     gn_bridge_attach(b, &ops, s);
     update_events(s);
+    return s;
 }
 
 void gn_bridge_socket_adopt(struct gn_bridge *b, int fd)
 {
-    attach_socket(b, fd, false);
+    (void)attach_socket(b, fd, false);
+}
+
+bool gn_bridge_socket_adopt_pair(struct gn_bridge *b, int fd, const struct gn_bridge_socket_watcher *watcher,
+                                 void *data)
+{
+    struct local_socket *s = attach_socket(b, fd, false);
+    if (s) {
+        s->watcher = watcher;
+        s->watcher_data = data;
+    }
+    return s != NULL;
 }
 
 static bool leads_to_this_process(int fd)
@@ -188,7 +220,7 @@ void gn_bridge_socket_connect(struct gn_bridge *b, const struct gn_service_targe
     else if (is_unix && leads_to_this_process(fd))
         failure = "the socket belongs to the node itself";
     if (!failure) {
-        attach_socket(b, fd, true);
+        (void)attach_socket(b, fd, true);
         return;
     }
     if (fd >= 0)

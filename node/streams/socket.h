@@ -11,6 +11,21 @@
 /* Connects the outbound stream `b` with `fd`, which is an accepted, non-blocking TCP socket. Takes ownership of
  * `fd`. An error aborts the stream. */
 void gn_bridge_socket_adopt(struct gn_bridge *b, int fd);
+
+/* Callbacks that report the progress of a stream whose local socket belongs to a program in this process. Each event
+ * is reported before the program can see the event on its socket. */
+struct gn_bridge_socket_watcher {
+    void (*opened)(void *data);
+    void (*input_complete)(void *data); /* All of the peer's data has been written to the socket. */
+    /* Returns true if the program has asked to abort the stream. End of file on the socket is then no normal end. */
+    bool (*is_aborted)(void *data);
+    void (*closed)(void *data, const struct gn_bridge *b);
+};
+
+/* Connects `b` with `fd`, which is the non-blocking end of a Unix socket pair. Takes ownership of `fd`. `watcher` must
+ * outlive the bridge. If memory runs out, aborts the stream and returns false, and no callback runs. */
+bool gn_bridge_socket_adopt_pair(struct gn_bridge *b, int fd, const struct gn_bridge_socket_watcher *watcher,
+                                 void *data);
 /* Connects the inbound stream `b` to the local socket `target`, and tells the peer whether that succeeded. A Unix
  * socket on which this process listens is refused, so that a symbolic link or a rename cannot expose the control
  * API. */

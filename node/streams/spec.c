@@ -11,6 +11,8 @@
 #include "base/utf8.h"
 
 #define SHOWN_MAX 64U /* Maximum number of bytes of invalid input that an error message quotes. */
+#define PEER_NAME_MAX 32U
+#define PEER_TEXT_MAX (GN_ID_TEXT_LEN + 1U + GN_ADDR_TEXT_MAX) /* Buffer size for ID@HOST:PORT. */
 #define TICKET_VERSION 1U
 #define CHECKSUM_BYTES 4U
 #define TICKET_BYTES_MAX \
@@ -228,7 +230,39 @@ enum gn_err gn_spec_read_ticket(char out[GN_SPEC_TICKET_MAX], char why[GN_SPEC_W
 
 /* ---- Settings ---- */
 
-enum gn_err gn_spec_service_line(struct gn_service_spec *out, char why[GN_SPEC_WHY_MAX], const char *line)
+/* If `*peer` is NAME or NAME@HOST:PORT, replaces it with a copy in `buffer` that has the peer's id in place of NAME. */
+static enum gn_err resolve_name(struct gn_slice *peer, char buffer[PEER_TEXT_MAX], char why[GN_SPEC_WHY_MAX],
+                                const struct gn_spec_names *names)
+{
+    const uint8_t *at = memchr(peer->data, '@', peer->len);
+    const struct gn_slice name = gn_slice_of(peer->data, at ? (size_t)(at - peer->data) : peer->len);
+    const size_t rest = peer->len - name.len;
+    struct gn_id id = {{0}};
+    if (name.len > PEER_NAME_MAX || !gn_link_service_is_name(name) || rest >= PEER_TEXT_MAX - GN_ID_TEXT_LEN)
+        return GN_OK;
+    if (names && !names->find(names->data, &id, name)) {
+        (void)snprintf(why, GN_SPEC_WHY_MAX,
+                       "unknown peer '%.*s' in config.ini: expected a complete id, or a name that was assigned with "
+                       "'ghostnet peers name' before the entry was added",
+                       (int)name.len, (const char *)name.data);
+        return GN_E_INVALID;
+    }
+    gn_id_print(buffer, &id);
+    memcpy(buffer + GN_ID_TEXT_LEN, peer->data + name.len, rest);
+    *peer = gn_slice_of(buffer, GN_ID_TEXT_LEN + rest);
+    return GN_OK;
+}
+
+static enum gn_err allow_peer(struct gn_service_spec *spec, char why[GN_SPEC_WHY_MAX], struct gn_slice peer,
+                              const struct gn_spec_names *names)
+{
+    char buffer[PEER_TEXT_MAX];
+    const enum gn_err err = memchr(peer.data, '@', peer.len) ? GN_OK : resolve_name(&peer, buffer, why, names);
+    return err ? err : gn_spec_allow(spec, why, peer);
+}
+
+enum gn_err gn_spec_service_line(struct gn_service_spec *out, char why[GN_SPEC_WHY_MAX], const char *line,
+                                 const struct gn_spec_names *names)
 {
     *out = (struct gn_service_spec){.anyone = false};
     enum gn_err err = gn_spec_name(out->name, why, "service name", next_word(&line));
@@ -236,13 +270,13 @@ enum gn_err gn_spec_service_line(struct gn_service_spec *out, char why[GN_SPEC_W
         err = gn_spec_target(&out->target, why, next_word(&line));
     for (struct gn_slice word; !err && (word = next_word(&line)).len > 0;) {
         if (strip_prefix(&word, "allow="))
-            err = gn_spec_allow(out, why, word);
+            err = allow_peer(out, why, word, names);
         else if (gn_slice_eq(word, gn_slice_str("ticket")))
             out->tickets = true;
         else if (gn_slice_eq(word, gn_slice_str("anyone")))
             out->anyone = true;
         else
-            err = reject(why, "access rule", word, "allow=ID, ticket or anyone");
+            err = reject(why, "access rule", word, "allow=PEER, ticket or anyone");
     }
     return err ? err : gn_spec_check_access(why, out);
 }
@@ -258,8 +292,9 @@ static enum gn_err remote_from_file(struct gn_service_remote *out, char why[GN_S
 }
 
 enum gn_err gn_spec_forward_line(struct gn_forward_spec *out, char why[GN_SPEC_WHY_MAX], const char *line,
-                                 bool read_file)
+                                 bool read_file, const struct gn_spec_names *names)
 {
+    char buffer[PEER_TEXT_MAX];
     *out = (struct gn_forward_spec){.listen.family = GN_ADDR_NONE};
     enum gn_err err = gn_spec_listen(&out->listen, why, next_word(&line));
     if (err)
@@ -275,7 +310,9 @@ enum gn_err gn_spec_forward_line(struct gn_forward_spec *out, char why[GN_SPEC_W
             return reject(why, "ticket file", peer, "an absolute path");
         return read_file ? remote_from_file(&out->remote, why, path) : GN_OK;
     }
-    err = gn_spec_remote(&out->remote, why, peer, next_word(&line));
+    err = resolve_name(&peer, buffer, why, names);
+    if (!err)
+        err = gn_spec_remote(&out->remote, why, peer, next_word(&line));
     const struct gn_slice rest = next_word(&line);
     return err || rest.len == 0 ? err : reject(why, "word", rest, "only PORT PEER SERVICE");
 }

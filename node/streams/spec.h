@@ -18,7 +18,8 @@
 #define GN_SPEC_TICKET_PREFIX "ghostservice:"
 #define GN_SPEC_FILE_PREFIX "file:"
 
-/* The local TCP or Unix socket that a service exposes to peers. */
+/* The local TCP or Unix socket that a service exposes to peers. All fields are zero if a program accepts the service's
+ * streams instead. */
 struct gn_service_target {
     struct gn_addr addr; /* The TCP address. Its family is GN_ADDR_NONE if the target is a Unix socket. */
     char path[GN_SPEC_PATH_MAX];
@@ -74,12 +75,20 @@ void gn_spec_print_ticket(char out[GN_SPEC_TICKET_MAX], const struct gn_service_
 GN_MUST_CHECK enum gn_err gn_spec_read_ticket(char out[GN_SPEC_TICKET_MAX], char why[GN_SPEC_WHY_MAX],
                                               const char *path);
 
-/* Parses the setting "NAME TARGET [allow=ID]... [ticket] [anyone]". */
-GN_MUST_CHECK enum gn_err gn_spec_service_line(struct gn_service_spec *out, char why[GN_SPEC_WHY_MAX],
-                                               const char *line);
+/* Resolves the peer names in a setting. `find` sets `out` to the id of the peer called `name`, and returns false if no
+ * peer has that name. */
+struct gn_spec_names {
+    bool (*find)(const void *data, struct gn_id *out, struct gn_slice name);
+    const void *data;
+};
+
+/* Parses the setting "NAME TARGET [allow=PEER]... [ticket] [anyone]". PEER is a complete id or a name. If `names` is
+ * NULL, only the syntax is checked, and every name becomes the all-zero id, which no peer has. */
+GN_MUST_CHECK enum gn_err gn_spec_service_line(struct gn_service_spec *out, char why[GN_SPEC_WHY_MAX], const char *line,
+                                               const struct gn_spec_names *names);
 /* Parses the setting "PORT PEER SERVICE" or "PORT file:PATH". The file of the second form contains a ticket, and is
- * read only if `read_file` is true. */
+ * read only if `read_file` is true. `names` is used as in gn_spec_service_line. */
 GN_MUST_CHECK enum gn_err gn_spec_forward_line(struct gn_forward_spec *out, char why[GN_SPEC_WHY_MAX], const char *line,
-                                               bool read_file);
+                                               bool read_file, const struct gn_spec_names *names);
 
 #endif

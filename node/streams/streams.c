@@ -3,17 +3,18 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 /* ---- Settings ---- */
 
 /* Fills `out` with the configured service that has the name and the target of `current`. Returns false if the settings
  * have no such service. */
-static bool find_configured_service(struct gn_service_spec *out, const struct gn_config *settings,
-                                    const struct gn_service_spec *current)
+static bool find_configured_service(const struct gn_node_streams *s, struct gn_service_spec *out,
+                                    const struct gn_config *settings, const struct gn_service_spec *current)
 {
     char why[GN_SPEC_WHY_MAX];
     for (size_t i = 0; i < gn_config_len(settings, GN_CONF_EXPOSE); i++)
-        if (gn_spec_service_line(out, why, gn_config_text_at(settings, GN_CONF_EXPOSE, i)) == GN_OK &&
+        if (gn_spec_service_line(out, why, gn_config_text_at(settings, GN_CONF_EXPOSE, i), &s->names) == GN_OK &&
             strcmp(out->name, current->name) == 0)
             return strcmp(out->target.text, current->target.text) == 0;
     return false;
@@ -26,12 +27,14 @@ static bool is_same_forward(const struct gn_forward_spec *a, const struct gn_for
            memcmp(a->remote.key, b->remote.key, sizeof a->remote.key) == 0;
 }
 
-static bool is_configured_forward(const struct gn_config *settings, const struct gn_forward_spec *current)
+static bool is_configured_forward(const struct gn_node_streams *s, const struct gn_config *settings,
+                                  const struct gn_forward_spec *current)
 {
     char why[GN_SPEC_WHY_MAX];
     struct gn_forward_spec spec;
     for (size_t i = 0; i < gn_config_len(settings, GN_CONF_FORWARD); i++)
-        if (gn_spec_forward_line(&spec, why, gn_config_text_at(settings, GN_CONF_FORWARD, i), true) == GN_OK &&
+        if (gn_spec_forward_line(&spec, why, gn_config_text_at(settings, GN_CONF_FORWARD, i), true, &s->names) ==
+                GN_OK &&
             is_same_forward(&spec, current))
             return true;
     return false;
@@ -42,14 +45,14 @@ static void update_existing(struct gn_node_streams *s, const struct gn_config *s
     GN_LIST_FOR_SAFE (n, after, &s->services.list) {
         struct gn_service *service = GN_CONTAINER_OF(n, struct gn_service, node);
         struct gn_service_spec spec;
-        if (service->permanent && find_configured_service(&spec, settings, &service->spec))
+        if (service->permanent && find_configured_service(s, &spec, settings, &service->spec))
             gn_services_update(&s->services, service, &spec);
         else if (service->permanent)
             gn_services_remove(&s->services, service);
     }
     GN_LIST_FOR_SAFE (n, after, &s->forwards.list) {
         struct gn_forward *f = GN_CONTAINER_OF(n, struct gn_forward, node);
-        if (f->permanent && !is_configured_forward(settings, &f->spec))
+        if (f->permanent && !is_configured_forward(s, settings, &f->spec))
             gn_forwards_remove(&s->forwards, f);
     }
 }
@@ -57,7 +60,7 @@ static void update_existing(struct gn_node_streams *s, const struct gn_config *s
 static enum gn_err add_service(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX], const char *line)
 {
     struct gn_service_spec spec;
-    enum gn_err err = gn_spec_service_line(&spec, why, line);
+    enum gn_err err = gn_spec_service_line(&spec, why, line, &s->names);
     struct gn_service *service = err ? NULL : gn_services_find(&s->services, spec.name);
     if (err || (service && service->permanent))
         return err;
@@ -71,7 +74,7 @@ static enum gn_err add_forward(struct gn_node_streams *s, char why[GN_SPEC_WHY_M
 {
     struct gn_forward_spec spec;
     struct gn_forward *f = NULL;
-    enum gn_err err = gn_spec_forward_line(&spec, why, line, true);
+    enum gn_err err = gn_spec_forward_line(&spec, why, line, true, &s->names);
     if (err)
         return err;
     GN_LIST_FOR (n, &s->forwards.list) {
@@ -104,6 +107,47 @@ enum gn_err gn_node_streams_configure(struct gn_node_streams *s, char why[GN_SPE
     return first;
 }
 
+/* ---- Peer names in settings ---- */
+
+static enum gn_err parse_settings(char why[GN_SPEC_WHY_MAX], const struct gn_config *settings,
+                                  const struct gn_spec_names *names)
+{
+    struct gn_service_spec service;
+    struct gn_forward_spec forward;
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; !err && i < gn_config_len(settings, GN_CONF_EXPOSE); i++)
+        err = gn_spec_service_line(&service, why, gn_config_text_at(settings, GN_CONF_EXPOSE, i), names);
+    for (size_t i = 0; !err && i < gn_config_len(settings, GN_CONF_FORWARD); i++)
+        err = gn_spec_forward_line(&forward, why, gn_config_text_at(settings, GN_CONF_FORWARD, i), false, names);
+    return err;
+}
+
+enum gn_err gn_node_streams_check_names(const struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX],
+                                        const struct gn_config *settings)
+{
+    return parse_settings(why, settings, &s->names);
+}
+
+static bool find_peer(const void *names, struct gn_id *out, struct gn_slice name)
+{
+    return gn_names_find_peer(names, out, name);
+}
+
+/* Accepts every name except the one that `data` points to. */
+static bool is_other_name(const void *data, struct gn_id *out, struct gn_slice name)
+{
+    const struct gn_slice *excluded = data;
+    (void)out;
+    return name.len != excluded->len ||
+           strncasecmp((const char *)name.data, (const char *)excluded->data, name.len) != 0;
+}
+
+bool gn_node_streams_uses_name(const struct gn_config *settings, struct gn_slice name)
+{
+    char why[GN_SPEC_WHY_MAX];
+    return parse_settings(why, settings, &(struct gn_spec_names){.find = is_other_name, .data = &name}) != GN_OK;
+}
+
 /* ---- Lifetime ---- */
 
 static void on_capacity(void *data)
@@ -134,6 +178,7 @@ enum gn_err gn_node_streams_new(struct gn_node_streams **out, const struct gn_no
     }
     gn_bridges_init(&s->bridges);
     gn_services_init(&s->services);
+    s->names = (struct gn_spec_names){.find = find_peer, .data = config->names};
     s->forwards.bridges = &s->bridges;
     gn_list_init(&s->forwards.list);
     *out = s;

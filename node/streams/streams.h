@@ -8,6 +8,7 @@
 
 #include "node/config/config.h"
 #include "node/host/host.h"
+#include "node/names/names.h"
 #include "node/streams/forwards.h"
 #include "node/streams/services.h"
 
@@ -15,6 +16,7 @@ struct gn_node_streams {
     struct gn_bridges bridges;
     struct gn_services services;
     struct gn_forwards forwards;
+    struct gn_spec_names names;
     unsigned timers_closed;
 };
 
@@ -23,6 +25,7 @@ struct gn_node_streams_config {
     uv_loop_t *loop;
     struct gn_host *host;
     struct gn_store *store;
+    const struct gn_names *names;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     const char *data_dir;
@@ -39,5 +42,10 @@ void gn_node_streams_close(struct gn_node_streams *s);
  * applied, the others are still applied. Returns the first error and explains it in `why`. */
 GN_MUST_CHECK enum gn_err gn_node_streams_configure(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX],
                                                     const struct gn_config *settings);
+/* Returns GN_E_INVALID, and explains the error in `why`, if [expose] or [forward] contains an unknown peer name. */
+GN_MUST_CHECK enum gn_err gn_node_streams_check_names(const struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX],
+                                                      const struct gn_config *settings);
+/* Returns true if [expose] or [forward] contains the peer name `name`. */
+bool gn_node_streams_uses_name(const struct gn_config *settings, struct gn_slice name);
 
 #endif

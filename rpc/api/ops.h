@@ -128,7 +128,9 @@
     REQUEST(service_revoke_peer, struct gn_api_service_access, void) \
     /* Reports struct gn_api_stream_part, and succeeds when both directions of the stream are complete. */ \
     REQUEST(stream_open, struct gn_api_stream_open, void) \
-    /* Sends on a pending stream_open call. Returns false if the caller must wait for GN_API_STREAM_WRITABLE. */ \
+    /* Accepts a stream that an "incoming" event has announced, and then works like stream_open. */ \
+    REQUEST(stream_accept, struct gn_api_stream_open, void) \
+    /* Sends on an opened or accepted stream. Returns false if the caller must wait for GN_API_STREAM_WRITABLE. */ \
     DIRECT(stream_send, bool, (void *self, struct gn_api_call *stream, struct gn_slice data, bool fin)) \
     /* Reports its progress as struct gn_api_progress. */ \
     REQUEST(share_to, struct gn_api_share_to, struct gn_api_file) \

@@ -16,6 +16,8 @@ struct gn_api_expose {
     const struct gn_slice *allow; /* The peers that may use the service, each given by its id or local name. */
     size_t allow_len;
     bool tickets, anyone;
+    bool accept; /* If true, the service has no target, and the caller accepts its streams with stream_accept. */
+    bool once;   /* If true, the service admits only one stream. */
 };
 struct gn_api_forward_request {
     struct gn_slice listen;
@@ -27,8 +29,9 @@ struct gn_api_forward_request {
 };
 /* An event of an exposed service or a port forward. The first event has the type "ready". */
 struct gn_api_stream_event {
-    const char *type; /* "ready", "opened", "closed", "failed" or "denied". */
+    const char *type; /* "ready", "incoming", "opened", "closed", "failed" or "denied". */
     uint64_t at_ms;
+    uint64_t stream;   /* The number of the stream that is waiting if the type is "incoming", and 0 otherwise. */
     struct gn_id peer; /* The remote peer. The id is all zeros in the "ready" event of an exposed service. */
     struct gn_slice peer_name;
     const char *service;
@@ -93,7 +96,8 @@ struct gn_api_stream_open {
     struct gn_slice peer, service;
     /* An optional access ticket, which must be for `peer` and `service`. Empty if there is none. */
     struct gn_slice ticket;
-    bool credit; /* If true, the WebSocket uses acknowledgements for flow control. */
+    uint64_t number; /* The stream to accept. stream_accept uses this field instead of `peer` and `ticket`. */
+    bool credit;     /* If true, the WebSocket uses acknowledgements for flow control. */
 };
 enum gn_api_stream_step { GN_API_STREAM_OPENED, GN_API_STREAM_WRITABLE, GN_API_STREAM_DATA, GN_API_STREAM_FIN };
 /* A stream event that the node passes to the API client. For GN_API_STREAM_DATA, the receiver sets `*accepted` to

@@ -38,7 +38,7 @@ export default {
         column("Open for", (s) => span(s.age_ms), "number", (s) => s.age_ms)]],
       ["services", "Services", (s) => s.name, [
         column("Service", (s) => s.name),
-        column("Target", (s) => s.target, "most"),
+        column("Target", (s) => s.target ?? "a program", "most"),
         { name: "Allowed callers", cell: access, stamp: (s) => [s.anyone, s.tickets, s.permanent, ...s.allow].join() },
         column("Duration", duration)]],
       ["tickets", "Tickets", (t) => `${t.service} ${t.name}`, [

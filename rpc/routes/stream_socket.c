@@ -1,4 +1,4 @@
-/* rpc/routes/stream_socket.c - carries a stream to a peer's service over a WebSocket.
+/* rpc/routes/stream_socket.c - carries an outbound or inbound service stream over a WebSocket.
  *
  * Binary messages carry the data, an empty binary message ends one direction, and the close code reports the result.
  * By default, flow control pauses the entire WebSocket. With ?credit=1, each side instead acknowledges data in text
@@ -211,6 +211,6 @@ void gn_rpc_stream_socket_begin(struct gn_rpc_task *t, void *request)
     } else {
         t->answered = true;
         t->on_fail = on_failed;
-        GN_RPC_CALL(t, stream_open, open, on_complete, on_part);
+        gn_rpc_task_call(t, t->route->op, request, on_complete, on_part);
     }
 }

@@ -1,7 +1,7 @@
 /* rpc/routes/streams.c - routes that expose services, forward ports, manage access and list streams. */
 #include "rpc/routes/common.h"
 
-static GN_JSON_TABLE(exposed_json, struct gn_api_exposed, "Service", GN_FIELD(name), GN_FIELD(target),
+static GN_JSON_TABLE(exposed_json, struct gn_api_exposed, "Service", GN_FIELD(name), GN_FIELD(target, GN_NULL_IF_ZERO),
                      GN_FIELD_VALUES("allow", allow, allow_len), GN_FIELD(tickets), GN_FIELD(anyone),
                      GN_FIELD(permanent));
 
@@ -26,16 +26,16 @@ static GN_JSON_TABLE(streams_json, struct gn_api_streams, NULL,
                      GN_FIELD_LIST("forwards", forwards, forwards_len, forward_json),
                      GN_FIELD_LIST("streams", streams, streams_len, stream_json));
 
-static GN_JSON_TABLE(expose_json, struct gn_api_expose, NULL, GN_FIELD(name), GN_FIELD(target),
+static GN_JSON_TABLE(expose_json, struct gn_api_expose, NULL, GN_FIELD(name), GN_FIELD(target, GN_OPTIONAL),
                      GN_FIELD_VALUES("allow", allow, allow_len, GN_OPTIONAL, .max = 64), GN_FIELD(tickets, GN_OPTIONAL),
-                     GN_FIELD(anyone, GN_OPTIONAL));
+                     GN_FIELD(anyone, GN_OPTIONAL), GN_FIELD(accept, GN_OPTIONAL), GN_FIELD(once, GN_OPTIONAL));
 
 static GN_JSON_TABLE(forward_request_json, struct gn_api_forward_request, NULL, GN_FIELD(listen), GN_FIELD(peer),
                      GN_FIELD(service, GN_OPTIONAL));
 
 static GN_JSON_TABLE(event_json, struct gn_api_stream_event, NULL, GN_FIELD(service), GN_FIELD(local),
                      GN_FIELD(peer, GN_NULL_IF_ZERO), GN_FIELD(peer_name, GN_NULL_IF_ZERO),
-                     GN_FIELD(detail, GN_NULL_IF_ZERO));
+                     GN_FIELD(detail, GN_NULL_IF_ZERO), GN_FIELD(stream, GN_NULL_IF_ZERO));
 
 static GN_JSON_TABLE(issue_json, struct gn_api_service_access, NULL, GN_FIELD(service, GN_IN_PATH), GN_FIELD(name),
                      GN_FIELD(ttl_s, GN_OPTIONAL));
@@ -46,6 +46,9 @@ static GN_JSON_TABLE(revoke_json, struct gn_api_service_access, NULL, GN_FIELD(s
 static GN_JSON_TABLE(open_json, struct gn_api_stream_open, NULL, GN_FIELD(peer, GN_IN_PATH),
                      GN_FIELD(service, GN_IN_PATH), GN_FIELD_AS("ghostnet-ticket", ticket, GN_IN_HEADER),
                      GN_FIELD(credit, GN_IN_QUERY));
+
+static GN_JSON_TABLE(accept_json, struct gn_api_stream_open, NULL, GN_FIELD(service, GN_IN_PATH),
+                     GN_FIELD(number, GN_IN_PATH), GN_FIELD(credit, GN_IN_QUERY));
 
 /* Responds with an error and returns false unless the request arrived on the Unix socket. Without this check, anyone
  * with an API token could reach every local service of the machine. */
@@ -79,13 +82,24 @@ static void begin_issue(struct gn_rpc_task *t, void *request)
         gn_rpc_request_run(t, request, false);
 }
 
+static void begin_accept(struct gn_rpc_task *t, void *request)
+{
+    if (t->x->request.from_unix)
+        gn_rpc_stream_socket_begin(t, request);
+    else
+        gn_rpc_task_fail(t, GN_E_PERMISSION, "streams can be accepted only on the Unix socket");
+}
+
 const struct gn_rpc_route gn_rpc_streams_routes[] = {
     {GN_HTTP_GET, "/v1/streams", "List the services, tickets, forwards and open streams",
      GN_RPC_PLAIN(streams, gn_json_none, streams_json), .right = GN_RPC_RIGHT_READ},
     {GN_HTTP_GET, "/v1/streams/{peer}/{service}", "Open a stream to a peer's service over a WebSocket",
      GN_RPC_PLAIN(stream_open, open_json, gn_json_none), .status = 101, .begin = gn_rpc_stream_socket_begin},
-    {GN_HTTP_POST, "/v1/services", "Expose a local socket to peers until the client disconnects (Unix socket only)",
+    {GN_HTTP_POST, "/v1/services", "Offer a service to peers until the client disconnects (Unix socket only)",
      GN_RPC_PLAIN(expose, expose_json, gn_json_none), .feed = gn_rpc_event_json, .begin = begin_feed},
+    {GN_HTTP_GET, "/v1/services/{service}/streams/{number}",
+     "Accept an incoming stream over a WebSocket (Unix socket only)",
+     GN_RPC_PLAIN(stream_accept, accept_json, gn_json_none), .status = 101, .begin = begin_accept},
     {GN_HTTP_POST, "/v1/services/{service}/tickets", "Create or show a ticket for a service (Unix socket only)",
      GN_RPC_PLAIN(service_issue, issue_json, issued_json), .begin = begin_issue},
     {GN_HTTP_DELETE, "/v1/services/{service}/tickets/{name}", "Revoke a ticket and end its streams",

@@ -136,6 +136,7 @@ def ask_about_streams(api, other):
     api.ask("POST", "/v1/services", {"name": "closed", "target": echo.target})
     api.ask("POST", "/v1/forwards", {"listen": "0", "peer": other.id})
     api.ask("GET", "/v1/streams/{peer}/{service}", peer=other.id, service="echo")
+    api.ask("GET", "/v1/services/{service}/streams/{number}", service="echo", number="1")
 
 
 def ask_about_topics(api):
