@@ -1,8 +1,8 @@
 /* include/ghostnet/peer.h - a ghostnet node that runs inside your program.
  *
  * In this header, "the peer" is that embedded node. It joins the same network as `ghostnet run`. It stores values
- * and keys, shares and downloads files, and sends and receives messages. A program can open several peers, each with
- * its own data folder.
+ * and keys, shares and downloads files, sends and receives messages, and opens and accepts byte streams. A program can
+ * open several peers, each with its own data folder.
  *
  *     struct gn_peer_config config;
  *     struct gn_peer *peer;
@@ -349,6 +349,74 @@ GN_EXPORT enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                              size_t *count, const char *topic);
 
+/* ---- Streams ----
+ *
+ * A stream is a reliable byte stream to a named service of another node. Your program gets a blocking, close-on-exec
+ * Unix socket, which works with read, write, poll and O_NONBLOCK. shutdown(fd, SHUT_WR) ends your direction, and so
+ * does close(fd). Use send with MSG_NOSIGNAL, or ignore SIGPIPE, because writing to a failed stream raises SIGPIPE.
+ *
+ * A Unix socket cannot signal a reset, so read can return 0 for a failed stream too. Only gn_peer_stream_result proves
+ * that the data is complete.
+ *
+ * Each stream also has an operation. To end a stream normally, close the descriptor, wait with gn_peer_stream_result,
+ * and call gn_peer_op_free. To abort a stream, call gn_peer_op_free or gn_peer_op_cancel before you close the
+ * descriptor. The other node then sees a failure. A child process can use an inherited descriptor while the parent's
+ * peer is open. */
+
+/* Opens a stream to `service` of the node `remote`, which is an id, a local name or ID@HOST:PORT. `remote` can also be
+ * a service ticket, and `service` may then be NULL. Waits until the service has accepted the stream, for at most 60
+ * seconds. Returns GN_E_REFUSED if access is denied or the service does not exist, and GN_E_UNSUPPORTED if the other
+ * node is too old. Other errors include GN_E_UNREACHABLE, GN_E_TIMEOUT and GN_E_INVALID. On failure, `*fd` is -1. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_dial(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                 struct gn_peer_op **stream, int *fd, const char *remote,
+                                                 const char *service);
+
+/* Flags for gn_peer_listen. */
+#define GN_PEER_LISTEN_TICKETS 1U /* Admits callers that have a ticket from gn_peer_service_ticket. */
+#define GN_PEER_LISTEN_ANYONE 2U  /* Admits every node of the network. No other rule may be given. */
+
+/* Offers the service `service`, whose name is 1 to 63 letters, digits, '.', '_' or '-'. `allow` is NULL or a
+ * NULL-terminated list of up to 64 ids or local names of the nodes that may connect. Releasing `*listener` with
+ * gn_peer_op_free ends the service, and its open streams fail with GN_E_PERMISSION. Returns GN_E_INVALID if neither
+ * `allow` nor `flags` admits anybody, or GN_E_EXISTS if the name is in use. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_listen(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                   struct gn_peer_op **listener, const char *service,
+                                                   const char *const *allow, unsigned flags);
+/* Accepts the next stream of `listener`, and writes the caller's authenticated id to `caller`, which may be NULL.
+ * Waits for up to `timeout_ms` milliseconds, or without a limit if `timeout_ms` is negative. Returns GN_E_AGAIN if no
+ * caller is waiting. A caller fails if it is not accepted within 10 seconds. gn_peer_next_ready returns a listener that
+ * has callers, and gn_peer_op_cancel makes this function return GN_E_CANCELLED. On failure, `*fd` is -1. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_accept(struct gn_peer_op *listener, char why[GN_PEER_WHY_MAX],
+                                                   struct gn_peer_op **stream, int *fd, char caller[GN_PEER_KEY_MAX],
+                                                   int timeout_ms);
+
+/* The part of a stream that gn_peer_stream_result checks. */
+enum gn_peer_stream_part {
+    GN_PEER_STREAM_BOTH,  /* Both directions have ended normally, and the other node has acknowledged all data. */
+    GN_PEER_STREAM_INPUT, /* The other side has ended its direction normally, so end of file means complete input. */
+};
+
+/* Returns GN_OK if `part` of the stream is complete, and otherwise the error with which the stream failed. Waits for up
+ * to `timeout_ms` milliseconds, or without a limit if `timeout_ms` is negative. Returns GN_E_AGAIN if the result is
+ * still unknown. After read has returned 0, the result for GN_PEER_STREAM_INPUT is always known. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_stream_result(struct gn_peer_op *stream, char why[GN_PEER_WHY_MAX],
+                                                          enum gn_peer_stream_part part, int timeout_ms);
+
+/* Returns the ticket called `name` for a service that was opened with GN_PEER_LISTEN_TICKETS, and creates the ticket if
+ * necessary. The ticket is a secret, and the caller frees it. It survives restarts, and expires in `ttl_s` seconds
+ * unless `ttl_s` is 0. Returns GN_E_NOT_FOUND if the peer does not offer the service. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_service_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                           char **ticket, const char *service, const char *name,
+                                                           uint32_t ttl_s);
+/* Deletes the ticket called `name`, and aborts its streams. Returns GN_E_NOT_FOUND if the service has no such ticket.
+ */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_service_revoke_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                                  const char *service, const char *name);
+/* Removes the node `remote` from the service's allow list, and aborts its streams unless a ticket admits them. Returns
+ * GN_E_NOT_FOUND if the node is not in the list. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_service_revoke_peer(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                                const char *service, const char *remote);
+
 /* ---- Operations that do not block ----
  *
  * Each gn_peer_start_* function starts the work of the blocking function with the same name, and returns an operation
@@ -386,12 +454,18 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_fetch(struct gn_peer *peer, ch
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                           struct gn_peer_op **op, const char *topic, const void *data,
                                                           size_t len);
+/* Non-blocking version of gn_peer_dial. `*fd` can be written to immediately. If the stream cannot be opened, reading
+ * ends and gn_peer_stream_result returns the error. The operation finishes when the stream has ended. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_dial(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                       struct gn_peer_op **stream, int *fd, const char *remote,
+                                                       const char *service);
 
 /* Returns a descriptor that is readable while gn_peer_next_ready has an operation to return. The descriptor belongs to
  * the peer. Do not read or close it, and stop polling it before gn_peer_close. Returns -1 in a forked child. */
 GN_EXPORT int gn_peer_fd(struct gn_peer *peer);
-/* Returns an operation that has finished, or a watch that has received changes. Returns NULL if there is none. Each
- * event is reported once, so read a returned watch until gn_peer_watch_next returns GN_E_AGAIN. Does not block. */
+/* Returns an operation that has finished, a watch that has received changes, or a listener that has callers. Returns
+ * NULL if there is none. Each event is reported once, so call gn_peer_watch_next or gn_peer_accept until the function
+ * returns GN_E_AGAIN. Does not block. */
 GN_EXPORT struct gn_peer_op *gn_peer_next_ready(struct gn_peer *peer);
 
 /* Waits until `op` has finished, and returns its outcome. Waits for up to `timeout_ms` milliseconds, or without a limit

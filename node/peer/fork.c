@@ -12,15 +12,20 @@
 #include <limits.h>
 #include <pthread.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/check.h"
 
 #define GUARD_NAME "ghostnet-peer"
+/* The start of the abstract address that marks the node's end of a stream's socket pair. */
+#define PAIR_MARK "\0ghostnet-stream-"
 /* Maximum number of sockets that are recorded for closing in a forked child. A node that has just started has about
  * ten. */
 #define SOCKETS_MAX 32U
@@ -78,8 +83,13 @@ static bool is_node_file(const struct guard *g, const char *path)
 static bool is_node_socket(const struct guard *g, int fd)
 {
     struct stat st;
+    struct sockaddr_un name = {.sun_family = AF_UNSPEC};
+    socklen_t len = sizeof name;
     if (fstat(fd, &st) != 0 || !S_ISSOCK(st.st_mode))
         return false;
+    if (getsockname(fd, (struct sockaddr *)&name, &len) == 0 && name.sun_family == AF_UNIX &&
+        memcmp(name.sun_path, PAIR_MARK, sizeof PAIR_MARK - 1U) == 0)
+        return true;
     for (size_t i = 0; i < g->sockets_len; i++)
         if (g->sockets[i] == st.st_ino)
             return true;
@@ -138,4 +148,16 @@ enum gn_err gn_peer_fork_guard_open(int *guard, uv_loop_t *loop, const char *dat
     (void)close(*guard);
     *guard = -1;
     return GN_E_NO_MEMORY;
+}
+
+void gn_peer_fork_guard_socket(int fd)
+{
+    const size_t len = sizeof PAIR_MARK - 1U;
+    struct sockaddr_un name = {.sun_family = AF_UNIX, .sun_path = PAIR_MARK};
+    struct stat st;
+    if (fstat(fd, &st) != 0)
+        return;
+    /* The inode makes the address unique. Nobody can connect to the address, because the socket does not listen. */
+    (void)snprintf(name.sun_path + len, sizeof name.sun_path - len, "%llu", (unsigned long long)st.st_ino);
+    (void)bind(fd, (struct sockaddr *)&name, sizeof name);
 }

@@ -13,5 +13,7 @@
  * sockets that are currently open in `loop`. This stays in effect until the caller closes the descriptor that is
  * returned in `*guard`. The loop must not be running during the call. */
 GN_MUST_CHECK enum gn_err gn_peer_fork_guard_open(int *guard, uv_loop_t *loop, const char *data_dir);
+/* Makes every child that is forked from now on close its copy of `fd`, which is one end of a Unix socket pair. */
+void gn_peer_fork_guard_socket(int fd);
 
 #endif

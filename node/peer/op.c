@@ -246,6 +246,14 @@ void gn_peer_op_establish(struct gn_peer_op *op)
     gn_peer_unlock(op->peer);
 }
 
+void gn_peer_op_complete_input(struct gn_peer_op *op)
+{
+    gn_peer_lock(op->peer);
+    op->input_complete = true;
+    GN_CHECK(pthread_cond_broadcast(&op->peer->changed) == 0);
+    gn_peer_unlock(op->peer);
+}
+
 enum gn_err gn_peer_op_push_change(struct gn_peer_op *op, struct gn_peer_entry *change)
 {
     struct change *c = change ? calloc(1, sizeof *c) : NULL;
@@ -397,8 +405,7 @@ enum gn_err gn_peer_op_start_private(struct gn_peer *p, char why[GN_PEER_WHY_MAX
     return gn_peer_explain(why, err, type->failure, args->subject, detail);
 }
 
-/* Transfers `op` to the application. From now on, gn_peer_next_ready can return the operation. */
-static void hand_over(struct gn_peer_op *op)
+void gn_peer_op_hand_over(struct gn_peer_op *op)
 {
     gn_peer_lock(op->peer);
     op->pollable = true;
@@ -412,27 +419,32 @@ enum gn_err gn_peer_op_start(struct gn_peer *p, char why[GN_PEER_WHY_MAX], struc
 {
     const enum gn_err err = gn_peer_op_start_private(p, why, out, type, args);
     if (*out)
-        hand_over(*out);
+        gn_peer_op_hand_over(*out);
     return err;
 }
 
 enum gn_err gn_peer_op_open(struct gn_peer *p, char why[GN_PEER_WHY_MAX], struct gn_peer_op **out,
                             const struct gn_peer_op_type *type, const struct gn_peer_args *args)
 {
-    enum gn_err err = gn_peer_op_start_private(p, why, out, type, args);
+    const enum gn_err err = gn_peer_op_start_private(p, why, out, type, args);
+    return *out ? gn_peer_op_await_established(why, out) : err;
+}
+
+enum gn_err gn_peer_op_await_established(char why[GN_PEER_WHY_MAX], struct gn_peer_op **out)
+{
     struct gn_peer_op *op = *out;
-    if (!op)
-        return err;
+    struct gn_peer *p = op->peer;
     gn_peer_lock(p);
     while (!op->established && !op->finished)
         GN_CHECK(pthread_cond_wait(&p->changed, &p->mutex) == 0);
     const bool established = op->established;
     gn_peer_unlock(p);
     if (established) {
-        hand_over(op);
+        gn_peer_op_hand_over(op);
         return GN_OK;
     }
-    err = explain_op(op, why, op->err ? op->err : GN_E_CLOSED, op->err ? op->detail : gn_err_text(GN_E_CLOSED));
+    const enum gn_err err =
+        explain_op(op, why, op->err ? op->err : GN_E_CLOSED, op->err ? op->detail : gn_err_text(GN_E_CLOSED));
     gn_peer_op_free(op);
     *out = NULL;
     return err;
@@ -470,8 +482,9 @@ enum gn_err gn_peer_op_run_text(struct gn_peer *p, char why[GN_PEER_WHY_MAX], ch
 /* ---- Public functions. In a forked child they must not lock the mutex, because another thread may have held it at
  * the time of the fork. ---- */
 
-/* Waits until `op` has finished or, if `for_change` is true, has an unread change. The caller holds the mutex. */
-static void await_op(struct gn_peer_op *op, bool for_change, int timeout_ms)
+/* Waits until `op` has finished or, if `for_input` is true, has an unread change or complete input. The caller
+ * holds the mutex. */
+static void await_op(struct gn_peer_op *op, bool for_input, int timeout_ms)
 {
     struct gn_peer *p = op->peer;
     struct timespec end;
@@ -480,7 +493,7 @@ static void await_op(struct gn_peer_op *op, bool for_change, int timeout_ms)
     end.tv_sec += timeout_ms / 1000 + nanoseconds / 1000000000L;
     end.tv_nsec = nanoseconds % 1000000000L;
     int rc = timeout_ms == 0 ? ETIMEDOUT : 0;
-    while (rc == 0 && !op->finished && !(for_change && op->changes_len > 0))
+    while (rc == 0 && !op->finished && !(for_input && (op->changes_len > 0 || op->input_complete)))
         rc = timeout_ms < 0 ? pthread_cond_wait(&p->changed, &p->mutex)
                             : pthread_cond_timedwait(&p->changed, &p->mutex, &end);
     GN_CHECK(rc == 0 || rc == ETIMEDOUT);
@@ -497,6 +510,18 @@ enum gn_err gn_peer_op_wait(struct gn_peer_op *op, char why[GN_PEER_WHY_MAX], in
     if (!finished)
         return gn_peer_explain(why, GN_E_AGAIN, "no result yet", NULL, "the operation is still running");
     return explain_op(op, why, op->err, op->detail);
+}
+
+enum gn_err gn_peer_stream_result(struct gn_peer_op *stream, char why[GN_PEER_WHY_MAX], enum gn_peer_stream_part part,
+                                  int timeout_ms)
+{
+    if (part != GN_PEER_STREAM_INPUT || gn_peer_is_inherited(stream->peer))
+        return gn_peer_op_wait(stream, why, timeout_ms);
+    gn_peer_lock(stream->peer);
+    await_op(stream, true, timeout_ms);
+    const bool complete = stream->input_complete;
+    gn_peer_unlock(stream->peer);
+    return complete ? explain_op(stream, why, GN_OK, "") : gn_peer_op_wait(stream, why, 0);
 }
 
 enum gn_err gn_peer_watch_next(struct gn_peer_op *watch, char why[GN_PEER_WHY_MAX], struct gn_peer_entry **change,

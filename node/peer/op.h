@@ -61,12 +61,13 @@ struct gn_peer_op {
     /* The peer's mutex protects the remaining fields. */
     struct gn_list_node queued_node, ready_node;
     unsigned refs;
-    bool pollable;    /* True if the application owns the operation, so that gn_peer_next_ready may return it. */
-    bool established; /* True once a long-running operation, such as a watch, has been set up successfully. */
+    bool pollable;       /* True if the application owns the operation, so that gn_peer_next_ready may return it. */
+    bool established;    /* True once a long-running operation, such as a watch, has been set up successfully. */
+    bool input_complete; /* True once all of a stream's input has been written to the application's socket. */
     bool finished;
     bool stop_requested, cancelled, resume_requested;
     uint64_t done, total;
-    struct gn_list changes; /* Key changes that a watch has received and the application has not read yet. */
+    struct gn_list changes; /* The unread key changes of a watch, or the waiting callers of a listener. */
     size_t changes_len;
 };
 
@@ -84,6 +85,11 @@ GN_MUST_CHECK enum gn_err gn_peer_op_start_private(struct gn_peer *p, char why[G
 /* Works like gn_peer_op_start, but waits until the operation has called gn_peer_op_establish or has failed. */
 GN_MUST_CHECK enum gn_err gn_peer_op_open(struct gn_peer *p, char why[GN_PEER_WHY_MAX], struct gn_peer_op **out,
                                           const struct gn_peer_op_type *type, const struct gn_peer_args *args);
+/* Transfers a private operation to the application. From now on, gn_peer_next_ready can return the operation. */
+void gn_peer_op_hand_over(struct gn_peer_op *op);
+/* Waits until the private operation `*out` is established, and hands it over. If the operation fails instead, releases
+ * it, sets `*out` to NULL and returns the error. */
+GN_MUST_CHECK enum gn_err gn_peer_op_await_established(char why[GN_PEER_WHY_MAX], struct gn_peer_op **out);
 /* Starts an operation and waits until it finishes. Unless `result` is NULL, `*result` receives the result, which the
  * caller frees. Do not use `p` afterwards, because another thread may have closed it during the wait. */
 GN_MUST_CHECK enum gn_err gn_peer_op_run(struct gn_peer *p, char why[GN_PEER_WHY_MAX], void **result,
@@ -102,6 +108,8 @@ void gn_peer_op_stop_soon(struct gn_peer_op *op);
 void gn_peer_op_set_progress(struct gn_peer_op *op, uint64_t done, uint64_t total);
 /* Marks a long-running operation as successfully set up, which wakes the thread that is waiting in gn_peer_op_open. */
 void gn_peer_op_establish(struct gn_peer_op *op);
+/* Records that a stream's input is complete, which wakes a thread that is waiting in gn_peer_stream_result. */
+void gn_peer_op_complete_input(struct gn_peer_op *op);
 /* Queues `change` for gn_peer_watch_next, and takes ownership of it. Returns GN_E_FULL if the reader is too slow, or
  * GN_E_NO_MEMORY. After GN_E_FULL, the call's `on_room` function runs when the queue has space again. */
 GN_MUST_CHECK enum gn_err gn_peer_op_push_change(struct gn_peer_op *op, struct gn_peer_entry *change);

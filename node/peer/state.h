@@ -8,6 +8,7 @@
  *   spaces.c  implements the membership in spaces
  *   files.c   implements sharing and downloading
  *   listen.c  implements topics and the callback thread
+ *   streams.c implements dialling, listening and accepting
  *   fork.c    closes a peer's descriptors in a forked child
  */
 #ifndef GN_NODE_PEER_STATE_H

@@ -125,6 +125,9 @@ def the_api_is_no_target_and_a_token_creates_none():
                 conn.request("POST", path, json.dumps(body), headers)
                 check(conn.getresponse().status == 403, f"the token may use {path}")
                 conn.close()
+            conn.request("GET", "/v1/services/echo/streams/1", headers=headers)
+            check(conn.getresponse().status == 403, "the token may accept streams")
+            conn.close()
         swarm.drain()
 
 
@@ -242,6 +245,68 @@ def settings_make_services_permanent_and_curl_works():
         swarm.drain()
 
 
+def settings_accept_names_and_keep_them_from_changing():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        configure(server, f"[expose]\nservice = echo {Echo().target} allow=laptop\n")
+        configure(client, f"[forward]\nport = 0 server@{server.listen} echo\n")
+        for node, name, other in ((server, "laptop", client), (client, "server", server)):
+            fails(node.cli("config", "reload"), 2, f"unknown peer '{name}'")
+            succeeds(node.cli("peers", "name", name, other.id))
+            succeeds(node.cli("config", "reload"))
+            fails(node.cli("peers", "unname", name.upper()), 6, "config.ini uses the name")
+            fails(node.cli("peers", "name", "other", other.id), 6, "config.ini uses the name")
+        client.stop()
+        client.start().wait_ready()
+        check(server.json("GET", "/v1/streams")["services"][0]["allow"] == [client.id], "the rule does not hold the id")
+        with socket.create_connection(client.json("GET", "/v1/streams")["forwards"][0]["listen"].split(":"), WAIT) as conn:
+            check(echoes(conn), "no echo")
+        swarm.drain()
+
+
+def pipe_listens_for_one_admitted_caller():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        fails(server.cli("pipe", "--listen", "backup"), 2, "would admit nobody")
+        fails(server.cli("pipe", client.id, "backup", "--anyone"), 2, "require --listen")
+        with Command(server, "pipe", "--listen", "backup", "--ticket").says("waiting") as listening:
+            revoked = listening.read("err").split()[0]
+            succeeds(server.cli("streams", "--revoke-ticket", "backup", "default"))
+            for caller in ([revoked], [server.id, "backup"]):
+                fails(client.cli("pipe", *caller, stdin=b"denied"), 6, "access denied")
+            ticket, data = succeeds(server.cli("streams", "--invite", "backup", "bob")).decode().strip(), "data" * 500_000
+            succeeds(client.cli("pipe", ticket, stdin=data.encode()))
+            check(listening.process.wait(WAIT) == 0 and listening.read("out") == data, "the backup differs")
+        for interrupt_listener in (False, True):
+            name = f"cut{interrupt_listener}"
+            with Command(server, "pipe", "--listen", name, "--allow", client.id).says("waiting") as listening, \
+                    Command(client, "pipe", server.id, name, stdin=subprocess.PIPE) as sending:
+                listening.says("connected")
+                fails(client.cli("pipe", server.id, name, stdin=b"second"), 1, "too many open streams")
+                (listening if interrupt_listener else sending).process.terminate()
+                check(listening.process.wait(WAIT) != 0 and sending.process.wait(WAIT) != 0, "a truncated pipe exited with 0")
+        swarm.drain()
+
+
+def the_inbox_example_keeps_only_complete_uploads():
+    program = os.path.join(os.path.dirname(os.path.abspath(PROGRAM)), "inbox")
+    if not os.path.exists(program):
+        return "SKIPPED: the example is not built beside the program"
+    with Swarm() as swarm:
+        client, = swarm.start(1)
+        with subprocess.Popen([program, "data"], cwd=swarm.dir, env=dict(os.environ, LISTEN="127.0.0.1:0"), text=True,
+                              stdout=subprocess.PIPE) as inbox:
+            try:
+                ticket, data = inbox.stdout.readline().strip(), os.urandom(2 << 20)
+                with Command(client, "pipe", ticket, stdin=subprocess.PIPE):
+                    wait_for("the first upload", lambda: os.path.exists(f"{swarm.dir}/upload-1"))
+                check(succeeds(client.cli("pipe", ticket, stdin=data)) == b"stored\n", "no confirmation")
+                with open(f"{swarm.dir}/upload-2", "rb") as file:
+                    check(file.read() == data and not os.path.exists(f"{swarm.dir}/upload-1"), "wrong files were kept")
+            finally:
+                inbox.kill()
+
+
 def a_plain_websocket_carries_a_stream():
     if not importlib.util.find_spec("websockets"):
         return "SKIPPED: Python's websockets is missing (Debian package python3-websockets)"
@@ -273,4 +338,5 @@ if __name__ == "__main__":
     main(only_allowed_peers_reach_the_target, tickets_are_limited_to_their_service_and_can_be_revoked,
          the_api_is_no_target_and_a_token_creates_none, each_direction_ends_separately_and_failures_are_resets,
          a_stalled_reader_stops_only_its_own_direction, connections_beyond_the_limit_wait_their_turn,
-         settings_make_services_permanent_and_curl_works, a_plain_websocket_carries_a_stream)
+         settings_make_services_permanent_and_curl_works, settings_accept_names_and_keep_them_from_changing,
+         pipe_listens_for_one_admitted_caller, the_inbox_example_keeps_only_complete_uploads, a_plain_websocket_carries_a_stream)
