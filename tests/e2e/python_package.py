@@ -1,9 +1,11 @@
 """Tests the Python package in bindings/python against real nodes, and compares it with /openapi.json."""
 import asyncio
 import dataclasses
+import gc
 import inspect
 import os
 import pathlib
+import queue
 import re
 import ssl
 import subprocess
@@ -153,6 +155,78 @@ def tcp_and_https_require_a_token():
         swarm.drain()
 
 
+async def use_streams(server, client):
+    server_id, client_id = (await server.status()).id, (await client.status()).id
+    callers = []
+
+    async def echo(reader, writer):
+        callers.append(writer.get_extra_info("peername"))
+        while data := await reader.read(1 << 20):
+            writer.write(data)
+            await writer.drain()
+
+    async def fails(kind, coroutine):
+        result, = await asyncio.gather(asyncio.wait_for(coroutine, WAIT), return_exceptions=True)
+        check(isinstance(result, kind), f"expected {kind.__name__}, got {result!r:.200}")
+
+    await fails(ghostnet.Invalid, server.start_server(echo, "echo"))
+    async with await server.start_server(echo, "echo", tickets=True):
+        await fails(ghostnet.Denied, client.open_stream(server_id, "echo"))
+        ticket = await server.service_ticket("echo")
+        await fails(ghostnet.Invalid, client.open_stream(ticket[:-8]))
+        reader, writer = await client.open_stream(ticket)
+        writer.write(data := os.urandom(3 << 20))
+        writer.write_eof()
+        check(await asyncio.wait_for(reader.read(), WAIT) == data, "the echo differs")
+        await asyncio.wait_for(writer.wait_closed(), WAIT)
+        reader, writer = await client.open_stream(ticket)
+        writer.write(b"half")
+        check(await reader.readexactly(4) == b"half", "no echo")
+        await server.revoke_service_ticket("echo")
+        await fails(ghostnet.Denied, reader.read())
+        await fails(ghostnet.Denied, client.open_stream(ticket))
+    check(callers == [client_id] * 2, f"the handler saw {callers}")
+
+
+def streams_work_and_a_failure_never_looks_like_the_end():
+    results = queue.Queue()
+
+    def receive(channel):
+        channel.sendall(b"ready")
+        try:
+            results.put(data := channel.recv_all())
+        except ghostnet.Error as error:
+            results.put(error)
+        else:
+            channel.sendall(data[::-1])
+
+    with Swarm(["--api-tls", "127.0.0.1:0"]) as swarm:
+        one, two = swarm.start(2)
+        asyncio.run(use_streams(aio.Client(one.dir), aio.Client(two.dir)))
+        remote = ghostnet.Client(url=two.api_tls, token=pathlib.Path(two.dir, "api.token").read_text(),
+                                 ssl_context=ssl.create_default_context(cafile=os.path.join(two.dir, "api.crt")))
+        raises(ghostnet.Denied, remote.start_server, receive, "app", anyone=True)
+        with ghostnet.Client(one.dir).start_server(receive, "app", allow=[two.id]) as server:
+            with remote.open_stream(one.id, "app") as channel:
+                channel.sendall(data := os.urandom(1 << 20))
+                channel.send_eof()
+                check(channel.recv_all() == b"ready" + data[::-1] and results.get(timeout=WAIT) == data, "the data differs")
+            for truncate in (ghostnet.Channel.abort, lambda _: None):  # The second channel is only garbage-collected.
+                channel = remote.open_stream(one.id, "app")
+                check(channel.recv(timeout=WAIT) == b"ready", "no greeting")
+                raises(ghostnet.Timeout, channel.recv, timeout=0.01)
+                channel.sendall(b"half")
+                truncate(channel)
+                del channel
+                gc.collect()
+                check(isinstance(results.get(timeout=WAIT), ghostnet.Unavailable), "a truncated stream looked complete")
+            channel = remote.open_stream(one.id, "app")
+            one.kill()
+            two.kill()
+            raises(ghostnet.Unavailable, channel.recv_all)
+            raises(ghostnet.Unavailable, server.serve_forever)
+
+
 def the_examples_of_the_guide_run():
     guide = (SOURCE / "docs/guides/python.md").read_text(encoding="utf-8")
     script = "\n".join(re.findall(r"^```python\n(.*?)^```", guide, re.S | re.M))
@@ -179,6 +253,10 @@ def an_embedded_peer_opens_closes_and_survives_a_fork():
         with ghostnet.Peer(folder, listen="127.0.0.1:0", options={"network": "team", "nat.mdns": False}) as peer:
             check(peer.status().network == "team", "the options")
             raises(ghostnet.Exists, ghostnet.Peer, folder, listen="127.0.0.1:0")
+            other, = swarm.start(1, ["--network", "team"])
+            with peer.start_server(lambda channel: channel.sendall(b"hi"), "app", allow=[other.id]):
+                peer.join(other.address)
+                check(other.cli("pipe", peer.status().id, "app").stdout == b"hi", "the embedded peer serves no stream")
             space = peer.create_space("kept")
             if (child := os.fork()) == 0:
                 try:
@@ -287,5 +365,6 @@ if SANITIZED:
     print("SKIPPED: Python cannot load a sanitized library, and other tests cover the same routes under sanitizers")
     sys.exit(77)
 main(keys_conditions_batches_and_watches_work, the_asyncio_client_moves_keys_files_and_messages,
-     tcp_and_https_require_a_token, the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
+     tcp_and_https_require_a_token, streams_work_and_a_failure_never_looks_like_the_end,
+     the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
      the_registry_examples_see_each_other_come_and_go, the_package_matches_the_openapi_description)

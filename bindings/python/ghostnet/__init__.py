@@ -1,4 +1,4 @@
-"""Replicated keys, files and messages between your own machines.
+"""Replicated keys, files, messages and streams between your own machines.
 
 Client controls a running node, and Peer runs a node inside this process. ghostnet.aio has the same classes for asyncio.
 
@@ -9,12 +9,13 @@ Client controls a running node, and Peer runs a node inside this process. ghostn
 """
 from . import aio
 from ._blocking import Client, Hold, Peer, Space, Stream
+from ._channel import Channel, Server
 from .errors import Conflict, Denied, Error, Exists, Invalid, NotFound, Stale, Timeout, Unavailable
 from .models import (Change, Delete, Entry, File, KeyInfo, Message, Name, PeerInfo, Put, Revocation, ShareProgress,
                      SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, Writer, Written)
 
 __all__ = [
-    "aio", "Client", "Hold", "Peer", "Space", "Stream",
+    "aio", "Channel", "Client", "Hold", "Peer", "Server", "Space", "Stream",
     "Conflict", "Denied", "Error", "Exists", "Invalid", "NotFound", "Stale", "Timeout", "Unavailable",
     "Change", "Delete", "Entry", "File", "KeyInfo", "Message", "Name", "PeerInfo", "Put", "Revocation", "ShareProgress",
     "SpaceInfo", "Status", "TokenInfo", "TopicInfo", "Transfer", "Writer", "Written",

@@ -1,11 +1,13 @@
 """The blocking interface. Each class wraps the class of the same name in ghostnet.aio, and runs its coroutines directly."""
 from __future__ import annotations
 
+import copy
 import functools
 import ssl
 from typing import Any, Callable, Concatenate, Coroutine, Generic, ParamSpec, TypeVar
 
 from . import aio
+from ._channel import Channel, Server, background_loop, in_threads, run_on
 from ._http import BlockingWaiter
 from ._native import Options
 from .models import Change, Message
@@ -169,6 +171,32 @@ class Client:
     publish = _blocking(aio.Client.publish)
     subscribe = _wrapping(aio.Client.subscribe, Stream[Message])
     topics = _blocking(aio.Client.topics)
+    service_ticket = _blocking(aio.Client.service_ticket)
+    revoke_service_ticket = _blocking(aio.Client.revoke_service_ticket)
+    revoke_service_peer = _blocking(aio.Client.revoke_service_peer)
+
+    def _for_background(self) -> aio.Client:
+        """Returns a client for the same node that can run on the background loop."""
+        client = copy.copy(self._aio)
+        client._http = self._aio._http.for_asyncio()
+        return client
+
+    def open_stream(self, peer: str, service: str | None = None) -> Channel:
+        """Opens a stream to a service. `peer` is an id, a name or ID@HOST:PORT, or a ticket, which names its service.
+
+        Raises Denied if the peer has no such service or does not admit this node.
+        """
+        return Channel(*run_on(background_loop(), self._for_background().open_stream(peer, service)))
+
+    def start_server(self, handler: Callable[[Channel], object], service: str, *, allow: list[str] | None = None,
+                     tickets: bool = False, anyone: bool = False) -> Server:
+        """Offers a service, and runs `handler(channel)` on a new thread for each stream. Requires the node's socket.
+
+        The service admits the peers in `allow`, the holders of tickets if `tickets` is set, or every peer if `anyone` is set.
+        The channel is closed when the handler returns, and aborted if the handler raises an exception.
+        """
+        start = self._for_background().start_server(in_threads(handler), service, allow=allow, tickets=tickets, anyone=anyone)
+        return Server(run_on(background_loop(), start))
 
 
 class Peer(Client):

@@ -5,6 +5,7 @@ The blocking waiter calls poll(2) and never suspends, so its coroutines run to c
 """
 import asyncio
 import contextlib
+import copy
 import json
 import os
 import select
@@ -90,6 +91,10 @@ class Connection:
                 self._socket.shutdown(socket.SHUT_RDWR)
         if not self._waiting:
             self._socket.close()
+
+    def detach(self) -> tuple[socket.socket, bytearray]:
+        """Returns the socket of an upgraded connection, and the bytes that followed the response."""
+        return self._socket, self._input
 
     def is_reusable(self) -> bool:
         if self._pid != os.getpid() or time.monotonic() - self._used > IDLE_SECONDS:
@@ -199,6 +204,7 @@ class Request:
             raise errors.Invalid("a key, name or id must not be empty", "INVALID")
         self.method, self.route, self.segments = method, route, segments
         self.query, self.headers = without_none(query or {}), without_none(headers or {})
+        self.upgrade: dict[str, str] = {}  # The headers that ask for a WebSocket.
         self.body = without_none(body) if isinstance(body, Mapping) else body
 
     def encode(self, more_headers: Mapping[str, str]) -> bytes:
@@ -206,7 +212,7 @@ class Request:
         target = "/".join(next(values) if part.startswith("{") else part for part in self.route.split("/"))
         if self.query:
             target += "?" + urllib.parse.urlencode(self.query, quote_via=urllib.parse.quote)
-        headers = {**self.headers, **more_headers}
+        headers = {**self.headers, **self.upgrade, **more_headers}
         body = json.dumps(self.body, ensure_ascii=False).encode() if isinstance(self.body, dict) else self.body
         if body is not None:
             headers["Content-Type"] = "application/json" if isinstance(self.body, dict) else "application/octet-stream"
@@ -259,6 +265,12 @@ class Transport:
         except OSError as error:
             raise errors.Unavailable(f"cannot resolve {parts.hostname}: {error}", "UNREACHABLE") from error
         self._addresses = [(family, address) for family, _, _, _, address in found]
+
+    def for_asyncio(self) -> "Transport":
+        """Returns a transport to the same node that waits with asyncio and has its own connections."""
+        twin = copy.copy(self)
+        twin.waiter, twin._idle = AsyncioWaiter(), []
+        return twin
 
     def _pop_idle(self) -> Connection | None:
         try:
@@ -333,5 +345,5 @@ class Transport:
         return json.loads(body) if body else None
 
     async def stream(self, request: Request) -> Connection:
-        """Returns a connection that delivers JSON lines. The caller must close it."""
+        """Returns a connection that delivers JSON lines, or that has become a WebSocket. The caller must close it."""
         return await self._send(request, "application/x-ndjson", self._deadline_for(request))

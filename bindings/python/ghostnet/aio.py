@@ -10,13 +10,14 @@ import time
 import urllib.parse
 from typing import Any, Callable, Generic, Iterable, Literal, TypeVar
 
-from . import errors
+from . import _streams, errors
 from ._http import Connection, Request, Transport, deadline_after, without_none
 from ._native import NativePeer, Options
+from ._streams import Server
 from .models import (Change, Delete, Entry, File, KeyInfo, Message, Name, PeerInfo, Put, Revocation, ShareProgress,
                      SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, Writer, Written, decode)
 
-__all__ = ["Client", "Hold", "Peer", "Space", "Stream"]
+__all__ = ["Client", "Hold", "Peer", "Server", "Space", "Stream"]
 
 T = TypeVar("T")
 ClientT = TypeVar("ClientT", bound="Client")
@@ -496,6 +497,41 @@ class Client:
     async def topics(self) -> list[TopicInfo]:
         """Returns the topics that the node has joined."""
         return [decode(TopicInfo, topic) for topic in (await self._http.call(Request("GET", "/v1/topics")))["topics"]]
+
+    # ---- Byte streams ----
+
+    async def open_stream(self, peer: str, service: str | None = None) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+        """Opens a stream to a service. `peer` is an id, a name or ID@HOST:PORT, or a ticket, which names its service.
+
+        Raises Denied if the peer has no such service or does not admit this node. Reading reaches end of file only if the
+        peer has ended its direction normally. `writer.wait_closed` returns only if both directions were complete.
+        """
+        request = _streams.dial_request(peer, service)
+        return await _streams.attach(await self._http.stream(request), {"peername": request.segments[0]}, self._http.timeout)
+
+    async def start_server(self, handler: _streams.Handler, service: str, *, allow: list[str] | None = None,
+                           tickets: bool = False, anyone: bool = False) -> Server:
+        """Offers a service, and runs `handler(reader, writer)` in a new task for each stream. Requires the node's socket.
+
+        The service admits the peers in `allow`, the holders of tickets if `tickets` is set, or every peer if `anyone` is set.
+        `writer.get_extra_info("peername")` is the caller's id. The stream is closed when the handler returns, and aborted
+        if the handler raises an exception.
+        """
+        body = {"name": service, "accept": True, "allow": allow, "tickets": tickets, "anyone": anyone}
+        return Server(await self._http.stream(Request("POST", "/v1/services", body=body)), self._http.stream, handler)
+
+    async def service_ticket(self, service: str, name: str = "default", *, ttl: int | None = None) -> str:
+        """Returns the secret ticket called `name` of a service, and creates it if necessary. It expires after `ttl` seconds."""
+        request = Request("POST", "/v1/services/{service}/tickets", service, body={"name": name, "ttl_s": ttl})
+        return str((await self._http.call(request))["ticket"])
+
+    async def revoke_service_ticket(self, service: str, name: str = "default") -> None:
+        """Deletes a ticket and aborts its streams."""
+        await self._http.call(Request("DELETE", "/v1/services/{service}/tickets/{name}", service, name))
+
+    async def revoke_service_peer(self, service: str, peer: str) -> None:
+        """Removes a peer from a service's allow list and aborts its streams."""
+        await self._http.call(Request("DELETE", "/v1/services/{service}/peers/{name}", service, peer))
 
 
 class Peer(Client):
