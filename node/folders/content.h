@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/id.h"
 #include "base/log.h"
+#include "base/time.h"
 #include "storage/blob/merkle.h"
 
 #define GN_FOLDER_COPY_PATH_MAX 4095U
@@ -29,6 +30,7 @@ struct gn_folder_transfer_env {
     struct gn_id self;
     const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
     const struct gn_log *log;
+    gn_time_us silent_after; /* Time after which a member counts as silent, or 0 for the default. */
 };
 
 /* The local files of one folder. The struct and `path` are copied. The callbacks run on the event loop, and must not

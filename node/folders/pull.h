@@ -1,7 +1,7 @@
-/* node/folders/pull.h - builds verified staging files from local copies, old versions and other members.
+/* node/folders/pull.h - builds verified staging files from the data of other members and from old versions.
  *
- * A node has one puller, to which each folder is attached. Content comes from a local file with the same root if
- * there is one. Otherwise the author is asked, and then the other members in turn. Blocks that the staging file or
+ * A node has one puller, to which each folder is attached. The author of a content is asked first, and
+ * then the other members in turn. Blocks that the staging file or
  * the old version already has are verified and reused, so an interrupted transfer resumes if the owner keeps its
  * staging file and uses the same name again. All functions must be called on the event loop's thread.
  */
@@ -21,7 +21,7 @@ struct gn_folder_pull;
 struct gn_folder_pull_want {
     uint64_t tag; /* The owner's number for this request, which must be unique among the unfinished requests. */
     struct gn_merkle_hash root;
-    uint64_t length;
+    uint64_t length;     /* Must not be 0. */
     struct gn_id author; /* The member that is asked first, or all zeros if the author is unknown. */
     /* Path of the file to build, which is created with mode 0600. Its parent folder must exist. No other unfinished
      * request may use the same path. */
@@ -55,7 +55,8 @@ GN_MUST_CHECK enum gn_err gn_folder_puller_new(struct gn_folder_puller **out, co
  * folder must have been detached. */
 void gn_folder_puller_close(struct gn_folder_puller *puller, void (*closed)(void *data), void *data);
 
-/* Prepares to fetch for a folder. Copies `owner`. Returns GN_E_NO_MEMORY on failure. */
+/* Prepares to fetch for a folder. Copies `owner`, and does not use the callbacks of `copies`. Returns GN_E_NO_MEMORY on
+ * failure. */
 GN_MUST_CHECK enum gn_err gn_folder_pull_attach(struct gn_folder_pull **out, struct gn_folder_puller *puller,
                                                 const struct gn_folder_copies *copies,
                                                 const struct gn_folder_pull_owner *owner);
@@ -63,7 +64,8 @@ GN_MUST_CHECK enum gn_err gn_folder_pull_attach(struct gn_folder_pull **out, str
 void gn_folder_pull_detach(struct gn_folder_pull *pull);
 
 /* Starts a request, and copies `want` with its paths. Returns GN_E_FULL if GN_FOLDER_PULL_WANTS_MAX requests are
- * unfinished, GN_E_EXISTS if the tag is in use, GN_E_LIMIT if the content or a path is too long, or GN_E_NO_MEMORY. */
+ * unfinished, GN_E_EXISTS if the tag is in use, GN_E_INVALID if the content is empty, GN_E_LIMIT if the content or a
+ * path is too long, or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_folder_pull_add(struct gn_folder_pull *pull, const struct gn_folder_pull_want *want);
 /* Cancels a request without calling `done`. The staging file may remain. Does nothing if the tag is unknown. */
 void gn_folder_pull_cancel(struct gn_folder_pull *pull, uint64_t tag);

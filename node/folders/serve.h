@@ -14,7 +14,7 @@ struct gn_folder_served;
 
 /* Creates the server, which accepts streams immediately. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_folder_server_new(struct gn_folder_server **out, const struct gn_folder_transfer_env *env);
-/* Stops the server. When its jobs have finished and QUIC has released its buffers, frees the server and calls
+/* Stops the server. When its jobs have finished, frees the server and calls
  * `closed` from the event loop. Every folder must have been detached, and the links must still exist. */
 void gn_folder_server_close(struct gn_folder_server *server, void (*closed)(void *data), void *data);
 

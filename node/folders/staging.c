@@ -1,0 +1,505 @@
+/* node/folders/staging.c - assembles content group by group, and verifies each group against the root.
+ *
+ * A file of more than one group (4 MiB) first needs the hashes of its groups. Each group is then prefilled with the
+ * bytes that the staging file or the old version has at that offset. If the group's hash differs, its leaf hashes
+ * show which leaves must be fetched. A group records the hashes of the bytes that were actually written, and counts
+ * only when they produce its hash. A staging file may therefore hold wrong bytes, but never when it is DONE.
+ *
+ * No descriptor stays open between jobs, because thousands of files are built concurrently.
+ */
+#include "node/folders/staging.h"
+
+#include <fcntl.h>
+#include <stdatomic.h>
+
+#include "node/folders/os_content.h"
+#include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_blob_tree.h"
+
+#define OPEN_GROUPS_MAX 16U /* Maximum number of unfinished groups of a file. */
+#define PREFILLS_MAX 2U     /* Maximum number of concurrent jobs that prefill groups of a file. */
+
+_Static_assert(GN_FOLDER_WIRE_BODY_MAX == GN_FILES_BUF, "a reply must fit into a buffer of the pool");
+
+enum group_step {
+    GROUP_PREFILLING,
+    GROUP_NEEDS_LEAVES, /* The prefilled bytes differ, and the leaf hashes have not been requested yet. */
+    GROUP_AWAITS_LEAVES,
+    GROUP_FETCHING,
+};
+
+struct group {
+    struct gn_list_node node;
+    struct gn_files_work work;
+    struct gn_folder_staging *staging;
+    uint64_t number;
+    enum group_step step;
+    enum gn_err err;
+    size_t count;     /* Number of leaves in the group. */
+    size_t next;      /* Leaves below this index are present or have been requested. */
+    size_t unwritten; /* Number of missing leaves that have not been written yet. */
+    bool missing[GN_MERKLE_GROUP_LEAVES];
+    struct gn_merkle_hash leaves[]; /* The hashes of the bytes in the staging file, or zeros if there are none. */
+};
+
+/* A reply, and the job that writes it. */
+struct piece {
+    struct gn_folder_reply reply;
+    struct gn_files_buf *buf; /* The buffer of a large body. A small body follows this struct. */
+    struct gn_files_work work;
+    struct gn_folder_staging *staging;
+    struct group *group; /* NULL if the reply is the entire file. */
+    enum gn_err err;
+};
+
+enum step {
+    STEP_NEEDS_ALL, /* The file is fetched with one request, which has not been sent yet. */
+    STEP_AWAITS_ALL,
+    STEP_UNOPENED,
+    STEP_OPENING,
+    STEP_GROUPS,
+};
+
+struct gn_folder_staging {
+    struct gn_folder_shared *shared;
+    struct gn_folder_staging_config config;
+    enum gn_folder_staging_state state;
+    enum gn_err err;
+    enum step step;
+    atomic_bool stopped; /* Tells queued jobs that the attempt has ended. */
+    unsigned jobs, prefills;
+    struct gn_files_work work; /* The job that opens the file, with its result in `work_err`. */
+    enum gn_err work_err;
+    uint64_t staged_size, old_size;
+    uint64_t groups_len;
+    struct gn_merkle_hash *groups; /* The hashes of all groups. For a file of one group, it points to the root. */
+    /* Numbers of group hashes that were requested, and that are stored. The hashes are verified once all are stored. */
+    uint64_t hashes_requested, hashes_len;
+    uint64_t next_group; /* Groups below this number are verified, unless they are in `open`. */
+    struct gn_list open; /* The unfinished groups in ascending order. */
+    unsigned open_len;
+    char paths[];
+};
+
+/* ---- replies ---- */
+
+struct gn_folder_reply *gn_folder_reply_new(struct gn_folder_shared *shared, const struct gn_folder_wire_request *r)
+{
+    const size_t len = gn_folder_wire_body_len(r);
+    const bool small = len <= GN_FILES_SHORT;
+    struct piece *p = gn_alloc_resize(shared->env.alloc, NULL, sizeof *p + (small ? len : 0));
+    if (!p)
+        return NULL;
+    *p = (struct piece){.reply = {.request = *r, .body = (uint8_t *)(p + 1), .len = len}};
+    if (small)
+        return &p->reply;
+    p->buf = gn_files_buf_take(shared->pool);
+    if (!p->buf) {
+        gn_alloc_free(shared->env.alloc, p);
+        return NULL;
+    }
+    p->reply.body = p->buf->data;
+    return &p->reply;
+}
+
+void gn_folder_reply_free(struct gn_folder_shared *shared, struct gn_folder_reply *reply)
+{
+    if (!reply)
+        return;
+    struct piece *p = GN_CONTAINER_OF(reply, struct piece, reply);
+    gn_files_buf_give(shared->pool, p->buf);
+    gn_alloc_free(shared->env.alloc, p);
+}
+
+/* ---- attempts ---- */
+
+static void end_attempt(struct gn_folder_staging *s, enum gn_folder_staging_state state, enum gn_err err)
+{
+    if (s->state != GN_FOLDER_STAGING_RUNNING)
+        return;
+    s->state = state;
+    s->err = err;
+    atomic_store(&s->stopped, true);
+}
+
+/* Accounts for a finished job. GN_E_AUTH means that the source had other content. Returns true if the attempt
+ * continues. */
+static bool end_job(struct gn_folder_staging *s, enum gn_err err)
+{
+    s->jobs--;
+    if (err)
+        end_attempt(s, err == GN_E_AUTH ? GN_FOLDER_STAGING_MISMATCH : GN_FOLDER_STAGING_FAILED, err);
+    s->config.changed(s->config.data);
+    return s->state == GN_FOLDER_STAGING_RUNNING;
+}
+
+/* Opens the staging file on a worker thread. Returns GN_E_CANCELLED if the attempt has ended. */
+static enum gn_err open_staging(struct gn_folder_staging *s, int *fd, int flags)
+{
+    *fd = -1;
+    return atomic_load(&s->stopped) ? GN_E_CANCELLED
+                                    : gn_blob_folder_open_file(fd, s->config.folder, s->config.path, flags);
+}
+
+static void free_group(struct group *g)
+{
+    gn_list_remove(&g->node);
+    g->staging->open_len--;
+    gn_alloc_free(g->staging->shared->env.alloc, g);
+}
+
+/* Discards the unfinished groups, so that the next attempt starts at the first of them. */
+static void discard_open_groups(struct gn_folder_staging *s)
+{
+    for (struct gn_list_node *n; (n = gn_list_last(&s->open));) {
+        struct group *g = GN_CONTAINER_OF(n, struct group, node);
+        s->next_group = g->number;
+        free_group(g);
+    }
+}
+
+/* ---- opening the file ---- */
+
+static void run_open(struct gn_files_work *w)
+{
+    struct gn_folder_staging *s = GN_CONTAINER_OF(w, struct gn_folder_staging, work);
+    int fd, old;
+    enum gn_err err = open_staging(s, &fd, O_WRONLY | O_CREAT);
+    if (!err)
+        err = gn_folder_content_reserve(fd, &s->staged_size, s->config.length);
+    s->work_err = gn_folder_content_close(fd, err);
+    if (err || !s->config.old || gn_folder_content_open(&old, &s->old_size, s->config.folder, s->config.old) ||
+        gn_folder_content_close(old, GN_OK))
+        s->old_size = 0;
+}
+
+static void on_opened(struct gn_files_work *w)
+{
+    struct gn_folder_staging *s = GN_CONTAINER_OF(w, struct gn_folder_staging, work);
+    if (!end_job(s, s->work_err))
+        return;
+    s->step = STEP_GROUPS;
+    if (s->staged_size < s->next_group * GN_FOLDER_CONTENT_GROUP)
+        s->next_group = 0; /* The file was removed or truncated since the previous attempt. */
+    if (!s->groups && !(s->groups = gn_alloc_zeroed(s->shared->env.alloc, (size_t)s->groups_len, sizeof *s->groups)))
+        end_attempt(s, GN_FOLDER_STAGING_FAILED, GN_E_NO_MEMORY);
+}
+
+/* ---- groups ---- */
+
+static bool has_group_hash(const struct group *g, const struct gn_merkle_hash *leaves)
+{
+    struct gn_merkle_hash hash;
+    gn_folder_content_group_hash(&hash, g->staging->config.length, leaves, g->count);
+    return gn_merkle_hash_eq(&hash, &g->staging->groups[g->number]);
+}
+
+static void complete_group(struct group *g)
+{
+    struct gn_folder_staging *s = g->staging;
+    free_group(g);
+    if (s->open_len == 0 && s->next_group == s->groups_len)
+        end_attempt(s, GN_FOLDER_STAGING_DONE, GN_OK);
+}
+
+/* Returns how many leaves at the start of the group lie completely within a file of `size` bytes. */
+static size_t leaves_within(const struct group *g, uint64_t size)
+{
+    const uint64_t start = g->number * GN_FOLDER_CONTENT_GROUP;
+    if (size >= g->staging->config.length || size >= start + GN_FOLDER_CONTENT_GROUP)
+        return g->count;
+    return size > start ? (size_t)((size - start) / GN_MERKLE_LEAF) : 0;
+}
+
+/* Copies the group's leaves from index `from` on out of the old version. Only a write error is a failure, because
+ * the leaves that could not be read are fetched. */
+static enum gn_err copy_old_leaves(struct group *g, int fd, size_t from)
+{
+    const struct gn_folder_staging *s = g->staging;
+    struct gn_folder_content_source old = {.copy_fd = fd, .length = s->config.length, .pairs = s->shared->pairs};
+    const size_t end = leaves_within(g, s->old_size);
+    uint64_t size;
+    if (end <= from || gn_folder_content_open(&old.fd, &size, s->config.folder, s->config.old))
+        return GN_OK;
+    const uint64_t first = g->number * GN_MERKLE_GROUP_LEAVES + from;
+    const enum gn_err err = gn_folder_content_hash_leaves(&old, g->leaves + from, first, end - from);
+    return gn_folder_content_close(old.fd, err) ? old.copy_err : GN_OK;
+}
+
+static void run_prefill(struct gn_files_work *w)
+{
+    struct group *g = GN_CONTAINER_OF(w, struct group, work);
+    struct gn_folder_staging *s = g->staging;
+    struct gn_folder_content_source own = {.copy_fd = -1, .length = s->config.length, .pairs = s->shared->pairs};
+    const size_t staged = leaves_within(g, s->staged_size);
+    enum gn_err err = open_staging(s, &own.fd, O_RDWR);
+    if (!err)
+        err = gn_folder_content_hash_leaves(&own, g->leaves, g->number * GN_MERKLE_GROUP_LEAVES, staged);
+    if (!err)
+        err = copy_old_leaves(g, own.fd, staged);
+    g->err = gn_folder_content_close(own.fd, err);
+}
+
+static void on_prefilled(struct gn_files_work *w)
+{
+    struct group *g = GN_CONTAINER_OF(w, struct group, work);
+    g->staging->prefills--;
+    if (!end_job(g->staging, g->err))
+        return;
+    if (has_group_hash(g, g->leaves))
+        complete_group(g);
+    else
+        g->step = GROUP_NEEDS_LEAVES;
+}
+
+/* Adds the next group to the unfinished groups. Returns false if no group can be started now. */
+static bool start_group(struct gn_folder_staging *s)
+{
+    if (s->next_group == s->groups_len || s->open_len == OPEN_GROUPS_MAX || s->prefills == PREFILLS_MAX)
+        return false;
+    const size_t count = gn_folder_content_group_leaves(s->config.length, s->next_group);
+    struct group *g = gn_alloc_zeroed(s->shared->env.alloc, 1, sizeof *g + count * sizeof g->leaves[0]);
+    if (!g) {
+        end_attempt(s, GN_FOLDER_STAGING_FAILED, GN_E_NO_MEMORY);
+        return false;
+    }
+    g->staging = s;
+    g->number = s->next_group++;
+    g->count = count;
+    gn_list_push_back(&s->open, &g->node);
+    s->open_len++;
+    if (leaves_within(g, s->staged_size) > 0 || leaves_within(g, s->old_size) > 0) {
+        s->jobs++;
+        s->prefills++;
+        gn_files_work_heavy(s->shared->pool, &g->work, run_prefill, on_prefilled);
+        return true;
+    }
+    g->step = GROUP_FETCHING;
+    g->unwritten = count;
+    memset(g->missing, true, count);
+    return true;
+}
+
+/* ---- requests ---- */
+
+static bool make_request(const struct gn_folder_staging *s, struct gn_folder_wire_request *out,
+                         enum gn_folder_wire_op op, uint64_t first, uint64_t count)
+{
+    *out = (struct gn_folder_wire_request){
+        .op = (uint8_t)op, .count = (uint16_t)count, .first = (uint32_t)first, .length = s->config.length};
+    memcpy(out->root, s->config.root.b, sizeof out->root);
+    return true;
+}
+
+static bool next_of_group(struct group *g, struct gn_folder_wire_request *out)
+{
+    const uint64_t base = g->number * GN_MERKLE_GROUP_LEAVES;
+    if (g->step == GROUP_NEEDS_LEAVES) {
+        g->step = GROUP_AWAITS_LEAVES;
+        return make_request(g->staging, out, GN_FOLDER_WIRE_LEAVES, base, g->count);
+    }
+    if (g->step != GROUP_FETCHING)
+        return false;
+    while (g->next < g->count && !g->missing[g->next])
+        g->next++;
+    const size_t first = g->next;
+    while (g->next < g->count && g->missing[g->next] && g->next - first < GN_FOLDER_WIRE_DATA_LEAVES)
+        g->next++;
+    return g->next > first && make_request(g->staging, out, GN_FOLDER_WIRE_DATA, base + first, g->next - first);
+}
+
+static bool next_of_groups(struct gn_folder_staging *s, struct gn_folder_wire_request *out)
+{
+    if (s->hashes_requested < s->groups_len) {
+        const uint64_t first = s->hashes_requested, left = s->groups_len - first;
+        s->hashes_requested += left < GN_FOLDER_WIRE_GROUPS_MAX ? left : GN_FOLDER_WIRE_GROUPS_MAX;
+        return make_request(s, out, GN_FOLDER_WIRE_GROUPS, first, s->hashes_requested - first);
+    }
+    if (s->hashes_len < s->groups_len)
+        return false;
+    do {
+        GN_LIST_FOR (n, &s->open)
+            if (next_of_group(GN_CONTAINER_OF(n, struct group, node), out))
+                return true;
+    } while (start_group(s));
+    return false;
+}
+
+bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_request *out)
+{
+    if (s->state != GN_FOLDER_STAGING_RUNNING)
+        return false;
+    if (s->step == STEP_NEEDS_ALL) {
+        s->step = STEP_AWAITS_ALL;
+        return make_request(s, out, GN_FOLDER_WIRE_DATA, 0, gn_merkle_leaves(s->config.length));
+    }
+    if (s->step == STEP_UNOPENED) {
+        s->step = STEP_OPENING;
+        s->jobs++;
+        gn_files_work_short(s->shared->pool, &s->work, run_open, on_opened);
+    }
+    return s->step == STEP_GROUPS && next_of_groups(s, out);
+}
+
+void gn_folder_staging_start(struct gn_folder_staging *s)
+{
+    /* Comparing a small file with its old version would cost a round trip and save little. */
+    const bool single_request = s->config.length <= (s->config.old ? GN_FILES_SHORT : GN_FOLDER_WIRE_BODY_MAX);
+    GN_CHECK(s->jobs == 0);
+    discard_open_groups(s);
+    if (s->hashes_len < s->groups_len)
+        s->hashes_len = 0; /* An incomplete list of group hashes was never verified. */
+    s->hashes_requested = s->hashes_len;
+    s->state = GN_FOLDER_STAGING_RUNNING;
+    s->step = single_request ? STEP_NEEDS_ALL : STEP_UNOPENED;
+    atomic_store(&s->stopped, false);
+}
+
+/* ---- received data ---- */
+
+static void run_write(struct gn_files_work *w)
+{
+    struct piece *p = GN_CONTAINER_OF(w, struct piece, work);
+    struct gn_folder_staging *s = p->staging;
+    const struct gn_folder_wire_request *r = &p->reply.request;
+    struct gn_merkle_hash all[GN_FOLDER_WIRE_DATA_LEAVES], root;
+    struct gn_merkle_hash *leaves = p->group ? &p->group->leaves[r->first % GN_MERKLE_GROUP_LEAVES] : all;
+    gn_merkle_leaf_hashes(leaves, gn_slice_of(p->reply.body, p->reply.len), s->shared->pairs);
+    if (!p->group) {
+        gn_folder_content_group_hash(&root, r->length, all, r->count);
+        if (!gn_merkle_hash_eq(&root, &s->config.root)) {
+            p->err = GN_E_AUTH;
+            return;
+        }
+    }
+    int fd;
+    enum gn_err err = open_staging(s, &fd, O_WRONLY | (p->group ? 0 : O_CREAT | O_TRUNC));
+    if (!err)
+        err = gn_blob_tree_pwrite(fd, p->reply.body, p->reply.len, (uint64_t)r->first * GN_MERKLE_LEAF);
+    p->err = gn_folder_content_close(fd, err);
+}
+
+static void on_written(struct gn_files_work *w)
+{
+    struct piece *p = GN_CONTAINER_OF(w, struct piece, work);
+    struct gn_folder_staging *s = p->staging;
+    struct group *g = p->group;
+    const size_t leaves = p->reply.request.count;
+    const bool running = end_job(s, p->err);
+    s->shared->backlog -= p->reply.len;
+    gn_folder_reply_free(s->shared, &p->reply);
+    if (!running || (g && (g->unwritten -= leaves) > 0))
+        return;
+    if (!g)
+        end_attempt(s, GN_FOLDER_STAGING_DONE, GN_OK);
+    else if (has_group_hash(g, g->leaves))
+        complete_group(g);
+    else
+        end_attempt(s, GN_FOLDER_STAGING_MISMATCH, GN_E_AUTH);
+}
+
+static struct group *find_group(const struct gn_folder_staging *s, uint64_t leaf)
+{
+    GN_LIST_FOR (n, &s->open) {
+        struct group *g = GN_CONTAINER_OF(n, struct group, node);
+        if (g->number == leaf / GN_MERKLE_GROUP_LEAVES)
+            return g;
+    }
+    return NULL;
+}
+
+static void receive_group_hashes(struct gn_folder_staging *s, const struct gn_folder_reply *reply)
+{
+    memcpy(&s->groups[reply->request.first], reply->body, reply->len);
+    s->hashes_len += reply->request.count;
+    if (s->hashes_len == s->groups_len && !gn_folder_content_has_root(&s->config.root, s->config.length, s->groups)) {
+        s->hashes_len = 0;
+        end_attempt(s, GN_FOLDER_STAGING_MISMATCH, GN_E_AUTH);
+    }
+}
+
+static void receive_leaf_hashes(struct gn_folder_staging *s, const struct gn_folder_reply *reply)
+{
+    const struct gn_merkle_hash *leaves = (const struct gn_merkle_hash *)reply->body;
+    struct group *g = find_group(s, reply->request.first);
+    GN_CHECK(g && g->step == GROUP_AWAITS_LEAVES);
+    if (!has_group_hash(g, leaves)) {
+        end_attempt(s, GN_FOLDER_STAGING_MISMATCH, GN_E_AUTH);
+        return;
+    }
+    g->step = GROUP_FETCHING;
+    for (size_t i = 0; i < g->count; i++) {
+        g->missing[i] = !gn_merkle_hash_eq(&leaves[i], &g->leaves[i]);
+        g->unwritten += g->missing[i];
+    }
+}
+
+void gn_folder_staging_receive(struct gn_folder_staging *s, struct gn_folder_reply *reply)
+{
+    const bool running = s->state == GN_FOLDER_STAGING_RUNNING;
+    if (running && reply->request.op == GN_FOLDER_WIRE_DATA) {
+        struct piece *p = GN_CONTAINER_OF(reply, struct piece, reply);
+        p->staging = s;
+        p->group = find_group(s, reply->request.first);
+        s->jobs++;
+        s->shared->backlog += reply->len;
+        gn_files_work_short(s->shared->pool, &p->work, run_write, on_written);
+        return;
+    }
+    if (running && reply->request.op == GN_FOLDER_WIRE_GROUPS)
+        receive_group_hashes(s, reply);
+    else if (running)
+        receive_leaf_hashes(s, reply);
+    gn_folder_reply_free(s->shared, reply);
+}
+
+/* ---- life cycle ---- */
+
+struct gn_folder_staging *gn_folder_staging_new(struct gn_folder_shared *shared,
+                                                const struct gn_folder_staging_config *config)
+{
+    const size_t folder = strlen(config->folder) + 1U, path = strlen(config->path) + 1U;
+    const size_t old = config->old ? strlen(config->old) + 1U : 0;
+    struct gn_folder_staging *s = gn_alloc_zeroed(shared->env.alloc, 1, sizeof *s + folder + path + old);
+    if (!s)
+        return NULL;
+    s->shared = shared;
+    s->config = *config;
+    s->config.folder = memcpy(s->paths, config->folder, folder);
+    s->config.path = memcpy(s->paths + folder, config->path, path);
+    if (config->old)
+        s->config.old = memcpy(s->paths + folder + path, config->old, old);
+    s->groups_len = gn_folder_content_groups(config->length);
+    if (s->groups_len == 1) {
+        s->groups = &s->config.root;
+        s->hashes_len = 1;
+    }
+    atomic_init(&s->stopped, true);
+    gn_list_init(&s->open);
+    return s;
+}
+
+void gn_folder_staging_free(struct gn_folder_staging *s)
+{
+    GN_CHECK(s->jobs == 0);
+    discard_open_groups(s);
+    if (s->groups_len > 1)
+        gn_alloc_free(s->shared->env.alloc, s->groups);
+    gn_alloc_free(s->shared->env.alloc, s);
+}
+
+enum gn_folder_staging_state gn_folder_staging_state(const struct gn_folder_staging *s, enum gn_err *err)
+{
+    *err = s->err;
+    return s->state;
+}
+
+bool gn_folder_staging_is_busy(const struct gn_folder_staging *s)
+{
+    return s->jobs > 0;
+}
+
+void gn_folder_staging_stop(struct gn_folder_staging *s)
+{
+    end_attempt(s, GN_FOLDER_STAGING_STOPPED, GN_OK);
+}

@@ -1,0 +1,471 @@
+/* tests/unit/node/test_folder_transfer.c - members fetch a folder's contents from each other over loopback. */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/folders/pull.h"
+#include "node/folders/serve.h"
+#include "overlay/folder/wire.h"
+#include "tests/support/files_world.h"
+#include "tests/support/gn_cmocka.h"
+
+#define MIB ((uint64_t)1024 * 1024)
+#define NODES 3U /* Node 0 fetches, node 1 is the author, and node 2 is another member. */
+#define FILES_MAX 1500U
+
+struct member {
+    char dir[1024];
+    struct gn_folder_transfer_env env;
+    struct gn_folder_server *server;
+    struct gn_folder_served *served;
+    bool has[FILES_MAX]; /* True if the member believes that it has this file. */
+    unsigned changed;
+};
+
+struct file {
+    struct gn_merkle_hash root;
+    uint64_t length;
+    bool done;
+    enum gn_folder_pull_outcome outcome;
+    enum gn_err err;
+};
+
+static struct world w;
+static struct {
+    struct member members[NODES];
+    struct gn_folder_puller *puller;
+    struct gn_folder_pull *pull;
+    struct file files[FILES_MAX];
+    unsigned files_len, unfinished, closing;
+} t;
+
+static const char *path_of(unsigned node, const char *prefix, unsigned file)
+{
+    static char paths[2][1100];
+    static unsigned next;
+    char *path = paths[next++ % 2U];
+    (void)snprintf(path, sizeof paths[0], "%s/%s%u", t.members[node].dir, prefix, file);
+    return path;
+}
+
+static bool locate(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
+                   uint64_t length, unsigned nth)
+{
+    const struct member *m = data;
+    for (unsigned i = 0; i < t.files_len; i++)
+        if (m->has[i] && t.files[i].length == length && gn_merkle_hash_eq(&t.files[i].root, root) && nth-- == 0)
+            return snprintf(path, GN_FOLDER_COPY_PATH_MAX, "file%u", i) > 0;
+    return false;
+}
+
+static void on_changed(void *data, const char *path)
+{
+    assert_memory_equal(path, "file", 4);
+    ((struct member *)data)->changed++;
+}
+
+static size_t list_members(void *data, struct gn_contact *out, size_t max)
+{
+    (void)data;
+    assert_true(max >= NODES);
+    for (unsigned i = 0; i < 2; i++) { /* The author is listed last. */
+        struct gn_addr listen[2];
+        assert_int_equal(gn_host_listen(w.nodes[2 - i].host, listen), 1);
+        out[i] = (struct gn_contact){.id = *gn_host_id(w.nodes[2 - i].host), .addr = listen[0]};
+    }
+    return 2;
+}
+
+static void on_done(void *data, uint64_t tag, enum gn_folder_pull_outcome outcome, enum gn_err err)
+{
+    struct file *f = &t.files[tag];
+    (void)data;
+    assert_false(f->done);
+    f->done = true;
+    f->outcome = outcome;
+    f->err = err;
+    t.unfinished--;
+}
+
+static void on_closed(void *data)
+{
+    (void)data;
+    t.closing--;
+}
+
+static bool is_zero(void *counter)
+{
+    return *(unsigned *)counter == 0;
+}
+
+static struct gn_folder_copies copies_of(unsigned node, uint8_t key)
+{
+    return (struct gn_folder_copies){.path = t.members[node].dir,
+                                     .seal_key = {key},
+                                     .data = &t.members[node],
+                                     .locate = locate,
+                                     .changed = on_changed};
+}
+
+static void attach_pull(uint8_t key)
+{
+    const struct gn_folder_copies copies = copies_of(0, key);
+    const struct gn_folder_pull_owner owner = {.members = list_members, .done = on_done};
+    gn_folder_pull_detach(t.pull);
+    t.unfinished = 0;
+    assert_int_equal(gn_folder_pull_attach(&t.pull, t.puller, &copies, &owner), GN_OK);
+}
+
+static int start(void **state)
+{
+    (void)state;
+    memset(&t, 0, sizeof t);
+    world_start(&w);
+    for (unsigned i = 0; i < NODES; i++) {
+        struct member *m = &t.members[i];
+        assert_int_equal(world_node_start(&w, i, false), GN_OK);
+        (void)snprintf(m->dir, sizeof m->dir, "%s/folder%u", w.dir, i);
+        assert_int_equal(mkdir(m->dir, 0700), 0);
+        m->env = (struct gn_folder_transfer_env){
+            .loop = &w.loop, .links = gn_host_links(w.nodes[i].host), .self = *gn_host_id(w.nodes[i].host)};
+        const struct gn_folder_copies copies = copies_of(i, 1);
+        assert_int_equal(gn_folder_server_new(&m->server, &m->env), GN_OK);
+        assert_int_equal(gn_folder_serve_attach(&m->served, m->server, &copies), GN_OK);
+    }
+    assert_int_equal(gn_folder_puller_new(&t.puller, &t.members[0].env), GN_OK);
+    attach_pull(1);
+    return 0;
+}
+
+static int finish(void **state)
+{
+    (void)state;
+    t.closing = NODES + 1U;
+    gn_folder_pull_detach(t.pull);
+    gn_folder_puller_close(t.puller, on_closed, NULL);
+    for (unsigned i = 0; i < NODES; i++) {
+        gn_folder_serve_detach(t.members[i].served);
+        gn_folder_server_close(t.members[i].server, on_closed, NULL);
+    }
+    assert_true(world_run_until(&w, is_zero, &t.closing));
+    world_end(&w);
+    return 0;
+}
+
+static void hash_file(unsigned node, unsigned i)
+{
+    static uint8_t buf[65536];
+    struct gn_merkle_builder builder;
+    const int fd = open(path_of(node, "file", i), O_RDONLY);
+    gn_merkle_builder_init(&builder, NULL, NULL);
+    for (ssize_t n; (n = read(fd, buf, sizeof buf)) > 0;)
+        assert_int_equal(gn_merkle_builder_add(&builder, buf, (size_t)n), GN_OK);
+    gn_merkle_builder_end(&builder, &t.files[i].root, NULL);
+    assert_int_equal(close(fd), 0);
+}
+
+/* Creates a file at the author, and also at the other member if `both` is set. */
+static unsigned add_file(uint64_t length, bool both)
+{
+    const unsigned i = t.files_len++;
+    t.files[i].length = length;
+    for (unsigned node = 1; node <= (both ? 2U : 1U); node++) {
+        world_file(path_of(node, "file", i), length, i + 1U);
+        t.members[node].has[i] = true;
+    }
+    hash_file(1, i);
+    return i;
+}
+
+static void flip_byte(const char *path, uint64_t offset)
+{
+    uint8_t byte = 0;
+    const int fd = open(path, O_RDWR);
+    assert_int_equal(pread(fd, &byte, 1, (off_t)offset), 1);
+    byte ^= 1U;
+    assert_int_equal(pwrite(fd, &byte, 1, (off_t)offset), 1);
+    assert_int_equal(close(fd), 0);
+}
+
+static void want_file(unsigned i, bool with_old)
+{
+    char staging[32], old[32];
+    (void)snprintf(staging, sizeof staging, "staged%u", i);
+    (void)snprintf(old, sizeof old, "old%u", i);
+    const struct gn_folder_pull_want want = {.tag = i,
+                                             .root = t.files[i].root,
+                                             .length = t.files[i].length,
+                                             .author = t.members[1].env.self,
+                                             .staging = staging,
+                                             .old = with_old ? old : NULL};
+    t.files[i].done = false;
+    t.unfinished++;
+    assert_int_equal(gn_folder_pull_add(t.pull, &want), GN_OK);
+}
+
+/* Fetches all files, and returns the number of bytes that this took. */
+static uint64_t fetch_all(bool with_old)
+{
+    const uint64_t before = gn_folder_pull_bytes(t.pull);
+    for (unsigned i = 0; i < t.files_len; i++)
+        want_file(i, with_old);
+    assert_true(world_run_until(&w, is_zero, &t.unfinished));
+    return gn_folder_pull_bytes(t.pull) - before;
+}
+
+static void assert_all_staged_like(unsigned node)
+{
+    for (unsigned i = 0; i < t.files_len; i++) {
+        assert_int_equal(t.files[i].err, GN_OK);
+        assert_int_equal(t.files[i].outcome, GN_FOLDER_PULL_STAGED);
+        assert_true(world_same(path_of(0, "staged", i), path_of(node, "file", i)));
+    }
+}
+
+static void assert_all_ended_with(enum gn_folder_pull_outcome outcome, enum gn_err err)
+{
+    for (unsigned i = 0; i < t.files_len; i++) {
+        assert_int_equal(t.files[i].outcome, outcome);
+        assert_int_equal(t.files[i].err, err);
+    }
+}
+
+/* Adds a file for each way of fetching: with one request, as one group, and as several groups. */
+static void add_three_sizes(bool both)
+{
+    (void)add_file(1000, both);
+    (void)add_file(MIB, both);
+    (void)add_file(5 * MIB, both);
+}
+
+static void files_of_all_sizes_come_from_the_author(void **state)
+{
+    static const uint64_t sizes[] = {1, 16384, 16385, 65537, 262144, 262145, 4 * MIB, 4 * MIB + 1, 12 * MIB + 5};
+    (void)state;
+    for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++)
+        (void)add_file(sizes[i], i < 6);
+    while (t.files_len < FILES_MAX)
+        (void)add_file(100U + t.files_len, false);
+    (void)fetch_all(false);
+    assert_all_staged_like(1);
+    assert_int_equal(gn_folder_serve_bytes(t.members[2].served), 0);
+}
+
+static void only_the_leaves_that_differ_from_the_old_version_are_sent(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++)
+        (void)add_file(i == 0 ? 9 * MIB : 200000, false);
+    world_file(path_of(0, "old", 0), 9 * MIB, 1);
+    flip_byte(path_of(0, "old", 0), 5 * MIB);
+    world_file(path_of(0, "old", 1), 200000, 2);
+    assert_int_equal(truncate(path_of(0, "old", 1), 199000), 0);
+    world_file(path_of(0, "old", 2), 200000, 3);
+    assert_int_equal(truncate(path_of(0, "old", 2), 300000), 0);
+    /* The last file's old version does not exist, so all of that file is sent. */
+    assert_in_range(fetch_all(true), 200000 + 16384, 200000 + 32768);
+    assert_all_staged_like(1);
+}
+
+static void a_transfer_resumes_and_distrusts_the_staging_file(void **state)
+{
+    (void)state;
+    (void)add_file(9 * MIB, false);
+    (void)add_file(MIB, false);
+    world_file(path_of(0, "staged", 0), 9 * MIB, 1);
+    assert_int_equal(truncate(path_of(0, "staged", 0), (off_t)(8 * MIB + MIB / 2)), 0);
+    flip_byte(path_of(0, "staged", 0), 7);
+    world_file(path_of(0, "staged", 1), MIB, 2);
+    assert_int_equal(truncate(path_of(0, "staged", 1), (off_t)(2 * MIB)), 0);
+    assert_in_range(fetch_all(false), MIB / 2 + 16384, MIB / 2 + 32768);
+    assert_all_staged_like(1);
+}
+
+static bool has_three_changes(void *member)
+{
+    return ((struct member *)member)->changed >= 3;
+}
+
+static void a_modified_file_is_reported_and_fetched_from_another_member(void **state)
+{
+    (void)state;
+    add_three_sizes(true);
+    for (unsigned i = 0; i < t.files_len; i++)
+        flip_byte(path_of(1, "file", i), t.files[i].length - 1U);
+    (void)fetch_all(false);
+    assert_all_staged_like(2);
+    assert_true(world_run_until(&w, has_three_changes, &t.members[1]));
+    assert_int_equal(t.members[2].changed, 0);
+}
+
+static void a_file_that_changes_after_it_was_hashed_never_yields_a_mixture(void **state)
+{
+    (void)state;
+    (void)add_file(5 * MIB, false);
+    (void)fetch_all(false); /* The author has now cached the group hashes. */
+    assert_int_equal(unlink(path_of(0, "staged", 0)), 0);
+    flip_byte(path_of(1, "file", 0), 4 * MIB + 9);
+    (void)fetch_all(false);
+    assert_all_ended_with(GN_FOLDER_PULL_UNAVAILABLE, GN_E_CHANGED);
+}
+
+static void missing_content_is_unavailable(void **state)
+{
+    (void)state;
+    add_three_sizes(false);
+    for (unsigned i = 0; i < t.files_len; i++)
+        assert_int_equal(unlink(path_of(1, "file", i)), 0);
+    (void)fetch_all(false);
+    assert_all_ended_with(GN_FOLDER_PULL_UNAVAILABLE, GN_E_CHANGED);
+    assert_true(t.members[1].changed >= 3);
+    memset(t.members[1].has, 0, sizeof t.members[1].has);
+    (void)fetch_all(false);
+    assert_all_ended_with(GN_FOLDER_PULL_UNAVAILABLE, GN_E_NOT_FOUND);
+}
+
+static void a_symbolic_link_in_place_of_a_file_is_not_served(void **state)
+{
+    (void)state;
+    (void)add_file(1000, false);
+    assert_int_equal(rename(path_of(1, "file", 0), world_path(&w, "outside")), 0);
+    assert_int_equal(symlink(world_path(&w, "outside"), path_of(1, "file", 0)), 0);
+    assert_int_equal(fetch_all(false), 0);
+    assert_all_ended_with(GN_FOLDER_PULL_UNAVAILABLE, GN_E_CHANGED);
+}
+
+static void a_node_without_the_seal_key_gets_nothing(void **state)
+{
+    (void)state;
+    add_three_sizes(true);
+    attach_pull(2);
+    assert_int_equal(fetch_all(false), 0);
+    assert_all_ended_with(GN_FOLDER_PULL_UNAVAILABLE, GN_E_UNREACHABLE);
+    assert_int_equal(gn_folder_serve_bytes(t.members[1].served), 0);
+}
+
+static void a_failed_write_is_reported_and_can_be_repeated(void **state)
+{
+    struct rlimit before;
+    (void)state;
+    add_three_sizes(false);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+    assert_true(signal(SIGXFSZ, SIG_IGN) != SIG_ERR);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){.rlim_cur = 10, .rlim_max = before.rlim_max}), 0);
+    (void)fetch_all(false);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
+    assert_all_ended_with(GN_FOLDER_PULL_FAILED, gn_err_from_errno(EFBIG));
+    (void)fetch_all(false);
+    assert_all_staged_like(1);
+}
+
+static bool has_received(void *bytes)
+{
+    return gn_folder_pull_bytes(t.pull) >= *(uint64_t *)bytes;
+}
+
+static void requests_can_be_cancelled_and_repeated_at_any_time(void **state)
+{
+    (void)state;
+    add_three_sizes(false);
+    (void)add_file(24 * MIB, false);
+    for (unsigned round = 0; round < 4; round++) {
+        uint64_t bytes = gn_folder_pull_bytes(t.pull) + round * MIB / 4U;
+        for (unsigned i = 0; i < t.files_len; i++)
+            want_file(i, false);
+        assert_true(world_run_until(&w, has_received, &bytes));
+        for (unsigned i = 0; i < t.files_len; i++)
+            gn_folder_pull_cancel(t.pull, i);
+        t.unfinished = 0;
+        if (round % 2U)
+            attach_pull(1);
+        assert_true(unlink(path_of(0, "staged", 3)) == 0 || errno == ENOENT);
+    }
+    (void)fetch_all(false);
+    assert_all_staged_like(1);
+}
+
+static void the_other_member_continues_when_the_author_leaves(void **state)
+{
+    uint64_t bytes = MIB;
+    (void)state;
+    (void)add_file(24 * MIB, true);
+    want_file(0, false);
+    assert_true(world_run_until(&w, has_received, &bytes));
+    gn_folder_serve_detach(t.members[1].served);
+    t.members[1].served = NULL;
+    assert_true(world_run_until(&w, is_zero, &t.unfinished));
+    assert_all_staged_like(2);
+    assert_in_range(gn_folder_serve_bytes(t.members[2].served), 1, 24 * MIB - MIB / 2);
+}
+
+static void ignore_end(void *user, enum gn_err err)
+{
+    (void)user;
+    (void)err;
+}
+
+static void *accept_silently(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
+                             const struct gn_link_stream_ops **ops)
+{
+    static const struct gn_link_stream_ops silent = {.closed = ignore_end};
+    (void)stream;
+    (void)peer;
+    *ops = &silent;
+    return owner;
+}
+
+static void a_silent_author_is_replaced_and_then_asked_last(void **state)
+{
+    const enum gn_link_kind kind = (enum gn_link_kind)GN_FOLDER_WIRE_KIND;
+    (void)state;
+    add_three_sizes(true);
+    gn_folder_pull_detach(t.pull);
+    t.pull = NULL;
+    t.closing = 1;
+    gn_folder_puller_close(t.puller, on_closed, NULL);
+    assert_true(world_run_until(&w, is_zero, &t.closing));
+    t.members[0].env.silent_after = GN_SECONDS(2);
+    assert_int_equal(gn_folder_puller_new(&t.puller, &t.members[0].env), GN_OK);
+    attach_pull(1);
+    gn_links_serve(t.members[1].env.links, kind, NULL, NULL);
+    gn_links_serve(t.members[1].env.links, kind, accept_silently, &t);
+    (void)fetch_all(false);
+    assert_all_staged_like(2);
+    gn_links_serve(t.members[1].env.links, kind, NULL, NULL);
+    gn_folder_serve_detach(t.members[1].served);
+    gn_folder_server_close(t.members[1].server, on_closed, NULL);
+    t.closing = 1;
+    assert_true(world_run_until(&w, is_zero, &t.closing));
+    const struct gn_folder_copies copies = copies_of(1, 1);
+    assert_int_equal(gn_folder_server_new(&t.members[1].server, &t.members[1].env), GN_OK);
+    assert_int_equal(gn_folder_serve_attach(&t.members[1].served, t.members[1].server, &copies), GN_OK);
+    (void)fetch_all(false);
+    assert_all_staged_like(2);
+    assert_int_equal(gn_folder_serve_bytes(t.members[1].served), 0);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
+    const struct CMUnitTest tests[] = {
+        TEST(files_of_all_sizes_come_from_the_author),
+        TEST(only_the_leaves_that_differ_from_the_old_version_are_sent),
+        TEST(a_transfer_resumes_and_distrusts_the_staging_file),
+        TEST(a_modified_file_is_reported_and_fetched_from_another_member),
+        TEST(a_file_that_changes_after_it_was_hashed_never_yields_a_mixture),
+        TEST(missing_content_is_unavailable),
+        TEST(a_symbolic_link_in_place_of_a_file_is_not_served),
+        TEST(a_node_without_the_seal_key_gets_nothing),
+        TEST(a_failed_write_is_reported_and_can_be_repeated),
+        TEST(requests_can_be_cancelled_and_repeated_at_any_time),
+        TEST(the_other_member_continues_when_the_author_leaves),
+        TEST(a_silent_author_is_replaced_and_then_asked_last),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
