@@ -11,7 +11,7 @@
 
 #define META_MAGIC 0xBEEFC0DEU
 #define META_VERSION 1U
-#define NO_PAGE UINT64_MAX
+#define META_PAGE_LEN 152U /* Size of the page header and the meta data with 8-byte words. */
 #define DEPTH_MAX 32U
 #define PAGE_MAX 65536U
 #define KEY_MAX 511U
@@ -23,12 +23,13 @@ enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_OVERFLOW = 4, PAGE_META = 8, PAGE_KI
 enum { NODE_BIG = 1, NODE_SUBTREE = 2, NODE_DUP = 4 };
 enum { TREE_INTEGER_KEYS = 8 };
 
+/* In the file, page numbers and counters are words of 4 or 8 bytes. The structs below hold them after decoding. */
 struct page_head {
     uint64_t number;
-    uint16_t pad;
     uint16_t flags;
     uint16_t lower;
     uint16_t upper;
+    uint32_t overflow_count; /* Number of pages of an overflow run, which is stored in place of the two bounds. */
 };
 
 struct node_head {
@@ -38,13 +39,12 @@ struct node_head {
     uint16_t key_len;
 };
 
+_Static_assert(sizeof(struct node_head) == 8, "the struct layout must match LMDB's page layout");
+
 struct tree_head {
     uint32_t pad;
     uint16_t flags;
     uint16_t depth;
-    uint64_t branch_pages;
-    uint64_t leaf_pages;
-    uint64_t overflow_pages;
     uint64_t entries;
     uint64_t root;
 };
@@ -52,22 +52,18 @@ struct tree_head {
 struct meta_head {
     uint32_t magic;
     uint32_t version;
-    uint64_t address;
-    uint64_t map_size;
     /* The roots of LMDB's two built-in B-trees: the tree of free pages, followed by the main tree. */
     struct tree_head trees[2];
     uint64_t last_page;
     uint64_t txn;
 };
-_Static_assert(sizeof(struct page_head) == 16 && sizeof(struct node_head) == 8,
-               "the struct layout must match LMDB's page layout");
-_Static_assert(sizeof(struct tree_head) == 48 && sizeof(struct meta_head) == 136,
-               "the struct layout must match LMDB's page layout");
 
 struct check {
     const struct gn_alloc *alloc;
     int fd;
+    const struct gn_lmdb_visitor *visitor; /* NULL if the file is only checked. */
     const char *why;
+    size_t word; /* Word size of the program that wrote the file: 4 or 8 bytes. */
     uint64_t page_size;
     uint64_t file_pages;
     uint64_t last_page;
@@ -104,6 +100,59 @@ static enum gn_err read_at(struct check *c, void *buf, size_t len, uint64_t offs
     return GN_OK;
 }
 
+static uint64_t load_word(const struct check *c, const uint8_t *at)
+{
+    uint32_t narrow = 0;
+    uint64_t wide = 0;
+    memcpy(c->word == sizeof narrow ? (void *)&narrow : (void *)&wide, at, c->word);
+    return wide | narrow;
+}
+
+static size_t page_head_len(const struct check *c)
+{
+    return c->word + 8U;
+}
+
+static size_t tree_head_len(const struct check *c)
+{
+    return 8U + 5U * c->word;
+}
+
+static struct page_head load_page_head(const struct check *c, const uint8_t *at)
+{
+    struct page_head head = {.number = load_word(c, at)};
+    at += c->word;
+    memcpy(&head.flags, at + 2, sizeof head.flags);
+    memcpy(&head.lower, at + 4, sizeof head.lower);
+    memcpy(&head.upper, at + 6, sizeof head.upper);
+    memcpy(&head.overflow_count, at + 4, sizeof head.overflow_count);
+    return head;
+}
+
+static struct tree_head load_tree_head(const struct check *c, const uint8_t *at)
+{
+    /* The first three words count the tree's pages, and are not needed. */
+    struct tree_head t = {.entries = load_word(c, at + 8U + 3U * c->word),
+                          .root = load_word(c, at + 8U + 4U * c->word)};
+    memcpy(&t.pad, at, sizeof t.pad);
+    memcpy(&t.flags, at + 4, sizeof t.flags);
+    memcpy(&t.depth, at + 6, sizeof t.depth);
+    return t;
+}
+
+static struct meta_head load_meta_head(const struct check *c, const uint8_t *at)
+{
+    struct meta_head meta;
+    memcpy(&meta.magic, at, sizeof meta.magic);
+    memcpy(&meta.version, at + 4, sizeof meta.version);
+    at += 8U + 2U * c->word; /* The map's address and size are not needed. */
+    for (size_t i = 0; i < 2; i++, at += tree_head_len(c))
+        meta.trees[i] = load_tree_head(c, at);
+    meta.last_page = load_word(c, at);
+    meta.txn = load_word(c, at + c->word);
+    return meta;
+}
+
 static bool is_seen(const struct check *c, uint64_t page)
 {
     return page < c->file_pages && (c->seen[page / 8U] >> (page % 8U)) & 1U;
@@ -133,43 +182,39 @@ static enum gn_err claim_pages(struct check *c, uint64_t page, uint64_t count)
 /* Checks the overflow pages of a value that is too large for its leaf page. */
 static enum gn_err check_overflow(struct check *c, uint64_t page, uint64_t len)
 {
-    struct {
-        uint64_t number;
-        uint16_t pad;
-        uint16_t flags;
-        uint32_t count;
-    } head;
-    const uint64_t needed = (sizeof head - 1U + len) / c->page_size + 1U;
-    enum gn_err e = page < c->file_pages ? read_at(c, &head, sizeof head, page * c->page_size)
+    uint8_t bytes[16];
+    const uint64_t needed = (page_head_len(c) - 1U + len) / c->page_size + 1U;
+    enum gn_err e = page < c->file_pages ? read_at(c, bytes, sizeof bytes, page * c->page_size)
                                          : report_corrupt(c, "a page number is out of range");
     if (e != GN_OK)
         return e;
+    const struct page_head head = load_page_head(c, bytes);
     /* The value may have more overflow pages than it needs, because it can shrink within one transaction. */
-    if (head.number != page || (head.flags & PAGE_KIND) != PAGE_OVERFLOW || head.count < needed)
+    if (head.number != page || (head.flags & PAGE_KIND) != PAGE_OVERFLOW || head.overflow_count < needed)
         return report_corrupt(c, "an overflow page is damaged");
-    return claim_pages(c, page, head.count);
+    return claim_pages(c, page, head.overflow_count);
 }
 
 /* Checks that no page in a free list is in use, because LMDB will overwrite those pages. */
 static enum gn_err check_free_list(struct check *c, uint64_t offset, uint64_t len)
 {
-    uint64_t part[64];
-    enum gn_err e = GN_OK;
-    if (len < 8U || len % 8U != 0)
+    uint8_t part[64U * sizeof(uint64_t)];
+    if (len < c->word || len % c->word != 0)
         return report_corrupt(c, "the list of free pages is damaged");
-    e = read_at(c, part, 8, offset);
+    enum gn_err e = read_at(c, part, c->word, offset);
     if (e != GN_OK)
         return e;
-    uint64_t left = part[0];
-    if (left > len / 8U - 1U)
+    uint64_t left = load_word(c, part);
+    if (left > len / c->word - 1U)
         return report_corrupt(c, "the list of free pages is damaged");
-    for (offset += 8U; left > 0; offset += sizeof part) {
+    for (offset += c->word; left > 0; offset += 64U * c->word) {
         size_t n = left < 64U ? (size_t)left : 64U;
-        e = read_at(c, part, n * 8U, offset);
+        e = read_at(c, part, n * c->word, offset);
         for (size_t i = 0; e == GN_OK && i < n; i++) {
-            if (part[i] < 2 || part[i] > c->last_page || is_seen(c, part[i]))
+            const uint64_t page = load_word(c, part + i * c->word);
+            if (page < 2 || page > c->last_page || is_seen(c, page))
                 return report_corrupt(c, "a page is both free and in use");
-            mark_seen(c, part[i]); /* Marking the page also detects a duplicate in the free lists. */
+            mark_seen(c, page); /* Marking the page also detects a duplicate in the free lists. */
         }
         if (e != GN_OK)
             return e;
@@ -178,10 +223,10 @@ static enum gn_err check_free_list(struct check *c, uint64_t offset, uint64_t le
     return GN_OK;
 }
 
-static size_t node_at(const uint8_t *page, size_t index)
+static size_t node_at(const struct check *c, const uint8_t *page, size_t index)
 {
     uint16_t at = 0;
-    memcpy(&at, page + sizeof(struct page_head) + index * 2U, sizeof at);
+    memcpy(&at, page + page_head_len(c) + index * 2U, sizeof at);
     return at;
 }
 
@@ -194,7 +239,7 @@ static size_t node_len(const struct check *c, const uint8_t *page, size_t at, bo
     memcpy(&node, page + at, sizeof node);
     uint64_t len = sizeof node + node.key_len;
     if (leaf)
-        len += node.flags & NODE_BIG ? 8U : (uint64_t)node.low | (uint64_t)node.high << 16;
+        len += node.flags & NODE_BIG ? c->word : (uint64_t)node.low | (uint64_t)node.high << 16;
     len += len % 2U;
     return len <= c->page_size - at ? (size_t)len : 0;
 }
@@ -206,7 +251,7 @@ static enum gn_err check_packing(struct check *c, const uint8_t *page, size_t ke
     size_t sum = 0;
     memset(c->taken, 0, (size_t)c->page_size / 16U);
     for (size_t i = 0; i < keys; i++) {
-        size_t at = node_at(page, i);
+        size_t at = node_at(c, page, i);
         size_t len = node_len(c, page, at, leaf);
         if (len == 0)
             return report_corrupt(c, "an entry is damaged");
@@ -220,33 +265,51 @@ static enum gn_err check_packing(struct check *c, const uint8_t *page, size_t ke
     return sum == c->page_size - upper ? GN_OK : report_corrupt(c, "a page has gaps");
 }
 
+/* Reads the value of `len` bytes at `offset` from its overflow pages, and passes the row to the visitor. */
+static enum gn_err visit_large_row(struct check *c, struct gn_slice key, uint64_t offset, size_t len)
+{
+    uint8_t *value = gn_alloc_zeroed(c->alloc, 1, len ? len : 1U);
+    enum gn_err e = value ? read_at(c, value, len, offset) : GN_E_NO_MEMORY;
+    if (e == GN_OK && !c->visitor->on_row(c->visitor->data, key, gn_slice_of(value, len)))
+        e = GN_E_CANCELLED;
+    gn_alloc_free(c->alloc, value);
+    return e;
+}
+
 static enum gn_err check_leaf_node(struct check *c, const uint8_t *page, size_t at, uint64_t number, bool main_tree)
 {
     struct node_head node;
     memcpy(&node, page + at, sizeof node);
     const uint64_t len = (uint64_t)node.low | (uint64_t)node.high << 16;
     const size_t data = at + sizeof node + node.key_len;
-    if (node.key_len == 0 || node.key_len > KEY_MAX || (c->in_free && node.key_len != sizeof(uint64_t)))
+    if (node.key_len == 0 || node.key_len > KEY_MAX || (c->in_free && node.key_len != c->word))
         return report_corrupt(c, "an entry is damaged");
     if ((node.flags & NODE_DUP) || (node.flags & NODE_SUBTREE && !main_tree))
         return report_corrupt(c, "the file belongs to another program");
     enum gn_err e = GN_OK;
+    const struct gn_slice key = gn_slice_of(page + at + sizeof node, node.key_len);
     uint64_t offset = number * c->page_size + data;
     if (node.flags & NODE_BIG) {
-        uint64_t first = 0;
-        memcpy(&first, page + data, sizeof first);
+        const uint64_t first = load_word(c, page + data);
         e = check_overflow(c, first, len);
-        offset = first * c->page_size + sizeof(struct page_head);
+        offset = first * c->page_size + page_head_len(c);
     } else if (node.flags & NODE_SUBTREE) {
-        struct tree_head sub;
-        if (len != sizeof sub)
+        if (len != tree_head_len(c))
             return report_corrupt(c, "a table is damaged");
-        memcpy(&sub, page + data, sizeof sub);
+        if (c->visitor && !c->visitor->on_table(c->visitor->data, key))
+            return GN_E_CANCELLED;
+        const struct tree_head sub = load_tree_head(c, page + data);
         return walk_tree(c, &sub, false);
     }
     if (e == GN_OK && c->in_free)
-        e = check_free_list(c, offset, len);
-    return e;
+        return check_free_list(c, offset, len);
+    if (e != GN_OK || !c->visitor)
+        return e;
+    if (main_tree)
+        return report_corrupt(c, "the file belongs to another program");
+    if (node.flags & NODE_BIG)
+        return visit_large_row(c, key, offset, (size_t)len);
+    return c->visitor->on_row(c->visitor->data, key, gn_slice_of(page + data, (size_t)len)) ? GN_OK : GN_E_CANCELLED;
 }
 
 /* Reads and validates the tree page `number`, and sets `*keys` to its number of entries. */
@@ -257,18 +320,16 @@ static enum gn_err read_page(struct check *c, uint8_t *page, size_t *keys, uint6
         e = read_at(c, page, (size_t)c->page_size, number * c->page_size);
     if (e != GN_OK)
         return e;
-    struct page_head head;
-    memcpy(&head, page, sizeof head);
+    const struct page_head head = load_page_head(c, page);
     if (head.number != number || (head.flags & PAGE_KIND) != (leaf ? PAGE_LEAF : PAGE_BRANCH))
         return report_corrupt(c, "a page has the wrong number or type");
-    if (head.lower < sizeof head || head.lower > head.upper || head.upper > c->page_size || head.lower % 2U != 0)
+    if (head.lower < page_head_len(c) || head.lower > head.upper || head.upper > c->page_size || head.lower % 2U != 0)
         return report_corrupt(c, "the bounds of a page are damaged");
-    *keys = (head.lower - sizeof head) / 2U;
+    *keys = (head.lower - page_head_len(c)) / 2U;
     if (*keys < (leaf ? 1U : 2U))
         return report_corrupt(c, "a page is empty");
     for (size_t i = 0; i < *keys; i++) {
-        uint16_t at = 0;
-        memcpy(&at, page + sizeof head + i * 2U, sizeof at);
+        const size_t at = node_at(c, page, i);
         if (at < head.upper || at + sizeof(struct node_head) > c->page_size || at % 2U != 0)
             return report_corrupt(c, "an entry extends outside its page");
     }
@@ -279,11 +340,11 @@ static enum gn_err read_page(struct check *c, uint8_t *page, size_t *keys, uint6
 static enum gn_err branch_child(struct check *c, uint64_t *child, const uint8_t *page, size_t index)
 {
     struct node_head node;
-    const size_t at = node_at(page, index);
+    const size_t at = node_at(c, page, index);
     memcpy(&node, page + at, sizeof node);
     if (node.key_len > KEY_MAX)
         return report_corrupt(c, "an entry is damaged");
-    *child = (uint64_t)node.low | (uint64_t)node.high << 16 | (uint64_t)node.flags << 32;
+    *child = (uint64_t)node.low | (uint64_t)node.high << 16 | (c->word == 8U ? (uint64_t)node.flags << 32 : 0);
     return GN_OK;
 }
 
@@ -291,7 +352,7 @@ static enum gn_err check_leaf(struct check *c, const uint8_t *page, size_t keys,
 {
     enum gn_err e = GN_OK;
     for (size_t i = 0; e == GN_OK && i < keys; i++)
-        e = check_leaf_node(c, page, node_at(page, i), number, main_tree);
+        e = check_leaf_node(c, page, node_at(c, page, i), number, main_tree);
     return e;
 }
 
@@ -316,7 +377,7 @@ static enum gn_err walk_tree(struct check *c, const struct tree_head *t, bool ma
     const size_t base = main_tree ? 0 : DEPTH_MAX / 2U;
     if (t->flags != (c->in_free ? TREE_INTEGER_KEYS : 0))
         return report_corrupt(c, "the file belongs to another program");
-    if (t->root == NO_PAGE)
+    if (t->root == (c->word == 8U ? UINT64_MAX : UINT32_MAX)) /* LMDB marks an empty tree with the highest word. */
         return t->entries == 0 ? GN_OK : report_corrupt(c, "a table has entries but no root page");
     if (t->depth == 0 || t->depth > DEPTH_MAX / 2U)
         return report_corrupt(c, "a table has an invalid depth");
@@ -345,19 +406,29 @@ static enum gn_err walk_tree(struct check *c, const struct tree_head *t, bool ma
     }
 }
 
+/* Returns the word size of a file that begins with `bytes`. The magic number follows the page header, whose length
+ * depends on the word size. */
+static size_t word_size(const uint8_t bytes[META_PAGE_LEN])
+{
+    uint32_t magic = 0;
+    memcpy(&magic, bytes + 12, sizeof magic);
+    return magic == META_MAGIC ? 4U : 8U;
+}
+
 /* Validates both meta pages, and copies the newer one to `out`. */
 static enum gn_err read_meta(struct check *c, struct meta_head *out, uint64_t file_len)
 {
     struct meta_head metas[2];
-    struct page_head head;
     c->page_size = 0;
     for (unsigned i = 0; i < 2; i++) {
-        enum gn_err e = read_at(c, &head, sizeof head, i * c->page_size);
-        if (e == GN_OK)
-            e = read_at(c, &metas[i], sizeof metas[i], i * c->page_size + sizeof head);
+        uint8_t bytes[META_PAGE_LEN];
+        enum gn_err e = read_at(c, bytes, sizeof bytes, i * c->page_size);
         if (e != GN_OK)
             return e;
-        if (!(head.flags & PAGE_META) || metas[i].magic != META_MAGIC)
+        if (i == 0)
+            c->word = word_size(bytes);
+        metas[i] = load_meta_head(c, bytes + page_head_len(c));
+        if (!(load_page_head(c, bytes).flags & PAGE_META) || metas[i].magic != META_MAGIC)
             return report_corrupt(c, "the file is not in LMDB format");
         if (metas[i].version != META_VERSION)
             return report_corrupt(c, "the file was written by an incompatible version of LMDB");
@@ -374,31 +445,43 @@ static enum gn_err read_meta(struct check *c, struct meta_head *out, uint64_t fi
     return GN_OK;
 }
 
-enum gn_err gn_lmdb_check_file(const char **why, const struct gn_alloc *alloc, int fd)
+static enum gn_err walk_file(struct check *c)
 {
-    struct check c = {.alloc = alloc, .fd = fd, .why = ""};
     struct stat st;
-    *why = "the file cannot be read";
-    if (fstat(fd, &st) != 0)
+    if (fstat(c->fd, &st) != 0) {
+        c->why = "the file cannot be read";
         return gn_err_from_errno(errno);
-    *why = "the file is empty, possibly after a power cut or a failed copy";
+    }
     if (st.st_size == 0)
-        return GN_E_CORRUPT;
-    *why = "";
+        return report_corrupt(c, "the file is empty, possibly after a power cut or a failed copy");
     struct meta_head meta;
-    enum gn_err e = read_meta(&c, &meta, (uint64_t)st.st_size);
+    enum gn_err e = read_meta(c, &meta, (uint64_t)st.st_size);
     if (e == GN_OK) {
-        c.seen = gn_alloc_zeroed(alloc, 1, (size_t)(c.file_pages / 8U + 1U));
-        e = c.seen ? GN_OK : GN_E_NO_MEMORY;
+        c->seen = gn_alloc_zeroed(c->alloc, 1, (size_t)(c->file_pages / 8U + 1U));
+        e = c->seen ? GN_OK : GN_E_NO_MEMORY;
     }
     if (e == GN_OK)
-        e = walk_tree(&c, &meta.trees[1], true);
-    c.in_free = true; /* The free lists are checked last, when all used pages are known. */
+        e = walk_tree(c, &meta.trees[1], true);
+    c->in_free = true; /* The free lists are checked last, when all used pages are known. */
     if (e == GN_OK)
-        e = walk_tree(&c, &meta.trees[0], false);
+        e = walk_tree(c, &meta.trees[0], false);
     for (size_t i = 0; i < DEPTH_MAX; i++)
-        gn_alloc_free(alloc, c.pages[i]);
-    gn_alloc_free(alloc, c.seen);
-    *why = c.why;
+        gn_alloc_free(c->alloc, c->pages[i]);
+    gn_alloc_free(c->alloc, c->seen);
     return e;
+}
+
+enum gn_err gn_lmdb_check_file(const char **why, bool *foreign, const struct gn_alloc *alloc, int fd)
+{
+    struct check c = {.alloc = alloc, .fd = fd, .why = ""};
+    const enum gn_err e = walk_file(&c);
+    *why = c.why;
+    *foreign = e == GN_OK && c.word != sizeof(size_t);
+    return e;
+}
+
+enum gn_err gn_lmdb_check_visit(const struct gn_alloc *alloc, int fd, const struct gn_lmdb_visitor *visitor)
+{
+    struct check c = {.alloc = alloc, .fd = fd, .why = "", .visitor = visitor};
+    return walk_file(&c);
 }

@@ -5,17 +5,33 @@
  * inside the file, be referenced only once, and not be on the free list. The stored values are protected by separate
  * checksums (lmdb_format.h).
  *
- * The supported format is LMDB 0.9 with this machine's byte order and word size.
+ * The supported format is LMDB 0.9, little-endian, with words of 32 or 64 bits.
  */
 #ifndef GN_STORAGE_STORE_LMDB_CHECK_H
 #define GN_STORAGE_STORE_LMDB_CHECK_H
 
+#include <stdbool.h>
+
 #include "base/alloc.h"
 #include "base/err.h"
+#include "base/slice.h"
 
 /* Checks the file `fd`, which must be open for reading. Returns GN_E_CORRUPT if the structure is invalid, and sets
  * `*why` to a static description. An empty file is also corrupt, although LMDB would treat it as a new database. May
- * also return GN_E_IO or GN_E_NO_MEMORY. `*why` is never NULL. */
-GN_MUST_CHECK enum gn_err gn_lmdb_check_file(const char **why, const struct gn_alloc *alloc, int fd);
+ * also return GN_E_IO or GN_E_NO_MEMORY. `*why` is never NULL. Sets `*foreign` if the file is valid but has another
+ * word size than this program, so that LMDB cannot open it. */
+GN_MUST_CHECK enum gn_err gn_lmdb_check_file(const char **why, bool *foreign, const struct gn_alloc *alloc, int fd);
+
+/* Receives the name of each table, followed by the table's rows in key order. A callback returns false to stop. */
+struct gn_lmdb_visitor {
+    bool (*on_table)(void *data, struct gn_slice name);
+    bool (*on_row)(void *data, struct gn_slice key, struct gn_slice value);
+    void *data;
+};
+
+/* Checks the file like gn_lmdb_check_file, and passes its contents to `visitor`. Returns GN_E_CANCELLED if a callback
+ * stopped the walk. */
+GN_MUST_CHECK enum gn_err gn_lmdb_check_visit(const struct gn_alloc *alloc, int fd,
+                                              const struct gn_lmdb_visitor *visitor);
 
 #endif

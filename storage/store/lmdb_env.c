@@ -14,6 +14,7 @@
 #include "base/os_file.h"
 #include "base/slice.h"
 #include "storage/store/lmdb_check.h"
+#include "storage/store/lmdb_convert.h"
 
 /* Address space that is mapped beyond the used part of the file. It covers the largest possible batch, in which each
  * of GN_STORE_BATCH_OPS writes copies about 20 pages in addition to its payload. */
@@ -23,6 +24,8 @@
 /* Disk space preallocated past the end of the file, because a removal writes new pages before it frees old ones. */
 #define DISK_RESERVE UINT64_C(524288)
 #define PATH_LEN_MAX 4000U
+/* The whole file is mapped, so a 32-bit program can use no more than this part of its address space for one store. */
+#define LIMIT_MAX (sizeof(size_t) < 8U ? UINT64_C(1) << 30 : UINT64_MAX)
 
 #define FORMAT_MAX 32U
 #define FILE_LEN_MAX (PATH_LEN_MAX + 20U)
@@ -106,8 +109,8 @@ static void name_file(const struct gn_lmdb_env *env, char out[FILE_LEN_MAX], con
 }
 
 /* Creates the folder if necessary, and checks the data file before LMDB opens it. Sets `*missing` if there is no
- * data file. */
-static enum gn_err inspect_data_file(struct gn_lmdb_env *env, bool *missing)
+ * data file, and `*foreign` if the file has another word size. */
+static enum gn_err inspect_data_file(struct gn_lmdb_env *env, bool *missing, bool *foreign)
 {
     char file[FILE_LEN_MAX];
     if (mkdir(env->path, 0700) != 0 && errno != EEXIST)
@@ -120,7 +123,7 @@ static enum gn_err inspect_data_file(struct gn_lmdb_env *env, bool *missing)
     if (fd < 0)
         return gn_lmdb_env_error(env, errno, "opening the store");
     const char *why = "";
-    enum gn_err e = gn_lmdb_check_file(&why, env->alloc, fd);
+    enum gn_err e = gn_lmdb_check_file(&why, foreign, env->alloc, fd);
     (void)close(fd);
     if (e == GN_E_CORRUPT) {
         (void)snprintf(env->why, sizeof env->why, "%.136s/" DATA_FILE " is damaged or is not a ghostnet store: %s",
@@ -263,10 +266,10 @@ static int open_folder(struct gn_lmdb_env *env, const char *folder, unsigned mor
     const unsigned flags = MDB_NORDAHEAD | MDB_NOTLS | MDB_NOLOCK | more;
     int rc = mdb_env_create(&env->env);
     if (rc == 0)
-        rc = mdb_env_set_maxdbs(env->env, env->schema->tables_len);
+        rc = mdb_env_set_maxdbs(env->env, GN_LMDB_TABLES_MAX);
     env->map_bytes = map_for(env, 0);
     if (rc == 0)
-        rc = mdb_env_set_mapsize(env->env, env->map_bytes);
+        rc = mdb_env_set_mapsize(env->env, (size_t)env->map_bytes);
     if (rc == 0)
         rc = mdb_env_open(env->env, folder, flags, 0600);
     /* LMDB opens the data file without O_CLOEXEC, so programs that this process starts would inherit it. */
@@ -276,9 +279,30 @@ static int open_folder(struct gn_lmdb_env *env, const char *folder, unsigned mor
     return rc;
 }
 
+/* Copies the rows of `file`, which has another word size, into the open environment. */
+static int convert_file(struct gn_lmdb_env *env, const char *file)
+{
+    struct stat st;
+    const int fd = open(file, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return errno;
+    int rc = fstat(fd, &st) == 0 ? 0 : errno;
+    if (rc == 0) {
+        /* Wider words make the headers larger, and a value that just fitted into a page may then need two pages. */
+        const uint64_t needed = (uint64_t)st.st_size * 2U + RESERVE_MIN;
+        env->map_bytes = whole_pages(needed < LIMIT_MAX ? needed : LIMIT_MAX);
+        rc = mdb_env_set_mapsize(env->env, (size_t)env->map_bytes);
+    }
+    if (rc == 0)
+        rc = gn_lmdb_convert(env->env, env->alloc, fd);
+    (void)close(fd);
+    return rc;
+}
+
 /* Creates the data file in a temporary folder, and renames it into place after its tables are on disk. A crash
- * therefore never leaves an empty or partial data file, so such a file always indicates data loss. */
-static enum gn_err make_file(struct gn_lmdb_env *env, const char *file)
+ * therefore never leaves an empty or partial data file, so such a file always indicates data loss. With `convert`, the
+ * new file gets the rows of the existing file, and replaces it. */
+static enum gn_err make_file(struct gn_lmdb_env *env, const char *file, bool convert)
 {
     char folder[FILE_LEN_MAX], fresh[FILE_LEN_MAX];
     name_file(env, folder, NEW_FOLDER);
@@ -289,7 +313,7 @@ static enum gn_err make_file(struct gn_lmdb_env *env, const char *file)
     if (rc == 0)
         rc = open_folder(env, folder, 0);
     if (rc == 0)
-        rc = make_tables(env);
+        rc = convert ? convert_file(env, file) : make_tables(env);
     close_env(env);
     if (rc == 0 && rename(fresh, file) != 0)
         rc = errno;
@@ -298,7 +322,8 @@ static enum gn_err make_file(struct gn_lmdb_env *env, const char *file)
     if (rc != 0)
         (void)unlink(fresh);
     (void)rmdir(folder);
-    enum gn_err e = gn_lmdb_env_error(env, rc, "creating the store");
+    enum gn_err e =
+        gn_lmdb_env_error(env, rc, convert ? "converting the store to this machine's word size" : "creating the store");
     if (e == GN_OK)
         e = gn_os_file_sync_dir(env->path);
     return e == GN_OK || rc != 0 ? e : fail_env(env, e, gn_err_text(e));
@@ -320,11 +345,11 @@ static void keep_reserve(struct gn_lmdb_env *env)
 static enum gn_err open_env(struct gn_lmdb_env *env)
 {
     char file[FILE_LEN_MAX];
-    bool missing = false, fresh = false;
+    bool missing = false, foreign = false, fresh = false;
     name_file(env, file, DATA_FILE);
-    enum gn_err e = inspect_data_file(env, &missing);
-    if (e == GN_OK && missing)
-        e = make_file(env, file);
+    enum gn_err e = inspect_data_file(env, &missing, &foreign);
+    if (e == GN_OK && (missing || foreign))
+        e = make_file(env, file, foreign);
     if (e != GN_OK)
         return e;
     int rc = open_folder(env, env->path, env->no_sync ? MDB_NOSYNC : 0U);
@@ -356,6 +381,8 @@ enum gn_err gn_lmdb_env_open(struct gn_lmdb_env *env, const struct gn_alloc *all
     env->alloc = alloc;
     env->schema = schema;
     env->limit = options->limit_bytes ? options->limit_bytes : GN_LMDB_STORE_LIMIT;
+    if (env->limit > LIMIT_MAX)
+        env->limit = LIMIT_MAX;
     env->no_sync = options->no_sync;
     size_t len = options->path ? strlen(options->path) : 0;
     if (len == 0 || len > PATH_LEN_MAX)
@@ -441,7 +468,7 @@ void gn_lmdb_env_release(struct gn_lmdb_env *env)
  * reopens it. */
 static int set_map(struct gn_lmdb_env *env, uint64_t bytes)
 {
-    int rc = mdb_env_set_mapsize(env->env, bytes);
+    int rc = mdb_env_set_mapsize(env->env, (size_t)bytes);
     if (rc != 0)
         close_env(env);
     return rc;
@@ -508,8 +535,8 @@ bool gn_lmdb_env_is_tight(const struct gn_lmdb_env *env)
 /* Returns true if the process can map `bytes` more bytes of address space. */
 static bool can_map(uint64_t bytes)
 {
-    void *at = mmap(NULL, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    return at != MAP_FAILED && munmap(at, bytes) == 0;
+    void *at = mmap(NULL, (size_t)bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return at != MAP_FAILED && munmap(at, (size_t)bytes) == 0;
 }
 
 static int fit_map(struct gn_lmdb_env *env, bool shrinking)
@@ -544,7 +571,7 @@ static void *map_address(struct gn_lmdb_env *env)
     MDB_stat st;
     MDB_val key = gn_lmdb_env_val("format", 6);
     MDB_val value;
-    uint64_t number = 0;
+    size_t number = 0;
     if (gn_lmdb_env_read(env, &txn) != GN_OK || mdb_env_stat(env->env, &st) != 0 ||
         mdb_get(txn, env->tables[0], &key, &value) != 0)
         return NULL;
