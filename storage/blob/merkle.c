@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/nettle_digest.h"
 #include "base/slice.h"
 #include "storage/blob/sha256_pair.h"
 
@@ -98,7 +99,7 @@ void gn_merkle_leaf_hash(struct gn_merkle_hash *out, const uint8_t *data, size_t
     struct sha256_ctx sha;
     sha256_init(&sha);
     sha256_update(&sha, len, data);
-    sha256_digest(&sha, sizeof out->b, out->b);
+    GN_NETTLE_DIGEST(sha256_digest, &sha, sizeof out->b, out->b);
 }
 
 void gn_merkle_leaf_hashes(struct gn_merkle_hash *out, struct gn_slice data, bool pairs)
@@ -125,7 +126,7 @@ void gn_merkle_zero_leaf_hash(struct gn_merkle_hash *out)
     sha256_init(&sha);
     for (size_t i = 0; i < GN_MERKLE_LEAF / sizeof zeros; i++)
         sha256_update(&sha, sizeof zeros, zeros);
-    sha256_digest(&sha, sizeof out->b, out->b);
+    GN_NETTLE_DIGEST(sha256_digest, &sha, sizeof out->b, out->b);
 }
 
 void gn_merkle_node_hash(struct gn_merkle_hash *out, const struct gn_merkle_hash *left,
@@ -135,7 +136,7 @@ void gn_merkle_node_hash(struct gn_merkle_hash *out, const struct gn_merkle_hash
     sha256_init(&sha);
     sha256_update(&sha, sizeof left->b, left->b);
     sha256_update(&sha, sizeof right->b, right->b);
-    sha256_digest(&sha, sizeof out->b, out->b);
+    GN_NETTLE_DIGEST(sha256_digest, &sha, sizeof out->b, out->b);
 }
 
 void gn_merkle_pad_hash(struct gn_merkle_hash *out, unsigned level)
@@ -225,7 +226,8 @@ void gn_merkle_builder_init(struct gn_merkle_builder *b, gn_merkle_leaf_fn leaf,
 static void builder_close_leaf(struct gn_merkle_builder *b)
 {
     struct gn_merkle_hash h;
-    sha256_digest(&b->sha, sizeof h.b, h.b); /* sha256_digest also resets the context for the next leaf. */
+    GN_NETTLE_DIGEST(sha256_digest, &b->sha, sizeof h.b,
+                     h.b); /* sha256_digest also resets the context for the next leaf. */
     uint64_t index = b->fold.leaves;
     gn_merkle_fold_add(&b->fold, &h, 0);
     b->leaf_used = 0;

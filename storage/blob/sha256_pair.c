@@ -2,6 +2,7 @@
 #include "storage/blob/sha256_pair.h"
 
 #include "base/check.h"
+#include "base/nettle_digest.h"
 #include "base/slice.h"
 
 #define BLOCK 64U
@@ -149,7 +150,7 @@ static void sha256_single(uint8_t out[32], const uint8_t *data, size_t len)
     struct sha256_ctx sha;
     sha256_init(&sha);
     sha256_update(&sha, len, data);
-    sha256_digest(&sha, 32, out);
+    GN_NETTLE_DIGEST(sha256_digest, &sha, 32, out);
 }
 
 void gn_sha256_pair(uint8_t out_a[32], uint8_t out_b[32], const uint8_t *a, const uint8_t *b, size_t len)

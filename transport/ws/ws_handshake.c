@@ -5,6 +5,7 @@
 #include <nettle/sha1.h>
 #include <string.h>
 
+#include "base/nettle_digest.h"
 #include "base/rng.h"
 #include "transport/ws/ws_extension.h"
 
@@ -19,7 +20,7 @@ static void make_accept(char out[GN_WS_ACCEPT_LEN + 1], struct gn_slice key)
     sha1_init(&sha);
     sha1_update(&sha, key.len, key.data);
     sha1_update(&sha, sizeof guid - 1, (const uint8_t *)guid);
-    sha1_digest(&sha, sizeof digest, digest);
+    GN_NETTLE_DIGEST(sha1_digest, &sha, sizeof digest, digest);
     base64_encode_raw(out, sizeof digest, digest);
     out[GN_WS_ACCEPT_LEN] = '\0';
 }

@@ -4,6 +4,7 @@
 #include <nettle/sha2.h>
 
 #include "base/hex.h"
+#include "base/nettle_digest.h"
 #include "base/rng.h"
 #include "storage/blob/merkle.h"
 #include "tests/unit/storage/fixtures.h"
@@ -20,7 +21,7 @@ static void expect_nettle(const uint8_t got[32], const uint8_t *data, size_t len
     struct sha256_ctx sha;
     sha256_init(&sha);
     sha256_update(&sha, len, data);
-    sha256_digest(&sha, sizeof want, want);
+    GN_NETTLE_DIGEST(sha256_digest, &sha, sizeof want, want);
     assert_memory_equal(got, want, sizeof want);
 }
 

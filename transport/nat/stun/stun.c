@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/nettle_digest.h"
 
 #define COOKIE UINT32_C(0x2112A442)
 #define ATTRIBUTE 4U /* Size of an attribute's type and length fields. */
@@ -175,18 +176,19 @@ static void sha1_of(uint8_t out[SHA1_DIGEST_SIZE], const uint8_t *data, size_t a
     hmac_sha1_set_key(&ctx, key_len, key);
     hmac_sha1_update(&ctx, sizeof header, header);
     hmac_sha1_update(&ctx, at - GN_STUN_HEADER, data + GN_STUN_HEADER);
-    hmac_sha1_digest(&ctx, SHA1_DIGEST_SIZE, out);
+    GN_NETTLE_DIGEST(hmac_sha1_digest, &ctx, SHA1_DIGEST_SIZE, out);
 }
 
 static void sha256_of(uint8_t *out, size_t len, const uint8_t *data, size_t at, const void *key, size_t key_len)
 {
     struct hmac_sha256_ctx ctx;
-    uint8_t header[GN_STUN_HEADER];
+    uint8_t header[GN_STUN_HEADER], digest[SHA256_DIGEST_SIZE];
     header_until(header, data, at, len);
     hmac_sha256_set_key(&ctx, key_len, key);
     hmac_sha256_update(&ctx, sizeof header, header);
     hmac_sha256_update(&ctx, at - GN_STUN_HEADER, data + GN_STUN_HEADER);
-    hmac_sha256_digest(&ctx, len, out);
+    GN_NETTLE_DIGEST(hmac_sha256_digest, &ctx, sizeof digest, digest);
+    memcpy(out, digest, len);
 }
 
 enum gn_err gn_stun_authentic(const struct gn_stun *m, const void *key, size_t len)
@@ -215,7 +217,7 @@ void gn_stun_long_term_key(uint8_t out[GN_STUN_LONG_TERM_KEY], struct gn_slice u
     md5_update(&ctx, realm.len, realm.data);
     md5_update(&ctx, 1, &colon);
     md5_update(&ctx, password.len, password.data);
-    md5_digest(&ctx, GN_STUN_LONG_TERM_KEY, out);
+    GN_NETTLE_DIGEST(md5_digest, &ctx, GN_STUN_LONG_TERM_KEY, out);
 }
 
 /* ---- Writing ----------------------------------------------------------------------------------------------------- */
