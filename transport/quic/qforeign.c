@@ -2,18 +2,21 @@
 
 #include <string.h>
 
+#include "transport/tls/os_cpu.h"
 #include "transport/tls/tls_cred.h"
 
-/* AES-128-GCM is preferred, because with hardware support GnuTLS runs it three times as fast as ChaCha20. */
-#define PRIORITY \
-    "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:" \
+#define PRIORITY(ciphers) \
+    "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:" ciphers ":" \
     "-GROUP-ALL:+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:%DISABLE_TLS13_COMPAT_MODE"
 
 #define WHY_MAX 160U
 
 enum gn_err gn_qforeign_init(struct gn_quic *q)
 {
-    if (gnutls_priority_init(&q->priority, PRIORITY, NULL) < 0) {
+    const char *priority = gn_os_cpu_has_aes()
+                               ? PRIORITY("+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305")
+                               : PRIORITY("+CHACHA20-POLY1305:+AES-128-GCM:+AES-256-GCM:%SERVER_PRECEDENCE");
+    if (gnutls_priority_init(&q->priority, priority, NULL) < 0) {
         return GN_E_CRYPTO;
     }
     if (gnutls_session_ticket_key_generate(&q->ticket_key) < 0) {

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "transport/quic/qforeign.h"
+#include "transport/tls/os_cpu.h"
 #include "transport/tls/tls_cred.h"
 
 #define ALPN "ghostnet/1"
@@ -14,8 +15,8 @@
 #define PKCS8_PREFIX_LEN 16U
 #define PKCS8_LEN (PKCS8_PREFIX_LEN + 32U)
 
-#define PRIORITY \
-    "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+CHACHA20-POLY1305:-GROUP-ALL:+GROUP-X25519:" \
+#define PRIORITY(ciphers) \
+    "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:" ciphers ":-GROUP-ALL:+GROUP-X25519:" \
     "-SIGN-ALL:+SIGN-EDDSA-ED25519:%DISABLE_TLS13_COMPAT_MODE:-CTYPE-ALL:+CTYPE-CLI-RAWPK:+CTYPE-SRV-RAWPK"
 
 /* The fixed DER prefixes of an Ed25519 public key and private key (RFC 8410 sections 4 and 7). */
@@ -116,7 +117,11 @@ enum gn_err gn_qtls_init(struct gn_quic *q)
     if (load_key(q) != GN_OK) {
         goto free_credentials;
     }
-    if (gnutls_priority_init(&q->priority, PRIORITY, NULL) < 0) {
+    /* A node with AES instructions follows the client's order, and a node without them insists on its own. ChaCha20 is
+     * therefore used if either side lacks the instructions. */
+    const char *priority = gn_os_cpu_has_aes() ? PRIORITY("+AES-128-GCM:+CHACHA20-POLY1305")
+                                               : PRIORITY("+CHACHA20-POLY1305:+AES-128-GCM:%SERVER_PRECEDENCE");
+    if (gnutls_priority_init(&q->priority, priority, NULL) < 0) {
         goto free_credentials;
     }
     if (gnutls_session_ticket_key_generate(&q->ticket_key) < 0) {

@@ -6,11 +6,12 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "transport/tls/os_cpu.h"
 #include "transport/tls/tls_state.h"
 
-#define PRIORITY \
+#define PRIORITY(ciphers) \
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:" \
-    "-CIPHER-ALL:+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:%SERVER_PRECEDENCE"
+    "-CIPHER-ALL:" ciphers ":%SERVER_PRECEDENCE"
 
 int gn_tls_cred_verify(const struct gn_tls_cred *c, gnutls_session_t session, const char *host, char *why, size_t cap)
 {
@@ -133,7 +134,9 @@ static enum gn_err fill_tls_cred(struct gn_tls_cred *c, const struct gn_tls_cred
     /* Makes set_x509_key return the certificate's index, which stapling needs. */
     gnutls_certificate_set_flags(c->x509, GNUTLS_CERTIFICATE_API_V2);
     gnutls_certificate_set_verify_function(c->x509, verify_tls_peer);
-    if (gnutls_priority_init(&c->priority, PRIORITY, NULL) < 0)
+    const char *priority = gn_os_cpu_has_aes() ? PRIORITY("+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305")
+                                               : PRIORITY("+CHACHA20-POLY1305:+AES-128-GCM:+AES-256-GCM");
+    if (gnutls_priority_init(&c->priority, priority, NULL) < 0)
         return GN_E_CRYPTO;
     for (size_t i = 0; i < config->certs_len; i++) {
         enum gn_err err = add_cert(c, &config->certs[i]);
