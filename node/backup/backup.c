@@ -239,7 +239,8 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
         err = sync_folder_of(file);
     if (err) {
         (void)unlink(file);
-        return fail_backup(why, err, "cannot back up", path, "");
+        return fail_backup(why, err, "cannot back up", path,
+                           err == GN_E_NO_MEMORY ? "encrypting a backup needs 64 MiB of free memory" : "");
     }
     if (has_lost_settings(path, folder))
         (void)snprintf(why, GN_BACKUP_WHY_MAX,
@@ -369,7 +370,7 @@ static const char *advice_for(enum gn_err err)
     case GN_E_CLOSED:
         return "the backup is truncated. Check that it was copied completely";
     case GN_E_NO_MEMORY:
-        return "decrypting a backup needs 256 MiB of free memory";
+        return "decrypting a backup needs 64 MiB of free memory, or 256 MiB if an earlier release created the backup";
     default:
         return "";
     }

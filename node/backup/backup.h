@@ -2,7 +2,7 @@
  * them.
  *
  * A backup does not include shared or fetched files, or the API token. Saving and restoring block, and the key
- * derivation needs about one second and 256 MiB. Only one thread may work on a data folder at a time.
+ * derivation needs about one second and 64 MiB. Only one thread may work on a data folder at a time.
  */
 #ifndef GN_NODE_BACKUP_BACKUP_H
 #define GN_NODE_BACKUP_BACKUP_H

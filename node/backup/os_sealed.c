@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <uv.h>
 
 #define MAGIC "ghostnet backup\n"
 #define MAGIC_LEN 16U
@@ -18,6 +19,10 @@
 #define CHUNK_OVERHEAD crypto_secretstream_xchacha20poly1305_ABYTES
 
 /* Upper limits for the Argon2id parameters, so that a malicious file cannot exhaust CPU time or memory. */
+/* Argon2id's parameters for new files. The memory fits small machines, and the passes keep the time at about a second.
+ */
+#define PASSES 12U
+#define MEMORY (UINT64_C(64) << 20)
 #define PASSES_MAX 16U
 #define MEMORY_MAX (UINT64_C(1) << 30)
 
@@ -66,6 +71,10 @@ static enum gn_err make_key(const struct gn_sealed *s, uint8_t key[crypto_secret
                             struct gn_slice passphrase)
 {
     const uint64_t memory = gn_load_u64(s->head + MEMORY_AT);
+    /* Above a container's limit, the allocation would succeed and the kernel would kill the process afterwards. */
+    const uint64_t limit = uv_get_constrained_memory();
+    if (limit != 0 && memory >= limit)
+        return GN_E_NO_MEMORY;
     const int rc = crypto_pwhash(key, crypto_secretstream_xchacha20poly1305_KEYBYTES, (const char *)passphrase.data,
                                  passphrase.len, s->head + SALT_AT, gn_load_u32(s->head + PASSES_AT), (size_t)memory,
                                  crypto_pwhash_ALG_ARGON2ID13);
@@ -90,8 +99,8 @@ enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, struct gn_slice pas
         return GN_E_NO_MEMORY;
     memcpy(s->head, MAGIC, MAGIC_LEN);
     gn_store_u32(s->head + FORMAT_AT, GN_SEALED_FORMAT);
-    gn_store_u32(s->head + PASSES_AT, crypto_pwhash_OPSLIMIT_MODERATE);
-    gn_store_u64(s->head + MEMORY_AT, crypto_pwhash_MEMLIMIT_MODERATE);
+    gn_store_u32(s->head + PASSES_AT, PASSES);
+    gn_store_u64(s->head + MEMORY_AT, MEMORY);
     randombytes_buf(s->head + SALT_AT, crypto_pwhash_SALTBYTES);
     enum gn_err err = make_key(s, key, passphrase);
     if (!err && crypto_secretstream_xchacha20poly1305_init_push(&s->stream, s->head + STREAM_AT, key) != 0)

@@ -1,7 +1,7 @@
 /* node/backup/os_sealed.h - a file that is encrypted with a passphrase, using Argon2id and libsodium's secretstream.
  *
- * Deriving the key takes about one second and 256 MiB. The caller owns the file descriptor. The file has this
- * layout, with big-endian integers:
+ * Deriving the key takes about one second and 64 MiB, or 256 MiB for a file of an earlier release. The caller owns the
+ * file descriptor. The file has this layout, with big-endian integers:
  *
  *   "ghostnet backup\n"
  *   format number (4 bytes), Argon2id passes (4), Argon2id memory (8), salt (16), secretstream header (24)
@@ -18,7 +18,7 @@
 
 struct gn_sealed;
 
-/* Derives a key and writes the file header to `fd`. Returns GN_E_NO_MEMORY if 256 MiB are not available, or the
+/* Derives a key and writes the file header to `fd`. Returns GN_E_NO_MEMORY if 64 MiB are not available, or the
  * error of the write. */
 GN_MUST_CHECK enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, struct gn_slice passphrase);
 GN_MUST_CHECK enum gn_err gn_sealed_write(struct gn_sealed *s, struct gn_slice bytes);
