@@ -25,6 +25,12 @@ target_compile_options(gn_flags INTERFACE
     -fno-common -fvisibility=default
     # Makes __FILE__ relative to the source root, so that failed assertions do not show paths of the build machine.
     -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+if(CMAKE_SIZEOF_VOID_P EQUAL 4)
+    # Files may be larger than 2 GiB. No installed header has a type that depends on this definition.
+    target_compile_definitions(gn_flags INTERFACE _FILE_OFFSET_BITS=64)
+    # Vector types are passed only between static functions, so their calling convention does not matter.
+    target_compile_options(gn_flags INTERFACE -Wno-psabi)
+endif()
 if(GN_WERROR)
     target_compile_options(gn_flags INTERFACE -Werror)
 endif()

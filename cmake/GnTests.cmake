@@ -45,6 +45,10 @@ function(gn_test_program name source)
     if(GN_SANITIZE AND name MATCHES "^(unit|e2e|conformance|bench)_")
         target_compile_options(${name} PRIVATE -O0)
     endif()
+    # cmocka's macros convert between pointers and 64-bit integers.
+    if(CMAKE_SIZEOF_VOID_P EQUAL 4)
+        target_compile_options(${name} PRIVATE -Wno-conversion -Wno-pointer-to-int-cast -Wno-int-to-pointer-cast)
+    endif()
     # Fuzz targets may ignore return values, because errors are expected for random input.
     if(name MATCHES "^fuzz_")
         target_compile_options(${name} PRIVATE -Wno-unused-result)
@@ -112,6 +116,9 @@ function(gn_register name label timeout)
     if(label STREQUAL "sim") # This check costs 25% of a simulation's time. Unit and step tests still use it.
         list(TRANSFORM environment REPLACE "after_return=1" "after_return=0")
     endif()
+    if(CMAKE_CROSSCOMPILING) # An emulator is about ten times slower.
+        math(EXPR timeout "${timeout} * 10")
+    endif()
     add_test(NAME ${name} COMMAND ${command})
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
         ENVIRONMENT "${environment}")
@@ -175,12 +182,14 @@ foreach(source IN LISTS fuzz_sources)
 endforeach()
 
 gn_third(gn_cmocka cmocka)
+add_custom_target(unit_tests)
 foreach(folder base overlay storage transport rpc node sim cli)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${tests_dir}/unit/${folder}/test_*.c)
     foreach(source IN LISTS sources)
         gn_test_name(name unit ${source})
         gn_test_program(${name} ${source} gn_${folder} gn_cmocka)
         gn_register(${name} unit 60 ${name})
+        add_dependencies(unit_tests ${name})
     endforeach()
 endforeach()
 

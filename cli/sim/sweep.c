@@ -424,7 +424,7 @@ static int run_sweep(struct gn_cli *cli, const char *scenario, json_t *kept, boo
         free(w);
         return code;
     }
-    w->results = calloc(w->seeds, sizeof *w->results);
+    w->results = calloc((size_t)w->seeds, sizeof *w->results);
     int unusable = name_plans(w, point);
     unusable = unusable < 0 ? gn_cli_sim_make_plan_folder(w->folder) : unusable;
     if (unusable >= 0) {

@@ -239,8 +239,10 @@ static void *copy_listing(struct gn_peer_op *op, const void *result)
     char *keys = (char *)(entries + from->len);
     for (size_t i = 0; i < from->len; i++) {
         const struct gn_api_kv_entry *e = &from->items[i];
-        entries[i] = (struct gn_peer_entry){
-            .key = gn_peer_append_text(&keys, e->key), .len = e->size, .version = e->version, .expires = e->expires};
+        entries[i] = (struct gn_peer_entry){.key = gn_peer_append_text(&keys, e->key),
+                                            .len = (size_t)e->size,
+                                            .version = e->version,
+                                            .expires = e->expires};
         list[i] = &entries[i];
     }
     return list;

@@ -284,7 +284,8 @@ static void sample_member(struct gn_topics_op *op, struct gn_slice record)
         }
     }
     op->found_all++;
-    size_t slot = op->found_len < GN_GOSSIP_MEMBERS_MAX ? op->found_len++ : gn_rng_below(&t->rng, op->found_all);
+    size_t slot =
+        op->found_len < GN_GOSSIP_MEMBERS_MAX ? op->found_len++ : (size_t)gn_rng_below(&t->rng, op->found_all);
     if (slot < GN_GOSSIP_MEMBERS_MAX)
         op->found[slot] = (struct gn_contact){.id = r.owner, .addr = *addr};
 }

@@ -65,7 +65,7 @@ static size_t choose_victim(const struct gn_gossip_passive *p, const struct gn_g
             largest = cluster_of(&p->members[i]);
         }
     }
-    size_t nth = gn_rng_below(p->core->env->rng, most > 0 ? most : (uint32_t)p->len);
+    size_t nth = (size_t)gn_rng_below(p->core->env->rng, most > 0 ? most : (uint32_t)p->len);
     for (size_t i = 0; i < p->len; i++)
         if ((most == 0 || cluster_of(&p->members[i]) == largest) && nth-- == 0)
             return i;

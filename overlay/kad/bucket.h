@@ -59,7 +59,7 @@ struct gn_bucket {
     bool touched : 1;           /* A lookup has searched the part of the id space that this bucket covers. */
 };
 
-_Static_assert(sizeof(struct gn_bucket) == 16, "four buckets must fit into one cache line");
+_Static_assert(sizeof(struct gn_bucket) <= 16, "four buckets must fit into one cache line");
 
 /* The time base that all buckets of a routing table share. */
 struct gn_bucket_clock {

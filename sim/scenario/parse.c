@@ -310,9 +310,9 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
 
     switch (k->shape) {
     case GN_PARAM_NAME:
-        return parse_name(to, v, k->most);
+        return parse_name(to, v, (size_t)k->most);
     case GN_PARAM_TEXT:
-        return parse_text(to, v, k->most);
+        return parse_text(to, v, (size_t)k->most);
     case GN_PARAM_COUNT:
         return gn_text_decimal(&x, v, 0) == GN_OK && parse_u32(to, x, k);
     case GN_PARAM_WHOLE:

@@ -203,7 +203,7 @@ void gn_sealed_reply(struct gn_shard *l, struct gn_world_node *from, uint64_t nu
 static bool grow_keys(struct gn_shard *l)
 {
     struct gn_sealed *sealed = l->world->sealed;
-    struct gn_seal_reply_key *keys = gn_alloc_zeroed(&l->meter.alloc, l->asked_cap, sizeof *keys);
+    struct gn_seal_reply_key *keys = gn_alloc_zeroed(&l->meter.alloc, (size_t)l->asked_cap, sizeof *keys);
 
     if (!keys) {
         gn_world_fail(l, GN_E_NO_MEMORY);

@@ -372,7 +372,7 @@ void gn_world_send_reply(struct gn_shard *l, struct gn_world_node *from, const s
 static bool grow_asked(struct gn_shard *l)
 {
     uint64_t cap = l->asked_cap ? l->asked_cap * 2U : 64U;
-    struct gn_world_query *asked = gn_alloc_zeroed(&l->meter.alloc, cap, sizeof *asked);
+    struct gn_world_query *asked = gn_alloc_zeroed(&l->meter.alloc, (size_t)cap, sizeof *asked);
 
     if (!asked) {
         gn_world_fail(l, GN_E_NO_MEMORY);

@@ -262,7 +262,8 @@ static enum gn_err copy_run(int to, int from, uint64_t at, uint64_t end)
 {
     off_t in = (off_t)at, out = (off_t)at;
     while ((uint64_t)in < end) {
-        const ssize_t n = copy_file_range(from, &in, to, &out, (size_t)(end - (uint64_t)in), 0);
+        const uint64_t left = end - (uint64_t)in;
+        const ssize_t n = copy_file_range(from, &in, to, &out, left < INT32_MAX ? (size_t)left : INT32_MAX, 0);
         if (n <= 0)
             /* Fall back to copying through a buffer. If the failure was a real I/O error, that copy reports it too. */
             return copy_through_buffer(to, from, (uint64_t)in, end);

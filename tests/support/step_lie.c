@@ -38,7 +38,7 @@ uint8_t *step_lie(struct gn_rng *rng, enum step_net_lie how, uint8_t *body, size
     GN_CHECK(out != NULL);
     gn_rng_bytes(rng, target.b, sizeof target.b);
     if (how == STEP_NET_GARBAGE) {
-        *len = gn_rng_below(rng, 200);
+        *len = (size_t)gn_rng_below(rng, 200);
         gn_rng_bytes(rng, out, *len);
         free(body);
         return out;

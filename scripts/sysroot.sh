@@ -1,0 +1,78 @@
+# shellcheck shell=bash disable=SC2154 # ./dev sets root
+# sysroot.sh - functions that prepare a cross compiler and the libraries of another architecture. Source ./dev first.
+
+# triplet_of ARCH: prints the prefix of Debian's cross compiler.
+triplet_of() {
+    case $1 in
+    amd64) echo x86_64-linux-gnu ;;
+    arm64) echo aarch64-linux-gnu ;;
+    armhf) echo arm-linux-gnueabihf ;;
+    i386) echo i686-linux-gnu ;;
+    *) die "invalid architecture '$1': expected amd64, arm64, armhf or i386" ;;
+    esac
+}
+
+sysroot_of() { echo "$root/build/sysroot/$1"; }
+
+# make_sysroot ARCH: downloads the development packages of ARCH and unpacks them. Nothing is installed on this machine.
+make_sysroot() {
+    local sysroot state package link libraries=()
+    sysroot=$(sysroot_of "$1")
+    state=$sysroot.apt
+    for package in $(packages_for build); do
+        [[ $package != *-dev ]] || libraries+=("$package")
+    done
+    [ "$(cat "$sysroot/packages" 2>/dev/null)" != "${libraries[*]}" ] || return 0
+    say "unpacking the libraries of $1 into ${sysroot#"$root"/}"
+    rm -rf "$sysroot" "$state"
+    mkdir -p "$sysroot" "$state"/{lists,archives}/partial
+    : >"$state/status"
+    local apt=(apt-get -o "Dir::State=$state" -o "Dir::State::status=$state/status" -o "Dir::Cache=$state"
+        -o "APT::Architecture=$1" -o "APT::Architectures=$1" -o "APT::Sandbox::User=$(id -un)" -o Debug::NoLocking=1)
+    { "${apt[@]}" update && "${apt[@]}" install -y -d --no-install-recommends "${libraries[@]}"; } \
+        >"$(log_of "sysroot-$1")" 2>&1 || die "cannot download the libraries of $1: see build/log/sysroot-$1.log"
+    for package in "$state"/archives/lib*.deb "$state"/archives/*-dev_*.deb "$state"/archives/zlib*.deb; do
+        dpkg-deb -x "$package" "$sysroot"
+    done
+    [ -e "$sysroot/lib" ] || ln -s usr/lib "$sysroot/lib"
+    # An absolute link would point into this machine's own file system.
+    find "$sysroot" -type l -lname '/*' | while read -r link; do
+        ln -sfnr "$sysroot$(readlink "$link")" "$link"
+    done
+    rm -rf "$state"
+    echo "${libraries[*]}" >"$sysroot/packages"
+}
+
+# configure_cross ARCH FOLDER OPTION...: installs the cross compiler, and runs cmake with the options.
+configure_cross() {
+    local arch=$1 folder=$2 triplet sysroot libraries
+    shift 2
+    triplet=$(triplet_of "$arch")
+    sysroot=$(sysroot_of "$arch")
+    libraries=$sysroot/usr/lib/${triplet/i686/i386}
+    need build
+    install_missing "gcc-${triplet//_/-}"
+    make_sysroot "$arch"
+    export PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_LIBDIR=$libraries/pkgconfig:$sysroot/usr/share/pkgconfig
+    cmake -B "$folder" "$@" -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_C_COMPILER="$triplet-gcc" -DCMAKE_SYSROOT="$sysroot" \
+        -DCMAKE_LIBRARY_ARCHITECTURE="${triplet/i686/i386}" -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER \
+        >"$(log_of "configure-$arch")" 2>&1 || die "cmake failed for $arch: see build/log/configure-$arch.log"
+    unset PKG_CONFIG_SYSROOT_DIR PKG_CONFIG_LIBDIR
+}
+
+# write_runner ARCH FILE: writes a script that runs its arguments as a program of ARCH.
+write_runner() {
+    local sysroot command
+    sysroot=$(sysroot_of "$1")
+    case $1-$(uname -m) in
+    i386-x86_64) command="'$sysroot/lib/ld-linux.so.2' --library-path '$sysroot/usr/lib/i386-linux-gnu:$sysroot/lib/i386-linux-gnu'" ;;
+    i386-*) command="qemu-i386 -L '$sysroot'" ;;
+    amd64-*) command="qemu-x86_64 -L '$sysroot'" ;;
+    arm64-*) command="qemu-aarch64 -L '$sysroot'" ;;
+    armhf-*) command="qemu-arm -L '$sysroot'" ;;
+    esac
+    [[ $command != qemu* ]] || install_missing qemu-user
+    mkdir -p "$(dirname "$2")"
+    printf '#!/bin/sh\nexec %s "$@"\n' "$command" >"$2"
+    chmod +x "$2"
+}
