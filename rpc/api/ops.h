@@ -135,7 +135,17 @@
     /* Reports its progress as struct gn_api_progress. */ \
     REQUEST(share_to, struct gn_api_share_to, struct gn_api_file) \
     REQUEST(upload_open_to, struct gn_api_share_to, struct gn_api_handle) \
-    REQUEST(file_peers, struct gn_id, struct gn_api_file_peers)
+    REQUEST(file_peers, struct gn_id, struct gn_api_file_peers) \
+    PLAIN(folders, struct gn_api_folders) \
+    REQUEST(folder_add, struct gn_api_folder_add, struct gn_api_folder) \
+    REQUEST(folder_status, struct gn_id, struct gn_api_folder) \
+    REQUEST(folder_control, struct gn_api_folder_control, struct gn_api_folder) \
+    REQUEST(folder_restore, struct gn_api_folder_restore, struct gn_api_folder_restored) \
+    REQUEST(folder_trash, struct gn_id, struct gn_api_folder_trash) \
+    REQUEST(folder_invite, struct gn_api_folder_invite, struct gn_api_ticket) \
+    REQUEST(folder_writers, struct gn_id, struct gn_api_writers) \
+    REQUEST(folder_revoke, struct gn_api_folder_revoke, struct gn_api_space_revoked) \
+    REQUEST(folder_leave, struct gn_id, void)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

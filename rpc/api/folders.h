@@ -1,0 +1,96 @@
+/* rpc/api/folders.h - requests and results for synced folders.
+ *
+ * rpc/api/call.h states the ownership and threading rules.
+ */
+#ifndef GN_RPC_API_FOLDERS_H
+#define GN_RPC_API_FOLDERS_H
+
+#include "rpc/api/spaces.h"
+
+#define GN_API_FOLDER_TICKET_PREFIX "ghostfolder:"
+#define GN_API_FOLDER_PROBLEMS_MAX 100U /* Maximum number of paths in the list of a folder's problems. */
+#define GN_API_FOLDER_TRASH_MAX 1000U   /* Maximum number of files in a listing of the trash. */
+
+#define GN_API_FOLDER_STATES "synced|scanning|syncing|alone|held|blocked|paused|missing"
+
+/* A path that is not in sync and needs the user's attention. */
+struct gn_api_folder_problem {
+    const char *path; /* Relative to the folder's root. */
+    const char *reason;
+};
+
+struct gn_api_folder_member {
+    struct gn_id id;
+    bool reached;
+    const char *state; /* The state that the member last reported, or NULL if the member is not reached. */
+};
+
+struct gn_api_folder {
+    struct gn_id id;
+    const char *path;
+    const char *role;   /* "owner", "writer" or "reader". A writer whose permission was revoked is a reader. */
+    const char *state;  /* One of GN_API_FOLDER_STATES. */
+    const char *detail; /* A sentence that explains the state, or "". */
+    uint64_t files;     /* Files and symbolic links that are in sync. */
+    uint64_t bytes;
+    uint64_t pending;       /* Paths that wait to be scanned or changed. */
+    uint64_t pending_bytes; /* Content that must still be downloaded. */
+    uint64_t held;          /* Deletions that wait for the user's confirmation. */
+    uint64_t trash_files, trash_bytes;
+    uint64_t received_bytes, sent_bytes; /* Content transferred since the node started. */
+    uint64_t problems_total;
+    const struct gn_api_folder_problem *problems;
+    size_t problems_len;
+    const struct gn_api_folder_member *members; /* The known members other than this node. */
+    size_t members_len;
+};
+struct gn_api_folders {
+    const struct gn_api_folder *items;
+    size_t len;
+};
+
+struct gn_api_folder_add {
+    const char *path;   /* An absolute path. */
+    const char *ticket; /* An unvalidated ticket of the folder to join, or NULL to create a new synced folder. */
+};
+
+enum gn_api_folder_action { GN_API_FOLDER_PAUSE, GN_API_FOLDER_RESUME, GN_API_FOLDER_CONFIRM };
+struct gn_api_folder_control {
+    struct gn_id folder;
+    enum gn_api_folder_action action;
+};
+
+struct gn_api_folder_invite {
+    struct gn_id folder;
+    bool write;
+    const char *name; /* Display name of the new writer, or "". */
+};
+
+struct gn_api_folder_revoke {
+    struct gn_id folder;
+    struct gn_slice writer; /* The id or name of a writer, or the id of the node that uses the writer's ticket. */
+    bool force;             /* Revoke the writer even if its changes cannot first be fetched from the other members. */
+};
+
+struct gn_api_folder_restore {
+    struct gn_id folder;
+    /* A file or directory to bring back from the trash, relative to the folder's root. NULL cancels the deletions that
+     * wait for confirmation, so that the files are downloaded again. */
+    const char *path;
+};
+struct gn_api_folder_restored {
+    uint64_t files;
+};
+
+struct gn_api_folder_trashed {
+    const char *path; /* The former path of the file, relative to the folder's root. */
+    uint64_t size;
+    gn_wall_s trashed_at;
+};
+struct gn_api_folder_trash {
+    const struct gn_api_folder_trashed *items;
+    size_t len;
+    bool more; /* The trash has more files than the listing. */
+};
+
+#endif

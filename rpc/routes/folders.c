@@ -1,0 +1,137 @@
+/* rpc/routes/folders.c - routes that add, inspect and control synced folders. Limited tokens may use none of them. */
+#include "rpc/api/folders.h"
+
+#include <string.h>
+
+#include "base/name.h"
+#include "rpc/routes/common.h"
+
+static GN_JSON_TABLE(problem_json, struct gn_api_folder_problem, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
+                     GN_FIELD(reason));
+
+static GN_JSON_TABLE(member_json, struct gn_api_folder_member, NULL, GN_FIELD(id), GN_FIELD(reached),
+                     GN_FIELD(state, GN_NULLABLE));
+
+static GN_JSON_TABLE(folder_json, struct gn_api_folder, "Folder", GN_FIELD(id),
+                     GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(role, .choices = "owner|writer|reader"),
+                     GN_FIELD(state, .choices = GN_API_FOLDER_STATES), GN_FIELD(detail, GN_NULL_IF_ZERO),
+                     GN_FIELD(files), GN_FIELD(bytes), GN_FIELD(pending), GN_FIELD(pending_bytes), GN_FIELD(held),
+                     GN_FIELD(trash_files), GN_FIELD(trash_bytes), GN_FIELD(received_bytes), GN_FIELD(sent_bytes),
+                     GN_FIELD(problems_total), GN_FIELD_LIST("problems", problems, problems_len, problem_json),
+                     GN_FIELD_LIST("members", members, members_len, member_json));
+
+static GN_JSON_TABLE(folders_json, struct gn_api_folders, NULL, GN_FIELD_LIST("folders", items, len, folder_json));
+
+static GN_JSON_TABLE(folder_id_json, struct gn_id, NULL, GN_FIELD_SELF("folder", GN_IN_PATH));
+
+struct add_request {
+    struct gn_rpc_path root;
+    const char *ticket;
+};
+
+static GN_JSON_TABLE(add_json, struct add_request, NULL, GN_FIELD_AS("path", root.path),
+                     GN_FIELD_AS("escaped", root.escaped, GN_OPTIONAL), GN_FIELD(ticket, GN_OPTIONAL));
+
+static void begin_add(struct gn_rpc_task *t, void *request)
+{
+    const struct add_request *req = request;
+    struct gn_api_folder_add add = {.ticket = req->ticket};
+    char buffer[GN_RPC_PATH_MAX];
+    if (gn_rpc_path_decode(t, &add.path, buffer, &req->root))
+        GN_RPC_CALL(t, folder_add, &add, gn_rpc_respond, NULL);
+}
+
+static void control_folder(struct gn_rpc_task *t, const struct gn_id *folder, enum gn_api_folder_action action)
+{
+    const struct gn_api_folder_control control = {.folder = *folder, .action = action};
+    GN_RPC_CALL(t, folder_control, &control, gn_rpc_respond, NULL);
+}
+
+static void begin_pause(struct gn_rpc_task *t, void *request)
+{
+    control_folder(t, request, GN_API_FOLDER_PAUSE);
+}
+
+static void begin_resume(struct gn_rpc_task *t, void *request)
+{
+    control_folder(t, request, GN_API_FOLDER_RESUME);
+}
+
+static void begin_confirm(struct gn_rpc_task *t, void *request)
+{
+    control_folder(t, request, GN_API_FOLDER_CONFIRM);
+}
+
+static GN_JSON_TABLE(invite_json, struct gn_api_folder_invite, NULL, GN_FIELD(folder, GN_IN_PATH),
+                     GN_FIELD(write, GN_OPTIONAL), GN_FIELD(name, GN_OPTIONAL, .default_text = ""));
+
+static GN_JSON_TABLE(ticket_json, struct gn_api_ticket, NULL, GN_FIELD_AS("ticket", text),
+                     GN_FIELD(writer, GN_NULL_IF_ZERO));
+
+static GN_JSON_TABLE(writer_json, struct gn_api_writer, NULL, GN_FIELD(id), GN_FIELD(name), GN_FIELD(revoked));
+static GN_JSON_TABLE(writers_json, struct gn_api_writers, NULL, GN_FIELD_LIST("writers", items, len, writer_json));
+
+static GN_JSON_TABLE(revoke_json, struct gn_api_folder_revoke, NULL, GN_FIELD(folder, GN_IN_PATH),
+                     GN_FIELD(writer, GN_IN_PATH), GN_FIELD(force, GN_IN_QUERY));
+
+static GN_JSON_TABLE(revoked_json, struct gn_api_space_revoked, NULL, GN_FIELD(pending), GN_FIELD(writer_unreached));
+
+struct restore_request {
+    struct gn_api_folder_restore restore;
+    bool escaped;
+};
+
+static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
+                     GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL));
+
+static GN_JSON_TABLE(restored_json, struct gn_api_folder_restored, NULL, GN_FIELD(files));
+
+static void begin_restore(struct gn_rpc_task *t, void *request)
+{
+    struct restore_request req = *(const struct restore_request *)request;
+    char buffer[GN_RPC_PATH_MAX];
+    size_t len = 0;
+    if (req.escaped && req.restore.path) {
+        if (gn_name_unescape((uint8_t *)buffer, &len, sizeof buffer - 1U, gn_slice_str(req.restore.path)) ||
+            memchr(buffer, '\0', len)) {
+            gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected valid %XX escapes other than %00");
+            return;
+        }
+        buffer[len] = '\0';
+        req.restore.path = buffer;
+    }
+    GN_RPC_CALL(t, folder_restore, &req.restore, gn_rpc_respond, NULL);
+}
+
+static GN_JSON_TABLE(trashed_json, struct gn_api_folder_trashed, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
+                     GN_FIELD(size), GN_FIELD(trashed_at));
+static GN_JSON_TABLE(trash_json, struct gn_api_folder_trash, NULL, GN_FIELD_LIST("files", items, len, trashed_json),
+                     GN_FIELD(more));
+
+#define CONTROL(function) \
+    .op = GN_RPC_OP(folder_control), .request = folder_id_json, .response = folder_json, .begin = (function)
+
+const struct gn_rpc_route gn_rpc_folders_routes[] = {
+    {GN_HTTP_GET, "/v1/folders", "List the synced folders", GN_RPC_PLAIN(folders, gn_json_none, folders_json)},
+    {GN_HTTP_POST, "/v1/folders", "Start to sync a local directory, or join a synced folder with a ticket",
+     .op = GN_RPC_OP(folder_add), .request = add_json, .response = folder_json, .status = 201, .begin = begin_add},
+    {GN_HTTP_GET, "/v1/folders/{folder}", "Compare a folder with its members, and get its state",
+     GN_RPC_PLAIN(folder_status, folder_id_json, folder_json)},
+    {GN_HTTP_DELETE, "/v1/folders/{folder}", "Stop syncing a folder, and keep its files",
+     GN_RPC_PLAIN(folder_leave, folder_id_json, gn_json_none), .status = 204},
+    {GN_HTTP_POST, "/v1/folders/{folder}/pause", "Pause a folder", CONTROL(begin_pause)},
+    {GN_HTTP_POST, "/v1/folders/{folder}/resume", "Resume a paused folder", CONTROL(begin_resume)},
+    {GN_HTTP_POST, "/v1/folders/{folder}/confirm", "Send the held deletions, or accept a replaced directory",
+     CONTROL(begin_confirm)},
+    {GN_HTTP_POST, "/v1/folders/{folder}/restore", "Bring files back from the trash, or cancel the held deletions",
+     .op = GN_RPC_OP(folder_restore), .request = restore_json, .response = restored_json, .begin = begin_restore},
+    {GN_HTTP_GET, "/v1/folders/{folder}/trash", "List the files in a folder's trash",
+     GN_RPC_PLAIN(folder_trash, folder_id_json, trash_json)},
+    {GN_HTTP_POST, "/v1/folders/{folder}/tickets", "Create a ticket that lets another node join a folder",
+     GN_RPC_PLAIN(folder_invite, invite_json, ticket_json), .status = 201},
+    {GN_HTTP_GET, "/v1/folders/{folder}/writers", "List the writers of a folder",
+     GN_RPC_PLAIN(folder_writers, folder_id_json, writers_json)},
+    {GN_HTTP_DELETE, "/v1/folders/{folder}/writers/{writer}", "End a member's permission to write, but not to read",
+     GN_RPC_PLAIN(folder_revoke, revoke_json, revoked_json)},
+    {.pattern = NULL},
+};
