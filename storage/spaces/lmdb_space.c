@@ -2,6 +2,7 @@
 #include "storage/spaces/lmdb_space.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -18,9 +19,11 @@ enum gn_space_table {
     /* Store-wide rows: the format version ("format"), the last change number ("change"), the skipped change numbers
      * ("gaps"), and for each space the last forgotten deletion ("horizon"). */
     GN_SPACE_SYSTEM,
-    GN_SPACE_INFO,    /* Metadata: space u32, name -> checksum, value */
+    /* Metadata: space u32, name -> checksum, value. The name of a head (space_row.h) is a zero byte and its number. */
+    GN_SPACE_INFO,
     GN_SPACE_ENTRIES, /* Key hash index: space u32, key hash 16 -> change u64 */
-    GN_SPACE_KEYS,    /* Name index: space u32, key -> key hash 16 */
+    /* Name index: space u32, key -> the first NAMED_BYTES of the key hash. Formats 1 and 2 stored all 16 bytes. */
+    GN_SPACE_KEYS,
     GN_SPACE_CHANGES, /* Entries: space u32, change u64 -> checksum, row (space_row.h) */
     GN_SPACE_EXPIRY,  /* Expiry index: discard time u64, space u32, key hash 16 -> empty value */
     /* Sums of entry hashes per key hash prefix: space u32, prefix length u8, prefix digits u16 -> checksum, sum */
@@ -29,6 +32,7 @@ enum gn_space_table {
 };
 
 #define CHANGE_BYTES 8U
+#define NAMED_BYTES 6U
 #define GN_SPACE_SUMMED 4U /* Sums of entry hashes are stored for key hash prefixes of up to this many hex digits. */
 #define GN_SPACE_DUE 28U   /* Size in bytes of a key in the GN_SPACE_EXPIRY table. */
 
@@ -40,12 +44,25 @@ enum gn_space_table {
  * the last number in the range (u64). */
 #define GAP_BYTES 16U
 #define HORIZON_KEY 11U
+#define SUM_CHANGES_MAX (2U * GN_SPACE_BATCH)
+
+/* An entry hash that must still be added to or removed from the stored sums. The changes of a batch are applied
+ * together, so that a sum over many entries is written once instead of once for each entry. */
+struct sum_change {
+    uint32_t space;
+    uint8_t place[GN_SPACE_SUMMED / 2U]; /* The first digits of the entry's key hash. */
+    bool removed;
+    struct gn_id hash;
+};
 
 struct gn_space_store {
     struct gn_lmdb_env env;
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
     /* Scratch buffer in which write_row builds a row. */
     uint8_t row[GN_SPACE_ROW_MAX];
+    uint8_t expanded[GN_SPACE_SMALL_MAX]; /* The entry of the last compact row that was read. */
+    size_t sum_changes_len;
+    struct sum_change sum_changes[SUM_CHANGES_MAX];
 };
 
 /* An LMDB key that starts with the space number (u32). The spare byte lets a search start just after a key of
@@ -59,7 +76,8 @@ struct gn_space_key {
 
 static struct gn_space_key space_key_of(uint32_t space, const void *data, size_t len)
 {
-    struct gn_space_key k = {.len = 4U + len};
+    struct gn_space_key k; /* The unused bytes are not cleared, because several keys are built for each entry. */
+    k.len = 4U + len;
     gn_store_u32(k.bytes, space);
     if (len > 0)
         memcpy(k.bytes + 4, data, len);
@@ -80,7 +98,7 @@ static MDB_val space_key_val(const struct gn_space_key *k)
 
 /* Returns the LMDB key of the hash sum over the entries whose key hashes start with the first `depth` hex digits of
  * `place`. */
-static struct gn_space_key space_sum_key(uint32_t space, const uint8_t place[GN_SPACE_PLACE], unsigned depth)
+static struct gn_space_key space_sum_key(uint32_t space, const uint8_t *place, unsigned depth)
 {
     const unsigned digits = (unsigned)gn_load_u16(place) & (0xffffU << (16U - 4U * depth));
     const uint8_t rest[3] = {(uint8_t)depth, (uint8_t)(digits >> 8U), (uint8_t)digits};
@@ -106,12 +124,34 @@ static struct gn_slice slice_of(MDB_val v)
     return gn_slice_of(v.mv_data, v.mv_size);
 }
 
-/* Decodes an entry in the GN_SPACE_CHANGES table. The slices in `*out` point into the row. */
-static enum gn_err decode_entry(struct gn_space_store *s, struct gn_space_entry *out, MDB_val key, MDB_val value)
+static struct gn_space_key head_key(uint32_t space, uint16_t head)
+{
+    const uint8_t name[3] = {0, (uint8_t)(head >> 8U), (uint8_t)head};
+    return space_key_of(space, name, sizeof name);
+}
+
+/* Copies the head with the number `head` to `out`. Returns false if the head is missing or damaged. */
+static bool read_head(struct gn_space_store *s, MDB_txn *txn, uint8_t out[GN_SPACE_HEAD], uint32_t space, uint16_t head)
+{
+    const struct gn_space_key at = head_key(space, head);
+    MDB_val key = space_key_val(&at), value;
+    struct gn_slice bytes;
+    if (mdb_get(txn, s->env.tables[GN_SPACE_INFO], &key, &value) ||
+        gn_lmdb_format_unwrap(&bytes, slice_of(key), slice_of(value)) || bytes.len != GN_SPACE_HEAD)
+        return false;
+    memcpy(out, bytes.data, GN_SPACE_HEAD);
+    return true;
+}
+
+/* Decodes an entry in the GN_SPACE_CHANGES table. The slices in `*out` point into the row or into s->expanded. */
+static enum gn_err decode_entry(struct gn_space_store *s, MDB_txn *txn, struct gn_space_entry *out, MDB_val key,
+                                MDB_val value)
 {
     struct gn_slice row;
+    uint16_t head = 0;
     if (key.mv_size != 4U + CHANGE_BYTES || gn_lmdb_format_unwrap(&row, slice_of(key), slice_of(value)) ||
-        gn_space_row_decode(out, row))
+        (gn_space_row_is_compact(&head, row) && !read_head(s, txn, s->expanded, gn_load_u32(key.mv_data), head)) ||
+        gn_space_row_decode(out, s->expanded, row))
         return space_damaged(s, "an entry");
     out->removed = (gn_load_u32(key.mv_data) & REMOVALS) != 0;
     out->change = gn_load_u64((const uint8_t *)key.mv_data + 4);
@@ -139,7 +179,7 @@ static enum gn_err follow_place_row(struct gn_space_store *s, MDB_txn *txn, stru
     const int rc = mdb_get(txn, s->env.tables[GN_SPACE_CHANGES], &at, &entry);
     if (rc)
         return rc == MDB_NOTFOUND ? space_damaged(s, "an index") : gn_lmdb_env_error(&s->env, rc, "reading");
-    const enum gn_err err = decode_entry(s, out, at, entry);
+    const enum gn_err err = decode_entry(s, txn, out, at, entry);
     return !err && memcmp(out->place, place, GN_SPACE_PLACE) != 0 ? space_damaged(s, "an index") : err;
 }
 
@@ -249,6 +289,11 @@ static bool add_to_digit_sum(void *data, const struct gn_space_entry *e)
     return true;
 }
 
+static void apply_sum_change(struct gn_set_sum *sum, const struct sum_change *c)
+{
+    (c->removed ? gn_set_sum_take : gn_set_sum_add)(sum, &c->hash);
+}
+
 enum gn_err gn_lmdb_space_sums(struct gn_space_store *s, struct gn_set_sum out[16], uint32_t space,
                                const uint8_t place[GN_SPACE_PLACE], unsigned depth)
 {
@@ -266,6 +311,11 @@ enum gn_err gn_lmdb_space_sums(struct gn_space_store *s, struct gn_set_sum out[1
         const struct gn_space_key key = space_sum_key(space, part, depth + 1U);
         err = space_sum_get(s, txn, &out[i], &key);
     }
+    for (size_t i = 0; i < s->sum_changes_len; i++) {
+        const struct sum_change *c = &s->sum_changes[i];
+        if (c->space == space && has_same_digits(c->place, place, depth))
+            apply_sum_change(&out[digit_at(c->place, depth)], c);
+    }
     return err;
 }
 
@@ -281,14 +331,39 @@ struct walk {
     void *data;
 };
 
+/* Finds the entry called `name` among the entries whose key hashes start with the NAMED_BYTES of `prefix`. */
+static enum gn_err find_named_entry(const struct walk *w, struct gn_space_entry *e, struct gn_slice name,
+                                    const uint8_t *prefix)
+{
+    const struct gn_space_key from = space_key_of(gn_load_u32(w->from.bytes), prefix, NAMED_BYTES);
+    MDB_val key = space_key_val(&from), value;
+    MDB_cursor *cursor = NULL;
+    enum gn_err err = GN_E_NOT_FOUND;
+    int rc = mdb_cursor_open(w->txn, w->s->env.tables[GN_SPACE_ENTRIES], &cursor);
+    if (rc)
+        return gn_lmdb_env_error(&w->s->env, rc, "reading");
+    rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+    while (rc == 0 && key.mv_size >= from.len && memcmp(key.mv_data, from.bytes, from.len) == 0) {
+        err = follow_place_row(w->s, w->txn, e, key, value);
+        if (err || gn_slice_eq(e->key, name))
+            break;
+        err = GN_E_NOT_FOUND;
+        rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+    }
+    mdb_cursor_close(cursor);
+    return rc ? gn_lmdb_env_error(&w->s->env, rc, "reading") : err;
+}
+
 /* Reads the entry that a row holds or points to. Returns GN_E_NOT_FOUND if a row of the name index points to no entry,
  * or to an entry with a different name. Earlier releases left such rows behind when an entry was renamed. */
 static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry *e, MDB_val key, MDB_val value)
 {
     const struct gn_slice name = gn_slice_of((const uint8_t *)key.mv_data + 4, key.mv_size - 4U);
     const bool by_name = w->table == GN_SPACE_KEYS;
+    if (by_name && value.mv_size == NAMED_BYTES)
+        return find_named_entry(w, e, name, value.mv_data);
     if (value.mv_size != GN_SPACE_PLACE)
-        return by_name ? space_damaged(w->s, "an index") : decode_entry(w->s, e, key, value);
+        return by_name ? space_damaged(w->s, "an index") : decode_entry(w->s, w->txn, e, key, value);
     const enum gn_err err = read_entry(w->s, w->txn, e, gn_load_u32(key.mv_data), value.mv_data);
     if (err == GN_E_NOT_FOUND && !by_name)
         return space_damaged(w->s, "an index");
@@ -480,7 +555,7 @@ static const char *const table_names[GN_SPACE_TABLES] = {"system",  "info",   "e
                                                          "changes", "expiry", "sums"};
 
 static const struct gn_lmdb_schema schema = {
-    .format = "ghostnet spaces", .version = 2, .oldest = 1, .tables = table_names, .tables_len = GN_SPACE_TABLES};
+    .format = "ghostnet spaces", .version = 3, .oldest = 1, .tables = table_names, .tables_len = GN_SPACE_TABLES};
 
 /* ---- Opening and closing ---- */
 
@@ -546,6 +621,49 @@ static int put_row(struct gn_space_store *s, enum gn_space_table table, MDB_val 
     return mdb_put(s->env.write, s->env.tables[table], &key, &value, 0);
 }
 
+static int compare_sum_changes(const void *left, const void *right)
+{
+    const struct sum_change *a = left, *b = right;
+    return a->space != b->space ? (a->space < b->space ? -1 : 1) : gn_load_u16(a->place) - gn_load_u16(b->place);
+}
+
+/* Applies the sorted changes from index `*at` on that share a space and `depth` digits, and moves `*at` past them. */
+static enum gn_err write_sum(struct gn_space_store *s, size_t *at, unsigned depth)
+{
+    const struct sum_change *first = &s->sum_changes[*at];
+    const struct gn_space_key key = space_sum_key(first->space, first->place, depth);
+    uint8_t bytes[GN_SET_SUM_BYTES], row[GN_LMDB_FORMAT_SUM + GN_SET_SUM_BYTES];
+    struct gn_set_sum sum;
+    const enum gn_err err = space_sum_get(s, s->env.write, &sum, &key);
+    if (err)
+        return err;
+    for (; *at < s->sum_changes_len; ++*at) {
+        const struct sum_change *c = &s->sum_changes[*at];
+        if (c->space != first->space || !has_same_digits(c->place, first->place, depth))
+            break;
+        apply_sum_change(&sum, c);
+    }
+    gn_set_sum_write(bytes, &sum);
+    gn_lmdb_format_wrap(row, gn_slice_of(key.bytes, key.len), gn_slice_of(bytes, sizeof bytes));
+    MDB_val k = space_key_val(&key);
+    const int rc = sum.count ? put_row(s, GN_SPACE_SUMS, k, gn_lmdb_env_val(row, sizeof row))
+                             : mdb_del(s->env.write, s->env.tables[GN_SPACE_SUMS], &k, NULL);
+    /* There is no row to delete if the range's only entries were both added and removed in this batch. */
+    return rc == MDB_NOTFOUND ? GN_OK : gn_lmdb_env_error(&s->env, rc, "writing");
+}
+
+/* Applies all pending changes to the stored sums. */
+static enum gn_err write_sums(struct gn_space_store *s)
+{
+    enum gn_err err = GN_OK;
+    qsort(s->sum_changes, s->sum_changes_len, sizeof *s->sum_changes, compare_sum_changes);
+    for (unsigned depth = 1; depth <= GN_SPACE_SUMMED; depth++)
+        for (size_t at = 0; at < s->sum_changes_len && !err;)
+            err = write_sum(s, &at, depth);
+    s->sum_changes_len = 0;
+    return err;
+}
+
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s)
 {
     return gn_lmdb_env_is_tight(&s->env);
@@ -567,6 +685,8 @@ enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
                  : put_row(s, GN_SPACE_SYSTEM, gn_lmdb_env_val("change", 6), gn_lmdb_env_val(change, sizeof change));
     enum gn_err err = gn_lmdb_env_error(&s->env, rc, "writing");
     if (!err)
+        err = write_sums(s);
+    if (!err)
         err = gn_lmdb_env_commit(&s->env);
     if (err)
         gn_lmdb_space_rollback(s);
@@ -578,6 +698,7 @@ void gn_lmdb_space_rollback(struct gn_space_store *s)
 {
     gn_lmdb_env_abort(&s->env);
     s->change = s->committed_change;
+    s->sum_changes_len = 0;
 }
 
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
@@ -587,31 +708,14 @@ bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
 
 /* ---- Writing an entry with its indexes and sums ---- */
 
-/* Replaces the entry hash `old` with `now` in the stored sum of every range that contains the key hash `place`.
- * Either entry hash may be NULL. */
+/* Records that `hash` was added to or removed from the ranges that contain the key hash `place`. */
 static enum gn_err change_sums(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE],
-                               const struct gn_id *old, const struct gn_id *now)
+                               const struct gn_id *hash, bool removed)
 {
-    enum gn_err err = GN_OK;
-    for (unsigned depth = 1; depth <= GN_SPACE_SUMMED && !err; depth++) {
-        const struct gn_space_key key = space_sum_key(space, place, depth);
-        uint8_t bytes[GN_SET_SUM_BYTES], row[GN_LMDB_FORMAT_SUM + GN_SET_SUM_BYTES];
-        struct gn_set_sum sum;
-        err = space_sum_get(s, s->env.write, &sum, &key);
-        if (err)
-            return err;
-        if (old)
-            gn_set_sum_take(&sum, old);
-        if (now)
-            gn_set_sum_add(&sum, now);
-        gn_set_sum_write(bytes, &sum);
-        gn_lmdb_format_wrap(row, gn_slice_of(key.bytes, key.len), gn_slice_of(bytes, sizeof bytes));
-        MDB_val k = space_key_val(&key);
-        int rc = sum.count ? put_row(s, GN_SPACE_SUMS, k, gn_lmdb_env_val(row, sizeof row))
-                           : mdb_del(s->env.write, s->env.tables[GN_SPACE_SUMS], &k, NULL);
-        err = gn_lmdb_env_error(&s->env, rc, "writing");
-    }
-    return err;
+    struct sum_change *c = &s->sum_changes[s->sum_changes_len++];
+    *c = (struct sum_change){.space = space, .removed = removed, .hash = *hash};
+    memcpy(c->place, place, sizeof c->place);
+    return s->sum_changes_len == SUM_CHANGES_MAX ? write_sums(s) : GN_OK;
 }
 
 static void due_key(uint8_t out[GN_SPACE_DUE], uint32_t space, const struct gn_space_entry *e)
@@ -619,6 +723,13 @@ static void due_key(uint8_t out[GN_SPACE_DUE], uint32_t space, const struct gn_s
     struct gn_space_due due = {.ends = e->ends, .space = space};
     memcpy(due.place, e->place, GN_SPACE_PLACE);
     space_due_write(out, &due);
+}
+
+/* Returns true if `value`, from a row of the name index, refers to the key hash `place`. */
+static bool names_place(MDB_val value, const uint8_t place[GN_SPACE_PLACE])
+{
+    return (value.mv_size == NAMED_BYTES || value.mv_size == GN_SPACE_PLACE) &&
+           memcmp(value.mv_data, place, value.mv_size) == 0;
 }
 
 /* Removes the name index row of `old`, but only if that row points to `old`. A missing row is not treated as
@@ -629,7 +740,7 @@ static int unindex_name(struct gn_space_store *s, uint32_t space, const struct g
     const struct gn_space_key name = space_key_of(space, old->key.data, old->key.len);
     MDB_val key = space_key_val(&name), place;
     int rc = mdb_get(s->env.write, s->env.tables[GN_SPACE_KEYS], &key, &place);
-    if (rc == 0 && place.mv_size == GN_SPACE_PLACE && memcmp(place.mv_data, old->place, GN_SPACE_PLACE) == 0)
+    if (rc == 0 && names_place(place, old->place))
         rc = mdb_del(s->env.write, s->env.tables[GN_SPACE_KEYS], &key, NULL);
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
@@ -658,13 +769,13 @@ static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct 
 static int index_name(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
 {
     const struct gn_space_key name = space_key_of(space, e->key.data, e->key.len);
-    MDB_val key = space_key_val(&name), place = gn_lmdb_env_val(e->place, GN_SPACE_PLACE);
+    MDB_val key = space_key_val(&name), place = gn_lmdb_env_val(e->place, NAMED_BYTES);
     int rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_KEYS], &key, &place, MDB_NOOVERWRITE);
     if (rc != MDB_KEYEXIST)
         return rc;
-    if (place.mv_size == GN_SPACE_PLACE && memcmp(place.mv_data, e->place, GN_SPACE_PLACE) == 0)
+    if (names_place(place, e->place))
         return 0;
-    return put_row(s, GN_SPACE_KEYS, key, gn_lmdb_env_val(e->place, GN_SPACE_PLACE));
+    return put_row(s, GN_SPACE_KEYS, key, gn_lmdb_env_val(e->place, NAMED_BYTES));
 }
 
 static int index_entry(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
@@ -682,12 +793,39 @@ static int index_entry(struct gn_space_store *s, uint32_t space, const struct gn
     return rc;
 }
 
+/* Stores the head of `e` if its number is unused. Sets `*shared` to true if the number now refers to that head. */
+static int share_head(struct gn_space_store *s, bool *shared, uint32_t space, const struct gn_space_entry *e)
+{
+    uint8_t row[GN_LMDB_FORMAT_SUM + GN_SPACE_HEAD];
+    uint16_t head = 0;
+    *shared = false;
+    if ((space & REMOVALS) || !gn_space_row_can_compact(&head, e))
+        return 0;
+    const struct gn_space_key at = head_key(space, head);
+    MDB_val key = space_key_val(&at), value = gn_lmdb_env_val(row, sizeof row);
+    gn_lmdb_format_wrap(row, slice_of(key), gn_slice_of(e->bytes.data, GN_SPACE_HEAD));
+    /* If the number is in use, LMDB points `value` to the stored head. */
+    const int rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_INFO], &key, &value, MDB_NOOVERWRITE);
+    *shared = rc == 0 || (rc == MDB_KEYEXIST && gn_slice_eq(slice_of(value), gn_slice_of(row, sizeof row)));
+    return rc == MDB_KEYEXIST ? 0 : rc;
+}
+
 static int write_row(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
 {
     const struct gn_space_key at = change_key(space, e->change);
-    const size_t len = gn_space_row_encode(s->row, e);
-    MDB_val key = space_key_val(&at), value = {.mv_size = GN_LMDB_FORMAT_SUM + len};
-    int rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_CHANGES], &key, &value, MDB_RESERVE);
+    bool compact = false;
+    int rc = share_head(s, &compact, space, e);
+    if (rc)
+        return rc;
+    const size_t len = gn_space_row_encode(s->row, e, compact);
+    const MDB_val reserved = {.mv_size = GN_LMDB_FORMAT_SUM + len};
+    MDB_val key = space_key_val(&at), value = reserved;
+    /* Appending fills pages completely, but is possible only for the space with the highest number. */
+    rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_CHANGES], &key, &value, MDB_RESERVE | MDB_APPEND);
+    if (rc == MDB_KEYEXIST) {
+        value = reserved;
+        rc = mdb_put(s->env.write, s->env.tables[GN_SPACE_CHANGES], &key, &value, MDB_RESERVE);
+    }
     if (rc == 0)
         gn_lmdb_format_wrap(value.mv_data, gn_slice_of(at.bytes, at.len), gn_slice_of(s->row, len));
     return rc;
@@ -721,7 +859,9 @@ enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct g
     if (rc == 0)
         rc = index_entry(s, space, e);
     err = rc == MDB_NOTFOUND ? space_damaged(s, "an index") : gn_lmdb_env_error(&s->env, rc, "writing");
-    return err ? err : change_sums(s, space, e->place, found ? &old_hash : NULL, &e->hash);
+    if (!err && found)
+        err = change_sums(s, space, e->place, &old_hash, true);
+    return err ? err : change_sums(s, space, e->place, &e->hash, false);
 }
 
 enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
@@ -738,7 +878,7 @@ enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const
     if (rc == 0)
         rc = mdb_del(s->env.write, s->env.tables[GN_SPACE_ENTRIES], &key, NULL);
     err = rc == MDB_NOTFOUND ? space_damaged(s, "an index") : gn_lmdb_env_error(&s->env, rc, "writing");
-    return err ? err : change_sums(s, space, at.bytes + 4, &old_hash, NULL);
+    return err ? err : change_sums(s, space, at.bytes + 4, &old_hash, true);
 }
 
 /* ---- Change numbers from which a watch cannot resume ---- */
@@ -932,7 +1072,7 @@ static enum gn_err first_to_drop(struct gn_space_store *s, struct gn_space_entry
         mdb_cursor_close(cursor);
     }
     if (rc == 0 && key.mv_size == from.len && gn_load_u32(key.mv_data) == space && value.mv_size != GN_SPACE_PLACE)
-        return decode_entry(s, out, key, value);
+        return decode_entry(s, s->env.write, out, key, value);
     return gn_lmdb_space_next(s, out, space, first);
 }
 

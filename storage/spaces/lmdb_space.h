@@ -78,7 +78,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_get(struct gn_space_store *s, struct gn_
 /* Reads the first entry of the space whose key hash is `from` or higher. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
                                              const uint8_t from[GN_SPACE_PLACE]);
-/* A visitor returns false to stop the iteration. It must not call the store. */
+/* A visitor returns false to stop the iteration. It must not call the store. e->key stays valid after
+ * the visit, but e->bytes does not. */
 typedef bool (*gn_space_visit_fn)(void *data, const struct gn_space_entry *e);
 /* Visits, in order, the entries whose key hashes start with the first `depth` hex digits of `place`. The remaining
  * digits of `place` must be 0. */

@@ -6,9 +6,8 @@
 #include "base/check.h"
 #include "base/hash.h"
 
-/* The hash of an entry of up to this many bytes is recomputed on each read instead of being stored. Recomputing the
- * hash of a longer entry would be too slow. */
-#define REHASH_MAX 512U
+#define FLAGS_AT (GN_SPACE_PLACE + 8U) /* Offset of the flags in a row. */
+#define EXPIRY_AT (GN_SPACE_HEAD + 8U) /* Offset of the expiry time in an entry. */
 
 enum row_flag {
     /* The row stores the time at which the entry is discarded. Without this flag, the entry is never discarded. */
@@ -16,9 +15,12 @@ enum row_flag {
     /* The row stores the entry's hash. Without this flag, the hash is computed as the BLAKE2b-256 of the encoded
      * entry. */
     HAS_HASH = 2U,
-    /* The row stores the key separately. Without this flag, the row stores the key's offset within the encoded
-     * entry. */
+    /* The row stores the key separately. Without this flag, the row stores the key's offset within the stored
+     * bytes. */
     HAS_KEY = 4U,
+    COMPACT = 8U,    /* The stored bytes lack the entry's head and version. */
+    NO_EXPIRY = 16U, /* The stored bytes of a compact row also lack the eight zero bytes after the version. */
+    ALL_FLAGS = 31U,
 };
 
 static struct gn_id hash_bytes(struct gn_slice bytes)
@@ -30,36 +32,61 @@ static struct gn_id hash_bytes(struct gn_slice bytes)
 
 static bool can_derive_hash(const struct gn_space_entry *e)
 {
-    if (e->bytes.len > REHASH_MAX)
+    if (e->bytes.len > GN_SPACE_SMALL_MAX)
         return false;
     const struct gn_id hash = hash_bytes(e->bytes);
     return gn_id_eq(&hash, &e->hash);
 }
 
-/* Searches for the key within the encoded entry, and sets `*offset` to its position. Returns false if the key does
- * not start in the first 256 bytes, for example because the entry is encrypted. */
-static bool find_key(uint8_t *offset, const struct gn_space_entry *e)
+/* Searches for `key` within `bytes`, and sets `*offset` to its position. Returns false if the key does not start in
+ * the first 256 bytes, for example because the entry is encrypted. */
+static bool find_key(uint8_t *offset, struct gn_slice bytes, struct gn_slice key)
 {
-    for (size_t at = 0; at <= UINT8_MAX && at + e->key.len <= e->bytes.len; at++) {
+    for (size_t at = 0; at <= UINT8_MAX && at + key.len <= bytes.len; at++) {
         *offset = (uint8_t)at;
-        if (e->bytes.data[at] == e->key.data[0] && memcmp(e->bytes.data + at, e->key.data, e->key.len) == 0)
+        if (bytes.data[at] == key.data[0] && memcmp(bytes.data + at, key.data, key.len) == 0)
             return true;
     }
     return false;
 }
 
-size_t gn_space_row_encode(uint8_t out[GN_SPACE_ROW_MAX], const struct gn_space_entry *e)
+/* Returns the number of bytes at the start of an entry that a row with these flags omits. */
+static size_t omitted_len(unsigned flags)
+{
+    return !(flags & COMPACT) ? 0 : flags & NO_EXPIRY ? EXPIRY_AT + 8U : EXPIRY_AT;
+}
+
+static uint16_t head_number(const struct gn_space_entry *e)
+{
+    return (uint16_t)gn_hash_table(e->bytes.data, GN_SPACE_HEAD);
+}
+
+bool gn_space_row_can_compact(uint16_t *head, const struct gn_space_entry *e)
+{
+    if (e->bytes.len < EXPIRY_AT + 8U || e->bytes.len > GN_SPACE_SMALL_MAX ||
+        gn_load_u64(e->bytes.data + GN_SPACE_HEAD) != e->version)
+        return false;
+    *head = head_number(e);
+    return true;
+}
+
+size_t gn_space_row_encode(uint8_t out[GN_SPACE_ROW_MAX], const struct gn_space_entry *e, bool compact)
 {
     struct gn_writer w;
     uint8_t offset = 0;
     GN_CHECK(e->key.len > 0 && e->key.len <= GN_SPACE_KEY_MAX && e->bytes.len <= GN_SPACE_BYTES_MAX);
-    const unsigned flags = (e->ends == UINT64_MAX ? 0U : HAS_ENDS) | (can_derive_hash(e) ? 0U : HAS_HASH) |
-                           (find_key(&offset, e) ? 0U : HAS_KEY);
+    unsigned flags = (e->ends == UINT64_MAX ? 0U : HAS_ENDS) | (can_derive_hash(e) ? 0U : HAS_HASH);
+    if (compact)
+        flags |= COMPACT | (gn_load_u64(e->bytes.data + EXPIRY_AT) == 0 ? NO_EXPIRY : 0U);
+    const struct gn_slice stored = gn_slice_of(e->bytes.data + omitted_len(flags), e->bytes.len - omitted_len(flags));
+    flags |= find_key(&offset, stored, e->key) ? 0U : HAS_KEY;
     gn_writer_init(&w, out, GN_SPACE_ROW_MAX);
     gn_writer_bytes(&w, e->place, GN_SPACE_PLACE);
     gn_writer_u64(&w, e->version);
     gn_writer_u8(&w, (uint8_t)flags);
     gn_writer_u8(&w, (uint8_t)e->key.len);
+    if (flags & COMPACT)
+        gn_writer_u16(&w, head_number(e));
     if (flags & HAS_ENDS)
         gn_writer_u64(&w, e->ends);
     if (flags & HAS_HASH)
@@ -68,7 +95,7 @@ size_t gn_space_row_encode(uint8_t out[GN_SPACE_ROW_MAX], const struct gn_space_
         gn_writer_bytes(&w, e->key.data, e->key.len);
     else
         gn_writer_u8(&w, offset);
-    gn_writer_bytes(&w, e->bytes.data, e->bytes.len);
+    gn_writer_bytes(&w, stored.data, stored.len);
     GN_CHECK(!w.overflow);
     return w.len;
 }
@@ -78,7 +105,29 @@ static enum gn_err check_sizes(const struct gn_space_entry *e, const struct gn_r
     return r->failed || e->key.len == 0 || e->bytes.len > GN_SPACE_BYTES_MAX ? GN_E_CORRUPT : GN_OK;
 }
 
-enum gn_err gn_space_row_decode(struct gn_space_entry *out, struct gn_slice row)
+bool gn_space_row_is_compact(uint16_t *head, struct gn_slice row)
+{
+    if (row.len < FLAGS_AT + 4U || !(row.data[FLAGS_AT] & COMPACT))
+        return false;
+    *head = gn_load_u16(row.data + FLAGS_AT + 2U);
+    return true;
+}
+
+/* Rebuilds the entry of a compact row after the head in `buffer`. On entry, e->bytes holds the stored bytes. Returns
+ * false if the entry is too long. */
+static bool expand_entry(struct gn_space_entry *e, uint8_t buffer[GN_SPACE_SMALL_MAX], size_t omitted)
+{
+    if (e->bytes.len > GN_SPACE_SMALL_MAX - omitted)
+        return false;
+    gn_store_u64(buffer + GN_SPACE_HEAD, e->version);
+    gn_store_u64(buffer + EXPIRY_AT, 0);
+    if (e->bytes.len > 0)
+        memcpy(buffer + omitted, e->bytes.data, e->bytes.len);
+    e->bytes = gn_slice_of(buffer, omitted + e->bytes.len);
+    return true;
+}
+
+enum gn_err gn_space_row_decode(struct gn_space_entry *out, uint8_t buffer[GN_SPACE_SMALL_MAX], struct gn_slice row)
 {
     struct gn_reader r;
     gn_reader_init(&r, row);
@@ -86,17 +135,21 @@ enum gn_err gn_space_row_decode(struct gn_space_entry *out, struct gn_slice row)
     out->version = gn_reader_u64(&r);
     const unsigned flags = gn_reader_u8(&r);
     const size_t key_len = gn_reader_u8(&r);
+    if (flags & COMPACT)
+        (void)gn_reader_u16(&r); /* The caller has already looked up the head. */
     out->ends = flags & HAS_ENDS ? gn_reader_u64(&r) : UINT64_MAX;
     if (flags & HAS_HASH)
         gn_reader_copy(&r, out->hash.b, GN_ID_BYTES);
     const size_t offset = flags & HAS_KEY ? 0 : gn_reader_u8(&r);
     out->key = gn_reader_take(&r, flags & HAS_KEY ? key_len : 0);
     out->bytes = gn_reader_take(&r, gn_reader_left(&r));
-    if (r.failed || flags > (HAS_ENDS | HAS_HASH | HAS_KEY) ||
+    if (r.failed || flags > ALL_FLAGS || (flags & (COMPACT | NO_EXPIRY)) == NO_EXPIRY ||
         (!(flags & HAS_KEY) && offset + key_len > out->bytes.len))
         return GN_E_CORRUPT;
     if (!(flags & HAS_KEY))
         out->key = gn_slice_of(out->bytes.data + offset, key_len);
+    if ((flags & COMPACT) && !expand_entry(out, buffer, omitted_len(flags)))
+        return GN_E_CORRUPT;
     if (!(flags & HAS_HASH))
         out->hash = hash_bytes(out->bytes);
     return check_sizes(out, &r);

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "base/rng.h"
 #include "storage/spaces/lmdb_space.h"
 #include "storage/store/lmdb_format.h"
@@ -143,6 +144,8 @@ static void any_history_leaves_what_was_written_last(void **state)
         for (unsigned i = 0; i < 40; i++) {
             const unsigned k = (unsigned)gn_rng_below(&rng, KEYS);
             struct gn_space_entry e = entry_of(k, 1U + gn_rng_below(&rng, 1U << 30U), text);
+            if (i == 39U) /* The sums must include the changes of the open batch. */
+                check_sums(&now, e.place);
             if (gn_rng_below(&rng, 4) == 0) {
                 assert_int_equal(gn_lmdb_space_remove(s, 7, e.place), now.version[k] ? GN_OK : GN_E_NOT_FOUND);
                 now.version[k] = 0;
@@ -257,11 +260,11 @@ static void swap_names(const char *old, const char *now)
     memcpy(name + 4, now, strlen(now));
     assert_int_equal(mdb_get(txn, keys, &key, &place), 0);
     uint8_t where[GN_SPACE_PLACE];
-    memcpy(where, place.mv_data, sizeof where);
+    memcpy(where, place.mv_data, place.mv_size);
     assert_int_equal(mdb_del(txn, keys, &key, NULL), 0);
     memcpy(name + 4, old, strlen(old));
     key.mv_size = 4U + strlen(old);
-    place = (MDB_val){.mv_data = where, .mv_size = sizeof where};
+    place = (MDB_val){.mv_data = where, .mv_size = place.mv_size};
     assert_int_equal(mdb_put(txn, keys, &key, &place, 0) | mdb_txn_commit(txn), 0);
     mdb_env_close(env);
     open_store(0);
@@ -499,6 +502,14 @@ static void put_in_format_1(MDB_txn *txn, struct gn_space_entry *e)
     put_raw(txn, "changes", (MDB_val){sizeof change, change}, (MDB_val){GN_SPACE_PLACE, e->place});
 }
 
+/* Formats 1 and 2 have the complete key hash in the name index. */
+static void put_old_name(MDB_txn *txn, struct gn_space_entry *e)
+{
+    uint8_t name[20] = {0, 0, 0, 7};
+    memcpy(name + 4, e->key.data, e->key.len);
+    put_raw(txn, "keys", (MDB_val){4U + e->key.len, name}, (MDB_val){GN_SPACE_PLACE, e->place});
+}
+
 static void write_every(struct model *m, unsigned step, uint64_t version)
 {
     assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
@@ -511,13 +522,13 @@ static void write_every(struct model *m, unsigned step, uint64_t version)
     }
 }
 
-static void a_store_of_format_1_opens_whole_and_is_upgraded_by_the_first_write(void **state)
+static void check_upgrade_from(unsigned number)
 {
     struct model m = {{0}, {0}}, rolled_back;
     char format[] = "ghostnet spaces\0\0\0\1";
     bool done = false;
-    (void)state;
-    write_every(&m, 1, 1); /* The other tables are the same in both formats. */
+    format[sizeof format - 2U] = (char)number;
+    write_every(&m, 1, 1); /* These entries are too short for compact rows, so their rows are in format 2. */
     assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
     gn_lmdb_space_close(s);
     MDB_txn *txn = begin_raw();
@@ -525,24 +536,92 @@ static void a_store_of_format_1_opens_whole_and_is_upgraded_by_the_first_write(v
         char text[16];
         struct gn_space_entry e = entry_of(k, 1, text);
         e.change = m.change[k];
-        put_in_format_1(txn, &e);
+        put_old_name(txn, &e);
+        if (number == 1)
+            put_in_format_1(txn, &e);
     }
     put_raw(txn, "system", (MDB_val){6, (char[]){"format"}}, (MDB_val){sizeof format - 1U, format});
-    assert_int_equal(end_raw(txn), 1);
+    assert_int_equal(end_raw(txn), number);
     check_all(&m);
     write_every(&rolled_back, 2, 2);
     gn_lmdb_space_rollback(s);
-    assert_int_equal(stored_format(), 1);
+    assert_int_equal(stored_format(), number);
     write_every(&m, 3, 2);
     take_out(1);
     m.version[1] = 0;
     assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
-    assert_int_equal(stored_format(), 2);
+    assert_int_equal(stored_format(), 3);
     check_all(&m);
     assert_int_equal(gn_lmdb_space_begin(s, true), GN_OK);
     assert_int_equal(gn_lmdb_space_drop(s, &done, 7), GN_OK);
     assert_true(done);
     check_all(&(struct model){{0}, {0}});
+}
+
+static void a_store_of_format_1_opens_whole_and_is_upgraded_by_the_first_write(void **state)
+{
+    (void)state;
+    check_upgrade_from(1);
+}
+
+static void a_store_of_format_2_opens_whole_and_is_upgraded_by_the_first_write(void **state)
+{
+    (void)state;
+    check_upgrade_from(2);
+}
+
+/* Builds an entry whose layout allows a compact row. The lengths are on both sides of the limits for such rows, and
+ * pairs of entries share the start of their key hashes. */
+static struct gn_space_entry headed_entry(uint32_t i, uint8_t bytes[600])
+{
+    struct gn_space_entry e = {.version = i + 1U, .ends = UINT64_MAX, .bytes = gn_slice_of(bytes, 46U + i % 480U)};
+    memset(bytes, (int)(i % 251U), 600);
+    memset(bytes, 1, 34);
+    gn_store_u32(bytes + 2, i / 2U);
+    gn_store_u64(bytes + 34, e.version + (i % 7U == 0));
+    gn_store_u64(bytes + 42, i % 3U);
+    gn_store_u32(bytes + 50, i);
+    e.key = gn_slice_of(bytes + 50, 4);
+    gn_store_u32(e.place, i / 2U * 2654435761U);
+    e.place[15] = (uint8_t)i;
+    gn_hash_256(&e.hash, e.bytes);
+    return e;
+}
+
+static bool check_headed_entry(void *data, const struct gn_space_entry *found)
+{
+    uint8_t bytes[600];
+    const struct gn_space_entry e = headed_entry((*(uint32_t *)data)++, bytes);
+    assert_true(gn_slice_eq(found->bytes, e.bytes) && gn_slice_eq(found->key, e.key) &&
+                gn_id_eq(&found->hash, &e.hash));
+    return true;
+}
+
+/* Some of the 5,000 heads have the same 16-bit number, and the batch has more changes to the sums than are buffered. */
+static void compact_rows_read_back_unchanged(void **state)
+{
+    struct gn_set_sum sums[16], all = {0}, expected = {0};
+    uint32_t read = 0;
+    uint8_t bytes[600];
+    (void)state;
+    for (unsigned attempt = 0; attempt < 2; attempt++) {
+        gn_lmdb_space_rollback(s); /* The heads of the first attempt are rolled back with its entries. */
+        assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+        for (uint32_t i = 0; i < (attempt ? 10000U : 10U); i++) {
+            struct gn_space_entry e = headed_entry(i, bytes);
+            assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
+            if (attempt)
+                gn_set_sum_add(&expected, &e.hash);
+        }
+    }
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    assert_int_equal(stored_format(), 3);
+    assert_int_equal(gn_lmdb_space_list(s, 7, gn_slice_str(""), gn_slice_str(""), check_headed_entry, &read), GN_OK);
+    assert_int_equal(read, 10000);
+    assert_int_equal(gn_lmdb_space_sums(s, sums, 7, (uint8_t[GN_SPACE_PLACE]){0}, 0), GN_OK);
+    for (size_t i = 0; i < 16; i++)
+        gn_set_sum_join(&all, &sums[i]);
+    assert_true(gn_set_sum_eq(&all, &expected));
 }
 
 int main(void)
@@ -562,6 +641,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(skipped_change_numbers_are_invalid_after_reopening, setup, teardown),
         cmocka_unit_test_setup_teardown(a_store_of_format_1_opens_whole_and_is_upgraded_by_the_first_write, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(a_store_of_format_2_opens_whole_and_is_upgraded_by_the_first_write, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(compact_rows_read_back_unchanged, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
