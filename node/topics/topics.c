@@ -755,6 +755,11 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
     return GN_OK;
 }
 
+void gn_topics_set_quiet(struct gn_topics_subscription *s)
+{
+    gn_gossip_set_quiet(s->topics->gossip, &s->topic->target);
+}
+
 void gn_topics_unsubscribe(struct gn_topics_subscription *s)
 {
     struct gn_topics_topic *topic = s->topic;

@@ -73,6 +73,8 @@ GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_top
                                               const struct gn_id *target, struct gn_slice name,
                                               const struct gn_topics_listener *listener, void *data);
 void gn_topics_unsubscribe(struct gn_topics_subscription *s);
+/* Calls gn_gossip_set_quiet for the subscribed topic. */
+void gn_topics_set_quiet(struct gn_topics_subscription *s);
 /* Publishes a copy of `data` immediately to a topic that the node has joined.
  *
  * Returns GN_E_LIMIT if `data` is longer than GN_GOSSIP_MESSAGE_MAX, and GN_E_NOT_FOUND if the topic is not joined.

@@ -245,6 +245,13 @@ bool gn_gossip_topic(const struct gn_gossip *g, struct gn_gossip_topic_info *out
     return t != NULL;
 }
 
+void gn_gossip_set_quiet(struct gn_gossip *g, const struct gn_id *topic)
+{
+    const struct topic *t = find_tag(g, gn_load_u64(topic->b));
+    if (t)
+        gn_gossip_view_set_quiet(t->view);
+}
+
 size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic, struct gn_gossip_neighbour *out,
                             size_t cap)
 {

@@ -174,6 +174,9 @@ bool gn_gossip_topic(const struct gn_gossip *g, struct gn_gossip_topic_info *out
  * not joined. */
 size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic, struct gn_gossip_neighbour *out,
                             size_t cap);
+/* Makes a joined topic search the DHT rarely while its searches find only neighbours. A lost neighbour or a network
+ * change restores the normal rate. This suits a caller that has its own means to find members after a partition. */
+void gn_gossip_set_quiet(struct gn_gossip *g, const struct gn_id *topic);
 /* Returns the engine's counters, which each step updates. */
 const struct gn_gossip_counters *gn_gossip_counters(const struct gn_gossip *g);
 /* Returns true if all internal invariants hold. This check is slow and is meant for tests, fuzzing and simulation. */

@@ -55,6 +55,10 @@
 #define CUT_OFF_FOR GN_MINUTES(1)
 #define CUT_OFF_DOUBLED_MAX 3U
 #define SEARCH_ANSWER GN_SECONDS(30)
+/* In a quiet topic, a search that finds only neighbours is followed by a pause. The pause starts at REST_MIN and
+ * doubles up to REST_MAX. */
+#define REST_MIN GN_MINUTES(4)
+#define REST_MAX GN_MINUTES(60)
 #define TRIED_MIN 5U
 
 enum link_state { LINK_FREE, LINK_PENDING, LINK_UP };
@@ -98,6 +102,8 @@ struct gn_gossip_view {
     unsigned request_backoff; /* The request timeout is doubled this many times because ACCEPTs arrived too late. */
     unsigned empty_rounds;    /* Number of consecutive shuffle rounds in which the passive view was empty. */
     bool searching, rescue;
+    bool quiet;                   /* See gn_gossip_set_quiet. */
+    gn_time_us rest, rest_until;  /* Length and end of the current pause in the periodic searches, or 0. */
     struct gn_gossip_member lost; /* The most recently lost neighbour. A network partition may have caused the loss. */
     gn_time_us lost_at; /* Time at which the neighbour in `lost` was lost, or 0 if there is no such neighbour. */
 };
@@ -423,6 +429,9 @@ void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer)
         v->lost = (struct gn_gossip_member){.id = gn_gossip_peer_contact(l->peer)->id,
                                             .addr = gn_gossip_peer_contact(l->peer)->addr};
         v->lost_at = v->core->now;
+        if (v->rest > 0 && !v->searching)
+            v->search_at = GN_TIME_NEVER; /* gn_gossip_view_schedule computes the time without the pause. */
+        v->rest = v->rest_until = 0;
         if (count_neighbours(v) == 1U) {
             /* The last neighbour is gone, so search the DHT again soon. In a small topic, the pause between searches
              * has grown to minutes by now. */
@@ -543,7 +552,25 @@ static gn_time_us next_search(const struct gn_gossip_view *v)
     if (cut_off && doubled > CUT_OFF_DOUBLED_MAX)
         doubled = CUT_OFF_DOUBLED_MAX;
     gn_time_us span = v->searches == 0 ? 0 : (SEARCH_EVERY << doubled) / 2U * (up > 0 ? SEARCH_FEW : 1U);
-    return gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, span, 25));
+    const gn_time_us at = gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, span, 25));
+    return up > 0 ? gn_time_max(at, v->rest_until) : at;
+}
+
+/* Lengthens the pause between the searches of a quiet topic if every member that was found is a neighbour. */
+static void update_rest(struct gn_gossip_view *v, const struct gn_contact *members, size_t len)
+{
+    bool complete = v->quiet && len > 0;
+    for (size_t i = 0; i < len && complete; i++) {
+        const struct link *l = find_link(v, &members[i].id);
+        complete = l && l->state == LINK_UP;
+    }
+    v->rest = complete ? gn_time_min(gn_time_max(2U * v->rest, REST_MIN), REST_MAX) : 0;
+    v->rest_until = complete ? gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, v->rest, 25)) : 0;
+}
+
+void gn_gossip_view_set_quiet(struct gn_gossip_view *v)
+{
+    v->quiet = true;
 }
 
 static uint8_t request_flags(const struct gn_gossip_view *v)
@@ -560,6 +587,7 @@ void gn_gossip_view_members(struct gn_gossip_view *v, const struct gn_contact *m
     bool rescue = v->rescue;
     v->searching = false;
     v->rescue = false;
+    update_rest(v, members, len);
     for (size_t i = 0; i < len; i++) {
         struct gn_gossip_member m = {.id = members[i].id, .addr = members[i].addr};
         remember_member(v, &m);
@@ -643,7 +671,8 @@ static void on_view_timer(struct gn_gossip_view *v)
         v->refused = 0;
         retry_lost_neighbour(v);
         size_t known = 2U + count_neighbours(v) + gn_gossip_passive_len(v->passive);
-        if (gn_rng_below(v->core->env->rng, known < RESCUE_ONE_IN ? known : RESCUE_ONE_IN) == 0) {
+        if (now >= v->rest_until &&
+            gn_rng_below(v->core->env->rng, known < RESCUE_ONE_IN ? known : RESCUE_ONE_IN) == 0) {
             v->rescue = true;
             search_soon(v);
         }
@@ -772,6 +801,7 @@ void gn_gossip_view_writable(struct gn_gossip_view *v, const struct gn_id *peer)
 void gn_gossip_view_net_changed(struct gn_gossip_view *v)
 {
     v->rescue = true;
+    v->rest = v->rest_until = 0;
     v->searches = 0;
     search_soon(v);
     gn_gossip_view_schedule(v);

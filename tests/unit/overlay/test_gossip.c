@@ -101,6 +101,31 @@ static bool drop_every_frame(void *data, size_t from, size_t to, uint8_t *bytes,
     return false;
 }
 
+static uint64_t count_searches(struct gossip_bus *b, gn_time_us span)
+{
+    const uint64_t before = gn_gossip_counters(b->members[0].engine)->searches;
+    gossip_bus_run(b, span);
+    return gn_gossip_counters(b->members[0].engine)->searches - before;
+}
+
+static void a_quiet_topic_searches_rarely_until_it_loses_a_neighbour(void **state)
+{
+    struct gossip_bus *b = begin(3);
+    (void)state;
+    assert_true(count_searches(b, GN_HOURS(1)) > 20U);
+    for (size_t i = 0; i < 3; i++)
+        gn_gossip_set_quiet(b->members[i].engine, &b->topic);
+    assert_in_range(count_searches(b, GN_HOURS(1)), 3, 6);
+    assert_in_range(count_searches(b, GN_HOURS(2)), 1, 3);
+    b->members[2].silent = true;
+    assert_true(count_searches(b, GN_MINUTES(4)) > 0);
+    assert_int_equal(neighbours(b, 0), 1);
+    b->members[2].silent = false;
+    gossip_bus_run(b, GN_MINUTES(5));
+    assert_int_equal(neighbours(b, 0), 2);
+    end(b);
+}
+
 /* Two members never have enough neighbours, so their searches have backed off to minutes before the outage. */
 static void a_member_that_loses_its_last_neighbour_searches_promptly(void **state)
 {
@@ -400,6 +425,7 @@ int main(void)
         cmocka_unit_test(a_tree_grows_so_that_messages_come_hardly_twice),
         cmocka_unit_test(a_silent_neighbour_is_given_up_after_two_questions),
         cmocka_unit_test(a_member_that_loses_its_last_neighbour_searches_promptly),
+        cmocka_unit_test(a_quiet_topic_searches_rarely_until_it_loses_a_neighbour),
         cmocka_unit_test(a_member_that_leaves_is_no_neighbour_any_more),
         cmocka_unit_test(a_message_published_before_there_is_a_neighbour_is_heard),
         cmocka_unit_test(who_joins_again_within_a_second_says_something_new),
