@@ -35,6 +35,7 @@ struct gn_announce_space {
     /* The subscription to the space's gossip topic, or NULL if the node is not subscribed. */
     struct gn_topics_subscription *subscription;
     bool wrote;         /* True if a local write has not been published in the topic yet. */
+    bool skips_gossip;  /* True if the unpublished writes reach the members by push instead. */
     uint64_t published; /* The last change number that was published in the topic. */
     bool is_public;
     unsigned puts;             /* Number of DHT puts in progress. */
@@ -221,8 +222,9 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     gn_members_note_activity(sp->members, NULL);
     const bool has_neighbours =
         sp->subscription && gn_gossip_neighbours(gn_topics_gossip(a->env->topics), &sp->topic, NULL, 0) > 0;
-    if (!has_neighbours || !publish_written(sp))
+    if (!sp->skips_gossip && (!has_neighbours || !publish_written(sp)))
         gn_members_changed(sp->members, NULL); /* Fall back to a sync with each member. */
+    sp->skips_gossip = false;
     sp->published = gn_spaces_store_last_change(a->store);
 }
 
@@ -237,6 +239,8 @@ static void join_topic(struct gn_announce_space *sp)
     enum gn_err err = gn_topics_subscribe(env->topics, &sp->subscription, &sp->topic, gn_slice_str(""), &listener, sp);
     if (err) /* Joining the topic has failed, but the members that are already known can still be synced. */
         GN_LOG(env->log, GN_LOG_WARN, "spaces.topic.failed", GN_F_ERR("err", err));
+    else /* After a partition, sync.c finds the known members again without the topic's searches. */
+        gn_topics_set_quiet(sp->subscription);
 }
 
 static void leave_topic(struct gn_announce_space *sp)
@@ -250,6 +254,11 @@ void gn_announce_wrote(struct gn_announce_space *sp)
 {
     GN_CHECK(!sp->leaving);
     sp->wrote = true;
+}
+
+void gn_announce_skip_gossip(struct gn_announce_space *sp)
+{
+    sp->skips_gossip = true;
 }
 
 /* ---- Publishing a public space in the DHT, for non-members ---- */

@@ -39,6 +39,8 @@ void gn_announce_remove(struct gn_announce_space *sp); /* Frees `sp`, for which 
 
 /* Records a local write, which is sent to the members after it has been committed. */
 void gn_announce_wrote(struct gn_announce_space *sp);
+/* Excludes the writes of the open batch from gossip. The caller must deliver all of them to the members. */
+void gn_announce_skip_gossip(struct gn_announce_space *sp);
 /* Marks the space as public, as part of the store's open write batch. From then on, the owner's node also publishes
  * the entries in the DHT. */
 GN_MUST_CHECK enum gn_err gn_announce_make_public(struct gn_announce_space *sp);

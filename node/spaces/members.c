@@ -8,12 +8,13 @@
 #include "overlay/spaces/version.h"
 
 #define SYNC_INTERVAL GN_SECONDS(60)      /* Interval between syncs with a member that appears to be up to date. */
-#define IDLE_SYNC_INTERVAL GN_MINUTES(10) /* The interval grows to this length while the space does not change. */
+#define IDLE_SYNC_INTERVAL GN_MINUTES(30) /* The interval grows to this length while the space does not change. */
 /* If every sync is overdue by this long, the node assumes that it was offline. */
 #define OFFLINE_AFTER GN_SECONDS(30)
 #define PAUSE GN_MS(200) /* Minimum pause between two syncs with the same member. */
 /* Delay before a change from another member is forwarded, because the other members probably receive it directly. */
 #define FORWARD_DELAY GN_MS(700)
+#define FORWARD_DELAY_MAX GN_SECONDS(5) /* Limit on the total delay while further changes keep arriving. */
 #define BACKOFF_MAX GN_MINUTES(5)
 /* For this long after a member becomes unreachable, it is dialled so often that a change of its address is noticed
  * within 30 seconds. */
@@ -24,6 +25,7 @@
 /* Longest interval between pings, so that members sync within 30 s after a partition has healed. */
 #define PING_MAX GN_SECONDS(15)
 #define NO_PUSH GN_MINUTES(10)
+#define NO_PUSH_SLOW GN_SECONDS(10)  /* Pause after a large push has timed out, for example on a slow connection. */
 #define PING_DIVISOR 32U             /* The ping interval is the length of the outage divided by this number. */
 #define CLOCK_MS_MAX (INT64_MAX / 4) /* Reported clock offsets are clamped to this value to prevent overflow. */
 
@@ -226,7 +228,9 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
         m->active_at = now;
         if (by && gn_id_eq(&m->id, by))
             continue;
-        if (by && !m->behind)
+        if (!by || !m->behind)
+            m->forward_by = by ? now + FORWARD_DELAY_MAX : 0;
+        if (by && (!m->behind || now < m->forward_by))
             m->after =
                 gn_time_max(m->after, now + gn_rng_jitter(ms->env->rng, gn_time_max(FORWARD_DELAY, 2U * m->rtt), 50));
         m->behind = true;
@@ -249,6 +253,7 @@ void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once
     if (!m)
         return;
     m->behind = true;
+    m->forward_by = 0;
     if (at_once)
         m->after = 0;
     gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
@@ -259,7 +264,7 @@ void gn_members_retry(struct gn_members *ms)
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = &ms->items[i];
         m->behind = true;
-        m->after = m->ping_at = 0;
+        m->after = m->ping_at = m->forward_by = 0;
         m->failures = m->failures > 0;
         m->lost_at = gn_os_clock_now();
     }
@@ -272,6 +277,7 @@ void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t ch
     if (!m || m->has >= change)
         return;
     m->behind = true;
+    m->forward_by = 0;
     if (m->failures == 0)
         m->after = 0;
     gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
@@ -294,7 +300,7 @@ void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t c
         gn_members_note_has(ms, id, change);
         return;
     }
-    m->push_after = gn_os_clock_now() + (err == GN_E_REFUSED ? NO_PUSH : PAUSE);
+    m->push_after = gn_os_clock_now() + (err == GN_E_REFUSED ? NO_PUSH : err == GN_E_LIMIT ? NO_PUSH_SLOW : PAUSE);
     gn_members_hurry(ms, id, change);
 }
 
@@ -335,6 +341,7 @@ void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
     struct gn_member *m = find_member(ms, id);
     GN_CHECK(m != NULL);
     m->behind = false;
+    m->forward_by = 0;
     m->meeting = true;
     m->begun_at = gn_os_clock_now();
 }

@@ -48,6 +48,9 @@ struct gn_member {
     /* Earliest time for the next sync, which follows from the minimum interval between syncs or from the back-off
      * after a failure. */
     gn_time_us after;
+    /* Until this time, each further change from another member postpones the sync that forwards those changes. It is
+     * 0 if the sync has another reason. */
+    gn_time_us forward_by;
     unsigned failures;     /* Number of consecutive failed syncs. */
     gn_time_us refused_at; /* When the member last refused a session, or 0 if it never has. */
     gn_time_us begun_at;   /* When this node last started a session with the member, or 0 if it never has. */
@@ -123,14 +126,15 @@ void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once
 void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change);
 void gn_members_pushing(struct gn_members *ms, const struct gn_id *id);
 /* Records the result of a push of the changes up to `change`. After an error, the changes are delivered in a
- * session. GN_E_REFUSED suspends pushes for a while, because the member's release may not support them. */
+ * session. GN_E_REFUSED suspends pushes for a while, because the member's release may not support them.
+ * GN_E_LIMIT suspends pushes briefly, because a large push was too slow. */
 void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t change, enum gn_err err);
 /* Returns the number of members that have stored this node's writes up to `change`. */
 size_t gn_members_have(const struct gn_members *ms, uint64_t change);
 /* Returns true if no sync has completed recently, so that the replica may have a lot to catch up on. */
 bool gn_members_were_offline(const struct gn_members *ms);
 
-/* Returns the time from the last sync to the next periodic sync, which is 1 to 10 minutes. */
+/* Returns the time from the last sync to the next periodic sync, which is 1 to 30 minutes. */
 gn_time_us gn_members_sync_interval(const struct gn_member *m);
 bool gn_members_is_due(const struct gn_member *m);
 /* Records that this node is starting a sync with the member. A change after this call schedules another sync. */

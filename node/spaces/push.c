@@ -5,10 +5,16 @@
 
 #include "base/os_clock.h"
 
-/* Maximum size of a message that pushes new writes to a member, chosen so that the largest entry fits. */
-#define PUSH_BYTES (GN_KV_FRAME_MAX + 4096U)
-#define ROWS_MAX 20000U      /* Maximum number of changes that are examined for one push. */
-#define MEMBER_PUSHES_MAX 4U /* Limit on pushes in flight to one member. Further writes are delivered in a session. */
+/* Maximum size of a small push, chosen so that the largest entry fits. */
+#define SMALL_BYTES (GN_KV_FRAME_MAX + 4096U)
+/* Maximum size of a large push, which starts only if no other push to the member is in flight. */
+#define LARGE_BYTES 1000000U
+#define END_BYTES 4U    /* Number of bytes that gn_kv_push_end writes. */
+#define ROWS_MAX 20000U /* Maximum number of changes that are examined for one push. */
+#define MEMBER_PUSHES_MAX \
+    4U /* Limit on pushes in flight to one member. Further writes wait for an acknowledgement. \
+        */
+#define BYTES_PER_SECOND 131072U /* The timeout of a push grows by one second for each multiple of this size. */
 #define TIMEOUT_MIN GN_SECONDS(2)
 #define TIMEOUT_PTOS 4U
 
@@ -17,6 +23,13 @@ struct gn_pushes {
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_list list;
+    bool ready; /* True if a push that other writes were waiting for has been acknowledged. */
+    /* For the member with the same index, the last change in an acknowledged partial push. This is not recorded in
+     * gn_member.has, because a write up to that change may have been replaced by a later one that was not sent. */
+    struct {
+        struct gn_id member;
+        uint64_t change;
+    } parts[GN_MEMBERS_MAX];
 };
 
 struct push {
@@ -24,7 +37,11 @@ struct push {
     struct gn_pushes *all;
     struct gn_link_stream *stream;
     struct gn_id member;
+    size_t index; /* The member's index in the member table. */
     uint64_t change;
+    bool partial;  /* True if the push ends at `change`, before the end of the changes. */
+    bool followed; /* True if further writes are waiting for this push. */
+    size_t len;
     gn_time_us began_at;
     bool reported;
     size_t reply_len;
@@ -33,9 +50,19 @@ struct push {
 
 static void report_push(struct push *p, enum gn_err err)
 {
-    if (!p->reported)
-        gn_members_pushed(p->all->members, &p->member, p->change, err);
+    struct gn_pushes *all = p->all;
+    if (p->reported)
+        return;
     p->reported = true;
+    gn_members_pushed(all->members, &p->member, p->partial && !err ? 0 : p->change, err);
+    if (!err && p->partial) {
+        all->parts[p->index].member = p->member;
+        all->parts[p->index].change = p->change;
+    }
+    if (p->partial || p->followed) {
+        all->ready = true;
+        gn_alarm_within(all->env->tick, 0);
+    }
 }
 
 static void free_push(struct push *p, enum gn_err err)
@@ -73,7 +100,9 @@ static void on_push_closed(void *user, enum gn_err err)
 struct collection {
     const struct gn_id *writer;
     uint64_t first;
-    size_t rows;
+    uint64_t change; /* The last change that was examined and did not exceed a limit. */
+    size_t rows, entries;
+    bool partial;
     struct gn_writer out;
 };
 
@@ -83,39 +112,57 @@ static bool collect_entry(void *data, const struct gn_space_entry *row)
 {
     struct collection *c = data;
     struct gn_kv_entry e;
-    if (row->change >= c->first || (gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, c->writer)))
+    if (row->change >= c->first || (gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, c->writer))) {
+        /* The number of entries is limited so that the member can store the push in one commit. */
+        c->partial = c->entries++ == GN_SPACE_BATCH ||
+                     GN_KV_PUSH_OVERHEAD + row->bytes.len + END_BYTES > c->out.cap - c->out.len;
+        if (c->partial)
+            return false;
         gn_kv_push_entry(&c->out, row->bytes);
-    return ++c->rows < ROWS_MAX && !c->out.overflow;
+    }
+    c->change = row->change;
+    return ++c->rows < ROWS_MAX;
 }
 
-/* Encodes a push with the writes that the member lacks. Returns GN_E_LIMIT if they do not fit into one push. */
-static enum gn_err encode_push(struct gn_pushes *all, uint8_t *out, size_t *len, const struct gn_member *m,
-                               uint64_t first)
+/* Encodes a push of at most `cap` bytes with the writes that the member at `index` lacks. The caller must free
+ * c->out.data, also after an error. Returns GN_E_LIMIT if there are too many changes to examine. */
+static enum gn_err encode_push(struct gn_pushes *all, struct collection *c, size_t cap, size_t index, uint64_t first)
 {
-    struct collection c = {.writer = gn_replica_writer(all->replica), .first = first};
+    const struct gn_member *m = gn_members_at(all->members, index);
+    const uint64_t part = gn_id_eq(&all->parts[index].member, &m->id) ? all->parts[index].change : 0;
     struct gn_kv_session_config config = {.crypto = gn_replica_crypto(all->replica),
                                           .writers = gn_replica_writers(all->replica),
                                           .self = *gn_host_id(all->env->host),
                                           .peer = m->id,
                                           .begins = true,
                                           .wall_ms = gn_os_clock_wall_ms()};
+    *c = (struct collection){.writer = gn_replica_writer(all->replica), .first = first};
+    uint8_t *bytes = gn_alloc_zeroed(all->env->alloc, 1, cap);
+    if (!bytes)
+        return GN_E_NO_MEMORY;
     memcpy(config.read_key, gn_replica_ticket(all->replica)->read_key, sizeof config.read_key);
-    gn_writer_init(&c.out, out, PUSH_BYTES);
-    gn_kv_push_begin(&c.out, &config);
-    enum gn_err err = gn_replica_changes(all->replica, m->has, collect_entry, &c);
-    gn_kv_push_end(&c.out);
-    *len = c.out.len;
-    return !err && (c.out.overflow || c.rows == ROWS_MAX) ? GN_E_LIMIT : err;
+    gn_writer_init(&c->out, bytes, cap);
+    gn_kv_push_begin(&c->out, &config);
+    enum gn_err err = gn_replica_changes(all->replica, part > m->has ? part : m->has, collect_entry, c);
+    gn_kv_push_end(&c->out);
+    return !err && (c->out.overflow || c->rows == ROWS_MAX) ? GN_E_LIMIT : err;
 }
 
-static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, struct gn_slice bytes, uint64_t last)
+static enum gn_err send_push(struct gn_pushes *all, size_t index, const struct collection *c, uint64_t last)
 {
     static const struct gn_link_stream_ops ops = {.data = on_push_data, .closed = on_push_closed};
+    const struct gn_member *m = gn_members_at(all->members, index);
     const struct gn_contact peer = {.id = m->id, .addr = m->addr};
     struct push *p = gn_alloc_zeroed(all->env->alloc, 1, sizeof *p);
     if (!p)
         return GN_E_NO_MEMORY;
-    *p = (struct push){.all = all, .member = m->id, .change = last, .began_at = gn_os_clock_now()};
+    *p = (struct push){.all = all,
+                       .member = m->id,
+                       .index = index,
+                       .change = c->partial ? c->change : last,
+                       .partial = c->partial,
+                       .len = c->out.len,
+                       .began_at = gn_os_clock_now()};
     enum gn_err err = gn_links_open(gn_host_links(all->env->host), &p->stream, &peer, GN_LINK_SPACE, &ops, p);
     if (err) {
         gn_alloc_free(all->env->alloc, p);
@@ -123,7 +170,7 @@ static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, s
     }
     gn_list_push_back(&all->list, &p->node);
     gn_members_pushing(all->members, &m->id);
-    err = gn_link_write(p->stream, bytes, true);
+    err = gn_link_write(p->stream, gn_slice_of(c->out.data, c->out.len), true);
     if (err)
         drop_push(p, err);
     return err;
@@ -133,31 +180,66 @@ static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, s
  * it requires an earlier completed sync, which proves that the member has the space's read key. */
 static bool may_push(const struct gn_member *m)
 {
-    return m->synced_at && m->failures == 0 && m->pushes < MEMBER_PUSHES_MAX && gn_os_clock_now() >= m->push_after;
+    return m->synced_at && m->failures == 0 && gn_os_clock_now() >= m->push_after;
+}
+
+/* Returns the newest unacknowledged push to the member, or NULL if there is none. */
+static struct push *newest_push(struct gn_pushes *all, const struct gn_id *member)
+{
+    for (struct gn_list_node *n = gn_list_last(&all->list); n; n = gn_list_prev(&all->list, n)) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        if (!p->reported && gn_id_eq(&p->member, member))
+            return p;
+    }
+    return NULL;
+}
+
+/* Starts a push to the member at `index`, or makes the writes wait for a push that is in flight. */
+static enum gn_err push_to_member(struct gn_pushes *all, size_t index, uint64_t first, uint64_t last)
+{
+    const struct gn_member *m = gn_members_at(all->members, index);
+    struct push *newest = newest_push(all, &m->id);
+    struct collection c;
+    if (newest && !newest->partial && newest->change >= last)
+        return GN_OK;
+    if (newest && (m->pushes >= MEMBER_PUSHES_MAX || newest->len > SMALL_BYTES)) {
+        newest->followed = true;
+        return GN_OK;
+    }
+    enum gn_err err = encode_push(all, &c, SMALL_BYTES, index, first);
+    if (!err && c.partial && !newest) {
+        gn_alloc_free(all->env->alloc, c.out.data);
+        err = encode_push(all, &c, LARGE_BYTES, index, first);
+    }
+    if (!err && c.partial && newest)
+        newest->followed = true;
+    else if (!err)
+        err = send_push(all, index, &c, last);
+    gn_alloc_free(all->env->alloc, c.out.data);
+    return err;
 }
 
 void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
 {
-    uint8_t *bytes = gn_alarms_are_closing(all->env->alarms) ? NULL : gn_alloc_zeroed(all->env->alloc, 1, PUSH_BYTES);
-    for (size_t i = 0; i < gn_members_len(all->members); i++) {
+    for (size_t i = 0; i < gn_members_len(all->members) && !gn_alarms_are_closing(all->env->alarms); i++) {
         const struct gn_member *m = gn_members_at(all->members, i);
-        size_t len = 0;
-        if (m->has >= last)
-            continue;
-        if (!bytes || !may_push(m) || encode_push(all, bytes, &len, m, first) ||
-            send_push(all, m, gn_slice_of(bytes, len), last))
+        if (m->has < last && (!may_push(m) || push_to_member(all, i, first, last)))
             gn_members_hurry(all->members, &m->id, last);
     }
-    gn_alloc_free(all->env->alloc, bytes);
 }
 
-void gn_pushes_tick(struct gn_pushes *all)
+bool gn_pushes_tick(struct gn_pushes *all)
 {
     GN_LIST_FOR_SAFE (n, after, &all->list) {
         struct push *p = GN_CONTAINER_OF(n, struct push, node);
-        if (gn_os_clock_now() - p->began_at > gn_time_max(TIMEOUT_MIN, TIMEOUT_PTOS * gn_link_pto(p->stream)))
-            drop_push(p, GN_E_TIMEOUT);
+        const gn_time_us timeout =
+            gn_time_max(TIMEOUT_MIN, TIMEOUT_PTOS * gn_link_pto(p->stream)) + GN_SECONDS(p->len / BYTES_PER_SECOND);
+        if (gn_os_clock_now() - p->began_at > timeout)
+            drop_push(p, p->len > SMALL_BYTES ? GN_E_LIMIT : GN_E_TIMEOUT);
     }
+    const bool ready = all->ready;
+    all->ready = false;
+    return ready;
 }
 
 struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_replica *replica, struct gn_members *members)
@@ -174,6 +256,7 @@ void gn_pushes_close(struct gn_pushes *all)
 {
     GN_LIST_FOR_SAFE (n, after, &all->list)
         drop_push(GN_CONTAINER_OF(n, struct push, node), GN_E_CANCELLED);
+    memset(all->parts, 0, sizeof all->parts);
 }
 
 void gn_pushes_free(struct gn_pushes *all)

@@ -1,8 +1,8 @@
 /* node/spaces/push.h - sends new writes to members and receives their acknowledgements in one round trip.
  *
  * A push is only a shortcut. A member receives the writes in a sync session (sync.h) instead if it has not been
- * synced since this node started, if it lacks too many writes, or if the push fails. The receiving side is in
- * sync.c. All functions must be called on the event loop's thread.
+ * synced since this node started, or if the push fails. Many writes are sent in several pushes, one after the other.
+ * The receiving side is in sync.c. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_SPACES_PUSH_H
 #define GN_NODE_SPACES_PUSH_H
@@ -19,14 +19,15 @@ struct gn_pushes;
 /* Creates an empty set of pushes that borrows all arguments. Returns NULL if there is no memory. */
 struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_replica *replica,
                                 struct gn_members *members);
-/* Aborts the pushes in flight. */
+/* Aborts the pushes in flight, and forgets which parts the members have received. Later pushes are still possible. */
 void gn_pushes_close(struct gn_pushes *all);
 void gn_pushes_free(struct gn_pushes *all); /* `all` may be NULL. */
 
 /* Delivers this node's writes up to the change `last` to all members. `first` is the oldest change that a caller is
  * waiting for. */
 void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last);
-/* Aborts pushes that have timed out. */
-void gn_pushes_tick(struct gn_pushes *all);
+/* Aborts pushes that have timed out. Returns true if a member is ready for writes that had to wait for an earlier push.
+ * The caller must then call gn_pushes_deliver again. */
+bool gn_pushes_tick(struct gn_pushes *all);
 
 #endif

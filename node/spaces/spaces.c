@@ -25,12 +25,14 @@
 #include "node/spaces/revoke.h"
 #include "node/spaces/store.h"
 #include "node/spaces/sync.h"
+#include "node/spaces/verifier.h"
 #include "overlay/sodium_crypto.h"
 
 #define TICK_MS 1000U
 #define WRITES_MAX 1024U   /* Maximum number of writes that wait for a commit. */
 #define SIGNING_MAX 64U    /* Maximum number of batches that are being signed. */
 #define AWAITING_MAX 1024U /* Maximum number of writes that wait for other replicas. */
+#define BULK_MIN 1024U     /* A batch with this many entries is pushed to each member instead of being gossiped. */
 #define REMOVED_MAX 125U   /* Maximum number of revoked entries that are removed in one tick. */
 #define CLOCK_SET_MS 10000 /* A wall-clock jump of this size between two ticks means that the clock was set. */
 
@@ -45,8 +47,12 @@ struct space {
     struct gn_pushes *pushes;
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
-    bool has_undelivered; /* True if a write is waiting for replicas and has not been sent to the members yet. */
-    gn_time_us opened_at; /* When the space was created, joined or loaded from disk. */
+    bool has_undelivered; /* True if a committed write must still be pushed to the members. */
+    uint64_t bulk_change; /* The changes up to this number include writes that gossip has not carried. */
+    /* First change of the oldest write that waits for its commit and will then wait for replicas, or 0. */
+    uint64_t first_uncommitted;
+    bool pushed_early;              /* True if the writes that are being committed have already been pushed. */
+    gn_time_us opened_at;           /* When the space was created, joined or loaded from disk. */
     struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
     bool reserved;
     char unreached[160];
@@ -64,8 +70,9 @@ struct gn_spaces {
     size_t signing_len;
     struct gn_list awaiting; /* Committed writes that are waiting for other replicas. */
     size_t awaiting_len;
-    int64_t clock_ms; /* Value of gn_members_clock_ms at the last tick. */
-    uint64_t lost;    /* Value of gn_spaces_store_lost at the last tick. */
+    int64_t clock_ms;        /* Value of gn_members_clock_ms at the last tick. */
+    uint64_t lost;           /* Value of gn_spaces_store_lost at the last tick. */
+    uint64_t lost_delivered; /* Value of gn_spaces_store_lost when writes were last pushed. */
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -294,10 +301,10 @@ static void await_members(struct write *w)
     w->call->cancel = on_write_cancel;
 }
 
-/* Sends the writes that are waiting to the members that lack them. */
-static void deliver_awaiting(struct space *sp)
+/* Pushes the writes that wait for replicas to the members that lack them. The changes from `first` to `last` are
+ * pushed too. */
+static void deliver_writes(struct space *sp, uint64_t first, uint64_t last)
 {
-    uint64_t first = UINT64_MAX, last = 0;
     GN_LIST_FOR (n, &sp->spaces->awaiting) {
         const struct write *w = GN_CONTAINER_OF(n, struct write, waiter.node);
         if (w->space != sp)
@@ -305,8 +312,54 @@ static void deliver_awaiting(struct space *sp)
         first = w->first_change < first ? w->first_change : first;
         last = w->change > last ? w->change : last;
     }
-    if (last > 0 && !sp->leave_call)
-        gn_pushes_deliver(sp->pushes, first, last);
+    if (last == 0 || sp->leave_call)
+        return;
+    gn_spaces_store_commit_atomic(sp->spaces->store);
+    gn_pushes_deliver(sp->pushes, first, last);
+}
+
+/* Pushes writes before they are on the local disk, so that the members commit concurrently with this node. */
+static void on_spaces_committing(void *owner)
+{
+    struct gn_spaces *s = owner;
+    bool pushed = false;
+    if (s->lost_delivered != gn_spaces_store_lost(s->store))
+        return;
+    GN_LIST_FOR (n, &s->spaces) {
+        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (sp->first_uncommitted == 0)
+            continue;
+        deliver_writes(sp, sp->first_uncommitted, gn_spaces_store_last_change(s->store));
+        pushed = sp->pushed_early = true;
+    }
+    if (pushed) /* Send the packets now, because the commit blocks the event loop. */
+        gn_links_pump(gn_host_links(s->env.host));
+}
+
+/* Pushes the writes whose batch has ended. */
+static void deliver_committed_writes(struct gn_spaces *s)
+{
+    const bool lost = s->lost_delivered != gn_spaces_store_lost(s->store);
+    s->lost_delivered = gn_spaces_store_lost(s->store);
+    GN_LIST_FOR (n, &s->spaces) {
+        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (lost) /* The change numbers of a failed batch are reused, so their acknowledgements must not count. */
+            gn_pushes_close(sp->pushes);
+        if (sp->has_undelivered)
+            deliver_writes(sp, UINT64_MAX, sp->bulk_change);
+        sp->has_undelivered = sp->pushed_early = false;
+    }
+}
+
+static void fail_uncommitted_write(struct gn_spaces *s, const struct write *w)
+{
+    char why[GN_API_DETAIL_MAX];
+    (void)snprintf(why, sizeof why, "%.140s. The write was already sent to other members, so it may still take effect",
+                   gn_spaces_store_error(s->store));
+    if (w->space->pushed_early)
+        gn_api_fail(w->call, w->waiter.err, why);
+    else
+        fail_call(s, w->call, w->waiter.err);
 }
 
 /* Finishes the waiting writes that have enough replicas or have timed out. Also fails the writes to the space
@@ -333,13 +386,18 @@ static void finish_committed_writes(struct gn_spaces *s)
         struct write *w = GN_CONTAINER_OF(waiter, struct write, waiter);
         GN_CHECK(s->writes_len > 0);
         s->writes_len--;
+        w->space->first_uncommitted = 0;
+        if (w->change - w->first_change + 1U >= BULK_MIN) {
+            w->space->bulk_change = gn_spaces_store_last_durable(s->store);
+            w->space->has_undelivered = true;
+        }
         const bool waits = !waiter->err && w->wanted > 1U;
         if (waits && !w->call->gone && s->awaiting_len < AWAITING_MAX) {
             await_members(w);
             continue;
         }
         if (waiter->err)
-            fail_call(s, w->call, waiter->err);
+            fail_uncommitted_write(s, w);
         else if (!waits)
             report_written(w);
         else if (w->call->gone) /* The client disconnected before a cancel handler was installed. */
@@ -349,12 +407,7 @@ static void finish_committed_writes(struct gn_spaces *s)
                         "the value is stored on this node, but too many other writes are already waiting for replicas");
         gn_alloc_free(s->env.alloc, w);
     }
-    GN_LIST_FOR (n, &s->spaces) {
-        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (sp->has_undelivered)
-            deliver_awaiting(sp);
-        sp->has_undelivered = false;
-    }
+    deliver_committed_writes(s);
 }
 
 /* ---- Writing ---- */
@@ -414,6 +467,10 @@ static void await_commit(struct write *w, struct space *sp, size_t entries)
     w->first_change = w->change + 1U - entries;
     s->writes_len++;
     gn_announce_wrote(sp->announce);
+    if (w->wanted > 1U && sp->first_uncommitted == 0)
+        sp->first_uncommitted = w->first_change;
+    if (entries >= BULK_MIN)
+        gn_announce_skip_gossip(sp->announce);
     gn_spaces_store_wait(s->store, &w->waiter);
 }
 
@@ -1093,7 +1150,10 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
         gn_replica_check_again(sp->replica);
     check_space(sp);
     gn_revocations_tick(sp->revocations);
-    gn_pushes_tick(sp->pushes);
+    if (gn_pushes_tick(sp->pushes)) {
+        sp->has_undelivered = true;
+        gn_spaces_store_commit_soon(sp->spaces->store);
+    }
     const bool has_news = gn_replica_take_news(sp->replica);
     if (has_news)
         gn_replica_erase_orphans(sp->replica);
@@ -1159,6 +1219,7 @@ static void free_spaces(struct gn_spaces *s)
     gn_announce_free(s->announce);
     gn_sync_free(s->sync);
     gn_spaces_store_free(s->store);
+    gn_verifier_free(s->env.verifier);
     free(s->path);
     gn_rng_wipe(&s->rng);
     gn_alloc_free(s->env.alloc, s);
@@ -1185,16 +1246,20 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
                                     .host = config->host,
                                     .topics = config->topics,
                                     .rng = &s->rng,
+                                    .verifier = gn_verifier_new(config->alloc),
                                     .alarms = alarms,
                                     .tick = gn_alarms_add(alarms, on_tick_alarm, s)};
     s->path = path;
     gn_list_init(&s->spaces);
     gn_list_init(&s->awaiting);
     *out = s;
-    s->store = gn_spaces_store_new(&s->env, &options, on_spaces_committed, s);
+    s->store =
+        gn_spaces_store_new(&s->env, &options,
+                            &(struct gn_spaces_store_listener){
+                                .committing = on_spaces_committing, .committed = on_spaces_committed, .owner = s});
     s->sync = gn_sync_new(&s->env, s->store);
     s->announce = gn_announce_new(&s->env, s->store);
-    if (!s->store || !s->sync || !s->announce)
+    if (!s->env.verifier || !s->store || !s->sync || !s->announce)
         return GN_E_NO_MEMORY;
     /* The store is opened only if its folder exists, so a node without spaces uses no resources for it. */
     return access(path, F_OK) == 0 ? load_spaces(s, why) : GN_OK;

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "node/spaces/cipher.h"
+#include "node/spaces/verifier.h"
 #include "overlay/sodium_crypto.h"
 #include "overlay/spaces/validate.h"
 
@@ -18,8 +19,9 @@
 #define PAUSE_MAX GN_MS(50)
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
 #define BATCH_BYTES_MAX ((size_t)16 << 20U)
-#define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
-#define REPAIR_COST 16U    /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
+#define SMALL_BATCH_BYTES 65536U /* The `committing` callback is called only for batches of up to this size. */
+#define CHECK_BUDGET 2000U       /* Number of intact entries that one call of gn_replica_check examines. */
+#define REPAIR_COST 16U          /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
 #define EXPIRY_CHECK GN_SECONDS(60)
 #define EXPIRY_MAX 1000U /* Maximum number of expired entries that are removed in one batch. */
@@ -57,8 +59,7 @@ struct gn_replica {
 struct gn_spaces_store {
     const struct gn_spaces_env *env;
     struct gn_lmdb_store_options options;
-    void (*committed)(void *owner);
-    void *owner;
+    struct gn_spaces_store_listener listener;
     struct gn_space_store *db; /* The database, or NULL until the store is opened. */
     struct gn_list replicas;
     size_t replicas_len;
@@ -68,9 +69,11 @@ struct gn_spaces_store {
     size_t batch_len;        /* Number of writes in the open batch. */
     size_t batch_bytes;      /* Total size of the entries in the open batch. */
     bool batch_uses_reserve; /* True if the open batch may use the space that a full store keeps in reserve. */
+    bool batch_is_atomic;    /* True if the open batch has writes from gn_replica_put_all. */
     bool watched;
     uint64_t lost;
     enum gn_err why_lost;
+    enum gn_err why_last; /* Result of the last batch. */
     /* Earliest time at which the timer commits a batch that callers are waiting for. This limits the rate of commits
      * on a slow disk. */
     gn_time_us commit_after;
@@ -89,10 +92,13 @@ struct gn_spaces_store {
 static void on_commit_alarm(void *owner)
 {
     struct gn_spaces_store *s = owner;
+    if (!gn_list_is_empty(&s->waiting) && !s->batch_is_atomic && s->batch_bytes <= SMALL_BATCH_BYTES &&
+        s->why_last == GN_OK && !gn_lmdb_space_is_tight(s->db))
+        s->listener.committing(s->listener.owner);
     (void)gn_spaces_store_commit(s);
     gn_alarm_stop(s->commit);
     GN_CHECK(!gn_spaces_store_in_batch(s));
-    s->committed(s->owner);
+    s->listener.committed(s->listener.owner);
 }
 
 static void arm_commit(struct gn_spaces_store *s, bool has_waiters)
@@ -109,6 +115,8 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
         gn_list_push_back(&s->decided, n);
     }
     s->batch_len = s->batch_bytes = 0;
+    s->batch_is_atomic = false;
+    s->why_last = err;
     s->lost += err != GN_OK;
     if (err) {
         s->why_lost = err;
@@ -129,6 +137,17 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
     arm_commit(s, true); /* The alarm's callback notifies the waiters. */
     GN_CHECK(gn_list_is_empty(&s->waiting) && !gn_lmdb_space_in_batch(s->db));
     return err;
+}
+
+void gn_spaces_store_commit_atomic(struct gn_spaces_store *s)
+{
+    if (s->batch_is_atomic)
+        (void)gn_spaces_store_commit(s);
+}
+
+void gn_spaces_store_commit_soon(struct gn_spaces_store *s)
+{
+    arm_commit(s, true);
 }
 
 /* Rolls back the open batch after one of its writes has failed. */
@@ -455,8 +474,10 @@ enum gn_err gn_replica_put_all(struct gn_replica *r, const struct gn_replica_sig
     struct gn_spaces_store *s = r->store;
     GN_CHECK(len > 0 && len <= GN_SPACE_BATCH);
     enum gn_err err = open_batch(s);
-    if (!err)
-        s->batch_len += len - 1U;
+    if (err)
+        return err;
+    s->batch_len += len - 1U;
+    s->batch_is_atomic |= len > 1U;
     for (size_t i = 0; i < len && !err; i++)
         err = put_row(r, &entries[i].entry, &entries[i].hash);
     return err;
@@ -509,10 +530,10 @@ void gn_replica_see(struct gn_replica *r, uint64_t version)
         r->seen = version;
 }
 
-/* Decodes `bytes` into `e`, fills `rank`, and validates the entry against the stored one. Skips the signature check
- * if `proved` is true. */
+/* Decodes `bytes` into `e`, fills `rank`, and validates the entry against the stored one. Does not verify the
+ * signature. */
 static enum gn_err validate_entry(struct gn_replica *r, struct gn_kv_entry *e, struct gn_kv_rank *rank,
-                                  struct gn_slice bytes, bool proved)
+                                  struct gn_slice bytes)
 {
     struct gn_kv_entry old;
     struct gn_kv_rank stored;
@@ -522,15 +543,21 @@ static enum gn_err validate_entry(struct gn_replica *r, struct gn_kv_entry *e, s
     err = find_entry(r, &old, &stored, e->key);
     if (err && err != GN_E_NOT_FOUND)
         return err;
-    return (proved ? gn_kv_judge_unsigned : gn_kv_judge)(rank, e, err ? NULL : &stored, &r->writers, &r->crypto,
-                                                         gn_os_clock_wall_ms());
+    return gn_kv_judge_unsigned(rank, e, err ? NULL : &stored, &r->writers, &r->crypto, gn_os_clock_wall_ms());
 }
 
 enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice entry, bool proved)
 {
     struct gn_kv_entry e;
     struct gn_kv_rank rank;
-    enum gn_err err = validate_entry(r, &e, &rank, entry, proved);
+    enum gn_err err = validate_entry(r, &e, &rank, entry);
+    if (!err && !proved) {
+        struct gn_verifier_item item = {.entry = entry};
+        gn_verifier_prepare(r->store->env->verifier, &item, 1);
+        gn_verifier_run(&item, 1, &r->ticket.space, &r->crypto);
+        gn_verifier_count(r->store->env->verifier, &item, 1);
+        err = item.valid ? GN_OK : GN_E_AUTH;
+    }
     return err ? err : put_entry(r, &e, &rank);
 }
 
@@ -538,7 +565,7 @@ enum gn_err gn_replica_weigh(struct gn_replica *r, struct gn_slice entry)
 {
     struct gn_kv_entry e;
     struct gn_kv_rank rank;
-    return validate_entry(r, &e, &rank, entry, true);
+    return validate_entry(r, &e, &rank, entry);
 }
 
 /* ---- Metadata of a space ---- */
@@ -832,7 +859,7 @@ enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct gn_slice entr
 {
     struct gn_kv_entry e;
     struct gn_kv_rank rank;
-    enum gn_err err = validate_entry(r, &e, &rank, entry, true);
+    enum gn_err err = validate_entry(r, &e, &rank, entry);
     return err == GN_E_PERMISSION && inherits_from(r, &e.writer) ? GN_OK : err;
 }
 
@@ -1369,16 +1396,15 @@ struct gn_replica *gn_spaces_store_next(const struct gn_spaces_store *s, const s
 }
 
 struct gn_spaces_store *gn_spaces_store_new(const struct gn_spaces_env *env,
-                                            const struct gn_lmdb_store_options *options, void (*committed)(void *owner),
-                                            void *owner)
+                                            const struct gn_lmdb_store_options *options,
+                                            const struct gn_spaces_store_listener *listener)
 {
     struct gn_spaces_store *s = gn_alloc_zeroed(env->alloc, 1, sizeof *s);
     if (!s)
         return NULL;
     s->env = env;
     s->options = *options;
-    s->committed = committed;
-    s->owner = owner;
+    s->listener = *listener;
     gn_list_init(&s->replicas);
     gn_list_init(&s->waiting);
     gn_list_init(&s->decided);

@@ -31,11 +31,18 @@ struct gn_sodium_identity;
 
 /* ---- The store ---- */
 
-/* Creates the store without opening it. Borrows `env` and options->path. `committed` is called from the event loop,
- * with no batch open, after a batch was committed or has failed. Returns NULL if there is no memory. */
+/* The store's callbacks, which are called from the event loop. */
+struct gn_spaces_store_listener {
+    /* A small batch is about to be committed, and is expected to succeed. It has no writes from gn_replica_put_all. */
+    void (*committing)(void *owner);
+    void (*committed)(void *owner); /* A batch was committed or has failed, and no batch is open. */
+    void *owner;
+};
+
+/* Creates the store without opening it. Borrows `env` and options->path. Returns NULL if there is no memory. */
 struct gn_spaces_store *gn_spaces_store_new(const struct gn_spaces_env *env,
-                                            const struct gn_lmdb_store_options *options, void (*committed)(void *owner),
-                                            void *owner);
+                                            const struct gn_lmdb_store_options *options,
+                                            const struct gn_spaces_store_listener *listener);
 void gn_spaces_store_free(struct gn_spaces_store *s); /* `s` may be NULL. */
 /* Opens the folder, creating it if necessary, and loads its replicas. Does nothing if the store is already open.
  * Returns the errors of gn_lmdb_store_open, with details in `why`. */
@@ -53,6 +60,11 @@ void gn_spaces_store_tick(struct gn_spaces_store *s);
 /* Commits the open batch now, if there is one. Call this before a read that must see only durable data, and before
  * acknowledging an entry. After an error, the entire batch has been rolled back. */
 enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s);
+/* Commits the open batch if it has writes from gn_replica_put_all. Call this before entries are sent, because a crash
+ * could otherwise leave a member with a part of those writes and lose the rest. */
+void gn_spaces_store_commit_atomic(struct gn_spaces_store *s);
+/* Schedules a commit as if a caller were waiting. The `committed` callback follows even if no batch is open. */
+void gn_spaces_store_commit_soon(struct gn_spaces_store *s);
 /* Returns true if a batch is open. Data that is read during a batch may still be rolled back, and its change numbers
  * may then be reused. */
 bool gn_spaces_store_in_batch(const struct gn_spaces_store *s);

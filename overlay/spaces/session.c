@@ -295,7 +295,7 @@ void gn_kv_push_begin(struct gn_writer *out, const struct gn_kv_session_config *
 
 void gn_kv_push_entry(struct gn_writer *out, struct gn_slice entry)
 {
-    uint8_t header[GN_KV_HEADER + 3U] = {GN_KV_ENTRIES_FRAME};
+    uint8_t header[GN_KV_PUSH_OVERHEAD] = {GN_KV_ENTRIES_FRAME};
     store_u24(header + 1, entry.len + 3U);
     store_u24(header + GN_KV_HEADER, entry.len);
     gn_writer_bytes(out, header, sizeof header);

@@ -44,7 +44,8 @@
 #define GN_KV_HELLO 69U /* Size of a HELLO frame in bytes, including its header. */
 /* Size in bytes of the RESULT frame that answers a push, which sends entries without comparing the replicas. */
 #define GN_KV_PUSH_REPLY 28U
-#define GN_KV_FRAME 60000U /* Normal size limit of a frame. Only a frame with a single entry can be longer. */
+#define GN_KV_PUSH_OVERHEAD 7U /* Number of bytes that gn_kv_push_entry writes in addition to the entry. */
+#define GN_KV_FRAME 60000U     /* Normal size limit of a frame. Only a frame with a single entry can be longer. */
 #define GN_KV_FRAME_MAX (GN_KV_ENTRY_MAX + 8U)
 #define GN_KV_MEMBERS_MAX 32U
 /* Capacity of each task queue: ranges to describe to the peer, and ranges whose entries must be sent. */

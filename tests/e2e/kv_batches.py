@@ -5,6 +5,8 @@ import http.client
 import json
 import os
 import random
+import resource
+import signal
 import threading
 import time
 
@@ -116,6 +118,39 @@ def killing_the_node_never_leaves_half_a_batch():
         check(set(counts.values()) == {700} and set(acknowledged) <= set(counts), f"{counts}")
 
 
+def summary(node, space):
+    return next(s for s in node.json("GET", "/v1/spaces")["spaces"] if s["id"] == space)
+
+
+def large_batches_reach_the_members_in_several_pushes():
+    with Swarm() as swarm:
+        (writer, *members), space, _ = team(swarm, 3)
+        wait_for("the members", lambda: summary(writer, space)["reached"] == 2, 30)
+        status, result = batch(writer, space, fillers(1100, "v" * 2000), "?wait=3&timeout=60")
+        check(status == 200 and result["replicas"] == 3, f"{result}")
+        check([summary(m, space)["entries"] for m in members] == [1100, 1100], "a partial push counted as the whole batch")
+        check(batch(writer, space, fillers(1200, "w"))[0] == 200, "the batch failed")
+        wait_for("a batch that does not wait", lambda: all(summary(m, space)["mark"] == summary(writer, space)["mark"] for m in members), 30)
+
+
+def the_acknowledgement_of_a_failed_write_does_not_count_for_the_next_write():
+    with Swarm() as swarm:
+        (writer, member), space, _ = team(swarm, 2)
+        check(batch(writer, space, fillers(1), "?wait=2&timeout=30")[0] == 200, "the first write failed")
+        limits = resource.prlimit(writer.process.pid, resource.RLIMIT_FSIZE)
+        resource.prlimit(writer.process.pid, resource.RLIMIT_FSIZE, (1, limits[1]))
+        status, problem = batch(writer, space, [{"key": "failed", "value": "1"}], "?wait=2")
+        resource.prlimit(writer.process.pid, resource.RLIMIT_FSIZE, limits)
+        check(status == 507, f"{problem}")
+        if "may still take effect" not in problem["detail"]:  # This happens if another commit has failed first.
+            check(member.ask("GET", f"/v1/kv/{space}/failed")[0] == 404, "the error does not say that the write was sent")
+        member.process.send_signal(signal.SIGSTOP)
+        status, problem = batch(writer, space, [{"key": "next", "value": "2"}], "?wait=2&timeout=1")
+        member.process.send_signal(signal.SIGCONT)
+        check(status != 200 and "1 of 2 replicas" in problem["detail"], f"{problem}")
+        check(wait_equal([writer, member], space) and get(member, space, "next") == "2", "the second write is lost")
+
+
 def a_batch_that_does_not_fit_leaves_nothing():
     with Swarm() as swarm:
         settings = os.path.join(swarm.dir, "small.ini")
@@ -199,4 +234,5 @@ if __name__ == "__main__":
     main(a_batch_is_applied_entirely_or_not_at_all, concurrent_batches_leave_equal_replicas_and_one_winner,
          killing_the_node_never_leaves_half_a_batch, import_reads_files_as_people_write_them,
          a_batch_that_does_not_fit_leaves_nothing, a_damaged_replica_is_not_reported_as_a_full_disk,
+         large_batches_reach_the_members_in_several_pushes, the_acknowledgement_of_a_failed_write_does_not_count_for_the_next_write,
          export_and_import_copy_a_space_of_several_batches)
