@@ -18,6 +18,10 @@ struct gn_mutable_writing {
     gn_signed_write_fn done;
     struct gn_signed_write_result result;
     bool queried_network;
+    bool uses_cas; /* The last put was a compare-and-set on the nodes that store the record. */
+    /* Those nodes have refused a compare-and-set. A node also refuses if it is new and lacks the record, or if it has
+     * missed a version, so only a lookup can tell whether the condition has failed. */
+    bool cas_refused;
     bool stored;      /* `result` has been stored, but some nodes reported a newer version. */
     bool superseded;  /* A lookup has confirmed that a newer version exists. */
     uint64_t current; /* Sequence number of the newest known version, or 0. */
@@ -73,7 +77,8 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     bool newer_elsewhere = ev->err == GN_E_CONFLICT || ev->err == GN_E_STALE;
-    if (newer_elsewhere && !s->queried_network) {
+    if (newer_elsewhere && (!s->queried_network || s->uses_cas)) {
+        s->cas_refused = s->uses_cas;
         query_network(op);
         return;
     }
@@ -156,11 +161,13 @@ static void write_now(struct gn_api_op *op)
     }
     uint8_t *bytes = malloc(GN_RECORD_BYTES_MAX);
     size_t len = 0;
+    /* Some nodes may have stored the first attempt, so a second attempt sends an identical record. */
+    const bool repeats = s->cas_refused && s->result.seq == s->current + 1;
     struct gn_record r = {.kind = GN_RECORD_MUTABLE,
                           .owner = *gn_host_id(op->node->host),
                           .salt = gn_slice_of(s->w.salt, s->w.salt_len),
                           .seq = s->current + 1,
-                          .expiry = gn_host_wall(op->node->host) + s->w.ttl_s,
+                          .expiry = repeats ? s->result.expires : gn_host_wall(op->node->host) + s->w.ttl_s,
                           .flags = s->w.tombstone ? GN_RECORD_TOMBSTONE : 0,
                           .value = s->w.value};
     enum gn_err err = bytes ? gn_record_sign(&r, bytes, &len, GN_RECORD_BYTES_MAX, &op->node->crypto) : GN_E_NO_MEMORY;
@@ -173,7 +180,8 @@ static void write_now(struct gn_api_op *op)
     s->result = (struct gn_signed_write_result){.target = r.target, .seq = r.seq, .expires = r.expiry};
     struct gn_command command = {
         .type = GN_CMD_PUT, .flags = GN_CMDF_KEEP, .target = r.target, .record = gn_slice_of(bytes, len)};
-    if (s->w.cond != GN_API_KV_ALWAYS && !s->w.check_locally && !s->expired) {
+    s->uses_cas = s->w.cond != GN_API_KV_ALWAYS && !s->w.check_locally && !s->expired && !s->cas_refused;
+    if (s->uses_cas) {
         command.flags |= GN_CMDF_CAS;
         command.cas_seq = s->current;
     }
@@ -188,12 +196,15 @@ static void on_get(struct gn_api_op *op, const struct gn_op_event *ev)
     struct gn_record r;
     if (ev->type == GN_OPEV_RECORD && gn_record_decode(&r, ev->record, &op->node->crypto) == GN_OK) {
         s->superseded = s->superseded || is_newer_than_written(s, &r);
-        note_current(s, &r);
+        if (!s->cas_refused || r.seq != s->result.seq || is_newer_than_written(s, &r))
+            note_current(s, &r); /* The refused attempt itself does not count as the current version. */
     }
     if (ev->type != GN_OPEV_DONE)
         return;
     if (ev->err == GN_E_CANCELLED)
         gn_api_op_fail(op, ev->err, NULL);
+    else if (s->cas_refused && ev->err && ev->err != GN_E_NOT_FOUND)
+        gn_api_op_fail(op, ev->err, "cannot check the condition, because the lookup of the current version failed");
     else if (s->stored && !s->superseded)
         s->done(op, &s->result);
     else
