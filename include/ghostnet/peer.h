@@ -180,6 +180,15 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_join(struct gn_peer *peer, cha
  * GN_PEER_WRITE and GN_PEER_OWN. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **ticket,
                                                          const char *space, enum gn_peer_right right, const char *name);
+/* Flags for gn_peer_space_revoke. */
+#define GN_PEER_REVOKE_ERASE 1U /* Also deletes the writer's entries. */
+#define GN_PEER_REVOKE_FORCE 2U /* Revokes even if the writer's entries cannot first be fetched from other members. */
+/* Ends the write permission of `writer`, which is the name that was passed to gn_peer_space_ticket or a writer's id.
+ * The writer can still read the space. `flags` is 0 or a combination of the GN_PEER_REVOKE_* flags. Returns
+ * GN_E_REFUSED if the peer is not an owner, GN_E_NOT_FOUND if the space has no such writer, or GN_E_INVALID if several
+ * writers have the name. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_revoke(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                         const char *space, const char *writer, unsigned flags);
 /* Leaves `space` and deletes the local replica. Returns GN_E_NOT_FOUND if the peer is not a member. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_leave(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                         const char *space);

@@ -1,4 +1,5 @@
-/* node/peer/spaces.c - library functions that create, join, list, name and leave replicated spaces. */
+/* node/peer/spaces.c - library functions that create, join, list, name and leave replicated spaces, and manage their
+ * writers. */
 #include "node/peer/spaces.h"
 
 #include <stdlib.h>
@@ -114,6 +115,38 @@ enum gn_err gn_peer_space_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX]
     const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &args);
     *ticket = result;
     return err;
+}
+
+static void begin_revoke(struct gn_peer_op *op)
+{
+    const uint64_t flags = op->args.number;
+    const char *writer = op->args.subject;
+    struct gn_api_space_revocation request = {.base.erase = flags & GN_PEER_REVOKE_ERASE,
+                                              .force = flags & GN_PEER_REVOKE_FORCE};
+    enum gn_err err = GN_OK;
+    if (flags & ~(uint64_t)(GN_PEER_REVOKE_ERASE | GN_PEER_REVOKE_FORCE)) {
+        gn_api_fail(&op->call, GN_E_INVALID, "unknown flags: expected GN_PEER_REVOKE_ERASE or GN_PEER_REVOKE_FORCE");
+        return;
+    }
+    if (!gn_peer_resolve_space(op, &request.base.space))
+        return;
+    if (gn_id_parse(&request.base.writer, writer, strlen(writer)))
+        err = gn_api_names_ops.writer_find(op->peer->node, &request.base.writer, &request.base.space,
+                                           gn_slice_str(writer));
+    if (err)
+        gn_api_fail(&op->call, err,
+                    err == GN_E_INVALID ? "several writers have this name. Use the writer's id"
+                                        : "the space has no writer with this id or name");
+    else
+        gn_api_space_revoke(op->peer->node, &op->call, &request.base);
+}
+
+enum gn_err gn_peer_space_revoke(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space, const char *writer,
+                                 unsigned flags)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot revoke the writer", .begin = begin_revoke};
+    return gn_peer_op_run(peer, why, NULL, &type,
+                          &(struct gn_peer_args){.subject = writer, .space = space, .number = flags});
 }
 
 static void begin_leave(struct gn_peer_op *op)

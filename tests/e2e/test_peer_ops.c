@@ -121,6 +121,29 @@ static void keys_replicate_and_a_watch_resumes_at_its_cursor(void **state)
     assert_null(watch);
 }
 
+static void a_revoked_writer_cannot_write_and_its_entries_stay_until_they_are_erased(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer_op *watch = NULL;
+    char *ticket = NULL, joined[GN_PEER_KEY_MAX];
+    r->two = open_peer("two", "127.0.0.1:0");
+    ASSERT_OK(gn_peer_space_ticket(r->one, r->why, &ticket, r->space, GN_PEER_WRITE, "anna"));
+    ASSERT_OK(gn_peer_space_join(r->two, r->why, joined, ticket));
+    free(ticket);
+    ASSERT_OK(gn_peer_kv_watch(r->one, r->why, &watch, r->space, NULL, GN_PEER_WATCH_ALL));
+    ASSERT_OK(gn_peer_kv_put(r->two, r->why, joined, "a", "x", 1));
+    (void)expect_change(watch, "a", "x");
+    assert_int_equal(gn_peer_space_revoke(r->two, r->why, joined, "anna", 0), GN_E_REFUSED);
+    assert_int_equal(gn_peer_space_revoke(r->one, r->why, r->space, "bert", 0), GN_E_NOT_FOUND);
+    assert_int_equal(gn_peer_space_revoke(r->one, r->why, r->space, "anna", 4), GN_E_INVALID);
+    ASSERT_OK(gn_peer_space_revoke(r->one, r->why, r->space, "anna", 0));
+    assert_int_equal(gn_peer_kv_put(r->two, r->why, joined, "b", "y", 1), GN_E_REFUSED);
+    (void)expect_change(watch, "a", "x"); /* The owner has signed the entry again. */
+    ASSERT_OK(gn_peer_space_revoke(r->one, r->why, r->space, "anna", GN_PEER_REVOKE_ERASE));
+    (void)expect_change(watch, "a", NULL);
+    gn_peer_op_free(watch);
+}
+
 static void conditions_and_invalid_arguments_are_reported(void **state)
 {
     struct rig *r = *state;
@@ -395,6 +418,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(keys_replicate_and_a_watch_resumes_at_its_cursor),
+        TEST(a_revoked_writer_cannot_write_and_its_entries_stay_until_they_are_erased),
         TEST(conditions_and_invalid_arguments_are_reported),
         TEST(a_slow_watcher_and_a_paged_listing_see_every_key),
         TEST(a_held_key_is_deleted_when_it_is_released),
