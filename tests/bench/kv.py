@@ -3,9 +3,10 @@
     ./dev bench kv [--json] [--keys N] [--seconds S] [--idle S] [--only ghostnet|etcd] [ROW...]
 
 Rows: import, single, sync (the default), and idle. Keys have 12 bytes and values have 64 bytes. The data is stored below
-TMPDIR. One Python client drives both systems over HTTP with JSON, which for etcd is its gRPC gateway. etcd acknowledges a
+TMPDIR. One Python client drives both systems over HTTP with JSON, which for etcd is its gRPC gateway. The requests of an
+import are encoded before the clock starts, and CPU times are the sum over the members. etcd acknowledges a
 write that two members have stored, so ghostnet is measured with wait=2. Its default, one replica, is shown separately.
-Both systems get batches of 4,096 keys, and etcd also gets batches of 128 keys, which is its default limit."""
+Both systems get batches of 4,096 keys, one at a time, and etcd also gets batches of 128 keys, which is its default limit."""
 import argparse
 import asyncio
 import base64
@@ -26,12 +27,17 @@ from libswarm import Swarm, check, wait_for  # type: ignore[import]  # noqa: E40
 ETCD = pathlib.Path(__file__).resolve().parents[2] / "build/tools/usr/bin/etcd"
 VALUE = "v" * 64
 BATCH = 4096
+IMPORT_KEYS, SYNC_KEYS = 200000, 1000000
 Report = Callable[[str, float, str], None]
 Address = Union[str, int]  # The path of a Unix socket, or a TCP port on loopback.
 
 
 def key_of(i: int) -> str:
     return f"key-{i:08}"
+
+
+def parts_of(keys: int, size: int) -> list[range]:
+    return [range(at, min(at + size, keys)) for at in range(0, keys, size)]
 
 
 def http(method: str, target: str, body: str, media: str = "application/json") -> bytes:
@@ -115,15 +121,18 @@ def import_keys(node: Any, space: str, keys: int) -> float:
 
 
 def ghostnet_import(report: Report, o: argparse.Namespace) -> None:
+    keys = o.keys or IMPORT_KEYS
     with Swarm(["--log-level", "warn"]) as swarm:
         nodes = swarm.start(3)
         space, processes = shared_space(nodes), [n.process for n in nodes]
-        cpu = cpu_seconds(processes)
-        began = import_keys(nodes[0], space, o.keys)
-        report("import, on the first member", o.keys / (time.monotonic() - began), "keys/s")
+        batches = [http("POST", f"/v1/kv/{space}?wait=2", json.dumps({"operations": [{"key": key_of(i), "value": VALUE} for i in part]}))
+                   for part in parts_of(keys, BATCH)]
+        cpu, began = cpu_seconds(processes), time.monotonic()
+        request_rate(os.path.join(nodes[0].dir, "api.sock"), iter(batches), 1, 900)
+        report(f"import in batches of {BATCH}", keys / (time.monotonic() - began), "keys/s")
         wait_equal(nodes, space)
-        report("import, on all three members", o.keys / (time.monotonic() - began), "keys/s")
-        report("import, CPU per key", (cpu_seconds(processes) - cpu) * 1e6 / o.keys, "us")
+        report("import, until all three members have every key", keys / (time.monotonic() - began), "keys/s")
+        report(f"import in batches of {BATCH}, CPU per key", (cpu_seconds(processes) - cpu) * 1e6 / keys, "us")
 
 
 def ghostnet_single(report: Report, o: argparse.Namespace) -> None:
@@ -138,16 +147,16 @@ def ghostnet_single(report: Report, o: argparse.Namespace) -> None:
 def ghostnet_sync(report: Report, o: argparse.Namespace) -> None:
     with Swarm(["--log-level", "warn"]) as swarm:
         first, second = swarm.start(2)
-        space = shared_space([first])
-        began = import_keys(first, space, o.keys)
-        report("import without other members", o.keys / (time.monotonic() - began), "keys/s")
+        space, keys = shared_space([first]), o.keys or SYNC_KEYS
+        began = import_keys(first, space, keys)
+        report("kv import without other members", keys / (time.monotonic() - began), "keys/s")
         began = time.monotonic()
         join(second, first, space)
         wait_equal([first, second], space)
-        report(f"first sync of {o.keys} keys", o.keys / (time.monotonic() - began), "keys/s")
-        report("first sync, CPU per key on the new member", cpu_seconds([second.process]) * 1e6 / o.keys, "us")
+        report(f"first sync of {keys} keys", keys / (time.monotonic() - began), "keys/s")
+        report("first sync, CPU per key on the new member", cpu_seconds([second.process]) * 1e6 / keys, "us")
         for node, name in ((first, "import"), (second, "first sync")):
-            report(f"disk per key after the {name}", os.path.getsize(os.path.join(node.dir, "spaces/data.mdb")) / o.keys, "B")
+            report(f"disk per key after the {name}", os.path.getsize(os.path.join(node.dir, "spaces/data.mdb")) / keys, "B")
 
 
 def ghostnet_idle(report: Report, o: argparse.Namespace) -> None:
@@ -158,7 +167,7 @@ def ghostnet_idle(report: Report, o: argparse.Namespace) -> None:
         nodes = swarm.start(3)
         for _ in range(64):
             shared_space(nodes)
-        time.sleep(o.idle)  # The first interval includes the end of joining, so only the second one is measured.
+        time.sleep(o.idle)  # Searches and syncs become rarer during the first interval, so only the second one is measured.
         before = traffic()
         time.sleep(o.idle)
         report("idle traffic of a node in 64 spaces", (traffic() - before) / o.idle * 30 * 86400 / 1e9, "GB/month")
@@ -203,16 +212,19 @@ def etcd_put(i: int) -> dict[str, str]:
 
 
 def etcd_import(report: Report, o: argparse.Namespace) -> None:
+    keys = o.keys or IMPORT_KEYS
     for size in (128, BATCH):
-        batches = [http("POST", "/v3/kv/txn", json.dumps({"success": [{"request_put": etcd_put(i)} for i in range(at, at + size)]}))
-                   for at in range(0, o.keys, size)]
+        batches = [http("POST", "/v3/kv/txn", json.dumps({"success": [{"request_put": etcd_put(i)} for i in part]}))
+                   for part in parts_of(keys, size)]
         with etcd_cluster() as (ports, processes):
-            remaining, cpu = iter(batches), cpu_seconds(processes)
-            report(f"import in batches of {size}", request_rate(ports[0], remaining, 1, 5 * o.seconds) * size, "keys/s")
-            keys = (len(batches) - len(list(remaining))) * size
-            report(f"import in batches of {size}, CPU per key", (cpu_seconds(processes) - cpu) * 1e6 / keys, "us")
+            remaining, cpu, began = iter(batches), cpu_seconds(processes), time.monotonic()
+            request_rate(ports[0], remaining, 1, 900 if size == BATCH else 2 * o.seconds)
+            elapsed = time.monotonic() - began
+            stored = min((len(batches) - len(list(remaining))) * size, keys)
+            report(f"import in batches of {size}", stored / elapsed, "keys/s")
+            report(f"import in batches of {size}, CPU per key", (cpu_seconds(processes) - cpu) * 1e6 / stored, "us")
             time.sleep(0.5)  # etcd moves entries from its log to its database every 100 ms.
-            report(f"disk per key after batches of {size}, without the log", int(etcd_status(ports[0])["dbSize"]) / keys, "B")
+            report(f"disk per key after batches of {size}, without the log", int(etcd_status(ports[0])["dbSize"]) / stored, "B")
 
 
 def etcd_single(report: Report, o: argparse.Namespace) -> None:
@@ -227,9 +239,9 @@ ROWS = {"import": {"ghostnet": ghostnet_import, "etcd": etcd_import}, "single": 
 def main() -> None:
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     options.add_argument("--json", action="store_true")
-    options.add_argument("--keys", type=int, default=300000, help="keys to import and to sync")
+    options.add_argument("--keys", type=int, help=f"number of keys (default: {IMPORT_KEYS} to import, {SYNC_KEYS} to sync)")
     options.add_argument("--seconds", type=float, default=4, help="duration of each measurement of single writes")
-    options.add_argument("--idle", type=float, default=600, help="seconds to settle, and then to measure idle traffic")
+    options.add_argument("--idle", type=float, default=3600, help="seconds to settle, and then to measure idle traffic")
     options.add_argument("--only", choices=("ghostnet", "etcd"))
     options.add_argument("rows", nargs="*", metavar="ROW", default=["import", "single", "sync"])
     o = options.parse_args()
