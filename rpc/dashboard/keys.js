@@ -1,6 +1,7 @@
 // keys.js - a table and an editor for the node's own keys or the keys of a replicated space.
 
 import * as api from "./api.js";
+import { batch } from "./batch.js";
 import { h, text, attribute, act, field, toast } from "./dom.js";
 import { bytes, count, until } from "./format.js";
 import { Table } from "./table.js";
@@ -152,5 +153,5 @@ export function keys(space, empty, writable = true, changes = null) {
     feed.end();
     clearTimeout(timer);
   };
-  return { end, element: h("div", { class: "columns" }, editor.element, h("div", {}, filter, table.element, none, more)) };
+  return { end, element: h("div", { class: "columns" }, editor.element, h("div", {}, filter, table.element, none, more, writable && space !== "own" && batch(space))) };
 }

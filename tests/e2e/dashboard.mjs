@@ -113,6 +113,18 @@ async function aSpaceIsMadeAndFilled() {
   await page.getByLabel("Key prefix").fill("menu/");
   await row("guest-11.").waitFor({ state: "detached" });
   await row("menu/monday").waitFor();
+  await page.getByText("Import or write several keys").click();
+  await page.getByLabel("Lines").fill("menu/friday=fish\nnonsense");
+  await button("Write all").click();
+  await sees(/^Line 2: expected KEY=VALUE/);
+  const imported = '\ufeff# week\r\nexport menu/tuesday = "rice\\n" # hot\r\nmenu/colour = #fff # white\r\n{"key": "menu/monday", "delete": true}\r\n';
+  await page.getByLabel("File to import").setInputFiles({ name: "menu.env", mimeType: "text/plain", buffer: Buffer.from(imported) });
+  await page.waitForFunction(() => document.querySelector("details textarea").value.includes("week"));
+  await button("Write all").click();
+  await row("menu/monday").waitFor({ state: "detached" });
+  assert.equal(await (await ask("GET", `/v1/kv/${id}/menu/tuesday`)).text(), "rice\n");
+  assert.equal(await (await ask("GET", `/v1/kv/${id}/menu/colour`)).text(), "#fff");
+  assert.equal((await ask("GET", `/v1/kv/${id}/menu/friday`)).status, 404);
   await page.getByLabel("Ticket permission").selectOption("write");
   await button("Create a ticket").click();
   await sees(/^ghostspace:/);
