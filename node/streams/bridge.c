@@ -13,6 +13,9 @@
 /* Number of inbound streams that a peer may have above the normal limit. The margin is needed because a peer's new
  * stream can arrive before the packet that closes its previous stream. */
 #define INBOUND_SLACK 32U
+#define BATCH_BYTES ((size_t)96 * 1024) /* A batch is written as soon as it has this size. */
+/* Data that is shorter than this did not fill a packet. More data is unlikely to follow, so it ends a batch. */
+#define FULL_PACKET_MIN 1000U
 
 static void on_tick(uv_timer_t *timer);
 
@@ -68,6 +71,10 @@ static void free_bridge(struct gn_bridge *b)
     struct gn_bridges *all = b->all;
     gn_list_remove(&b->node);
     all->len--;
+    if (all->batched == b || all->len == 0) {
+        all->batched = NULL;
+        gn_buffer_fini(&all->batch, all->alloc);
+    }
     all->counters.failed += b->err != GN_OK;
     all->counters.completed += b->err == GN_OK;
     GN_LOG(all->log, b->err ? GN_LOG_INFO : GN_LOG_DEBUG, "stream.closed", GN_F_STR("service", b->request.name),
@@ -143,13 +150,47 @@ static void handle_response(struct gn_bridge *b, uint8_t status)
         end_bridge(b, GN_E_UNSUPPORTED, "the peer uses a different version of the stream protocol");
 }
 
-void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin)
+static void deliver_or_queue(struct gn_bridge *b, struct gn_slice data)
 {
-    if (b->ended || b->declined)
-        return;
     const size_t len = gn_buffer_slice(&b->pending).len == 0 ? deliver(b, data) : 0;
     if (len < data.len && !gn_buffer_append(&b->pending, b->all->alloc, data.data + len, data.len - len))
         end_bridge(b, GN_E_NO_MEMORY, "the node is out of memory");
+}
+
+static void flush_batch(struct gn_bridges *all)
+{
+    struct gn_bridge *b = all->batched;
+    all->batched = NULL;
+    if (b)
+        deliver_or_queue(b, gn_buffer_slice(&all->batch));
+    gn_buffer_consume(&all->batch, gn_buffer_slice(&all->batch).len);
+}
+
+static void on_flusher(uv_idle_t *flusher)
+{
+    (void)uv_idle_stop(flusher);
+    flush_batch(flusher->data);
+}
+
+void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin)
+{
+    struct gn_bridges *all = b->all;
+    const bool continues = !fin && data.len >= FULL_PACKET_MIN;
+    if (b->ended || b->declined)
+        return;
+    if (continues && all->batched != b)
+        flush_batch(all);
+    if ((continues || all->batched == b) && gn_buffer_append(&all->batch, all->alloc, data.data, data.len)) {
+        all->batched = b;
+        data = gn_slice_of(NULL, 0);
+        if (continues && gn_buffer_slice(&all->batch).len < BATCH_BYTES) {
+            (void)uv_idle_start(&all->flusher, on_flusher);
+            return;
+        }
+    }
+    if (all->batched == b)
+        flush_batch(all);
+    deliver_or_queue(b, data);
     b->fin_received = fin;
     finish_if_drained(b);
 }
@@ -178,6 +219,8 @@ static void on_link_closed(void *user, enum gn_err err)
     struct gn_bridge *b = user;
     const uint64_t code = gn_link_peer_code(b->link);
     b->link = NULL;
+    if (b->all->batched == b)
+        flush_batch(b->all);
     if (!err && b->open && b->fin_sent && b->fin_received)
         finish_if_drained(b);
     else if (code == GN_LINK_BAD_REQUEST && !b->open && !b->inbound)
@@ -202,14 +245,28 @@ uint64_t gn_bridge_room(const struct gn_bridge *b)
     return b->link && !b->fin_sent && (b->open || !b->inbound) ? gn_link_room(b->link) : 0;
 }
 
-static bool write_link(struct gn_bridge *b, struct gn_slice data, bool fin)
+/* Returns true if `err`, the result of a write to the stream, is GN_OK. Otherwise aborts the bridge. */
+static bool check_write(struct gn_bridge *b, enum gn_err err)
 {
-    const enum gn_err err = gn_link_write(b->link, data, fin);
     /* If the write failed because the stream has already ended, on_link_closed will report the reason later. */
     if (err && !gn_link_is_over(b->link))
         end_bridge(b, err == GN_E_CANCELLED ? GN_E_IO : err,
                    err == GN_E_CANCELLED ? "the other side aborted the stream" : gn_err_text(err));
     return !err;
+}
+
+static bool write_link(struct gn_bridge *b, struct gn_slice data, bool fin)
+{
+    return check_write(b, gn_link_write(b->link, data, fin));
+}
+
+bool gn_bridge_lend(struct gn_bridge *b, struct gn_slice data, struct gn_link_lend *lend)
+{
+    if (!b->link || !check_write(b, gn_link_lend(b->link, data, lend)))
+        return false;
+    b->sent += data.len;
+    b->all->counters.sent += data.len;
+    return true;
 }
 
 void gn_bridge_send(struct gn_bridge *b, struct gn_slice data, bool fin)
@@ -366,7 +423,14 @@ void gn_bridges_init(struct gn_bridges *all)
     all->max = low ? (size_t)files.rlim_cur / 2 : GN_BRIDGES_MAX;
     gn_list_init(&all->list);
     (void)uv_timer_init(all->loop, &all->timer);
-    all->timer.data = all;
+    (void)uv_idle_init(all->loop, &all->flusher);
+    all->timer.data = all->flusher.data = all;
+}
+
+static void on_flusher_closed(uv_handle_t *flusher)
+{
+    struct gn_bridges *all = flusher->data;
+    uv_close((uv_handle_t *)&all->timer, all->closed);
 }
 
 void gn_bridges_close(struct gn_bridges *all, uv_close_cb closed)
@@ -376,5 +440,7 @@ void gn_bridges_close(struct gn_bridges *all, uv_close_cb closed)
         end_bridge(b, GN_E_CLOSED, "the node is stopping");
         free_bridge(b);
     }
-    uv_close((uv_handle_t *)&all->timer, closed);
+    (void)uv_timer_stop(&all->timer);
+    all->closed = closed;
+    uv_close((uv_handle_t *)&all->flusher, on_flusher_closed);
 }

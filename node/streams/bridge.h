@@ -104,6 +104,12 @@ struct gn_bridges {
     uint64_t last_number;
     struct gn_bridge_counters counters;
     uv_timer_t timer;
+    /* Consecutive packets of one stream are collected in `batch`, because a write to the local endpoint for each packet
+     * is the largest cost of a download. `flusher` writes the batch before the event loop next waits. */
+    struct gn_buffer batch;
+    struct gn_bridge *batched; /* The bridge that the data in `batch` belongs to, or NULL if `batch` is empty. */
+    uv_idle_t flusher;
+    uv_close_cb closed;
 };
 
 void gn_bridges_init(struct gn_bridges *all);
@@ -140,6 +146,8 @@ uint64_t gn_bridge_room(const struct gn_bridge *b);
 /* Sends a copy of `data` to the peer, and ends the sending direction if `fin` is set. Call this only if
  * gn_bridge_room is above 0. `data` may be longer than that value. An error aborts the bridge. */
 void gn_bridge_send(struct gn_bridge *b, struct gn_slice data, bool fin);
+/* Works like gn_bridge_send, but does not copy `data`. Returns true if lend->released will be called later. */
+bool gn_bridge_lend(struct gn_bridge *b, struct gn_slice data, struct gn_link_lend *lend);
 /* Tries again to write the buffered data from the peer to the local endpoint. */
 void gn_bridge_flush(struct gn_bridge *b);
 /* Aborts the stream and closes the local endpoint. If `err` is GN_E_PERMISSION, the peer is told that its access was

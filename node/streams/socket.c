@@ -29,7 +29,15 @@ struct local_socket {
     int fd;
     int events; /* The events that `poll` is waiting for. */
     bool connecting;
+    bool busy;    /* True if the last read filled its buffer, so that the next read is likely to be large. */
     bool blocked; /* True if the last write was incomplete because the socket's send buffer was full. */
+};
+
+/* A buffer that QUIC sends from directly, and that is freed when the peer has acknowledged its data. */
+struct block {
+    struct gn_link_lend lend;
+    const struct gn_alloc *alloc;
+    uint8_t data[READ_BYTES];
 };
 
 void gn_bridge_socket_reset_on_close(int fd, bool reset)
@@ -56,20 +64,39 @@ static void update_events(struct local_socket *s)
     s->events = events;
 }
 
+static void free_block(struct gn_link_lend *lend)
+{
+    struct block *block = GN_CONTAINER_OF(lend, struct block, lend);
+    gn_alloc_free(block->alloc, block);
+}
+
+/* Reads once, and sends the data to the peer. A short read is copied, so that it does not occupy a whole block. */
+static void read_once(struct local_socket *s)
+{
+    uint8_t small[READ_BYTES];
+    struct block *block = s->busy ? gn_alloc_resize(s->alloc, NULL, sizeof *block) : NULL;
+    uint8_t *data = block ? block->data : small;
+    const ssize_t len = recv(s->fd, data, READ_BYTES, 0);
+    s->busy = len == (ssize_t)READ_BYTES;
+    if (block && s->busy) {
+        block->lend.released = free_block;
+        block->alloc = s->alloc;
+        if (gn_bridge_lend(s->bridge, gn_slice_of(data, READ_BYTES), &block->lend))
+            return;
+    } else if (len == 0 && s->watcher && s->watcher->is_aborted(s->watcher_data)) {
+        gn_bridge_abort(s->bridge, GN_E_CANCELLED, "the local program aborted the stream");
+    } else if (len >= 0) {
+        gn_bridge_send(s->bridge, gn_slice_of(data, (size_t)len), len == 0);
+    } else if (errno != EAGAIN && errno != EINTR) {
+        fail(s, errno);
+    }
+    gn_alloc_free(s->alloc, block);
+}
+
 static void read_socket(struct local_socket *s)
 {
-    uint8_t data[READ_BYTES];
-    for (unsigned i = 0; i < READS_PER_EVENT && gn_bridge_room(s->bridge) > 0; i++) {
-        const ssize_t len = recv(s->fd, data, sizeof data, 0);
-        if (len == 0 && s->watcher && s->watcher->is_aborted(s->watcher_data))
-            gn_bridge_abort(s->bridge, GN_E_CANCELLED, "the local program aborted the stream");
-        else if (len >= 0)
-            gn_bridge_send(s->bridge, gn_slice_of(data, (size_t)len), len == 0);
-        else if (errno != EAGAIN && errno != EINTR)
-            fail(s, errno);
-        if (len < (ssize_t)sizeof data)
-            return;
-    }
+    for (unsigned i = 0; i < READS_PER_EVENT && (i == 0 || s->busy) && gn_bridge_room(s->bridge) > 0; i++)
+        read_once(s);
 }
 
 static int pending_error(int fd)
@@ -181,7 +208,11 @@ static struct local_socket *attach_socket(struct gn_bridge *b, int fd, bool conn
 
 void gn_bridge_socket_adopt(struct gn_bridge *b, int fd)
 {
-    (void)attach_socket(b, fd, false);
+    struct local_socket *s = attach_socket(b, fd, false);
+    if (!s)
+        return;
+    read_socket(s); /* If the client has already sent data, that data shares a packet with the request. */
+    update_events(s);
 }
 
 bool gn_bridge_socket_adopt_pair(struct gn_bridge *b, int fd, const struct gn_bridge_socket_watcher *watcher,
