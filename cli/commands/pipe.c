@@ -20,6 +20,7 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
+#include "base/os_clock.h"
 #include "cli/commands/cmd.h"
 #include "cli/commands/streams.h"
 #include "rpc/api/streams.h"
@@ -314,7 +315,8 @@ static int run_pipe(struct gn_cli *cli, const char *url, const char *ticket)
 struct listener {
     struct gn_cli *cli;
     const char *service;
-    int code; /* The command's exit code, which is valid once cli->stream_complete is set. */
+    bool done; /* True if the command has its result. */
+    int code;  /* The command's exit code, which is valid if `done` is true. */
 };
 
 static int accept_stream(const struct listener *l, const json_t *event)
@@ -345,18 +347,19 @@ static enum gn_err on_service_event(void *data, struct gn_slice line)
     if (strcmp(type, "ready") == 0) {
         if (gn_cli_value(l->cli, "ticket"))
             l->code = gn_cli_stream_print_default_ticket(l->cli, stderr, l->service);
-        l->cli->stream_complete = l->code != GN_EXIT_DONE;
+        l->cli->stream_complete = true; /* From now on, listen_once reports why the request has ended. */
+        l->done = l->code != GN_EXIT_DONE;
         if (!l->code)
             gn_cli_say(l->cli, "waiting for one caller of '%s'", l->service);
     } else if (strcmp(type, "incoming") == 0) {
         gn_cli_say(l->cli, "connected to %s", peer);
         l->code = accept_stream(l, fields);
-        l->cli->stream_complete = true;
+        l->done = true;
     } else if (strcmp(type, "denied") == 0) {
         gn_cli_say(l->cli, "%s: access denied", peer);
     }
     json_decref(event);
-    return l->cli->stream_complete ? GN_E_CANCELLED : GN_OK;
+    return l->done ? GN_E_CANCELLED : GN_OK;
 }
 
 static int listen_once(struct gn_cli *cli, const char *service)
@@ -379,11 +382,17 @@ static int listen_once(struct gn_cli *cli, const char *service)
                                      .body = gn_slice_str(text),
                                      .on_line = on_service_event,
                                      .data = &l};
+    const gn_time_us started = gn_os_clock_now();
     code = gn_cli_request(cli, &request, 0, NULL, NULL);
     free(text);
-    if (cli->stream_complete)
-        return l.code;
-    return code ? code : gn_cli_fail(GN_EXIT_FAILED, "pipe: the node stopped before a peer connected");
+    if (l.done || code)
+        return l.done ? l.code : code;
+    if (gn_rpc_client_interrupted(cli->client))
+        return GN_EXIT_INTERRUPTED;
+    /* The margin allows for the millisecond resolution of the request's timer. */
+    if (cli->timeout_us > 0 && gn_os_clock_now() - started + GN_MS(10) >= cli->timeout_us)
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "pipe: timed out before a peer connected");
+    return gn_cli_fail(GN_EXIT_FAILED, "pipe: the node stopped before a peer connected");
 }
 
 /* ---- The command ---- */

@@ -269,6 +269,10 @@ def pipe_listens_for_one_admitted_caller():
         server, client = swarm.start(2)
         fails(server.cli("pipe", "--listen", "backup"), 2, "would admit nobody")
         fails(server.cli("pipe", client.id, "backup", "--anyone"), 2, "require --listen")
+        fails(server.cli("pipe", "--listen", "unused", "--anyone", "--timeout", "300ms"), 5, "time")
+        with Command(server, "pipe", "--listen", "stopped", "--anyone").says("waiting") as listening:
+            listening.process.terminate()
+            check(listening.process.wait(WAIT) != 0, "a pipe without a caller exited with 0")
         with Command(server, "pipe", "--listen", "backup", "--ticket").says("waiting") as listening:
             revoked = listening.read("err").split()[0]
             succeeds(server.cli("streams", "--revoke-ticket", "backup", "default"))
