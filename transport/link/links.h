@@ -48,6 +48,8 @@ enum gn_link_kind {
 /* Bytes to and from a named service. See docs/reference/protocol.md, "Services". This kind is outside the enum
  * because the value of GN_LINK_KINDS is part of the library's binary interface. */
 #define GN_LINK_SERVICE ((enum gn_link_kind)7)
+/* The handshake and the messages of `send` and `pair`. See docs/reference/protocol.md, "Codes". */
+#define GN_LINK_CODE ((enum gn_link_kind)9)
 
 /* Application error codes for the QUIC frames RESET_STREAM, STOP_SENDING and CONNECTION_CLOSE. */
 enum gn_link_code {
