@@ -126,7 +126,8 @@ static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id,
     if (added)
         write_entry(&w, added);
     /* Commit the pending database transaction, so that the next write is committed to disk immediately. */
-    gn_host_flush(names->host);
+    if (names->host)
+        gn_host_flush(names->host);
     const enum gn_err err = gn_store_meta_put(names->store, VALUE_NAME, gn_slice_of(value, w.len));
     if (err) {
         free(value);

@@ -48,7 +48,8 @@ struct gn_slice gn_names_entries(const struct gn_names *names);
 /* Decodes the first entry of `entries` and advances the slice. Returns false at the end or at an invalid entry. */
 bool gn_names_next(struct gn_api_name *out, struct gn_slice *entries);
 
-/* Loads the names from `store`. `host` and `store` must outlive the result. Returns GN_E_VERSION if the saved format
+/* Loads the names from `store`. `host` and `store` must outlive the result. `host` is NULL if no node is using
+ * the store. Returns GN_E_VERSION if the saved format
  * is too new, or GN_E_CORRUPT if the data is damaged. Can also return a database error. */
 GN_MUST_CHECK enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_store *store);
 void gn_names_free(struct gn_names *names);
