@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/edit_distance.h"
 #include "cli/args/cli.h"
+#include "overlay/files/link.h"
 
 #define OPTION_MAX 60U
 
@@ -55,8 +56,7 @@ static const struct alias aliases[] = {
     {"upload", "share", NULL},
     {"seed", "share", NULL},
     {"download", "fetch", NULL},
-    {"receive", "fetch", NULL},
-    {"recv", "fetch", NULL},
+    {"recv", "receive", NULL},
     {"pull", "fetch", NULL},
     {"ls", "files", NULL},
     {"files list", "files", NULL},
@@ -98,8 +98,6 @@ static const struct alias aliases[] = {
     {"simulate", "sim run", NULL},
     {"man", "help", NULL},
     {"?", "help", NULL},
-    {"send", NULL,
-     "Use 'ghostnet share {FILE}' to send a file, or 'ghostnet publish {TOPIC} {MESSAGE}' to send a message"},
     {"list", NULL, "Use 'ghostnet files', 'ghostnet peers', 'ghostnet kv list' or 'ghostnet topics'"},
     {"show", NULL, "Use 'ghostnet status', 'ghostnet config show' or 'ghostnet kv get {KEY}'"},
     {"rm", NULL,
@@ -137,11 +135,29 @@ static int match_words(const char *text, int argc, char **argv)
     return argc >= 2 && strcmp(argv[1], text + first + 1) == 0 ? 2 : 0;
 }
 
+/* Returns true for `receive` with a link or a content id, which means `fetch`. */
+static bool is_receive_with_link(int argc, char **argv)
+{
+    struct gn_file_link link;
+    if (!match_words("receive", argc, argv) && !match_words("recv", argc, argv))
+        return false;
+    for (int i = 1; i < argc; i++) {
+        if (strncmp(argv[i], "ghost:", 6) == 0 || gn_file_link_parse(&link, argv[i], strlen(argv[i])) == GN_OK)
+            return true;
+    }
+    return false;
+}
+
 /* Returns the longest alias that matches argv, or NULL if a real command matches at least as many words. */
 static const struct alias *find_alias(const struct gn_cli_command *commands, int argc, char **argv, int *words)
 {
+    static const struct alias receive_link = {"receive", "fetch", NULL};
     const struct alias *found = NULL;
     int taken = 0;
+    if (is_receive_with_link(argc, argv)) {
+        *words = 1;
+        return &receive_link;
+    }
     const bool command = gn_cli_find(commands, argc, argv, &taken) || (argc > 0 && gn_cli_group(commands, argv[0]));
     *words = command && taken == 0 ? 1 : taken; /* A group name such as "kv" counts as one matched word. */
     for (size_t i = 0; i < GN_ARRAY_LEN(aliases); i++) {

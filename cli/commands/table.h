@@ -31,6 +31,8 @@
     X(kv_import) \
     X(kv_export) \
     X(kv_space) \
+    X(send) \
+    X(receive) \
     X(share) \
     X(fetch) \
     X(files) \
@@ -51,6 +53,7 @@
     X(backup) \
     X(restore) \
     X(demo) \
+    X(pair) \
     X(network_new_key) \
     X(network_export) \
     X(config_check) \

@@ -1,0 +1,257 @@
+/* cli/code/pair.c - the command `pair`, which exchanges ids and names, and passes on the network settings. */
+#include <sodium.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/hex.h"
+#include "cli/code/join.h"
+#include "cli/code/own_node.h"
+#include "cli/code/temp_node.h"
+
+#define SIGNED_LABEL "ghostnet pair 1"
+#define SIGNED_BYTES (sizeof SIGNED_LABEL + GN_HANDSHAKE_BINDING_BYTES)
+#define OWN_ADDRS_MAX 4U
+
+struct pairing {
+    struct gn_temp_node temp;
+    struct gn_sodium_identity identity; /* The permanent identity of the user's node. */
+    char name[GN_API_NAME_MAX + 1U];    /* The name that this side suggests for itself. */
+    struct gn_id peer;                  /* The peer's permanent id. */
+    char peer_name[GN_API_NAME_MAX + 1U];
+    struct gn_invitation own, received;
+    bool has_switched; /* The joining side has changed its network. */
+};
+
+static int choose_own_name(struct pairing *p)
+{
+    char host[256] = "";
+    const char *name = gn_cli_value(p->temp.cli, "name");
+    if (name && !gn_names_is_valid(gn_slice_str(name)))
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid name '%.60s': expected " GN_NAMES_SYNTAX, name);
+    (void)gethostname(host, sizeof host - 1U);
+    host[strcspn(host, ".")] = '\0';
+    (void)snprintf(p->name, sizeof p->name, "%.32s", name ? name : host);
+    if (!gn_names_is_valid(gn_slice_str(p->name)))
+        (void)snprintf(p->name, sizeof p->name, "peer");
+    return GN_EXIT_DONE;
+}
+
+/* ---- cards, with which each side proves that it owns its permanent id ---- */
+
+static void fill_signed(uint8_t out[SIGNED_BYTES], const struct pairing *p, bool of_host)
+{
+    memcpy(out, SIGNED_LABEL, sizeof SIGNED_LABEL);
+    gn_rendezvous_binding(p->temp.rendezvous, out + sizeof SIGNED_LABEL, of_host);
+}
+
+/* Sends this side's card. The inviting side includes its network. */
+static int send_card(struct pairing *p)
+{
+    uint8_t message[SIGNED_BYTES], signature[crypto_sign_BYTES];
+    char id[GN_ID_TEXT_LEN + 1U], text[2U * crypto_sign_BYTES + 1U];
+    fill_signed(message, p, p->temp.is_host);
+    (void)crypto_sign_detached(signature, NULL, message, sizeof message, p->identity.secret);
+    gn_hex_encode(text, sizeof text, signature, sizeof signature);
+    gn_id_print(id, &p->identity.id);
+    json_t *network = p->temp.is_host ? gn_invitation_encode(&p->own) : json_null();
+    return gn_temp_node_send(&p->temp, json_pack("{s:s,s:s,s:s,s:s,s:o}", "type", "card", "id", id, "name", p->name,
+                                                 "signature", text, "network", network));
+}
+
+static bool read_card(struct pairing *p, const json_t *card)
+{
+    uint8_t message[SIGNED_BYTES], signature[crypto_sign_BYTES];
+    size_t len = 0;
+    const char *id = gn_cli_text(card, "id"), *name = gn_cli_text(card, "name"), *text = gn_cli_text(card, "signature");
+    fill_signed(message, p, !p->temp.is_host);
+    (void)snprintf(p->peer_name, sizeof p->peer_name, "%s", name);
+    return gn_id_parse(&p->peer, id, strlen(id)) == GN_OK && gn_names_is_valid(gn_slice_str(name)) &&
+           gn_hex_decode(signature, sizeof signature, &len, text, strlen(text)) == GN_OK && len == sizeof signature &&
+           crypto_sign_verify_detached(signature, message, sizeof message, p->peer.b) == 0 &&
+           (p->temp.is_host || gn_invitation_decode(&p->received, json_object_get(card, "network")) == GN_OK);
+}
+
+static int receive_card(struct pairing *p)
+{
+    json_t *card = NULL;
+    int code = gn_temp_node_expect(&p->temp, &card, "card");
+    if (!code && !read_card(p, card))
+        code = gn_cli_fail(GN_EXIT_FAILED, "the other machine sent an invalid id, name or network");
+    else if (!code && gn_id_eq(&p->peer, &p->identity.id))
+        code = gn_cli_fail(GN_EXIT_FAILED, "cannot pair a node with itself: both sides have the same identity");
+    json_decref(card);
+    return code;
+}
+
+static int store_peer_name(struct pairing *p)
+{
+    char wanted[GN_API_NAME_MAX + 1U];
+    memcpy(wanted, p->peer_name, sizeof wanted);
+    return gn_own_node_name_peer(p->peer_name, p->temp.cli, &p->temp.user.config, &p->peer, wanted);
+}
+
+/* ---- the inviting side ---- */
+
+/* Lists the addresses at which the user's node will listen as the bootstrap nodes. */
+static void add_own_addresses(struct pairing *p)
+{
+    char text[GN_CONTACT_TEXT_MAX], why[GN_CONF_WHY_MAX];
+    struct gn_addr addrs[GN_HOST_ADDRS_MAX], listen;
+    const struct gn_config *user = &p->temp.user.config;
+    const size_t announced = gn_config_len(user, GN_CONF_ANNOUNCE);
+    const size_t len = announced > 0 ? announced : gn_host_addrs(p->temp.node->host, addrs);
+    const char *given = gn_config_text(user, GN_CONF_LISTEN);
+    if (gn_addr_parse(&listen, given, strlen(given)))
+        return;
+    for (size_t i = 0; i < len && i < OWN_ADDRS_MAX; i++) {
+        given = announced > 0 ? gn_config_text_at(user, GN_CONF_ANNOUNCE, i) : NULL;
+        if (given && gn_addr_parse(&addrs[i], given, strlen(given)))
+            continue;
+        addrs[i].port = given && addrs[i].port ? addrs[i].port : listen.port;
+        gn_contact_print(text, &(struct gn_contact){.id = p->identity.id, .addr = addrs[i]});
+        if (addrs[i].port != 0)
+            (void)!gn_config_set(&p->own.config, why, GN_CONF_BOOTSTRAP, text, GN_CONF_FROM_FILE);
+    }
+}
+
+static int invite_peer(struct pairing *p)
+{
+    json_t *done = NULL;
+    if (p->own.key_len > 0)
+        gn_cli_say(p->temp.cli, "whoever enters the code gets the key of the network '%s'",
+                   gn_config_text(&p->own.config, GN_CONF_NETWORK));
+    int code = gn_temp_node_connect(&p->temp);
+    if (!code)
+        code = receive_card(p);
+    if (!code && gn_config_len(&p->own.config, GN_CONF_BOOTSTRAP) == 0)
+        add_own_addresses(p);
+    if (!code)
+        code = send_card(p);
+    if (!code)
+        code = gn_temp_node_expect(&p->temp, &done, "done");
+    json_decref(done);
+    if (code)
+        gn_temp_node_report(&p->temp, code);
+    return code ? code : store_peer_name(p);
+}
+
+/* ---- the joining side ---- */
+
+/* Obtains the user's consent if the node would leave a network that the user has configured. */
+static int confirm_switch(struct pairing *p)
+{
+    char question[512], from[128], to[128];
+    const struct gn_config *user = &p->temp.user.config;
+    const bool has_peers = gn_config_len(user, GN_CONF_BOOTSTRAP) > 0 && !p->temp.user.is_own_bootstrap;
+    if (gn_cli_value(p->temp.cli, "replace") || (!gn_user_settings_has_network(user) && !has_peers))
+        return GN_EXIT_DONE;
+    gn_cli_sanitize(from, sizeof from, gn_config_text(user, GN_CONF_NETWORK));
+    gn_cli_sanitize(to, sizeof to, gn_config_text(&p->received.config, GN_CONF_NETWORK));
+    (void)snprintf(question, sizeof question, "Leave the network '%s' (%s), and join %s's network '%s' (%s)?", from,
+                   p->own.key_len ? "with a key" : "no key", p->peer_name, to,
+                   p->received.key_len ? "with a key" : "no key");
+    if (isatty(STDIN_FILENO))
+        return gn_temp_node_ask(&p->temp, question);
+    return gn_cli_fail(GN_EXIT_REFUSED,
+                       "this node is set up for the network '%s', and %s is in another one. Nothing was changed. To "
+                       "switch networks, pass --replace",
+                       from, p->peer_name);
+}
+
+static int join_peer(struct pairing *p)
+{
+    bool changed = false;
+    struct gn_cli *cli = p->temp.cli;
+    int code = gn_temp_node_connect(&p->temp);
+    if (!code)
+        code = send_card(p);
+    if (!code)
+        code = receive_card(p);
+    p->has_switched = !code && !gn_invitation_is_same_network(&p->own, &p->received);
+    if (p->has_switched)
+        code = confirm_switch(p);
+    if (!code)
+        code = store_peer_name(p);
+    if (!code)
+        code = gn_join_write(cli, &changed, &p->received, p->has_switched);
+    gn_temp_node_report(&p->temp, code);
+    struct gn_rpc_request reload = {.method = "POST", .target = "/v1/config/reload"};
+    if (!code && changed && !p->has_switched && p->temp.user.is_running)
+        code = gn_cli_request(cli, &reload, GN_SECONDS(10), NULL, NULL);
+    return code;
+}
+
+/* ---- the command ---- */
+
+static void print_paired(const struct pairing *p)
+{
+    char id[GN_ID_TEXT_LEN + 1U], network[128];
+    const struct gn_cli *cli = p->temp.cli;
+    const bool needs_restart = p->has_switched && p->temp.user.is_running;
+    gn_id_print(id, &p->peer);
+    if (cli->json)
+        (void)printf("{\"id\":\"%s\",\"name\":\"%s\",\"restart\":%s}\n", id, p->peer_name,
+                     needs_restart ? "true" : "false");
+    else
+        (void)printf("%s  %s\n", id, p->peer_name);
+    gn_cli_say(cli, "paired with %s", p->peer_name);
+    if (!p->has_switched)
+        return;
+    gn_cli_sanitize(network, sizeof network, gn_config_text(&p->received.config, GN_CONF_NETWORK));
+    if (needs_restart)
+        gn_cli_say(cli,
+                   "the network '%s' is saved in the settings, but the running node is still in its old network. Run "
+                   "'ghostnet stop', then 'ghostnet run' without network or bootstrap options",
+                   network);
+    else
+        gn_cli_say(cli, "the network '%s' is saved in the settings. Start the node with 'ghostnet run'", network);
+}
+
+static int cmd_pair(struct gn_cli *cli)
+{
+    struct gn_code entered;
+    struct pairing p = {.temp = {.cli = cli, .purpose = GN_CODE_PAIR, .peer_role = "the other machine"}};
+    const bool joins = gn_cli_value(cli, "join") || cli->args_len > 0;
+    int code = gn_cli_require_data_dir(cli);
+    if (!code)
+        code = choose_own_name(&p);
+    if (!code && joins)
+        code = gn_temp_node_read_code(&entered, cli);
+    if (!code)
+        code = gn_own_node_identity(&p.identity, cli);
+    if (!code)
+        code = gn_temp_node_open(&p.temp, joins ? &entered : NULL, NULL);
+    if (!code)
+        code = gn_invitation_load(&p.own, &p.temp.user.config);
+    if (!code)
+        code = joins ? join_peer(&p) : invite_peer(&p);
+    if (!code)
+        print_paired(&p);
+    gn_temp_node_close(&p.temp);
+    gn_invitation_fini(&p.own);
+    gn_invitation_fini(&p.received);
+    gn_sodium_crypto_wipe(&p.identity);
+    return code;
+}
+
+static const struct gn_cli_option pair_options[] = {
+    {"join", 0, NULL, "enter the code that the other machine has printed"},
+    {"name", 0, "NAME", "the name to suggest for this machine (default: its host name)"},
+    {"replace", 0, NULL, "when joining: leave a network that is already configured without asking"},
+    GN_TEMP_NODE_OPTIONS,
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_pair = {
+    .name = "pair",
+    .args = "[CODE]",
+    .summary = "introduce two machines with a short code",
+    .help = "Run 'ghostnet pair' on a machine of your network, and enter its code in 'ghostnet pair --join' on the\n"
+            "new machine. Each side stores the other's id under a name. The joining side also saves the network's\n"
+            "name, key and bootstrap nodes in its settings. Pairing gives no access to services or files.\n"
+            "The nodes need not be running. The commands find each other in one LAN, or with --via through a\n"
+            "public node of the default network.",
+    .options = pair_options,
+    .args_max = 4,
+    .run = cmd_pair,
+};

@@ -1,0 +1,331 @@
+/* cli/code/receive.c - the command `receive`, which downloads the files that `send` offers under a code. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/os_file.h"
+#include "base/units.h"
+#include "cli/code/offer.h"
+#include "cli/code/resume.h"
+#include "cli/code/temp_node.h"
+#include "rpc/json/json.h"
+
+#define RUNNING_MAX 32U /* Maximum number of items that are downloaded concurrently. */
+#define REPORT_EVERY GN_MS(500)
+#define STALL_TIMEOUT GN_SECONDS(60)
+#define TARGET_MAX (PATH_MAX + GN_NAME_COMPONENT_MAX + 2U)
+#define SHOWN_MAX 512U
+
+struct receiving;
+
+/* The download of one item of the offer. */
+struct slot {
+    struct receiving *receiving;
+    const struct gn_file_link *link; /* NULL if the slot is free. */
+    struct gn_api_call call;
+    uint64_t transfer, have;
+    bool is_lie; /* The content is not the one that the offer describes. */
+};
+
+struct receiving {
+    struct gn_temp_node temp;
+    struct gn_offer offer;
+    struct gn_resume resume;
+    struct gn_contact sender;
+    char folder[PATH_MAX + 1]; /* The canonical destination, with a final slash. */
+    struct slot slots[RUNNING_MAX];
+    size_t started, finished; /* Numbers of items. */
+    uint64_t finished_bytes;
+    char stall[SHOWN_MAX]; /* The reason why a download is waiting, or an empty string. */
+    bool has_ended;        /* The command is ending, so the results of downloads are ignored. */
+    int code;              /* The exit code of the first download that failed. */
+};
+
+static void target_of(char out[TARGET_MAX], const struct receiving *r, const struct gn_file_link *link)
+{
+    (void)snprintf(out, TARGET_MAX, "%s%s", r->folder, link->file_name);
+}
+
+static int open_destination(struct receiving *r, const struct gn_cli *cli)
+{
+    const char *given = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output") : ".";
+    if (strcmp(given, "-") == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "cannot receive a code to stdout: -o expects a folder");
+    const enum gn_err err = gn_os_file_mkdirs(given, 0777);
+    if (err)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given,
+                           err == GN_E_EXISTS ? "expected a folder" : gn_err_text(err));
+    if (!realpath(given, r->folder) || access(r->folder, W_OK | X_OK) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given, strerror(errno));
+    if (strcmp(r->folder, "/") != 0)
+        memcpy(r->folder + strlen(r->folder), "/", 2);
+    gn_resume_open(&r->resume, r->folder);
+    return GN_EXIT_DONE;
+}
+
+/* ---- the offer ---- */
+
+/* Fails if an item's name is taken. The exception is an item that an unfinished transfer has created. Even then, a
+ * download never replaces a file whose content differs. */
+static int check_targets(const struct receiving *r)
+{
+    char target[TARGET_MAX];
+    struct stat st;
+    for (size_t i = 0; i < r->offer.len; i++) {
+        const struct gn_file_link *link = &r->offer.links[i];
+        target_of(target, r, link);
+        if (lstat(target, &st) == 0 && !gn_resume_has(&r->resume, link))
+            return gn_cli_fail(GN_EXIT_FAILED,
+                               "refusing to overwrite '%s' in %s. Move it away, or choose another folder with -o",
+                               link->name, r->folder);
+    }
+    return GN_EXIT_DONE;
+}
+
+static int confirm_offer(struct receiving *r)
+{
+    char size[GN_UNITS_TEXT_MAX], question[PATH_MAX + 64];
+    const struct gn_cli *cli = r->temp.cli;
+    const bool asks = !gn_cli_value(cli, "yes");
+    for (size_t i = 0; i < r->offer.len && (asks || !cli->quiet); i++) {
+        const struct gn_file_link *link = &r->offer.links[i];
+        gn_units_show_size(size, link->size);
+        (void)fprintf(stderr, "%10s  %s%s%s\n", size, link->name, link->folder ? "/" : "",
+                      gn_resume_has(&r->resume, link) ? "  (resuming)" : "");
+    }
+    gn_units_show_size(size, r->offer.total);
+    (void)snprintf(question, sizeof question, "Receive %s into %s?", size, r->folder);
+    return asks ? gn_temp_node_ask(&r->temp, question) : GN_EXIT_DONE;
+}
+
+static int receive_offer(struct receiving *r)
+{
+    json_t *message = NULL;
+    gn_progress_wait(&r->temp.bar, "waiting for the sender to read its files");
+    int code = gn_temp_node_expect(&r->temp, &message, "offer");
+    gn_progress_end(&r->temp.bar);
+    /* A link needs a direct address. If the connection is relayed, the link names the address in the offer. */
+    const char *address = gn_cli_text(message, "address");
+    r->sender = gn_rendezvous_status(r->temp.rendezvous)->peer;
+    if (!code && (gn_offer_decode(&r->offer, message) ||
+                  (!gn_addr_is_usable(&r->sender.addr) && gn_addr_parse(&r->sender.addr, address, strlen(address)))))
+        code = gn_cli_fail(GN_EXIT_FAILED, "the sender's list of files is invalid");
+    json_decref(message);
+    if (!code)
+        code = check_targets(r);
+    if (!code)
+        code = confirm_offer(r);
+    return code ? code : check_targets(r); /* A name may have been taken while the user was reading the question. */
+}
+
+/* ---- downloading ---- */
+
+/* Returns true if the download has a size or a place other than the ones that the user has confirmed. */
+static bool contradicts_offer(const struct slot *s, const struct gn_api_transfer *t)
+{
+    char target[TARGET_MAX];
+    target_of(target, s->receiving, s->link);
+    const bool is_size_known = t->size > 0 || strcmp(t->state, "done") == 0;
+    return (is_size_known && t->size != s->link->size) || !t->path || strcmp(t->path, target) != 0;
+}
+
+static void on_transfer_progress(struct gn_api_call *call, const void *part)
+{
+    struct slot *s = call->asker;
+    const struct gn_api_transfer *t = part;
+    s->have = t->have;
+    s->is_lie = s->is_lie || contradicts_offer(s, t);
+    if (t->detail)
+        gn_cli_sanitize(s->receiving->stall, sizeof s->receiving->stall, t->detail);
+}
+
+static void fail_slot(struct slot *s, const char *reason)
+{
+    char shown[SHOWN_MAX];
+    struct receiving *r = s->receiving;
+    if (r->code || r->has_ended)
+        return;
+    gn_cli_sanitize(shown, sizeof shown, s->is_lie ? "the content is not what the sender has offered" : reason);
+    gn_progress_end(&r->temp.bar);
+    r->code = gn_cli_fail(GN_EXIT_FAILED, "cannot receive '%s': %s", s->link->name, shown);
+}
+
+static void on_transfer_ended(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct slot *s = call->asker;
+    const struct gn_api_transfer *t = result;
+    if (err || t->err) {
+        const char *reason = err ? detail : t->detail;
+        fail_slot(s, reason ? reason : gn_err_text(err ? err : t->err));
+    } else if (contradicts_offer(s, t)) {
+        s->is_lie = true;
+        fail_slot(s, "");
+    } else {
+        s->receiving->finished++;
+        s->receiving->finished_bytes += s->link->size;
+    }
+    s->link = NULL;
+}
+
+static void on_transfer_started(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct slot *s = call->asker;
+    if (err)
+        on_transfer_ended(call, err, detail, NULL);
+    else
+        s->transfer = ((const struct gn_api_transfer *)result)->id;
+}
+
+static void start_item(struct receiving *r, struct slot *s)
+{
+    char text[GN_FILE_LINK_MAX + 1U];
+    struct gn_files *files = r->temp.node->files;
+    struct gn_file_link link = r->offer.links[r->started];
+    *s = (struct slot){.receiving = r, .link = &r->offer.links[r->started++]};
+    link.peers[0] = r->sender;
+    link.peers_len = 1;
+    gn_file_link_print(text, &link);
+    gn_resume_mark(&r->resume, &link, true);
+    /* The operation finishes its call before it returns. */
+    s->call = (struct gn_api_call){.finish = on_transfer_started, .asker = s};
+    gn_files_api_fetch(files, &s->call, &(struct gn_api_fetch){.link = text, .path = r->folder});
+    s->call = (struct gn_api_call){.finish = on_transfer_ended, .part = on_transfer_progress, .asker = s};
+    if (s->link)
+        gn_files_api_transfer_watch(files, &s->call, s->transfer);
+}
+
+/* Starts items in the free slots, cancels downloads that contradict the offer, and returns the verified bytes. */
+static uint64_t update_slots(struct receiving *r)
+{
+    uint64_t have = 0;
+    for (struct slot *s = r->slots; s < r->slots + RUNNING_MAX; s++) {
+        if (s->link && s->is_lie)
+            gn_files_stop_transfer(r->temp.node->files, s->transfer, true);
+        if (!s->link && !r->code && r->started < r->offer.len)
+            start_item(r, s);
+        have += s->link ? s->have : 0;
+    }
+    return have + r->finished_bytes;
+}
+
+static int download_offer(struct receiving *r)
+{
+    gn_time_us progress_at = gn_os_clock_now(), report_at = 0;
+    uint64_t before = 0;
+    int code = GN_EXIT_DONE;
+    while (!code && !r->code && r->finished < r->offer.len) {
+        json_t *message = NULL;
+        const uint64_t have = update_slots(r);
+        const gn_time_us now = gn_os_clock_now();
+        if (have != before || !r->stall[0]) {
+            progress_at = now;
+            r->stall[0] = '\0';
+        }
+        before = have;
+        if (!r->code)
+            gn_progress_update(&r->temp.bar, r->offer.len == 1 ? r->offer.links[0].name : "receiving", have,
+                               r->offer.total, 0);
+        if (now - progress_at >= STALL_TIMEOUT) {
+            gn_progress_end(&r->temp.bar);
+            return gn_cli_fail(GN_EXIT_TIMEOUT, "no data has arrived for a minute: %s", r->stall);
+        }
+        if (now >= report_at) {
+            report_at = now + REPORT_EVERY;
+            code = gn_temp_node_send(&r->temp, json_pack("{s:s,s:I}", "type", "progress", "have", (json_int_t)have));
+        }
+        code = code ? code : gn_temp_node_poll(&r->temp, &message);
+        code = code ? code : gn_temp_node_step(&r->temp);
+        json_decref(message);
+    }
+    return code ? code : r->code;
+}
+
+static void print_received(const struct receiving *r)
+{
+    char target[TARGET_MAX], shown[TARGET_MAX], size[GN_UNITS_TEXT_MAX], fetched[GN_UNITS_TEXT_MAX];
+    struct gn_files_stats stats;
+    for (size_t i = 0; i < r->offer.len; i++) {
+        const struct gn_file_link *link = &r->offer.links[i];
+        gn_resume_mark(&r->resume, link, false);
+        target_of(target, r, link);
+        if (!r->temp.cli->json) {
+            gn_cli_sanitize(shown, sizeof shown, target);
+            (void)printf("%s\n", shown);
+            continue;
+        }
+        json_t *item = json_pack("{s:o,s:s,s:I}", "path", gn_json_text(target), "kind",
+                                 link->folder ? "folder" : "file", "size", (json_int_t)link->size);
+        gn_cli_print_json(item);
+        json_decref(item);
+    }
+    (void)fflush(stdout);
+    gn_files_stats(r->temp.node->files, &stats);
+    gn_units_show_size(size, r->offer.total);
+    gn_units_show_size(fetched, stats.fetched_bytes);
+    if (stats.fetched_bytes < r->offer.total)
+        gn_cli_say(r->temp.cli, "%s received and verified, of which only %s had to be transferred", size, fetched);
+    else
+        gn_cli_say(r->temp.cli, "%s received and verified", size);
+}
+
+static int run_receiving(struct receiving *r, const struct gn_code *entered)
+{
+    int code = gn_temp_node_open(&r->temp, entered, r->resume.fd >= 0 ? r->resume.path : NULL);
+    if (!code)
+        code = gn_temp_node_connect(&r->temp);
+    if (!code)
+        code = receive_offer(r);
+    if (!code)
+        code = download_offer(r);
+    r->has_ended = true;
+    gn_progress_end(&r->temp.bar);
+    if (!code)
+        print_received(r);
+    else if (r->started > 0 && r->resume.fd >= 0)
+        gn_cli_say(r->temp.cli, "to resume, send the same files again and receive the new code into the same folder");
+    gn_temp_node_report(&r->temp, code);
+    return code;
+}
+
+static int cmd_receive(struct gn_cli *cli)
+{
+    struct gn_code entered;
+    struct receiving r = {.temp = {.cli = cli, .purpose = GN_CODE_SEND, .peer_role = "the sender"}, .resume.fd = -1};
+    int code = gn_temp_node_read_code(&entered, cli);
+    if (!code && !gn_cli_value(cli, "yes") && !isatty(STDIN_FILENO))
+        code =
+            gn_cli_fail(GN_EXIT_USAGE,
+                        "cannot ask for confirmation, because stdin is not a terminal. Pass --yes to accept the files");
+    if (!code)
+        code = open_destination(&r, cli);
+    if (!code)
+        code = run_receiving(&r, &entered);
+    gn_temp_node_close(&r.temp);
+    gn_resume_close(&r.resume);
+    gn_offer_fini(&r.offer);
+    return code;
+}
+
+static const struct gn_cli_option receive_options[] = {
+    {"output", 'o', "FOLDER", "folder to put the files into (default: the current folder)"},
+    {"yes", 'y', NULL, "accept the files without asking"},
+    GN_TEMP_NODE_OPTIONS,
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_receive = {
+    .name = "receive",
+    .args = "[CODE]",
+    .summary = "receive the files of 'ghostnet send'",
+    .help = "Finds the sender of CODE, shows the names and sizes of its files, and asks before it downloads them.\n"
+            "Prints the path of each item. Existing files are never overwritten. To resume an interrupted\n"
+            "transfer, receive a new code for the same files into the same folder.\n"
+            "Without CODE, the code is read from stdin, which hides it from the other users of this machine.\n"
+            "With a ghost: link in place of CODE, the command is the same as 'ghostnet fetch'.",
+    .options = receive_options,
+    .args_max = 4,
+    .run = cmd_receive,
+};

@@ -1,0 +1,89 @@
+/* cli/code/resume.c - creates, locks and deletes the cache folder of a destination. */
+#include "cli/code/resume.h"
+
+#include <fcntl.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os_file.h"
+#include "cli/code/temp_node.h"
+
+#define MARKERS "unfinished"
+#define MARKER_MAX (sizeof MARKERS + GN_ID_TEXT_LEN + 1U)
+#define OPEN_TRIES 3U
+
+/* Writes the hash of `text` in base32. `key` may be NULL. */
+static void print_digest(char out[GN_ID_TEXT_LEN + 1U], const char *text, const struct gn_id *key)
+{
+    struct gn_id digest;
+    (void)crypto_generichash(digest.b, sizeof digest.b, (const uint8_t *)text, strlen(text), key ? key->b : NULL,
+                             key ? sizeof key->b : 0);
+    gn_id_print(out, &digest);
+}
+
+void gn_resume_open(struct gn_resume *r, const char *destination)
+{
+    char digest[GN_ID_TEXT_LEN + 1U];
+    struct stat st;
+    const char *cache = getenv("XDG_CACHE_HOME");
+    const bool has_cache = cache && cache[0] == '/';
+    const char *base = has_cache ? cache : getenv("HOME");
+    r->fd = -1;
+    if (!base || base[0] != '/' || sodium_init() < 0)
+        return;
+    print_digest(digest, destination, NULL);
+    const int len =
+        snprintf(r->path, sizeof r->path, "%s%s/ghostnet/receive-%.16s", base, has_cache ? "" : "/.cache", digest);
+    /* Another process may delete the folder before this process has locked it. */
+    for (unsigned i = 0; i < OPEN_TRIES && len < PATH_MAX && gn_os_file_mkdirs(r->path, 0700) == GN_OK; i++) {
+        const int fd = open(r->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd < 0)
+            continue;
+        if (flock(fd, LOCK_SH) == 0 && fstat(fd, &st) == 0 && st.st_nlink > 0 && access(r->path, W_OK) == 0) {
+            r->fd = fd;
+            return;
+        }
+        (void)close(fd);
+    }
+}
+
+static void marker_name(char out[MARKER_MAX], const struct gn_file_link *item)
+{
+    memcpy(out, MARKERS "/", sizeof MARKERS);
+    print_digest(out + sizeof MARKERS, item->file_name, &item->root);
+}
+
+bool gn_resume_has(const struct gn_resume *r, const struct gn_file_link *item)
+{
+    char name[MARKER_MAX];
+    marker_name(name, item);
+    return r->fd >= 0 && faccessat(r->fd, name, F_OK, 0) == 0;
+}
+
+void gn_resume_mark(const struct gn_resume *r, const struct gn_file_link *item, bool unfinished)
+{
+    char name[MARKER_MAX];
+    marker_name(name, item);
+    if (r->fd >= 0 && unfinished) {
+        (void)mkdirat(r->fd, MARKERS, 0700);
+        (void)mknodat(r->fd, name, S_IFREG | 0600, 0);
+    } else if (r->fd >= 0) {
+        (void)unlinkat(r->fd, name, 0);
+    }
+}
+
+void gn_resume_close(struct gn_resume *r)
+{
+    if (r->fd < 0)
+        return;
+    if (flock(r->fd, LOCK_EX | LOCK_NB) == 0 &&
+        (unlinkat(r->fd, MARKERS, AT_REMOVEDIR) == 0 || faccessat(r->fd, MARKERS, F_OK, 0) != 0))
+        gn_temp_node_remove_tree(r->path);
+    (void)close(r->fd);
+    r->fd = -1;
+}

@@ -1,0 +1,329 @@
+/* cli/code/temp_node.c - starts a temporary node, and waits on its event loop for the peer, messages and the user. */
+#include "cli/code/temp_node.h"
+
+#include <errno.h>
+#include <ftw.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+
+#define TICK_MS 100U
+#define CODE_LIFETIME GN_MINUTES(60)
+#define SEARCH_TIMEOUT GN_SECONDS(45)
+#define HINT_DELAY GN_SECONDS(8)
+#define REPORT_TIMEOUT GN_SECONDS(10)
+#define REPORT_TIMEOUT_FAILED GN_SECONDS(1)
+
+int gn_temp_node_read_code(struct gn_code *out, struct gn_cli *cli)
+{
+    char line[256] = "", why[GN_CODE_WHY_MAX];
+    const bool from_stdin = cli->args_len == 0 || strcmp(cli->args[0], "-") == 0;
+    if (from_stdin && isatty(STDIN_FILENO))
+        (void)fputs("Code: ", stderr);
+    if (from_stdin && !fgets(line, sizeof line, stdin))
+        return gn_cli_fail(GN_EXIT_USAGE, "missing code: pass it as an argument, or as a line on stdin");
+    for (int i = 0; !from_stdin && i < cli->args_len; i++)
+        (void)snprintf(line + strlen(line), sizeof line - strlen(line), " %s", cli->args[i]);
+    return gn_code_parse(out, why, gn_slice_str(line)) ? gn_cli_fail(GN_EXIT_USAGE, "invalid code: %s", why)
+                                                       : GN_EXIT_DONE;
+}
+
+/* ---- life cycle ---- */
+
+/* The signals stay blocked until the process exits, and the timer polls for them. */
+static void block_stop_signals(void)
+{
+    struct sigaction hangup;
+    sigset_t set;
+    (void)sigemptyset(&set);
+    (void)sigaddset(&set, SIGINT);
+    (void)sigaddset(&set, SIGTERM);
+    if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN) /* nohup ignores SIGHUP. */
+        (void)sigaddset(&set, SIGHUP);
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
+}
+
+static void on_signal_tick(uv_timer_t *timer)
+{
+    struct gn_temp_node *t = timer->data;
+    sigset_t set;
+    t->interrupted = sigpending(&set) == 0 && (sigismember(&set, SIGINT) == 1 || sigismember(&set, SIGTERM) == 1 ||
+                                               sigismember(&set, SIGHUP) == 1);
+}
+
+static void on_temp_log(void *data, enum gn_log_level level, const char *event, const struct gn_field *fields,
+                        size_t fields_len)
+{
+    char line[GN_LOG_LINE_MAX];
+    (void)data;
+    (void)fwrite(line, 1, gn_log_format_text(line, "", level, event, fields, fields_len), stderr);
+}
+
+static int create_folder(struct gn_temp_node *t, const char *blobs)
+{
+    char path[PATH_MAX];
+    const char *base = getenv("TMPDIR");
+    base = base && base[0] == '/' ? base : "/tmp";
+    if (gn_datadir_join(t->dir, base, "ghostnet-XXXXXX") || !mkdtemp(t->dir)) {
+        t->dir[0] = '\0';
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot create a temporary folder in %s: %s. Set TMPDIR to another folder",
+                           base, strerror(errno));
+    }
+    if (blobs && (gn_datadir_join(path, t->dir, "blobs") || symlink(blobs, path) != 0))
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot write to %s: %s", t->dir, strerror(errno));
+    return GN_EXIT_DONE;
+}
+
+static int start_node(struct gn_temp_node *t, const struct gn_code *code)
+{
+    char why[GN_WHY_MAX];
+    const struct gn_log log = {.sink = t->cli->verbose ? on_temp_log : NULL, .level = GN_LOG_INFO};
+    if (gn_node_new(&t->node, why, &(struct gn_node_config){.settings = &t->settings, .data_dir = t->dir, .log = log}))
+        return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
+    struct gn_node *n = t->node;
+    (void)uv_timer_init(&n->loop, &t->tick);
+    t->tick.data = t;
+    (void)uv_timer_start(&t->tick, on_signal_tick, TICK_MS, TICK_MS);
+    if (gn_node_start(n, why))
+        return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
+    struct gn_rendezvous_config config = {
+        .loop = &n->loop, .host = n->host, .nat = n->nat, .crypto = &n->crypto, .purpose = t->purpose, .code = code};
+    memcpy(config.net_id, n->net_id, sizeof config.net_id);
+    const enum gn_err err = gn_rendezvous_new(&t->rendezvous, &config);
+    return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot start the search for %s: %s", t->peer_role, gn_err_text(err))
+               : GN_EXIT_DONE;
+}
+
+/* Prints the code, and the command that the other side has to run. */
+static int print_code(const struct gn_temp_node *t)
+{
+    char code[GN_CODE_TEXT_MAX], options[512] = "";
+    const struct gn_cli *cli = t->cli;
+    gn_code_print(code, &gn_rendezvous_status(t->rendezvous)->code);
+    (void)printf(cli->json ? "{\"code\":\"%s\"}\n" : "%s\n", code);
+    if (fflush(stdout) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot write the code to stdout: %s", strerror(errno));
+    for (size_t i = 0; i < cli->given_len; i++) {
+        const char *name = cli->given[i].option->name;
+        if (strcmp(name, "via") == 0 || strncmp(name, "network", 7) == 0)
+            (void)snprintf(options + strlen(options), sizeof options - strlen(options), " --%s %s", name,
+                           cli->given[i].value);
+    }
+    gn_cli_say(cli, "on the other machine, run 'ghostnet %s%s' and enter this code",
+               t->purpose == GN_CODE_SEND ? "receive" : "pair --join", options);
+    if (gn_config_len(&t->settings, GN_CONF_BOOTSTRAP) == 0)
+        gn_cli_say(cli, "the code works in this LAN only. For another network, pass --via HOST:PORT on both sides");
+    return GN_EXIT_DONE;
+}
+
+int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const char *blobs)
+{
+    t->is_host = !code;
+    gn_progress_init(&t->bar, !t->cli->quiet && !t->cli->json && isatty(STDERR_FILENO));
+    if (gn_config_init(&t->settings))
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    int exit_code = gn_user_settings_load(&t->user, t->cli);
+    /* A machine that is being paired does not have the key of the user's network yet. */
+    const bool use_network =
+        !exit_code && (t->purpose == GN_CODE_SEND || !gn_user_settings_has_network(&t->user.config));
+    if (!exit_code)
+        exit_code = gn_user_settings_derive(&t->settings, t->cli, &t->user.config, use_network);
+    block_stop_signals();
+    if (!exit_code)
+        exit_code = create_folder(t, blobs);
+    if (!exit_code)
+        exit_code = start_node(t, code);
+    return exit_code || code ? exit_code : print_code(t);
+}
+
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *walk)
+{
+    (void)st;
+    (void)type;
+    (void)walk;
+    (void)remove(path);
+    return 0;
+}
+
+void gn_temp_node_remove_tree(const char *path)
+{
+    (void)nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+}
+
+void gn_temp_node_close(struct gn_temp_node *t)
+{
+    gn_progress_end(&t->bar);
+    if (t->node) {
+        gn_rendezvous_close(t->rendezvous);
+        uv_close((uv_handle_t *)&t->tick, NULL);
+        gn_node_free(t->node);
+    }
+    if (t->dir[0])
+        gn_temp_node_remove_tree(t->dir);
+    gn_config_fini(&t->settings);
+    gn_config_fini(&t->user.config);
+}
+
+/* ---- waiting ---- */
+
+int gn_temp_node_step(struct gn_temp_node *t)
+{
+    (void)uv_run(&t->node->loop, UV_RUN_ONCE);
+    return t->interrupted ? GN_EXIT_INTERRUPTED : GN_EXIT_DONE;
+}
+
+static int fail_search(const struct gn_temp_node *t, gn_time_us timeout)
+{
+    char waited[GN_UNITS_TEXT_MAX];
+    enum gn_err err = GN_OK;
+    const char *via = gn_bootstrap_failure(t->node->bootstrap, &err);
+    gn_units_print_duration(waited, timeout);
+    if (t->is_host)
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "the code has expired, because nobody used it within %s", waited);
+    if (gn_rendezvous_status(t->rendezvous)->has_unreachable)
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s. Check that its command is still running",
+                           t->peer_role, waited);
+    if (via)
+        return gn_cli_fail(
+            GN_EXIT_TIMEOUT,
+            "cannot find %s: it is not in this LAN, and the node %s does not respond in the network '%s'", t->peer_role,
+            via, gn_config_text(&t->settings, GN_CONF_NETWORK));
+    return gn_cli_fail(GN_EXIT_TIMEOUT,
+                       "cannot find %s in the network '%s' within %s. Check the code's number. Outside one LAN, both "
+                       "sides need --via HOST:PORT with the same public node",
+                       t->peer_role, gn_config_text(&t->settings, GN_CONF_NETWORK), waited);
+}
+
+static int fail_rejected(const struct gn_temp_node *t)
+{
+    if (t->is_host)
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "the code is void after %u failed attempts. Run the command again for a new code",
+                           GN_HANDSHAKE_GUESSES_MAX);
+    return gn_cli_fail(GN_EXIT_REFUSED, "wrong code: %s has a code with this number, but with other words",
+                       t->peer_role);
+}
+
+static void warn_if_unjoined(struct gn_temp_node *t)
+{
+    enum gn_err err = GN_OK;
+    const char *via = gn_bootstrap_failure(t->node->bootstrap, &err);
+    gn_progress_end(&t->bar);
+    if (via)
+        gn_cli_say(t->cli, "warning: the node %s does not respond in the network '%s', so only this LAN is searched",
+                   via, gn_config_text(&t->settings, GN_CONF_NETWORK));
+}
+
+int gn_temp_node_connect(struct gn_temp_node *t)
+{
+    char waiting[64];
+    const struct gn_rendezvous_status *status = gn_rendezvous_status(t->rendezvous);
+    const gn_time_us timeout = t->cli->timeout_us ? t->cli->timeout_us : t->is_host ? CODE_LIFETIME : SEARCH_TIMEOUT;
+    const gn_time_us began = gn_os_clock_boot();
+    bool warned = false;
+    (void)snprintf(waiting, sizeof waiting, "%s for %s", t->is_host ? "waiting" : "searching", t->peer_role);
+    for (unsigned shown = 0;;) {
+        const gn_time_us waited = gn_os_clock_boot() - began;
+        for (; t->is_host && shown < status->failed; shown++) {
+            gn_progress_end(&t->bar);
+            gn_cli_say(t->cli, "warning: a peer tried a wrong code (attempt %u of %u)", shown + 1U,
+                       GN_HANDSHAKE_GUESSES_MAX);
+        }
+        if (status->state != GN_RENDEZVOUS_SEARCHING || waited >= timeout)
+            break;
+        if (!warned && waited >= HINT_DELAY)
+            warn_if_unjoined(t);
+        warned = waited >= HINT_DELAY;
+        gn_progress_wait(&t->bar, waiting);
+        if (gn_temp_node_step(t))
+            return GN_EXIT_INTERRUPTED;
+    }
+    gn_progress_end(&t->bar);
+    if (status->state == GN_RENDEZVOUS_SEARCHING)
+        return fail_search(t, timeout);
+    return status->state == GN_RENDEZVOUS_REJECTED ? fail_rejected(t) : GN_EXIT_DONE;
+}
+
+int gn_temp_node_send(struct gn_temp_node *t, json_t *message)
+{
+    const enum gn_err err = gn_rendezvous_send(t->rendezvous, message);
+    if (!err || err == GN_E_CLOSED) /* The next gn_temp_node_poll reports why the stream has ended. */
+        return GN_EXIT_DONE;
+    gn_progress_end(&t->bar);
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot send a message to %s: %s", t->peer_role, gn_err_text(err));
+}
+
+int gn_temp_node_poll(struct gn_temp_node *t, json_t **message)
+{
+    *message = gn_rendezvous_receive(t->rendezvous);
+    const char *type = gn_cli_text(*message, "type");
+    const char *problem = strcmp(type, "declined") == 0    ? "has declined"
+                          : strcmp(type, "cancelled") == 0 ? "has cancelled"
+                          : strcmp(type, "failed") == 0    ? "has stopped because of an error on its side"
+                                                           : NULL;
+    if (!*message && gn_rendezvous_status(t->rendezvous)->state == GN_RENDEZVOUS_ENDED)
+        problem = "has disconnected";
+    if (!problem)
+        return GN_EXIT_DONE;
+    const int code = strcmp(type, "declined") == 0 ? GN_EXIT_REFUSED : GN_EXIT_FAILED;
+    json_decref(*message);
+    *message = NULL;
+    t->peer_has_ended = true;
+    gn_progress_end(&t->bar);
+    return gn_cli_fail(code, "%s %s", t->peer_role, problem);
+}
+
+int gn_temp_node_expect(struct gn_temp_node *t, json_t **message, const char *type)
+{
+    int code = gn_temp_node_poll(t, message);
+    while (!code && !*message) {
+        code = gn_temp_node_step(t);
+        code = code ? code : gn_temp_node_poll(t, message);
+    }
+    if (code || strcmp(gn_cli_text(*message, "type"), type) == 0)
+        return code;
+    json_decref(*message);
+    *message = NULL;
+    return gn_cli_fail(GN_EXIT_FAILED, "%s sent an unexpected message: expected '%s'", t->peer_role, type);
+}
+
+int gn_temp_node_ask(struct gn_temp_node *t, const char *question)
+{
+    char answer[64] = "";
+    json_t *message = NULL;
+    int code = GN_EXIT_DONE;
+    (void)fprintf(stderr, "%s [y/N] ", question);
+    while (!code && poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 0) == 0) {
+        code = gn_temp_node_step(t);
+        if (code || gn_rendezvous_status(t->rendezvous)->state == GN_RENDEZVOUS_ENDED)
+            (void)fputc('\n', stderr);
+        code = code ? code : gn_temp_node_poll(t, &message);
+        json_decref(message);
+        message = NULL;
+    }
+    if (code || !fgets(answer, sizeof answer, stdin))
+        return code ? code : GN_EXIT_REFUSED;
+    const char *word = gn_cli_trim(answer);
+    return strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0 ? GN_EXIT_DONE : GN_EXIT_REFUSED;
+}
+
+void gn_temp_node_report(struct gn_temp_node *t, int code)
+{
+    const char *type = code == GN_EXIT_DONE          ? "done"
+                       : code == GN_EXIT_REFUSED     ? "declined"
+                       : code == GN_EXIT_INTERRUPTED ? "cancelled"
+                                                     : "failed";
+    const gn_time_us began = gn_os_clock_now();
+    gn_progress_end(&t->bar);
+    if (!t->rendezvous || t->peer_has_ended || gn_rendezvous_send(t->rendezvous, json_pack("{s:s}", "type", type)))
+        return;
+    while (gn_rendezvous_status(t->rendezvous)->state == GN_RENDEZVOUS_CONNECTED &&
+           gn_os_clock_now() - began < (t->interrupted || code ? REPORT_TIMEOUT_FAILED : REPORT_TIMEOUT))
+        (void)gn_temp_node_step(t);
+}

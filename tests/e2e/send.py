@@ -1,0 +1,110 @@
+#!/usr/bin/env python3
+"""send.py - `send`, `receive` and `pair` on loopback, through one bootstrap node."""
+import os
+import pty
+import signal
+
+from libsend import Machine, wrong
+from libswarm import Node, Swarm, check, main, wait_for
+
+
+def the_right_code_gets_the_files_and_nothing_is_overwritten():
+    with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
+        public = swarm.start(1)[0]
+        via = "--via", public.listen
+        odd = "a\x1b[2Jb"
+        (alice.home / "photos/empty").mkdir(parents=True)
+        files = {"photos/large": os.urandom(300000), odd: b"same", "twin": b"same", "nothing": b""}
+        for name, content in files.items():
+            (alice.home / name).write_bytes(content)
+        alice.run("send", "missing", code=3, text="missing")
+        alice.run("send", "twin", "photos/../twin", code=2, text="two items")
+
+        sender, code = alice.host("send", "photos", odd, "twin", "nothing", *via)
+        bob.run("receive", code, *via, code=2, text="--yes")
+        bob.run("receive", code + "x", "--yes", *via, code=2, text="Did you mean")
+        bob.run("receive", wrong(code), "--yes", "-o", "in", *via, code=6, text="wrong code")
+        check(not os.listdir(bob.home / "in"), "a wrong code got a file")
+        check(len(bob.run("receive", "--yes", "-o", "in", *via, stdin=code + "\n").splitlines()) == 4, "expected four paths")
+        alice.ends(sender, text="wrong code (attempt 1 of 8)")
+        check(all((bob.home / "in" / name).read_bytes() == content for name, content in files.items()), "a copy differs")
+
+        (bob.home / "in/twin").write_text("mine")
+        sender, code = alice.host("send", "twin", *via)
+        bob.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite")
+        alice.ends(sender, 1, "the receiver has stopped")
+        check((bob.home / "in/twin").read_text() == "mine", "a file was overwritten")
+
+        terminal, stdin = pty.openpty()
+        os.write(terminal, b"n\n")
+        sender, code = alice.host("send", "twin", *via)
+        bob.ends(bob.start("receive", code, *via, stdin=stdin), 6, "4 B  twin\nReceive 4 B")
+        alice.ends(sender, 6, "declined")
+        os.close(terminal)
+        os.close(stdin)
+        check(not (bob.home / "twin").exists() and not alice.leftovers() + bob.leftovers(), "files were left behind")
+
+        link = public.cli("share", str(alice.home / "twin")).stdout.decode().strip()
+        check(public.cli("receive", "--force", link, "-o", str(bob.home / "in/twin")).returncode == 0, "`receive LINK` is not `fetch`")
+
+
+def eight_wrong_guesses_void_the_code():
+    with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
+        via = "--via", swarm.start(1)[0].listen
+        (alice.home / "file").write_text("secret")
+        sender, code = alice.host("send", "file", *via)
+        for guess in [bob.start("receive", wrong(code), "--yes", *via) for _ in range(8)]:
+            bob.ends(guess, 6, "wrong code")
+        alice.ends(sender, 6, "void after 8")
+
+
+def a_new_code_resumes_an_interrupted_transfer():
+    slow = "[node]\nlisten = 127.0.0.1:0\n[limits]\nup = 4MB\n"
+    with Swarm() as swarm, Machine(swarm, "alice", slow) as alice, Machine(swarm, "bob") as bob:
+        via = "--via", swarm.start(1)[0].listen
+        content = os.urandom(16 << 20)
+        (alice.home / "folder").mkdir()
+        (alice.home / "folder/large").write_bytes(content)
+        sender, code = alice.host("send", "folder", *via)
+        receiver = bob.start("receive", code, "--yes", *via)
+        wait_for("some data", lambda: any(sum(map(bool, part.read_bytes()[::65536])) > 16 for part in bob.home.rglob("*.ghostnet-part")))
+        sender.send_signal(signal.SIGINT)
+        alice.ends(sender, 130)
+        bob.ends(receiver, 1, "the sender has cancelled")
+        check(not alice.leftovers(), "Ctrl-C left files behind")
+
+        (alice.data / "config.ini").write_text("[node]\nlisten = 127.0.0.1:0\n")
+        sender, code = alice.host("send", "folder", *via)
+        bob.run("receive", code, "--yes", *via, text="of which only")
+        alice.ends(sender)
+        check((bob.home / "folder/large").read_bytes() == content and not bob.leftovers(), "the copy differs, or files were left")
+
+
+def pairing_joins_a_private_network_and_keeps_old_settings():
+    old = "[node]\nlisten = 127.0.0.1:0\nnetwork = old\nnetwork-key = network.key\nbootstrap =\n  127.0.0.1:9\n"
+    with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob", old) as bob:
+        via = "--via", swarm.start(1)[0].listen
+        alice.run("network", "new-key", "team.key")
+        bob.run("network", "new-key", str(bob.data / "network.key"))
+        old_key = (bob.data / "network.key").read_bytes()
+        first, second = Node(swarm, 1, ["--network", "our team", "--network-key", str(alice.home / "team.key")]), Node(swarm, 2)
+        first.dir, second.dir = str(alice.data), str(bob.data)
+        first.start().wait_ready()
+
+        inviter, code = alice.host("pair", "--name", "desk", *via)
+        bob.run("pair", "--join", *via, stdin=code, code=6, text="--replace")
+        alice.ends(inviter, 6, "declined")
+        check((bob.data / "config.ini").read_text() == old, "the settings were changed without consent")
+
+        inviter, code = alice.host("pair", "--name", "desk", *via)
+        check(bob.run("pair", code, "--replace", "--name", "laptop", *via) == f"{first.id}  desk\n", "wrong id or name")
+        alice.ends(inviter, text="paired with laptop")
+        check((bob.data / "network.key").read_bytes() == old_key, "the old key was overwritten")
+        second.start().wait_ready()
+        check(second.cli("ping", "desk").returncode == 0, "the new node is not in the network")
+        check([(n["name"], n["id"]) for n in first.json("GET", "/v1/names")["names"]] == [("laptop", second.id)], "wrong names")
+
+
+if __name__ == "__main__":
+    main(the_right_code_gets_the_files_and_nothing_is_overwritten, eight_wrong_guesses_void_the_code,
+         a_new_code_resumes_an_interrupted_transfer, pairing_joins_a_private_network_and_keeps_old_settings)
