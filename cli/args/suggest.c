@@ -58,7 +58,6 @@ static const struct alias aliases[] = {
     {"download", "fetch", NULL},
     {"recv", "receive", NULL},
     {"pull", "fetch", NULL},
-    {"ls", "files", NULL},
     {"files list", "files", NULL},
     {"files ls", "files", NULL},
     {"unshare", "files --unshare", NULL},
@@ -148,10 +147,26 @@ static bool is_receive_with_link(int argc, char **argv)
     return false;
 }
 
+/* Returns true for `ls` with an option of `files`, such as "ls --gc". */
+static bool is_ls_for_files(const struct gn_cli_command *commands, int argc, char **argv)
+{
+    const struct gn_cli_command *files = commands;
+    while (files->name && strcmp(files->name, "files") != 0)
+        files++;
+    for (int i = 1; files->name && i < argc && strcmp(argv[0], "ls") == 0; i++) {
+        for (const struct gn_cli_option *o = files->options; o->name; o++) {
+            if (strncmp(argv[i], "--", 2) == 0 && strncmp(argv[i] + 2, o->name, strlen(o->name)) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the longest alias that matches argv, or NULL if a real command matches at least as many words. */
 static const struct alias *find_alias(const struct gn_cli_command *commands, int argc, char **argv, int *words)
 {
     static const struct alias receive_link = {"receive", "fetch", NULL};
+    static const struct alias ls = {"ls", "files", NULL};
     const struct alias *found = NULL;
     int taken = 0;
     if (is_receive_with_link(argc, argv)) {
@@ -167,7 +182,7 @@ static const struct alias *find_alias(const struct gn_cli_command *commands, int
             found = &aliases[i];
         }
     }
-    return found;
+    return is_ls_for_files(commands, argc, argv) ? &ls : found;
 }
 
 /* Prints the hint of `g` with the user's arguments in place of its placeholders, and returns the exit code. */

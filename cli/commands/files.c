@@ -8,119 +8,17 @@
 
 #include "base/check.h"
 #include "base/id.h"
-#include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/cmd.h"
+#include "cli/commands/fetch_stdout.h"
 #include "cli/commands/same_path.h"
-#include "cli/commands/ticket.h"
-#include "cli/term/progress.h"
+#include "cli/commands/transfer.h"
 #include "cli/term/table.h"
 #include "overlay/files/link.h"
 #include "rpc/api/files.h"
 
-/* Number of attempts to fetch a file to stdout. A concurrent `fetch -o -` can delete the node's copy, which makes a
- * retry necessary. */
-#define STDOUT_ATTEMPTS 3U
-#define NAME_SHOWN 256U              /* The most bytes of a file name that are printed. */
-#define LABEL_SHOWN 2560U            /* The size of a file name together with the names of 64 peers. */
-#define WHY_SHOWN 320U               /* The most bytes that are printed of the reason why a transfer is stalled. */
-#define IDLE_TIMEOUT GN_SECONDS(120) /* A transfer fails if the node sends nothing for this long. */
-/* If there is no progress bar, the command prints a notice after it has searched for providers for this long. */
-#define SEARCH_NOTICE_DELAY GN_SECONDS(8)
-
-/* The state of a request whose response is a stream of progress events, followed by one result. */
-struct progress_stream {
-    struct gn_cli *cli;
-    struct gn_progress bar;
-    bool search_reported;
-    char why[WHY_SHOWN]; /* The most recently printed reason why the transfer is stalled. */
-    json_t *result;
-};
-
-/* Shows that the node is searching for a provider of the file. */
-static void show_search(struct progress_stream *s, const char *name, const json_t *p)
-{
-    char text[NAME_SHOWN + WHY_SHOWN], why[WHY_SHOWN];
-    const bool begun = gn_cli_number(p, "have") > 0;
-    gn_cli_sanitize(why, sizeof why, gn_cli_text(p, "detail"));
-    if (*why && strcmp(why, s->why) != 0) {
-        /* Print the reason on its own line, because the progress bar would truncate it. */
-        gn_progress_end(&s->bar);
-        gn_cli_say(s->cli, "%s", why);
-        memcpy(s->why, why, sizeof why);
-    }
-    (void)snprintf(text, sizeof text, "searching for a peer that has %s%s", begun ? "the rest of " : "", name);
-    gn_progress_wait(&s->bar, text);
-    if (s->bar.on || *s->why || s->search_reported || gn_os_clock_now() - s->bar.began < SEARCH_NOTICE_DELAY)
-        return;
-    s->search_reported = true;
-    gn_cli_say(s->cli, "%s", text);
-}
-
-static void show_transfer(struct progress_stream *s, const char *name, const json_t *p)
-{
-    const double have = gn_cli_number(p, "have"), size = gn_cli_number(p, "size");
-    if (strcmp(gn_cli_text(p, "state"), "searching") == 0)
-        show_search(s, name, p);
-    else if (gn_cli_number(p, "providers") < 1 && have < size)
-        show_search(s, name, p);
-    else
-        gn_progress_update(&s->bar, name, (uint64_t)have, (uint64_t)size, (uint64_t)gn_cli_number(p, "rate"));
-}
-
-static enum gn_err on_line(void *data, struct gn_slice line)
-{
-    struct progress_stream *s = data;
-    json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
-    json_t *p = json_object_get(event, "progress");
-    json_t *result = json_object_get(event, "result");
-    if (p && s->cli->json && s->cli->verbose)
-        gn_cli_print_json(event);
-    char name[NAME_SHOWN];
-    gn_cli_sanitize(name, sizeof name, gn_cli_text(p, "name"));
-    if (strcmp(gn_cli_text(p, "stage"), "skip") == 0)
-        gn_cli_say(s->cli, "skipped: %s", name);
-    else if (p && json_object_get(p, "done"))
-        gn_progress_update(&s->bar, name, (uint64_t)gn_cli_number(p, "done"), (uint64_t)gn_cli_number(p, "total"), 0);
-    else if (p)
-        show_transfer(s, name, p);
-    if (result)
-        s->result = json_incref(result);
-    json_decref(event);
-    return GN_OK;
-}
-
-/* Posts `body`, shows the progress on a terminal, and returns an exit code. Takes ownership of `body`. The caller
- * releases *result. */
-static int post_stream(struct gn_cli *cli, const char *target, json_t *body, json_t **result)
-{
-    struct progress_stream s = {.cli = cli};
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    *result = NULL;
-    if (!text)
-        return gn_cli_fail(GN_EXIT_FAILED, "invalid path or link: expected UTF-8 text");
-    gn_progress_init(&s.bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
-    struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
-    struct gn_rpc_request request = {.method = "POST",
-                                     .target = target,
-                                     .headers = &accept,
-                                     .headers_len = 1,
-                                     .body = gn_slice_str(text),
-                                     .on_line = on_line,
-                                     .data = &s};
-    cli->bar = &s.bar;
-    int code = gn_cli_request(cli, &request, IDLE_TIMEOUT, NULL, NULL);
-    cli->bar = NULL;
-    gn_progress_end(&s.bar);
-    free(text);
-    if (!code && !s.result)
-        code = gn_cli_fail(
-            GN_EXIT_FAILED,
-            "the node stopped before the operation finished. Start the node, then run the same command again");
-    *result = s.result;
-    return code;
-}
+#define NAME_SHOWN 256U   /* The most bytes of a file name that are printed. */
+#define LABEL_SHOWN 2560U /* The size of a file name together with the names of 64 peers. */
 
 /* Makes a shared file public, and replaces *file with its updated description. */
 static int make_public(struct gn_cli *cli, json_t **file)
@@ -192,7 +90,7 @@ static int share_one(struct gn_cli *cli, const char *argument)
     if (!code)
         code = gn_cli_same_path_source(cli, path);
     if (!code)
-        code = post_stream(cli, "/v1/files", with_peers(cli, gn_cli_with_path(json_object(), path)), &file);
+        code = gn_cli_transfer_post(cli, "/v1/files", with_peers(cli, gn_cli_with_path(json_object(), path)), &file);
     if (!code)
         load_peers(cli, file);
     if (!code && gn_cli_value(cli, "public"))
@@ -283,115 +181,6 @@ static int target_path(struct gn_cli *cli, char out[PATH_MAX])
     return code;
 }
 
-/* ---- fetch -o - ---- */
-
-static enum gn_err on_bytes(void *data, struct gn_slice bytes)
-{
-    struct gn_cli *cli = data;
-    if (fwrite(bytes.data, 1, bytes.len, stdout) == bytes.len)
-        return GN_OK;
-    cli->write_error = errno;
-    return GN_E_CANCELLED;
-}
-
-/* Sets *here if the node has a complete copy of `root`, and *folder if `root` is a folder. */
-static int check_local_copy(struct gn_cli *cli, bool *here, bool *folder, const char *root)
-{
-    json_t *answer = NULL, *file = NULL;
-    size_t i = 0;
-    *here = *folder = false;
-    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/files"}, GN_SECONDS(10),
-                              NULL, &answer);
-    json_array_foreach(json_object_get(answer, "files"), i, file)
-    {
-        const char *state = gn_cli_text(file, "state");
-        if (strcmp(gn_cli_text(file, "root"), root) != 0)
-            continue;
-        *here |= strcmp(state, "shared") == 0 || strcmp(state, "complete") == 0;
-        *folder |= strcmp(gn_cli_text(file, "kind"), "folder") == 0;
-    }
-    json_decref(answer);
-    return code;
-}
-
-/* Downloads `root` into the node's data folder, unless the node already has a complete copy. */
-static int fetch_into_node(struct gn_cli *cli, bool *here, bool *folder, const char *root, const char *link)
-{
-    json_t *done = NULL;
-    bool now = false;
-    int code = check_local_copy(cli, here, folder, root);
-    if (!code && !*here)
-        code = post_stream(cli, "/v1/transfers", json_pack("{s:s}", "link", link), &done);
-    json_decref(done);
-    /* A truncated link may not reveal that it names a folder, so check the content's type again after the download. */
-    if (!code && !*here)
-        code = check_local_copy(cli, &now, folder, root);
-    return code;
-}
-
-/* Deletes the node's temporary copy. A missing copy is not an error, because a concurrent command may have deleted
- * it. */
-static int delete_if_there(struct gn_cli *cli, const char *target, int code)
-{
-    cli->allow_not_found = true;
-    int dropped =
-        gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target}, GN_SECONDS(10), NULL, NULL);
-    cli->allow_not_found = false;
-    return code || dropped == GN_EXIT_NOT_FOUND ? code : dropped;
-}
-
-/* Downloads and verifies a file in the data folder, writes it to stdout, and deletes the temporary copy. If a
- * concurrent command deletes the copy first, the file is downloaded again. */
-static int fetch_to_stdout(struct gn_cli *cli, const struct gn_file_link *link, const char *text)
-{
-    char root[GN_ID_TEXT_LEN + 1], target[GN_ID_TEXT_LEN + 16];
-    static const char is_folder[] = "cannot write a folder to stdout. Use -o PATH to download it";
-    bool here = false, folder = false;
-    int code = GN_EXIT_NOT_FOUND;
-    if (link->folder)
-        return gn_cli_fail(GN_EXIT_USAGE, is_folder);
-    gn_id_print(root, &link->root);
-    (void)snprintf(target, sizeof target, "/v1/files/%s", root);
-    for (unsigned more = STDOUT_ATTEMPTS; code == GN_EXIT_NOT_FOUND && more-- > 0;) {
-        code = fetch_into_node(cli, &here, &folder, root, text);
-        if (code)
-            return code;
-        if (folder) {
-            code = gn_cli_fail(GN_EXIT_USAGE, is_folder);
-            break;
-        }
-        cli->allow_not_found = more > 0;
-        struct gn_rpc_request get = {.method = "GET", .target = target, .on_bytes = on_bytes, .data = cli};
-        code = gn_cli_request(cli, &get, IDLE_TIMEOUT, NULL, NULL);
-        cli->allow_not_found = false;
-    }
-    return here ? code : delete_if_there(cli, target, code);
-}
-
-/* Parses the link argument into `link`, and writes its canonical form to `text`. */
-static int read_link(struct gn_cli *cli, struct gn_file_link *link, char text[GN_FILE_LINK_MAX + 1U])
-{
-    const char *given = cli->args[0];
-    const enum gn_err err = gn_file_link_parse(link, given, strlen(given));
-    if (err && strcmp(given, "-") != 0 && gn_cli_is_ticket(given))
-        return gn_cli_fail(GN_EXIT_USAGE, "expected a link, got a space ticket. Use 'ghostnet kv space join TICKET'");
-    if (err && !gn_cli_is_link(given))
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid link '%.60s': expected a link that starts with 'ghost:'", given);
-    if (err)
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid link '%.80s': expected 'ghost:' followed by a 52-character id",
-                           given);
-    link->is_public = link->is_public || gn_cli_value(cli, "public");
-    gn_file_link_print(text, link);
-    if (strstr(given, "peer=") && link->peers_len == 0)
-        gn_cli_say(cli, "the peer address in this link is damaged, so the node will search for a provider");
-    else if (strchr(given, '?') && !link->has_size && link->peers_len == 0)
-        gn_cli_say(cli, "this link looks truncated. Put links in quotes, because the shell cuts them at '&'");
-    /* The id is not looked up as a value, because that DHT query would reveal a file's id. */
-    else if (!strchr(given, '?') && !gn_cli_is_link(given))
-        gn_cli_say(cli, "searching for a file with this id. If it is a key from 'put', use 'ghostnet get KEY'");
-    return GN_EXIT_DONE;
-}
-
 /* Checks that the downloaded path is visible to this command, because the node may have written it under a private
  * mount point. A path that contains '%' may be escaped, and is not checked. */
 static int check_visible(const char *path)
@@ -412,11 +201,11 @@ static int cmd_fetch(struct gn_cli *cli)
     const char *output = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output")
                          : cli->args_len > 1         ? cli->args[1]
                                                      : NULL;
-    int code = read_link(cli, &link, text);
+    int code = gn_cli_transfer_link(cli, &link, text);
     if (code)
         return code;
     if (output && strcmp(output, "-") == 0)
-        return fetch_to_stdout(cli, &link, text);
+        return gn_cli_fetch_stdout(cli, &link, text);
     code = target_path(cli, path);
     if (!code)
         code = gn_cli_same_path_target(cli, path);
@@ -424,7 +213,7 @@ static int cmd_fetch(struct gn_cli *cli)
         return code;
     json_t *body =
         gn_cli_with_path(json_pack("{s:s,s:b}", "link", text, "overwrite", gn_cli_value(cli, "force") != NULL), path);
-    code = post_stream(cli, "/v1/transfers", body, &done);
+    code = gn_cli_transfer_post(cli, "/v1/transfers", gn_cli_transfer_with_only(cli, body), &done);
     if (!code)
         code = check_visible(gn_cli_text(done, "path"));
     if (!code && cli->json)
@@ -432,7 +221,8 @@ static int cmd_fetch(struct gn_cli *cli)
     else if (!code) {
         gn_units_show_size(size, (uint64_t)gn_cli_number(done, "size"));
         (void)printf("%s\n", gn_cli_text(done, "path"));
-        gn_cli_say(cli, "%s fetched and verified", size);
+        gn_cli_say(cli, "%s fetched and verified%s", size,
+                   gn_cli_value(cli, "only") ? " (only the selected entries)" : "");
     }
     json_decref(done);
     return code;
@@ -441,6 +231,7 @@ static int cmd_fetch(struct gn_cli *cli)
 static const struct gn_cli_option fetch_options[] = {
     {"output", 'o', "PATH",
      "file or folder to write, or '-' for stdout (default: the shared name, in the current folder)"},
+    {"only", 0, "PATTERN", "fetch only the entries of a folder that match this gitignore-style pattern (repeatable)"},
     {"force", 'f', NULL, "overwrite existing files"},
     {"public", 0, NULL, "also search for providers that run older versions; this reveals the link to the network"},
     {0},
@@ -452,6 +243,7 @@ const struct gn_cli_command gn_cli_cmd_fetch = {
     .summary = "download a shared file or folder",
     .help = "Downloads from all providers in parallel, verifies every 16 KiB block, and prints the path of the\n"
             "result. To resume an interrupted download, run the same command again.\n"
+            "With '-o -', verified bytes are written as they arrive. For a folder, --only must then match one file.\n"
             "Put LINK in quotes, because the shell treats '&' specially.",
     .options = fetch_options,
     .args_min = 1,

@@ -35,6 +35,7 @@
     X(receive) \
     X(share) \
     X(fetch) \
+    X(ls) \
     X(files) \
     X(dashboard) \
     X(token_new) \

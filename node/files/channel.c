@@ -48,6 +48,7 @@ enum step {
 struct expect {
     uint8_t op, flags;
     bool unclaimed;        /* True if this request is a prefetch that the download has not asked for yet. */
+    bool tail;             /* True if the request omits missing leaves at the start of its range. */
     uint32_t file, range;  /* The numbers by which the caller identifies the file and the range. */
     uint32_t first, count; /* Index of the first requested leaf (16 KiB piece of the file), and the number of leaves. */
     uint64_t serial; /* Serial number of the file download (struct gn_files_part) that the requested data belongs to. */
@@ -88,7 +89,7 @@ struct range {
     uint64_t next; /* Index of the next leaf (16 KiB piece of the file) that will arrive. */
     uint64_t group_first, group_count;
     size_t uncles;
-    bool accepted, accepting, complete, reported;
+    bool accepted, accepting, complete, reported, tail;
     /* True if the file is so small that one worker job both verifies its Merkle proof and writes its data. */
     bool is_short;
     unsigned pieces; /* Number of pieces that are being filled, waiting for the proof, or being written. */
@@ -175,6 +176,7 @@ static void check_range(struct range *r, uint64_t bytes)
     const bool over = is_range_over(r);
     struct gn_files_channel_event ev = {
         .type = GN_FILES_CHANNEL_RANGE, .file = r->file, .range = r->range, .bytes = bytes, .err = r->err};
+    ev.tail = r->tail;
     ev.ended = (over || r->err) && !r->reported;
     r->reported = r->reported || ev.ended;
     if (over) {
@@ -279,6 +281,15 @@ static bool are_leaves_wanted(const struct range *r, uint64_t first, uint64_t co
     return g && gn_blob_part_missing(gn_files_part_blob(g), &missing, &run, first, 1) && missing < first + count;
 }
 
+/* Returns the number of buffers that are collected before they are written. */
+static unsigned bufs_per_piece(const struct range *r)
+{
+    const struct gn_files_channels *all = r->channel->all;
+    const struct gn_files_part *g = gn_files_part_find(all->parts, r->serial);
+    return gn_files_bufs_used(all->pool) > CROWDED_BUFS || (g && gn_files_part_is_awaited(g)) ? 1U
+                                                                                              : GN_FILES_WRITE_BUFS;
+}
+
 /* Adds the range's next leaves to the current piece, and takes ownership of `buf`. */
 static void add_leaves(struct range *r, struct gn_files_buf *buf)
 {
@@ -297,7 +308,7 @@ static void add_leaves(struct range *r, struct gn_files_buf *buf)
     struct piece *p = r->filling;
     p->write.bufs[p->write.bufs_len++] = buf;
     p->bytes += buf->len;
-    if (p->write.bufs_len >= (gn_files_bufs_used(pool) > CROWDED_BUFS ? 1U : GN_FILES_WRITE_BUFS))
+    if (p->write.bufs_len >= bufs_per_piece(r))
         submit_piece(r);
 }
 
@@ -333,6 +344,7 @@ static enum gn_err new_range(struct range **out, struct gn_files_channel *c, con
     r->serial = e->serial;
     r->file = e->file;
     r->range = e->range;
+    r->tail = e->tail;
     r->length = length;
     r->first = r->next = e->first;
     r->count = e->count;
@@ -740,29 +752,34 @@ static enum gn_err claim_prefetch(struct gn_files_channel *c, const struct expec
     return GN_OK;
 }
 
-enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g, uint32_t file,
-                                     uint32_t range, bool may_refer)
+enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g,
+                                     const struct gn_fetch_act *act)
 {
     const struct gn_blob_part *part = gn_files_part_blob(g);
     GN_CHECK(part);
-    const uint64_t size = gn_files_part_range_leaves(g), start = range * size;
+    const uint64_t size = gn_files_part_range_leaves(g), start = act->range * size;
     const uint64_t leaves = gn_blob_part_leaves(part);
     const uint64_t end = leaves - start < size ? leaves : start + size;
-    uint64_t first = 0, run = 0;
+    uint64_t first = 0, needed = 0, run = 0;
     if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end)
         return GN_E_EXISTS;
+    const bool tail = start + act->skip / GN_MERKLE_LEAF > first &&
+                      gn_blob_part_missing(part, &needed, &run, start + act->skip / GN_MERKLE_LEAF, 1) && needed < end;
+    if (tail)
+        first = needed;
     uint64_t last = end; /* Leaves at the end of the range that are already present are not requested. */
     while (last > first + 1U && gn_blob_part_have(part, last - 1U))
         last--;
     struct expect e = {.op = GN_FILE_WIRE_OP_RANGE,
-                       .file = file,
-                       .range = range,
+                       .tail = tail,
+                       .file = act->file,
+                       .range = act->range,
                        .first = (uint32_t)first,
                        .count = (uint32_t)(last - first),
                        .serial = gn_files_part_serial(g)};
     unsigned flags = is_same_group(&c->requested, &e) && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
-    if (!c->reveal && gn_files_part_is_in_blocks(g))
-        flags |= GN_FILE_WIRE_IN_BLOCKS | (may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
+    if (!c->reveal && !tail && gn_files_part_is_in_blocks(g))
+        flags |= GN_FILE_WIRE_IN_BLOCKS | (act->may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
     c->requested = (struct group){.serial = e.serial, .number = first / GN_MERKLE_GROUP_LEAVES};
     if (c->prefetch.bytes)
         return claim_prefetch(c, &e, &gn_files_part_target(g)->id);

@@ -37,6 +37,7 @@ struct gn_files_channel_event {
     uint64_t bytes;
     enum gn_err err;
     bool moving, idle, ended;
+    bool tail; /* For GN_FILES_CHANNEL_RANGE: the request has omitted missing leaves at the start of the range. */
     /* For GN_FILES_CHANNEL_LOST: true if the provider runs an earlier release that needs the content id itself in
      * requests. */
     bool too_old;
@@ -87,12 +88,12 @@ GN_MUST_CHECK enum gn_err gn_files_channel_query_promise(struct gn_files_channel
  * request. The reply is buffered. It is verified and written only if the next request is gn_files_channel_request for
  * the same leaves, and is discarded otherwise. Does nothing if the channels have too much memory in such buffers. */
 void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *content, uint64_t length);
-/* Requests the missing leaves of a range, which has gn_files_part_range_leaves leaves. With `may_refer`, the provider
- * may reply ELSEWHERE. If the leaves were prefetched, events can be reported before this function returns. Returns
- * GN_E_EXISTS if no leaf is missing. Returns GN_E_CANCELLED if other leaves were prefetched; the caller should then
- * replace the channel, which cancels the prefetch. */
+/* Carries out a GN_FETCH_REQUEST action by requesting the missing leaves of its range, which has
+ * gn_files_part_range_leaves leaves. If the leaves were prefetched, events can be reported before this function
+ * returns. Returns GN_E_EXISTS if no leaf is missing. Returns GN_E_CANCELLED if other leaves were prefetched; the
+ * caller should then replace the channel, which cancels the prefetch. */
 GN_MUST_CHECK enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g,
-                                                   uint32_t file, uint32_t range, bool may_refer);
+                                                   const struct gn_fetch_act *act);
 /* Fills `out` with the timing of the channel's connection, and the number of requests that its provider accepts. */
 void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out);
 

@@ -5,12 +5,15 @@
 
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "node/files/selection.h"
 #include "node/files/transfer.h"
 #include "overlay/sodium_crypto.h"
 
 #define WINDOW (UINT64_C(64) * 1024U * 1024U) /* Maximum number of requested bytes for all transfers together. */
 /* Maximum number of listed transfers. Beyond this number, the oldest finished transfers are removed from the list. */
 #define LISTED_MAX 256U
+/* Maximum number of manifests that are kept of folders that were listed or fetched only in part. */
+#define UNLISTED_MANIFESTS_MAX 32U
 
 struct entry {
     struct gn_list_node node;
@@ -145,27 +148,61 @@ static void save_transfers(struct gn_files_download *d)
     if (d->shared.closing)
         return; /* The stored list is kept, so that its transfers continue at the next start. */
     GN_LIST_FOR (n, &d->transfers) {
-        if (gn_files_transfer_is_running(transfer_at(n)) && len < GN_FILES_TRANSFERS_MAX)
-            gn_files_transfer_save(transfer_at(n), &saved[len++]);
+        if (!gn_files_transfer_is_running(transfer_at(n)) || len == GN_FILES_TRANSFERS_MAX)
+            continue;
+        gn_files_transfer_save(transfer_at(n), &saved[len]);
+        len += !saved[len].list;
     }
     const enum gn_err err = gn_files_resume_save(d->shared.env, saved, len);
     if (err)
         GN_LOG(d->shared.env->log, GN_LOG_ERROR, "files.transfers.unsaved", GN_F_ERR("err", err));
 }
 
+static bool is_fetched(const struct gn_files_download *d, const struct gn_id *root)
+{
+    GN_LIST_FOR (n, &d->transfers) {
+        if (gn_files_transfer_fetches(transfer_at(n), root))
+            return true;
+    }
+    return false;
+}
+
+/* Removes the oldest manifest of an incomplete folder if there are too many. The manifest of `e` is kept. */
+static void limit_unlisted_manifests(const struct entry *e)
+{
+    const struct gn_files_download *d = e->download;
+    const struct gn_files_item *item, *oldest = NULL;
+    struct gn_api_transfer ended;
+    size_t count = 0;
+    gn_files_transfer_describe(e->transfer, &ended);
+    for (uint32_t cursor = 0; (item = gn_files_item_next(d->shared.catalog, &cursor));) {
+        if (!gn_files_is_unlisted_download(item) || gn_id_eq(&item->id, &ended.root) || is_fetched(d, &item->id))
+            continue;
+        count++;
+        if (!oldest || item->used_at < oldest->used_at)
+            oldest = item;
+    }
+    if (oldest && count >= UNLISTED_MANIFESTS_MAX)
+        gn_files_unshare(d->shared.unsharer, NULL, &oldest->id);
+}
+
 static void on_transfer_changed(void *owner)
 {
     struct entry *e = owner;
     save_transfers(e->download);
-    if (!is_running(e))
-        notify_watchers(e, true);
+    if (is_running(e))
+        return;
+    if (gn_files_transfer_is_partial(e->transfer))
+        limit_unlisted_manifests(e);
+    notify_watchers(e, true);
 }
 
-static bool has_sibling(void *owner)
+static bool has_sibling(void *owner, bool whole)
 {
     const struct entry *e = owner;
     GN_LIST_FOR (n, &e->download->transfers) {
-        if (gn_files_transfer_is_sibling(e->transfer, transfer_at(n)))
+        if (gn_files_transfer_is_sibling(e->transfer, transfer_at(n)) &&
+            !(whole && gn_files_transfer_is_partial(transfer_at(n))))
             return true;
     }
     return false;
@@ -257,10 +294,10 @@ static void forget_ended_transfers(struct gn_files_download *d)
 
 /* Starts the entry's transfer, unless a running transfer has the same content and target. Returns the transfer that
  * is now running. */
-static const struct gn_files_transfer *start_or_join(struct gn_files_download *d, struct entry *e)
+static const struct gn_files_transfer *start_or_join(struct gn_files_download *d, struct entry *e, bool separate)
 {
     GN_LIST_FOR (n, &d->transfers) {
-        if (gn_files_transfer_join(e->transfer, transfer_at(n))) {
+        if (!separate && gn_files_transfer_join(e->transfer, transfer_at(n))) {
             free_entry(e);
             return transfer_at(n);
         }
@@ -279,11 +316,17 @@ static const char *explain_refusal(enum gn_err err)
     return err == GN_E_LIMIT ? "the link is longer than 4096 characters" : NULL;
 }
 
-static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req,
-                        enum gn_files_transfer_origin origin)
+/* Starts a transfer. `only` holds the request's patterns as one text, or is NULL. */
+static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch_part *part,
+                        const char *only, enum gn_files_transfer_origin origin)
 {
-    const struct gn_files_saved params = {
-        .id = d->next_transfer, .link = req->link, .path = req->path, .overwrite = req->overwrite};
+    const struct gn_api_fetch *req = &part->fetch;
+    const struct gn_files_saved params = {.id = d->next_transfer,
+                                          .link = req->link,
+                                          .path = req->path,
+                                          .overwrite = req->overwrite,
+                                          .only = only,
+                                          .list = part->list};
     struct entry *e = NULL;
     struct gn_api_transfer out;
     if (d->shared.closing || gn_files_download_running(d) >= GN_FILES_TRANSFERS_MAX) {
@@ -300,18 +343,52 @@ static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, c
         gn_api_fail(call, err, explain_refusal(err));
         return;
     }
-    gn_files_transfer_describe(start_or_join(d, e), &out);
+    gn_files_transfer_describe(start_or_join(d, e, part->separate), &out);
     gn_api_done(call, &out);
 }
 
 void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req)
 {
-    start_fetch(d, call, req, GN_FILES_TRANSFER_FETCH);
+    start_fetch(d, call, &(struct gn_api_fetch_part){.fetch = *req}, NULL, GN_FILES_TRANSFER_FETCH);
+}
+
+static size_t count_selections(const struct gn_files_download *d)
+{
+    struct gn_files_saved saved;
+    size_t count = 0;
+    GN_LIST_FOR (n, &d->transfers) {
+        gn_files_transfer_save(transfer_at(n), &saved);
+        count += saved.only && gn_files_transfer_is_running(transfer_at(n));
+    }
+    return count;
+}
+
+void gn_files_download_fetch_part(struct gn_files_download *d, struct gn_api_call *call,
+                                  const struct gn_api_fetch_part *req)
+{
+    char only[GN_FILES_ONLY_BYTES + 1U];
+    const char *problem = gn_files_selection_join(only, req->only, req->only_len);
+    if (req->list && (req->only_len > 0 || req->fetch.path))
+        problem = "the field \"list\" cannot be combined with \"only\" or \"path\"";
+    if (problem)
+        gn_api_fail(call, GN_E_INVALID, problem);
+    else if (req->only_len > 0 && count_selections(d) >= GN_FILES_SELECTIONS_MAX)
+        gn_api_fail(call, GN_E_FULL, "too many transfers: at most 32 can fetch a part of a folder at the same time");
+    else
+        start_fetch(d, call, req, req->only_len > 0 ? only : NULL, GN_FILES_TRANSFER_FETCH);
+}
+
+void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_demand *demand)
+{
+    GN_LIST_FOR_SAFE (n, after, &d->transfers) {
+        if (gn_files_transfer_is_running(transfer_at(n)))
+            gn_files_transfer_prefer(transfer_at(n), demand);
+    }
 }
 
 void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req)
 {
-    start_fetch(d, call, req, GN_FILES_TRANSFER_REPAIR);
+    start_fetch(d, call, &(struct gn_api_fetch_part){.fetch = *req}, NULL, GN_FILES_TRANSFER_REPAIR);
 }
 
 void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call)

@@ -6,6 +6,7 @@
 #ifndef GN_NODE_FILES_DOWNLOAD_H
 #define GN_NODE_FILES_DOWNLOAD_H
 
+#include "node/files/demand.h"
 #include "node/files/part.h"
 #include "node/files/unshare.h"
 
@@ -46,6 +47,11 @@ size_t gn_files_download_describe(struct gn_files_download *d, struct gn_api_fil
 
 /* Implements the `fetch` operation of struct gn_api_ops (rpc/api/api.h). */
 void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
+/* Implements the `fetch_part` operation. */
+void gn_files_download_fetch_part(struct gn_files_download *d, struct gn_api_call *call,
+                                  const struct gn_api_fetch_part *req);
+/* Tells all running transfers which data a reader needs, and fills the results in `demand`. */
+void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_demand *demand);
 /* Fetches known content again to replace damaged files. Files that the user has modified are left alone. */
 void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
 void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call);

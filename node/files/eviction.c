@@ -116,7 +116,8 @@ static bool is_leaving(const struct gn_files_eviction *k, const struct gn_id *co
 bool gn_files_eviction_promise(struct gn_files_eviction *k, const struct gn_id *content, const struct gn_id *peer)
 {
     const struct gn_files_item *item = gn_files_item_get(k->catalog, content);
-    if (!item || item->state != GN_FILES_SHARED || item->withheld > gn_os_clock_boot() ||
+    if (!item || item->state != GN_FILES_SHARED || gn_files_is_unlisted_download(item) ||
+        item->withheld > gn_os_clock_boot() ||
         (is_leaving(k, content) && compare_ids(gn_host_id(k->env->host), peer) < 0))
         return false;
     gn_files_item_promise(k->catalog, content, gn_os_clock_boot() + GN_FILE_WIRE_PROMISE);

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/files/entries.h"
 #include "node/files/state.h"
 
 /* Bounds on the number of files that are open for serving (OPENS) and for fetching (PARTS). The service uses a
@@ -146,6 +147,7 @@ static void on_files_ended(void *data)
 {
     struct gn_files *f = data;
     gn_files_download_settle(f->download);
+    gn_files_reader_wake(f->reader);
     const bool serving = !gn_files_server_is_idle(f->server);
     if (f->serving && !serving && gn_files_download_running(f->download) == 0)
         gn_files_buf_trim(f->pool);
@@ -214,7 +216,7 @@ static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
     if (!err)
         err = gn_files_server_new(&f->server, env, f->pool, f->catalog, f->parts, f->eviction);
     if (!err)
-        err = gn_files_reader_new(&f->reader, env, f->pool, f->catalog);
+        err = gn_files_reader_new(&f->reader, env, f->pool, f->catalog, f->parts, f->download);
     return err ? err : gn_files_import_new(&f->import, env, f->pool, f->catalog, &f->unsharer);
 }
 
@@ -345,7 +347,11 @@ void gn_files_api_unshare(void *files, struct gn_api_call *call, const struct gn
 {
     struct gn_files *f = files;
     const struct gn_files_item *item = gn_files_item_get(f->catalog, root);
-    if (item && !item->name)
+    struct gn_files_demand demand = {.root = root};
+    gn_files_download_prefer(f->download, &demand);
+    if (item && gn_files_is_unlisted_download(item) && demand.coming)
+        gn_api_fail(call, GN_E_NOT_FOUND, "this folder is still being downloaded. Cancel the download instead");
+    else if (item && !item->name && !gn_files_is_unlisted_download(item))
         gn_api_fail(call, GN_E_NOT_FOUND, "this file belongs to a shared folder. Unshare the folder instead");
     else
         gn_files_unshare(&f->unsharer, call, root);
@@ -433,7 +439,7 @@ void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *p
 
 void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_id *root)
 {
-    gn_files_reader_open(((struct gn_files *)files)->reader, call, root);
+    gn_files_reader_open(((struct gn_files *)files)->reader, call, &(struct gn_api_entry_open){.root = *root});
 }
 
 void gn_files_api_file_read(void *files, struct gn_api_call *call, const struct gn_api_read *req)
@@ -449,6 +455,22 @@ void gn_files_api_file_close(void *files, uint64_t handle)
 void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_api_fetch *req)
 {
     gn_files_download_fetch(((struct gn_files *)files)->download, call, req);
+}
+
+void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct gn_api_fetch_part *req)
+{
+    gn_files_download_fetch_part(((struct gn_files *)files)->download, call, req);
+}
+
+void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req)
+{
+    const struct gn_files *f = files;
+    gn_files_entries_list(&f->env, f->pool, f->catalog, call, req);
+}
+
+void gn_files_api_entry_open(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req)
+{
+    gn_files_reader_open(((struct gn_files *)files)->reader, call, req);
 }
 
 void gn_files_api_transfers(void *files, struct gn_api_call *call)

@@ -82,6 +82,9 @@ void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct 
 void gn_files_api_file_read(void *files, struct gn_api_call *call, const struct gn_api_read *req);
 void gn_files_api_file_close(void *files, uint64_t handle);
 void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_api_fetch *req);
+void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct gn_api_fetch_part *req);
+void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req);
+void gn_files_api_entry_open(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req);
 void gn_files_api_transfers(void *files, struct gn_api_call *call);
 void gn_files_api_transfer_watch(void *files, struct gn_api_call *call, uint64_t id);
 void gn_files_api_transfer_cancel(void *files, struct gn_api_call *call, uint64_t id);

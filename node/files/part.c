@@ -10,6 +10,7 @@
 #define SAVE_BYTES (UINT64_C(64) * 1024U * 1024U)
 #define SAVE_EVERY GN_SECONDS(5)
 #define RETRY_AFTER GN_MS(500)
+#define AWAITED_FOR GN_SECONDS(1)
 #define TRIES_MAX 60U
 /* Maximum number of small files that are downloaded concurrently. They are held in memory and need no descriptor. */
 #define SHORT_MAX 1024U
@@ -57,6 +58,7 @@ struct gn_files_part {
     bool checkpointing;
     uint64_t unsaved; /* Bytes written since the last checkpoint. */
     gn_time_us saved_at, retry_at;
+    gn_time_us awaited_until; /* The time until which a reader counts as waiting, or 0 if none has ever waited. */
     unsigned tries;
     enum gn_err err;
     struct gn_files_work work, checkpoint_work;
@@ -165,6 +167,16 @@ uint64_t gn_files_part_serial(const struct gn_files_part *g)
 bool gn_files_part_is_short(const struct gn_files_part *g)
 {
     return g->config.folder || (g->config.quick && g->disk.what.length <= GN_FILES_SHORT);
+}
+
+void gn_files_part_await(struct gn_files_part *g)
+{
+    g->awaited_until = gn_time_add(gn_os_clock_now(), AWAITED_FOR);
+}
+
+bool gn_files_part_is_awaited(const struct gn_files_part *g)
+{
+    return g->awaited_until > 0 && gn_os_clock_now() < g->awaited_until;
 }
 
 bool gn_files_part_is_in_blocks(const struct gn_files_part *g)
@@ -309,7 +321,9 @@ void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
         struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
         if (all->waiting == 0)
             return;
-        const bool has_slot = gn_files_part_is_short(g) ? all->short_active < SHORT_MAX : all->active < all->max;
+        const size_t extra = gn_files_part_is_awaited(g) ? GN_FILES_PARTS_AWAITED : 0;
+        const bool has_slot =
+            gn_files_part_is_short(g) ? all->short_active < SHORT_MAX + extra : all->active < all->max + extra;
         if (g->state == GN_FILES_PART_WAITING && has_slot && now >= g->retry_at && !find_same_content(g))
             start_part(g);
     }

@@ -10,6 +10,9 @@
 #include "node/files/catalog.h"
 #include "storage/blob/os_blob_part.h"
 
+#define GN_FILES_PARTS_AWAITED \
+    8U /* Number of files that may be opened beyond the limits, because readers await them. */
+
 struct gn_files_parts; /* The set of all files that are being downloaded. */
 struct gn_files_part;
 
@@ -81,6 +84,11 @@ const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g);
  * NULL. */
 void *gn_files_part_blocker(const struct gn_files_part *g);
 
+/* Records that a reader is waiting for the file. For the next second, arriving data is written without batching, and
+ * the file may be opened although the limit on open files is reached. */
+void gn_files_part_await(struct gn_files_part *g);
+bool gn_files_part_is_awaited(const struct gn_files_part *g);
+
 /* ---- for channels, whose data may arrive after the part has ended ---- */
 
 /* Returns a serial number that identifies this file download and is never reused. */
@@ -128,7 +136,7 @@ struct gn_files_write {
 };
 void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w);
 
-/* ---- for the server ---- */
+/* ---- for the server and the readers ---- */
 
 /* Returns the id of the content that is being fetched and has this discovery key (a hash of the id), or NULL. */
 const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key);

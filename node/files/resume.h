@@ -5,6 +5,7 @@
 #include "node/files/env.h"
 
 #define GN_FILES_TRANSFERS_MAX 100U /* Maximum number of transfers that run concurrently. */
+#define GN_FILES_SELECTIONS_MAX 32U /* Maximum number of running transfers that fetch only a part of a folder. */
 
 /* The parameters from which a transfer can be started. The strings are borrowed. */
 struct gn_files_saved {
@@ -13,6 +14,8 @@ struct gn_files_saved {
     const char *path; /* The target path, or NULL for the data folder. */
     bool overwrite;
     uint64_t folder_ino; /* Inode of the target folder, or 0 if it is not known yet. */
+    const char *only;    /* The patterns that select a part of a folder (node/files/selection.h), or NULL. */
+    bool list;           /* Only the folder's manifest is fetched. Such a transfer is not stored. */
 };
 
 typedef enum gn_err (*gn_files_resume_fn)(void *data, const struct gn_files_saved *saved);

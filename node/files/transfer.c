@@ -12,6 +12,7 @@
 #include "node/files/eviction.h"
 #include "node/files/os_part.h"
 #include "node/files/providers.h"
+#include "node/files/selection.h"
 #include "node/limits/limits.h"
 #include "overlay/files/manifest_path.h"
 #include "storage/blob/os_blob_sync.h"
@@ -19,7 +20,7 @@
 /* Bounds on the number of a folder's files that are downloaded concurrently. A longer round-trip time needs more,
  * because a file cannot be requested until it is open. */
 #define OPEN_FILES_MIN 32U
-#define OPEN_FILES_MAX GN_FETCH_FILES_MAX
+#define OPEN_FILES_MAX (GN_FETCH_FILES_MAX - GN_FILES_PARTS_AWAITED)
 /* The number of concurrently open files is the round-trip time in microseconds divided by this value. */
 #define RTT_PER_FILE ((gn_time_us)60)
 /* Maximum total size of the open small files, which are held in memory. */
@@ -50,7 +51,8 @@ enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
 
 struct file {
     struct gn_files_part *part;
-    uint32_t number; /* The scheduler's number for the file, or UINT32_MAX if the file is not scheduled. */
+    uint32_t number;      /* The scheduler's number for the file, or UINT32_MAX if the file is not scheduled. */
+    struct gn_slice path; /* The file's path in the folder's manifest, or an empty slice. */
 };
 
 struct gn_files_transfer {
@@ -67,9 +69,12 @@ struct gn_files_transfer {
 
     struct gn_file_link link;
     char *link_text;
-    char *path;     /* The path that the user requested, or NULL for the data folder. */
-    char *target;   /* The path of the resulting file or folder, or NULL for the data folder. */
-    bool overwrite; /* The user allows different files at the target to be replaced. */
+    char *path;        /* The path that the user requested, or NULL for the data folder. */
+    char *target;      /* The path of the resulting file or folder, or NULL for the data folder. */
+    char *only;        /* The patterns that select a part of the folder, or NULL. */
+    bool list;         /* Only the folder's manifest is fetched. */
+    bool link_is_file; /* The link of a partial transfer describes a single file. */
+    bool overwrite;    /* The user allows different files at the target to be replaced. */
     /* True if link.folder has been determined from the content itself, instead of being only a hint from the ghost:
      * link. */
     bool kind_known;
@@ -86,13 +91,15 @@ struct gn_files_transfer {
 
     uint8_t *manifest_bytes;
     struct gn_manifest manifest;
-    size_t manifest_at;
+    struct gn_files_selection
+        selection;               /* The entries of the manifest that are fetched, and those that were started. */
+    struct gn_files_claim claim; /* Marks the folder as being fetched, so that its finished files are kept. */
     uint32_t lost_seen; /* The number of failed fsync calls on the disk that this transfer has already handled. */
     unsigned rounds;    /* Number of times that the small files were fetched again after a failed sync. */
     struct gn_files_work work;
     enum gn_err work_err;
 
-    struct file *files; /* The unfinished files, at most TRANSFER_GETS_MAX. NULL after gn_files_transfer_trim. */
+    struct file *files; /* The unfinished files, at most GN_FETCH_FILES_MAX. NULL after gn_files_transfer_trim. */
     size_t files_len, shorts_len;
     uint64_t short_bytes;
     uint64_t total; /* Total size of all files, or 0 if it is not known. */
@@ -251,7 +258,8 @@ static void fail_transfer(struct gn_files_transfer *t, enum gn_err err, const ch
     end_transfer(t, TRANSFER_FAILED, err, detail);
 }
 
-static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_blob_state *what, bool folder)
+static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_blob_state *what, struct gn_slice path,
+                                   bool folder)
 {
     struct gn_files_part_config config = {
         .what = *what,
@@ -268,10 +276,11 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
     };
     if (t->link.restricted)
         config.what.flags |= GN_BLOB_RESTRICTED;
-    GN_CHECK(t->files_len < OPEN_FILES_MAX);
+    GN_CHECK(t->files_len < GN_FETCH_FILES_MAX);
     struct file *file = &t->files[t->files_len];
     enum gn_err err = gn_files_part_new(&file->part, t->shared->parts, &config);
     file->number = UINT32_MAX;
+    file->path = path;
     if (err)
         return err;
     t->files_len++;
@@ -355,7 +364,7 @@ static enum gn_err add_single(struct gn_files_transfer *t)
         (void)snprintf(what.target, sizeof what.target, "%s", t->target);
     else
         err = set_own_target(t, &what);
-    return err ? err : add_wanted_file(t, &what, false);
+    return err ? err : add_wanted_file(t, &what, gn_slice_of(NULL, 0), false);
 }
 
 static enum gn_err add_manifest(struct gn_files_transfer *t)
@@ -367,7 +376,7 @@ static enum gn_err add_manifest(struct gn_files_transfer *t)
                                  .flags = GN_BLOB_MANIFEST,
                                  .started_at = gn_os_clock_wall()};
     enum gn_err err = set_own_target(t, &what);
-    return err ? err : add_wanted_file(t, &what, false);
+    return err ? err : add_wanted_file(t, &what, gn_slice_of(NULL, 0), false);
 }
 
 /* Frees the manifest, which can take 64 MiB, and ends the tracking of the folder's unsynced files. */
@@ -380,6 +389,7 @@ static void drop_manifest(struct gn_files_transfer *t)
     gn_alloc_free(t->shared->env->alloc, t->manifest_bytes);
     t->manifest_bytes = NULL;
     t->manifest = (struct gn_manifest){0};
+    gn_files_selection_fini(&t->selection);
 }
 
 static void run_read_manifest(struct gn_files_work *w)
@@ -393,15 +403,31 @@ static void run_read_manifest(struct gn_files_work *w)
             gn_os_file_read(t->shared->env->alloc, &t->manifest_bytes, &len, what.target, GN_MANIFEST_BYTES_MAX);
     if (!t->work_err)
         t->work_err = gn_manifest_open(&t->manifest, gn_slice_of(t->manifest_bytes, len));
+    if (!t->work_err && !t->list)
+        t->work_err = gn_files_selection_init(&t->selection, t->shared->env->alloc, &t->manifest, t->only);
 }
 
 static void begin_folder_files(struct gn_files_transfer *t)
 {
     gn_files_providers_require_proofs(t->providers);
+    if (!t->only)
+        gn_files_claim(t->shared->catalog, &t->claim, GN_FILES_CLAIM_FETCH, &t->link.root);
     t->lost_seen = gn_blob_sync_begin(t->shared->env->dir);
     t->phase = PHASE_FILES;
     fill_files(t);
     pump_transfer(t);
+}
+
+/* Ends a partial transfer successfully. The folder stays unlisted and unannounced, because it is incomplete. */
+static void complete_partial(struct gn_files_transfer *t)
+{
+    const enum gn_err err = gn_files_items_flush(t->shared->catalog);
+    if (t->list)
+        (void)snprintf(t->detail, sizeof t->detail, "fetched only the list of the folder's entries");
+    else
+        (void)snprintf(t->detail, sizeof t->detail, "fetched only the selected entries, %u of %u", t->selection.count,
+                       t->manifest.entries);
+    end_transfer(t, err ? TRANSFER_FAILED : TRANSFER_DONE, err, NULL);
 }
 
 static void on_manifest_read(struct gn_files_work *w)
@@ -413,13 +439,15 @@ static void on_manifest_read(struct gn_files_work *w)
         return;
     }
     if (t->work_err) {
-        fail_transfer(t, t->work_err,
-                      gn_err_class(t->work_err) == GN_ERR_CLASS_PEER ? "the folder's list of files is malformed"
-                                                                     : NULL);
+        const char *detail =
+            gn_err_class(t->work_err) == GN_ERR_CLASS_PEER ? "the folder's list of files is malformed" : NULL;
+        fail_transfer(t, t->work_err, t->selection.problem[0] ? t->selection.problem : detail);
         return;
     }
-    t->total = t->manifest.total;
-    if (request_admission(t))
+    t->total = t->selection.total;
+    if (t->list)
+        complete_partial(t);
+    else if (request_admission(t))
         begin_folder_files(t);
 }
 
@@ -430,7 +458,15 @@ static void start_reading_manifest(struct gn_files_transfer *t)
     gn_files_work_heavy(t->shared->pool, &t->work, run_read_manifest, on_manifest_read);
 }
 
-static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e)
+/* A file that is selected for the data folder is listed under its own name, because its folder is not listed. The
+ * user could otherwise neither see nor delete the file. */
+static bool lists_each_file(const struct gn_files_transfer *t)
+{
+    return t->only && !t->target && t->phase >= PHASE_FILES;
+}
+
+/* Starts the download of an entry, which ends at the offset `end` of the manifest. */
+static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e, size_t end)
 {
     struct gn_blob_state what = {.length = e->length, .started_at = gn_os_clock_wall()};
     bool folder = e->type == GN_MANIFEST_FOLDER;
@@ -439,10 +475,17 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
         gn_merkle_content_id(&what.id, e->length, &what.root);
     if (e->type == GN_MANIFEST_PROGRAM)
         what.flags |= GN_BLOB_EXECUTABLE;
-    if (!folder && gn_private_has(t->link.private_files, t->manifest_at))
+    if (!folder && gn_private_has(t->link.private_files, end))
         what.flags |= GN_BLOB_PRIVATE;
-    if (!t->target)
-        return folder ? GN_OK : set_own_target(t, &what) == GN_OK ? add_wanted_file(t, &what, false) : GN_E_LIMIT;
+    const struct gn_files_item *item = lists_each_file(t) ? gn_files_item_get(t->shared->catalog, &what.id) : NULL;
+    if (!folder && item && item->state == GN_FILES_SHARED) {
+        t->have += e->length; /* The node can already read this file, so a copy in the data folder would be useless. */
+        return GN_OK;
+    }
+    if (!t->target) {
+        const enum gn_err err = folder ? GN_OK : set_own_target(t, &what);
+        return err || folder ? err : add_wanted_file(t, &what, e->path, false);
+    }
     char path[GN_NAME_PATH_MAX + 1U];
     gn_manifest_path_decode(path, e->path);
     int n = snprintf(what.target, sizeof what.target, "%s/%s", t->target, path);
@@ -451,7 +494,7 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
     what.root_len = (uint16_t)strlen(t->target);
     what.folder_ino = t->folder_ino;
     what.again = t->rounds > 0 && e->length <= QUICK_MAX;
-    return add_wanted_file(t, &what, folder);
+    return add_wanted_file(t, &what, e->path, folder);
 }
 
 static size_t open_files_max(const struct gn_files_transfer *t)
@@ -507,7 +550,7 @@ static bool write_small_files_again(struct gn_files_transfer *t)
     GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &t->link.root),
            GN_F_ERR("err", t->work_err));
     t->rounds++;
-    t->manifest_at = 0;
+    gn_files_selection_rewind(&t->selection);
     t->phase = PHASE_FILES;
     t->have = 0;
     return true;
@@ -536,6 +579,10 @@ static void complete_transfer(struct gn_files_transfer *t)
         gn_files_work_heavy(t->shared->pool, &t->work, run_sync_small_files, on_small_files_synced);
         return;
     }
+    if (t->only) {
+        complete_partial(t);
+        return;
+    }
     enum gn_err err = t->target ? gn_files_item_copied(t->shared->catalog, &t->link.root, t->target) : GN_OK;
     const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
     if (!err && t->link.folder && t->manifest.entries == 0 && t->target)
@@ -556,24 +603,29 @@ static void complete_transfer(struct gn_files_transfer *t)
     end_transfer(t, TRANSFER_DONE, GN_OK, NULL);
 }
 
+/* Starts the download of an entry. Returns false if the transfer has failed. */
+static bool start_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e, size_t end)
+{
+    const enum gn_err err = add_manifest_entry(t, e, end);
+    if (err)
+        fail_transfer(t, err,
+                      err == GN_E_LIMIT ? "a path in the folder would exceed 4095 bytes. Download to a shorter path"
+                                        : NULL);
+    return !err;
+}
+
 static void fill_files(struct gn_files_transfer *t)
 {
     struct gn_manifest_entry e;
+    size_t end = 0;
     if (!t->fetch || (t->phase != PHASE_FILES && t->phase != PHASE_LAST_FILES))
         return;
     const bool add = is_time_for_files(t);
     while (t->phase == PHASE_FILES && add && may_open_file(t)) {
-        if (!gn_manifest_next(&t->manifest, &e, &t->manifest_at)) {
+        if (!gn_files_selection_next(&t->selection, &e, &end))
             t->phase = PHASE_LAST_FILES;
-            break;
-        }
-        enum gn_err err = add_manifest_entry(t, &e);
-        if (err) {
-            fail_transfer(t, err,
-                          err == GN_E_LIMIT ? "a path in the folder would exceed 4095 bytes. Download to a shorter path"
-                                            : NULL);
+        else if (!start_entry(t, &e, end))
             return;
-        }
     }
     if (t->phase == PHASE_LAST_FILES && t->files_len == 0)
         complete_transfer(t);
@@ -581,8 +633,11 @@ static void fill_files(struct gn_files_transfer *t)
         gn_files_parts_start(t->shared->parts, gn_os_clock_now());
 }
 
+/* Returns GN_E_UNSUPPORTED for a partial transfer, which needs a folder. */
 static enum gn_err switch_kind(struct gn_files_transfer *t)
 {
+    if (gn_files_transfer_is_partial(t))
+        return GN_E_UNSUPPORTED;
     gn_alloc_free(t->shared->env->alloc, t->target);
     t->target = NULL;
     t->folder_ino = 0;
@@ -600,9 +655,9 @@ static enum gn_err guess_kind(struct gn_files_transfer *t)
     const bool may_be_manifest = t->length >= GN_MANIFEST_BEGIN && t->length <= GN_MANIFEST_BYTES_MAX;
     if (t->kind_known)
         return GN_OK;
-    if (t->link.folder)
-        return may_be_manifest ? GN_OK : switch_kind(t);
     const bool size_fits_file = t->link.has_size && t->link.size == t->length;
+    if (t->link.folder)
+        return may_be_manifest && !(t->link_is_file && size_fits_file) ? GN_OK : switch_kind(t);
     return may_be_manifest && !size_fits_file && t->target && gn_os_part_is_folder(t->target) ? switch_kind(t) : GN_OK;
 }
 
@@ -735,13 +790,18 @@ static void on_part_opened(void *owner, struct gn_files_part *g, enum gn_err err
         schedule_ranges(t, g);
 }
 
-static enum gn_err index_file(const struct gn_files_transfer *t, const struct gn_files_part *g)
+static enum gn_err index_file(struct gn_files_transfer *t, const struct gn_files_part *g)
 {
+    char name[GN_NAME_COMPONENT_MAX + 1U];
     bool single = !t->link.folder;
     if (!gn_files_part_entry(g))
         return GN_OK;
     struct gn_blob_entry entry = *gn_files_part_entry(g);
     entry.flags |= gn_files_part_target(g)->flags;
+    if (lists_each_file(t)) {
+        gn_name_sanitize(name, gn_files_entry_name(file_of(t, g)->path));
+        return gn_files_item_put(t->shared->catalog, &entry, name, NULL, entry.length);
+    }
     return gn_files_item_put(t->shared->catalog, &entry, single ? t->link.name : NULL, single ? t->target : NULL,
                              t->total);
 }
@@ -797,7 +857,7 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
 static void note_written(struct gn_files_transfer *t, uint64_t bytes)
 {
     t->shared->fetched_bytes += bytes;
-    if (!t->announced && !t->link.restricted && t->fetch && !t->shared->closing) {
+    if (!t->announced && !t->link.restricted && t->fetch && !t->shared->closing && !gn_files_transfer_is_partial(t)) {
         t->announced = true; /* Peers can fetch the finished ranges before the download is complete. */
         gn_files_provide(t->shared->catalog, &t->link.root, true);
     }
@@ -814,6 +874,8 @@ static void explain_error(struct gn_files_transfer *t, enum gn_err err, const ch
         (void)snprintf(t->detail, sizeof t->detail,
                        "no space left on the disk for %.120s. Free some space and fetch again to resume the download",
                        where);
+    else if (err == GN_E_UNSUPPORTED && gn_files_transfer_is_partial(t) && t->phase <= PHASE_MANIFEST)
+        (void)snprintf(t->detail, sizeof t->detail, "the link names a single file, and not a folder");
     else if (err == GN_E_EXISTS)
         (void)snprintf(t->detail, sizeof t->detail, "a different file already exists at %.160s", where);
     else
@@ -840,11 +902,12 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     const bool discard = state == TRANSFER_CANCELLED || err == GN_E_QUOTA;
     drop_files(t, discard);
     drop_manifest(t);
+    gn_files_claim_drop(&t->claim);
     const struct gn_files_item *item = gn_files_item_get(shared->catalog, &t->link.root);
-    bool wanted = (item && item->name) || shared->has_sibling(t->owner);
-    if (t->announced && state != TRANSFER_DONE && !wanted)
+    const bool listed = item && item->name;
+    if (t->announced && state != TRANSFER_DONE && !listed && !shared->has_sibling(t->owner, true))
         gn_files_provide(shared->catalog, &t->link.root, false);
-    if (discard && item && !wanted)
+    if (discard && item && !listed && !gn_files_transfer_is_partial(t) && !shared->has_sibling(t->owner, false))
         /* This removes the folder's files that were already indexed. */
         gn_files_unshare(shared->unsharer, NULL, &t->link.root);
     GN_LOG(shared->env->log, err && state == TRANSFER_FAILED ? GN_LOG_WARN : GN_LOG_INFO, "files.transfer.ended",
@@ -939,7 +1002,9 @@ static void end_range(struct gn_files_transfer *t, const struct gn_files_channel
     const gn_time_us now = gn_os_clock_now();
     if (!t->fetch)
         return;
-    if (!ev->err) {
+    if (!ev->err && ev->tail) {
+        gn_fetch_tail_done(t->fetch, ev->provider, ev->file, ev->range);
+    } else if (!ev->err) {
         gn_fetch_done(t->fetch, ev->provider, ev->file, ev->range, now);
     } else if (gn_err_class(ev->err) == GN_ERR_CLASS_PEER) {
         GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.range.wrong",
@@ -1011,8 +1076,8 @@ static bool is_worth_prefetching(const struct gn_files_transfer *t, uint32_t pro
     struct gn_fetch_stats stats;
     gn_fetch_stats(t->fetch, &stats);
     return t->link.has_size && !t->link.folder && t->origin == GN_FILES_TRANSFER_FETCH && stats.in_flight == 1U &&
-           gn_files_providers_knows_id(t->providers, provider) && !t->shared->has_sibling(t->owner) && has_space(t) &&
-           gn_os_part_is_new(t->shared->env->dir, &t->link.root, t->target);
+           gn_files_providers_knows_id(t->providers, provider) && !t->shared->has_sibling(t->owner, false) &&
+           has_space(t) && gn_os_part_is_new(t->shared->env->dir, &t->link.root, t->target);
 }
 
 static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act *act)
@@ -1023,7 +1088,7 @@ static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act
     if (act->file == t->info_file)
         err = c ? gn_files_channel_query(c, act->file, &t->link.root) : GN_E_CLOSED;
     else if (g && c)
-        err = gn_files_channel_request(c, g, act->file, act->range, act->may_refer);
+        err = gn_files_channel_request(c, g, act);
     if (!err && act->file == t->info_file && is_worth_prefetching(t, act->provider))
         gn_files_channel_prefetch(c, &t->link.root, t->link.size);
     else if (err == GN_E_CANCELLED)
@@ -1101,6 +1166,59 @@ void gn_files_transfer_settle(struct gn_files_transfer *t)
         pump_transfer(t);
 }
 
+/* ---- data that readers are waiting for ---- */
+
+/* Reports whether the transfer will deliver the demanded file. A file of a folder is started ahead of its turn. */
+static void cover_demand(struct gn_files_transfer *t, struct gn_files_demand *demand)
+{
+    struct gn_manifest_entry e;
+    size_t end = 0;
+    if (!demand->entry) {
+        demand->coming = true;
+        if (!t->link.folder && t->phase >= PHASE_FILES) {
+            demand->name = t->link.name;
+            demand->length = t->length;
+        }
+        return;
+    }
+    if (t->list || (t->phase >= PHASE_FILES && !gn_files_selection_has(&t->selection, demand->entry)))
+        return;
+    demand->coming = true;
+    if (t->phase == PHASE_FILES && demand->waits && t->files_len < GN_FETCH_FILES_MAX &&
+        gn_files_selection_take(&t->selection, &e, &end, demand->entry))
+        (void)start_entry(t, &e, end);
+}
+
+static void focus_file(struct gn_files_transfer *t, const struct file *file, struct gn_files_demand *demand)
+{
+    const struct gn_blob_part *part = gn_files_part_blob(file->part);
+    uint64_t leaf = 0, run = 0;
+    if (demand->waits)
+        gn_files_part_await(file->part);
+    if (gn_files_part_state(file->part) == GN_FILES_PART_WAITING)
+        gn_files_parts_start(t->shared->parts, gn_os_clock_now());
+    if (!part || file->number == UINT32_MAX ||
+        !gn_blob_part_missing(part, &leaf, &run, demand->offset / GN_MERKLE_LEAF, 1))
+        return;
+    const struct gn_fetch_focus focus = {
+        .reader = demand->reader, .file = file->number, .offset = leaf * GN_MERKLE_LEAF, .seek = demand->seek};
+    gn_fetch_set_focus(t->fetch, &focus, gn_os_clock_now());
+    demand->focused = true;
+}
+
+void gn_files_transfer_prefer(struct gn_files_transfer *t, struct gn_files_demand *demand)
+{
+    if (gn_files_transfer_fetches(t, demand->root))
+        cover_demand(t, demand);
+    /* The file may be open in a transfer of another link, because only one transfer at a time writes a content. */
+    for (size_t i = 0; demand->content && i < t->files_len; i++) {
+        if (gn_id_eq(&gn_files_part_target(t->files[i].part)->id, demand->content))
+            focus_file(t, &t->files[i], demand);
+    }
+    if (demand->focused && demand->seek)
+        pump_transfer(t);
+}
+
 /* ---- creating and controlling a transfer ---- */
 
 /* Returns true for "DIR/" and "DIR/.", which mean that the content is placed inside DIR under its own name. */
@@ -1172,10 +1290,18 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     const struct gn_files_item *known = gn_files_item_get(t->shared->catalog, &t->link.root);
     if (known && (known->name || (known->flags & GN_BLOB_MANIFEST)))
         t->link.folder = (known->flags & GN_BLOB_MANIFEST) != 0;
+    t->list = params->list;
+    t->only = params->only ? gn_files_text(t->shared->env, params->only) : NULL;
+    if (params->only && !t->only)
+        return GN_E_NO_MEMORY;
+    if (gn_files_transfer_is_partial(t)) {
+        t->link_is_file = !t->link.folder;
+        t->link.folder = true;
+    }
     t->id = params->id;
     t->overwrite = params->overwrite;
     t->folder_ino = params->folder_ino;
-    t->total = t->link.has_size ? t->link.size : 0;
+    t->total = t->link.has_size && !gn_files_transfer_is_partial(t) ? t->link.size : 0;
     t->link_text = gn_files_text(t->shared->env, params->link);
     t->path = params->path ? gn_files_text(t->shared->env, params->path) : NULL;
     if (!t->link_text || (params->path && !t->path))
@@ -1196,7 +1322,7 @@ enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_file
     t->owner = owner;
     t->origin = origin;
     t->info_file = UINT32_MAX;
-    t->files = gn_alloc_zeroed(shared->env->alloc, OPEN_FILES_MAX, sizeof *t->files);
+    t->files = gn_alloc_zeroed(shared->env->alloc, GN_FETCH_FILES_MAX, sizeof *t->files);
     enum gn_err err = t->files ? parse_params(t, params) : GN_E_NO_MEMORY;
     if (!err)
         err = create_scheduler(t);
@@ -1204,7 +1330,7 @@ enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_file
         gn_files_transfer_free(t);
         return err;
     }
-    t->announced = origin == GN_FILES_TRANSFER_RESUMED && !t->link.restricted;
+    t->announced = origin == GN_FILES_TRANSFER_RESUMED && !t->link.restricted && !gn_files_transfer_is_partial(t);
     if (t->announced)
         gn_files_provide_restore(shared->catalog, &t->link.root);
     *out = t;
@@ -1230,6 +1356,7 @@ void gn_files_transfer_free(struct gn_files_transfer *t)
     gn_fetch_free(t->fetch);
     gn_alloc_free(alloc, t->files);
     gn_alloc_free(alloc, t->manifest_bytes);
+    gn_alloc_free(alloc, t->only);
     gn_alloc_free(alloc, t->link_text);
     gn_alloc_free(alloc, t->path);
     gn_alloc_free(alloc, t->target);
@@ -1276,7 +1403,8 @@ static bool is_same_text(const char *a, const char *b)
 
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other)
 {
-    if (!gn_files_transfer_is_sibling(t, other) || !is_same_text(other->target, t->target))
+    if (!gn_files_transfer_is_sibling(t, other) || !is_same_text(other->target, t->target) ||
+        !is_same_text(other->only, t->only) || other->list != t->list)
         return false;
     other->link.is_public = other->link.is_public || t->link.is_public;
     gn_files_providers_add_link(other->providers, &t->link);
@@ -1322,6 +1450,16 @@ bool gn_files_transfer_is_sibling(const struct gn_files_transfer *t, const struc
     return other != t && other->fetch && gn_id_eq(&other->link.root, &t->link.root);
 }
 
+bool gn_files_transfer_fetches(const struct gn_files_transfer *t, const struct gn_id *root)
+{
+    return t->fetch && gn_id_eq(&t->link.root, root);
+}
+
+bool gn_files_transfer_is_partial(const struct gn_files_transfer *t)
+{
+    return t->only || t->list;
+}
+
 bool gn_files_transfer_awaits_space(const struct gn_files_transfer *t)
 {
     return t->fetch && t->phase == PHASE_ADMISSION;
@@ -1339,14 +1477,19 @@ uint64_t gn_files_transfer_size(const struct gn_files_transfer *t)
 
 void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_saved *out)
 {
-    *out = (struct gn_files_saved){
-        .id = t->id, .link = t->link_text, .path = t->target, .overwrite = t->overwrite, .folder_ino = t->folder_ino};
+    *out = (struct gn_files_saved){.id = t->id,
+                                   .link = t->link_text,
+                                   .path = t->target,
+                                   .overwrite = t->overwrite,
+                                   .folder_ino = t->folder_ino,
+                                   .only = t->only,
+                                   .list = t->list};
 }
 
 bool gn_files_transfer_describe_file(const struct gn_files_transfer *t, struct gn_api_file *out)
 {
     const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
-    if (!t->fetch || (item && item->name))
+    if (!t->fetch || t->list || (item && item->name))
         return false;
     *out = (struct gn_api_file){.root = t->link.root,
                                 .name = t->link.name,

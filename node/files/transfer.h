@@ -1,13 +1,15 @@
 /* node/files/transfer.h - the download of one link, from several providers.
  *
  * A transfer first requests the content's length and root, which the content id proves. For a folder, it then fetches
- * the manifest into the data folder. Finally it fetches the file, or the folder's files in batches. The scheduler
- * (overlay/files/fetch.h) chooses the requests. All functions must be called on the event loop's thread.
+ * the manifest into the data folder. Finally it fetches the file, or the folder's files in batches. A partial transfer
+ * fetches only the manifest, or only the files that its patterns select. It never lists or announces the folder. The
+ * scheduler (overlay/files/fetch.h) chooses the requests. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FILES_TRANSFER_H
 #define GN_NODE_FILES_TRANSFER_H
 
 #include "node/files/channel.h"
+#include "node/files/demand.h"
 #include "node/files/resume.h"
 #include "node/files/unshare.h"
 
@@ -29,8 +31,9 @@ struct gn_files_transfer_shared {
     bool pump_deferred; /* At least one transfer needs a call of gn_files_transfer_settle. */
     /* Called when the transfer has ended, or when the result of gn_files_transfer_save has changed. */
     void (*changed)(void *owner);
-    /* Returns true if another running transfer fetches the same content. */
-    bool (*has_sibling)(void *owner);
+    /* Returns true if another running transfer fetches the same content. With `whole`, partial transfers are ignored.
+     */
+    bool (*has_sibling)(void *owner, bool whole);
     /* Returns the total size of the running transfers that were admitted to the data folder. */
     uint64_t (*reserved_bytes)(void *owner);
 };
@@ -47,13 +50,15 @@ GN_MUST_CHECK enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, 
                                                 const struct gn_files_saved *params,
                                                 enum gn_files_transfer_origin origin, void *owner);
 void gn_files_transfer_start(struct gn_files_transfer *t);
-/* Returns true if `other` is running with the same content and target. The providers in the link of `t` are then added
- * to `other`, and `t` need not be started. */
+/* Returns true if `other` is running with the same content, selection and target. The providers in the link of `t` are
+ * then added to `other`, and `t` need not be started. */
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other);
 /* Handles the timeouts of a running transfer, and limits its requests in flight to `window` bytes. */
 void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_time_us now);
 /* Runs the scheduler if that was deferred until the end of a batch of small files. */
 void gn_files_transfer_settle(struct gn_files_transfer *t);
+/* Gives priority to the data that a reader needs, and updates the results in `demand`. */
+void gn_files_transfer_prefer(struct gn_files_transfer *t, struct gn_files_demand *demand);
 /* Ends the transfer, and deletes its incomplete files. */
 void gn_files_transfer_cancel(struct gn_files_transfer *t);
 /* Ends the transfer with GN_E_CANCELLED, and keeps its incomplete files for a later fetch of the same link. */
@@ -75,6 +80,9 @@ bool gn_files_transfer_is_admitted(const struct gn_files_transfer *t);
 bool gn_files_transfer_is_running(const struct gn_files_transfer *t);
 /* Returns true if `other` is a different, running transfer of the same content. */
 bool gn_files_transfer_is_sibling(const struct gn_files_transfer *t, const struct gn_files_transfer *other);
+/* Returns true if the transfer is running, and its link has the id `root`. */
+bool gn_files_transfer_fetches(const struct gn_files_transfer *t, const struct gn_id *root);
+bool gn_files_transfer_is_partial(const struct gn_files_transfer *t);
 uint64_t gn_files_transfer_size(const struct gn_files_transfer *t);
 /* Fills `out` with the parameters for resuming the transfer. The strings are borrowed from the transfer. */
 void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_saved *out);

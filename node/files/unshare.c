@@ -186,6 +186,21 @@ static void on_manifests_read(struct gn_files_work *w)
     end_unshare(u);
 }
 
+bool gn_files_is_unlisted_download(const struct gn_files_item *item)
+{
+    return (item->flags & GN_BLOB_MANIFEST) && (item->flags & GN_BLOB_FETCHED) && !item->name;
+}
+
+/* Returns true if `item` is a folder whose files must be kept. An incomplete folder needs them only while it is being
+ * fetched. */
+static bool needs_members(const struct gn_files_catalog *c, const struct gn_files_item *item)
+{
+    if (gn_files_is_unlisted_download(item))
+        return gn_files_is_claimed(c, GN_FILES_CLAIM_FETCH, &item->id) ||
+               gn_files_is_claimed(c, GN_FILES_CLAIM_INDEX, &item->id);
+    return (item->flags & GN_BLOB_MANIFEST) != 0;
+}
+
 static enum gn_err collect_other_manifests(struct unshare *u)
 {
     const struct gn_files_item *item;
@@ -197,7 +212,7 @@ static enum gn_err collect_other_manifests(struct unshare *u)
     if (!u->others)
         return GN_E_NO_MEMORY;
     for (uint32_t cursor = 0; (item = gn_files_item_next(u->unsharer->catalog, &cursor));) {
-        if (!(item->flags & GN_BLOB_MANIFEST) || gn_id_eq(&item->id, &u->id))
+        if (!needs_members(u->unsharer->catalog, item) || gn_id_eq(&item->id, &u->id))
             continue;
         u->others[u->others_len++] = item->id;
         if (!(item->flags & GN_BLOB_UNANNOUNCED)) {

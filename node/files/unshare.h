@@ -18,4 +18,7 @@ void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_ca
 /* Removes the folders whose sharing was interrupted when the node last stopped. */
 void gn_files_unshare_leftovers(const struct gn_files_unsharer *unsharer);
 
+/* Returns true for the manifest of a folder whose download is incomplete, or that was only listed. */
+bool gn_files_is_unlisted_download(const struct gn_files_item *item);
+
 #endif

@@ -49,6 +49,12 @@ struct gn_fetch_request {
     /* When to check whether the request is late, or GN_TIME_NEVER while the provider's rate is unknown. */
     gn_time_us late_at;
     bool late;
+    uint64_t skip; /* Bytes at the start of the range that the request may have omitted. */
+};
+
+struct focus {
+    struct gn_fetch_focus at;
+    gn_time_us expires_at;
 };
 
 enum gn_fetch_provider_state {
@@ -107,6 +113,8 @@ struct gn_fetch {
     uint64_t in_flight;
     gn_time_us search_at, search_pause;
     uint32_t lied, stalled;
+    struct focus focuses[GN_FETCH_FOCUS_MAX]; /* The most recently renewed focus is last. */
+    uint32_t focuses_len;
 };
 
 static inline uint32_t gn_fetch_slot(const struct gn_fetch_file *file)
@@ -274,6 +282,29 @@ static const struct gn_fetch_file *next_file(const struct gn_fetch *f, uint64_t 
             best = file;
     }
     return best;
+}
+
+/* Number of ranges at and after a focus that are requested before all others. */
+#define FOCUS_RANGES 4U
+
+/* Picks the unrequested range that is closest to a focus. */
+static bool pick_focused(struct gn_fetch *f, const struct gn_fetch_provider *p, struct gn_fetch_act *out)
+{
+    for (uint32_t distance = 0; distance < FOCUS_RANGES; distance++) {
+        for (uint32_t i = f->focuses_len; i > 0; i--) {
+            const struct gn_fetch_focus *focus = &f->focuses[i - 1U].at;
+            const struct gn_fetch_file *file = fetch_file_of(f, focus->file);
+            const uint32_t range = (uint32_t)(focus->offset / f->range_bytes) + distance;
+            if (!file || range >= file->ranges || file->state[range] != 0 ||
+                !fetch_pick_has(p, gn_fetch_slot(file), range))
+                continue;
+            out->file = focus->file;
+            out->range = range;
+            out->skip = distance == 0 ? focus->offset % f->range_bytes : 0;
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Picks the next range to request from `p`. Returns false if there is none. */
@@ -683,18 +714,22 @@ static bool is_overtaken(const struct gn_fetch *f, const struct gn_fetch_provide
     return p->requests_len > 0 && p->in_flight > p->partial + 2U * recent_burst(p);
 }
 
-/* Cancels requests for ranges that other providers have already delivered, by closing the stream and opening a new
- * one. A new stream costs no round trip. */
+/* Cancels all requests at `p` by closing its stream and opening a new one. A new stream costs no round trip. */
+static void replace_stream(struct gn_fetch *f, struct gn_fetch_provider *p, gn_time_us now)
+{
+    remove_all_requests(f, p);
+    p->state = GN_FETCH_P_IDLE;
+    p->next_at = now;
+    p->want_close = true;
+}
+
+/* Cancels requests for ranges that other providers have already delivered. */
 static void cancel_overtaken(struct gn_fetch *f, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
         struct gn_fetch_provider *p = &f->providers[i];
-        if (!is_connected(p) || p->rate == 0 || !is_overtaken(f, p))
-            continue;
-        remove_all_requests(f, p);
-        p->state = GN_FETCH_P_IDLE;
-        p->next_at = now;
-        p->want_close = true;
+        if (is_connected(p) && p->rate > 0 && is_overtaken(f, p))
+            replace_stream(f, p, now);
     }
 }
 
@@ -707,18 +742,34 @@ static void note_referred(struct gn_fetch *f, struct gn_fetch_file *file, uint32
     f->in_swarm = has_small_ranges(f);
 }
 
+static void note_delivered(struct gn_fetch_provider *p)
+{
+    p->delivered = true;
+    p->useful = true;
+    p->stalls = 0;
+    gn_backoff_reset(&p->backoff);
+}
+
 void gn_fetch_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, gn_time_us now)
 {
     struct gn_fetch_provider *p = provider_of(f, provider);
-    if (remove_request_for(f, p, file, range)) {
-        /* The request is missing if the range arrived from a provider that was already disconnected. */
-        p->delivered = true;
-        p->useful = true;
-        p->stalls = 0;
-        gn_backoff_reset(&p->backoff);
-    }
+    /* The request is missing if the range arrived from a provider that was already disconnected. */
+    if (remove_request_for(f, p, file, range))
+        note_delivered(p);
     gn_fetch_file_mark(f, file, range);
     cancel_overtaken(f, now);
+}
+
+void gn_fetch_tail_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range)
+{
+    struct gn_fetch_provider *p = provider_of(f, provider);
+    if (remove_request_for(f, p, file, range))
+        note_delivered(p);
+    for (uint32_t i = 0; i < f->focuses_len; i++) {
+        struct gn_fetch_focus *focus = &f->focuses[i].at;
+        if (focus->file == file && focus->offset / f->range_bytes == range)
+            focus->offset = (range + UINT64_C(1)) * f->range_bytes;
+    }
 }
 
 void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, enum gn_fetch_failure why,
@@ -750,6 +801,79 @@ void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint3
     case GN_FETCH_F_OURS:
         return;
     }
+}
+
+/* ---- focuses ---- */
+
+/* A queue is cancelled only if it is longer than both of these limits, because the data in flight is lost. */
+#define SEEK_QUEUE_BYTES ((uint64_t)256 * 1024U)
+#define SEEK_QUEUE_ROUND_TRIPS 3U
+
+/* Returns how many bytes `p` will send before the byte at the focus. If the byte has not been requested from `p`, that
+ * is the whole queue. */
+static uint64_t bytes_before(struct gn_fetch *f, const struct gn_fetch_provider *p, const struct gn_fetch_focus *focus)
+{
+    const uint64_t within = focus->offset % f->range_bytes;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < p->requests_len; i++) {
+        const struct gn_fetch_request *a = &p->requests[i];
+        if (a->file == focus->file && a->range == focus->offset / f->range_bytes && a->skip <= within) {
+            bytes += within - a->skip;
+            break;
+        }
+        bytes += request_bytes(f, a) - a->skip;
+    }
+    return bytes > p->partial ? bytes - p->partial : 0;
+}
+
+/* Returns the provider that is sending the range, or else the fastest provider that has the range, or NULL. */
+static struct gn_fetch_provider *provider_for_seek(struct gn_fetch *f, const struct gn_fetch_file *file, uint32_t range)
+{
+    struct gn_fetch_provider *best = NULL;
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        struct gn_fetch_provider *p = &f->providers[i];
+        if (!is_connected(p) || !fetch_pick_has(p, gn_fetch_slot(file), range))
+            continue;
+        if (is_requested_from(p, file->number, range))
+            return p;
+        if (!best || p->rate > best->rate)
+            best = p;
+    }
+    return best;
+}
+
+/* Replies arrive in the order of their requests, so the only way to overtake a long queue is to cancel it. */
+static void clear_queue_for(struct gn_fetch *f, const struct gn_fetch_file *file, const struct gn_fetch_focus *focus,
+                            gn_time_us now)
+{
+    struct gn_fetch_provider *p = provider_for_seek(f, file, (uint32_t)(focus->offset / f->range_bytes));
+    const uint64_t queue = p ? bytes_before(f, p, focus) : 0;
+    if (queue <= SEEK_QUEUE_BYTES || queue <= SEEK_QUEUE_ROUND_TRIPS * recent_burst(p))
+        return;
+    replace_stream(f, p, now);
+    f->turn = (uint32_t)(p - f->providers);
+}
+
+static void remove_focus(struct gn_fetch *f, uint32_t index)
+{
+    f->focuses_len--;
+    memmove(&f->focuses[index], &f->focuses[index + 1U], (f->focuses_len - index) * sizeof f->focuses[0]);
+}
+
+void gn_fetch_set_focus(struct gn_fetch *f, const struct gn_fetch_focus *focus, gn_time_us now)
+{
+    const struct gn_fetch_file *file = fetch_file_of(f, focus->file);
+    if (!file || focus->offset >= file->length)
+        return;
+    for (uint32_t i = f->focuses_len; i > 0; i--) {
+        if (focus->seek || f->focuses[i - 1U].at.reader == focus->reader)
+            remove_focus(f, i - 1U);
+    }
+    if (f->focuses_len == GN_FETCH_FOCUS_MAX)
+        remove_focus(f, 0);
+    f->focuses[f->focuses_len++] = (struct focus){.at = *focus, .expires_at = gn_time_add(now, GN_FETCH_FOCUS_LIFE)};
+    if (focus->seek)
+        clear_queue_for(f, file, focus, now);
 }
 
 /* ---- timeouts ---- */
@@ -1150,15 +1274,16 @@ static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_
     for (uint32_t i = 0; i < f->providers_len; i++) {
         uint32_t at = (f->turn + i) % f->providers_len;
         struct gn_fetch_provider *p = &f->providers[at];
-        uint32_t file, range;
-        if (!has_request_room(f, p, now) || !fetch_pick(f, p, &file, &range))
+        if (!has_request_room(f, p, now))
             continue;
         (void)set_fetch_act(out, GN_FETCH_REQUEST, at);
-        out->may_refer = may_be_referred(f, fetch_file_of(f, file), range);
-        add_request(f, p, file, range, now);
+        const bool focused = pick_focused(f, p, out);
+        if (!focused && !fetch_pick(f, p, &out->file, &out->range))
+            continue;
+        out->may_refer = !focused && may_be_referred(f, fetch_file_of(f, out->file), out->range);
+        add_request(f, p, out->file, out->range, now);
+        p->requests[p->requests_len - 1U].skip = out->skip;
         f->turn = at + 1U;
-        out->file = file;
-        out->range = range;
         return true;
     }
     return false;
@@ -1185,6 +1310,8 @@ bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
     if (!lacks_ranges(f))
         return false;
     end_failed_trials(f, now);
+    while (f->focuses_len > 0 && now >= f->focuses[0].expires_at)
+        remove_focus(f, 0);
     return next_ending(f, out) || next_connect(f, out, now) || next_availability_query(f, out, now) ||
            next_range_request(f, out, now) || next_search(f, out, now);
 }

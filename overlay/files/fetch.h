@@ -10,6 +10,8 @@
  *   availability.
  * - Ranges are requested in order. Once other downloaders are known, the rarest range is requested first, with ties
  *   broken at random. A range that a provider has referred to another downloader counts as having one more holder.
+ * - A focus is a position at which a local reader needs data. The ranges that follow it are requested before all
+ *   others. If the reader has just jumped there, a long queue of earlier requests is cancelled.
  * - A provider stalls if it sends nothing for 2 s or four probe timeouts, whichever is longer. Its stream is then
  *   closed, its ranges are reassigned, and its timeout doubles. After three stalls without a finished range, it is
  *   dropped for GN_FETCH_FORGIVE. The last provider is never dropped for stalling, and keeps its stream for
@@ -60,6 +62,8 @@
 /* Delay before the second search for providers, which finds downloaders that started at the same time. The delay
  * then doubles. */
 #define GN_FETCH_SEARCH_SOON GN_SECONDS(2)
+#define GN_FETCH_FOCUS_MAX 8U             /* Maximum number of focuses. A further focus replaces the oldest. */
+#define GN_FETCH_FOCUS_LIFE GN_SECONDS(2) /* A focus expires unless it is renewed within this time. */
 
 struct gn_fetch;
 
@@ -89,6 +93,9 @@ struct gn_fetch_act {
     enum gn_fetch_reason reason;
     /* For GN_FETCH_REQUEST: the provider may redirect this node to another downloader instead of sending the range. */
     bool may_refer;
+    /* For GN_FETCH_REQUEST: the number of bytes at the start of the range that no reader needs now. If the caller
+     * omits them from the request, it reports the end of the request with gn_fetch_tail_done. */
+    uint64_t skip;
 };
 
 /* The reasons why a request for a range can fail. */
@@ -159,8 +166,19 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
 void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn_time_us now);
 /* Reports that the range was verified and written. */
 void gn_fetch_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, gn_time_us now);
+/* Reports that a request which omitted the start of its range has finished. The start is requested later. */
+void gn_fetch_tail_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range);
 void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, enum gn_fetch_failure why,
                      gn_time_us now);
+
+struct gn_fetch_focus {
+    uint64_t reader; /* Identifies the reader. Each reader has at most one focus. */
+    uint32_t file;
+    uint64_t offset; /* Position of the first missing byte that the reader needs. */
+    bool seek;       /* The reader has jumped to this position and is waiting. The other focuses are dropped. */
+};
+/* Sets or renews a reader's focus. A focus outside the open files is ignored. */
+void gn_fetch_set_focus(struct gn_fetch *f, const struct gn_fetch_focus *focus, gn_time_us now);
 
 /* Fills `out` with the next action. Returns false if there is nothing to do now. */
 bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now);

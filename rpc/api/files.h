@@ -124,6 +124,43 @@ struct gn_api_fetch {
     const char *path; /* Absolute destination path, or NULL to store the content in the data folder. */
     bool overwrite;   /* Allow the download to replace an existing file. */
 };
+/* A download with further options. */
+struct gn_api_fetch_part {
+    struct gn_api_fetch fetch;
+    const char *const *only; /* Patterns in gitignore's syntax that select a part of a folder. */
+    size_t only_len;
+    bool list;     /* Fetch only the folder's manifest. */
+    bool separate; /* Start a new transfer even if an equal one is running, so that the caller may cancel it. */
+};
+#define GN_API_ENTRIES_MAX 10000U
+/* A request for one page of a folder's entries. */
+struct gn_api_entries_request {
+    struct gn_id root;
+    struct gn_slice only; /* Patterns that select entries, one on each line. Empty for all entries. */
+    uint64_t offset;      /* Number of selected entries to skip. */
+    uint64_t limit;       /* Maximum number of entries, from 1 to GN_API_ENTRIES_MAX. */
+};
+struct gn_api_entry {
+    struct gn_slice path;
+    const char *kind; /* "file", "executable" or "folder". Only empty folders are entries. */
+    uint64_t size;
+    struct gn_id id; /* The content id of a file, or zero for a folder. */
+    bool local;      /* This node has the complete file. */
+};
+struct gn_api_entries {
+    const struct gn_api_entry *items;
+    size_t len;
+    uint64_t count, size; /* The number and the total size of the selected entries on all pages. */
+    uint64_t next;        /* The offset of the next page, or 0 if this page is the last. */
+};
+#define GN_API_READ_TIMEOUT_S 30U
+#define GN_API_READ_TIMEOUT_MAX_S 600U
+/* A request to open a file, which may be inside a folder and may still be downloading. */
+struct gn_api_entry_open {
+    struct gn_id root;
+    struct gn_slice path; /* The path of an entry in the folder `root`, or empty for `root` itself. */
+    uint64_t timeout_s;   /* How long the open call and each read may wait for data. 0 means GN_API_READ_TIMEOUT_S. */
+};
 struct gn_api_transfer {
     uint64_t id;
     struct gn_id root;
@@ -136,7 +173,7 @@ struct gn_api_transfer {
     uint32_t providers;
     uint32_t dropped;   /* Providers that were dropped because they stalled or sent invalid data. */
     enum gn_err err;    /* The error of a failed transfer. */
-    const char *detail; /* Why the transfer failed or is waiting, or NULL. */
+    const char *detail; /* Why the transfer failed, is waiting or is only partial, or NULL. */
 };
 struct gn_api_transfers {
     const struct gn_api_transfer *items;

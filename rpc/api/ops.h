@@ -145,7 +145,12 @@
     REQUEST(folder_invite, struct gn_api_folder_invite, struct gn_api_ticket) \
     REQUEST(folder_writers, struct gn_id, struct gn_api_writers) \
     REQUEST(folder_revoke, struct gn_api_folder_revoke, struct gn_api_space_revoked) \
-    REQUEST(folder_leave, struct gn_id, void)
+    REQUEST(folder_leave, struct gn_id, void) \
+    /* Works like `fetch`, and can fetch a part of a folder. */ \
+    REQUEST(fetch_part, struct gn_api_fetch_part, struct gn_api_transfer) \
+    REQUEST(entries, struct gn_api_entries_request, struct gn_api_entries) \
+    /* Works like `file_open`, and can open a file inside a folder. */ \
+    REQUEST(entry_open, struct gn_api_entry_open, struct gn_api_open_file)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

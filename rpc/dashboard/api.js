@@ -96,12 +96,17 @@ export function shareSession(onSession) {
 
 /* ---- Files ---- */
 
-// Lets the browser download a file directly, so that the content never enters this page's memory.
-export async function download(root, name) {
+// Returns a URL from which the browser can read the file `root`, or the file `entry` of the folder `root`, for an hour.
+export async function contentUrl(root, entry) {
   const path = `/v1/files/${root}`;
   const ticket = await ask("POST", "/v1/passes", { for: "path", path });
+  return `${path}?pass=${ticket.pass}${entry ? `&path=${encodeURIComponent(entry)}` : ""}`;
+}
+
+// Lets the browser download a file directly, so that the content never enters this page's memory.
+export async function download(root, name, entry) {
   const link = document.createElement("a");
-  link.href = `${path}?pass=${ticket.pass}`;
+  link.href = await contentUrl(root, entry);
   link.download = name;
   link.click();
 }

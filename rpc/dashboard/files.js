@@ -2,6 +2,7 @@
 
 import * as api from "./api.js";
 import { h, text, attribute, keyed, act, copyButton, field, toast, sentence } from "./dom.js";
+import { Browser, list, mediaOf, view } from "./browse.js";
 import { bytes, count, short } from "./format.js";
 import { Table } from "./table.js";
 import { state, watch, repeat, loadFiles } from "./state.js";
@@ -13,7 +14,7 @@ const ENDED = ["done", "failed", "cancelled"], ENDED_SHOWN = 8;
 /* ---- Sharing ---- */
 
 let uploads = []; // Uploads continue when the user switches pages.
-let redraw = () => {};
+let redraw = () => {}, browser;
 
 async function share(files, to) {
   for (const file of files) {
@@ -65,13 +66,18 @@ function dropZone() {
 
 function fetchForm() {
   const link = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "ghost:…" });
-  const button = h("button", { class: "main" }, "Fetch");
+  const button = h("button", { class: "main" }, "Fetch"), browse = h("button", { type: "button", title: "List a folder's entries without downloading them" }, "Browse");
+  browse.addEventListener("click", act(browse, async () => {
+    if (!link.reportValidity()) return;
+    const text = link.value.trim(), { root, name } = await list(text);
+    await browser.open({ root, name, link: text });
+  }));
   return h("form", { class: "line", onsubmit: act(button, async () => {
     const transfer = await api.ask("POST", "/v1/transfers", { link: link.value.trim() });
     state.transfers.set(transfer.id, transfer);
     redraw();
     link.value = "";
-  }) }, field("Fetch by link", link), button);
+  }) }, field("Fetch by link", link), button, browse);
 }
 
 function wordsOf(t) {
@@ -136,7 +142,12 @@ const stateOf = (file) => (file.restricted && isWhole(file) ? (file.state === "s
 
 function actions(file) {
   const link = file.link && copyButton(file.link, "the link", "Copy link");
-  if (file.state === "fetching") return h("span", { class: "actions" }, link); // The transfer list has the Cancel button.
+  const look = (file.kind === "folder" || mediaOf(file.name)) && h("button", { type: "button", class: "quiet", onclick: act(null, async () => {
+    if (file.kind !== "folder") return view(file.root, file.name);
+    if (file.state === "fetching") await list(file.link);
+    await browser.open(file);
+  }) }, file.kind === "folder" ? "Open" : "View");
+  if (file.state === "fetching") return h("span", { class: "actions" }, look, link); // The transfer list has the Cancel button.
   const get = h("button", { type: "button", class: "quiet" }, "Download");
   get.addEventListener("click", act(get, () => api.download(file.root, file.name)));
   const stop = h("button", { type: "button", class: "quiet" }, !file.path ? "Delete" : isWhole(file) ? "Stop sharing" : "Remove");
@@ -146,7 +157,7 @@ function actions(file) {
   keep.addEventListener("click", act(keep, () => pin(file)));
   const publicity = h("button", { type: "button", class: "quiet" }, file.restricted ? "Show peers" : file.public ? "Make link-only" : "Make public");
   publicity.addEventListener("click", act(publicity, () => (file.restricted ? showPeers(file) : togglePublic(file))));
-  return h("span", { class: "actions" }, isWhole(file) && [link, out, publicity, !file.path && file.state === "complete" && keep], stop);
+  return h("span", { class: "actions" }, isWhole(file) && [look, link, out, publicity, !file.path && file.state === "complete" && keep], stop);
 }
 
 /* ---- Freeing space and verifying files ---- */
@@ -190,19 +201,21 @@ export default {
       { name: "", stamp: (f) => f.state + f.link + f.path + f.pinned + f.exposed, cell: actions },
     ], (f) => f.root, "cards");
     const none = h("p", { class: "empty", hidden: true }, "Nothing is shared yet.");
-    const list = h("ul", { class: "transfers" }), running = h("section", { "aria-label": "Transfers", hidden: true }, h("h2", {}, "Transfers"), list);
+    const rows = h("ul", { class: "transfers" }), running = h("section", { "aria-label": "Transfers", hidden: true }, h("h2", {}, "Transfers"), rows);
+    browser = new Browser();
     redraw = () => {
       let ended = 0;
       const transfers = [...state.transfers.values()].reverse().filter((t) => !ENDED.includes(t.state) || ++ended <= ENDED_SHOWN);
       const all = [...uploads.map((u) => ({ ...u, up: true, id: `up-${u.number}` })), ...transfers];
       running.hidden = all.length === 0;
-      keyed(list, all, (t) => t.id, transferRow, showTransfer);
+      keyed(rows, all, (t) => t.id, transferRow, showTransfer);
       const files = state.files ?? [];
       none.hidden = state.files === null || files.length > 0;
       attribute(table.element, "hidden", files.length === 0);
       table.show(files);
+      browser.refresh();
     };
-    main.append(h("h1", {}, "Files"), h("div", { class: "halves" }, dropZone(), fetchForm()), running,
+    main.append(h("h1", {}, "Files"), h("div", { class: "halves" }, dropZone(), fetchForm()), browser.element, running,
       h("section", { "aria-labelledby": "list" }, h("h2", { id: "list" }, "Shared and downloaded"), table.element, none, care()));
     const end = watch("files transfers", redraw), stop = repeat(loadFiles, 10000); // No event reports the bytes sent to peers, so poll.
     return () => {

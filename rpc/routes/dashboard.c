@@ -11,8 +11,8 @@
 /* The Content-Security-Policy allows only scripts, styles and requests from the same origin. It names the WebSocket
  * URL explicitly, because some browsers do not treat that URL as 'self'. */
 #define POLICY \
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self' %s://%.*s; " \
-    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; media-src 'self'; " \
+    "connect-src 'self' %s://%.*s; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 static void respond_asset(struct gn_rpc_task *t, const struct gn_rpc_asset *a)
 {

@@ -1,18 +1,32 @@
 /* rpc/routes/download.c - streams a file, or a range of it, to the client.
  *
  * The next piece is read only when the connection's send buffer has space, so a slow client uses at most one buffer
- * of memory.
+ * of memory. The headers are sent with the first piece, so that the client receives an error document if the data of a
+ * file that is still downloading does not arrive.
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "rpc/routes/common.h"
+#include "rpc/server/state.h"
 #include "transport/http/uri.h"
 #include <ghostnet/http_server.h>
 
+#define FIRST_PIECE ((size_t)16 * 1024)
 #define PIECE_MIN ((size_t)64 * 1024)
 #define NAME_MAX_BYTES 255U
+#define ENTRY_PATH_MAX 4096U
+
+/* The status and the headers of a download, with storage for their values. */
+struct fields {
+    unsigned status;
+    char etag[GN_ID_TEXT_LEN + 3];
+    char range[80];
+    char disposition[3 * NAME_MAX_BYTES + 64];
+    struct gn_http_header items[8];
+    size_t len;
+};
 
 static void close_file(struct gn_rpc_task *t)
 {
@@ -21,6 +35,22 @@ static void close_file(struct gn_rpc_task *t)
     if (t->stream.open && ops)
         ops->file_close(self, t->stream.handle);
     t->stream.open = false;
+    gn_alloc_free(t->server->config.alloc, t->route_state);
+    t->route_state = NULL;
+}
+
+/* Sends the headers unless they have been sent. Returns false if the response has failed. */
+static bool send_headers(struct gn_rpc_task *t)
+{
+    const struct fields *f = t->route_state;
+    if (t->started)
+        return true;
+    const enum gn_err err =
+        gn_exchange_start(t->x, f->status, (struct gn_http_headers){.items = f->items, .len = f->len}, t->stream.left);
+    if (err)
+        gn_rpc_task_fail(t, err, NULL);
+    t->started = !err;
+    return !err;
 }
 
 static void pump_download(struct gn_rpc_task *t);
@@ -34,6 +64,8 @@ static void on_piece(struct gn_rpc_task *t, const void *result)
         gn_rpc_task_fail(t, GN_E_IO, "the file is shorter than its recorded size");
         return;
     }
+    if (!send_headers(t))
+        return;
     enum gn_err err = gn_exchange_write(t->x, *piece);
     if (err) {
         gn_rpc_task_fail(t, err, NULL);
@@ -50,8 +82,8 @@ static void pump_download(struct gn_rpc_task *t)
 {
     t->stream.working = true;
     while (t->x && !t->answered && !t->pending && t->stream.left > 0) {
-        size_t room = gn_exchange_room(t->x);
-        if (room < PIECE_MIN && room < t->stream.left)
+        size_t room = t->started ? gn_exchange_room(t->x) : FIRST_PIECE;
+        if (t->started && room < PIECE_MIN && room < t->stream.left)
             break; /* The send buffer is full. The on_room callback resumes the download. */
         size_t len = room < GN_API_READ_MAX ? room : GN_API_READ_MAX;
         const struct gn_api_read req = {
@@ -71,7 +103,7 @@ static void pump_download(struct gn_rpc_task *t)
 static void on_room(struct gn_exchange *x)
 {
     struct gn_rpc_task *t = x->app;
-    if (!t->pending && !t->answered)
+    if (t->started && !t->pending && !t->answered && !t->stream.working)
         pump_download(t);
 }
 
@@ -82,15 +114,6 @@ static void on_close(struct gn_exchange *x, bool complete)
 }
 
 static const struct gn_exchange_handler download_handler = {.on_room = on_room, .on_close = on_close};
-
-/* The response headers of a download, with storage for their values. */
-struct fields {
-    char etag[GN_ID_TEXT_LEN + 3];
-    char range[80];
-    char disposition[3 * NAME_MAX_BYTES + 64];
-    struct gn_http_header items[6];
-    size_t len;
-};
 
 static void add_field(struct fields *f, const char *name, const char *value)
 {
@@ -110,16 +133,12 @@ static void add_disposition(struct fields *f, const char *name)
     add_field(f, "Content-Disposition", f->disposition);
 }
 
-static void start_download(struct gn_rpc_task *t, const struct fields *f, unsigned status)
+static void start_download(struct gn_rpc_task *t)
 {
-    const struct gn_http_headers headers = {.items = f->items, .len = f->len};
-    enum gn_err err = gn_exchange_start(t->x, status, headers, t->stream.left);
-    if (err) {
-        gn_rpc_task_fail(t, err, NULL);
+    const bool head = t->x->request.method == GN_HTTP_HEAD;
+    if ((head || t->stream.left == 0) && !send_headers(t))
         return;
-    }
-    t->started = true;
-    if (t->x->request.method == GN_HTTP_HEAD)
+    if (head)
         t->stream.left = 0;
     pump_download(t);
 }
@@ -139,15 +158,15 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
     t->stream.open = true;
     if (!t->x)
         return; /* The client has disconnected. close_file releases the handle. */
-    struct fields f = {.len = 0};
+    struct fields *f = t->route_state;
     struct gn_range range;
     char root[GN_ID_TEXT_LEN + 1] = "";
     size_t root_len = t->match.params[0].len < GN_ID_TEXT_LEN ? t->match.params[0].len : GN_ID_TEXT_LEN;
     memcpy(root, t->match.params[0].data, root_len);
     const struct gn_slice tag = gn_slice_of(root, root_len);
-    (void)snprintf(f.etag, sizeof f.etag, "\"%s\"", root);
-    add_field(&f, "ETag", f.etag);
-    add_field(&f, "Accept-Ranges", "bytes");
+    (void)snprintf(f->etag, sizeof f->etag, "\"%s\"", root);
+    add_field(f, "ETag", f->etag);
+    add_field(f, "Accept-Ranges", "bytes");
     const struct gn_exchange_request *r = &t->x->request;
     const struct gn_validators v = {.tag = tag};
     enum gn_condition condition = gn_conditional_check(r->method, r->headers, &v);
@@ -157,42 +176,58 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
     }
     if (condition == GN_CONDITION_UNCHANGED) {
         t->answered = true;
-        gn_exchange_respond(t->x, 304, (struct gn_http_headers){f.items, f.len}, gn_slice_of(NULL, 0));
+        gn_exchange_respond(t->x, 304, (struct gn_http_headers){f->items, f->len}, gn_slice_of(NULL, 0));
         return;
     }
     enum gn_range_result wanted = gn_conditional_part(&range, r->method, r->headers, file->size, &v);
     if (wanted == GN_RANGE_UNMET) {
-        answer_unmet(t, &f, file->size);
+        answer_unmet(t, f, file->size);
         return;
     }
-    add_field(&f, "Content-Type", "application/octet-stream");
-    add_disposition(&f, file->name ? file->name : "file");
+    /* The content may come from a peer, so a browser must never run it as a page or a script of this origin. The
+     * elements <img> and <video> still display it. */
+    add_field(f, "Content-Type", "application/octet-stream");
+    add_field(f, "X-Content-Type-Options", "nosniff");
+    add_field(f, "Content-Security-Policy", "default-src 'none'; sandbox");
+    add_disposition(f, file->name ? file->name : "file");
     t->stream.at = 0;
     t->stream.left = file->size;
     if (wanted == GN_RANGE_OK) {
         t->stream.at = range.first;
         t->stream.left = range.len;
-        (void)snprintf(f.range, sizeof f.range, "bytes %" PRIu64 "-%" PRIu64 "/%" PRIu64, range.first,
+        (void)snprintf(f->range, sizeof f->range, "bytes %" PRIu64 "-%" PRIu64 "/%" PRIu64, range.first,
                        range.first + range.len - 1, file->size);
-        add_field(&f, "Content-Range", f.range);
+        add_field(f, "Content-Range", f->range);
     }
-    start_download(t, &f, wanted == GN_RANGE_OK ? 206 : 200);
+    f->status = wanted == GN_RANGE_OK ? 206 : 200;
+    start_download(t);
 }
 
 static void begin_download(struct gn_rpc_task *t, void *request)
 {
+    const struct gn_api_entry_open *req = request;
     t->lines = false;
     t->on_free = close_file;
     t->x->handler = &download_handler;
-    GN_RPC_CALL(t, file_open, request, on_opened, NULL);
+    t->route_state = gn_alloc_zeroed(t->server->config.alloc, 1, sizeof(struct fields));
+    if (!t->route_state)
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+    else if (req->timeout_s > GN_API_READ_TIMEOUT_MAX_S)
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid query parameter \"timeout\": expected at most 600 seconds");
+    else if (req->path.len > 0 || req->timeout_s > 0)
+        GN_RPC_CALL(t, entry_open, req, on_opened, NULL);
+    else
+        GN_RPC_CALL(t, file_open, &req->root, on_opened, NULL);
 }
 
-static GN_JSON_TABLE(download_json, struct gn_id, NULL, GN_FIELD_SELF("root", GN_IN_PATH),
+static GN_JSON_TABLE(download_json, struct gn_api_entry_open, NULL, GN_FIELD(root, GN_IN_PATH),
+                     GN_FIELD(path, GN_IN_QUERY, .max = ENTRY_PATH_MAX), GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY),
                      GN_FIELD_COMPUTED("pass", GN_TYPE_STRING, GN_IN_QUERY), GN_RPC_HEADER("Range"),
                      GN_RPC_HEADER("If-Range"), GN_RPC_HEADER("If-None-Match"));
 
 const struct gn_rpc_route gn_rpc_download_routes[] = {
-    {GN_HTTP_GET, "/v1/files/{root}", "Download the content of a file", .right = GN_RPC_RIGHT_READ,
-     .op = GN_RPC_OP(file_open), .request = download_json, .media = GN_RPC_BYTES, .begin = begin_download},
+    {GN_HTTP_GET, "/v1/files/{root}", "Read a file or an entry of a folder, even while it is downloading",
+     .right = GN_RPC_RIGHT_READ, .op = GN_RPC_OP(file_open), .request = download_json, .media = GN_RPC_BYTES,
+     .begin = begin_download},
     {.pattern = NULL},
 };

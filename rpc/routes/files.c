@@ -47,6 +47,19 @@ static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN
 static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(stage), GN_FIELD(name, GN_NULLABLE),
                      GN_FIELD(done), GN_FIELD(total), GN_FIELD(files));
 
+#define ONLY_MAX_BYTES 4096U
+
+static GN_JSON_TABLE(entries_request_json, struct gn_api_entries_request, NULL, GN_FIELD(root, GN_IN_PATH),
+                     GN_FIELD(only, GN_IN_QUERY, .max = ONLY_MAX_BYTES), GN_FIELD(offset, GN_IN_QUERY),
+                     GN_FIELD(limit, GN_IN_QUERY, .default_number = GN_API_ENTRIES_MAX));
+
+static GN_JSON_TABLE(entry_json, struct gn_api_entry, "Entry", GN_FIELD(path),
+                     GN_FIELD(kind, .choices = "file|executable|folder"), GN_FIELD(size), GN_FIELD(id, GN_NULL_IF_ZERO),
+                     GN_FIELD(local));
+
+static GN_JSON_TABLE(entries_json, struct gn_api_entries, NULL, GN_FIELD_LIST("entries", items, len, entry_json),
+                     GN_FIELD(count), GN_FIELD(size), GN_FIELD(next, GN_NULL_IF_ZERO));
+
 /* An upload passes one piece at a time to the node. The request is paused until that piece has been written, so the
  * client cannot send faster than the disk writes. */
 
@@ -212,6 +225,8 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
      GN_RPC_PLAIN(files, gn_json_none, files_json)},
     {GN_HTTP_GET, "/v1/files/{root}/peers", "List the peers that may download a restricted file or folder",
      .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(file_peers, root_json, file_peers_json)},
+    {GN_HTTP_GET, "/v1/files/{root}/entries", "List the entries of a folder", .right = GN_RPC_RIGHT_READ,
+     GN_RPC_PLAIN(entries, entries_request_json, entries_json)},
     {GN_HTTP_DELETE, "/v1/files/{root}", "Stop sharing a file, and delete the file if it is stored in the data folder",
      GN_RPC_PLAIN(unshare, root_json, gn_json_none), .status = 204},
     {.pattern = NULL},

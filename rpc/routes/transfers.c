@@ -58,22 +58,32 @@ static void on_started(struct gn_rpc_task *t, const void *result)
     gn_rpc_task_json(t, 202, gn_json_write(gn_rpc_transfer_json, transfer), &header, 1);
 }
 
+#define PATTERNS_MAX 256U
+
 struct fetch_request {
-    struct gn_api_fetch fetch;
+    struct gn_api_fetch_part part;
     struct gn_rpc_path target;
 };
 
-static GN_JSON_TABLE(fetch_json, struct fetch_request, NULL, GN_FIELD_AS("link", fetch.link),
+static GN_JSON_TABLE(fetch_json, struct fetch_request, NULL, GN_FIELD_AS("link", part.fetch.link),
                      GN_FIELD_AS("path", target.path, GN_OPTIONAL), GN_FIELD_AS("escaped", target.escaped, GN_OPTIONAL),
-                     GN_FIELD_AS("overwrite", fetch.overwrite, GN_OPTIONAL));
+                     GN_FIELD_AS("overwrite", part.fetch.overwrite, GN_OPTIONAL),
+                     GN_FIELD_VALUES("only", part.only, part.only_len, GN_OPTIONAL, .max = PATTERNS_MAX),
+                     GN_FIELD_AS("list", part.list, GN_OPTIONAL), GN_FIELD_AS("separate", part.separate, GN_OPTIONAL));
 
 static void begin_fetch(struct gn_rpc_task *t, void *request)
 {
     const struct fetch_request *req = request;
-    struct gn_api_fetch fetch = req->fetch;
+    struct gn_api_fetch_part part = req->part;
     char buffer[GN_RPC_PATH_MAX];
-    if (!req->target.path || gn_rpc_path_decode(t, &fetch.path, buffer, &req->target))
-        GN_RPC_CALL(t, fetch, &fetch, on_started, NULL);
+    if (req->target.path && !gn_rpc_path_decode(t, &part.fetch.path, buffer, &req->target))
+        return;
+    if (part.only && part.only_len == 0)
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"only\": expected at least one pattern");
+    else if (part.only || part.list || part.separate)
+        GN_RPC_CALL(t, fetch_part, &part, on_started, NULL);
+    else
+        GN_RPC_CALL(t, fetch, &part.fetch, on_started, NULL);
 }
 
 /* Responds with the listed transfer whose id is in the request path. */
@@ -101,9 +111,9 @@ static void begin_get(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_transfers_routes[] = {
-    {GN_HTTP_POST, "/v1/transfers", "Start to download a file or folder by its link", .op = GN_RPC_OP(fetch),
-     .request = fetch_json, .response = gn_rpc_transfer_json, .status = 202, .part_name = "progress",
-     .part = gn_rpc_transfer_json, .begin = begin_fetch},
+    {GN_HTTP_POST, "/v1/transfers", "Start to download a file, a folder or a part of a folder by its link",
+     .op = GN_RPC_OP(fetch), .request = fetch_json, .response = gn_rpc_transfer_json, .status = 202,
+     .part_name = "progress", .part = gn_rpc_transfer_json, .begin = begin_fetch},
     {GN_HTTP_GET, "/v1/transfers", "List the running and recently finished downloads", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(transfers, gn_json_none, transfers_json)},
     {GN_HTTP_GET, "/v1/transfers/{id}", "Get or watch a download", .right = GN_RPC_RIGHT_READ,

@@ -5,6 +5,7 @@ import http.client
 import importlib.util
 import json
 import os
+import pathlib
 import re
 import shutil
 import socket
@@ -155,6 +156,13 @@ def ask_about_files(api, other):
     transfer = api.ask("POST", "/v1/transfers", {"link": theirs["link"]})
     api.ask("GET", "/v1/transfers/{id}", None, {"Accept": "application/x-ndjson"}, id=transfer["id"])  # until it ends
     check(api.ask("GET", "/v1/transfers/{id}", id=transfer["id"])["state"] == "done", "not fetched")
+    album = pathlib.Path(other.dir + ".album")
+    (album / "empty").mkdir(parents=True)
+    (album / "note").write_text("text")
+    link = other.json("POST", "/v1/files", {"path": str(album)})["link"]
+    listing = api.ask("POST", "/v1/transfers", {"link": link, "list": True})
+    api.ask("GET", "/v1/transfers/{id}", None, {"Accept": "application/x-ndjson"}, id=listing["id"])
+    check(api.ask("GET", "/v1/files/{root}/entries", root=listing["root"])["count"] == 2, "the entries of a folder")
     api.ask("GET", "/v1/transfers")
     api.ask("DELETE", "/v1/transfers/{id}", id=transfer["id"])
     api.ask("POST", "/v1/files/{root}/pin", {"pinned": True}, root=shared["root"])

@@ -399,6 +399,7 @@ def files_are_shared_fetched_and_listed():
         only_there = ask("share", "-q", os.path.join(mine, "piped"))[0].decode().strip()
         slow = subprocess.Popen([PROGRAM, "--data-dir", b.dir, "fetch", only_there, "-o", "-"], stdout=subprocess.PIPE)
         start = slow.stdout.read(1)
+        wait_for("the copy", lambda: any(f["root"] == only_there[6:58] and f["state"] == "complete" for f in b.json("GET", "/v1/files")["files"]))
         ask("files", "--unshare", only_there[6:58], node=b)  # as a second such command does at its end
         check(start + slow.communicate()[0] == piped and slow.returncode == 0, f"its copy was dropped: exit {slow.returncode}")
         check(ask("files", node=b)[0] == before, "what was only piped is kept")

@@ -1,10 +1,10 @@
-// dashboard.mjs LINK TOKEN FILE-LINK FOLDER-LINK - clicks through the dashboard in headless Chromium; dashboard.py starts it.
+// dashboard.mjs LINK TOKEN FILE-LINK FOLDER-LINK GALLERY-LINK - clicks through the dashboard in headless Chromium; dashboard.py starts it.
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 
 const { chromium } = createRequire(`${process.env.GN_TOOLS}/`)("playwright-core");
-const [, , link, token, fileLink, folderLink] = process.argv;
+const [, , link, token, fileLink, folderLink, galleryLink] = process.argv;
 const origin = new URL(link).origin;
 const PHONE = { width: 375, height: 812 };
 
@@ -189,6 +189,42 @@ async function filesGoInAndOut() {
   await sees("Deleted holiday photos.bin.");
 }
 
+async function aLinkIsBrowsedAndItsPicturesAreShown() {
+  const folder = page.getByRole("region", { name: "Folder", exact: true });
+  await page.getByLabel("Fetch by link").fill(galleryLink);
+  await button("Browse").click();
+  await folder.getByText("<b>name.txt").waitFor();
+  await button("trip [1]/", folder).click();
+  await button("View dot.gif", folder).click();
+  await page.waitForFunction(() => document.querySelector("dialog img")?.naturalWidth === 1);
+  await button("Close").click();
+  await button("gallery/", folder).click();
+  for (const name of ["page.html", "page.png", "drawing.svg", "code.js"]) await folder.getByLabel(`Select ${name}`).check();
+  await button("Fetch selected").click();
+  await button("Download code.js", folder).waitFor();
+  await row("<b>name.txt").filter({ hasText: "not downloaded" }).waitFor();
+  await button("View page.png", folder).click();
+  await sees(/^Cannot show this file/);
+  await button("Close").click();
+  await button("Close folder").click();
+}
+
+async function contentFromAPeerNeverRuns() {
+  const tab = await context.newPage();
+  await tab.goto(`${origin}/healthz`); // This page has the dashboard's origin, but not its Content-Security-Policy.
+  const urlOf = (entry) => page.evaluate(async ([root, path]) => (await import("/ui/api.js")).contentUrl(root, path), [galleryLink.slice(6, 58), entry]);
+  for (const entry of ["page.html", "page.png", "drawing.svg"]) {
+    const url = await urlOf(entry);
+    const [download] = await Promise.all([tab.waitForEvent("download"), tab.evaluate((href) => { location.href = href; }, url)]);
+    assert.equal(download.suggestedFilename(), entry);
+  }
+  assert.equal(await tab.evaluate((src) => new Promise((resolve) => {
+    document.body.append(Object.assign(document.createElement("script"), { src, onload: () => resolve("ran"), onerror: () => resolve("refused") }));
+  }), await urlOf("code.js")), "refused");
+  assert.equal(await page.evaluate(() => localStorage.getItem("ran")), null);
+  await tab.close();
+}
+
 async function aChangedFileIsNotOffered() {
   const changed = row("draft.txt");
   await changed.getByText("changed on disk, not shared").waitFor();
@@ -324,7 +360,7 @@ async function aStoppedNodeIsToldAsGone() {
 
 let failed = 0;
 for (const test of [theLinkLogsIn, peersAreOnRingAndTable, aLookupIsDrawnHopByHop, valuesAreSetChangedAndDeleted,
-  aSpaceIsMadeAndFilled, aTopicCarriesWords, filesGoInAndOut, aChangedFileIsNotOffered, focusStaysWhenAnotherRowGoes, anotherTabIsLetIn, aSubscriptionOutlivesItsConnection,
+  aSpaceIsMadeAndFilled, aTopicCarriesWords, filesGoInAndOut, aLinkIsBrowsedAndItsPicturesAreShown, contentFromAPeerNeverRuns, aChangedFileIsNotOffered, focusStaysWhenAnotherRowGoes, anotherTabIsLetIn, aSubscriptionOutlivesItsConnection,
   aLimitIsSetAndLifted, aTokenIsCreatedAndRevoked, aSpaceIsRenamed, logsAreFiltered, everyPageFitsAPhoneAndHasNames, strangersMeetALogin, aStoppedNodeIsToldAsGone]) {
   try {
     await test();

@@ -11,6 +11,15 @@ from libswarm import PATIENCE, Swarm, check, main
 SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 TOOLS = os.path.abspath(os.path.join(SOURCE, "build/tools"))
 BYTES = {"Content-Type": "application/octet-stream"}
+SCRIPT = b"localStorage.setItem('ran', 'yes')"
+GALLERY = {
+    "trip [1]/dot.gif": b"GIF89a\1\0\1\0\x80\0\0\0\0\0\xff\xff\xff,\0\0\0\0\1\0\1\0\0\2\2D\1\0;",
+    "page.html": b"<!doctype html><script>%s</script>" % SCRIPT,
+    "page.png": b"<html><script>%s</script></html>" % SCRIPT,
+    "drawing.svg": b'<svg xmlns="http://www.w3.org/2000/svg"><script>%s</script></svg>' % SCRIPT,
+    "code.js": SCRIPT,
+    "<b>name.txt": b"text",
+}
 
 
 def missing():
@@ -33,6 +42,12 @@ def people_click_through_the_dashboard():
             with open(os.path.join(album, name), "w") as file:
                 file.write(name)
         folder = json.loads(other.cli("share", album, "--json").stdout)
+        gallery = os.path.join(swarm.dir, "gallery")
+        os.makedirs(os.path.join(gallery, "trip [1]"))
+        for name, content in GALLERY.items():
+            with open(os.path.join(gallery, name), "wb") as file:
+                file.write(content)
+        gallery_link = other.cli("share", "-q", gallery).stdout.decode().strip()
         draft = os.path.join(swarm.dir, "draft.txt")
         with open(draft, "w") as file:
             file.write("first thoughts")
@@ -45,7 +60,7 @@ def people_click_through_the_dashboard():
         with open(os.path.join(node.dir, "api.token")) as file:
             token = file.read().strip()
         env = dict(os.environ, GN_TOOLS=TOOLS, GN_CHROMIUM=shutil.which("chromium"))
-        run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e/dashboard.mjs"), link, token, theirs["link"], folder["link"]],
+        run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e/dashboard.mjs"), link, token, theirs["link"], folder["link"], gallery_link],
                              env=env, capture_output=True, timeout=200 * PATIENCE)
         print(run.stdout.decode(), end="", flush=True)
         check(run.returncode == 0, run.stderr.decode()[-2000:] + node.tail())

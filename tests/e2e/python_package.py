@@ -35,6 +35,7 @@ MODELS = {
     ghostnet.Change: ("get", "/v1/kv/{space}/{key}", "data"),
     ghostnet.Name: ("get", "/v1/names", "names"),
     ghostnet.TokenInfo: ("get", "/v1/tokens", "tokens"),
+    ghostnet.FolderEntry: ("get", "/v1/files/{root}/entries", "entries"),
     ghostnet.File: ("get", "/v1/files", "files"),
     ghostnet.ShareProgress: ("post", "/v1/files", "progress"),
     ghostnet.Transfer: ("get", "/v1/transfers", "transfers"),
@@ -110,6 +111,15 @@ async def use_two_nodes(folder, one, two):
     check(pathlib.Path(path + ".copy").read_bytes() == content and reports[-1] == transfer, "the download")
     await one.unshare(file.link)
     check(await one.read_file((await one.upload("note", "text")).link) == b"text", "an upload")
+    album = pathlib.Path(path + ".album")
+    album.mkdir()
+    for name in ("a.txt", "b.jpg"):
+        (album / name).write_text(f"this is {name}")
+    album_link = (await one.share(album)).link
+    await two.start_fetch(album_link, only="*.jpg")
+    check(await two.read_file(album_link, "b.jpg", offset=8, size=3) == b"b.j", "a range of an entry")
+    entries = await two.list_folder(album_link)
+    check([(e.path, e.local) for e in entries] == [("a.txt", False), ("b.jpg", True)], entries)
 
     async with await two.subscribe("a/b") as messages:
         await one.publish("a/b", b"\0\1")

@@ -11,12 +11,12 @@ from . import aio
 from ._blocking import Client, Hold, Peer, Space, Stream
 from ._channel import Channel, Server
 from .errors import Conflict, Denied, Error, Exists, Invalid, NotFound, Stale, Timeout, Unavailable
-from .models import (Change, Delete, Entry, File, KeyInfo, Message, Name, PeerInfo, Put, Revocation, ShareProgress,
+from .models import (Change, Delete, Entry, File, FolderEntry, KeyInfo, Message, Name, PeerInfo, Put, Revocation, ShareProgress,
                      SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, Writer, Written)
 
 __all__ = [
     "aio", "Channel", "Client", "Hold", "Peer", "Server", "Space", "Stream",
     "Conflict", "Denied", "Error", "Exists", "Invalid", "NotFound", "Stale", "Timeout", "Unavailable",
-    "Change", "Delete", "Entry", "File", "KeyInfo", "Message", "Name", "PeerInfo", "Put", "Revocation", "ShareProgress",
+    "Change", "Delete", "Entry", "File", "FolderEntry", "KeyInfo", "Message", "Name", "PeerInfo", "Put", "Revocation", "ShareProgress",
     "SpaceInfo", "Status", "TokenInfo", "TopicInfo", "Transfer", "Writer", "Written",
 ]

@@ -160,6 +160,8 @@ class Client:
     upload = _blocking(aio.Client.upload)
     file_peers = _blocking(aio.Client.file_peers)
     fetch = _blocking(aio.Client.fetch)
+    list_folder = _blocking(aio.Client.list_folder)
+    start_fetch = _blocking(aio.Client.start_fetch)
     read_file = _blocking(aio.Client.read_file)
     files = _blocking(aio.Client.files)
     unshare = _blocking(aio.Client.unshare)

@@ -14,8 +14,8 @@ from . import _streams, errors
 from ._http import Connection, Request, Transport, deadline_after, without_none
 from ._native import NativePeer, Options
 from ._streams import Server
-from .models import (Change, Delete, Entry, File, KeyInfo, Message, Name, PeerInfo, Put, Revocation, ShareProgress,
-                     SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, Writer, Written, decode)
+from .models import (Change, Delete, Entry, File, FolderEntry, KeyInfo, Message, Name, PeerInfo, Put, Revocation,
+                     ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, Writer, Written, decode)
 
 __all__ = ["Client", "Hold", "Peer", "Server", "Space", "Stream"]
 
@@ -27,6 +27,10 @@ Path = str | os.PathLike[str]
 
 def _to_bytes(value: bytes | str) -> bytes:
     return value.encode() if isinstance(value, str) else memoryview(value).tobytes()
+
+
+def _patterns(only: str | Iterable[str] | None) -> list[str] | None:
+    return None if only is None else [only] if isinstance(only, str) else list(only)
 
 
 def _condition(if_version: int | None) -> dict[str, str]:
@@ -424,13 +428,39 @@ class Client:
         return [peer["id"] for peer in response["to"]]
 
     async def fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False, timeout: float | None = 60,
-                    progress: Callable[[Transfer], object] | None = None) -> Transfer:
+                    progress: Callable[[Transfer], object] | None = None,
+                    only: str | Iterable[str] | None = None) -> Transfer:
         """Downloads and verifies a file or folder. Without `path`, the content is stored in the data folder.
 
+        `only` selects a part of a folder by gitignore-style patterns. Raises NotFound if a pattern matches nothing.
         Raises Timeout if no data arrives for `timeout` seconds. The node continues the download after a timeout, an
         interrupt or a cancelled task. Use `cancel_transfer` to end the download and delete its partial data.
         """
-        body = {"link": link, "overwrite": overwrite, **({} if path is None else _path_fields(path))}
+        body = {"link": link, "overwrite": overwrite, "only": _patterns(only),
+                **({} if path is None else _path_fields(path))}
+        return await self._run_transfer(body, timeout, progress)
+
+    async def list_folder(self, link: str, *, only: str | Iterable[str] | None = None,
+                          timeout: float | None = 60) -> list[FolderEntry]:
+        """Returns the entries of a shared folder, or those that `only` selects. Downloads none of the files."""
+        root = (await self._run_transfer({"link": link, "list": True}, timeout, None)).root
+        entries: list[FolderEntry] = []
+        query: dict[str, Any] = {"only": "\n".join(_patterns(only) or []) or None, "offset": 0}
+        while query["offset"] is not None:
+            page = await self._http.call(Request("GET", "/v1/files/{root}/entries", root, query=query))
+            entries += [decode(FolderEntry, entry) for entry in page["entries"]]
+            query["offset"] = page["next"]
+        return entries
+
+    async def start_fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False,
+                          only: str | Iterable[str] | None = None) -> Transfer:
+        """Starts a download like `fetch`, and returns immediately. `read_file` works while the download runs."""
+        body = {"link": link, "overwrite": overwrite, "only": _patterns(only),
+                **({} if path is None else _path_fields(path))}
+        return decode(Transfer, await self._http.call(Request("POST", "/v1/transfers", body=body)))
+
+    async def _run_transfer(self, body: dict[str, Any], timeout: float | None,
+                            progress: Callable[[Transfer], object] | None) -> Transfer:
         with contextlib.closing(await self._http.stream(Request("POST", "/v1/transfers", body=body))) as connection:
             deadline, have, reason = deadline_after(timeout), 0, None
             while True:
@@ -450,9 +480,17 @@ class Client:
                     deadline = deadline_after(timeout)
                 have, reason = transfer.have, transfer.detail
 
-    async def read_file(self, link: str) -> bytes:
-        """Returns the content of a file that the node has. `link` may also be a content id."""
-        return (await self._http.fetch(Request("GET", "/v1/files/{root}", _content_id(link))))[0]
+    async def read_file(self, link: str, entry: str | None = None, *, offset: int = 0, size: int | None = None) -> bytes:
+        """Returns the content of a file that the node has or is downloading. `link` may also be a content id.
+
+        `entry` is the path of a file inside the folder `link`. `offset` and `size` select a range, which must start
+        inside the file. The node downloads a missing range before the rest of the file.
+        """
+        if offset < 0 or (size is not None and size < 1):
+            raise errors.Invalid("the offset must not be negative, and the size must be at least 1", "INVALID")
+        wanted = f"bytes={offset}-{offset + size - 1 if size else ''}" if offset or size else None
+        request = Request("GET", "/v1/files/{root}", _content_id(link), query={"path": entry}, headers={"Range": wanted})
+        return (await self._http.fetch(request))[0]
 
     async def files(self) -> list[File]:
         """Returns the files that the node shares or has downloaded."""

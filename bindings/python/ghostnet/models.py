@@ -178,8 +178,18 @@ class ShareProgress:
 
 
 @dataclass(frozen=True)
+class FolderEntry:
+    """A file or an empty folder inside a shared folder. `local` is true if the node has the complete file."""
+    path: str
+    kind: str
+    size: int
+    id: str | None
+    local: bool
+
+
+@dataclass(frozen=True)
 class Transfer:
-    """A download. `have` of `size` bytes are verified, and `detail` says why the download is waiting."""
+    """A download. `have` of `size` bytes are verified, and `detail` says why the download is waiting or partial."""
     id: int
     root: str
     name: str | None

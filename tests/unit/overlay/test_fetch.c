@@ -673,6 +673,56 @@ static void memory_may_fail_anywhere(void **state)
     }
 }
 
+/* Carries out the scheduler's actions for one provider that never replies. Returns the number of closed streams. */
+static unsigned collect_requests(struct gn_fetch_act requests[4], size_t *len)
+{
+    struct gn_fetch_act act;
+    unsigned closes = 0;
+    *len = 0;
+    while (gn_fetch_next(f, &act, now())) {
+        closes += act.type == GN_FETCH_CLOSE;
+        if (act.type == GN_FETCH_CONNECT)
+            gn_fetch_connected(f, act.provider, now());
+        if (act.type == GN_FETCH_REQUEST && *len < 4U)
+            requests[(*len)++] = act;
+    }
+    return closes;
+}
+
+static void a_seek_cancels_a_long_queue_and_the_skipped_start_is_fetched_later(void **state)
+{
+    (void)state;
+    struct gn_fetch_act requests[4] = {0};
+    uint32_t provider = 0;
+    size_t len = 0;
+    assert_int_equal(gn_fetch_file_add(f, &file, 400U * MIB), GN_OK);
+    assert_int_equal(gn_fetch_provider_add(f, &provider, &(struct gn_id){{1}}, now()), GN_OK);
+    assert_int_equal(collect_requests(requests, &len), 0);
+
+    /* The first bytes of the file are next in the queue, so nothing is cancelled for them. */
+    gn_fetch_set_focus(f, &(struct gn_fetch_focus){.reader = 1, .file = file, .seek = true}, now());
+    assert_int_equal(collect_requests(requests, &len), 0);
+    /* A reader that has not jumped waits for the queue. */
+    gn_fetch_set_focus(f, &(struct gn_fetch_focus){.reader = 2, .file = file, .offset = 100U * MIB}, now());
+    assert_int_equal(collect_requests(requests, &len), 0);
+
+    gn_fetch_set_focus(f, &(struct gn_fetch_focus){.reader = 3, .file = file, .offset = 203U * MIB, .seek = true},
+                       now());
+    assert_int_equal(collect_requests(requests, &len), 1);
+    assert_true(len > 0 && requests[0].range == 50 && requests[0].skip == 3U * MIB && !requests[0].may_refer);
+
+    gn_fetch_tail_done(f, provider, file, 50);
+    assert_false(gn_fetch_has(f, file, 50));
+    assert_int_equal(collect_requests(requests, &len), 0);
+    assert_true(len == 2 && requests[0].range == 51 && requests[0].skip == 0 && requests[1].range == 52);
+
+    now_ms += 2500; /* The focus has expired, so the download continues in order. */
+    gn_fetch_progress(f, provider, 0, now());
+    gn_fetch_done(f, provider, file, 51, now());
+    assert_int_equal(collect_requests(requests, &len), 0);
+    assert_true(len > 0 && requests[0].range == 0);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -702,6 +752,7 @@ int main(void)
         T(a_removed_file_is_forgotten_and_late_news_of_it_ignored),
         T(many_small_files_are_fetched_side_by_side),
         T(a_dropped_provider_holds_no_memory),
+        T(a_seek_cancels_a_long_queue_and_the_skipped_start_is_fetched_later),
         T(memory_may_fail_anywhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,171 @@
+/* node/files/selection.c - matches the entries of a manifest against patterns, and tracks which were handed out. */
+#include "node/files/selection.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/utf8.h"
+#include "overlay/folder/ignore.h"
+
+#define PATTERN_SHOWN 100U
+
+enum entry_state { ENTRY_SKIPPED, ENTRY_SELECTED, ENTRY_TAKEN };
+
+struct pattern {
+    struct gn_slice text; /* The pattern without a leading '!'. */
+    bool negated, matched;
+};
+
+struct patterns {
+    struct pattern items[GN_FILES_ONLY_PATTERNS];
+    size_t len;
+};
+
+const char *gn_files_selection_join(char out[GN_FILES_ONLY_BYTES + 1U], const char *const *patterns, size_t len)
+{
+    size_t at = 0;
+    out[0] = '\0';
+    for (size_t i = 0; i < len; i++) {
+        const size_t size = strlen(patterns[i]);
+        if (size == 0 || strchr(patterns[i], '\n'))
+            return "invalid pattern: expected one non-empty line";
+        if (at + (i > 0) + size > GN_FILES_ONLY_BYTES)
+            return "the patterns are too long: expected at most 16384 bytes in total";
+        if (i > 0)
+            out[at++] = '\n';
+        memcpy(out + at, patterns[i], size + 1U);
+        at += size;
+    }
+    return NULL;
+}
+
+/* Returns false if there are too many patterns. */
+static bool split_patterns(struct patterns *out, const char *only)
+{
+    for (out->len = 0; *only && out->len < GN_FILES_ONLY_PATTERNS; only += *only == '\n') {
+        const bool negated = *only == '!';
+        const size_t len = strcspn(only + negated, "\n");
+        out->items[out->len++] = (struct pattern){.text = gn_slice_of(only + negated, len), .negated = negated};
+        only += negated + len;
+    }
+    return *only == '\0';
+}
+
+/* Each pattern is tested by itself. Unlike in a gitignore file, a negated pattern therefore also applies inside a
+ * folder that an earlier pattern has matched. */
+static bool is_selected(struct patterns *all, const struct gn_manifest_entry *e)
+{
+    bool decided = false, selected = false;
+    for (size_t i = all->len; i > 0; i--) {
+        struct pattern *p = &all->items[i - 1U];
+        if ((decided && p->matched) || !gn_folder_ignore_match(p->text, e->path, e->type == GN_MANIFEST_FOLDER))
+            continue;
+        p->matched = true;
+        selected = decided ? selected : !p->negated;
+        decided = true;
+    }
+    return selected;
+}
+
+static enum gn_err check_matches(struct gn_files_selection *s, const struct patterns *all)
+{
+    for (size_t i = 0; i < all->len; i++) {
+        const struct pattern *p = &all->items[i];
+        if (p->matched)
+            continue;
+        (void)snprintf(s->problem, sizeof s->problem, "the pattern '%s%.*s' matches no entry of the folder",
+                       p->negated ? "!" : "", (int)gn_utf8_cut(p->text.data, p->text.len, PATTERN_SHOWN),
+                       (const char *)p->text.data);
+        return GN_E_NOT_FOUND;
+    }
+    if (s->count > 0)
+        return GN_OK;
+    (void)snprintf(s->problem, sizeof s->problem,
+                   "the patterns select no entry of the folder. A pattern with '!' only narrows earlier patterns");
+    return GN_E_NOT_FOUND;
+}
+
+enum gn_err gn_files_selection_init(struct gn_files_selection *s, const struct gn_alloc *alloc,
+                                    const struct gn_manifest *manifest, const char *only)
+{
+    struct patterns patterns;
+    struct gn_manifest_entry e;
+    *s = (struct gn_files_selection){.alloc = alloc, .manifest = manifest};
+    if (!split_patterns(&patterns, only ? only : "")) {
+        (void)snprintf(s->problem, sizeof s->problem, "too many patterns: expected at most %u", GN_FILES_ONLY_PATTERNS);
+        return GN_E_INVALID;
+    }
+    s->states = gn_alloc_zeroed(alloc, manifest->entries + 1U, 1);
+    if (!s->states)
+        return GN_E_NO_MEMORY;
+    for (size_t at = 0, i = 0; gn_manifest_next(manifest, &e, &at); i++) {
+        if (only && !is_selected(&patterns, &e))
+            continue;
+        s->states[i] = ENTRY_SELECTED;
+        s->count++;
+        s->total += e.type == GN_MANIFEST_FOLDER ? 0 : e.length;
+    }
+    return only ? check_matches(s, &patterns) : GN_OK;
+}
+
+void gn_files_selection_fini(struct gn_files_selection *s)
+{
+    if (s->states)
+        gn_alloc_free(s->alloc, s->states);
+    *s = (struct gn_files_selection){0};
+}
+
+bool gn_files_selection_has(const struct gn_files_selection *s, const struct gn_files_position *entry)
+{
+    return s->states && entry->index < s->manifest->entries && s->states[entry->index] != ENTRY_SKIPPED;
+}
+
+bool gn_files_selection_next(struct gn_files_selection *s, struct gn_manifest_entry *out, size_t *end)
+{
+    while (s->states && gn_manifest_next(s->manifest, out, &s->next.at)) {
+        uint8_t *state = &s->states[s->next.index++];
+        if (*state != ENTRY_SELECTED)
+            continue;
+        *state = ENTRY_TAKEN;
+        *end = s->next.at;
+        return true;
+    }
+    return false;
+}
+
+bool gn_files_selection_take(struct gn_files_selection *s, struct gn_manifest_entry *out, size_t *end,
+                             const struct gn_files_position *entry)
+{
+    if (!gn_files_selection_has(s, entry) || s->states[entry->index] != ENTRY_SELECTED)
+        return false;
+    s->states[entry->index] = ENTRY_TAKEN;
+    *end = entry->at;
+    return gn_manifest_next(s->manifest, out, end);
+}
+
+void gn_files_selection_rewind(struct gn_files_selection *s)
+{
+    for (uint32_t i = 0; s->states && i < s->manifest->entries; i++)
+        s->states[i] = s->states[i] == ENTRY_SKIPPED ? ENTRY_SKIPPED : ENTRY_SELECTED;
+    s->next = (struct gn_files_position){0};
+}
+
+bool gn_files_entry_find(struct gn_manifest_entry *out, struct gn_files_position *position,
+                         const struct gn_manifest *manifest, struct gn_slice path)
+{
+    *position = (struct gn_files_position){0};
+    for (size_t at = 0; gn_manifest_next(manifest, out, &at); position->index++) {
+        if (gn_slice_eq(out->path, path))
+            return true;
+        position->at = at;
+    }
+    return false;
+}
+
+struct gn_slice gn_files_entry_name(struct gn_slice path)
+{
+    size_t start = path.len;
+    while (start > 0 && path.data[start - 1U] != '/')
+        start--;
+    return gn_slice_of(path.data + start, path.len - start);
+}
