@@ -120,8 +120,6 @@ void gn_folder_engine_published(struct gn_folder_engine *e, const struct gn_id *
 /* Reports that a sync with a member has finished, and that all of its batches were passed to the engine. The engine
  * also retries unavailable content then. */
 void gn_folder_engine_synced(struct gn_folder_engine *e);
-/* Changes the right to publish, for example after this member was revoked. */
-void gn_folder_engine_set_writable(struct gn_folder_engine *e, bool writable);
 
 /* ---- Input from the transfer ---- */
 
@@ -144,8 +142,6 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, g
  * GN_E_NOT_FOUND if there is nothing to restore, and GN_E_UNREACHABLE if the folder is missing. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path,
                                                    uint64_t *count);
-/* Stops or resumes all work on the tree. Batches are still accepted. The owner remembers the setting across runs. */
-void gn_folder_engine_pause(struct gn_folder_engine *e, bool paused);
 
 /* ---- Status ---- */
 
@@ -157,7 +153,7 @@ enum gn_folder_state {
     GN_FOLDER_SYNCING,
     GN_FOLDER_HELD,    /* Deletions await gn_folder_engine_confirm or gn_folder_engine_restore. */
     GN_FOLDER_BLOCKED, /* All possible work is done, but some paths have problems, or the database fails. */
-    GN_FOLDER_PAUSED,  /* The user paused the folder, or its ignore rules cannot be read. */
+    GN_FOLDER_PAUSED,  /* The ignore rules cannot be read. To pause a folder for the user, free its engine. */
     GN_FOLDER_MISSING, /* The root or its marker is missing, or the marker is older than the database. */
 };
 

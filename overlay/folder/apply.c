@@ -1,0 +1,316 @@
+/* overlay/folder/apply.c - plans the queued paths, finds the content that they need, and stores the intents. */
+#include "overlay/folder/apply.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "overlay/folder/path.h"
+#include "overlay/folder/problems.h"
+
+#define COPY_TRIES 4U
+#define COPY_NAME_TRIES 100U
+
+struct round {
+    struct gn_folder_local local;
+    struct gn_folder_intents *intents;
+    struct gn_map roots;        /* The contents that the round's intents install. */
+    struct gn_buffer postponed; /* A stack of paths for the next round. */
+};
+
+/* The result of looking for content. GN_OK and the errors of the disk also occur. */
+#define WAITING GN_E_AGAIN
+
+static enum gn_err postpone(struct round *r, const char *path)
+{
+    gn_folder_store_push(r->local.store, &r->postponed, path, 0);
+    return WAITING;
+}
+
+/* ---- Finding content ---- */
+
+/* Returns an unused path in GN_FOLDER_TMP_DIR. */
+static const char *temporary_path(struct round *r)
+{
+    struct gn_folder_store *s = r->local.store;
+    char name[32];
+    (void)snprintf(name, sizeof name, "local-%" PRIx64, ++s->meta.serial);
+    const char *path = gn_folder_store_join(s, GN_FOLDER_TMP_DIR, gn_slice_str(name));
+    if (s->error == GN_OK)
+        (void)r->local.tree->disk.remove_file(r->local.tree->disk.ctx, path);
+    return path;
+}
+
+/* Copies a file with the goal's content from the tree or the trash. Returns GN_E_NOT_FOUND if there is none. */
+static enum gn_err copy_local(struct round *r, struct gn_folder_intent *intent)
+{
+    struct gn_folder_store *s = r->local.store;
+    struct gn_folder_tree *tree = r->local.tree;
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_root(GN_FOLDER_T_ROOTS, &intent->goal.root));
+    for (unsigned i = 0; i < COPY_TRIES && gn_folder_store_next(s, &c); i++) {
+        const char *copy = temporary_path(r);
+        struct gn_folder_root root;
+        struct gn_folder_stat st;
+        if (s->error != GN_OK)
+            break;
+        enum gn_err err = tree->disk.copy(tree->disk.ctx, (const char *)c.value.data, copy);
+        if (err == GN_OK)
+            err = gn_folder_tree_hash(tree, copy, &root, &st);
+        if (err == GN_OK && st.size == intent->goal.length && memcmp(&root, &intent->goal.root, sizeof root) == 0) {
+            intent->source = copy;
+            return GN_OK;
+        }
+        (void)tree->disk.remove_file(tree->disk.ctx, copy);
+        if (err == GN_E_NO_SPACE || err == GN_E_CANCELLED)
+            return err;
+    }
+    return GN_E_NOT_FOUND;
+}
+
+static enum gn_err find_file(struct round *r, struct gn_folder_intent *intent, const struct gn_folder_row *row,
+                             const struct gn_folder_record *winner)
+{
+    const struct gn_folder_root *root = &intent->goal.root;
+    const char *taken =
+        gn_folder_trash_take(r->intents->trash, &intent->source_serial, &intent->source_stat, &intent->goal);
+    if (taken) {
+        intent->source = taken;
+        return GN_OK;
+    }
+    /* The next round can copy the file that this round installs. */
+    if (gn_map_get(&r->roots, root))
+        return postpone(r, row->path);
+    const char *staged = gn_folder_wants_staged(r->intents->wants, root);
+    if (staged) {
+        struct gn_folder_stat st;
+        if (gn_folder_tree_stat(r->local.tree, staged, &st) != GN_OK || st.kind != GN_FOLDER_FILE ||
+            st.size != intent->goal.length) {
+            gn_folder_wants_drop(r->intents->wants, root);
+            return GN_E_CHANGED;
+        }
+        intent->source = staged;
+        intent->source_is_staged = true;
+        return GN_OK;
+    }
+    const enum gn_err err = copy_local(r, intent);
+    if (err != GN_E_NOT_FOUND)
+        return err;
+    return gn_folder_wants_request(r->intents->wants, row, winner) ? WAITING : postpone(r, row->path);
+}
+
+/* Gives the source its attributes, and records its fingerprint. */
+static enum gn_err finish_source(struct round *r, struct gn_folder_intent *intent)
+{
+    struct gn_folder_tree *tree = r->local.tree;
+    const struct gn_folder_content *goal = &intent->goal;
+    const bool from_trash = intent->source_serial != 0;
+    if (from_trash && intent->source_stat.mode == goal->mode && intent->source_stat.mtime_ns == goal->mtime_ns)
+        return GN_OK;
+    enum gn_err err = tree->store->error;
+    if (err == GN_OK && goal->kind == GN_FOLDER_FILE)
+        err = tree->disk.set_attributes(tree->disk.ctx, intent->source, goal->mode, goal->mtime_ns);
+    if (err == GN_OK)
+        err = tree->disk.stat(tree->disk.ctx, intent->source, &intent->source_stat);
+    if (from_trash) /* A program may still have the file open, and the new mtime would hide its write. */
+        intent->source_stat.ctime_ns = GN_FOLDER_UNVERIFIED;
+    gn_folder_tree_touch(tree, gn_slice_str(intent->source));
+    gn_folder_tree_touch_parent(tree, intent->source);
+    return err;
+}
+
+static void discard_source(struct round *r, const struct gn_folder_intent *intent)
+{
+    if (intent->source_serial != 0)
+        gn_folder_trash_finish_take(r->intents->trash, intent->source_serial, false);
+    r->intents->wants->has_litter = true;
+}
+
+/* Builds the goal outside the tree. Returns WAITING if the path will be planned again. */
+static enum gn_err prepare_source(struct round *r, struct gn_folder_intent *intent, const struct gn_folder_row *row,
+                                  const struct gn_folder_record *winner)
+{
+    const struct gn_folder_disk *disk = &r->local.tree->disk;
+    struct gn_folder_store *s = r->local.store;
+    enum gn_err err;
+    if (intent->goal.kind == GN_FOLDER_DIR)
+        return GN_OK;
+    if (intent->goal.kind == GN_FOLDER_FILE && intent->goal.length > 0) {
+        err = find_file(r, intent, row, winner);
+    } else {
+        const char *target = gn_folder_store_string(s, winner->target);
+        intent->source = temporary_path(r);
+        if (s->error != GN_OK)
+            return s->error;
+        err = intent->goal.kind == GN_FOLDER_FILE ? disk->write(disk->ctx, intent->source, gn_slice_str(""))
+                                                  : disk->make_link(disk->ctx, intent->source, target);
+    }
+    if (err != GN_OK)
+        return err;
+    void *unused;
+    if (gn_map_add(&r->roots, &unused, &intent->goal.root) == GN_E_NO_MEMORY)
+        gn_folder_store_fail(s, GN_E_NO_MEMORY);
+    err = finish_source(r, intent);
+    if (err != GN_OK)
+        discard_source(r, intent);
+    return err;
+}
+
+/* ---- Conflicts ---- */
+
+/* Renames the row's file to its conflict name, which depends only on the losing version. Loads that path's row. */
+static enum gn_err rename_to_copy(struct round *r, struct gn_folder_row *copy, const struct gn_folder_row *row,
+                                  const struct gn_folder_record *loser)
+{
+    const struct gn_folder_actor *actor =
+        loser ? gn_folder_actors_find(&r->local.index->actors, loser->stamp.actor) : NULL;
+    struct gn_folder_conflict conflict = {.member = r->local.author->member, .mtime_ns = row->base.content.mtime_ns};
+    char path[GN_FOLDER_PATH_MAX + 1U];
+    enum gn_err err = GN_E_EXISTS;
+    if (actor)
+        conflict = (struct gn_folder_conflict){actor->member, loser->content.mtime_ns, actor->id, loser->stamp.counter};
+    for (unsigned attempt = 0; err == GN_E_EXISTS && attempt < COPY_NAME_TRIES; attempt++) {
+        if (!gn_folder_path_conflict(path, row->path, &conflict, attempt) || !gn_folder_path_ok(gn_slice_str(path)))
+            return GN_E_LIMIT;
+        gn_folder_index_load(r->local.index, copy, gn_folder_store_string(r->local.store, gn_slice_str(path)));
+        const struct gn_folder_plan plan = gn_folder_plan_path(&r->local.index->actors, copy);
+        if (copy->base.content.kind == GN_FOLDER_ABSENT &&
+            !gn_folder_problems_has(r->local.store, GN_FOLDER_T_INTENTS, path) &&
+            (plan.goal.kind == GN_FOLDER_ABSENT || gn_folder_content_eq(&plan.goal, &row->base.content)))
+            err = gn_folder_tree_rename(r->local.tree, row->path, path);
+    }
+    return err;
+}
+
+/* Turns the file on the disk into a conflict copy, and publishes the copy together with a removal that covers only
+ * the versions that this disk held. After a crash, the scanner finds and publishes the same move. */
+static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const struct gn_folder_record *loser)
+{
+    struct gn_folder_tree *tree = r->local.tree;
+    struct gn_folder_row copy;
+    char target[GN_FOLDER_TARGET_MAX + 1U];
+    target[0] = '\0';
+    enum gn_err err =
+        row->base.content.kind == GN_FOLDER_SYMLINK ? tree->disk.read_link(tree->disk.ctx, row->path, target) : GN_OK;
+    if (err != GN_OK || !gn_folder_intents_check_disk(r->intents, row))
+        return err != GN_OK ? err : WAITING;
+    err = rename_to_copy(r, &copy, row, loser);
+    if (err != GN_OK)
+        return err;
+    gn_folder_dirty_add(r->local.dirty, copy.path, tree->now);
+    if (!gn_folder_rules_ignore(r->local.rules, copy.path, row->base.content.kind)) {
+        copy.base.stat = row->base.stat;
+        copy.base.stat.ctime_ns = GN_FOLDER_UNVERIFIED;
+        gn_folder_author_change(r->local.author, &copy, &row->base.content, gn_slice_str(target));
+    }
+    gn_folder_index_load(r->local.index, row, row->path);
+    gn_folder_author_remove(r->local.author, row);
+    return GN_OK;
+}
+
+/* ---- Rounds ---- */
+
+/* The old file stays in place until the goal is ready. */
+static enum gn_err plan_install(struct round *r, struct gn_folder_intent *intent, struct gn_folder_row *row,
+                                const struct gn_folder_plan *plan)
+{
+    const struct gn_folder_meta *meta = &r->local.store->meta;
+    if (row->base.content.kind == GN_FOLDER_ABSENT && meta->files + meta->dirs >= GN_FOLDER_ENTRIES_MAX) {
+        gn_folder_problems_set(r->local.store, GN_FOLDER_T_FAILED,
+                               (struct gn_folder_problem){.path = row->path, .reason = GN_FOLDER_OVER_LIMIT});
+        return WAITING;
+    }
+    intent->action = GN_FOLDER_DO_INSTALL;
+    enum gn_err err = prepare_source(r, intent, row, plan->winner);
+    if (err == GN_OK && plan->action == GN_FOLDER_DO_MOVE_ASIDE) {
+        err = move_aside(r, row, plan->held);
+        if (err != GN_OK)
+            discard_source(r, intent);
+    }
+    return err;
+}
+
+static void plan_change(struct round *r, struct gn_folder_row *row, const struct gn_folder_plan *plan)
+{
+    struct gn_folder_intent intent = {.action = plan->action,
+                                      .path = row->path,
+                                      .goal = plan->goal,
+                                      .vector = gn_folder_plan_vector(&r->local.index->actors, row, &plan->goal),
+                                      .source = ""};
+    enum gn_err err = GN_OK;
+    if (plan->action == GN_FOLDER_DO_INSTALL || plan->action == GN_FOLDER_DO_MOVE_ASIDE) {
+        /* A rule that applies only to directories can ignore the goal, but not the file on the disk. */
+        if (gn_folder_rules_ignore(r->local.rules, row->path, plan->goal.kind)) {
+            err = plan->action == GN_FOLDER_DO_MOVE_ASIDE ? move_aside(r, row, plan->held) : GN_OK;
+            err = err == GN_OK ? WAITING : err;
+        } else {
+            err = plan_install(r, &intent, row, plan);
+        }
+    }
+    if (err == GN_OK) {
+        if (row->base.content.kind == GN_FOLDER_FILE || row->base.content.kind == GN_FOLDER_SYMLINK)
+            intent.trash_serial = ++r->local.store->meta.trash_serial;
+        gn_folder_intents_add(r->intents, &intent);
+    } else if (err != WAITING) {
+        gn_folder_intents_fail(r->intents, row->path, err);
+    }
+}
+
+static void plan_path(struct round *r, const char *path)
+{
+    struct gn_folder_index *x = r->local.index;
+    struct gn_folder_row row;
+    if (gn_folder_problems_has(x->store, GN_FOLDER_T_INTENTS, path)) {
+        (void)postpone(r, path);
+        return;
+    }
+    gn_folder_wants_stop_waiting(r->intents->wants, path);
+    gn_folder_problems_clear(x->store, GN_FOLDER_T_FAILED, path);
+    gn_folder_index_load(x, &row, path);
+    const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, &row);
+    const enum gn_folder_kind kind = row.base.content.kind != GN_FOLDER_ABSENT ? row.base.content.kind : plan.goal.kind;
+    /* A path without a parent is queued again when the parent gets its base. */
+    if (plan.action == GN_FOLDER_DO_NOTHING || gn_folder_rules_ignore(r->local.rules, path, kind) ||
+        !gn_folder_index_has_parent(x, path))
+        return;
+    if (plan.action != GN_FOLDER_DO_REMOVE && !gn_folder_intents_check_disk(r->intents, &row))
+        return;
+    if (plan.action == GN_FOLDER_DO_KEEP_DIR) {
+        gn_folder_author_keep_dir(r->local.author, &row);
+    } else if (plan.action == GN_FOLDER_DO_ADOPT) {
+        row.base.vector = gn_folder_plan_vector(&x->actors, &row, &row.base.content);
+        row.base.unpublished = false;
+        gn_folder_index_save(x, &row);
+    } else {
+        plan_change(r, &row, &plan);
+    }
+}
+
+bool gn_folder_apply_plan(struct gn_folder_intents *intents, enum gn_folder_priority lowest)
+{
+    struct round r = {.local = intents->local, .intents = intents};
+    struct gn_folder_store *s = r.local.store;
+    const size_t mark = s->scratch_used;
+    const uint64_t bytes_max = r.local.tree->bytes_read + GN_FOLDER_STEP_BYTES;
+    bool can_continue = true, removes = false;
+    gn_map_init(&r.roots, s->alloc, sizeof(struct gn_folder_root), 0, 0);
+    for (size_t i = 0; i < GN_FOLDER_STEP_PATHS && r.local.tree->bytes_read < bytes_max; i++) {
+        struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_QUEUE));
+        if (!gn_folder_store_next(s, &c))
+            break;
+        const unsigned priority = c.key.b[1];
+        can_continue = priority <= lowest &&
+                       (priority < GN_FOLDER_PRIORITY_NORMAL || intents->wants->open < GN_FOLDER_FETCHES_MAX);
+        /* The removals must happen first, so that later paths find their files in the trash. */
+        if (!can_continue || (removes && priority != GN_FOLDER_PRIORITY_REMOVAL))
+            break;
+        (void)gn_folder_store_del(s, &c.key);
+        plan_path(&r, (const char *)c.value.data);
+        removes = priority == GN_FOLDER_PRIORITY_REMOVAL && intents->order.len > 0;
+        gn_folder_store_release(s, mark);
+    }
+    for (const char *path; (path = gn_folder_store_pop(s, &r.postponed, NULL)); gn_folder_store_release(s, mark))
+        gn_folder_index_enqueue(r.local.index, path, GN_FOLDER_PRIORITY_NORMAL);
+    gn_buffer_fini(&r.postponed, s->alloc);
+    gn_map_fini(&r.roots);
+    return can_continue || intents->order.len > 0;
+}

@@ -1,0 +1,112 @@
+/* overlay/folder/deletions.c - publishes the removal of missing paths, or holds it until the user decides. */
+#include "overlay/folder/deletions.h"
+
+/* A long "rm -r" spans several scans. Its deletions are counted together, if they keep arriving within BURST_PAUSE. */
+#define BURST_FILES 20U
+#define BURST_PAUSE GN_MS(500)
+#define BURST_MAX GN_SECONDS(30)
+#define RECHECK_AFTER GN_SECONDS(5)
+
+static struct gn_folder_cursor missing_paths(const struct gn_folder_deletions *d)
+{
+    return gn_folder_store_cursor(d->local.store, gn_folder_key_table(GN_FOLDER_T_MISSING));
+}
+
+static bool next_row(struct gn_folder_deletions *d, struct gn_folder_cursor *c, struct gn_folder_row *row)
+{
+    if (!gn_folder_store_next(d->local.store, c))
+        return false;
+    gn_folder_index_load(d->local.index, row, (const char *)c->value.data);
+    return true;
+}
+
+/* Publishes one removal, after checking the disk again. */
+static void publish(struct gn_folder_deletions *d, struct gn_folder_row *row)
+{
+    struct gn_folder_tree *tree = d->local.tree;
+    struct gn_folder_stat st;
+    if (gn_folder_rules_ignore(d->local.rules, row->path, row->base.content.kind)) {
+        gn_folder_index_forget(d->local.index, row->path);
+        return;
+    }
+    const enum gn_err err = gn_folder_tree_stat_exact(tree, row->path, &st);
+    const bool replaced = row->base.content.kind == GN_FOLDER_DIR && st.kind != GN_FOLDER_DIR;
+    if (err != GN_OK || st.kind != GN_FOLDER_ABSENT)
+        gn_folder_dirty_add(d->local.dirty, row->path, tree->now);
+    if (err != GN_OK || (st.kind != GN_FOLDER_ABSENT && !replaced)) {
+        d->due = tree->now + RECHECK_AFTER;
+        return;
+    }
+    gn_folder_tree_touch_parent(tree, row->path);
+    gn_folder_author_remove(d->local.author, row);
+}
+
+static void publish_all(struct gn_folder_deletions *d)
+{
+    struct gn_folder_row row;
+    d->local.store->meta.held = 0;
+    for (struct gn_folder_cursor c = missing_paths(d); next_row(d, &c, &row);)
+        publish(d, &row);
+}
+
+static bool was_moved(struct gn_folder_deletions *d, const struct gn_folder_row *row)
+{
+    struct gn_folder_row other;
+    return gn_folder_index_by_inode(d->local.index, &other, row->base.stat.inode) && !other.base.missing &&
+           gn_folder_content_eq(&other.base.content, &row->base.content);
+}
+
+/* Publishes the removals of moved files, and returns the number of other missing files. */
+static uint64_t publish_moves(struct gn_folder_deletions *d)
+{
+    struct gn_folder_row row;
+    uint64_t deleted = 0;
+    for (struct gn_folder_cursor c = missing_paths(d); next_row(d, &c, &row);) {
+        if (row.base.content.kind == GN_FOLDER_DIR)
+            continue;
+        if (was_moved(d, &row))
+            publish(d, &row);
+        else
+            deleted++;
+    }
+    return deleted;
+}
+
+void gn_folder_deletions_review(struct gn_folder_deletions *d, bool found_more, uint64_t files_before)
+{
+    struct gn_folder_meta *meta = &d->local.store->meta;
+    const gn_time_us now = d->local.tree->now;
+    d->due = GN_TIME_NEVER;
+    if (d->since == 0) {
+        d->since = now;
+        d->files_before = files_before;
+    }
+    const uint64_t deleted = d->local.author->writable ? publish_moves(d) : 0;
+    const uint64_t files = meta->files < d->files_before ? meta->files : d->files_before;
+    const bool more_expected = deleted >= BURST_FILES || (deleted > 0 && gn_map_len(&d->local.dirty->paths) > 0);
+    if (deleted > GN_FOLDER_HOLD_FILES && (meta->held > 0 || 2U * deleted > files)) {
+        meta->held = deleted;
+    } else if (found_more && more_expected && now < d->since + BURST_MAX) {
+        meta->held = 0;
+        d->due = now + BURST_PAUSE;
+        return;
+    } else {
+        publish_all(d);
+    }
+    d->since = 0;
+}
+
+void gn_folder_deletions_confirm(struct gn_folder_deletions *d)
+{
+    publish_all(d);
+}
+
+void gn_folder_deletions_cancel(struct gn_folder_deletions *d)
+{
+    struct gn_folder_row row;
+    d->local.store->meta.held = 0;
+    for (struct gn_folder_cursor c = missing_paths(d); next_row(d, &c, &row);) {
+        row.base = (struct gn_folder_base){0};
+        gn_folder_index_save(d->local.index, &row);
+    }
+}

@@ -1,0 +1,109 @@
+/* overlay/folder/dirty.c - the paths that may have changed on the disk, each with the time at which it is scanned. */
+#include "overlay/folder/dirty.h"
+
+#include <string.h>
+
+#include "overlay/folder/path.h"
+
+#define BUSY_AFTER GN_SECONDS(3)
+/* Paths that are due within this time are scanned together, so that both ends of a rename share one group. */
+#define SLACK GN_MS(50)
+
+void gn_folder_dirty_init(struct gn_folder_dirty *d, const struct gn_alloc *alloc)
+{
+    *d = (struct gn_folder_dirty){.alloc = alloc, .due = GN_TIME_NEVER, .everything = true};
+    gn_map_init(&d->paths, alloc, sizeof(struct gn_folder_path_id), sizeof(struct gn_folder_dirty_path),
+                GN_FOLDER_DIRTY_MAX);
+}
+
+void gn_folder_dirty_fini(struct gn_folder_dirty *d)
+{
+    void *value;
+    for (uint32_t at = 0; gn_map_next(&d->paths, &at, NULL, &value);)
+        gn_alloc_free(d->alloc, ((struct gn_folder_dirty_path *)value)->path);
+    gn_map_fini(&d->paths);
+}
+
+/* Returns the path's entry, which is created with the time `due` if necessary. Returns NULL if that fails. */
+static struct gn_folder_dirty_path *ensure(struct gn_folder_dirty *d, const char *path, gn_time_us due)
+{
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    struct gn_folder_dirty_path *known = gn_map_get(&d->paths, &id);
+    if (known)
+        return known;
+    const struct gn_folder_dirty_path p = {
+        .path = path[0] ? gn_alloc_zeroed(d->alloc, strlen(path) + 1U, 1) : NULL, .since = due, .due = due};
+    if (!p.path || gn_map_set(&d->paths, &id, &p) != GN_OK) {
+        gn_alloc_free(d->alloc, p.path);
+        d->everything = true;
+        return NULL;
+    }
+    memcpy(p.path, path, strlen(path));
+    d->due = gn_time_min(d->due, due);
+    return gn_map_get(&d->paths, &id);
+}
+
+void gn_folder_dirty_event(struct gn_folder_dirty *d, const char *path, gn_time_us now, bool written)
+{
+    struct gn_folder_dirty_path *p = ensure(d, path, now + GN_FOLDER_QUIET);
+    if (p) {
+        p->due = gn_time_max(p->due, now + GN_FOLDER_QUIET);
+        p->written = p->written || written;
+    }
+}
+
+void gn_folder_dirty_add(struct gn_folder_dirty *d, const char *path, gn_time_us due)
+{
+    (void)ensure(d, path, due);
+}
+
+const struct gn_folder_dirty_path *gn_folder_dirty_find(const struct gn_folder_dirty *d, const char *path)
+{
+    if (gn_map_len(&d->paths) == 0)
+        return NULL;
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    return gn_map_get(&d->paths, &id);
+}
+
+static bool is_busy(const struct gn_folder_dirty_path *p)
+{
+    return p->due - p->since >= BUSY_AFTER;
+}
+
+void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
+                          void (*fn)(void *data, const struct gn_folder_dirty_path *p), void *data)
+{
+    const void *key;
+    void *value;
+    if (now < d->due)
+        return;
+    d->due = GN_TIME_NEVER;
+    d->busy = 0;
+    for (uint32_t at = 0; gn_map_next(&d->paths, &at, &key, &value);) {
+        const struct gn_folder_dirty_path *p = value;
+        if (p->due > now + SLACK) {
+            d->due = gn_time_min(d->due, p->due);
+            d->busy += is_busy(p) ? 1U : 0U;
+            continue;
+        }
+        fn(data, p);
+        gn_alloc_free(d->alloc, p->path);
+        (void)gn_map_remove(&d->paths, key);
+    }
+    if (gn_map_len(&d->paths) == 0)
+        gn_map_fini(&d->paths);
+}
+
+size_t gn_folder_dirty_list_busy(const struct gn_folder_dirty *d, size_t max, gn_folder_problem_fn fn, void *data)
+{
+    size_t count = 0;
+    void *value;
+    for (uint32_t at = 0; count < max && gn_map_next(&d->paths, &at, NULL, &value);) {
+        const struct gn_folder_dirty_path *p = value;
+        if (is_busy(p)) {
+            fn(data, &(struct gn_folder_problem){.path = p->path, .reason = GN_FOLDER_BUSY});
+            count++;
+        }
+    }
+    return count;
+}

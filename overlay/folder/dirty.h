@@ -1,0 +1,40 @@
+/* overlay/folder/dirty.h - the paths that may have changed on the disk, each with the time at which it is scanned. */
+#ifndef GN_OVERLAY_FOLDER_DIRTY_H
+#define GN_OVERLAY_FOLDER_DIRTY_H
+
+#include "base/map.h"
+#include "base/time.h"
+#include "overlay/folder/engine.h"
+
+#define GN_FOLDER_DIRTY_MAX 65536U /* A further path sets `everything`. */
+#define GN_FOLDER_QUIET GN_MS(300) /* A path is scanned after this long without events. */
+
+struct gn_folder_dirty_path {
+    char *path;
+    gn_time_us since, due;
+    bool written;
+};
+
+struct gn_folder_dirty {
+    const struct gn_alloc *alloc;
+    struct gn_map paths;
+    gn_time_us due;  /* No path is due before this time. */
+    size_t busy;     /* Number of paths that have had events for several seconds without a pause. */
+    bool everything; /* The whole folder must be scanned. */
+};
+
+void gn_folder_dirty_init(struct gn_folder_dirty *d, const struct gn_alloc *alloc);
+void gn_folder_dirty_fini(struct gn_folder_dirty *d);
+/* Records an event, which postpones the path's scan. */
+void gn_folder_dirty_event(struct gn_folder_dirty *d, const char *path, gn_time_us now, bool written);
+/* Requests a scan of `path` at the time `due`, unless the path is dirty already. */
+void gn_folder_dirty_add(struct gn_folder_dirty *d, const char *path, gn_time_us due);
+/* Returns NULL if the path is not dirty. */
+const struct gn_folder_dirty_path *gn_folder_dirty_find(const struct gn_folder_dirty *d, const char *path);
+/* Removes the paths that are due or almost due, and calls `fn` for each. `fn` must not change `d`. */
+void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
+                          void (*fn)(void *data, const struct gn_folder_dirty_path *p), void *data);
+/* Reports at most `max` busy paths, and returns their number. */
+size_t gn_folder_dirty_list_busy(const struct gn_folder_dirty *d, size_t max, gn_folder_problem_fn fn, void *data);
+
+#endif

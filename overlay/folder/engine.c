@@ -1,0 +1,573 @@
+/* overlay/folder/engine.c - owns the modules of a synced folder, and runs them in steps.
+ *
+ * A step is one transaction, or two if it changes the tree. If anything in it fails, the transaction is aborted and the
+ * engine continues as after a crash: it reloads its state, settles the intents, and scans the whole folder.
+ */
+#include "overlay/folder/engine.h"
+
+#include <string.h>
+
+#include "base/hash.h"
+#include "overlay/folder/apply.h"
+#include "overlay/folder/deletions.h"
+#include "overlay/folder/inbox.h"
+#include "overlay/folder/path.h"
+#include "overlay/folder/problems.h"
+#include "overlay/folder/scan.h"
+
+#define INBOX_MAX ((size_t)4 << 20U) /* A fuller inbox is stored before the next input is accepted. */
+#define TRASH_BYTES_DEFAULT (UINT64_C(10) << 30U)
+#define COMPACT_AFTER_DEFAULT 1000U
+#define RESUME_AFTER GN_SECONDS(2)     /* The pause after a failed step, and between checks of an unusable disk. */
+#define INCOMPLETE_WAIT GN_SECONDS(30) /* An incomplete group delays GN_FOLDER_SYNCED for at most this long. */
+#define RETRY_MIN GN_SECONDS(1)
+#define RETRY_MAX GN_SECONDS(60)
+
+struct gn_folder_engine {
+    struct gn_folder_config config;
+    struct gn_rng rng;
+    struct gn_folder_store store;
+    struct gn_folder_index index;
+    struct gn_folder_groups groups;
+    struct gn_folder_author author;
+    struct gn_folder_tree tree;
+    struct gn_folder_dirty dirty;
+    struct gn_folder_rules rules;
+    struct gn_folder_scan scan;
+    struct gn_folder_deletions deletions;
+    struct gn_folder_trash trash;
+    struct gn_folder_wants wants;
+    struct gn_folder_intents intents;
+    struct gn_buffer inbox;
+
+    enum gn_err failure; /* The error that aborted the latest step, or GN_OK. */
+    bool lost_input;     /* An input from the space was dropped for lack of memory. */
+    bool loaded;         /* The state in memory matches the database. */
+    bool recovered;      /* The intents were settled since the engine started, failed, or lost its disk. */
+    bool stalled;        /* The planner's queue cannot advance before the next input. */
+    bool repair_due, retract_due, compacting;
+    gn_time_us resume_at; /* No step runs before this time after a failure. */
+    gn_time_us tree_due;  /* The time at which the marker and the rules are checked again. */
+    gn_time_us incomplete_until;
+    gn_time_us retry_at, retried_at, retry_pause;
+};
+
+static uint64_t count_of(const struct gn_folder_engine *e, enum gn_folder_table table)
+{
+    return gn_folder_store_count(&e->store, table);
+}
+
+enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_folder_config *config)
+{
+    struct gn_folder_engine *e = gn_alloc_zeroed(config->alloc, 1, sizeof *e);
+    uint8_t hash_key[16];
+    *out = e;
+    if (!e)
+        return GN_E_NO_MEMORY;
+    const struct gn_folder_local local = {&e->store, &e->index, &e->tree, &e->dirty, &e->rules, &e->author};
+    e->config = *config;
+    gn_rng_init(&e->rng, config->seed);
+    gn_rng_bytes(&e->rng, hash_key, sizeof hash_key);
+    e->store = (struct gn_folder_store){.db = config->db, .alloc = config->alloc};
+    e->index.store = &e->store;
+    gn_folder_actors_init(&e->index.actors, &e->store, hash_key);
+    gn_folder_groups_init(&e->groups, &e->index, &e->rng);
+    gn_folder_author_init(&e->author, &e->groups, &config->member, config->writable);
+    gn_folder_tree_init(&e->tree, &e->store, &config->disk, &config->folder);
+    gn_folder_dirty_init(&e->dirty, config->alloc);
+    gn_folder_wants_init(&e->wants, &local, &config->output);
+    e->rules = (struct gn_folder_rules){.index = &e->index, .tree = &e->tree};
+    e->scan.local = local;
+    e->deletions.local = local;
+    e->trash = (struct gn_folder_trash){
+        .local = local, .bytes_max = config->trash_bytes_max ? config->trash_bytes_max : TRASH_BYTES_DEFAULT};
+    e->intents = (struct gn_folder_intents){.local = local, .trash = &e->trash, .wants = &e->wants};
+    e->retry_at = e->incomplete_until = GN_TIME_NEVER;
+    return GN_OK;
+}
+
+void gn_folder_engine_free(struct gn_folder_engine *e)
+{
+    if (!e)
+        return;
+    const struct gn_alloc *alloc = e->config.alloc;
+    gn_buffer_fini(&e->inbox, alloc);
+    gn_buffer_fini(&e->intents.order, alloc);
+    gn_folder_wants_fini(&e->wants);
+    gn_folder_scan_reset(&e->scan);
+    gn_folder_rules_fini(&e->rules);
+    gn_folder_dirty_fini(&e->dirty);
+    gn_folder_tree_fini(&e->tree);
+    gn_folder_author_reset(&e->author);
+    gn_folder_groups_reset(&e->groups);
+    gn_folder_actors_fini(&e->index.actors);
+    gn_alloc_free(alloc, e);
+}
+
+/* ---- Transactions ---- */
+
+static void begin(struct gn_folder_engine *e)
+{
+    gn_folder_store_begin(&e->store);
+    if (e->loaded)
+        return;
+    gn_folder_actors_load(&e->index.actors);
+    gn_folder_groups_reset(&e->groups);
+    gn_folder_author_reset(&e->author);
+    e->loaded = true;
+}
+
+static bool commit(struct gn_folder_engine *e)
+{
+    if (gn_folder_tree_commit(&e->tree))
+        return true;
+    e->failure = e->store.error;
+    e->loaded = e->recovered = false;
+    e->resume_at = e->tree.now + RESUME_AFTER;
+    return false;
+}
+
+/* ---- The space ---- */
+
+/* Returns the pause between two retries, which grows with the number of paths that each retry visits. */
+static gn_time_us retry_cost(const struct gn_folder_engine *e)
+{
+    return GN_MS(count_of(e, GN_FOLDER_T_FAILED) + count_of(e, GN_FOLDER_T_UNREADABLE));
+}
+
+static void deliver_inbox(struct gn_folder_engine *e)
+{
+    if (!gn_folder_inbox_deliver(&e->inbox, &e->groups))
+        return;
+    e->store.meta.has_synced = 1;
+    e->repair_due = e->retract_due = true;
+    e->incomplete_until = 0;
+    if (e->retry_at != GN_TIME_NEVER)
+        e->retry_at = gn_time_min(e->retry_at, e->retried_at + RETRY_MIN + retry_cost(e));
+}
+
+static void maintain_groups(struct gn_folder_engine *e)
+{
+    struct gn_folder_meta *meta = &e->store.meta;
+    const uint64_t threshold = e->config.compact_after ? e->config.compact_after : COMPACT_AFTER_DEFAULT;
+    if (e->tree.now >= e->incomplete_until)
+        gn_map_fini(&e->groups.incomplete);
+    if (gn_map_len(&e->groups.incomplete) == 0)
+        e->incomplete_until = GN_TIME_NEVER;
+    else if (e->incomplete_until == GN_TIME_NEVER)
+        e->incomplete_until = e->tree.now + INCOMPLETE_WAIT;
+    if (e->retract_due && e->config.writable)
+        gn_folder_groups_retract(&e->groups, &e->config.output);
+    e->retract_due = false;
+    if (e->repair_due)
+        e->repair_due = !gn_folder_groups_repair(&e->groups, e->config.writable);
+    if (e->config.writable && meta->obsoleted >= threshold && meta->obsoleted >= count_of(e, GN_FOLDER_T_ROWS) / 8U) {
+        meta->obsoleted = 0;
+        e->compacting = true;
+    }
+    if (e->compacting)
+        e->compacting = !gn_folder_groups_compact(&e->groups);
+}
+
+/* ---- The tree ---- */
+
+static void retry_problems(struct gn_folder_engine *e, bool after_restart)
+{
+    struct gn_folder_store *s = &e->store;
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_FAILED));
+    while (gn_folder_store_next(s, &c))
+        gn_folder_index_review_path(&e->index, gn_folder_problems_decode(s, c.value).path);
+    c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_UNREADABLE));
+    while (!after_restart && gn_folder_store_next(s, &c))
+        gn_folder_dirty_add(&e->dirty, gn_folder_problems_decode(s, c.value).path, e->tree.now);
+    gn_folder_wants_requeue(&e->wants, after_restart);
+    e->retried_at = e->tree.now;
+    e->retry_at = GN_TIME_NEVER;
+    e->retry_pause = after_restart ? 0 : gn_time_min(2U * e->retry_pause + RETRY_MIN, RETRY_MAX);
+}
+
+static void schedule_retry(struct gn_folder_engine *e)
+{
+    if (retry_cost(e) == 0 && count_of(e, GN_FOLDER_T_WAITING) == 0) {
+        e->retry_at = GN_TIME_NEVER;
+        e->retry_pause = count_of(e, GN_FOLDER_T_QUEUE) > 0 ? e->retry_pause : 0;
+    } else if (e->retry_at == GN_TIME_NEVER) {
+        e->retry_at = e->tree.now + RETRY_MIN + e->retry_pause + retry_cost(e);
+    }
+}
+
+static bool claim_tree(struct gn_folder_engine *e)
+{
+    return gn_folder_tree_claim(&e->tree, gn_rng_u64(&e->rng) | 1U);
+}
+
+/* Checks the marker and reads the rules. Returns false if the disk cannot be used. */
+static bool open_tree(struct gn_folder_engine *e)
+{
+    if ((e->store.meta.epoch == 0 && !claim_tree(e)) || !gn_folder_tree_open(&e->tree)) {
+        e->recovered = false;
+        e->tree_due = e->tree.now + RESUME_AFTER;
+        return false;
+    }
+    if (!e->recovered) {
+        gn_folder_tree_probe(&e->tree);
+        gn_folder_intents_recover(&e->intents);
+        gn_folder_trash_recover(&e->trash);
+        gn_folder_scan_reset(&e->scan);
+        retry_problems(e, true);
+        e->tree.newer = false;
+        e->dirty.everything = e->wants.has_litter = e->wants.has_abandoned = e->recovered = true;
+        e->deletions.due = e->deletions.since = 0;
+    }
+    gn_folder_rules_update(&e->rules);
+    if (e->rules.state == GN_FOLDER_RULES_CHANGED) {
+        e->dirty.everything = true;
+        e->store.meta.joining = 1;
+    }
+    e->tree_due = e->rules.state == GN_FOLDER_RULES_SETTLING     ? e->rules.settled_at
+                  : e->rules.state == GN_FOLDER_RULES_UNREADABLE ? e->tree.now + RESUME_AFTER
+                                                                 : GN_TIME_NEVER;
+    return true;
+}
+
+static bool awaits_first_sync(const struct gn_folder_engine *e)
+{
+    return e->config.joined && !e->store.meta.has_synced;
+}
+
+static bool has_rules(const struct gn_folder_engine *e)
+{
+    return e->rules.state == GN_FOLDER_RULES_READY || e->rules.state == GN_FOLDER_RULES_CHANGED;
+}
+
+static void scan_tree(struct gn_folder_engine *e)
+{
+    const bool finished = gn_folder_scan_step(&e->scan);
+    const bool found = finished && (e->scan.found_missing || e->scan.found_moves);
+    const bool held_changed = finished && e->store.meta.held > 0 &&
+                              count_of(e, GN_FOLDER_T_MISSING) != e->store.committed.entries[GN_FOLDER_T_MISSING];
+    if (e->scan.stack.len == 0 && (found || held_changed || e->tree.now >= e->deletions.due))
+        gn_folder_deletions_review(&e->deletions, finished && e->scan.found_missing,
+                                   finished ? e->scan.files_before : UINT64_MAX);
+    gn_folder_trash_step(&e->trash);
+}
+
+/* The versions of moved files wait until the pass has found their removals. */
+static void seal_records(struct gn_folder_engine *e)
+{
+    if (e->scan.stack.len == 0 || !e->scan.found_moves)
+        gn_folder_groups_seal(&e->groups);
+}
+
+static void step_tree(struct gn_folder_engine *e)
+{
+    e->stalled = true;
+    if (!open_tree(e) || (!has_rules(e) && e->rules.state != GN_FOLDER_RULES_EXPECTED))
+        return;
+    gn_folder_wants_process_answers(&e->wants);
+    if (e->tree.now >= e->retry_at)
+        retry_problems(e, false);
+    if (has_rules(e))
+        scan_tree(e);
+    /* A join first learns which files the disk has, so that none of them is fetched. */
+    const bool only_rules = !has_rules(e) || e->store.meta.joining;
+    e->stalled = !gn_folder_apply_plan(&e->intents, only_rules ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL);
+    if (e->intents.order.len > 0) {
+        seal_records(e);
+        const bool committed = gn_folder_tree_commit(&e->tree);
+        const enum gn_err err = e->store.error;
+        gn_folder_store_begin(&e->store);
+        gn_folder_store_fail(&e->store, committed ? GN_OK : err);
+        gn_folder_intents_run(&e->intents);
+    }
+    /* The expected rules may have arrived or failed in this step. */
+    if (!has_rules(e) && !gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, GN_FOLDER_SHARED_IGNORE))
+        e->tree_due = e->tree.now + GN_MS(10);
+    if (count_of(e, GN_FOLDER_T_QUEUE) == 0)
+        gn_folder_wants_tidy(&e->wants);
+    schedule_retry(e);
+}
+
+void gn_folder_engine_step(struct gn_folder_engine *e, gn_time_us now)
+{
+    e->tree.now = now;
+    if (now < e->resume_at)
+        return;
+    e->failure = GN_OK;
+    begin(e);
+    if (e->lost_input)
+        gn_folder_store_fail(&e->store, GN_E_NO_MEMORY);
+    e->lost_input = false;
+    deliver_inbox(e);
+    gn_folder_groups_merge(&e->groups);
+    if (count_of(e, GN_FOLDER_T_READY) == 0) {
+        maintain_groups(e);
+        if (!awaits_first_sync(e))
+            step_tree(e);
+        seal_records(e);
+    }
+    if (!commit(e))
+        return;
+    gn_buffer_clear(&e->inbox, e->config.alloc);
+    if (e->config.writable && gn_folder_groups_has_output(&e->groups)) {
+        begin(e);
+        gn_folder_groups_output(&e->groups, &e->config.output);
+        (void)commit(e);
+    }
+}
+
+static gn_time_us tree_deadline(const struct gn_folder_engine *e)
+{
+    if (awaits_first_sync(e))
+        return GN_TIME_NEVER;
+    if (e->tree.missing || (!has_rules(e) && e->rules.state != GN_FOLDER_RULES_EXPECTED))
+        return e->tree_due;
+    if (!e->recovered || e->wants.has_answers || (count_of(e, GN_FOLDER_T_QUEUE) > 0 && !e->stalled))
+        return 0;
+    const gn_time_us due = gn_time_min(e->tree_due, e->retry_at);
+    if (!has_rules(e))
+        return due;
+    return gn_time_min(gn_time_min(due, gn_folder_scan_deadline(&e->scan)),
+                       gn_time_min(e->deletions.due, gn_folder_trash_deadline(&e->trash)));
+}
+
+gn_time_us gn_folder_engine_deadline(const struct gn_folder_engine *e)
+{
+    if (e->failure != GN_OK)
+        return e->resume_at;
+    if (!e->loaded || e->lost_input || e->inbox.len > 0 || e->repair_due || e->compacting ||
+        count_of(e, GN_FOLDER_T_READY) > 0 || (e->config.writable && gn_folder_groups_has_output(&e->groups)))
+        return 0;
+    return gn_time_min(tree_deadline(e), e->incomplete_until);
+}
+
+/* ---- Inputs ---- */
+
+void gn_folder_engine_dirty(struct gn_folder_engine *e, gn_time_us now, const char *path, bool written)
+{
+    const size_t len = strlen(path);
+    if (len > GN_FOLDER_PATH_MAX + 1U + GN_FOLDER_NAME_MAX)
+        return;
+    if (!gn_folder_path_within(path, GN_FOLDER_OWN_DIR) || strcmp(path, GN_FOLDER_LOCAL_IGNORE) == 0)
+        gn_folder_dirty_event(&e->dirty, path, now, written);
+    /* The engine's own writes of the marker need no check, but its removal does. */
+    if ((gn_folder_path_within(GN_FOLDER_MARKER, path) && !written) || e->rules.state == GN_FOLDER_RULES_EXPECTED)
+        e->tree_due = gn_time_min(e->tree_due, now + GN_FOLDER_QUIET);
+}
+
+void gn_folder_engine_rescan(struct gn_folder_engine *e)
+{
+    e->dirty.everything = true;
+    e->tree_due = 0;
+}
+
+/* Makes room in a full inbox. */
+static enum gn_err store_inbox(struct gn_folder_engine *e)
+{
+    if (e->inbox.len < INBOX_MAX)
+        return GN_OK;
+    begin(e);
+    deliver_inbox(e);
+    if (!commit(e))
+        return e->failure;
+    gn_buffer_clear(&e->inbox, e->config.alloc);
+    return GN_OK;
+}
+
+static void push_input(struct gn_folder_engine *e, enum gn_folder_input input, const struct gn_id *keys, size_t len)
+{
+    if (!gn_folder_inbox_push(&e->inbox, e->config.alloc, input, gn_slice_of(keys, len * sizeof *keys)))
+        e->lost_input = true;
+}
+
+enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key, struct gn_slice batch)
+{
+    struct gn_id hash;
+    enum gn_err err = gn_folder_batch_check(batch);
+    if (err != GN_OK)
+        return err;
+    gn_hash_256(&hash, batch);
+    if (!gn_id_eq(&hash, key))
+        return GN_E_MALFORMED;
+    err = store_inbox(e);
+    if (err != GN_OK)
+        return err == GN_E_VERSION ? GN_E_CORRUPT : err; /* GN_E_VERSION would blame the batch. */
+    return gn_folder_inbox_push(&e->inbox, e->config.alloc, GN_FOLDER_INPUT_ADD, batch) ? GN_OK : GN_E_NO_MEMORY;
+}
+
+bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *key)
+{
+    gn_folder_store_begin(&e->store);
+    const bool known = gn_folder_groups_has(&e->groups, key);
+    return gn_folder_store_end(&e->store) && known;
+}
+
+void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key)
+{
+    push_input(e, GN_FOLDER_INPUT_REMOVE, key, 1);
+}
+
+void gn_folder_engine_retain(struct gn_folder_engine *e, const struct gn_id *keys, size_t keys_len)
+{
+    push_input(e, GN_FOLDER_INPUT_RETAIN, keys, keys_len);
+}
+
+void gn_folder_engine_published(struct gn_folder_engine *e, const struct gn_id *key)
+{
+    push_input(e, GN_FOLDER_INPUT_PUBLISHED, key, 1);
+}
+
+void gn_folder_engine_synced(struct gn_folder_engine *e)
+{
+    push_input(e, GN_FOLDER_INPUT_SYNCED, NULL, 0);
+}
+
+void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder_root *root, enum gn_err result)
+{
+    gn_folder_wants_answer(&e->wants, root, result);
+}
+
+/* ---- Commands ---- */
+
+/* Merges whatever is at the folder's path now. The next actor has no predecessor, because this disk has not held the
+ * versions of the earlier actors. */
+static enum gn_err accept_directory(struct gn_folder_engine *e)
+{
+    struct gn_folder_store *s = &e->store;
+    if (!claim_tree(e))
+        return e->tree.missing_error == GN_E_NOT_FOUND || e->tree.missing_error == GN_OK ? GN_E_UNREACHABLE
+                                                                                         : e->tree.missing_error;
+    gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_INTENTS));
+    gn_folder_index_forget(&e->index, "");
+    gn_folder_author_reset(&e->author);
+    s->meta.last_actor = s->meta.last_counter = s->meta.held = 0;
+    return GN_OK;
+}
+
+static enum gn_err end_command(struct gn_folder_engine *e, enum gn_err result)
+{
+    seal_records(e);
+    e->tree_due = 0;
+    return commit(e) ? result : e->failure;
+}
+
+enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, gn_time_us now, uint64_t *count)
+{
+    *count = 0;
+    e->tree.now = now;
+    begin(e);
+    if (awaits_first_sync(e))
+        return end_command(e, GN_E_NOT_FOUND);
+    if (!open_tree(e))
+        return end_command(e, accept_directory(e));
+    *count = e->store.meta.held;
+    if (*count > 0)
+        gn_folder_deletions_confirm(&e->deletions);
+    return end_command(e, *count > 0 ? GN_OK : GN_E_NOT_FOUND);
+}
+
+enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path, uint64_t *count)
+{
+    *count = 0;
+    e->tree.now = now;
+    begin(e);
+    if (awaits_first_sync(e))
+        return end_command(e, GN_E_NOT_FOUND);
+    if (!open_tree(e))
+        return end_command(e, GN_E_UNREACHABLE);
+    if (path)
+        return end_command(e, gn_folder_trash_restore(&e->trash, path, count));
+    *count = e->store.meta.held;
+    if (*count > 0)
+        gn_folder_deletions_cancel(&e->deletions);
+    return end_command(e, *count > 0 ? GN_OK : GN_E_NOT_FOUND);
+}
+
+/* ---- Status ---- */
+
+static enum gn_folder_state working_state(const struct gn_folder_engine *e)
+{
+    const uint64_t blocked = count_of(e, GN_FOLDER_T_FAILED) + count_of(e, GN_FOLDER_T_UNREADABLE) + e->dirty.busy;
+    const bool sending = count_of(e, GN_FOLDER_T_UNSENT) + count_of(e, GN_FOLDER_T_OUTBOX) > 0 && e->config.writable;
+    if (e->rules.state == GN_FOLDER_RULES_EXPECTED)
+        return GN_FOLDER_SYNCING;
+    if (!e->recovered || !has_rules(e) || e->dirty.everything || e->scan.stack.len > 0 ||
+        gn_map_len(&e->dirty.paths) > e->dirty.busy)
+        return GN_FOLDER_SCANNING;
+    if (e->inbox.len > 0 || sending || e->wants.open > 0 || e->wants.has_answers || e->repair_due ||
+        count_of(e, GN_FOLDER_T_READY) + count_of(e, GN_FOLDER_T_QUEUE) + gn_map_len(&e->groups.incomplete) > 0)
+        return GN_FOLDER_SYNCING;
+    if (e->store.meta.held > 0)
+        return GN_FOLDER_HELD;
+    if (blocked > 0)
+        return GN_FOLDER_BLOCKED;
+    return count_of(e, GN_FOLDER_T_MISSING) + count_of(e, GN_FOLDER_T_WAITING) > 0 ? GN_FOLDER_SYNCING
+                                                                                   : GN_FOLDER_SYNCED;
+}
+
+static void set_state(struct gn_folder_status *out, enum gn_folder_state state, const char *reason, enum gn_err error)
+{
+    out->state = state;
+    out->reason = reason;
+    out->error = error;
+}
+
+void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_status *out)
+{
+    const struct gn_folder_meta *meta = &e->store.meta;
+    const uint64_t missing = count_of(e, GN_FOLDER_T_MISSING);
+    *out = (struct gn_folder_status){
+        .files = meta->files,
+        .dirs = meta->dirs,
+        .bytes = meta->bytes,
+        .pending = gn_map_len(&e->dirty.paths) + count_of(e, GN_FOLDER_T_QUEUE) + count_of(e, GN_FOLDER_T_WAITING) +
+                   (meta->held > 0 ? 0 : missing),
+        .fetch_bytes = e->wants.open_bytes,
+        .held = meta->held,
+        .conflicts = meta->conflicts,
+        .problems = count_of(e, GN_FOLDER_T_FAILED) + count_of(e, GN_FOLDER_T_UNREADABLE) +
+                    count_of(e, GN_FOLDER_T_SKIPPED) + e->dirty.busy + (meta->held > 0 ? missing : 0),
+        .trash_files = count_of(e, GN_FOLDER_T_TRASH),
+        .trash_bytes = meta->trash_bytes,
+        .polling = e->tree.polling,
+    };
+    if (e->tree.missing)
+        set_state(out, GN_FOLDER_MISSING, e->tree.missing, e->tree.missing_error);
+    else if (e->failure != GN_OK)
+        set_state(out, GN_FOLDER_BLOCKED, "the folder's database or marker cannot be read or written", e->failure);
+    else if (e->loaded && awaits_first_sync(e))
+        set_state(out, GN_FOLDER_SYNCING, "the folder is waiting for its first sync with another member", GN_OK);
+    else if (e->rules.state == GN_FOLDER_RULES_UNREADABLE)
+        set_state(out, GN_FOLDER_PAUSED,
+                  GN_FOLDER_SHARED_IGNORE " or " GN_FOLDER_LOCAL_IGNORE " is not a readable file of up to 64 KiB",
+                  e->rules.error);
+    else
+        set_state(out, working_state(e), NULL, GN_OK);
+}
+
+void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder_problem_fn fn, void *data)
+{
+    static const enum gn_folder_table tables[] = {GN_FOLDER_T_FAILED, GN_FOLDER_T_UNREADABLE, GN_FOLDER_T_MISSING,
+                                                  GN_FOLDER_T_SKIPPED};
+    struct gn_folder_store *s = &e->store;
+    size_t count = gn_folder_dirty_list_busy(&e->dirty, max, fn, data);
+    gn_folder_store_begin(s);
+    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
+        const bool deletions = tables[i] == GN_FOLDER_T_MISSING;
+        struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(tables[i]));
+        for (; count < max && (!deletions || s->meta.held > 0) && gn_folder_store_next(s, &c); count++) {
+            const struct gn_folder_problem held = {.path = (const char *)c.value.data,
+                                                   .reason = GN_FOLDER_DELETION_HELD};
+            const struct gn_folder_problem problem = deletions ? held : gn_folder_problems_decode(s, c.value);
+            fn(data, &problem);
+        }
+    }
+    (void)gn_folder_store_end(s);
+}
+
+void gn_folder_engine_trash(struct gn_folder_engine *e, size_t max, gn_folder_trashed_fn fn, void *data)
+{
+    gn_folder_store_begin(&e->store);
+    gn_folder_trash_list(&e->store, max, fn, data);
+    (void)gn_folder_store_end(&e->store);
+}

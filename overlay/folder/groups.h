@@ -1,0 +1,60 @@
+/* overlay/folder/groups.h - keeps the batches of a folder, merges complete groups, and sends own records.
+ *
+ * A group is merged into the index when all of its batches are present and all of its actors are known. A record stays
+ * in the index when its batches leave the space. If it is still needed then, it is published again.
+ */
+#ifndef GN_OVERLAY_FOLDER_GROUPS_H
+#define GN_OVERLAY_FOLDER_GROUPS_H
+
+#include "base/rng.h"
+#include "overlay/folder/engine.h"
+#include "overlay/folder/index.h"
+
+struct gn_folder_groups {
+    struct gn_folder_index *index;
+    struct gn_rng *rng;
+    struct gn_map incomplete; /* Ids of up to 1024 recent groups that cannot be merged yet. */
+    uint64_t output_serial;   /* The last entry of the outbox that was output in this run. */
+    uint32_t unacked;
+    uint64_t compact_next; /* The group at which a compaction continues. */
+};
+
+void gn_folder_groups_init(struct gn_folder_groups *g, struct gn_folder_index *index, struct gn_rng *rng);
+/* Frees the memory, and forgets which batches were output. The object can be used again. */
+void gn_folder_groups_reset(struct gn_folder_groups *g);
+
+/* ---- Batches in the space ---- */
+
+bool gn_folder_groups_has(struct gn_folder_groups *g, const struct gn_id *key);
+/* Stores a batch that gn_folder_batch_check has accepted. */
+void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes);
+void gn_folder_groups_remove(struct gn_folder_groups *g, const struct gn_id *key);
+/* Removes every acknowledged batch whose key is not in `sorted_keys`, which is an array of struct gn_id. */
+void gn_folder_groups_retain(struct gn_folder_groups *g, struct gn_slice sorted_keys);
+/* Merges some of the complete groups. The work is done when GN_FOLDER_T_READY is empty. */
+void gn_folder_groups_merge(struct gn_folder_groups *g);
+
+/* ---- Own records ---- */
+
+/* Adds `record` to the row in memory, and to the unsent records. The caller saves the row. */
+void gn_folder_groups_send(struct gn_folder_groups *g, struct gn_folder_row *row,
+                           const struct gn_folder_record *record);
+/* Makes the actor known, and puts its introduction into the outbox. */
+void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_folder_actor *actor);
+/* Turns the unsent records into one group in the outbox. */
+void gn_folder_groups_seal(struct gn_folder_groups *g);
+/* Outputs committed batches of the outbox, up to GN_FOLDER_UNACKED_MAX. */
+void gn_folder_groups_output(struct gn_folder_groups *g, const struct gn_folder_output *output);
+bool gn_folder_groups_has_output(const struct gn_folder_groups *g);
+void gn_folder_groups_acknowledge(struct gn_folder_groups *g, const struct gn_id *key);
+
+/* ---- Maintenance. The first two functions do a bounded amount of work, and return true when they are done. ---- */
+
+/* Drops the broken groups. If `writable` is true, records that no other batch contains are sent again. */
+bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable);
+/* Retires the own groups of which at least half is obsolete, and sends their other records again. */
+bool gn_folder_groups_compact(struct gn_folder_groups *g);
+/* Asks the owner to delete the batches of retired groups, unless their replacements are unacknowledged. */
+void gn_folder_groups_retract(struct gn_folder_groups *g, const struct gn_folder_output *output);
+
+#endif

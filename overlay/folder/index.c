@@ -1,0 +1,362 @@
+/* overlay/folder/index.c - the rows of all paths, the tables that are derived from them, and the planner's queue. */
+#include "overlay/folder/index.h"
+
+#include <string.h>
+
+#include "overlay/folder/path.h"
+#include "overlay/folder/plan.h"
+#include "overlay/folder/problems.h"
+
+enum { HAS_BASE = 1, IS_MISSING = 2, IS_UNPUBLISHED = 4 };
+
+/* ---- Records ---- */
+
+static bool is_removal(const struct gn_folder_record *r)
+{
+    return r->content.kind == GN_FOLDER_ABSENT;
+}
+
+/* A record is obsolete only if dropping it revives nothing, so `later` must also cover the record's `replaces`. */
+static bool obsoletes(const struct gn_folder_index *x, const struct gn_folder_record *later,
+                      const struct gn_folder_record *r)
+{
+    return (is_removal(r) || gn_folder_vector_covers(&x->actors, later->replaces, r->stamp)) &&
+           gn_folder_vector_covers_all(&x->actors, later->replaces, r->replaces);
+}
+
+static void mark_live(const struct gn_folder_index *x, struct gn_folder_row *row)
+{
+    for (size_t i = 0; i < row->records_len; i++) {
+        struct gn_folder_row_record *r = &row->records[i];
+        r->live = !is_removal(&r->record);
+        for (size_t k = 0; r->live && k < row->records_len; k++)
+            r->live = !gn_folder_vector_covers(&x->actors, row->records[k].record.replaces, r->record.stamp);
+    }
+}
+
+struct gn_folder_row_record *gn_folder_index_find(const struct gn_folder_index *x, const struct gn_folder_row *row,
+                                                  const struct gn_folder_record *record)
+{
+    for (size_t i = 0; i < row->records_len; i++) {
+        const struct gn_folder_record *r = &row->records[i].record;
+        if (r->stamp.actor == record->stamp.actor && r->stamp.counter == record->stamp.counter &&
+            (!is_removal(r) || (obsoletes(x, r, record) && obsoletes(x, record, r))))
+            return &row->records[i];
+    }
+    return NULL;
+}
+
+void gn_folder_index_add(struct gn_folder_index *x, struct gn_folder_row *row, const struct gn_folder_record *record)
+{
+    struct gn_folder_row_record *same = gn_folder_index_find(x, row, record);
+    if (same) {
+        same->copies++;
+        return;
+    }
+    for (size_t i = 0; i < row->records_len; i++) {
+        if (obsoletes(x, &row->records[i].record, record))
+            return;
+    }
+    struct gn_folder_row_record *kept = gn_folder_store_scratch(x->store, (row->records_len + 1U) * sizeof *kept);
+    size_t len = 0;
+    for (size_t i = 0; kept && i < row->records_len; i++) {
+        if (!obsoletes(x, record, &row->records[i].record))
+            kept[len++] = row->records[i];
+    }
+    if (!kept || len >= GN_FOLDER_ROW_RECORDS_MAX)
+        return;
+    x->store->meta.obsoleted += row->records_len - len;
+    kept[len] = (struct gn_folder_row_record){.record = *record, .copies = 1};
+    row->records = kept;
+    row->records_len = len + 1U;
+    mark_live(x, row);
+}
+
+/* ---- Loading and storing ---- */
+
+static bool counts_as_live(const struct gn_folder_row *row)
+{
+    return row->live_children > 0 || gn_folder_plan_find(row, NULL) != NULL;
+}
+
+static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, struct gn_slice value)
+{
+    struct gn_reader r;
+    gn_reader_init(&r, value);
+    const uint8_t flags = gn_reader_u8(&r);
+    row->base.missing = (flags & IS_MISSING) != 0;
+    row->base.unpublished = (flags & IS_UNPUBLISHED) != 0;
+    if (flags & HAS_BASE) {
+        gn_folder_content_read(&r, &row->base.content);
+        gn_folder_stat_read(&r, &row->base.stat);
+    }
+    row->base.vector = gn_folder_vector_read(&r);
+    row->live_children = gn_reader_u32(&r);
+    const size_t len = gn_reader_u16(&r);
+    row->records = gn_folder_store_scratch(x->store, len * sizeof *row->records);
+    for (size_t i = 0; row->records && i < len; i++) {
+        row->records[i].copies = gn_reader_u32(&r);
+        gn_folder_record_read(&r, &row->records[i].record);
+    }
+    row->records_len = gn_folder_store_decoded(x->store, &r) ? len : 0;
+    mark_live(x, row);
+    row->stored_base = row->base;
+    row->stored_live = counts_as_live(row);
+}
+
+void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path)
+{
+    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ROWS, path);
+    struct gn_slice value;
+    *row = (struct gn_folder_row){.path = path};
+    if (gn_folder_store_get(x->store, &key, &value))
+        decode_row(x, row, value);
+}
+
+static void store_row(struct gn_folder_index *x, const struct gn_folder_row *row)
+{
+    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ROWS, row->path);
+    const struct gn_folder_base *base = &row->base;
+    const bool has_base = base->content.kind != GN_FOLDER_ABSENT;
+    if (!has_base && row->records_len == 0 && row->live_children == 0) {
+        (void)gn_folder_store_del(x->store, &key);
+        return;
+    }
+    const size_t mark = x->store->scratch_used;
+    struct gn_writer w = gn_folder_store_writer(x->store, (row->records_len + 1U) * GN_FOLDER_BODY_MAX);
+    gn_writer_u8(&w, (uint8_t)((has_base ? HAS_BASE : 0) | (base->missing ? IS_MISSING : 0) |
+                               (base->unpublished ? IS_UNPUBLISHED : 0)));
+    if (has_base) {
+        gn_folder_content_write(&w, &base->content);
+        gn_folder_stat_write(&w, &base->stat);
+    }
+    gn_folder_vector_write(&w, base->vector);
+    gn_writer_u32(&w, row->live_children);
+    gn_writer_u16(&w, (uint16_t)row->records_len);
+    for (size_t i = 0; i < row->records_len; i++) {
+        gn_writer_u32(&w, row->records[i].copies);
+        gn_folder_record_write(&w, &row->records[i].record);
+    }
+    gn_folder_store_put(x->store, &key, gn_slice_of(w.data, w.len));
+    gn_folder_store_release(x->store, mark);
+}
+
+/* ---- The queue ---- */
+
+void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum gn_folder_priority priority)
+{
+    struct gn_folder_key key = gn_folder_key_table(GN_FOLDER_T_QUEUE);
+    uint16_t depth = 0;
+    for (const char *p = path; *p; p++)
+        depth = (uint16_t)(depth + (*p == '/'));
+    uint8_t order[3] = {(uint8_t)(strcmp(path, GN_FOLDER_SHARED_IGNORE) == 0 ? GN_FOLDER_PRIORITY_RULES : priority)};
+    gn_store_u16(order + 1,
+                 priority == GN_FOLDER_PRIORITY_REMOVAL && order[0] == priority ? UINT16_MAX - depth : depth);
+    gn_folder_key_add(&key, order, sizeof order);
+    gn_folder_key_add_entry(&key, path);
+    gn_folder_store_put(x->store, &key, gn_slice_str(path));
+}
+
+void gn_folder_index_review(struct gn_folder_index *x, const struct gn_folder_row *row)
+{
+    const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, row);
+    if (plan.action == GN_FOLDER_DO_NOTHING && !gn_folder_problems_has(x->store, GN_FOLDER_T_WAITING, row->path) &&
+        !gn_folder_problems_has(x->store, GN_FOLDER_T_FAILED, row->path))
+        return;
+    gn_folder_index_enqueue(
+        x, row->path, plan.goal.kind == GN_FOLDER_ABSENT ? GN_FOLDER_PRIORITY_REMOVAL : GN_FOLDER_PRIORITY_NORMAL);
+}
+
+void gn_folder_index_review_path(struct gn_folder_index *x, const char *path)
+{
+    struct gn_folder_row row;
+    gn_folder_index_load(x, &row, path);
+    gn_folder_index_review(x, &row);
+}
+
+const char *gn_folder_index_child(struct gn_folder_index *x, const char *dir, const struct gn_folder_cursor *c)
+{
+    return gn_folder_store_join(x->store, dir, gn_slice_of(c->key.b + c->prefix_len, c->key.len - c->prefix_len));
+}
+
+static void review_children(struct gn_folder_index *x, const char *dir)
+{
+    struct gn_folder_cursor c = gn_folder_store_cursor(x->store, gn_folder_key_children(GN_FOLDER_T_ROWS, dir));
+    while (gn_folder_store_next(x->store, &c)) {
+        struct gn_folder_row row = {.path = gn_folder_index_child(x, dir, &c)};
+        decode_row(x, &row, c.value);
+        gn_folder_index_review(x, &row);
+    }
+}
+
+/* ---- Derived tables and counters ---- */
+
+bool gn_folder_base_is_dir(const struct gn_folder_base *base)
+{
+    return base->content.kind == GN_FOLDER_DIR && !base->missing;
+}
+
+/* Adds a base to the counters and the tables of roots and inodes, or takes it out of them. */
+static void account(struct gn_folder_store *s, const char *path, const struct gn_folder_base *base, bool add)
+{
+    const uint64_t sign = add ? 1U : UINT64_MAX;
+    const struct gn_slice value = gn_slice_str(path);
+    if (base->content.kind == GN_FOLDER_DIR)
+        s->meta.dirs += sign;
+    if (base->content.kind == GN_FOLDER_DIR || base->content.kind == GN_FOLDER_ABSENT)
+        return;
+    s->meta.files += sign;
+    s->meta.conflicts += gn_folder_path_is_conflict(path) ? sign : 0;
+    struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_INODES, base->stat.inode);
+    struct gn_slice owner;
+    if (add)
+        gn_folder_store_put(s, &key, value);
+    else if (gn_folder_store_get(s, &key, &owner) && gn_slice_eq(owner, value))
+        (void)gn_folder_store_del(s, &key);
+    if (base->content.kind != GN_FOLDER_FILE || base->content.length == 0)
+        return;
+    s->meta.bytes += sign * base->content.length;
+    const uint8_t place = GN_FOLDER_IN_TREE;
+    const struct gn_folder_path_id id = gn_folder_path_id(value);
+    key = gn_folder_key_root(GN_FOLDER_T_ROOTS, &base->content.root);
+    gn_folder_key_add(&key, &place, 1);
+    gn_folder_key_add(&key, &id, sizeof id / 2U);
+    if (add)
+        gn_folder_store_put(s, &key, value);
+    else
+        (void)gn_folder_store_del(s, &key);
+}
+
+static void update_derived(struct gn_folder_store *s, const struct gn_folder_row *row)
+{
+    const struct gn_folder_base *old = &row->stored_base, *base = &row->base;
+    const bool same_content = gn_folder_content_eq(&old->content, &base->content);
+    if (!same_content || (base->content.kind != GN_FOLDER_ABSENT && old->stat.inode != base->stat.inode)) {
+        account(s, row->path, old, false);
+        account(s, row->path, base, true);
+    }
+    if (!same_content || old->content.mode != base->content.mode || old->content.mtime_ns != base->content.mtime_ns)
+        s->base_changed = true;
+    if (old->missing && !base->missing) {
+        gn_folder_problems_clear(s, GN_FOLDER_T_MISSING, row->path);
+    } else if (base->missing && !old->missing) {
+        const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_MISSING, row->path);
+        gn_folder_store_put(s, &key, gn_slice_str(row->path));
+    }
+    if (old->unpublished && !base->unpublished)
+        gn_folder_problems_clear(s, GN_FOLDER_T_SKIPPED, row->path);
+}
+
+/* Counts `path` in or out of its parent's live children, and continues upward while that changes a parent's state. */
+static void update_parents(struct gn_folder_index *x, const char *path, bool live)
+{
+    char dir[GN_FOLDER_PATH_MAX + 1U];
+    const size_t mark = x->store->scratch_used;
+    for (size_t len = gn_folder_path_parent(path).len; len > 0; len = gn_folder_path_parent(dir).len) {
+        struct gn_folder_row row;
+        memcpy(dir, path, len);
+        dir[len] = '\0';
+        gn_folder_index_load(x, &row, dir);
+        row.live_children += live ? 1U : UINT32_MAX;
+        store_row(x, &row);
+        if (row.live_children == (live ? 1U : 0U))
+            gn_folder_index_review(x, &row);
+        const bool changed = counts_as_live(&row) != row.stored_live;
+        gn_folder_store_release(x->store, mark);
+        if (!changed)
+            break;
+    }
+}
+
+void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
+{
+    const bool live = counts_as_live(row);
+    store_row(x, row);
+    update_derived(x->store, row);
+    if (live != row->stored_live)
+        update_parents(x, row->path, live);
+    gn_folder_index_review(x, row);
+    if (gn_folder_base_is_dir(&row->base) && !gn_folder_base_is_dir(&row->stored_base))
+        review_children(x, row->path);
+    /* The parent may be waiting to become empty. */
+    const struct gn_slice parent = gn_folder_path_parent(row->path);
+    if (parent.len > 0 && row->base.content.kind == GN_FOLDER_ABSENT &&
+        row->stored_base.content.kind != GN_FOLDER_ABSENT)
+        gn_folder_index_review_path(x, gn_folder_store_string(x->store, parent));
+    row->stored_base = row->base;
+    row->stored_live = live;
+}
+
+/* ---- Queries and walks ---- */
+
+bool gn_folder_index_has_parent(struct gn_folder_index *x, const char *path)
+{
+    const struct gn_slice parent = gn_folder_path_parent(path);
+    struct gn_folder_row row;
+    if (parent.len == 0)
+        return true;
+    gn_folder_index_load(x, &row, gn_folder_store_string(x->store, parent));
+    return gn_folder_base_is_dir(&row.base);
+}
+
+bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *row, uint64_t inode)
+{
+    const struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_INODES, inode);
+    struct gn_slice path;
+    if (!gn_folder_store_get(x->store, &key, &path))
+        return false;
+    gn_folder_index_load(x, row, (const char *)path.data);
+    return true;
+}
+
+void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
+                          void (*fn)(struct gn_folder_index *x, struct gn_folder_row *row))
+{
+    struct gn_folder_store *s = x->store;
+    struct gn_buffer stack = {0};
+    const size_t mark = s->scratch_used;
+    for (; path; path = gn_folder_store_pop(s, &stack, NULL)) {
+        struct gn_folder_row row;
+        gn_folder_index_load(x, &row, path);
+        if (row.base.content.kind == GN_FOLDER_DIR || path[0] == '\0') {
+            gn_folder_problems_clear_children(s, path);
+            struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_children(GN_FOLDER_T_ROWS, path));
+            while (gn_folder_store_next(s, &c))
+                gn_folder_store_push(s, &stack, gn_folder_index_child(x, path, &c), 0);
+        }
+        if (row.base.content.kind != GN_FOLDER_ABSENT) {
+            fn(x, &row);
+            gn_folder_index_save(x, &row);
+        }
+        gn_folder_store_release(s, mark);
+    }
+    gn_buffer_fini(&stack, s->alloc);
+}
+
+static void forget_base(struct gn_folder_index *x, struct gn_folder_row *row)
+{
+    (void)x;
+    row->base = (struct gn_folder_base){0};
+}
+
+void gn_folder_index_forget(struct gn_folder_index *x, const char *path)
+{
+    gn_folder_index_walk(x, path, forget_base);
+}
+
+enum gn_err gn_folder_locate(const struct gn_folder_db *reader, const struct gn_folder_root *root,
+                             gn_folder_locate_fn fn, void *data)
+{
+    struct gn_folder_store s = {.db = *reader};
+    bool any = false, more = true;
+    s.meta.entries[GN_FOLDER_T_ROOTS] = 1; /* The store skips tables that it believes to be empty. */
+    struct gn_folder_cursor c = gn_folder_store_cursor(&s, gn_folder_key_root(GN_FOLDER_T_ROOTS, root));
+    while (more && gn_folder_store_next(&s, &c)) {
+        any = true;
+        more = fn(data, (const char *)c.value.data);
+    }
+    const enum gn_err err = s.error;
+    gn_folder_store_fail(&s, GN_E_CANCELLED); /* Ending a failed store only frees its scratch memory. */
+    (void)gn_folder_store_end(&s);
+    return any ? GN_OK : err != GN_OK ? err : GN_E_NOT_FOUND;
+}

@@ -1,0 +1,60 @@
+/* overlay/folder/index.h - the rows of all paths, the tables that are derived from them, and the planner's queue.
+ *
+ * The records of a row form a set that only grows, except that obsolete records are dropped. The order in which records
+ * arrive therefore does not matter. Rows are loaded into scratch memory. Saving a row can change the rows of its
+ * parents, so a caller must not hold one row while it saves another.
+ */
+#ifndef GN_OVERLAY_FOLDER_INDEX_H
+#define GN_OVERLAY_FOLDER_INDEX_H
+
+#include "overlay/folder/actors.h"
+#include "overlay/folder/row.h"
+
+#define GN_FOLDER_ROW_RECORDS_MAX 400U /* Further concurrent records of one path are dropped. */
+
+/* The second byte of a key in the queue. Removals precede creations, so that a moved file is found in the trash. */
+enum gn_folder_priority {
+    GN_FOLDER_PRIORITY_RULES,
+    GN_FOLDER_PRIORITY_REMOVAL,
+    GN_FOLDER_PRIORITY_STAGED,
+    GN_FOLDER_PRIORITY_NORMAL,
+};
+
+/* The byte after the root in a key of GN_FOLDER_T_ROOTS. */
+enum gn_folder_place { GN_FOLDER_IN_TRASH, GN_FOLDER_IN_TREE };
+
+struct gn_folder_index {
+    struct gn_folder_store *store;
+    struct gn_folder_actors actors;
+};
+
+/* Loads the row of `path`, which the row borrows. An unknown path has an empty row. */
+void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path);
+/* Stores a changed row, and queues every path that may need an action as a result. */
+void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row);
+/* Adds one copy of `record` to the row in memory. All actors that the record mentions must be known. */
+void gn_folder_index_add(struct gn_folder_index *x, struct gn_folder_row *row, const struct gn_folder_record *record);
+/* Returns the row's entry for `record`, or NULL if the record is obsolete or unknown. */
+struct gn_folder_row_record *gn_folder_index_find(const struct gn_folder_index *x, const struct gn_folder_row *row,
+                                                  const struct gn_folder_record *record);
+
+/* Returns true if the base is a directory that is believed to be on the disk. */
+bool gn_folder_base_is_dir(const struct gn_folder_base *base);
+/* Returns true if the parent of `path` is the root, or has such a base. */
+bool gn_folder_index_has_parent(struct gn_folder_index *x, const char *path);
+/* Returns the path of the row at which a cursor over gn_folder_key_children(GN_FOLDER_T_ROWS, dir) stands. */
+const char *gn_folder_index_child(struct gn_folder_index *x, const char *dir, const struct gn_folder_cursor *c);
+/* Loads the row whose base most recently had the inode number. Returns false if there is none. */
+bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *row, uint64_t inode);
+/* Calls `fn` for `path` and every path below it that has a base, and saves each row afterwards. */
+void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
+                          void (*fn)(struct gn_folder_index *x, struct gn_folder_row *row));
+/* Erases the bases of `path` and everything below it, without publishing anything. `path` may be the root. */
+void gn_folder_index_forget(struct gn_folder_index *x, const char *path);
+
+void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum gn_folder_priority priority);
+/* Queues the row's path if it needs an action, or if it waits or has failed. */
+void gn_folder_index_review(struct gn_folder_index *x, const struct gn_folder_row *row);
+void gn_folder_index_review_path(struct gn_folder_index *x, const char *path);
+
+#endif

@@ -1,0 +1,39 @@
+/* overlay/folder/path.h - validates and splits the paths of a synced folder, and builds conflict names. */
+#ifndef GN_OVERLAY_FOLDER_PATH_H
+#define GN_OVERLAY_FOLDER_PATH_H
+
+#include "base/id.h"
+#include "overlay/folder/disk.h"
+
+/* A 128-bit hash that identifies a path in keys and maps. */
+struct gn_folder_path_id {
+    uint8_t b[16];
+};
+
+/* The facts from which a conflict name is built. */
+struct gn_folder_conflict {
+    struct gn_id member;
+    int64_t mtime_ns;
+    uint64_t actor, counter;
+};
+
+/* Returns true if a record may name `path`. The path must be relative and within the length limits. It must not contain
+ * a NUL byte, or a component that is empty, ".", "..", or a name that some file system treats as GN_FOLDER_OWN_DIR. */
+bool gn_folder_path_ok(struct gn_slice path);
+/* Returns the last component of `path`. */
+const char *gn_folder_path_name(const char *path);
+/* Returns the parent of `path`, which is empty for an entry of the root. */
+struct gn_slice gn_folder_path_parent(const char *path);
+/* Returns true if `path` equals `dir` or is below it. */
+bool gn_folder_path_within(const char *path, const char *dir);
+struct gn_folder_path_id gn_folder_path_id(struct gn_slice path);
+
+/* Writes the path of a conflict copy of `path`, such as "report.conflict-MEMBER-DATE-STAMP.txt". An `attempt` above 0
+ * adds a number. The original name is shortened to fit. Returns false if even that exceeds GN_FOLDER_PATH_MAX. */
+bool gn_folder_path_conflict(char out[GN_FOLDER_PATH_MAX + 1U], const char *path, const struct gn_folder_conflict *c,
+                             unsigned attempt);
+bool gn_folder_path_is_conflict(const char *path);
+/* Returns the largest length up to `max` at which `name` can be cut without splitting a UTF-8 character. */
+size_t gn_folder_path_cut(struct gn_slice name, size_t max);
+
+#endif

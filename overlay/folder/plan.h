@@ -1,0 +1,37 @@
+/* overlay/folder/plan.h - decides how one path on the disk must change. The decision depends only on the path's row.
+ *
+ * The planner assumes that the disk matches the base. The applier verifies that, and requests a scan otherwise.
+ */
+#ifndef GN_OVERLAY_FOLDER_PLAN_H
+#define GN_OVERLAY_FOLDER_PLAN_H
+
+#include "overlay/folder/actors.h"
+#include "overlay/folder/row.h"
+
+/* The values are stored in intents. */
+enum gn_folder_action {
+    GN_FOLDER_DO_NOTHING,
+    GN_FOLDER_DO_INSTALL,        /* Create the goal, or replace the file or link that is on the disk. */
+    GN_FOLDER_DO_REMOVE,         /* Move the file or link to the trash, or remove the empty directory. */
+    GN_FOLDER_DO_SET_ATTRIBUTES, /* Change the mode or the mtime. */
+    GN_FOLDER_DO_ADOPT,          /* Record in the base that the disk already holds some versions. */
+    GN_FOLDER_DO_MOVE_ASIDE,     /* Give the conflict name to the file or link that is on the disk. */
+    GN_FOLDER_DO_KEEP_DIR,       /* The directory has live children but no live version. It may need a new version. */
+};
+
+struct gn_folder_plan {
+    enum gn_folder_action action;
+    struct gn_folder_content goal;         /* The content that the path should have. */
+    const struct gn_folder_record *winner; /* The live version that provides `goal`, or NULL. */
+    const struct gn_folder_record *held;   /* The best live version with the base's content, or NULL. */
+};
+
+struct gn_folder_plan gn_folder_plan_path(const struct gn_folder_actors *actors, const struct gn_folder_row *row);
+/* Returns the live version with the highest rank and stamp among those that have `content`, or NULL. */
+const struct gn_folder_record *gn_folder_plan_find(const struct gn_folder_row *row,
+                                                   const struct gn_folder_content *content);
+/* Returns the base's vector, extended by all live versions that have `content`. */
+struct gn_folder_vector gn_folder_plan_vector(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
+                                              const struct gn_folder_content *content);
+
+#endif

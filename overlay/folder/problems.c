@@ -1,0 +1,83 @@
+/* overlay/folder/problems.c - stores the problems of paths, and names the states and reasons. */
+#include "overlay/folder/problems.h"
+
+#include <string.h>
+
+#include "base/check.h"
+
+void gn_folder_problems_set(struct gn_folder_store *s, enum gn_folder_table table, struct gn_folder_problem problem)
+{
+    const struct gn_folder_key key = gn_folder_key_entry(table, problem.path);
+    struct gn_writer w = gn_folder_store_writer(s, sizeof problem.author + strlen(problem.path) + 3U);
+    gn_writer_u8(&w, (uint8_t)problem.reason);
+    gn_writer_u8(&w, (uint8_t)problem.error);
+    gn_writer_bytes(&w, &problem.author, sizeof problem.author);
+    gn_folder_string_write(&w, problem.path);
+    gn_folder_store_put(s, &key, gn_slice_of(w.data, w.len));
+}
+
+struct gn_folder_problem gn_folder_problems_decode(struct gn_folder_store *s, struct gn_slice value)
+{
+    struct gn_folder_problem problem;
+    struct gn_reader r;
+    gn_reader_init(&r, value);
+    problem.reason = (enum gn_folder_reason)gn_reader_u8(&r);
+    problem.error = (enum gn_err)gn_reader_u8(&r);
+    gn_reader_copy(&r, &problem.author, sizeof problem.author);
+    problem.path = gn_folder_string_read(&r);
+    (void)gn_folder_store_decoded(s, &r);
+    return problem;
+}
+
+bool gn_folder_problems_has(struct gn_folder_store *s, enum gn_folder_table table, const char *path)
+{
+    if (gn_folder_store_count(s, table) == 0)
+        return false;
+    const struct gn_folder_key key = gn_folder_key_entry(table, path);
+    return gn_folder_store_get(s, &key, NULL);
+}
+
+void gn_folder_problems_clear(struct gn_folder_store *s, enum gn_folder_table table, const char *path)
+{
+    if (gn_folder_store_count(s, table) == 0)
+        return;
+    const struct gn_folder_key key = gn_folder_key_entry(table, path);
+    (void)gn_folder_store_del(s, &key);
+}
+
+void gn_folder_problems_clear_children(struct gn_folder_store *s, const char *dir)
+{
+    gn_folder_store_del_prefix(s, gn_folder_key_children(GN_FOLDER_T_UNREADABLE, dir));
+    gn_folder_store_del_prefix(s, gn_folder_key_children(GN_FOLDER_T_SKIPPED, dir));
+}
+
+const char *gn_folder_state_name(enum gn_folder_state state)
+{
+    static const char *const names[] = {"synced", "scanning", "syncing", "held", "blocked", "paused", "missing"};
+    return (size_t)state < GN_ARRAY_LEN(names) ? names[state] : "unknown";
+}
+
+static const struct {
+    const char *name, *text;
+} reasons[] = {
+    {"unknown", "the reason is unknown"},
+    [GN_FOLDER_UNREADABLE] = {"unreadable", "cannot be read"},
+    [GN_FOLDER_BUSY] = {"busy", "is still being written"},
+    [GN_FOLDER_UNAVAILABLE] = {"unavailable", "no reachable member has the content"},
+    [GN_FOLDER_UNWRITABLE] = {"unwritable", "cannot be created, replaced or removed on this disk"},
+    [GN_FOLDER_COLLISION] = {"collision", "this disk treats the name as equal to the name of another entry"},
+    [GN_FOLDER_OVER_LIMIT] = {"over_limit", "the path is too long or reserved, or the folder has too many entries"},
+    [GN_FOLDER_DELETION_HELD] = {"held", "was deleted here, and the deletion awaits confirmation"},
+    [GN_FOLDER_SKIPPED] = {"skipped", "is a special file or another mount, and is not synced"},
+    [GN_FOLDER_LOCAL_CHANGE] = {"local_change", "was changed here, but this member is read-only"},
+};
+
+const char *gn_folder_reason_name(enum gn_folder_reason reason)
+{
+    return reasons[(size_t)reason < GN_ARRAY_LEN(reasons) ? reason : 0].name;
+}
+
+const char *gn_folder_reason_text(enum gn_folder_reason reason)
+{
+    return reasons[(size_t)reason < GN_ARRAY_LEN(reasons) ? reason : 0].text;
+}

@@ -1,0 +1,37 @@
+/* overlay/folder/row.h - everything that the engine knows about one path: its base and its records. */
+#ifndef GN_OVERLAY_FOLDER_ROW_H
+#define GN_OVERLAY_FOLDER_ROW_H
+
+#include "overlay/folder/record.h"
+
+/* A ctime that no file has. A base with this ctime matches no file, so the file is hashed again. */
+#define GN_FOLDER_UNVERIFIED INT64_MIN
+
+/* The state of a path when the engine last examined or changed it on this disk. If a path has a base, its parent has
+ * the base of a directory. */
+struct gn_folder_base {
+    struct gn_folder_content content; /* The kind is GN_FOLDER_ABSENT if the disk held nothing. */
+    struct gn_folder_stat stat;       /* The fingerprint, as the disk reported it. */
+    struct gn_folder_vector vector;   /* All versions that this disk has held. A deletion keeps the vector. */
+    bool missing;                     /* The path has left the disk, but its removal is not published yet. */
+    bool unpublished;                 /* A read-only member created or changed the content. */
+};
+
+struct gn_folder_row_record {
+    struct gn_folder_record record;
+    uint32_t copies; /* Number of merged batches and unsent records that contain the record. */
+    bool live;       /* True for a version that no record of the path replaces. */
+};
+
+struct gn_folder_row {
+    const char *path;
+    struct gn_folder_base base;
+    struct gn_folder_row_record *records; /* The records that are not obsolete. */
+    size_t records_len;
+    uint32_t live_children; /* Number of entries that have a live version, or a live version below them. */
+
+    struct gn_folder_base stored_base; /* The base when the row was loaded. */
+    bool stored_live;                  /* True if the path counted in its parent's `live_children` then. */
+};
+
+#endif

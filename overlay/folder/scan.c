@@ -1,0 +1,350 @@
+/* overlay/folder/scan.c - compares the disk with the bases, and publishes new and changed paths. */
+#include "overlay/folder/scan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "overlay/folder/path.h"
+#include "overlay/folder/plan.h"
+#include "overlay/folder/problems.h"
+
+#define SETTLE_NS 200000000 /* A file that changed more recently is probably still being written. */
+
+/* The reason why a path is on the stack. */
+enum origin {
+    LISTED,   /* The listing of its parent contains it. */
+    UNLISTED, /* It has a row, but the listing of its parent lacks it. */
+    DIRTY,
+};
+
+void gn_folder_scan_reset(struct gn_folder_scan *s)
+{
+    gn_buffer_fini(&s->stack, s->local.store->alloc);
+    s->stack = (struct gn_buffer){0};
+    s->full = false;
+}
+
+static void report(struct gn_folder_scan *s, const char *path, enum gn_folder_reason reason, enum gn_err err)
+{
+    gn_folder_problems_set(s->local.store, reason >= GN_FOLDER_SKIPPED ? GN_FOLDER_T_SKIPPED : GN_FOLDER_T_UNREADABLE,
+                           (struct gn_folder_problem){.path = path, .reason = reason, .error = err});
+}
+
+static void scan_later(struct gn_folder_scan *s, const char *path)
+{
+    gn_folder_dirty_add(s->local.dirty, path, s->local.tree->now + GN_FOLDER_QUIET);
+}
+
+/* Handles a failure to read a path that existed a moment ago. */
+static void read_failed(struct gn_folder_scan *s, const char *path, enum gn_err err)
+{
+    if (path[0] != '\0' && (err == GN_E_NOT_FOUND || err == GN_E_CHANGED))
+        scan_later(s, path);
+    else
+        report(s, path, GN_FOLDER_UNREADABLE, err);
+}
+
+/* ---- Directories ---- */
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Pushes the listed names, and the children in the database that the listing lacks. */
+static void push_children(struct gn_folder_scan *s, const char *dir, const struct gn_buffer *listing, size_t count)
+{
+    struct gn_folder_store *store = s->local.store;
+    const char **names = gn_folder_store_scratch(store, count * sizeof *names);
+    const char *name = (const char *)gn_buffer_slice(listing).data;
+    if (!names)
+        return;
+    for (size_t i = 0; i < count; i++, name += strlen(name) + 1U)
+        names[i] = name;
+    qsort(names, count, sizeof *names, compare_names);
+    struct gn_folder_cursor c = gn_folder_store_cursor(store, gn_folder_key_children(GN_FOLDER_T_ROWS, dir));
+    while (gn_folder_store_next(store, &c)) {
+        const char *path = gn_folder_index_child(s->local.index, dir, &c);
+        name = gn_folder_path_name(path);
+        if (!bsearch(&name, names, count, sizeof *names, compare_names))
+            gn_folder_store_push(store, &s->stack, path, UNLISTED);
+    }
+    while (count > 0) {
+        gn_folder_store_push(store, &s->stack, gn_folder_store_join(store, dir, gn_slice_str(names[--count])), LISTED);
+        gn_folder_store_release(store, c.mark);
+    }
+}
+
+static void enter_dir(struct gn_folder_scan *s, const char *dir)
+{
+    struct gn_folder_tree *tree = s->local.tree;
+    struct gn_buffer listing = {0};
+    size_t count = 0;
+    /* The watch comes first, so that every entry is either listed or reported. */
+    enum gn_err err = tree->disk.watch(tree->disk.ctx, dir);
+    if (err != GN_OK && err != GN_E_NOT_FOUND && err != GN_E_PERMISSION)
+        tree->polling = true;
+    err = gn_folder_tree_list(tree, dir, &listing, &count);
+    if (err == GN_OK) {
+        gn_folder_problems_clear_children(s->local.store, dir);
+        push_children(s, dir, &listing, count);
+    } else {
+        read_failed(s, dir, err);
+    }
+    gn_buffer_fini(&listing, s->local.store->alloc);
+}
+
+/* ---- Changed paths ---- */
+
+/* Returns the attributes of a path. An attribute that the disk reports as it did for `base` keeps its synced value,
+ * because the disk may be unable to store that value. */
+static struct gn_folder_content attributes_of(const struct gn_folder_stat *st, const struct gn_folder_base *base)
+{
+    struct gn_folder_content c = {.kind = st->kind, .mode = st->mode, .mtime_ns = st->mtime_ns};
+    if (base->content.kind == st->kind) {
+        const unsigned changed = (unsigned)(st->mode ^ base->stat.mode);
+        c.mode = (uint8_t)((base->content.mode & ~changed) | (st->mode & changed));
+        c.mtime_ns = st->mtime_ns == base->stat.mtime_ns ? base->content.mtime_ns : st->mtime_ns;
+    }
+    c.mode &= st->kind == GN_FOLDER_FILE  ? GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE
+              : st->kind == GN_FOLDER_DIR ? GN_FOLDER_MODE_PRIVATE
+                                          : 0U;
+    return c;
+}
+
+/* Finds the content of a file. A file below a moved directory keeps its fingerprint, and is not hashed again. */
+static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content *out, const struct gn_folder_row *row,
+                             const struct gn_folder_stat *st)
+{
+    struct gn_folder_row origin;
+    struct gn_folder_stat hashed = *st;
+    struct gn_folder_root root;
+    bool moved = gn_folder_index_by_inode(s->local.index, &origin, st->inode) && strcmp(origin.path, row->path) != 0;
+    if (moved && gn_folder_stat_eq(&origin.base.stat, st)) {
+        const struct gn_folder_dirty_path *dirty = gn_folder_dirty_find(s->local.dirty, origin.path);
+        if (!dirty || !dirty->written) {
+            *out = origin.base.content;
+            s->found_moves = true;
+            return GN_OK;
+        }
+    }
+    if (gn_folder_tree_is_recent(s->local.tree, st->ctime_ns, SETTLE_NS))
+        return GN_E_CHANGED;
+    const enum gn_err err = gn_folder_tree_hash(s->local.tree, row->path, &root, &hashed);
+    if (err != GN_OK || !gn_folder_stat_eq(&hashed, st))
+        return err != GN_OK ? err : GN_E_CHANGED;
+    moved = moved && memcmp(&origin.base.content.root, &root, sizeof root) == 0;
+    s->found_moves = s->found_moves || moved;
+    *out = attributes_of(st, moved && row->base.content.kind != GN_FOLDER_FILE ? &origin.base : &row->base);
+    out->length = st->size;
+    out->root = root;
+    return GN_OK;
+}
+
+static bool is_unchanged(const struct gn_folder_content *a, const struct gn_folder_content *b)
+{
+    return gn_folder_content_eq(a, b) && a->mode == b->mode &&
+           (a->kind != GN_FOLDER_FILE || a->mtime_ns == b->mtime_ns);
+}
+
+/* Updates the base of a path whose fingerprint has changed. Returns false if the path could not be read. */
+static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st)
+{
+    struct gn_folder_tree *tree = s->local.tree;
+    struct gn_folder_content content = attributes_of(st, &row->base);
+    char target[GN_FOLDER_TARGET_MAX + 1U];
+    enum gn_err err = GN_OK;
+    target[0] = '\0';
+    if (st->kind == GN_FOLDER_FILE) {
+        err = read_file(s, &content, row, st);
+    } else if (st->kind == GN_FOLDER_SYMLINK) {
+        err = gn_folder_tree_is_recent(tree, st->ctime_ns, 0) ? GN_E_CHANGED
+                                                              : tree->disk.read_link(tree->disk.ctx, row->path, target);
+        if (err == GN_OK && target[0] == '\0')
+            err = GN_E_INVALID;
+        if (err == GN_OK)
+            gn_folder_content_set_target(&content, gn_slice_str(target));
+    }
+    if (err != GN_OK) {
+        read_failed(s, row->path, err);
+        return false;
+    }
+    row->base.stat = *st;
+    if (is_unchanged(&content, &row->base.content) && !(row->base.unpublished && s->local.author->writable)) {
+        row->base.missing = false;
+        gn_folder_index_save(s->local.index, row);
+        return true;
+    }
+    /* A power cut must not undo a published change, because the next scan would publish the old state as an edit. */
+    gn_folder_tree_touch(tree, gn_slice_str(row->path));
+    gn_folder_tree_touch_parent(tree, row->path);
+    gn_folder_author_change(s->local.author, row, &content, gn_slice_str(target));
+    return true;
+}
+
+static void mark_missing(struct gn_folder_index *x, struct gn_folder_row *row)
+{
+    (void)x;
+    row->base.missing = true;
+}
+
+static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st)
+{
+    const struct gn_folder_meta *meta = &s->local.store->meta;
+    const struct gn_folder_base *base = &row->base;
+    if (st->kind == GN_FOLDER_SPECIAL || st->kind == GN_FOLDER_MOUNT) {
+        report(s, row->path, GN_FOLDER_SKIPPED, GN_OK);
+        return;
+    }
+    if (!gn_folder_stat_eq(&base->stat, st) || base->missing || (base->unpublished && s->local.author->writable)) {
+        if (st->size > GN_FOLDER_LENGTH_MAX ||
+            (base->content.kind == GN_FOLDER_ABSENT && meta->files + meta->dirs >= GN_FOLDER_ENTRIES_MAX)) {
+            report(s, row->path, GN_FOLDER_OVER_LIMIT, GN_E_LIMIT);
+            return;
+        }
+        if (!gn_folder_index_has_parent(s->local.index, row->path) || !update_base(s, row, st))
+            return;
+    }
+    if (base->unpublished)
+        report(s, row->path, GN_FOLDER_LOCAL_CHANGE, GN_OK);
+    if (st->kind == GN_FOLDER_DIR)
+        enter_dir(s, row->path);
+}
+
+static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum origin origin)
+{
+    const enum gn_folder_kind had = row->base.content.kind;
+    struct gn_folder_stat st = {0};
+    enum gn_err err = GN_OK;
+    if (origin == LISTED)
+        err = gn_folder_tree_stat(s->local.tree, row->path, &st);
+    else if (origin == DIRTY || had != GN_FOLDER_ABSENT)
+        err = gn_folder_tree_stat_exact(s->local.tree, row->path, &st);
+    if (gn_folder_rules_ignore(s->local.rules, row->path, st.kind != GN_FOLDER_ABSENT ? st.kind : had)) {
+        if (had != GN_FOLDER_ABSENT)
+            gn_folder_index_forget(s->local.index, row->path);
+    } else if (err != GN_OK) {
+        /* A name that this disk cannot store is a problem of the applier, and not of the scan. */
+        if (origin == LISTED || had != GN_FOLDER_ABSENT || (err != GN_E_INVALID && err != GN_E_LIMIT))
+            report(s, row->path, GN_FOLDER_UNREADABLE, err);
+    } else if (st.kind != GN_FOLDER_DIR && gn_folder_dirty_find(s->local.dirty, row->path)) {
+        return;
+    } else if (st.kind == GN_FOLDER_ABSENT ||
+               (had == GN_FOLDER_DIR && (st.kind == GN_FOLDER_FILE || st.kind == GN_FOLDER_SYMLINK))) {
+        if (had != GN_FOLDER_ABSENT) {
+            gn_folder_index_walk(s->local.index, row->path, mark_missing);
+            s->found_missing = true;
+        }
+    } else {
+        visit_present(s, row, &st);
+    }
+}
+
+/* Reports a path that no record can name, unless it is ignored or belongs to an engine. */
+static void visit_invalid(struct gn_folder_scan *s, const char *path)
+{
+    struct gn_folder_stat st;
+    if (strcmp(gn_folder_path_name(path), GN_FOLDER_OWN_DIR) == 0 ||
+        gn_folder_rules_ignore(s->local.rules, path, GN_FOLDER_DIR))
+        return;
+    if (strlen(path) > GN_FOLDER_PATH_MAX)
+        report(s, path, GN_FOLDER_OVER_LIMIT, GN_E_LIMIT);
+    else if (gn_folder_tree_stat(s->local.tree, path, &st) != GN_OK || st.kind != GN_FOLDER_ABSENT)
+        report(s, path, GN_FOLDER_OVER_LIMIT, GN_E_INVALID);
+}
+
+static void visit(struct gn_folder_scan *s, const char *path, enum origin origin)
+{
+    struct gn_folder_store *store = s->local.store;
+    struct gn_folder_row row;
+    if (path[0] == '\0') {
+        enter_dir(s, path);
+        return;
+    }
+    if (origin == DIRTY) {
+        const char *parent = gn_folder_store_string(store, gn_folder_path_parent(path));
+        gn_folder_problems_clear(store, GN_FOLDER_T_UNREADABLE, path);
+        gn_folder_problems_clear(store, GN_FOLDER_T_SKIPPED, path);
+        if (!gn_folder_index_has_parent(s->local.index, path)) {
+            gn_folder_store_push(store, &s->stack, parent, DIRTY);
+            return;
+        }
+        /* A removed directory may have lost its last ignored file. */
+        gn_folder_index_load(s->local.index, &row, parent);
+        if (gn_folder_plan_path(&s->local.index->actors, &row).action == GN_FOLDER_DO_REMOVE)
+            gn_folder_index_review(s->local.index, &row);
+    }
+    if (!gn_folder_path_ok(gn_slice_str(path))) {
+        visit_invalid(s, path);
+        return;
+    }
+    gn_folder_index_load(s->local.index, &row, path);
+    if (s->full || gn_folder_problems_has(store, GN_FOLDER_T_WAITING, path))
+        gn_folder_index_review(s->local.index, &row);
+    visit_row(s, &row, origin);
+}
+
+/* ---- Passes ---- */
+
+static void push_dirty(void *data, const struct gn_folder_dirty_path *p)
+{
+    struct gn_folder_scan *s = data;
+    const size_t mark = s->local.store->scratch_used;
+    gn_folder_store_push(s->local.store, &s->stack, p->path, DIRTY);
+    /* A long write or a mapped file changes bytes after the timestamps were set. */
+    if (p->written) {
+        struct gn_folder_row row;
+        gn_folder_index_load(s->local.index, &row, p->path);
+        if (row.base.content.kind == GN_FOLDER_FILE) {
+            row.base.stat.ctime_ns = GN_FOLDER_UNVERIFIED;
+            gn_folder_index_save(s->local.index, &row);
+        }
+    }
+    gn_folder_store_release(s->local.store, mark);
+}
+
+static gn_time_us next_full_scan(const struct gn_folder_scan *s)
+{
+    return s->local.dirty->everything ? 0 : s->full_at + GN_MINUTES(s->local.tree->polling ? 1 : 60);
+}
+
+gn_time_us gn_folder_scan_deadline(const struct gn_folder_scan *s)
+{
+    return s->stack.len > 0 ? 0 : gn_time_min(s->local.dirty->due, next_full_scan(s));
+}
+
+bool gn_folder_scan_step(struct gn_folder_scan *s)
+{
+    struct gn_folder_store *store = s->local.store;
+    struct gn_folder_tree *tree = s->local.tree;
+    if (tree->now < gn_folder_scan_deadline(s))
+        return false;
+    if (s->stack.len == 0) {
+        s->found_moves = s->found_missing = false;
+        s->files_before = store->meta.files;
+    }
+    if (!s->full && tree->now >= next_full_scan(s)) {
+        s->full = true;
+        s->local.dirty->everything = tree->polling = false;
+        (void)tree->disk.watch(tree->disk.ctx, GN_FOLDER_OWN_DIR);
+        gn_folder_store_push(store, &s->stack, "", LISTED);
+    }
+    gn_folder_dirty_take(s->local.dirty, tree->now, push_dirty, s);
+    const size_t mark = store->scratch_used;
+    for (size_t i = 0; i < GN_FOLDER_STEP_PATHS && tree->bytes_read < GN_FOLDER_STEP_BYTES; i++) {
+        uint8_t origin = 0;
+        const char *path = gn_folder_store_pop(store, &s->stack, &origin);
+        if (!path)
+            break;
+        visit(s, path, (enum origin)origin);
+        gn_folder_store_release(store, mark);
+    }
+    if (s->stack.len > 0)
+        return false;
+    if (s->full) {
+        s->full_at = tree->now;
+        store->meta.joining = store->meta.joining && s->local.dirty->everything;
+    }
+    gn_folder_scan_reset(s);
+    return true;
+}

@@ -1,0 +1,27 @@
+/* overlay/folder/scan.h - compares the disk with the bases, and publishes new and changed paths.
+ *
+ * A path that has left the disk is only marked as missing. deletions.h decides whether its removal is published.
+ */
+#ifndef GN_OVERLAY_FOLDER_SCAN_H
+#define GN_OVERLAY_FOLDER_SCAN_H
+
+#include "overlay/folder/local.h"
+
+struct gn_folder_scan {
+    struct gn_folder_local local;
+    struct gn_buffer stack; /* Paths that the current pass still has to examine. It is empty between passes. */
+    bool full;              /* The pass covers the whole folder. */
+    bool found_moves;       /* The pass found moved files. Their removals must share a group with their versions. */
+    bool found_missing;     /* The pass found a path whose base has left the disk. */
+    uint64_t files_before;  /* Number of files when the pass started. */
+    gn_time_us full_at;     /* The time at which the latest full pass ended. */
+};
+
+/* Ends the current pass, and frees its memory. */
+void gn_folder_scan_reset(struct gn_folder_scan *s);
+/* Examines some of the dirty paths. Returns true if that has finished a pass. */
+bool gn_folder_scan_step(struct gn_folder_scan *s);
+/* Returns the time at which the scanner has work. */
+gn_time_us gn_folder_scan_deadline(const struct gn_folder_scan *s);
+
+#endif
