@@ -176,7 +176,7 @@ static void drop_stream(struct stream *s, enum gn_link_code code)
 
 static bool is_serving(const struct stream *s)
 {
-    return s->folder && !gn_link_is_over(s->link);
+    return s->folder && s->requests && !gn_link_is_over(s->link);
 }
 
 /* ---- the cache of group hashes ---- */

@@ -17,7 +17,7 @@
 
 #define MIB ((uint64_t)1024 * 1024)
 #define NODES 3U /* Node 0 fetches, node 1 is the author, and node 2 is another member. */
-#define FILES_MAX 1500U
+#define FILES_MAX 1100U
 
 struct member {
     char dir[1024];
