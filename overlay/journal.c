@@ -85,6 +85,10 @@ static void code_command(struct coder *x, struct gn_command *c)
     c->cas_seq = gn_codec_num(&x->codec, c->cas_seq);
     gn_codec_slice(&x->codec, &c->record);
     c->timeout_us = gn_codec_num(&x->codec, c->timeout_us);
+    /* The TTL ends the item and is omitted if it is 0. Journals that predate this field therefore remain readable. */
+    if (x->codec.w ? c->ttl_s > 0 : gn_reader_left(x->codec.r) > 0) {
+        c->ttl_s = (uint32_t)gn_codec_up_to(&x->codec, c->ttl_s, UINT32_MAX);
+    }
 }
 
 /* Encodes or decodes a list of addresses. `room` receives the decoded addresses and is NULL when encoding. */

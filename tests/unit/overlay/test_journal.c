@@ -89,6 +89,23 @@ static void every_input_comes_back_as_it_was(void **state)
     }
 }
 
+static void a_command_keeps_its_ttl_and_is_readable_without_one(void **state)
+{
+    struct gn_journal_item item = input_of(GN_IN_COMMAND, NULL), out;
+    const size_t old_len = write_item(buf, sizeof buf, &item);
+    struct gn_reader r;
+
+    (void)state;
+    item.u.input.u.command.ttl_s = 3600;
+    const size_t len = write_item(buf + old_len, sizeof buf - old_len, &item);
+    assert_int_equal(len, old_len + 8U);
+    gn_reader_init(&r, gn_slice_of(buf, old_len + len));
+    assert_int_equal(gn_journal_read(&out, &room, &r), GN_OK);
+    assert_int_equal(out.u.input.u.command.ttl_s, 0);
+    assert_int_equal(gn_journal_read(&out, &room, &r), GN_OK);
+    assert_int_equal(out.u.input.u.command.ttl_s, 3600);
+}
+
 static void head_and_end_come_back(void **state)
 {
     struct gn_journal_item item = {.kind = GN_JOURNAL_HEAD};
@@ -126,6 +143,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_input_comes_back_as_it_was),
+        cmocka_unit_test(a_command_keeps_its_ttl_and_is_readable_without_one),
         cmocka_unit_test(head_and_end_come_back),
         cmocka_unit_test(what_is_out_of_range_is_refused),
     };
