@@ -45,9 +45,14 @@ static int split_values(struct vary *v, const char *list)
     (void)snprintf(v->name, sizeof v->name, "%.*s", (int)name.len, (const char *)name.data);
     v->series.name = v->name;
     for (v->series.len = 0; gn_text_piece(&value, &rest, ','); v->series.len++) {
-        if (v->series.len == GN_CLI_SIM_POINTS_MAX || name.len + value.len + 2U > CHANGE_MAX) {
-            return gn_cli_fail(GN_EXIT_USAGE, "invalid --set %.40s: expected at most %u values of up to %u bytes",
-                               v->name, GN_CLI_SIM_POINTS_MAX, CHANGE_MAX - 40U);
+        if (v->series.len == GN_CLI_SIM_POINTS_MAX) {
+            return gn_cli_fail(GN_EXIT_USAGE, "invalid --set %.40s: expected at most %u values", v->name,
+                               GN_CLI_SIM_POINTS_MAX);
+        }
+        if (name.len + 1U + value.len >= CHANGE_MAX) {
+            return gn_cli_fail(GN_EXIT_USAGE,
+                               "invalid --set %.40s: expected at most %u bytes for each NAME=VALUE, got %zu", v->name,
+                               CHANGE_MAX - 1U, name.len + 1U + value.len);
         }
         char *change = v->changes[v->series.len];
         (void)snprintf(change, CHANGE_MAX, "%.*s=%.*s", (int)name.len, (const char *)name.data, (int)value.len,
