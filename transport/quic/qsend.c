@@ -11,6 +11,8 @@
 #include "transport/quic/qstream.h"
 #include "transport/quic/qtimer.h"
 
+/* This is less than GN_BUDGET_ASK_AGAIN, so that nothing is sent once the total allowance is used up. */
+#define OVERDRAFT_MAX (GN_BUDGET_ASK_AGAIN / 2U)
 #define VECTORS 8U
 #define SEGMENTS_MAX 64U /* Maximum packets per batch, which is the limit of UDP_SEGMENT. */
 
@@ -36,20 +38,28 @@ static struct gn_quic_stream *next_stream(struct gn_quic_link *link)
 }
 
 /* Returns true if the bandwidth budget allows new stream data. Retransmissions and control frames are always
- * allowed. */
+ * allowed.
+ *
+ * A connection may overdraw the budget by the time that it has already waited. The connection that has waited longest
+ * therefore sends first, and a bulk transfer cannot starve the others. The debt delays later data, so the average rate
+ * holds. */
 static bool may_send_streams(struct gn_quic_link *link, gn_time_us now)
 {
     struct gn_budget *budget = link->q->config.budget;
 
     if (!budget || gn_list_is_empty(&link->sendable)) {
+        link->held_since = 0;
         return true;
     }
     const gn_time_us at = gn_budget_ready(budget, GN_BUDGET_UP, &link->peer, now);
+    const gn_time_us since = link->held_since > 0 ? link->held_since : now;
+    const gn_time_us turn = at - gn_time_min(gn_time_sub(at, since) / 2U, OVERDRAFT_MAX);
 
-    if (at > now) {
-        gn_qtimer_hold(link, at);
+    link->held_since = turn > now ? since : 0;
+    if (turn > now) {
+        gn_qtimer_hold(link, turn);
     }
-    return at <= now;
+    return turn <= now;
 }
 
 /* Handles the peer's STOP_SENDING, to which ngtcp2 has responded with RESET_STREAM (RFC 9000 section 3.5). */

@@ -181,6 +181,7 @@ struct gn_quic_link {
     gn_time_us deadline;
     gn_time_us heard_at;    /* Time at which the last packet arrived from the peer. */
     gn_time_us paced_until; /* Time until which the pacer delays the next batch, or 0. */
+    gn_time_us held_since;  /* Time since which stream data has been waiting for the bandwidth budget, or 0. */
     gn_time_us held_until;  /* Time until which the bandwidth budget blocks the streams, or 0. */
     struct gn_quic_cid_key cids[GN_QUIC_CIDS_MAX];
     uint32_t cids_len;
