@@ -10,6 +10,8 @@
 #define PICK_TRIES 8U
 /* Delay before an address that was proved reachable is tested again after a failed dial-back. */
 #define AGAIN_US GN_MINUTES(2)
+/* Interval of the first tests after a network change, while no dial-back has confirmed the earlier proof. */
+#define RECHECK_US GN_SECONDS(10)
 /* For this long after another node has sent a query to this node, its NAT is sure to let this node's packets in. */
 #define REQUESTER_US GN_SECONDS(25)
 #define NOT_OURS UINT8_MAX /* The value of `purpose.slot` for a query that is sent on behalf of another node. */
@@ -140,7 +142,9 @@ static gn_time_us next_probe_delay(struct gn_kad *k, const struct gn_proof *a)
 {
     gn_time_us every = GN_PROBE_FIRST_US;
 
-    if (a->proved) {
+    if (a->proved && a->groups_len == 0 && a->tries <= GN_PROBE_FAILURES) {
+        every = RECHECK_US;
+    } else if (a->proved) {
         every = a->failures > 0 ? AGAIN_US : GN_PROBE_SERVER_EVERY_US;
     } else {
         for (unsigned i = 0; i < a->tries && every < GN_PROBE_LONGEST_US; i++) {
@@ -203,13 +207,23 @@ static const struct gn_addr *find_own(const struct gn_addr *list, size_t len, ui
     return NULL;
 }
 
-/* No peer of a lost address family can be asked for a dial-back, so a test would never disprove that family. */
-static void forget_lost_families(struct gn_probe *p, const struct gn_addr *own, size_t own_len)
+/* Returns true if this node had interface addresses of the family, and none of them is in the list `own`. */
+static bool has_lost_all(const struct gn_probe *p, const struct gn_addr *own, size_t own_len, uint8_t family)
+{
+    for (size_t i = 0; i < p->own_len; i++) {
+        if (p->own[i].family == family && !gn_addr_is_loopback(&p->own[i]) && has_ip(own, own_len, &p->own[i])) {
+            return false;
+        }
+    }
+    return find_own(p->own, p->own_len, family) != NULL;
+}
+
+/* A proof ends with the addresses for which it was obtained. A new test cannot be relied on to disprove it, because no
+ * peer may be able to dial back to a lost address family or through a new NAT. */
+static void forget_lost_addresses(struct gn_probe *p, const struct gn_addr *own, size_t own_len)
 {
     for (unsigned i = 0; i < GN_PROBE_SEEN; i++) {
-        const uint8_t family = p->proofs[i].addr.family;
-
-        if (own_len > 0 && find_own(p->own, p->own_len, family) && !find_own(own, own_len, family)) {
+        if (own_len > 0 && has_lost_all(p, own, own_len, p->proofs[i].addr.family)) {
             p->proofs[i] = (struct gn_proof){.proved = false};
         }
     }
@@ -255,7 +269,7 @@ void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
     if (!p) {
         return;
     }
-    forget_lost_families(p, self->known, own_len);
+    forget_lost_addresses(p, self->known, own_len);
     p->local = self->local;
     p->own_len = (uint8_t)own_len;
     p->own_private = k->table.allow_private && own_len > 0;

@@ -15,7 +15,8 @@
  *
  * Two dial-backs from different wide address groups make the node a server. One is enough if no node of another
  * group is known. An unsolicited query also counts, which is how the first node of a network becomes a server. The
- * test is repeated hourly, and two consecutive failures revoke the proof.
+ * test is repeated hourly, and two consecutive failures revoke the proof. A proof also ends when the node has lost all
+ * of its previous interface addresses of that family.
  */
 #ifndef GN_OVERLAY_KAD_PROBE_H
 #define GN_OVERLAY_KAD_PROBE_H
