@@ -16,6 +16,7 @@
 #include "overlay/kad/region.h"
 #include "overlay/kad/server.h"
 #include "overlay/msg/msg.h"
+#include "overlay/reachable.h"
 #include "overlay/warm_start.h"
 
 struct gn_overlay {
@@ -163,6 +164,11 @@ struct gn_addr gn_overlay_observed(const struct gn_overlay *o)
 bool gn_overlay_is_proved(const struct gn_overlay *o, const struct gn_addr *addr)
 {
     return gn_probe_is_proved(&o->kad, addr);
+}
+
+bool gn_overlay_is_reachable_from(const struct gn_overlay *o, const struct gn_addr *peer)
+{
+    return o->kad.server && gn_probe_introduces(&o->kad, peer);
 }
 
 uint32_t gn_overlay_network_size(const struct gn_overlay *o, unsigned *samples)

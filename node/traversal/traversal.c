@@ -61,6 +61,14 @@ static void arm_timer(struct gn_traversal *r, gn_time_us at)
     (void)uv_timer_start(&r->timer, on_timer, (wait + 999) / 1000, 0);
 }
 
+static void tick_dual_stack(struct gn_traversal *r, gn_time_us now)
+{
+    struct gn_traversal_status status;
+
+    gn_traversal_engine_status(r->engine, &status);
+    gn_dual_stack_tick(&r->dual_stack, r->config.relay != GN_TRAVERSAL_RELAY_OFF, status.relays_len > 0, now);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct gn_traversal *r = timer->data;
@@ -70,7 +78,7 @@ static void on_timer(uv_timer_t *timer)
         r->ticked_at = now;
         gn_traversal_tunnel_tick(r->tunnel);
         gn_traversal_ports_tick(&r->ports, now);
-        gn_dual_stack_tick(&r->dual_stack, r->config.relay != GN_TRAVERSAL_RELAY_OFF, now);
+        tick_dual_stack(r, now);
     }
     const gn_time_us due = gn_time_min(gn_traversal_engine_tick(r->engine), gn_time_add(r->ticked_at, TICK));
 
@@ -132,7 +140,9 @@ static bool look_up_candidates(void *ctx, const struct gn_id *peer)
     struct gn_record record = {.kind = GN_RECORD_MUTABLE,
                                .owner = *peer,
                                .salt = gn_slice_of(GN_NAT_CANDIDATES_SALT, sizeof GN_NAT_CANDIDATES_SALT - 1)};
-    struct gn_command command = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE, .replies_min = 1};
+    /* The first copy may be outdated, especially a copy in the local store, so the lookup runs to its end. This adds no
+     * delay, because each newer copy is reported as soon as it arrives. */
+    struct gn_command command = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE, .replies_min = UINT8_MAX};
 
     gn_record_set_target(&record, r->config.crypto);
     command.target = record.target;
@@ -299,6 +309,13 @@ static size_t list_relay_candidates(void *ctx, struct gn_contact *out, size_t ca
     return len;
 }
 
+static size_t list_dual_stack_relays(void *ctx, struct gn_contact *out, size_t cap)
+{
+    const struct gn_traversal *r = ctx;
+
+    return gn_dual_stack_relays(&r->dual_stack, out, cap);
+}
+
 static size_t list_own_addrs(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX])
 {
     const struct gn_traversal *r = ctx;
@@ -351,7 +368,7 @@ static void close_many_ports(void *ctx)
     .probe = probe_contact, .probe_aside = probe_aside, .send = send_datagram, .forward = forward_relayed, \
     .deliver = deliver_to_host, .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, \
     .is_dialled = is_dialled, .needs_relay = needs_relay, .look_up = look_up_candidates, .find_node = find_node, \
-    .publish = publish_candidates, .wake = wake_engine
+    .publish = publish_candidates, .dual_stack_relays = list_dual_stack_relays, .wake = wake_engine
 
 static const struct gn_traversal_calls calls = {CALLS};
 static const struct gn_traversal_calls calls_with_search = {CALLS, .hold = send_from_many_ports,

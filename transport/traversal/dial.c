@@ -39,7 +39,10 @@
 /* An unused relay circuit is kept open for this long, in case the direct path fails. */
 #define CIRCUIT_SPARE GN_SECONDS(30)
 #define KEEP_ALIVE GN_SECONDS(15)
-#define CALLS_MAX 2U /* Maximum number of relays that are contacted for one peer. */
+#define CALLS_PER_RECORD 2U /* Maximum number of relays that are contacted for one version of a peer's record. */
+/* Maximum number of relays that are contacted for one peer. The relays of an outdated record may take seconds to fail,
+ * and must not delay those of a newer record. */
+#define CALLS_MAX (2U * CALLS_PER_RECORD)
 
 /* An outbound circuit, which exists as long as its stream to the relay is open. */
 struct call {
@@ -189,12 +192,24 @@ static void on_call_closed(void *user, enum gn_err err)
 
 static const struct gn_link_stream_ops call_ops = {.data = on_call_data, .closed = on_call_closed};
 
+/* Returns true if a request for a circuit to the peer is pending at `relay`, or at any relay if `relay` is NULL. */
+static bool is_calling_relay(const struct search *s, const struct gn_contact *relay)
+{
+    GN_LIST_FOR (n, &s->dial->calls) {
+        const struct call *c = GN_CONTAINER_OF(n, struct call, node);
+        if (c->name.family == GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer) &&
+            (!relay || (gn_id_eq(&c->relay.id, &relay->id) && gn_addr_eq(&c->relay.addr, &relay->addr))))
+            return true;
+    }
+    return false;
+}
+
 static void call_relay(struct search *s, const struct gn_contact *relay)
 {
     struct gn_traversal_dial *f = s->dial;
     uint8_t bytes[GN_RELAY_FRAME_MAX];
 
-    if (s->calls >= CALLS_MAX || gn_id_eq(&relay->id, &f->env->self) || gn_id_eq(&relay->id, &s->peer))
+    if (s->calls >= CALLS_MAX || is_calling_relay(s, relay))
         return;
     struct call *c = gn_alloc_zeroed(f->env->alloc, 1, sizeof *c);
 
@@ -258,8 +273,13 @@ void gn_traversal_dial_record(struct gn_traversal_dial *f, const struct gn_id *p
     s->has_record = true;
     for (size_t i = 0; i < candidates.addrs_len; i++)
         add_target(s, &candidates.addrs[i], false);
-    for (size_t i = 0; i < candidates.relays_len && !s->direct_only; i++)
-        call_relay(s, &candidates.relays[i]);
+    for (size_t i = 0, calls = 0; i < candidates.relays_len && calls < CALLS_PER_RECORD && !s->direct_only; i++) {
+        const struct gn_contact *relay = &candidates.relays[i];
+        if (gn_id_eq(&relay->id, &f->env->self) || gn_id_eq(&relay->id, peer))
+            continue;
+        call_relay(s, relay);
+        calls++;
+    }
 }
 
 void gn_traversal_dial_record_over(struct gn_traversal_dial *f, const struct gn_id *peer)
@@ -451,20 +471,10 @@ static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
     return next;
 }
 
-static bool is_calling_relay(const struct search *s)
-{
-    GN_LIST_FOR (n, &s->dial->calls) {
-        const struct call *c = GN_CONTAINER_OF(n, struct call, node);
-        if (c->name.family == GN_ADDR_NONE && gn_id_eq(&c->peer, &s->peer))
-            return true;
-    }
-    return false;
-}
-
 static bool search_is_over(const struct search *s, gn_time_us now)
 {
     /* Allow more time while connecting to a relay, because that takes four round trips without any progress report. */
-    const gn_time_us timeout = is_calling_relay(s) ? 2U * SEARCH_IDLE_TIMEOUT : SEARCH_IDLE_TIMEOUT;
+    const gn_time_us timeout = is_calling_relay(s, NULL) ? 2U * SEARCH_IDLE_TIMEOUT : SEARCH_IDLE_TIMEOUT;
     bool waits = s->records_asked < RECORDS_MAX || s->asking || s->calls > 0;
 
     for (size_t i = 0; i < s->targets_len; i++)

@@ -56,8 +56,9 @@ static void publish_candidates(struct gn_traversal_engine *e, gn_time_us now)
 
     e->publish_at = GN_TIME_NEVER;
     candidates.relays_len = gn_traversal_relay_client_relays(e->client, candidates.relays);
-    if (candidates.relays_len == 0)
-        return; /* Without relays there is nothing to publish. Any record that was published earlier will expire. */
+    /* A node that has become a server replaces its earlier record, which names relays that it has left. */
+    if (candidates.relays_len == 0 && !gn_traversal_io_is_dialled(env->io))
+        return;
     for (size_t i = 0; i < len; i++)
         if (!gn_addr_is_private(&addrs[i]))
             candidates.addrs[candidates.addrs_len++] = addrs[i];

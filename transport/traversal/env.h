@@ -32,6 +32,8 @@ struct gn_traversal_calls {
     void (*deliver)(void *ctx, const struct gn_udp_packet *packet);
     /* Fills `out` with public nodes that responded recently and could act as relays. Returns their number. */
     size_t (*relays)(void *ctx, struct gn_contact *out, size_t cap);
+    /* Works like `relays`, but lists only relays that have both IPv4 and IPv6. May be NULL. */
+    size_t (*dual_stack_relays)(void *ctx, struct gn_contact *out, size_t cap);
     /* Fills `out` with this node's own addresses, including LAN addresses. Returns their number. */
     size_t (*addrs)(void *ctx, struct gn_addr out[GN_NAT_CANDIDATES_ADDRS_MAX]);
     /* Returns this node's public address as most peers report it, with family GN_ADDR_NONE if it is unknown. */

@@ -514,12 +514,17 @@ void gn_traversal_io_deliver(struct gn_traversal_io *n, const struct gn_udp_pack
         n->config.calls->deliver(n->config.ctx, packet);
 }
 
-size_t gn_traversal_io_relays(struct gn_traversal_io *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES])
+size_t gn_traversal_io_relays(struct gn_traversal_io *n, struct gn_contact out[GN_TRAVERSAL_CANDIDATES],
+                              bool dual_stack)
 {
-    size_t len = io_is_live(n) ? n->config.calls->relays(n->config.ctx, out, GN_TRAVERSAL_CANDIDATES) : 0;
+    size_t len = 0;
     struct gn_codec x;
 
-    if (!open_answer(n, &x, RELAYS, 0))
+    if (io_is_live(n) && !dual_stack)
+        len = n->config.calls->relays(n->config.ctx, out, GN_TRAVERSAL_CANDIDATES);
+    else if (io_is_live(n) && n->config.calls->dual_stack_relays)
+        len = n->config.calls->dual_stack_relays(n->config.ctx, out, GN_TRAVERSAL_CANDIDATES);
+    if (!open_answer(n, &x, RELAYS, dual_stack))
         return len;
     len = (size_t)gn_codec_up_to(&x, len, GN_TRAVERSAL_CANDIDATES);
     for (size_t i = 0; i < len; i++)

@@ -21,6 +21,13 @@
 /* Delay after the last remaining reservation was lost. It is short because the node is unreachable without a relay. */
 #define AGAIN_LOST_LAST GN_SECONDS(1)
 
+/* The first slot is used only if no other slot has a relay with both IPv4 and IPv6. Without such a relay, peers of one
+ * address family may be unable to reach this node. The slot is first because peers try a record's relays in order. */
+#define DUAL_STACK_SLOT 0U
+#define SLOTS (1U + GN_TRAVERSAL_RELAYS)
+_Static_assert(SLOTS <= GN_NAT_CANDIDATES_RELAYS_MAX, "the record must have space for every relay");
+_Static_assert(SLOTS <= GN_NAT_CANDIDATES_SEEN_MAX, "an offer must have space for the address that each relay sees");
+
 enum state { FREE, RESERVING, UP };
 
 struct slot {
@@ -43,7 +50,7 @@ struct refused {
 
 struct gn_traversal_relay_client {
     struct gn_traversal_relay_client_config config;
-    struct slot slots[GN_TRAVERSAL_RELAYS];
+    struct slot slots[SLOTS];
     struct refused refused[REFUSED_MAX]; /* Ring buffer of relays that must not be contacted yet. */
     size_t refused_next;
 };
@@ -80,22 +87,27 @@ static void forget_silence(struct gn_traversal_relay_client *client, const struc
             client->refused[i].was_silent = false;
 }
 
+static bool has_slot(const struct gn_traversal_relay_client *client, const struct gn_id *relay)
+{
+    for (size_t i = 0; i < SLOTS; i++)
+        if (client->slots[i].state != FREE && gn_id_eq(&client->slots[i].relay.id, relay))
+            return true;
+    return false;
+}
+
 static bool may_ask_relay(const struct gn_traversal_relay_client *client, const struct gn_contact *peer, gn_time_us now)
 {
-    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
-        if (client->slots[i].state != FREE && gn_id_eq(&client->slots[i].relay.id, &peer->id))
-            return false;
     for (size_t i = 0; i < REFUSED_MAX; i++)
         if (client->refused[i].until > now && gn_id_eq(&client->refused[i].id, &peer->id))
             return false;
-    return true;
+    return !has_slot(client, &peer->id);
 }
 
 /* Returns true if this node already uses a relay in the same IP network as `c`, so that both relays could fail
  * together. */
 static bool is_near(const struct gn_traversal_relay_client *client, const struct gn_contact *c)
 {
-    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+    for (size_t i = 0; i < SLOTS; i++)
         if (client->slots[i].state != FREE &&
             gn_addr_wide_group(&client->slots[i].relay.addr) == gn_addr_wide_group(&c->addr))
             return true;
@@ -103,16 +115,18 @@ static bool is_near(const struct gn_traversal_relay_client *client, const struct
 }
 
 /* Chooses a relay at random to spread the load. It prefers an IP network in which this node has no relay yet.
- * Returns false if no relay is available. */
-static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_contact *out)
+ * Returns false if no relay is available, or if `dual_stack` is set and the node already has such a relay. */
+static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_contact *out, bool dual_stack)
 {
     const struct gn_traversal_env *env = client->config.env;
     struct gn_contact peers[GN_TRAVERSAL_CANDIDATES];
     const gn_time_us now = gn_traversal_io_now(client->config.env->io);
-    const size_t len = gn_traversal_io_relays(env->io, peers);
+    const size_t len = gn_traversal_io_relays(env->io, peers, dual_stack);
     size_t best = 0;
 
     for (size_t i = 0; i < len; i++) {
+        if (dual_stack && has_slot(client, &peers[i].id))
+            return false;
         if (!may_ask_relay(client, &peers[i], now))
             continue;
         const size_t rank =
@@ -241,7 +255,7 @@ static const struct gn_link_stream_ops ops = {.data = on_data, .closed = on_clos
 
 static void request_reservation(struct gn_traversal_relay_client *client, struct slot *p)
 {
-    if (!choose_relay(client, &p->relay))
+    if (!choose_relay(client, &p->relay, p == &client->slots[DUAL_STACK_SLOT]))
         return;
     const enum gn_err err = gn_traversal_io_open(client->config.env->io, &p->stream, &p->relay, GN_LINK_RELAY, &ops, p);
 
@@ -272,8 +286,8 @@ void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, bo
 {
     const gn_time_us now = gn_traversal_io_now(client->config.env->io);
 
-    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++) {
-        struct slot *p = &client->slots[i];
+    for (size_t i = 1; i <= SLOTS; i++) {
+        struct slot *p = &client->slots[i % SLOTS]; /* DUAL_STACK_SLOT is last, because it depends on the others. */
         if (p->state == UP)
             follow_relay(p);
         if (p->state == FREE && wanted)
@@ -292,23 +306,27 @@ void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, bo
 size_t gn_traversal_relay_client_seen(const struct gn_traversal_relay_client *client,
                                       struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX])
 {
-    const struct slot *a = &client->slots[0], *b = &client->slots[1];
+    gn_time_us since[SLOTS];
     size_t len = 0;
 
-    if (a->since > b->since) {
-        a = b;
-        b = &client->slots[0];
+    for (const struct slot *p = client->slots; p < client->slots + SLOTS; p++) {
+        if (p->state != UP)
+            continue;
+        size_t at = len++;
+
+        for (; at > 0 && since[at - 1] > p->since; at--) {
+            since[at] = since[at - 1];
+            out[at] = out[at - 1];
+        }
+        since[at] = p->since;
+        out[at] = p->seen;
     }
-    if (a->state == UP)
-        out[len++] = a->seen;
-    if (b->state == UP)
-        out[len++] = b->seen;
     return len;
 }
 
 void gn_traversal_relay_client_renew(struct gn_traversal_relay_client *client)
 {
-    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+    for (size_t i = 0; i < SLOTS; i++)
         if (client->slots[i].state == UP)
             send_reserve(&client->slots[i]);
 }
@@ -318,7 +336,7 @@ size_t gn_traversal_relay_client_relays(const struct gn_traversal_relay_client *
 {
     size_t len = 0;
 
-    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+    for (size_t i = 0; i < SLOTS; i++)
         if (client->slots[i].state == UP)
             out[len++] = client->slots[i].relay;
     return len;
@@ -333,7 +351,7 @@ enum gn_err gn_traversal_relay_client_new(struct gn_traversal_relay_client **out
     if (!client)
         return GN_E_NO_MEMORY;
     client->config = *config;
-    for (size_t i = 0; i < GN_TRAVERSAL_RELAYS; i++)
+    for (size_t i = 0; i < SLOTS; i++)
         client->slots[i].client = client;
     return GN_OK;
 }

@@ -8,7 +8,8 @@
 
 #include "transport/traversal/env.h"
 
-/* Number of relays at which a node keeps a reservation, so that it stays reachable if one relay fails. */
+/* Number of relays at which a node keeps a reservation, so that it stays reachable if one relay fails. The node
+ * adds one more if it knows a relay with both IPv4 and IPv6, and uses no such relay yet. */
 #define GN_TRAVERSAL_RELAYS 2U
 
 struct gn_traversal_relay_client;
