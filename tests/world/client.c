@@ -150,16 +150,18 @@ static void on_readable(struct event *e)
 WORLD_PRINTF(2, 0) static struct request *start_request(const struct call *call, const char *format, va_list args)
 {
     struct request *r = world_alloc(sizeof *r);
-    char head[2 * TARGET_MAX], *json = call->json ? json_dumps(call->json, JSON_COMPACT) : NULL;
+    char head[2 * TARGET_MAX], condition[40] = "", *json = call->json ? json_dumps(call->json, JSON_COMPACT) : NULL;
     const struct gn_slice body = json ? gn_slice_str(json) : call->bytes;
     r->call = *call;
     r->connection.readable.run = on_readable;
     gn_list_push_back(open_requests(), &r->node);
     GN_CHECK(vsnprintf(r->target, sizeof r->target, format, args) < (int)sizeof r->target);
+    if (call->if_version > 0)
+        snprintf(condition, sizeof condition, "If-Match: \"%llu\"\r\n", (unsigned long long)call->if_version);
     snprintf(head, sizeof head,
-             "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/%s\r\n%sContent-Length: %zu\r\n\r\n",
+             "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/%s\r\n%s%sContent-Length: %zu\r\n\r\n",
              r->target, json ? "json" : "octet-stream", call->on_line ? "Accept: application/x-ndjson\r\n" : "",
-             body.len);
+             condition, body.len);
     append(&r->connection.to_node, head, strlen(head));
     append(&r->connection.to_node, body.data, body.len);
     free(json);

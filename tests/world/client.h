@@ -18,6 +18,7 @@ struct call {
     unsigned node;
     json_t *json;          /* A JSON request body, which the client takes. May be NULL. */
     struct gn_slice bytes; /* A binary request body, which the client copies. */
+    uint64_t if_version;   /* If not 0, the client sends this version in an If-Match header. */
     /* If set, the client requests a stream and passes each line to this function. */
     void (*on_line)(void *context, json_t *line);
     void (*on_done)(void *context, const struct response *r); /* Called once, from the scheduler. May be NULL. */

@@ -14,7 +14,7 @@
 
 static struct {
     const struct users *const *users;
-    gn_time_us latest;
+    gn_time_us latest, path_changed_at[MACHINES_MAX];
     bool site_in_use[SITES_MAX];
     gn_time_us backup_requested_at[MACHINES_MAX], backup_at[MACHINES_MAX];
     bool has_backup[MACHINES_MAX];
@@ -23,6 +23,18 @@ static struct {
 gn_time_us faults_latest(void)
 {
     return faults.latest;
+}
+
+gn_time_us faults_path_changed_at(unsigned node)
+{
+    return faults.path_changed_at[node];
+}
+
+static void note_site_change(unsigned site)
+{
+    for (unsigned i = 0; i < MACHINES_MAX; i++)
+        if (network_site_of(machine_at(i)) == site)
+            faults.path_changed_at[i] = scheduler_now();
 }
 
 /* Marks the start of a fault, and returns the counter of the packets that it drops. */
@@ -38,6 +50,7 @@ static uint64_t *begin_packet_fault(struct action *a)
 static void attach(unsigned node, unsigned site, enum families families, uint64_t *hits)
 {
     faults.site_in_use[site] = true;
+    faults.path_changed_at[node] = scheduler_now();
     network_attach(machine_at(node), site, families, hits);
     interfaces_notify(machine_at(node));
 }
@@ -198,6 +211,7 @@ static void run_renumber(struct action *a)
 {
     const unsigned site = a->args[0];
     network_renumber(site, begin_packet_fault(a));
+    note_site_change(site);
     for (unsigned i = 0; i < MACHINES_MAX; i++) {
         struct machine *m = machine_at(i);
         if (network_site_of(m) == site && (network_uplink(site)->nat == GN_NAT_NONE || machine_addr(m, GN_ADDR_V6)))
@@ -224,6 +238,7 @@ static void run_mtu(struct action *a)
 {
     struct uplink *u = network_uplink(a->args[0]);
     u->mtu = a->args[1] < MTU_MIN ? MTU_MIN : a->args[1];
+    note_site_change(a->args[0]);
     u->mtu_hits = u->mtu < NETWORK_LAN_MTU ? begin_packet_fault(a) : NULL;
 }
 

@@ -13,6 +13,8 @@ void faults_init(const struct users *const *users);
 void faults_heal(void);
 /* Returns the time of the most recent action of this module. */
 gn_time_us faults_latest(void);
+/* Returns the time at which the node's addresses, its router's address or its MTU last changed. */
+gn_time_us faults_path_changed_at(unsigned node);
 /* Returns true if the node is running, and nothing but an MTU obstructs its path to the seed node. */
 bool faults_spare(unsigned node);
 

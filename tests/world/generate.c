@@ -135,6 +135,8 @@ static void add_write(struct generator *g, unsigned at_ms, unsigned node, unsign
                    wait = PICK(g, 0, 0, 0, 2, 3);
     if (chance(g, 15))
         add(g, at_ms, "delete node=%u space=%u key=%u", node, space, key);
+    else if (bytes == 100)
+        add(g, at_ms, "race node=%u space=%u key=%u", node, space, key);
     else
         add(g, at_ms, "put node=%u space=%u key=%u bytes=%u wait=%u ttl-s=%u", node, space, key, bytes, wait,
             chance(g, 5) ? 20U : 0U);
@@ -309,6 +311,26 @@ static void add_disturbed_transfer(struct generator *g)
     add_fault(g, fault, at_ms + 2500 + below(g, 4000), node);
 }
 
+/* A stream must survive only a fault that is alone, so the fault often follows the other actions after a pause. */
+static void add_stream(struct generator *g)
+{
+    const unsigned caller = any_node(g), service = any_node(g), node = chance(g, 50) ? caller : service;
+    const bool is_late = chance(g, 60);
+    const unsigned last_ms = g->plan->actions[g->plan->len - 1].at_ms;
+    const unsigned at_ms = is_late ? last_ms + 25000 : 1000 + time_for(g, caller, g->start_ms[service]);
+    const unsigned kib = PICK(g, 0, 1, 30, 30, 300), back_kib = PICK(g, 0, 1, 30, 30, 300);
+    const unsigned seconds = is_late ? 40 : PICK(g, 0, 0, 5, 40), fault_ms = at_ms + 5100 + delay(g, 20000);
+    add(g, at_ms, "stream node=%u peer=%u kib=%u back-kib=%u seconds=%u reader=%s", caller, service, kib, back_kib,
+        seconds, PICK_WORD(g, "fast", "fast", "slow"));
+    if (seconds > 5 && chance(g, 35)) {
+        const unsigned site = g->site_of[chance(g, 80) ? node : SEED_NODE];
+        add(g, fault_ms, "uplink site=%u state=down", site);
+        add(g, fault_ms + PICK(g, 3000, 10000, 16000, 19800), "uplink site=%u state=up", site);
+    } else if (seconds > 5) {
+        add_fault(g, (enum fault)PICK(g, MOVE, MOVE, MOVE, RENUMBER, RENUMBER, FAMILIES, MTU, RESTART), fault_ms, node);
+    }
+}
+
 static void add_faults(struct generator *g)
 {
     enum fault enabled[4];
@@ -348,4 +370,6 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
     add_faults(g);
     if (chance(g, 25))
         add_disturbed_transfer(g);
+    if (chance(g, 35))
+        add_stream(g);
 }

@@ -21,7 +21,8 @@ static const char usage[] =
     "\n"
     "  --nodes N  generate plans with N nodes, from 3 to 50, instead of letting each seed choose\n"
     "  --first    end the sweep at the first failure\n"
-    "  -v         replay: print the actions, responses and logs (-vv adds debug logs); sweep: print every seed\n";
+    "  -v         replay: print the actions, responses and logs (-vv adds debug logs, -vvv packets);\n"
+    "             sweep: print every seed\n";
 
 struct options {
     unsigned nodes, verbose;
@@ -71,7 +72,10 @@ static void print_result(const struct result *r)
 
 static int replay(const struct options *o)
 {
-    const struct result *r = run_plan(&plan, o->verbose > 1 ? DEBUG : o->verbose ? TRACE : QUIET);
+    const struct result *r = run_plan(&plan, o->verbose > 2   ? PACKETS
+                                             : o->verbose > 1 ? DEBUG
+                                             : o->verbose     ? TRACE
+                                                              : QUIET);
     char line[PLAN_LINE_MAX];
     print_result(r);
     for (const struct action *a = r->plan.actions; a < r->plan.actions + r->plan.len; a++) {

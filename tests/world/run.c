@@ -23,7 +23,8 @@
 
 /* The checks run in this order. Those that only observe are first, because a check that makes a node connect to a
  * peer could repair the fault that an earlier check would have found. */
-static const struct users *const users[] = {&file_users, &space_users, &topic_users, &network_users, NULL};
+static const struct users *const users[] = {&stream_users, &file_users,    &space_users,
+                                            &topic_users,  &network_users, NULL};
 
 const struct verb *const *run_verbs(void)
 {
@@ -107,7 +108,8 @@ static _Noreturn void run_child(struct result *result, const char *folder, enum 
     scheduler_init(&result->outcome, verbosity >= TRACE);
     machine_init_all(plan->seed);
     network_init(plan->seed, sockets_deliver);
-    nodes_init(folder, verbosity == DEBUG);
+    nodes_init(folder, verbosity >= DEBUG);
+    network_trace_packets(verbosity == PACKETS);
     faults_init(users);
     for (struct action *a = plan->actions; a < plan->actions + plan->len; a++) {
         advance_to(GN_MS(a->at_ms));

@@ -8,8 +8,9 @@
 enum verbosity {
     SILENT, /* Even the message of a failed GN_CHECK is suppressed. */
     QUIET,
-    TRACE, /* Prints the actions, the API responses and the nodes' logs. */
-    DEBUG, /* The logs include the debug level. */
+    TRACE,   /* Prints the actions, the API responses and the nodes' logs. */
+    DEBUG,   /* The logs include the debug level. */
+    PACKETS, /* Also prints every packet that a machine sends. */
 };
 
 struct result {

@@ -8,13 +8,16 @@
 #include "base/buffer.h"
 #include "tests/world/system/network.h"
 
-enum descriptor_kind { DESCRIPTOR_UDP, DESCRIPTOR_NETLINK, DESCRIPTOR_TIMER, DESCRIPTOR_STREAM };
+enum descriptor_kind { DESCRIPTOR_UDP, DESCRIPTOR_NETLINK, DESCRIPTOR_TIMER, DESCRIPTOR_STREAM, DESCRIPTOR_TCP };
 
-/* A connection to a node's API socket. The client owns the struct. */
+/* A connection between a client and a node's API socket or TCP socket. The client owns the struct. */
 struct connection {
     struct gn_buffer to_node, to_client;
-    struct event readable; /* Scheduled when the node has sent bytes or closed its end. */
-    bool node_closed, client_closed;
+    struct event readable; /* Scheduled when the node has sent or received bytes, or closed its end. */
+    bool node_closed;
+    bool client_closed;   /* The client has finished sending. */
+    bool node_finished;   /* The node has shut down its sending direction. */
+    bool resets_on_close; /* The client sees a reset instead of an end of file when the node closes its end. */
 };
 
 struct descriptor {
@@ -29,8 +32,9 @@ struct descriptor {
     size_t queued_bytes;
     /* TIMER */
     gn_time_us expires_at, interval;
-    /* STREAM */
-    struct connection *connection;
+    /* STREAM and TCP */
+    struct connection *connection; /* For a listening socket, the connection that waits to be accepted. */
+    bool is_listening;
 };
 
 /* Opens a descriptor of the calling machine. */

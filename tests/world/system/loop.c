@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "tests/world/system/tcp.h"
 
 #define ITERATION_COST 50U          /* The virtual microseconds between two iterations that do not sleep. */
 #define BUSY_ITERATIONS_MAX 100000U /* A loop that runs this often without input and without sleeping is spinning. */
@@ -34,6 +35,8 @@ static gn_time_us ready_at(const struct watcher *w)
     if (!w->active)
         return GN_TIME_NEVER;
     const struct descriptor *d = descriptor_find(w->fd);
+    if (d && d->kind == DESCRIPTOR_TCP)
+        return tcp_ready_events(d) & w->events ? 0 : GN_TIME_NEVER;
     return w->signalled ? 0 : d ? descriptor_readable_at(d) : GN_TIME_NEVER;
 }
 
@@ -363,7 +366,10 @@ uint64_t uv_timer_get_due_in(const uv_timer_t *handle)
 
 static void dispatch_poll(struct watcher *w)
 {
-    ((uv_poll_cb)w->callback)((uv_poll_t *)w->handle, 0, UV_READABLE);
+    const struct descriptor *d = descriptor_find(w->fd);
+    GN_CHECK(d);
+    ((uv_poll_cb)w->callback)((uv_poll_t *)w->handle, 0,
+                              d->kind == DESCRIPTOR_TCP ? tcp_ready_events(d) & w->events : UV_READABLE);
 }
 
 int uv_poll_init(uv_loop_t *loop, uv_poll_t *handle, int fd)
@@ -375,11 +381,14 @@ int uv_poll_init(uv_loop_t *loop, uv_poll_t *handle, int fd)
     return 0;
 }
 
-/* A virtual socket never refuses a datagram with EAGAIN, so no node waits for UV_WRITABLE. */
+/* A virtual socket never refuses a datagram with EAGAIN, so only TCP sockets wait for UV_WRITABLE. */
 int uv_poll_start(uv_poll_t *handle, int events, uv_poll_cb cb)
 {
-    GN_CHECK(events == UV_READABLE);
-    return start_handle(handle, (void (*)(void))cb);
+    struct watcher *w = loop_watcher_of(handle);
+    const struct descriptor *d = descriptor_find(w->fd);
+    GN_CHECK(d && (events == UV_READABLE || d->kind == DESCRIPTOR_TCP));
+    w->events = events;
+    return events == 0 ? uv_poll_stop(handle) : start_handle(handle, (void (*)(void))cb);
 }
 
 int uv_poll_stop(uv_poll_t *handle)

@@ -19,6 +19,7 @@ struct watcher {
     uv_close_cb on_closed;
     uv_alloc_cb on_alloc;
     int fd;         /* The descriptor that the handle polls, or -1. */
+    int events;     /* The events that a poll handle waits for. */
     bool signalled; /* A handle of the poll phase is ready even though its descriptor is not. */
     bool active, unreferenced, closing;
     uint64_t due_ms, repeat_ms, start_number;

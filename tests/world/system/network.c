@@ -295,11 +295,27 @@ static void on_internet(struct event *e)
     forward(p, on_router, cross_uplink(p->site, p, false));
 }
 
+static bool traces_packets;
+
+void network_trace_packets(bool on)
+{
+    traces_packets = on;
+}
+
+static void trace_packet(const struct machine *m, const struct packet *p)
+{
+    char to[GN_ADDR_TEXT_MAX];
+    gn_addr_print(to, &p->to);
+    world_trace("    node %u sends %zu bytes from port %u to %s", m->index, p->len, p->from.port, to);
+}
+
 void network_send(struct machine *m, const struct gn_addr *from, const struct gn_addr *to, struct gn_slice data,
                   unsigned ttl)
 {
     const unsigned site = network_site_of(m);
     struct packet *p = new_packet(site, from, to, data);
+    if (traces_packets)
+        trace_packet(m, p);
     world_count_packet();
     world_hash(to->ip, sizeof to->ip);
     world_hash(data.data, data.len);

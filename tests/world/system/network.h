@@ -40,6 +40,7 @@ struct uplink {
 
 /* `deliver` receives every packet that reaches a machine, and takes the packet. */
 void network_init(uint64_t seed, void (*deliver)(struct machine *m, struct packet *p));
+void network_trace_packets(bool on);
 struct uplink *network_uplink(unsigned site) __attribute__((returns_nonnull));
 /* Connects the machine to a site. It keeps its addresses if only `families` changes. Packets for an address that it
  * loses are counted in `hits`, which may be NULL. */

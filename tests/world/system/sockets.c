@@ -1,4 +1,4 @@
-/* tests/world/system/sockets.c - implements UDP and netlink sockets, and sending on API connections.
+/* tests/world/system/sockets.c - implements UDP and netlink sockets, and dispatches the calls on connections.
  *
  * The sockets support neither GSO nor GRO. The API's listening socket is a real Unix socket, because the server
  * inspects its file, but no connection is ever made to it. */
@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "tests/world/system/interfaces.h"
+#include "tests/world/system/tcp.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define FIRST_EPHEMERAL_PORT 32768U
@@ -77,9 +78,8 @@ WRAP(int, socket, (int domain, int type, int protocol))
         return real_socket(domain, type, protocol);
     if (domain == AF_NETLINK)
         return descriptor_open(DESCRIPTOR_NETLINK)->fd;
-    if ((type & ~(SOCK_CLOEXEC | SOCK_NONBLOCK)) != SOCK_DGRAM)
-        world_fail("unsupported", "a node opened a TCP socket, which the virtual system does not provide");
-    struct descriptor *d = descriptor_open(DESCRIPTOR_UDP);
+    const bool is_udp = (type & ~(SOCK_CLOEXEC | SOCK_NONBLOCK)) == SOCK_DGRAM;
+    struct descriptor *d = descriptor_open(is_udp ? DESCRIPTOR_UDP : DESCRIPTOR_TCP);
     d->bound.family = domain == AF_INET ? GN_ADDR_V4 : GN_ADDR_V6;
     return d->fd;
 }
@@ -118,6 +118,8 @@ WRAP(int, connect, (int fd, const struct sockaddr *name, socklen_t len))
     if (!d)
         return real_connect(fd, name, len);
     d->peer = addr_of(name, len);
+    if (d->kind == DESCRIPTOR_TCP)
+        return tcp_connect(d, &d->peer);
     const struct gn_addr *own = machine_addr(d->machine, d->peer.family);
     if (!own)
         return fail_with(ENETUNREACH);
@@ -137,8 +139,11 @@ WRAP(int, getsockname, (int fd, struct sockaddr *name, socklen_t *len))
 
 WRAP(int, setsockopt, (int fd, int level, int option, const void *value, socklen_t len))
 {
-    if (!descriptor_find(fd))
+    const struct descriptor *d = descriptor_find(fd);
+    if (!d)
         return real_setsockopt(fd, level, option, value, len);
+    if (d->connection && level == SOL_SOCKET && option == SO_LINGER)
+        d->connection->resets_on_close = ((const struct linger *)value)->l_onoff != 0;
     return level == IPPROTO_UDP ? fail_with(ENOPROTOOPT) : 0;
 }
 
@@ -222,6 +227,8 @@ WRAP(ssize_t, send, (int fd, const void *data, size_t len, int flags))
     struct descriptor *d = descriptor_find(fd);
     if (!d)
         return real_send(fd, data, len, flags);
+    if (d->kind == DESCRIPTOR_TCP)
+        return tcp_send(d, data, len);
     if (d->kind == DESCRIPTOR_NETLINK) {
         interfaces_serve_netlink(d, gn_slice_of(data, len));
         return (ssize_t)len;
@@ -285,6 +292,8 @@ WRAP(ssize_t, recvfrom, (int fd, void *out, size_t cap, int flags, struct sockad
     struct gn_addr ends[2];
     if (!d)
         return real_recvfrom(fd, out, cap, flags, name, size);
+    if (d->kind == DESCRIPTOR_TCP)
+        return tcp_receive(d, out, cap);
     const ssize_t len = receive_datagram(d, out, cap, ends);
     if (len >= 0 && name)
         write_name(name, size, &ends[0]);

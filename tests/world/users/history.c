@@ -15,6 +15,17 @@ void history_forget(struct history *h, unsigned node, gn_time_us since)
             h->sightings[i].at = GN_TIME_NEVER;
 }
 
+void history_check_condition(const struct history *h, const struct write *w)
+{
+    if (w->version <= w->if_version)
+        world_fail("conditional-write", "node %u replaced key k%u with a version that is not newer", w->node, w->key);
+    for (const struct write *other = h->writes; other < h->writes + h->writes_len; other++)
+        if (other != w && other->state == WRITE_ACKNOWLEDGED && other->node == w->node && other->key == w->key &&
+            other->if_version == w->if_version)
+            world_fail("conditional-write", "node %u accepted two writes that required version %llu of key k%u",
+                       w->node, (unsigned long long)w->if_version, w->key);
+}
+
 /* A revocation collects entries from the members that the owner knows. The writer's own node counts only if the owner
  * reported that it had reached that node. */
 static bool is_collected(const struct history *h, const struct write *w, unsigned holder)

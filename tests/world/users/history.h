@@ -9,6 +9,8 @@
 struct write {
     unsigned node, key, size;
     bool is_delete, expires;
+    bool starts_race;    /* Two conditional writes follow as soon as this write is acknowledged. */
+    uint64_t if_version; /* The version that a conditional write requires, or 0. */
     enum { WRITE_UNCERTAIN, WRITE_ACKNOWLEDGED, WRITE_REFUSED } state;
     uint64_t version; /* Known once the write is acknowledged. */
 };
@@ -40,6 +42,9 @@ struct history {
 void history_add_sighting(struct history *h, unsigned node, unsigned key, uint64_t version);
 /* Records that the node has lost everything that its replica received at or after `since`. */
 void history_forget(struct history *h, unsigned node, gn_time_us since);
+/* Ends the run unless the acknowledged conditional write `w` is newer than the version that it required, and is the
+ * only write of its node that has succeeded with that condition. */
+void history_check_condition(const struct history *h, const struct write *w);
 /* Checks the final state of a key. `found` is the write whose value the key has, or NULL if the key is absent. */
 bool history_permits(const struct history *h, struct problem *out, unsigned key, const struct write *found);
 

@@ -227,9 +227,11 @@ static struct gn_slice value_of(const struct history *h, const struct write *w)
 }
 
 struct pending_write {
-    struct history *history;
+    struct space *space;
     struct write *write;
 };
+
+static void send_write(struct space *s, struct write write, unsigned replicas, unsigned ttl_s);
 
 static void on_written(void *context, const struct response *r)
 {
@@ -238,7 +240,11 @@ static void on_written(void *context, const struct response *r)
     if (r->status == 200) {
         w->state = WRITE_ACKNOWLEDGED;
         w->version = number_field(r->json, "version");
-        history_add_sighting(p->history, w->node, w->key, w->version);
+        history_add_sighting(&p->space->history, w->node, w->key, w->version);
+        if (w->if_version > 0)
+            history_check_condition(&p->space->history, w);
+        for (unsigned i = 0; w->starts_race && i < 2; i++)
+            send_write(p->space, (struct write){.node = w->node, .key = w->key, .if_version = w->version}, 0, 0);
     } else if (r->status >= 400 && r->status < 499) {
         w->state = WRITE_REFUSED;
     }
@@ -248,12 +254,12 @@ static void on_written(void *context, const struct response *r)
 static void send_write(struct space *s, struct write write, unsigned replicas, unsigned ttl_s)
 {
     char query[48] = "";
-    if (!s->id[0] || !nodes_is_up(write.node))
+    if (!s->id[0] || !nodes_is_up(write.node) || s->history.writes_len == PLAN_ACTIONS_MAX)
         return;
     struct pending_write *p = world_alloc(sizeof *p);
-    *p = (struct pending_write){.history = &s->history, .write = &s->history.writes[s->history.writes_len++]};
+    *p = (struct pending_write){.space = s, .write = &s->history.writes[s->history.writes_len++]};
     *p->write = write;
-    struct call call = {.node = write.node, .on_done = on_written, .context = p};
+    struct call call = {.node = write.node, .if_version = write.if_version, .on_done = on_written, .context = p};
     if (!write.is_delete)
         call.bytes = value_of(&s->history, p->write);
     if (ttl_s > 0)
@@ -267,6 +273,11 @@ static void run_put(struct action *a)
 {
     const struct write w = {.node = a->args[0], .key = a->args[2], .size = a->args[3], .expires = a->args[5] > 0};
     send_write(&spaces[a->args[1]], w, a->args[4], a->args[5]);
+}
+
+static void run_race(struct action *a)
+{
+    send_write(&spaces[a->args[1]], (struct write){.node = a->args[0], .key = a->args[2], .starts_race = true}, 0, 0);
 }
 
 static void run_delete(struct action *a)
@@ -397,6 +408,7 @@ static const struct verb verbs[] = {
       {"bytes", VALUE_MAX, NULL},
       {"wait", 16, NULL},
       {"ttl-s", 3600, NULL}}},
+    {"race", run_race, {NODE_PARAMETER, SPACE_PARAMETER, KEY_PARAMETER}},
     {"delete", run_delete, {NODE_PARAMETER, SPACE_PARAMETER, KEY_PARAMETER}},
     {.name = NULL},
 };

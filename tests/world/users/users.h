@@ -28,7 +28,7 @@ struct users {
     bool (*check)(struct problem *out);
 };
 
-extern const struct users space_users, file_users, topic_users, network_users;
+extern const struct users space_users, file_users, topic_users, stream_users, network_users;
 
 /* Fills `out` and returns false. */
 bool unfulfilled(struct problem *out, const char *invariant, const char *format, ...) WORLD_PRINTF(3, 4);
