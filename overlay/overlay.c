@@ -917,7 +917,7 @@ enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox *out, const s
         gn_op_settle_round(k);
     }
     if (k->server && !was_server) {
-        gn_maintain_introduce(k);
+        gn_maintain_introduce(k, &o->maintain);
     }
     if (k->probe) {
         gn_server_exempt_private(o->server, k->table.exempt_private);

@@ -61,11 +61,22 @@ static void drop_restored(struct gn_kad *k, struct gn_maintain *m)
     m->restored_at = 0;
 }
 
+static struct gn_table_silence ping_rule(const struct gn_kad *k)
+{
+    const uint32_t interval_s = gn_table_ping_interval_s(&k->table);
+
+    return (struct gn_table_silence){
+        .from_s = interval_s, .until_s = interval_s * GN_MAINTAIN_SILENT_PERCENT / 100U, .now = k->now};
+}
+
 void gn_maintain_warm_start(struct gn_kad *k, struct gn_maintain *m, bool stable)
 {
     if (stable) {
         gn_table_warm_start(&k->table, k->env->rng, k->now);
     }
+    const struct gn_table_silence silence = ping_rule(k);
+
+    gn_table_spread_replies(&k->table, k->env->rng, &silence);
     m->settled = true;
     m->liveness_ticks = UINT8_MAX - 1U; /* Make the next liveness alarm scan for idle contacts. */
     arm_alarm(k, GN_ALARM_SELF_LOOKUP, 1U + gn_rng_below(k->env->rng, GN_SECONDS((gn_time_us)k->tuning.refresh_s)));
@@ -83,8 +94,7 @@ void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m)
 static void ping_silent_contacts(struct gn_kad *k, struct gn_maintain *m)
 {
     uint32_t ping_interval_s = gn_table_ping_interval_s(&k->table);
-    struct gn_table_silence silence = {
-        .from_s = ping_interval_s, .until_s = ping_interval_s * GN_MAINTAIN_SILENT_PERCENT / 100U, .now = k->now};
+    struct gn_table_silence silence = ping_rule(k);
     gn_book_handle ask[GN_MAINTAIN_PINGS_MAX];
     size_t n = gn_table_suspected(&k->table, ask, SUSPECTED_PINGS, k->now);
     gn_time_us every = n > 0 ? SUSPECTED_US : GN_MAINTAIN_LIVENESS_US;
@@ -201,8 +211,16 @@ static void look_up_self(struct gn_kad *k, struct gn_maintain *m)
         next = SETTLE_FIRST_US << m->settle_tries++;
     } else if (!m->settled) {
         m->settled = true;
-        arm_jittered(k, GN_ALARM_SELF_LOOKUP,
-                     gn_rpc_is_high_churn(&k->rpc) ? GN_MAINTAIN_SELF_HIGH_CHURN_US : GN_MAINTAIN_SELF_FIRST_US);
+        m->is_newcomer = true;
+        arm_jittered(k, GN_ALARM_SELF_LOOKUP, GN_MAINTAIN_SELF_FIRST_US);
+        return;
+    }
+    /* Churn is assessed only now, because a node that has just joined has sent too few queries to measure it. */
+    const bool waits = m->is_newcomer && gn_rpc_is_high_churn(&k->rpc);
+
+    m->is_newcomer = false;
+    if (waits) {
+        arm_jittered(k, GN_ALARM_SELF_LOOKUP, GN_MAINTAIN_SELF_HIGH_CHURN_US - GN_MAINTAIN_SELF_FIRST_US);
         return;
     }
     if (k->table.len > 0) {
@@ -243,9 +261,10 @@ void gn_maintain_save(struct gn_kad *k)
     gn_alloc_free(k->env->alloc, bytes);
 }
 
-void gn_maintain_introduce(struct gn_kad *k)
+void gn_maintain_introduce(struct gn_kad *k, struct gn_maintain *m)
 {
     /* The self-lookup sends this node's contact to every node that it queries. */
+    m->is_newcomer = false;
     arm_alarm(k, GN_ALARM_SELF_LOOKUP, GN_SECONDS(1));
 }
 
@@ -253,6 +272,7 @@ void gn_maintain_net_changed(struct gn_kad *k, struct gn_maintain *m)
 {
     gn_table_check_all(&k->table);
     m->settled = false;
+    m->is_newcomer = false;
     m->settle_tries = 0;
     arm_alarm(k, GN_ALARM_SWEEP, 1);
     arm_alarm(k, GN_ALARM_SELF_LOOKUP, GN_SECONDS(1));

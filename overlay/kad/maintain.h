@@ -39,7 +39,8 @@ struct gn_maintain {
     uint16_t restored_at;
     uint8_t settle_tries; /* Number of self-lookups that were repeated because too few contacts were known. */
     /* This node has finished the initial lookups of its own id, and now repeats that lookup periodically. */
-    bool settled;
+    bool settled : 1;
+    bool is_newcomer : 1;   /* The next lookup of the local id is the first periodic one. */
     uint8_t refresh_checks; /* Counts refresh alarms under high churn, so that most of them can be skipped. */
     uint8_t liveness_ticks; /* Number of liveness alarms since the last scan for idle contacts. */
 };
@@ -60,7 +61,7 @@ size_t gn_maintain_snapshot(const struct gn_kad *k, uint8_t *out, size_t cap);
 /* Sends a snapshot of the routing table to the store for the next start. Does nothing if no contact is live. */
 void gn_maintain_save(struct gn_kad *k);
 /* Schedules a self-lookup, so that the neighbours learn that this node has become a server. */
-void gn_maintain_introduce(struct gn_kad *k);
+void gn_maintain_introduce(struct gn_kad *k, struct gn_maintain *m);
 void gn_maintain_net_changed(struct gn_kad *k, struct gn_maintain *m);
 
 #endif

@@ -472,17 +472,33 @@ size_t gn_table_silent(const struct gn_table *t, gn_book_handle *out, size_t cap
     return n;
 }
 
-/* ---- Refreshing buckets ---- */
-
-static bool is_full(const struct gn_bucket *b, unsigned index)
+void gn_table_spread_replies(struct gn_table *t, struct gn_rng *rng, const struct gn_table_silence *silence)
 {
-    return b->len == gn_table_bucket_cap(index);
+    const uint32_t now_s = gn_time_seconds(silence->now);
+    const uint32_t oldest_s = silence->until_s < now_s ? silence->until_s : now_s;
+
+    for (struct gn_bucket *b = t->buckets; b < t->buckets + t->buckets_len; b++) {
+        for (unsigned i = 0; i < b->len; i++) {
+            struct gn_table_entry e = gn_bucket_get(b, &t->clock, i);
+            uint32_t idle_s;
+
+            /* An entry's ping interval depends on the time of its reply, so a time is drawn again if it is overdue. */
+            do {
+                idle_s = (uint32_t)gn_rng_below(rng, oldest_s + 1U);
+                e.answered_s = gn_bucket_clock_set(&t->clock, t->buckets, t->buckets_len, now_s - idle_s);
+                gn_bucket_set(b, &t->clock, i, &e, gn_bucket_head_at(b, i));
+            } while (idle_s >= ping_after_s(b, i, silence));
+        }
+    }
 }
 
-/* Returns the time between refreshes of a bucket, which doubles after each refresh that finds no new node. */
-static uint32_t refresh_interval_s(const struct gn_table *t, const struct gn_bucket *b, unsigned index)
+/* ---- Refreshing buckets ---- */
+
+/* Returns the time between refreshes of a bucket, which doubles after each refresh that finds no new node. A bucket
+ * with k nodes has the longest interval, because further nodes only shorten lookups, and lookups add them anyway. */
+static uint32_t refresh_interval_s(const struct gn_table *t, const struct gn_bucket *b)
 {
-    return (uint32_t)t->refresh_s << (is_full(b, index) ? GN_TABLE_BACKOFF_MAX : b->backoff_steps);
+    return (uint32_t)t->refresh_s << (b->len >= GN_KAD_K ? GN_TABLE_BACKOFF_MAX : b->backoff_steps);
 }
 
 void gn_table_warm_start(struct gn_table *t, struct gn_rng *rng, gn_time_us now)
@@ -494,7 +510,7 @@ void gn_table_warm_start(struct gn_table *t, struct gn_rng *rng, gn_time_us now)
         b->backoff_steps = GN_TABLE_BACKOFF_MAX;
         b->touched = true;
         b->len_at_refresh = b->len;
-        b->due_s = gn_time_seconds(now) + (uint32_t)gn_rng_below(rng, refresh_interval_s(t, b, i));
+        b->due_s = gn_time_seconds(now) + (uint32_t)gn_rng_below(rng, refresh_interval_s(t, b));
     }
 }
 
@@ -506,7 +522,7 @@ void gn_table_touch(struct gn_table *t, const struct gn_id *target, gn_time_us n
         struct gn_bucket *b = &t->buckets[index];
 
         b->touched = true;
-        b->due_s = gn_time_seconds(now) + refresh_interval_s(t, b, index);
+        b->due_s = gn_time_seconds(now) + refresh_interval_s(t, b);
     }
 }
 

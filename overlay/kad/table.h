@@ -145,6 +145,9 @@ struct gn_table_silence {
  * entry is returned again until it replies or times out. */
 size_t gn_table_silent(const struct gn_table *t, gn_book_handle *out, size_t cap,
                        const struct gn_table_silence *silence);
+/* Gives each entry a random time of its last reply, as if idle entries had been pinged for hours according to
+ * `silence`. No entry is overdue afterwards. The simulator uses this for a warm start. */
+void gn_table_spread_replies(struct gn_table *t, struct gn_rng *rng, const struct gn_table_silence *silence);
 /* Records a lookup of `target`, which postpones the refresh of its bucket. */
 void gn_table_touch(struct gn_table *t, const struct gn_id *target, gn_time_us now);
 /* Returns the index of a bucket that needs a refresh, or -1. A bucket needs one if its interval has passed, or if it

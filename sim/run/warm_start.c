@@ -9,12 +9,6 @@
 #include "sim/engine/draw.h"
 #include "sim/run/state.h"
 
-/* The overlay pings a contact after it has been silent for 1 to 1.4 times this long. */
-#define SILENT GN_MINUTES(10)
-/* In a network without churn, the overlay pings a contact after it has been silent for about this long. */
-#define SILENT_CALM GN_MINUTES(40)
-_Static_assert(SILENT_CALM * 14U / 10U < GN_SIM_GROWN_AGE, "the virtual clock must start late enough for a warm start");
-
 /* Number of contacts that are inserted as one batch. It is the largest batch that gn_book_expect accepts. */
 #define GROUP 16U
 /* Number of random nodes that are considered for each routing table entry. The node with the lowest latency is kept. */
@@ -52,7 +46,6 @@ static uint32_t pick_near(const struct warm_start *w, uint32_t place, size_t fir
 struct group {
     size_t len;
     uint32_t others[GROUP];
-    gn_time_us ago[GROUP];
 };
 
 static void introduce_group(const struct warm_start *w, uint32_t place, struct group *g)
@@ -64,7 +57,7 @@ static void introduce_group(const struct warm_start *w, uint32_t place, struct g
     }
     gn_world_expect(w->s->world, place, contacts, g->len);
     for (size_t i = 0; i < g->len; i++) {
-        gn_world_introduce(w->s->world, place, g->others[i], &contacts[i], g->ago[i]);
+        gn_world_introduce(w->s->world, place, g->others[i], &contacts[i]);
     }
     g->len = 0;
 }
@@ -73,16 +66,13 @@ static void introduce_group(const struct warm_start *w, uint32_t place, struct g
 static void fill_bucket(const struct warm_start *w, uint32_t place, unsigned bucket, size_t first, size_t end)
 {
     size_t size = end - first, cap = gn_table_bucket_cap(bucket), count = size < cap ? size : cap;
-    gn_time_us silent = w->calm ? SILENT_CALM : SILENT;
     struct group g = {.len = 0};
 
     for (size_t i = 0; i < count; i++) { /* Pick one node from each of `count` equal subranges. */
         size_t from = size * i / count, to = size * (i + 1U) / count;
         uint32_t other = pick_near(w, place, first + from, first + to);
-        gn_time_us asked = silent + gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)(silent * 4U / 10U));
         gn_prefetch(&w->contacts[other], sizeof w->contacts[other]);
-        g.others[g.len] = other;
-        g.ago[g.len++] = gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)asked);
+        g.others[g.len++] = other;
         if (g.len == GROUP || i + 1U == count) {
             introduce_group(w, place, &g);
         }

@@ -239,11 +239,9 @@ void gn_world_leave(struct gn_world *w, uint32_t place);
 void gn_world_reseed(struct gn_world *w, uint64_t number);
 /* Prefetches the memory that gn_world_introduce will need to add these contacts to the node with index `place`. */
 void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len);
-/* Adds `contact`, which is node `other`, to the routing table of node `place`, as if it had responded `ago`
- * microseconds ago. Both nodes must be up, and `ago` must be less than the world's age. May be called from a
- * gn_world_share job. */
-void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact,
-                        gn_time_us ago);
+/* Adds `contact`, which is node `other`, to the routing table of node `place`, as if it had just responded. Both
+ * nodes must be up. May be called from a gn_world_share job. */
+void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact);
 /* Returns the one-way delay between two simulated nodes, without jitter. */
 gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t to);
 /* Sets a node's maintenance timers to random phases, as if the node had been up for hours. `calm` means that there

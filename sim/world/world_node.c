@@ -264,8 +264,7 @@ void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_c
     gn_book_expect(&gn_world_shard(w, place)->book, contacts, len);
 }
 
-void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact,
-                        gn_time_us ago)
+void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact)
 {
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];
@@ -281,7 +280,7 @@ void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, cons
         return;
     }
     gn_world_select_node(l, n);
-    gn_overlay_assume(n->overlay, handle, 2U * there, gn_world_node_now(l, n) - ago);
+    gn_overlay_assume(n->overlay, handle, 2U * there, gn_world_node_now(l, n));
     gn_book_drop(&l->book, handle);
 }
 
