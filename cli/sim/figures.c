@@ -67,6 +67,26 @@ static void print_faults(const struct gn_sim_report *r)
     }
 }
 
+/* Lists the configured packet faults that never affected a packet, because the run shows nothing about them. */
+static void print_untested_faults(const struct gn_sim_report *r)
+{
+    const struct {
+        bool configured;
+        uint64_t packets;
+        const char *name;
+    } faults[] = {{r->net.loss_ppm > 0, r->lost, "packet loss"},
+                  {r->net.duplicate_ppm > 0, r->duplicated, "duplication"},
+                  {r->net.corrupt_ppm > 0, r->corrupted, "corruption"},
+                  {r->net.burst_gap_us > 0, r->burst_lost, "loss bursts"},
+                  {r->net.narrow_ppm > 0, r->narrowed, "the MTU"}};
+
+    for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
+        if (faults[i].configured && faults[i].packets == 0) {
+            (void)printf("  untested    %s never affected a packet\n", faults[i].name);
+        }
+    }
+}
+
 /* Prints the number of lookups for each outcome other than success. */
 static void print_other_lookups(const struct gn_sim_report *r)
 {
@@ -135,6 +155,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     }
     print_other_lookups(r);
     print_faults(r);
+    print_untested_faults(r);
     if (r->heals.ended > 0) {
         (void)printf(
             "  partitions  %u ended, and %u of them healed; healing took at most %.0f s and %.1f kB per node\n",

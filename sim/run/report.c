@@ -54,6 +54,7 @@ static void report_settings(const struct gn_sim *s, struct gn_sim_report *out)
     memcpy(out->scenario, s->head.scenario, sizeof out->scenario);
     out->duration_us = gn_time_sub(s->head.work_end, s->head.begin);
     out->warm = s->head.warm;
+    out->net = s->head.net;
     out->warm_up_us = s->head.warm_up;
 }
 

@@ -86,6 +86,7 @@ struct gn_sim_report {
     gn_time_us duration_us; /* Requested length of the measurement. */
     gn_time_us warm_up_us;  /* How long churn ran before the measurement. */
     bool warm;
+    struct gn_world_net net; /* The network parameters at the start of the run. */
     /* An enum gn_world_fidelity. The counters on the next line are copied from struct gn_world_totals. */
     uint32_t fidelity;
     uint64_t rekeys, retries, repeated, agreed, epochs, unsealed, forged;

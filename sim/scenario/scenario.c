@@ -200,7 +200,6 @@ const struct gn_scenario gn_scenarios[] = {
              .up_kbit = 1000,
              .down_kbit = 20000,
              .queue_bytes = 32768,
-             .narrow_ppm = 200000,
              .mtu_bytes = 1280,
              .nat_timeout_us = 60000000,
              .nat_preserve = 1,
