@@ -116,13 +116,25 @@ void gn_circuits_set_limit(struct gn_circuits *c, const struct gn_id *relay, uin
 void gn_circuits_move_relay(struct gn_circuits *c, const struct gn_contact *relay)
 {
     uint32_t cursor = 0;
+    const void *number = NULL;
     void *value = NULL;
 
-    while (gn_map_next(&c->names, &cursor, NULL, &value)) {
+    while (gn_map_next(&c->names, &cursor, &number, &value)) {
         struct gn_circuit *circuit = value;
 
-        if (gn_id_eq(&circuit->relay.id, &relay->id))
+        if (!gn_id_eq(&circuit->relay.id, &relay->id)) {
+            continue;
+        }
+        const struct gn_circuits_key old_key = circuit_key_of(circuit->token, &circuit->relay.addr);
+        const struct gn_circuits_key key = circuit_key_of(circuit->token, &relay->addr);
+        void *slot = NULL;
+
+        /* If the new key cannot be added, the circuit stays at the old address until it is replaced. */
+        if (gn_map_add(&c->tokens, &slot, &key) == GN_OK) {
+            memcpy(slot, number, sizeof(uint32_t));
+            (void)gn_map_remove(&c->tokens, &old_key);
             circuit->relay.addr = relay->addr;
+        }
     }
 }
 
