@@ -1,0 +1,233 @@
+/* storage/folder/os_tree.c - file system operations that cannot leave the root of a synced folder. */
+#include "storage/folder/os_tree.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/openat2.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+enum gn_err gn_os_tree_error(int errno_value)
+{
+    if (errno_value == ENOENT || errno_value == ENOTDIR)
+        return GN_E_NOT_FOUND;
+    if (errno_value == EEXIST || errno_value == ENOTEMPTY)
+        return GN_E_EXISTS;
+    if (errno_value == EXDEV)
+        return GN_E_REFUSED;
+    /* Callers take GN_E_NOT_FOUND as evidence of a deletion, so no other failure may be mapped to it. */
+    const enum gn_err err = gn_err_from_errno(errno_value);
+    return err == GN_E_NOT_FOUND || err == GN_OK ? GN_E_IO : err;
+}
+
+enum gn_err gn_os_tree_attach(struct gn_os_tree *t)
+{
+    gn_os_tree_detach(t);
+    t->fd = open(t->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (t->fd >= 0 && fstat(t->fd, &t->attached) == 0)
+        return GN_OK;
+    const enum gn_err err = gn_os_tree_error(errno);
+    gn_os_tree_detach(t);
+    t->attached = (struct stat){0};
+    return err;
+}
+
+void gn_os_tree_detach(struct gn_os_tree *t)
+{
+    if (t->fd >= 0)
+        (void)close(t->fd);
+    t->fd = -1;
+}
+
+bool gn_os_tree_was_replaced(const struct gn_os_tree *t)
+{
+    struct stat now;
+    if (stat(t->root, &now) != 0 || !S_ISDIR(now.st_mode))
+        now = (struct stat){0};
+    return now.st_dev != t->attached.st_dev || now.st_ino != t->attached.st_ino;
+}
+
+/* Works like lstat for `name` in the directory `parent`. Returns -1 and sets errno on failure. */
+static int stat_name(const struct gn_os_tree *t, struct stat *out, bool *is_mount, int parent, const char *name)
+{
+    struct statx x;
+    *is_mount = false;
+    if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BASIC_STATS, &x) == 0) {
+        *out = (struct stat){.st_dev = makedev(x.stx_dev_major, x.stx_dev_minor),
+                             .st_ino = x.stx_ino,
+                             .st_mode = x.stx_mode,
+                             .st_size = (off_t)x.stx_size,
+                             .st_mtim = {.tv_sec = x.stx_mtime.tv_sec, .tv_nsec = x.stx_mtime.tv_nsec},
+                             .st_ctim = {.tv_sec = x.stx_ctime.tv_sec, .tv_nsec = x.stx_ctime.tv_nsec}};
+        *is_mount = (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+    } else if ((errno != ENOSYS && errno != EPERM) || fstatat(parent, name, out, AT_SYMLINK_NOFOLLOW) != 0) {
+        return -1;
+    }
+    /* Only the devices of directories are compared, because overlayfs reports other devices for files. */
+    *is_mount |= S_ISDIR(out->st_mode) && out->st_dev != t->attached.st_dev;
+    return 0;
+}
+
+/* Opens a directory one component at a time, and modifies `path`. Returns -1 and sets errno on failure. */
+static int walk_to_directory(const struct gn_os_tree *t, char *path)
+{
+    char *rest = NULL;
+    int fd = fcntl(t->fd, F_DUPFD_CLOEXEC, 0);
+    for (const char *name = strtok_r(path, "/", &rest); name && fd >= 0; name = strtok_r(NULL, "/", &rest)) {
+        struct stat st;
+        bool is_mount = false;
+        int next = -1;
+        if (strcmp(name, "..") == 0 || (stat_name(t, &st, &is_mount, fd, name) == 0 && is_mount))
+            errno = EXDEV;
+        else
+            next = openat(fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        const int saved = errno;
+        (void)close(fd);
+        errno = saved;
+        fd = next;
+    }
+    return fd;
+}
+
+static int open_directory(struct gn_os_tree *t, char *path)
+{
+    struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
+                           .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
+    if (t->walks || !*path)
+        return walk_to_directory(t, path);
+    const int fd = (int)syscall(SYS_openat2, t->fd, path, &how, sizeof how);
+    if (fd >= 0 || (errno != ENOSYS && errno != EPERM && errno != EAGAIN))
+        return fd;
+    t->walks = errno != EAGAIN; /* openat2 fails with EAGAIN if it races with a rename. */
+    return walk_to_directory(t, path);
+}
+
+enum gn_err gn_os_tree_parent(struct gn_os_tree *t, int *fd, const char **name, const char *path)
+{
+    char parent[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    const size_t len = slash ? (size_t)(slash - path) : 0;
+    *fd = -1;
+    *name = slash ? slash + 1 : *path ? path : ".";
+    if (t->fd < 0)
+        return GN_E_UNREACHABLE;
+    if (len >= sizeof parent || strcmp(*name, "..") == 0 || *path == '/')
+        return GN_E_INVALID;
+    memcpy(parent, path, len);
+    parent[len] = '\0';
+    *fd = open_directory(t, parent);
+    return *fd >= 0 ? GN_OK : errno == ELOOP ? GN_E_NOT_FOUND : gn_os_tree_error(errno);
+}
+
+enum gn_err gn_os_tree_open(struct gn_os_tree *t, int *fd, const char *path, int flags)
+{
+    const char *name = NULL;
+    int parent = -1;
+    *fd = -1;
+    enum gn_err err = gn_os_tree_parent(t, &parent, &name, path);
+    if (err)
+        return err;
+    *fd = openat(parent, name, flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0600);
+    if (*fd < 0 && errno == ELOOP)
+        err = flags & O_DIRECTORY ? GN_E_NOT_FOUND : GN_E_INVALID;
+    else if (*fd < 0)
+        err = gn_os_tree_error(errno);
+    (void)close(parent);
+    return err;
+}
+
+enum gn_err gn_os_tree_stat(struct gn_os_tree *t, struct stat *out, bool *is_mount, const char *path)
+{
+    const char *name = NULL;
+    int parent = -1;
+    enum gn_err err = gn_os_tree_parent(t, &parent, &name, path);
+    if (err)
+        return err;
+    if (stat_name(t, out, is_mount, parent, name) != 0)
+        err = gn_os_tree_error(errno);
+    *is_mount &= *path != '\0';
+    (void)close(parent);
+    return err;
+}
+
+struct move {
+    int from_dir, to_dir;
+    const char *from, *to;
+};
+
+static bool lacks_rename_flags(int errno_value)
+{
+    return errno_value == EINVAL || errno_value == ENOSYS || errno_value == EOPNOTSUPP;
+}
+
+/* Renames on a file system without RENAME_NOREPLACE. A hard link never replaces its target. Where links are impossible
+ * too, a file that is created between the check and the rename is overwritten. */
+static enum gn_err rename_without_flags(const struct move *m)
+{
+    struct stat st;
+    if (linkat(m->from_dir, m->from, m->to_dir, m->to, 0) == 0) {
+        if (unlinkat(m->from_dir, m->from, 0) == 0)
+            return GN_OK;
+        const enum gn_err err = gn_os_tree_error(errno);
+        if (err != GN_E_NOT_FOUND)
+            (void)unlinkat(m->to_dir, m->to, 0);
+        return err == GN_E_NOT_FOUND ? GN_OK : err;
+    }
+    if (fstatat(m->to_dir, m->to, &st, AT_SYMLINK_NOFOLLOW) == 0)
+        return GN_E_EXISTS;
+    return errno == ENOENT && renameat(m->from_dir, m->from, m->to_dir, m->to) == 0 ? GN_OK : gn_os_tree_error(errno);
+}
+
+static enum gn_err move_path(struct gn_os_tree *t, const char *from, const char *to, unsigned flags)
+{
+    struct move m = {.from_dir = -1, .to_dir = -1};
+    enum gn_err err = gn_os_tree_parent(t, &m.from_dir, &m.from, from);
+    if (!err)
+        err = gn_os_tree_parent(t, &m.to_dir, &m.to, to);
+    if (!err && renameat2(m.from_dir, m.from, m.to_dir, m.to, flags) != 0)
+        err = !lacks_rename_flags(errno) ? gn_os_tree_error(errno)
+              : flags == RENAME_EXCHANGE ? GN_E_UNSUPPORTED
+                                         : rename_without_flags(&m);
+    if (m.from_dir >= 0)
+        (void)close(m.from_dir);
+    if (m.to_dir >= 0)
+        (void)close(m.to_dir);
+    return err;
+}
+
+enum gn_err gn_os_tree_rename(struct gn_os_tree *t, const char *from, const char *to)
+{
+    return move_path(t, from, to, RENAME_NOREPLACE);
+}
+
+enum gn_err gn_os_tree_exchange(struct gn_os_tree *t, const char *a, const char *b)
+{
+    return move_path(t, a, b, RENAME_EXCHANGE);
+}
+
+enum gn_err gn_os_tree_sync(struct gn_os_tree *t, const char *path)
+{
+    char nearest[PATH_MAX];
+    int fd = -1;
+    if (t->fd < 0)
+        return GN_E_UNREACHABLE;
+    if (!path)
+        return syncfs(t->fd) == 0 ? GN_OK : gn_os_tree_error(errno);
+    (void)snprintf(nearest, sizeof nearest, "%s", path);
+    enum gn_err err = gn_os_tree_open(t, &fd, nearest, O_RDONLY);
+    while (*nearest && (err == GN_E_NOT_FOUND || err == GN_E_PERMISSION || err == GN_E_INVALID)) {
+        char *slash = strrchr(nearest, '/');
+        *(slash ? slash : nearest) = '\0';
+        err = gn_os_tree_open(t, &fd, nearest, O_RDONLY);
+    }
+    if (err)
+        return err;
+    if (fsync(fd) != 0 && errno != EINVAL) /* Some file systems cannot sync directories. */
+        err = gn_os_tree_error(errno);
+    (void)close(fd);
+    return err;
+}
