@@ -16,6 +16,7 @@
 #include "node/backup/backup.h"
 #include "node/config/validate.h"
 #include "node/events/events.h"
+#include "node/folders/folders.h"
 #include "node/host/journal.h"
 #include "node/host/network_monitor.h"
 #include "node/limits/limits.h"
@@ -413,6 +414,21 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
     return err;
 }
 
+static enum gn_err open_folders(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    const struct gn_folders_config config = {.loop = &n->loop,
+                                             .alloc = n->alloc,
+                                             .log = &n->log,
+                                             .host = n->host,
+                                             .spaces = n->spaces,
+                                             .budget = n->budget,
+                                             .data_dir = n->dir.path};
+    const enum gn_err err = gn_folders_new(&n->folders, &config);
+    return err ? gn_why_fail(why, err, "cannot open the synced folders of", n->dir.path,
+                             err == GN_E_VERSION ? "run the newer version" : "free some memory")
+               : GN_OK;
+}
+
 static enum gn_err open_names(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const enum gn_err err = gn_names_new(&n->names, n->host, n->store);
@@ -502,7 +518,9 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
         err = open_topics(n, why);
     if (!err)
         err = open_streams(n, why);
-    return err ? err : open_spaces(n, why);
+    if (!err)
+        err = open_spaces(n, why);
+    return err ? err : open_folders(n, why);
 }
 
 static void on_log(void *data, enum gn_log_level level, const char *event, const struct gn_field *fields,
@@ -640,6 +658,12 @@ static void on_spaces_closed(void *data)
     gn_files_close(n->files, on_files_closed, n);
 }
 
+static void on_folders_closed(void *data)
+{
+    struct gn_node *n = data;
+    gn_spaces_close(n->spaces, on_spaces_closed, n);
+}
+
 static void stop_joining(struct gn_node *n)
 {
     n->draining = true;
@@ -672,7 +696,9 @@ void gn_node_close(struct gn_node *n)
     n->events = NULL;
     /* If gn_node_new failed, only some services are open. Skip the steps for those that were never opened. */
     if (n->files) {
-        gn_spaces_close(n->spaces, on_spaces_closed, n);
+        struct gn_folders *folders = n->folders;
+        n->folders = NULL;
+        gn_folders_close(folders, on_folders_closed, n);
     } else if (n->host) {
         on_files_closed(n);
     } else {

@@ -5,6 +5,7 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "node/api/api.h"
+#include "node/api/folders.h"
 #include "node/api/mtu.h"
 #include "node/host/advice.h"
 #include "node/system/checks.h"
@@ -145,6 +146,7 @@ void gn_api_nat(void *node, struct gn_api_call *call)
     (void)gn_api_check_reachability(node, r);
     check_packets(node, r);
     check_machine(node, r);
+    gn_api_folders_check(node, r);
     add_recent_errors(node, r);
     finish_with_report(node, call, r);
     free(r);

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
+#include "node/api/folders.h"
 #include "node/events/events.h"
 #include "node/streams/streams.h"
 #include "node/system/os_process.h"
@@ -376,6 +377,7 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     emit_rows(host_rows, GN_ARRAY_LEN(host_rows), &host, emit, data);
     emit_reach(n, emit, data);
     emit_streams(n->streams, emit, data);
+    gn_api_folders_emit(n, emit, data);
     if (n->files) {
         struct gn_files_stats files;
         gn_files_stats(n->files, &files);

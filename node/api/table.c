@@ -1,5 +1,6 @@
 /* node/api/table.c - lists the services of the control API. Each table is defined in the file of the same name. */
 #include "node/api/api.h"
+#include "node/api/folders.h"
 
 extern const struct gn_api_ops gn_api_node_ops;
 extern const struct gn_api_ops gn_api_doctor_ops;
@@ -19,6 +20,7 @@ extern const struct gn_api_ops gn_api_spaces_ops;
 extern const struct gn_api_ops gn_api_topics_ops;
 extern const struct gn_api_ops gn_api_streams_ops;
 extern const struct gn_api_ops gn_api_files_ops;
+extern const struct gn_api_ops gn_api_folders_ops;
 extern const struct gn_api_ops gn_api_restricted_ops;
 
 const struct gn_api_service gn_api_services[] = {
@@ -41,5 +43,6 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_topics_ops},
     {.ops = &gn_api_streams_ops},
     {.ops = &gn_api_files_ops, .self = gn_api_files_of},
+    {.ops = &gn_api_folders_ops, .self = gn_api_folders_of},
     {.ops = NULL},
 };

@@ -14,6 +14,7 @@ static const struct {
     {"spaces.refused", "see 'ghostnet kv space list'"},
     {"spaces.clock", "set this machine's clock"},
     {"spaces.", "free some space, or check the disk that holds the data folder"},
+    {"folder.", "see 'ghostnet folder list'"},
     {"files.disk.lost", "check the destination disk. The download continues when the disk works again"},
     {"files.range.wrong", "no action needed. A provider sent corrupt data and is no longer used"},
     {"files.reply.bad", "no action needed. A provider sent an invalid response and is no longer used"},

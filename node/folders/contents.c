@@ -1,0 +1,129 @@
+/* node/folders/contents.c - serves a folder's files, and downloads the content that its worker requests. */
+#include "node/folders/contents.h"
+
+#include <sodium.h>
+
+#include "base/map.h"
+
+struct gn_folders_contents {
+    struct gn_folders_contents_config config;
+    struct gn_folder_served *served;
+    struct gn_folder_pull *pull;
+    struct gn_map fetches; /* Maps the tag of a download to its struct gn_folders_message. */
+};
+
+static bool locate_copy(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
+                        uint64_t length, unsigned nth)
+{
+    (void)length;
+    return gn_folders_worker_locate(((struct gn_folders_contents *)data)->config.worker, path, root, nth);
+}
+
+static void on_copy_changed(void *data, const char *path)
+{
+    struct gn_folders_contents *c = data;
+    struct gn_folders_message *m = gn_folders_message_new(c->config.alloc, GN_FOLDERS_CHANGED, gn_slice_str(path));
+    if (m) /* Without memory, the next request for the file reports the change again. */
+        gn_folders_worker_send(c->config.worker, m);
+}
+
+static size_t list_sources(void *data, struct gn_contact *out, size_t max)
+{
+    const struct gn_members *members = gn_attachment_members(((struct gn_folders_contents *)data)->config.space);
+    size_t len = 0;
+    for (size_t i = 0; i < gn_members_len(members) && len < max; i++) {
+        const struct gn_member *m = gn_members_at(members, i);
+        if (!m->candidate && m->failures == 0)
+            out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
+    }
+    return len;
+}
+
+/* Removes a download from the table, and sends its result to the worker. */
+static void answer_fetch(struct gn_folders_contents *c, uint64_t tag, enum gn_err err)
+{
+    struct gn_folders_message *m = *(struct gn_folders_message **)gn_map_get(&c->fetches, &tag);
+    (void)gn_map_remove(&c->fetches, &tag);
+    m->err = err;
+    gn_folders_worker_send(c->config.worker, m);
+}
+
+static void on_pulled(void *data, uint64_t tag, enum gn_folder_pull_outcome outcome, enum gn_err err)
+{
+    if (outcome == GN_FOLDER_PULL_UNAVAILABLE)
+        err = err == GN_E_UNREACHABLE ? err : GN_E_NOT_FOUND;
+    else if (outcome == GN_FOLDER_PULL_FAILED && (err == GN_E_NOT_FOUND || err == GN_OK))
+        err = GN_E_IO; /* The engine would take GN_E_NOT_FOUND to mean that no member has the content. */
+    answer_fetch(data, tag, outcome == GN_FOLDER_PULL_STAGED ? GN_OK : err);
+}
+
+static void start_fetch(struct gn_folders_contents *c, struct gn_folders_message *m, uint64_t tag)
+{
+    const char *old = m->data + strlen(m->data) + 1U;
+    struct gn_folder_pull_want want = {
+        .tag = tag, .length = m->number, .author = m->author, .staging = m->data, .old = *old ? old : NULL};
+    memcpy(want.root.b, m->key.b, sizeof want.root.b);
+    m->err = gn_map_get(&c->fetches, &tag) ? GN_E_AGAIN : gn_map_set(&c->fetches, &tag, &m);
+    if (m->err) {
+        gn_folders_worker_send(c->config.worker, m);
+        return;
+    }
+    const enum gn_err err = gn_folder_pull_add(c->pull, &want);
+    if (err)
+        answer_fetch(c, tag, err);
+}
+
+void gn_folders_contents_request(struct gn_folders_contents *c, struct gn_folders_message *m)
+{
+    const uint64_t tag = gn_load_u64(m->key.b); /* If two roots share a tag, the second download is retried later. */
+    if (m->type == GN_FOLDERS_FETCH) {
+        start_fetch(c, m, tag);
+        return;
+    }
+    struct gn_folders_message **open = gn_map_get(&c->fetches, &tag);
+    if (open && gn_id_eq(&(*open)->key, &m->key)) {
+        gn_folder_pull_cancel(c->pull, tag);
+        answer_fetch(c, tag, GN_E_CANCELLED);
+    }
+    gn_alloc_free(c->config.alloc, m);
+}
+
+void gn_folders_contents_count(const struct gn_folders_contents *c, uint64_t *received, uint64_t *sent)
+{
+    *received += c ? gn_folder_pull_bytes(c->pull) : 0;
+    *sent += c ? gn_folder_serve_bytes(c->served) : 0;
+}
+
+struct gn_folders_contents *gn_folders_contents_new(const struct gn_folders_contents_config *config)
+{
+    static const struct gn_folder_pull_owner owner = {.members = list_sources, .done = on_pulled};
+    struct gn_folders_contents *c = gn_alloc_zeroed(config->alloc, 1, sizeof *c);
+    if (!c)
+        return NULL;
+    c->config = *config;
+    gn_map_init(&c->fetches, config->alloc, sizeof(uint64_t), sizeof(struct gn_folders_message *),
+                GN_FOLDER_FETCHES_MAX);
+    struct gn_folder_copies copies = {
+        .path = config->root, .data = c, .locate = locate_copy, .changed = on_copy_changed};
+    memcpy(copies.seal_key, gn_attachment_ticket(config->space)->seal_key, sizeof copies.seal_key);
+    enum gn_err err = gn_folder_serve_attach(&c->served, config->server, &copies);
+    if (!err)
+        err = gn_folder_pull_attach(&c->pull, config->puller, &copies, &owner);
+    sodium_memzero(copies.seal_key, sizeof copies.seal_key);
+    if (err)
+        gn_folders_contents_free(c);
+    return err ? NULL : c;
+}
+
+void gn_folders_contents_free(struct gn_folders_contents *c)
+{
+    void *value = NULL;
+    if (!c)
+        return;
+    gn_folder_pull_detach(c->pull);
+    gn_folder_serve_detach(c->served);
+    for (uint32_t cursor = 0; gn_map_next(&c->fetches, &cursor, NULL, &value);)
+        gn_alloc_free(c->config.alloc, *(struct gn_folders_message **)value);
+    gn_map_fini(&c->fetches);
+    gn_alloc_free(c->config.alloc, c);
+}

@@ -1,0 +1,416 @@
+/* node/folders/disk.c - implements the engine's file system operations on the real disk. */
+#include "node/folders/disk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/vfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "storage/blob/merkle.h"
+#include "storage/blob/sha256_pair.h"
+
+#define NS_PER_S INT64_C(1000000000)
+#define FINE_STEP_NS \
+    INT64_C(10000000) /* The kernel takes timestamps from a clock that ticks at least at this rate. \
+                       */
+#define COARSE_STEP_NS (2 * NS_PER_S)
+#define FAT_MAGIC 0x4d44
+#define EXFAT_MAGIC 0x2011bab0
+
+/* Returns the result of a system call that has returned `rc`, and closes `fd`. */
+static enum gn_err finish_call(int rc, int fd)
+{
+    const enum gn_err err = rc < 0 ? gn_os_tree_error(errno) : GN_OK;
+    (void)close(fd);
+    return err;
+}
+
+static int64_t to_ns(struct timespec t)
+{
+    const int64_t max_s = INT64_MAX / NS_PER_S - 1;
+    return t.tv_sec > max_s ? INT64_MAX : t.tv_sec < -max_s ? INT64_MIN : t.tv_sec * NS_PER_S + t.tv_nsec;
+}
+
+static struct gn_folder_stat convert_stat(const struct stat *st)
+{
+    struct gn_folder_stat out = {.kind = S_ISREG(st->st_mode)   ? GN_FOLDER_FILE
+                                         : S_ISDIR(st->st_mode) ? GN_FOLDER_DIR
+                                         : S_ISLNK(st->st_mode) ? GN_FOLDER_SYMLINK
+                                                                : GN_FOLDER_SPECIAL,
+                                 .size = (uint64_t)st->st_size,
+                                 .inode = st->st_ino,
+                                 .mtime_ns = to_ns(st->st_mtim),
+                                 .ctime_ns = to_ns(st->st_ctim)};
+    if (out.kind == GN_FOLDER_FILE && (st->st_mode & S_IXUSR))
+        out.mode |= GN_FOLDER_MODE_EXEC;
+    if (out.kind != GN_FOLDER_SYMLINK && !(st->st_mode & (S_IRWXG | S_IRWXO)))
+        out.mode |= GN_FOLDER_MODE_PRIVATE;
+    return out;
+}
+
+/* ---- Reading ---- */
+
+static enum gn_err disk_attach(void *ctx, int64_t *granularity_ns)
+{
+    struct gn_folders_disk *d = ctx;
+    struct statfs fs;
+    const enum gn_err err = gn_os_tree_attach(&d->tree);
+    const bool is_fat = !err && fstatfs(d->tree.fd, &fs) == 0 && (fs.f_type == FAT_MAGIC || fs.f_type == EXFAT_MAGIC);
+    *granularity_ns = is_fat || d->tree.attached.st_ctim.tv_nsec == 0 ? COARSE_STEP_NS : FINE_STEP_NS;
+    return err;
+}
+
+static int64_t disk_clock(void *ctx)
+{
+    struct timespec now = {0};
+    (void)ctx;
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return to_ns(now);
+}
+
+static enum gn_err disk_stat(void *ctx, const char *path, struct gn_folder_stat *out)
+{
+    struct gn_folders_disk *d = ctx;
+    struct stat st;
+    bool is_mount = false;
+    const enum gn_err err = gn_os_tree_stat(&d->tree, &st, &is_mount, path);
+    if (!err)
+        *out = convert_stat(&st);
+    if (!err && is_mount)
+        out->kind = GN_FOLDER_MOUNT;
+    return err;
+}
+
+static enum gn_err disk_list(void *ctx, const char *path, gn_folder_name_fn fn, void *data)
+{
+    struct gn_folders_disk *d = ctx;
+    int fd = -1;
+    enum gn_err err = gn_os_tree_open(&d->tree, &fd, path, O_RDONLY | O_DIRECTORY);
+    if (err)
+        return err;
+    DIR *dir = fdopendir(fd);
+    if (!dir)
+        return finish_call(-1, fd);
+    while (!err) {
+        errno = 0;
+        const struct dirent *entry = readdir(dir);
+        if (!entry) {
+            err = errno == 0 ? GN_OK : errno == ENOENT ? GN_E_IO : gn_os_tree_error(errno);
+            break;
+        }
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            fn(data, entry->d_name);
+        err = atomic_load(d->cancel) ? GN_E_CANCELLED : GN_OK;
+    }
+    (void)closedir(dir);
+    return err;
+}
+
+static enum gn_err disk_watch(void *ctx, const char *path)
+{
+    struct gn_folders_disk *d = ctx;
+    int fd = -1;
+    enum gn_err err = gn_os_tree_open(&d->tree, &fd, path, O_PATH | O_DIRECTORY);
+    if (err)
+        return err;
+    err = gn_folders_watch_add(d->watch, fd, d->tree.root, path);
+    (void)close(fd);
+    return err;
+}
+
+/* Opens a regular file. Returns GN_E_INVALID if the path is anything else. */
+static enum gn_err open_regular(struct gn_folders_disk *d, int *fd, struct stat *st, const char *path, int flags)
+{
+    enum gn_err err = gn_os_tree_open(&d->tree, fd, path, flags);
+    if (err)
+        return err;
+    err = fstat(*fd, st) != 0 ? gn_os_tree_error(errno) : S_ISREG(st->st_mode) ? GN_OK : GN_E_INVALID;
+    if (err)
+        (void)close(*fd);
+    return err;
+}
+
+/* Reads until `out` is full or the file ends. */
+static enum gn_err read_fully(int fd, uint8_t *out, size_t cap, size_t *len)
+{
+    for (*len = 0; *len < cap;) {
+        const ssize_t got = read(fd, out + *len, cap - *len);
+        if (got == 0)
+            break;
+        if (got < 0 && errno != EINTR)
+            return errno == ENOENT ? GN_E_IO : gn_os_tree_error(errno);
+        *len += got > 0 ? (size_t)got : 0;
+    }
+    return GN_OK;
+}
+
+static enum gn_err hash_bytes(struct gn_folders_disk *d, struct gn_folder_root *root, int fd, uint64_t length)
+{
+    struct gn_merkle_hash leaves[GN_FOLDERS_DISK_BUFFER / GN_MERKLE_LEAF], top = {0};
+    struct gn_merkle_fold fold;
+    if (length > GN_MERKLE_LENGTH_MAX)
+        return GN_E_LIMIT;
+    gn_merkle_fold_init(&fold);
+    for (uint64_t left = length; left > 0;) {
+        const size_t wanted = left < sizeof d->buffer ? (size_t)left : sizeof d->buffer;
+        size_t len = 0;
+        const enum gn_err err = atomic_load(d->cancel) ? GN_E_CANCELLED : read_fully(fd, d->buffer, wanted, &len);
+        if (err || len < wanted)
+            return err ? err : GN_E_CHANGED;
+        gn_merkle_leaf_hashes(leaves, gn_slice_of(d->buffer, len), d->hashes_pairs);
+        for (uint64_t i = 0; i < gn_merkle_leaves(len); i++)
+            gn_merkle_fold_add(&fold, &leaves[i], 0);
+        left -= len;
+    }
+    if (length > 0)
+        gn_merkle_fold_root(&fold, &top, gn_merkle_height(length));
+    memcpy(root->b, top.b, sizeof root->b);
+    return GN_OK;
+}
+
+static enum gn_err disk_hash(void *ctx, const char *path, struct gn_folder_root *root, struct gn_folder_stat *st)
+{
+    struct gn_folders_disk *d = ctx;
+    struct stat before, after;
+    int fd = -1;
+    enum gn_err err = open_regular(d, &fd, &before, path, O_RDONLY);
+    if (err)
+        return err == GN_E_INVALID ? GN_E_CHANGED : err;
+    *st = convert_stat(&before);
+    err = hash_bytes(d, root, fd, st->size);
+    if (!err && (fstat(fd, &after) != 0 || after.st_size != before.st_size || to_ns(after.st_mtim) != st->mtime_ns ||
+                 to_ns(after.st_ctim) != st->ctime_ns))
+        err = GN_E_CHANGED;
+    (void)close(fd);
+    return err;
+}
+
+static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len)
+{
+    struct stat st;
+    uint8_t more = 0;
+    size_t more_len = 0;
+    int fd = -1;
+    enum gn_err err = open_regular(ctx, &fd, &st, path, O_RDONLY);
+    if (err)
+        return err;
+    err = read_fully(fd, out, cap, len);
+    if (!err && *len == cap)
+        err = read_fully(fd, &more, 1, &more_len);
+    (void)close(fd);
+    return more_len > 0 ? GN_E_LIMIT : err;
+}
+
+static enum gn_err disk_read_link(void *ctx, const char *path, char out[GN_FOLDER_TARGET_MAX + 1U])
+{
+    struct gn_folders_disk *d = ctx;
+    const char *name = NULL;
+    int parent = -1;
+    const enum gn_err err = gn_os_tree_parent(&d->tree, &parent, &name, path);
+    if (err)
+        return err;
+    const ssize_t len = readlinkat(parent, name, out, GN_FOLDER_TARGET_MAX);
+    out[len > 0 ? len : 0] = '\0';
+    return finish_call(len < 0 ? -1 : 0, parent);
+}
+
+/* ---- Writing ---- */
+
+static enum gn_err write_fully(int fd, struct gn_slice bytes)
+{
+    for (size_t at = 0; at < bytes.len;) {
+        const ssize_t put = write(fd, bytes.data + at, bytes.len - at);
+        if (put < 0 && errno != EINTR)
+            return gn_os_tree_error(errno);
+        at += put > 0 ? (size_t)put : 0;
+    }
+    return GN_OK;
+}
+
+/* Closes a file that was written, because a remote file system may report a failed write only then. */
+static enum gn_err close_written(int fd, enum gn_err err)
+{
+    return close(fd) != 0 && !err && errno != EINTR ? gn_os_tree_error(errno) : err;
+}
+
+static enum gn_err disk_write(void *ctx, const char *path, struct gn_slice bytes)
+{
+    struct stat st;
+    int fd = -1;
+    enum gn_err err = open_regular(ctx, &fd, &st, path, O_WRONLY | O_CREAT);
+    if (err)
+        return err;
+    err = write_fully(fd, bytes);
+    if (!err && (uint64_t)st.st_size > bytes.len && ftruncate(fd, (off_t)bytes.len) != 0)
+        err = gn_os_tree_error(errno);
+    return close_written(fd, err);
+}
+
+static enum gn_err copy_bytes(struct gn_folders_disk *d, int from, int to, uint64_t length)
+{
+    /* copy_file_range shares blocks where the file system can. After any failure, plain reads and writes continue. */
+    bool shares = true;
+    for (uint64_t done = 0; done < length;) {
+        if (atomic_load(d->cancel))
+            return GN_E_CANCELLED;
+        const ssize_t copied = shares ? copy_file_range(from, NULL, to, NULL, (size_t)1 << 26U, 0) : 0;
+        size_t len = copied > 0 ? (size_t)copied : 0;
+        shares = copied > 0;
+        enum gn_err err = shares ? GN_OK : read_fully(from, d->buffer, sizeof d->buffer, &len);
+        if (!err && !shares)
+            err = write_fully(to, gn_slice_of(d->buffer, len));
+        if (err || len == 0)
+            return err;
+        done += len;
+    }
+    return GN_OK;
+}
+
+static enum gn_err disk_copy(void *ctx, const char *from, const char *to)
+{
+    struct gn_folders_disk *d = ctx;
+    struct stat st;
+    int source = -1, target = -1;
+    enum gn_err err = open_regular(d, &source, &st, from, O_RDONLY);
+    if (err)
+        return err;
+    err = gn_os_tree_open(&d->tree, &target, to, O_WRONLY | O_CREAT | O_EXCL);
+    if (!err)
+        err = close_written(target, copy_bytes(d, source, target, (uint64_t)st.st_size));
+    (void)close(source);
+    return err;
+}
+
+static enum gn_err disk_make_link(void *ctx, const char *path, const char *target)
+{
+    struct gn_folders_disk *d = ctx;
+    const char *name = NULL;
+    int parent = -1;
+    const enum gn_err err = gn_os_tree_parent(&d->tree, &parent, &name, path);
+    return err ? err : finish_call(symlinkat(target, parent, name), parent);
+}
+
+static mode_t permissions_of(const struct gn_folders_disk *d, uint8_t mode, bool is_dir)
+{
+    const mode_t all = is_dir || (mode & GN_FOLDER_MODE_EXEC) ? 0777 : 0666;
+    return all & ~(mode & GN_FOLDER_MODE_PRIVATE ? (mode_t)077 : d->umask & 077);
+}
+
+static enum gn_err disk_make_dir(void *ctx, const char *path, uint8_t mode)
+{
+    struct gn_folders_disk *d = ctx;
+    const char *name = NULL;
+    int parent = -1;
+    const enum gn_err err = gn_os_tree_parent(&d->tree, &parent, &name, path);
+    return err ? err : finish_call(mkdirat(parent, name, permissions_of(d, mode, true)), parent);
+}
+
+static bool cannot_store_attributes(int errno_value)
+{
+    return errno_value == EPERM || errno_value == EOPNOTSUPP || errno_value == ENOSYS || errno_value == EINVAL;
+}
+
+static enum gn_err disk_set_attributes(void *ctx, const char *path, uint8_t mode, int64_t mtime_ns)
+{
+    struct gn_folders_disk *d = ctx;
+    const int64_t rest = mtime_ns % NS_PER_S;
+    const struct timespec times[] = {
+        {.tv_nsec = UTIME_OMIT}, {.tv_sec = mtime_ns / NS_PER_S - (rest < 0), .tv_nsec = rest + (rest < 0) * NS_PER_S}};
+    struct stat st = {0};
+    int fd = -1;
+    const enum gn_err err = gn_os_tree_open(&d->tree, &fd, path, O_RDONLY);
+    if (err)
+        return err;
+    int rc = fstat(fd, &st);
+    const bool is_dir = S_ISDIR(st.st_mode);
+    if (rc == 0 && fchmod(fd, permissions_of(d, mode, is_dir) | (is_dir ? st.st_mode & S_ISGID : 0)) != 0)
+        rc = cannot_store_attributes(errno) ? 0 : -1;
+    if (rc == 0 && !is_dir && futimens(fd, times) != 0)
+        rc = cannot_store_attributes(errno) ? 0 : -1;
+    return finish_call(rc, fd);
+}
+
+static enum gn_err disk_rename(void *ctx, const char *from, const char *to)
+{
+    return gn_os_tree_rename(&((struct gn_folders_disk *)ctx)->tree, from, to);
+}
+
+static enum gn_err disk_exchange(void *ctx, const char *a, const char *b)
+{
+    return gn_os_tree_exchange(&((struct gn_folders_disk *)ctx)->tree, a, b);
+}
+
+static enum gn_err remove_path(struct gn_folders_disk *d, const char *path, int flags)
+{
+    const char *name = NULL;
+    int parent = -1;
+    const enum gn_err err = gn_os_tree_parent(&d->tree, &parent, &name, path);
+    return err ? err : finish_call(unlinkat(parent, name, flags), parent);
+}
+
+static enum gn_err disk_remove_dir(void *ctx, const char *path)
+{
+    return remove_path(ctx, path, AT_REMOVEDIR);
+}
+
+static enum gn_err disk_remove_file(void *ctx, const char *path)
+{
+    return remove_path(ctx, path, 0);
+}
+
+static enum gn_err disk_sync(void *ctx, const char *const *paths, size_t paths_len)
+{
+    struct gn_folders_disk *d = ctx;
+    enum gn_err err = paths ? GN_OK : gn_os_tree_sync(&d->tree, NULL);
+    for (size_t i = 0; paths && i < paths_len && !err; i++)
+        err = gn_os_tree_sync(&d->tree, paths[i]);
+    return err;
+}
+
+/* Reads the umask from /proc, because umask(2) would change it for all threads. */
+static mode_t read_umask(void)
+{
+    char text[512] = "";
+    size_t len = 0;
+    const int fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void)read_fully(fd, (uint8_t *)text, sizeof text - 1U, &len);
+        (void)close(fd);
+    }
+    const char *line = strstr(text, "\nUmask:");
+    return line ? (mode_t)strtoul(line + strlen("\nUmask:"), NULL, 8) : 022;
+}
+
+struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char *root, struct gn_folders_watch *watch,
+                                           const atomic_bool *cancel)
+{
+    d->tree = (struct gn_os_tree){.root = root, .fd = -1};
+    d->watch = watch;
+    d->cancel = cancel;
+    d->umask = read_umask();
+    d->hashes_pairs = gn_sha256_pair_supported();
+    return (struct gn_folder_disk){.ctx = d,
+                                   .attach = disk_attach,
+                                   .clock_ns = disk_clock,
+                                   .stat = disk_stat,
+                                   .list = disk_list,
+                                   .watch = disk_watch,
+                                   .hash = disk_hash,
+                                   .read = disk_read,
+                                   .read_link = disk_read_link,
+                                   .write = disk_write,
+                                   .copy = disk_copy,
+                                   .make_link = disk_make_link,
+                                   .make_dir = disk_make_dir,
+                                   .set_attributes = disk_set_attributes,
+                                   .rename = disk_rename,
+                                   .exchange = disk_exchange,
+                                   .remove_dir = disk_remove_dir,
+                                   .remove_file = disk_remove_file,
+                                   .sync = disk_sync};
+}

@@ -1,0 +1,26 @@
+/* node/folders/disk.h - implements the engine's file system operations (overlay/folder/disk.h) on the real disk. */
+#ifndef GN_NODE_FOLDERS_DISK_H
+#define GN_NODE_FOLDERS_DISK_H
+
+#include <stdatomic.h>
+
+#include "node/folders/watch.h"
+#include "overlay/folder/disk.h"
+#include "storage/folder/os_tree.h"
+
+#define GN_FOLDERS_DISK_BUFFER 262144U /* A multiple of the size of a Merkle leaf. */
+
+struct gn_folders_disk {
+    struct gn_os_tree tree;
+    struct gn_folders_watch *watch;
+    const atomic_bool *cancel; /* Another thread sets this flag to interrupt hashing, copying and listing. */
+    mode_t umask;
+    bool hashes_pairs;
+    uint8_t buffer[GN_FOLDERS_DISK_BUFFER];
+};
+
+/* Prepares `d`, and returns its operations. Borrows all arguments. Call gn_os_tree_detach on d->tree after use. */
+struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char *root, struct gn_folders_watch *watch,
+                                           const atomic_bool *cancel);
+
+#endif

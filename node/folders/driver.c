@@ -1,0 +1,343 @@
+/* node/folders/driver.c - connects the engine of one folder to the real disk, its database and inotify. */
+#include "node/folders/driver.h"
+
+#include <stdio.h>
+
+#include "base/buffer.h"
+#include "base/os_clock.h"
+#include "base/os_random.h"
+#include "node/folders/db.h"
+#include "node/folders/disk.h"
+
+#define RETRY GN_SECONDS(2)      /* Pause before a batch that the engine could not store is offered again. */
+#define ROOT_CHECK GN_SECONDS(5) /* Mounting over the root, or renaming one of its parents, causes no event. */
+#define SCAN_VALID GN_SECONDS(5) /* Without events, a request for the status starts a scan if the last is older. */
+#define TRIM_AFTER GN_SECONDS(10)
+
+struct gn_folders_driver {
+    const struct gn_alloc *alloc;
+    struct gn_folder_engine *engine;
+    struct gn_lmdb_folder *db;
+    struct gn_list *out;
+    bool lost_message;
+    struct gn_list backlog; /* Changes of the index that the engine has not accepted yet. */
+    size_t backlog_len;
+    enum gn_err backlog_err; /* Why the engine refused the first of those changes. */
+    bool has_newer_batch;    /* True if a batch was skipped because of its format. */
+    bool loaded;
+    struct gn_buffer keys; /* Keys of the batches that were received before GN_FOLDERS_LOADED. */
+    gn_time_us retry_at, root_check_at, scanning_at, trim_at;
+    struct gn_folders_disk disk;
+};
+
+/* ---- Outputs of the engine ---- */
+
+static struct gn_folders_message *send_request(struct gn_folders_driver *d, enum gn_folders_message_type type,
+                                               const uint8_t key[GN_ID_BYTES], struct gn_slice data)
+{
+    struct gn_folders_message *m = gn_folders_message_new(d->alloc, type, data);
+    d->lost_message |= !m;
+    if (m) {
+        memcpy(m->key.b, key, GN_ID_BYTES);
+        gn_list_push_back(d->out, &m->node);
+    }
+    return m;
+}
+
+static void on_publish(void *ctx, const struct gn_id *key, struct gn_slice batch)
+{
+    (void)send_request(ctx, GN_FOLDERS_PUBLISH, key->b, batch);
+}
+
+static void on_retract(void *ctx, const struct gn_id *key)
+{
+    (void)send_request(ctx, GN_FOLDERS_RETRACT, key->b, gn_slice_str(""));
+}
+
+static void on_fetch(void *ctx, const struct gn_folder_fetch *fetch)
+{
+    char paths[2U * (GN_FOLDER_PATH_MAX + 1U)];
+    const int len = snprintf(paths, sizeof paths, "%s%c%s", fetch->staging, 0, fetch->old_path ? fetch->old_path : "");
+    GN_CHECK(len > 0 && (size_t)len < sizeof paths);
+    struct gn_folders_message *m = send_request(ctx, GN_FOLDERS_FETCH, fetch->root.b, gn_slice_of(paths, (size_t)len));
+    if (m) {
+        m->number = fetch->length;
+        m->author = fetch->author;
+    }
+}
+
+static void on_cancel(void *ctx, const struct gn_folder_root *root)
+{
+    (void)send_request(ctx, GN_FOLDERS_CANCEL, root->b, gn_slice_str(""));
+}
+
+/* ---- Changes of the index ---- */
+
+static enum gn_err offer_batch(struct gn_folders_driver *d, const struct gn_folders_message *m)
+{
+    uint8_t *room = d->loaded ? NULL : gn_buffer_room(&d->keys, d->alloc, sizeof m->key);
+    if (!d->loaded && !room)
+        return GN_E_NO_MEMORY;
+    const enum gn_err err = gn_folder_engine_add_batch(d->engine, &m->key, gn_slice_of(m->data, m->len));
+    d->has_newer_batch |= err == GN_E_VERSION;
+    if (err)
+        return err == GN_E_MALFORMED || err == GN_E_VERSION ? GN_OK : err;
+    if (room) {
+        memcpy(room, &m->key, sizeof m->key);
+        gn_buffer_grow(&d->keys, sizeof m->key);
+    }
+    return GN_OK;
+}
+
+static void finish_loading(struct gn_folders_driver *d)
+{
+    const struct gn_slice keys = gn_buffer_slice(&d->keys);
+    gn_folder_engine_retain(d->engine, (const struct gn_id *)keys.data, keys.len / sizeof(struct gn_id));
+    gn_buffer_fini(&d->keys, d->alloc);
+    d->loaded = true;
+}
+
+static void work_off_backlog(struct gn_folders_driver *d, gn_time_us now)
+{
+    for (struct gn_folders_message *m; now >= d->retry_at && (m = gn_folders_message_pop(&d->backlog));) {
+        d->backlog_err = m->type == GN_FOLDERS_BATCH ? offer_batch(d, m) : GN_OK;
+        if (d->backlog_err) {
+            gn_list_push_front(&d->backlog, &m->node);
+            d->retry_at = now + RETRY;
+            return;
+        }
+        if (m->type == GN_FOLDERS_REMOVED)
+            gn_folder_engine_remove_batch(d->engine, &m->key);
+        else if (m->type == GN_FOLDERS_LOADED)
+            finish_loading(d);
+        else if (m->type == GN_FOLDERS_MET)
+            gn_folder_engine_synced(d->engine);
+        gn_alloc_free(d->alloc, m);
+        d->backlog_len--;
+    }
+}
+
+/* ---- Lists for the user ---- */
+
+/* Appends a copy of `text` to `buffer`, and returns the copy. Returns NULL if it does not fit. */
+static const char *keep_text(char *buffer, size_t *used, size_t cap, const char *text)
+{
+    const size_t size = strlen(text) + 1U;
+    if (size > cap - *used)
+        return NULL;
+    *used += size;
+    return memcpy(buffer + *used - size, text, size);
+}
+
+static void list_problem(void *data, const struct gn_folder_problem *problem)
+{
+    struct gn_folders_problem_list *l = data;
+    char reason[256], author[GN_ID_TEXT_LEN + 1];
+    gn_id_print(author, &problem->author);
+    if (problem->reason == GN_FOLDER_UNAVAILABLE)
+        (void)snprintf(reason, sizeof reason, "%s (written by the member %.8s)", gn_folder_reason_text(problem->reason),
+                       author);
+    else
+        (void)snprintf(reason, sizeof reason, "%s%s%s", gn_folder_reason_text(problem->reason),
+                       problem->error ? ": " : "", problem->error ? gn_err_text(problem->error) : "");
+    const struct gn_api_folder_problem item = {.path = keep_text(l->text, &l->text_len, sizeof l->text, problem->path),
+                                               .reason = keep_text(l->text, &l->text_len, sizeof l->text, reason)};
+    if (item.path && item.reason && l->len < GN_ARRAY_LEN(l->items))
+        l->items[l->len++] = item;
+}
+
+struct gn_folders_problem_list *gn_folders_driver_problems(struct gn_folders_driver *d)
+{
+    struct gn_folders_problem_list *l = gn_alloc_zeroed(d->alloc, 1, sizeof *l);
+    if (l)
+        gn_folder_engine_problems(d->engine, GN_ARRAY_LEN(l->items), list_problem, l);
+    return l;
+}
+
+static void list_trashed(void *data, const struct gn_folder_trashed *file)
+{
+    struct gn_folders_trash_list *l = data;
+    const char *path = keep_text(l->text, &l->text_len, sizeof l->text, file->path);
+    if (path && l->len < GN_ARRAY_LEN(l->items))
+        l->items[l->len++] =
+            (struct gn_api_folder_trashed){.path = path, .size = file->size, .trashed_at = file->trashed_at};
+}
+
+static void list_trash(struct gn_folders_driver *d, void *data)
+{
+    struct gn_folders_trash_list *l = data;
+    struct gn_folder_status status;
+    gn_folder_engine_trash(d->engine, GN_ARRAY_LEN(l->items), list_trashed, l);
+    gn_folder_engine_status(d->engine, &status);
+    l->more = status.trash_files > l->len;
+}
+
+/* ---- Other inputs ---- */
+
+static void on_event(void *data, const char *path, bool written)
+{
+    struct gn_folders_driver *d = data;
+    if (path)
+        gn_folder_engine_dirty(d->engine, gn_os_clock_now(), path, written);
+    else
+        gn_folder_engine_rescan(d->engine);
+}
+
+static void check_root(struct gn_folders_driver *d, gn_time_us now)
+{
+    d->root_check_at = now + ROOT_CHECK;
+    if (gn_os_tree_was_replaced(&d->disk.tree))
+        gn_folder_engine_rescan(d->engine);
+}
+
+static void check_unwatched(struct gn_folders_driver *d, gn_time_us now)
+{
+    struct gn_folder_status status;
+    gn_folder_engine_status(d->engine, &status);
+    if (status.polling && now - d->scanning_at > SCAN_VALID)
+        gn_folder_engine_rescan(d->engine);
+    check_root(d, now);
+}
+
+static void run_command(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
+{
+    if (!d->loaded)
+        m->err = GN_E_AGAIN;
+    else if (m->type == GN_FOLDERS_CONFIRM)
+        m->err = gn_folder_engine_confirm(d->engine, now, &m->number);
+    else if (m->type == GN_FOLDERS_TRASH)
+        list_trash(d, m->data);
+    else
+        m->err = gn_folder_engine_restore(d->engine, now, m->type == GN_FOLDERS_RESTORE ? m->data : NULL, &m->number);
+    gn_list_push_back(d->out, &m->node);
+}
+
+static void handle_message(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
+{
+    struct gn_folder_root root;
+    if (m->call) {
+        run_command(d, m, now);
+        return;
+    }
+    if (m->type <= GN_FOLDERS_MET) {
+        gn_list_push_back(&d->backlog, &m->node);
+        d->backlog_len++;
+        return;
+    }
+    memcpy(root.b, m->key.b, sizeof root.b);
+    if (m->type == GN_FOLDERS_CHANGED)
+        gn_folder_engine_dirty(d->engine, now, m->data, true);
+    else if (m->type == GN_FOLDERS_CHECK)
+        check_unwatched(d, now);
+    else if (m->type == GN_FOLDERS_PUBLISH)
+        gn_folder_engine_published(d->engine, &m->key);
+    else if (m->type == GN_FOLDERS_RETRACT)
+        gn_folder_engine_remove_batch(d->engine, &m->key);
+    else if (m->type == GN_FOLDERS_FETCH)
+        gn_folder_engine_fetched(d->engine, &root, m->err);
+    gn_alloc_free(d->alloc, m);
+}
+
+/* ---- Running ---- */
+
+enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *in, struct gn_list *out)
+{
+    struct gn_folder_status status;
+    gn_time_us now = gn_os_clock_now();
+    d->out = out;
+    gn_folders_watch_read(d->disk.watch, on_event, d);
+    for (struct gn_folders_message *m; (m = gn_folders_message_pop(in));)
+        handle_message(d, m, now);
+    work_off_backlog(d, now);
+    if (now >= d->root_check_at)
+        check_root(d, now);
+    now = gn_os_clock_now();
+    gn_folder_engine_status(d->engine, &status);
+    if (d->loaded && gn_folder_engine_deadline(d->engine) <= now) {
+        gn_folder_engine_step(d->engine, now);
+        now = gn_os_clock_now();
+        d->trim_at = now + TRIM_AFTER;
+    } else if (now >= d->trim_at) {
+        gn_lmdb_folder_trim(d->db);
+        d->trim_at = now + GN_MINUTES(1); /* Serving content maps pages again. */
+    }
+    if (status.state == GN_FOLDER_SCANNING)
+        d->scanning_at = now;
+    gn_os_tree_detach(&d->disk.tree);
+    return d->lost_message ? GN_E_NO_MEMORY : GN_OK;
+}
+
+gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d)
+{
+    const gn_time_us own = d->backlog_len > 0 ? gn_time_min(d->retry_at, d->root_check_at) : d->root_check_at;
+    return d->loaded ? gn_time_min(own, gn_folder_engine_deadline(d->engine)) : own;
+}
+
+void gn_folders_driver_status(const struct gn_folders_driver *d, struct gn_folder_status *out)
+{
+    gn_folder_engine_status(d->engine, out);
+    if (d->backlog_err) {
+        out->state = GN_FOLDER_BLOCKED;
+        out->reason = "cannot store the changes of other members in the data folder";
+        out->error = d->backlog_err;
+    } else if (!d->loaded) {
+        out->state = GN_FOLDER_SCANNING;
+    } else if (d->has_newer_batch && out->state == GN_FOLDER_SYNCED) {
+        out->state = GN_FOLDER_BLOCKED;
+        out->reason = "a member has sent changes in a newer format. Upgrade ghostnet on this machine";
+    }
+}
+
+size_t gn_folders_driver_backlog(const struct gn_folders_driver *d)
+{
+    return d->backlog_len;
+}
+
+struct gn_lmdb_folder *gn_folders_driver_db(const struct gn_folders_driver *d)
+{
+    return d->db;
+}
+
+enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LMDB_STORE_WHY_MAX],
+                                  const struct gn_folders_driver_config *config, struct gn_folders_watch *watch,
+                                  const atomic_bool *cancel)
+{
+    struct gn_folders_driver *d = gn_alloc_zeroed(config->alloc, 1, sizeof *d);
+    *out = NULL;
+    if (!d)
+        return GN_E_NO_MEMORY;
+    d->alloc = config->alloc;
+    gn_list_init(&d->backlog);
+    struct gn_folder_config engine = {
+        .alloc = config->alloc,
+        .disk = gn_folders_disk_init(&d->disk, config->root, watch, cancel),
+        .output = {.ctx = d, .publish = on_publish, .retract = on_retract, .fetch = on_fetch, .cancel = on_cancel},
+        .folder = config->folder,
+        .member = config->member,
+        .writable = config->writable,
+        .joined = config->joined};
+    enum gn_err err = gn_os_random_fill(engine.seed, sizeof engine.seed);
+    if (!err)
+        err = gn_lmdb_folder_open(&d->db, why, config->alloc, config->db_path);
+    engine.db = gn_folders_db_writer(d->db);
+    if (!err)
+        err = gn_folder_engine_new(&d->engine, &engine);
+    if (err)
+        gn_folders_driver_free(d);
+    else
+        *out = d;
+    return err;
+}
+
+void gn_folders_driver_free(struct gn_folders_driver *d)
+{
+    if (!d)
+        return;
+    for (struct gn_folders_message *m; (m = gn_folders_message_pop(&d->backlog));)
+        gn_alloc_free(d->alloc, m);
+    gn_buffer_fini(&d->keys, d->alloc);
+    gn_folder_engine_free(d->engine);
+    gn_lmdb_folder_close(d->db);
+    gn_os_tree_detach(&d->disk.tree);
+    gn_alloc_free(d->alloc, d);
+}

@@ -1,0 +1,543 @@
+/* node/folders/folder.c - one synced folder of this node.
+ *
+ * Every event leads to update_folder, which compares the wanted situation with the present one and acts on the
+ * difference.
+ */
+#include "node/folders/folder.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/os_file.h"
+#include "node/folders/index.h"
+#include "node/folders/place.h"
+
+#define IDLE_TICK_MS 1000U
+#define BUSY_TICK_MS 50U
+#define RESTART_AFTER GN_SECONDS(5)
+#define STATUS_WAIT GN_SECONDS(3) /* A request for the status waits this long for the members' reports. */
+#define WAITERS_MAX 64U
+
+/* A call that is finished with the folder's description. */
+struct waiter {
+    struct gn_api_call *call;
+    gn_time_us since; /* When the members were asked, or 0 if the call waits for the old worker to end. */
+};
+
+struct gn_synced_folder {
+    const struct gn_folders_env *env;
+    struct gn_id id;
+    struct gn_folders_settings settings;
+    struct gn_attachment *space;
+    struct gn_probes *probes;
+    uv_timer_t timer;
+    char db_path[PATH_MAX];
+
+    struct gn_folders_worker *worker; /* NULL unless the thread exists. */
+    struct gn_folders_index *index;   /* `index` and `contents` are NULL while the worker is stopping. */
+    struct gn_folders_contents *contents;
+    char worker_root[PATH_MAX];
+    bool worker_writes;
+
+    bool is_restored; /* True if the folder has no database, and waits for the user to resume it. */
+    enum gn_err err;  /* Why the last worker could not start or has ended. */
+    char fault[GN_API_DETAIL_MAX];
+    gn_time_us restart_at;
+    struct gn_folder_status last; /* The last status of a worker. */
+    uint64_t received, sent;      /* Bytes that earlier workers have transferred. */
+    enum gn_folders_state logged; /* The last lasting state that was written to the log. */
+    struct waiter waiters[WAITERS_MAX];
+    size_t waiters_len;
+
+    bool forget;
+    void (*closed)(void *data); /* NULL unless the folder is closing. */
+    void *closed_data;
+};
+
+static void on_folder_timer(uv_timer_t *timer);
+
+static void update_within(struct gn_synced_folder *f, uint64_t ms)
+{
+    if (!uv_is_closing((uv_handle_t *)&f->timer) &&
+        (!uv_is_active((uv_handle_t *)&f->timer) || uv_timer_get_due_in(&f->timer) > ms))
+        (void)uv_timer_start(&f->timer, on_folder_timer, ms, 0);
+}
+
+static void update_soon(void *data)
+{
+    update_within(data, 0);
+}
+
+/* ---- The state ---- */
+
+/* The state of this member alone. */
+struct local {
+    struct gn_attachment_view space;
+    struct gn_folders_worker_view worker;
+    enum gn_folders_state state;
+    bool is_settling; /* True if the engine has no work, but has not seen all of its inputs yet. */
+    const char *reason, *cause;
+};
+
+static enum gn_folders_state convert_state(enum gn_folder_state state)
+{
+    static const enum gn_folders_state states[] = {
+        [GN_FOLDER_SYNCED] = GN_FOLDERS_SYNCED,   [GN_FOLDER_SCANNING] = GN_FOLDERS_SCANNING,
+        [GN_FOLDER_SYNCING] = GN_FOLDERS_SYNCING, [GN_FOLDER_HELD] = GN_FOLDERS_HELD,
+        [GN_FOLDER_BLOCKED] = GN_FOLDERS_BLOCKED, [GN_FOLDER_PAUSED] = GN_FOLDERS_PAUSED,
+        [GN_FOLDER_MISSING] = GN_FOLDERS_MISSING};
+    return states[state];
+}
+
+static void examine_running(struct gn_synced_folder *f, struct local *l)
+{
+    gn_folders_worker_view(f->worker, &l->worker);
+    f->last = l->worker.status;
+    l->state = convert_state(f->last.state);
+    l->reason = f->last.reason;
+    l->cause = f->last.reason && f->last.error ? gn_err_text(f->last.error) : NULL;
+    if (l->state == GN_FOLDERS_MISSING || l->state == GN_FOLDERS_PAUSED)
+        return;
+    if (*gn_folders_index_fault(f->index)) {
+        l->state = GN_FOLDERS_BLOCKED;
+        l->reason = "cannot publish the local changes";
+        l->cause = gn_folders_index_fault(f->index);
+    } else if (l->state == GN_FOLDERS_SYNCED && *l->space.fault) {
+        l->state = GN_FOLDERS_BLOCKED;
+        l->reason = "cannot receive all changes";
+        l->cause = l->space.fault;
+    } else if (l->state != GN_FOLDERS_SCANNING && l->state != GN_FOLDERS_SYNCING) {
+        l->is_settling = l->worker.is_stale || l->space.has_unread || gn_folders_index_is_busy(f->index);
+        if (l->is_settling && l->state == GN_FOLDERS_SYNCED)
+            l->state = GN_FOLDERS_SYNCING;
+    }
+}
+
+static void examine_folder(struct gn_synced_folder *f, struct local *l)
+{
+    *l = (struct local){.state = GN_FOLDERS_SCANNING};
+    gn_attachment_view(f->space, &l->space);
+    if (f->is_restored) {
+        l->state = GN_FOLDERS_PAUSED;
+        l->reason = "the folder has no database, for example because the node was restored from a backup. Check the "
+                    "path, then run 'ghostnet folder resume'";
+    } else if (f->settings.paused) {
+        l->state = GN_FOLDERS_PAUSED;
+    } else if (f->index) {
+        examine_running(f, l);
+    }
+    if (f->err && l->state == GN_FOLDERS_SCANNING) {
+        l->state = GN_FOLDERS_BLOCKED;
+        l->reason = f->err == GN_E_CORRUPT ? "the folder's database must be rebuilt with 'ghostnet folder confirm'"
+                                           : "cannot start the folder";
+        l->cause = f->fault;
+    }
+}
+
+static void report_own_state(void *data, struct gn_probe_report *out)
+{
+    struct local l;
+    examine_folder(data, &l);
+    *out = (struct gn_probe_report){.mark = l.space.mark, .state = l.is_settling ? GN_FOLDERS_SYNCING : l.state};
+}
+
+/* Combines the local state with the members' reports, and explains the result in `detail`. */
+static enum gn_folders_state decide_state(const struct gn_synced_folder *f, const struct local *l, gn_time_us since,
+                                          struct gn_synced_folder_texts *texts)
+{
+    struct gn_probe_summary members;
+    char member[GN_ID_TEXT_LEN + 1], *detail = texts->detail;
+    const size_t cap = sizeof texts->detail;
+    gn_probes_summarize(f->probes, &members, l->space.mark, since);
+    gn_id_print(member, &members.waiting_for);
+    const bool is_idle = l->state == GN_FOLDERS_SYNCED;
+    const bool is_alone = (is_idle || (l->state == GN_FOLDERS_SYNCING && !l->is_settling && f->last.pending == 0)) &&
+                          members.reached == 0 && !members.waiting;
+    detail[0] = '\0';
+    if (l->reason)
+        (void)snprintf(detail, cap, "%s%s%s", l->reason, l->cause ? ": " : "", l->cause ? l->cause : "");
+    else if (l->state == GN_FOLDERS_HELD)
+        (void)snprintf(detail, cap,
+                       "%llu deletions were not sent. Run 'ghostnet folder confirm' to send them, or 'ghostnet folder "
+                       "restore' to get the files back",
+                       (unsigned long long)f->last.held);
+    else if (l->state == GN_FOLDERS_BLOCKED)
+        (void)snprintf(detail, cap, "some paths cannot be synced");
+    else if (is_alone)
+        (void)snprintf(detail, cap, "%s",
+                       members.known > 0   ? "no other member is reachable"
+                       : l->space.is_owner ? "no other member has joined yet"
+                                           : "no other member was found yet");
+    else if (is_idle && members.waiting)
+        (void)snprintf(detail, cap, "waiting for the member %.8s", member);
+    else if (f->last.polling)
+        (void)snprintf(detail, cap, "some directories cannot be watched, so the folder is scanned once a minute");
+    return is_alone ? GN_FOLDERS_ALONE : is_idle && members.waiting ? GN_FOLDERS_SYNCING : l->state;
+}
+
+static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct gn_api_folder *out,
+                                             struct gn_synced_folder_texts *texts, gn_time_us since)
+{
+    struct local l;
+    examine_folder(f, &l);
+    const enum gn_folders_state state = decide_state(f, &l, since, texts);
+    *out = (struct gn_api_folder){.id = f->id,
+                                  .path = f->settings.root,
+                                  .role = l.space.is_owner    ? "owner"
+                                          : l.space.can_write ? "writer"
+                                                              : "reader",
+                                  .state = gn_folders_state_name(state),
+                                  .detail = texts->detail,
+                                  .files = f->last.files,
+                                  .bytes = f->last.bytes,
+                                  .pending = l.worker.status.pending,
+                                  .pending_bytes = l.worker.status.fetch_bytes,
+                                  .held = l.worker.status.held,
+                                  .trash_files = f->last.trash_files,
+                                  .trash_bytes = f->last.trash_bytes,
+                                  .received_bytes = f->received,
+                                  .sent_bytes = f->sent,
+                                  .problems_total = l.worker.status.problems,
+                                  .problems = l.worker.problems ? l.worker.problems->items : NULL,
+                                  .problems_len = l.worker.problems ? l.worker.problems->len : 0,
+                                  .members = texts->members,
+                                  .members_len = gn_probes_list(f->probes, texts->members)};
+    gn_folders_contents_count(f->contents, &out->received_bytes, &out->sent_bytes);
+    return state;
+}
+
+enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, struct gn_api_folder *out,
+                                                struct gn_synced_folder_texts *texts)
+{
+    return describe_folder(f, out, texts, 0);
+}
+
+static void log_state(struct gn_synced_folder *f, const struct local *l)
+{
+    struct gn_synced_folder_texts texts;
+    const enum gn_folders_state state = decide_state(f, l, 0, &texts);
+    if (state == f->logged || state == GN_FOLDERS_SCANNING || state == GN_FOLDERS_SYNCING)
+        return;
+    f->logged = state;
+    const bool needs_user = state == GN_FOLDERS_HELD || state == GN_FOLDERS_BLOCKED || state == GN_FOLDERS_MISSING;
+    GN_LOG(f->env->log, needs_user ? GN_LOG_WARN : GN_LOG_INFO, "folder.state", GN_F_ID("folder", &f->id),
+           GN_F_STR("state", gn_folders_state_name(state)), GN_F_STR("detail", texts.detail));
+}
+
+/* ---- Calls that wait ---- */
+
+static void add_waiter(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us since)
+{
+    if (f->waiters_len == WAITERS_MAX) {
+        gn_api_fail(call, GN_E_FULL, "too many requests are waiting for this folder. Try again");
+        return;
+    }
+    f->waiters[f->waiters_len++] = (struct waiter){.call = call, .since = since};
+    update_soon(f);
+}
+
+static bool must_wait(const struct gn_synced_folder *f, const struct local *l, const struct waiter *w)
+{
+    if (w->since == 0)
+        return f->worker && !f->index;
+    const bool is_busy = l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING;
+    return gn_os_clock_now() - w->since < STATUS_WAIT &&
+           (l->is_settling || (!is_busy && gn_probes_are_pending(f->probes, w->since)));
+}
+
+static void finish_waiters(struct gn_synced_folder *f, const struct local *l)
+{
+    struct gn_synced_folder_texts texts;
+    struct gn_api_folder folder;
+    for (size_t i = 0; i < f->waiters_len;) {
+        const struct waiter w = f->waiters[i];
+        if (!f->closed && must_wait(f, l, &w)) {
+            i++;
+            continue;
+        }
+        (void)describe_folder(f, &folder, &texts, w.since);
+        f->waiters[i] = f->waiters[--f->waiters_len];
+        gn_api_done(w.call, &folder);
+    }
+}
+
+void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call)
+{
+    const gn_time_us since = gn_os_clock_now();
+    gn_probes_refresh(f->probes);
+    struct gn_folders_message *m =
+        f->index ? gn_folders_message_new(f->env->alloc, GN_FOLDERS_CHECK, gn_slice_str("")) : NULL;
+    if (m)
+        gn_folders_worker_send(f->worker, m);
+    add_waiter(f, call, since);
+}
+
+/* ---- Commands ---- */
+
+static const char *why_command_failed(const struct gn_folders_message *m)
+{
+    if (m->err == GN_E_AGAIN)
+        return "the folder is still starting. Try again";
+    if (m->err == GN_E_UNREACHABLE)
+        return "the folder's directory is missing. Mount its disk, or create the directory and run 'ghostnet folder "
+               "confirm'";
+    if (m->err != GN_E_NOT_FOUND)
+        return NULL;
+    return m->type == GN_FOLDERS_CONFIRM    ? "the folder has nothing that waits for confirmation"
+           : m->type == GN_FOLDERS_UNDELETE ? "the folder has no held deletions. To restore a file, give its path"
+                                            : "the trash has nothing to restore at this path. See 'ghostnet folder "
+                                              "restore --list', also on the other members";
+}
+
+static void finish_command(struct gn_synced_folder *f, struct gn_folders_message *m)
+{
+    const struct gn_folders_trash_list *trash = (const void *)m->data;
+    if (m->err)
+        gn_api_fail(m->call, m->err, why_command_failed(m));
+    else if (m->type == GN_FOLDERS_CONFIRM)
+        add_waiter(f, m->call, 0);
+    else if (m->type == GN_FOLDERS_TRASH)
+        gn_api_done(m->call,
+                    &(struct gn_api_folder_trash){.items = trash->items, .len = trash->len, .more = trash->more});
+    else
+        gn_api_done(m->call, &(struct gn_api_folder_restored){.files = m->number});
+    gn_alloc_free(f->env->alloc, m);
+}
+
+/* Deletes a damaged database. The next worker then merges the directory with the folder, as in a join. */
+static void discard_database(struct gn_synced_folder *f, struct gn_api_call *call)
+{
+    const enum gn_err err = gn_lmdb_folder_remove(f->db_path);
+    if (err) {
+        gn_api_fail(call, err, "cannot delete the folder's damaged database");
+        return;
+    }
+    f->err = GN_OK;
+    f->restart_at = 0;
+    add_waiter(f, call, 0);
+}
+
+void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, enum gn_folders_message_type type,
+                              const char *path)
+{
+    if (type == GN_FOLDERS_CONFIRM && f->err == GN_E_CORRUPT && !f->worker) {
+        discard_database(f, call);
+        return;
+    }
+    if (!f->index) {
+        gn_api_fail(call, GN_E_REFUSED,
+                    f->settings.paused || f->is_restored ? "the folder is paused. Run 'ghostnet folder resume' first"
+                                                         : "the folder is not running. See 'ghostnet folder status'");
+        return;
+    }
+    const struct gn_slice data = type == GN_FOLDERS_TRASH
+                                     ? (struct gn_slice){.len = sizeof(struct gn_folders_trash_list)}
+                                     : gn_slice_str(path ? path : "");
+    struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, type, data);
+    if (!m) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    m->call = call;
+    gn_folders_worker_send(f->worker, m);
+}
+
+/* ---- The worker ---- */
+
+static void note_failure(struct gn_synced_folder *f, enum gn_err err, const char *why)
+{
+    f->err = err;
+    /* Checking a database reads the entire file, and a damaged database does not heal. */
+    f->restart_at = err == GN_E_CORRUPT || err == GN_E_VERSION ? GN_TIME_NEVER : gn_os_clock_now() + RESTART_AFTER;
+    (void)snprintf(f->fault, sizeof f->fault, "%s", why);
+}
+
+static void stop_worker(struct gn_synced_folder *f)
+{
+    gn_folders_contents_count(f->contents, &f->received, &f->sent);
+    gn_folders_contents_free(f->contents);
+    gn_folders_index_free(f->index);
+    f->contents = NULL;
+    f->index = NULL;
+    gn_folders_worker_stop(f->worker);
+}
+
+static void on_worker_wake(void *data)
+{
+    struct gn_synced_folder *f = data;
+    if (f->index)
+        f->err = GN_OK;
+    for (struct gn_folders_message *m; (m = gn_folders_worker_receive(f->worker));) {
+        if (m->call)
+            finish_command(f, m);
+        else if (!f->index) /* The next worker repeats the request. */
+            gn_alloc_free(f->env->alloc, m);
+        else if (m->type == GN_FOLDERS_PUBLISH || m->type == GN_FOLDERS_RETRACT)
+            gn_folders_index_queue(f->index, m);
+        else
+            gn_folders_contents_request(f->contents, m);
+    }
+    update_soon(f);
+}
+
+static void on_worker_ended(void *data, enum gn_err err, const char *why)
+{
+    struct gn_synced_folder *f = data;
+    stop_worker(f);
+    f->worker = NULL;
+    if (err)
+        note_failure(f, err, why);
+    update_soon(f);
+}
+
+static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_view *view)
+{
+    const struct gn_folders_env *env = f->env;
+    const struct gn_folders_worker_owner owner = {.wake = on_worker_wake, .ended = on_worker_ended, .data = f};
+    const struct gn_folders_driver_config config = {
+        .alloc = env->alloc,
+        .root = f->worker_root,
+        .db_path = f->db_path,
+        .folder = f->id,
+        .member = *gn_host_id(env->host),
+        .writable = view->can_write,
+        /* An owner that has lost its database must also learn the members' changes before it merges. */
+        .joined = !view->is_owner || gn_members_len(gn_attachment_members(f->space)) > 0};
+    char why[GN_API_DETAIL_MAX] = "";
+    memcpy(f->worker_root, f->settings.root, sizeof f->worker_root);
+    f->worker_writes = view->can_write;
+    enum gn_err err = gn_folders_place_check(why, f->worker_root, env->data_dir);
+    if (!err)
+        err = gn_os_file_mkdirs(f->db_path, 0700);
+    if (!err)
+        err = gn_folders_worker_start(&f->worker, env->loop, &config, &owner);
+    if (err) {
+        note_failure(f, err, *why ? why : gn_err_text(err));
+        return;
+    }
+    f->index = gn_folders_index_new(env->alloc, f->space, f->worker);
+    f->contents = gn_folders_contents_new(&(struct gn_folders_contents_config){.alloc = env->alloc,
+                                                                               .server = env->server,
+                                                                               .puller = env->puller,
+                                                                               .space = f->space,
+                                                                               .worker = f->worker,
+                                                                               .root = f->worker_root});
+    if (!f->index || !f->contents) {
+        note_failure(f, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
+        stop_worker(f);
+    }
+}
+
+/* Starts or stops the worker. A worker is replaced when the root or the permission to write changes. */
+static void manage_worker(struct gn_synced_folder *f)
+{
+    struct gn_attachment_view view;
+    gn_attachment_view(f->space, &view);
+    const bool wanted = !f->closed && !f->settings.paused && !f->is_restored;
+    if (f->index && (!wanted || view.can_write != f->worker_writes || strcmp(f->worker_root, f->settings.root) != 0))
+        stop_worker(f);
+    if (wanted && !f->worker && gn_os_clock_now() >= f->restart_at)
+        start_worker(f, &view);
+    if (f->index)
+        gn_folders_index_pump(f->index, &view);
+}
+
+/* ---- Life cycle ---- */
+
+static void free_folder(struct gn_synced_folder *f)
+{
+    gn_probes_free(f->probes);
+    gn_attachment_free(f->space);
+    gn_alloc_free(f->env->alloc, f);
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    struct gn_synced_folder *f = handle->data;
+    void (*closed)(void *data) = f->closed;
+    void *closed_data = f->closed_data;
+    if (f->forget) /* A database that cannot be deleted now is deleted when the node joins the folder again. */
+        (void)!gn_lmdb_folder_remove(f->db_path);
+    free_folder(f);
+    closed(closed_data);
+}
+
+static void update_folder(struct gn_synced_folder *f)
+{
+    struct local l;
+    manage_worker(f);
+    examine_folder(f, &l);
+    const bool soon = gn_probes_tick(f->probes, &(struct gn_probe_report){.mark = l.space.mark, .state = l.state});
+    log_state(f, &l);
+    finish_waiters(f, &l);
+    if (f->closed && !f->worker)
+        uv_close((uv_handle_t *)&f->timer, on_timer_closed);
+    const bool is_busy = l.state == GN_FOLDERS_SCANNING || l.state == GN_FOLDERS_SYNCING;
+    update_within(f, soon || is_busy || f->waiters_len > 0 ? BUSY_TICK_MS : IDLE_TICK_MS);
+}
+
+static void on_folder_timer(uv_timer_t *timer)
+{
+    update_folder(timer->data);
+}
+
+struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,
+                                              const struct gn_folders_settings *settings, bool is_new)
+{
+    char name[GN_ID_TEXT_LEN + 1];
+    struct gn_synced_folder *f = gn_alloc_zeroed(env->alloc, 1, sizeof *f);
+    if (!f)
+        return NULL;
+    f->env = env;
+    f->id = *id;
+    f->settings = *settings;
+    f->logged = GN_FOLDERS_SCANNING;
+    f->space = gn_attachment_new(env->spaces, env->alloc, id);
+    if (f->space)
+        f->probes =
+            gn_probes_new(env->probes, gn_attachment_members(f->space), gn_attachment_ticket(f->space)->seal_key,
+                          &(struct gn_probe_owner){.report = report_own_state, .changed = update_soon, .data = f});
+    if (!f->probes) {
+        free_folder(f);
+        return NULL;
+    }
+    gn_id_print(name, id);
+    (void)snprintf(f->db_path, sizeof f->db_path, "%s/folders/%s", env->data_dir, name);
+    if (is_new) {
+        (void)!gn_lmdb_folder_remove(f->db_path);
+        (void)!gn_os_file_mkdirs(f->db_path, 0700); /* start_worker tries again, and reports an error. */
+    }
+    f->is_restored = !is_new && access(f->db_path, F_OK) != 0;
+    (void)uv_timer_init(env->loop, &f->timer);
+    f->timer.data = f;
+    update_soon(f);
+    return f;
+}
+
+void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*closed)(void *data), void *data)
+{
+    f->forget = forget;
+    f->closed = closed;
+    f->closed_data = data;
+    update_soon(f);
+}
+
+void gn_synced_folder_configure(struct gn_synced_folder *f, struct gn_api_call *call,
+                                const struct gn_folders_settings *settings)
+{
+    f->settings = *settings;
+    f->is_restored &= settings->paused;
+    f->restart_at = 0;
+    add_waiter(f, call, 0);
+}
+
+const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f)
+{
+    return &f->settings;
+}
+
+struct gn_attachment *gn_synced_folder_space(const struct gn_synced_folder *f)
+{
+    return f->space;
+}

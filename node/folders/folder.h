@@ -1,0 +1,63 @@
+/* node/folders/folder.h - one synced folder of this node: starts and stops its worker, and determines its state.
+ *
+ * All functions must be called on the event loop's thread. A function with a `call` parameter finishes that call
+ * exactly once.
+ */
+#ifndef GN_NODE_FOLDERS_FOLDER_H
+#define GN_NODE_FOLDERS_FOLDER_H
+
+#include <limits.h>
+
+#include "node/folders/contents.h"
+#include "node/folders/probe.h"
+
+/* The services that all folders of a node share. They must outlive the folders. */
+struct gn_folders_env {
+    uv_loop_t *loop;
+    const struct gn_alloc *alloc;
+    const struct gn_log *log;
+    struct gn_host *host;
+    struct gn_spaces *spaces;
+    const char *data_dir;
+    struct gn_folder_server *server;
+    struct gn_folder_puller *puller;
+    struct gn_probe_server *probes;
+};
+
+/* The settings of a folder. They are stored with its space, so that a backup includes them. */
+struct gn_folders_settings {
+    bool paused;
+    char root[PATH_MAX];
+};
+
+struct gn_synced_folder;
+
+/* Creates a folder for the reserved space `id`, and starts it from the event loop. A folder that is not new and has no
+ * database comes from a backup, and stays paused until the user resumes it. Returns NULL if there is no memory. */
+struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,
+                                              const struct gn_folders_settings *settings, bool is_new);
+/* Stops the folder, fails its waiting calls, and frees it. If `forget` is true, also deletes its database. Calls
+ * `closed` from the event loop. */
+void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*closed)(void *data), void *data);
+
+const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f);
+struct gn_attachment *gn_synced_folder_space(const struct gn_synced_folder *f);
+/* Applies new settings, and finishes `call` with a struct gn_api_folder when the old worker has ended. */
+void gn_synced_folder_configure(struct gn_synced_folder *f, struct gn_api_call *call,
+                                const struct gn_folders_settings *settings);
+
+/* Storage for the data that a struct gn_api_folder points to. */
+struct gn_synced_folder_texts {
+    struct gn_api_folder_member members[GN_MEMBERS_MAX];
+    char detail[GN_API_DETAIL_MAX + 64U];
+};
+/* Describes the folder from the members' last reports, and returns its state. `out` is valid until the next call. */
+enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, struct gn_api_folder *out,
+                                                struct gn_synced_folder_texts *texts);
+/* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. */
+void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call);
+/* Runs one of the user's requests of message.h, and finishes `call` with the result of the matching API operation. */
+void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, enum gn_folders_message_type type,
+                              const char *path);
+
+#endif

@@ -1,0 +1,465 @@
+/* node/folders/folders.c - the list of a node's synced folders, and the API operations on them. */
+#include "node/folders/folders.h"
+
+#include <sodium.h>
+#include <stdio.h>
+
+#include "base/os_file.h"
+#include "node/folders/folder.h"
+#include "node/folders/place.h"
+#include "node/spaces/store.h"
+
+#define SETTINGS_FORMAT 1U /* Stored settings are this byte, a byte of flags, and the root's path. */
+#define SETTINGS_PAUSED 1U
+#define SETTINGS_MAX (2U + PATH_MAX)
+#define SPACE_TICKET_PREFIX "ghostspace:"
+
+struct slot {
+    struct gn_list_node node;
+    struct gn_folders *all;
+    struct gn_id id;
+    struct gn_synced_folder *folder;
+    bool closing;
+    struct gn_api_call *leave; /* The call of a pending `leave`, or NULL. */
+};
+
+struct gn_folders {
+    struct gn_folders_env env;
+    struct gn_budget *budget;
+    struct gn_list slots;
+    void (*closed)(void *data); /* NULL unless the service is closing. */
+    void *closed_data;
+};
+
+/* ---- Settings ---- */
+
+static struct gn_slice encode_settings(uint8_t out[SETTINGS_MAX], const struct gn_folders_settings *settings)
+{
+    const size_t len = strlen(settings->root);
+    out[0] = SETTINGS_FORMAT;
+    out[1] = settings->paused ? SETTINGS_PAUSED : 0;
+    memcpy(out + 2, settings->root, len + 1U);
+    return gn_slice_of(out, 2U + len);
+}
+
+static bool decode_settings(struct gn_folders_settings *out, struct gn_slice bytes)
+{
+    if (bytes.len < 3U || bytes.len >= SETTINGS_MAX || bytes.data[0] != SETTINGS_FORMAT || bytes.data[2] != '/')
+        return false;
+    *out = (struct gn_folders_settings){.paused = (bytes.data[1] & SETTINGS_PAUSED) != 0};
+    memcpy(out->root, bytes.data + 2, bytes.len - 2U);
+    return true;
+}
+
+/* ---- The list ---- */
+
+static struct slot *find_slot(const struct gn_folders *all, const struct gn_id *id)
+{
+    GN_LIST_FOR (n, &all->slots)
+        if (gn_id_eq(&GN_CONTAINER_OF(n, struct slot, node)->id, id))
+            return GN_CONTAINER_OF(n, struct slot, node);
+    return NULL;
+}
+
+/* Returns the folder with this id. If there is none, fails the call and returns NULL. */
+static struct gn_synced_folder *need_folder(const struct gn_folders *all, struct gn_api_call *call,
+                                            const struct gn_id *id)
+{
+    const struct slot *slot = find_slot(all, id);
+    if (slot && !slot->closing)
+        return slot->folder;
+    gn_api_fail(call, GN_E_NOT_FOUND, "this node has no synced folder with that id. See 'ghostnet folder list'");
+    return NULL;
+}
+
+/* Starts the services that all folders share, unless they are running. */
+static enum gn_err start_services(struct gn_folders *all)
+{
+    struct gn_folders_env *env = &all->env;
+    const struct gn_folder_transfer_env transfer = {.loop = env->loop,
+                                                    .links = gn_host_links(env->host),
+                                                    .budget = all->budget,
+                                                    .self = *gn_host_id(env->host),
+                                                    .alloc = env->alloc,
+                                                    .log = env->log};
+    enum gn_err err = env->server ? GN_OK : gn_folder_server_new(&env->server, &transfer);
+    if (!err && !env->puller)
+        err = gn_folder_puller_new(&env->puller, &transfer);
+    if (!err && !env->probes)
+        env->probes = gn_probe_server_new(env->host, env->alloc);
+    return err || env->probes ? err : GN_E_NO_MEMORY;
+}
+
+/* Returns NULL if there is no memory. */
+static struct gn_synced_folder *open_folder(struct gn_folders *all, const struct gn_id *id,
+                                            const struct gn_folders_settings *settings, bool is_new)
+{
+    struct slot *slot = start_services(all) ? NULL : gn_alloc_zeroed(all->env.alloc, 1, sizeof *slot);
+    struct gn_synced_folder *folder = slot ? gn_synced_folder_new(&all->env, id, settings, is_new) : NULL;
+    if (!folder) {
+        gn_alloc_free(all->env.alloc, slot);
+        return NULL;
+    }
+    *slot = (struct slot){.all = all, .id = *id, .folder = folder};
+    gn_list_push_back(&all->slots, &slot->node);
+    return folder;
+}
+
+void gn_folders_visit(struct gn_folders *all,
+                      void (*visit)(void *data, const struct gn_api_folder *folder, enum gn_folders_state state),
+                      void *data)
+{
+    struct gn_synced_folder_texts texts;
+    struct gn_api_folder folder;
+    if (!all)
+        return;
+    GN_LIST_FOR (n, &all->slots) {
+        const struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
+        if (!slot->closing)
+            visit(data, &folder, gn_synced_folder_describe(slot->folder, &folder, &texts));
+    }
+}
+
+void gn_folders_list(struct gn_folders *all, struct gn_api_call *call)
+{
+    struct gn_api_folder items[GN_SPACES_MAX];
+    size_t len = 0, cap = 0;
+    GN_LIST_FOR (n, &all->slots)
+        cap++;
+    struct gn_synced_folder_texts *texts = gn_alloc_zeroed(all->env.alloc, cap + 1U, sizeof *texts);
+    if (!texts) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    GN_LIST_FOR (n, &all->slots) {
+        const struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
+        if (slot->closing)
+            continue;
+        (void)gn_synced_folder_describe(slot->folder, &items[len], &texts[len]);
+        len++;
+    }
+    const struct gn_alloc *alloc = all->env.alloc;
+    gn_api_done(call, &(struct gn_api_folders){.items = items, .len = len});
+    gn_alloc_free(alloc, texts);
+}
+
+/* ---- Adding and joining ---- */
+
+struct adding {
+    struct gn_folders_settings settings;
+    struct gn_id id;                                            /* The folder to join, or zero for a new folder. */
+    char ticket[GN_KV_TICKET_MAX + sizeof SPACE_TICKET_PREFIX]; /* The ticket of the folder's space, or "". */
+    char why[GN_API_DETAIL_MAX];
+};
+
+/* A folder ticket is a space ticket with another prefix, so that the kv commands do not accept it by mistake. */
+static enum gn_err read_ticket(struct adding *a, const char *text)
+{
+    struct gn_kv_ticket ticket = {0};
+    const size_t prefix_len = strlen(GN_API_FOLDER_TICKET_PREFIX);
+    const bool is_valid =
+        strncmp(text, GN_API_FOLDER_TICKET_PREFIX, prefix_len) == 0 &&
+        (size_t)snprintf(a->ticket, sizeof a->ticket, SPACE_TICKET_PREFIX "%s", text + prefix_len) < sizeof a->ticket &&
+        gn_kv_ticket_parse(&ticket, a->ticket, strlen(a->ticket)) == GN_OK && ticket.seal == GN_KV_SEAL_OPEN;
+    a->id = ticket.space;
+    gn_kv_ticket_wipe(&ticket);
+    return is_valid ? GN_OK : GN_E_INVALID;
+}
+
+/* Checks that the root does not overlap another folder. A folder may get a new root only while it is not syncing. */
+static enum gn_err check_overlap(const struct gn_folders *all, struct adding *a)
+{
+    struct gn_synced_folder_texts texts;
+    struct gn_api_folder other;
+    const char *root = a->settings.root;
+    GN_LIST_FOR (n, &all->slots) {
+        const struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
+        const enum gn_folders_state state = gn_synced_folder_describe(slot->folder, &other, &texts);
+        const bool is_inside = gn_folders_place_contains(other.path, root);
+        const bool contains = gn_folders_place_contains(root, other.path);
+        const bool is_same = gn_id_eq(&slot->id, &a->id);
+        const bool may_move = state == GN_FOLDERS_MISSING || state == GN_FOLDERS_PAUSED;
+        if (is_same ? !slot->closing && (may_move || (is_inside && contains)) : !is_inside && !contains)
+            continue;
+        if (is_same)
+            (void)snprintf(a->why, sizeof a->why,
+                           "this node already syncs the folder at %.120s. To move the folder, pause it first",
+                           other.path);
+        else if (is_inside && contains)
+            (void)snprintf(a->why, sizeof a->why, "%.150s is already a synced folder", root);
+        else
+            (void)snprintf(a->why, sizeof a->why,
+                           "cannot sync %.80s: it %s the synced folder %.80s. Folders cannot nest", root,
+                           contains ? "contains" : "is inside", other.path);
+        return GN_E_EXISTS;
+    }
+    return GN_OK;
+}
+
+static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const struct gn_api_folder_add *req)
+{
+    uint8_t bytes[SETTINGS_MAX];
+    if (req->ticket && read_ticket(a, req->ticket))
+        return GN_E_MALFORMED;
+    enum gn_err err = gn_folders_place_resolve(a->settings.root, a->why, req->path, req->ticket != NULL);
+    if (!err)
+        err = gn_folders_place_check(a->why, a->settings.root, all->env.data_dir);
+    if (!err)
+        err = check_overlap(all, a);
+    if (err)
+        return err;
+    err = gn_os_file_mkdirs(a->settings.root, 0777);
+    if (err) {
+        (void)snprintf(a->why, sizeof a->why, "cannot create %.150s: %s", a->settings.root, gn_err_text(err));
+        return err;
+    }
+    err = gn_attachment_enter(all->env.spaces, &a->id, a->why, req->ticket ? a->ticket : NULL,
+                              encode_settings(bytes, &a->settings));
+    return err == GN_E_INVALID ? GN_E_MALFORMED : err;
+}
+
+void gn_folders_add(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_add *req)
+{
+    struct adding a = {0};
+    const enum gn_err err = enter_folder(all, &a, req);
+    sodium_memzero(a.ticket, sizeof a.ticket);
+    if (err == GN_E_MALFORMED) {
+        gn_api_fail(call, GN_E_INVALID, "invalid or incomplete ticket: expected the full output of 'folder invite'");
+        return;
+    }
+    if (err) {
+        gn_api_fail(call, err, a.why);
+        return;
+    }
+    const struct slot *slot = find_slot(all, &a.id);
+    struct gn_synced_folder *folder = slot ? slot->folder : open_folder(all, &a.id, &a.settings, true);
+    if (folder)
+        gn_synced_folder_configure(folder, call, &a.settings);
+    else
+        gn_api_fail(call, GN_E_NO_MEMORY, "the folder was added, but there is no memory to start it. Restart the node");
+}
+
+/* ---- Operations on one folder ---- */
+
+void gn_folders_status(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+{
+    struct gn_synced_folder *folder = need_folder(all, call, id);
+    if (folder)
+        gn_synced_folder_status(folder, call);
+}
+
+void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req)
+{
+    uint8_t bytes[SETTINGS_MAX];
+    struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
+    if (!folder)
+        return;
+    if (req->action == GN_API_FOLDER_CONFIRM) {
+        gn_synced_folder_command(folder, call, GN_FOLDERS_CONFIRM, NULL);
+        return;
+    }
+    struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
+    settings.paused = req->action == GN_API_FOLDER_PAUSE;
+    const enum gn_err err = gn_spaces_reserve(all->env.spaces, &req->folder, encode_settings(bytes, &settings));
+    if (err)
+        gn_api_fail(call, err, "cannot save the folder's settings. Check the disk that holds the data folder");
+    else
+        gn_synced_folder_configure(folder, call, &settings);
+}
+
+/* Copies a relative path without empty and "." components. Returns false if the path leaves the root or is too long. */
+static bool normalize_path(char out[GN_FOLDER_PATH_MAX + 1U], const char *path)
+{
+    size_t len = 0;
+    if (*path == '/' || strlen(path) > GN_FOLDER_PATH_MAX)
+        return false;
+    for (size_t name_len; *path; path += name_len + (path[name_len] == '/')) {
+        name_len = strcspn(path, "/");
+        if (name_len == 2 && strncmp(path, "..", 2) == 0)
+            return false;
+        if (name_len == 0 || (name_len == 1 && *path == '.'))
+            continue;
+        if (len > 0)
+            out[len++] = '/';
+        memcpy(out + len, path, name_len);
+        len += name_len;
+    }
+    out[len] = '\0';
+    return true;
+}
+
+void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req)
+{
+    char path[GN_FOLDER_PATH_MAX + 1U] = "";
+    struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
+    if (folder && req->path && !normalize_path(path, req->path))
+        gn_api_fail(call, GN_E_INVALID, "invalid path: expected a path inside the folder, relative to its root");
+    else if (folder)
+        gn_synced_folder_command(folder, call, req->path ? GN_FOLDERS_RESTORE : GN_FOLDERS_UNDELETE, path);
+}
+
+void gn_folders_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+{
+    struct gn_synced_folder *folder = need_folder(all, call, id);
+    if (folder)
+        gn_synced_folder_command(folder, call, GN_FOLDERS_TRASH, NULL);
+}
+
+/* ---- Members ---- */
+
+static void on_ticket_exported(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
+{
+    const struct gn_api_ticket *ticket = result;
+    char text[GN_KV_TICKET_MAX + sizeof GN_API_FOLDER_TICKET_PREFIX];
+    if (err) {
+        gn_api_fail(inner->asker, err,
+                    err == GN_E_REFUSED ? "only the folder's owner can invite writers. Omit --write to invite a reader"
+                                        : detail);
+        return;
+    }
+    (void)snprintf(text, sizeof text, GN_API_FOLDER_TICKET_PREFIX "%s", ticket->text + strlen(SPACE_TICKET_PREFIX));
+    gn_api_done(inner->asker, &(struct gn_api_ticket){.text = text, .writer = ticket->writer});
+    sodium_memzero(text, sizeof text);
+}
+
+void gn_folders_invite(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_invite *req)
+{
+    const struct gn_api_space_export export = {
+        .space = req->folder, .right = req->write ? GN_API_SPACE_WRITE : GN_API_SPACE_READ, .name = req->name};
+    struct gn_api_call inner = {.finish = on_ticket_exported, .asker = call};
+    if (!need_folder(all, call, &req->folder))
+        return;
+    struct gn_api_call *proxy = gn_attachment_proxy(all->env.spaces, all->env.alloc, &inner);
+    if (proxy) /* The call is finished before the function returns, so `inner` can be on the stack. */
+        gn_spaces_export(all->env.spaces, proxy, &export);
+}
+
+void gn_folders_writers(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+{
+    struct gn_api_call *proxy =
+        need_folder(all, call, id) ? gn_attachment_proxy(all->env.spaces, all->env.alloc, call) : NULL;
+    if (proxy)
+        gn_spaces_writers(all->env.spaces, proxy, id);
+}
+
+void gn_folders_revoke(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_revoke *req)
+{
+    struct gn_api_space_revocation revocation = {.base.space = req->folder, .force = req->force};
+    struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
+    if (!folder)
+        return;
+    const struct gn_attachment *space = gn_synced_folder_space(folder);
+    const enum gn_err err = gn_attachment_ticket(space)->is_owner
+                                ? gn_attachment_find_writer(space, &revocation.base.writer, req->writer)
+                                : GN_E_REFUSED;
+    if (err) {
+        gn_api_fail(call, err,
+                    err == GN_E_REFUSED ? "only the folder's owner can revoke writers"
+                    : err == GN_E_INVALID
+                        ? "several writers have this name. Use an id from 'folder revoke --list'"
+                        : "the folder has no writer with this id or name. See 'folder revoke --list'. "
+                          "Read access cannot be revoked");
+        return;
+    }
+    struct gn_api_call *proxy = gn_attachment_proxy(all->env.spaces, all->env.alloc, call);
+    if (proxy)
+        gn_spaces_revoke_with(all->env.spaces, proxy, &revocation);
+}
+
+/* ---- Leaving, startup and shutdown ---- */
+
+static void on_server_closed(void *data)
+{
+    struct gn_folders *all = data;
+    void (*closed)(void *data) = all->closed;
+    void *closed_data = all->closed_data;
+    gn_alloc_free(all->env.alloc, all);
+    closed(closed_data);
+}
+
+static void on_puller_closed(void *data)
+{
+    struct gn_folders *all = data;
+    if (all->env.server)
+        gn_folder_server_close(all->env.server, on_server_closed, all);
+    else
+        on_server_closed(all);
+}
+
+static void close_services(struct gn_folders *all)
+{
+    gn_probe_server_free(all->env.probes);
+    if (all->env.puller)
+        gn_folder_puller_close(all->env.puller, on_puller_closed, all);
+    else
+        on_puller_closed(all);
+}
+
+/* The database is deleted before the space. After a crash between the two, the folder is listed as paused. */
+static void on_folder_closed(void *data)
+{
+    struct slot *slot = data;
+    struct gn_folders *all = slot->all;
+    gn_list_remove(&slot->node);
+    const bool was_last = all->closed && gn_list_is_empty(&all->slots);
+    struct gn_api_call *proxy = slot->leave ? gn_attachment_proxy(all->env.spaces, all->env.alloc, slot->leave) : NULL;
+    if (proxy)
+        gn_spaces_leave(all->env.spaces, proxy, &slot->id);
+    gn_alloc_free(all->env.alloc, slot);
+    if (was_last)
+        close_services(all);
+}
+
+void gn_folders_leave(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+{
+    if (!need_folder(all, call, id))
+        return;
+    struct slot *slot = find_slot(all, id);
+    slot->closing = true;
+    slot->leave = call;
+    gn_synced_folder_close(slot->folder, true, on_folder_closed, slot);
+}
+
+void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *data)
+{
+    if (!all) {
+        closed(data);
+        return;
+    }
+    all->closed = closed;
+    all->closed_data = data;
+    GN_LIST_FOR (n, &all->slots) {
+        struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
+        if (!slot->closing)
+            gn_synced_folder_close(slot->folder, false, on_folder_closed, slot);
+        slot->closing = true;
+    }
+    if (gn_list_is_empty(&all->slots))
+        close_services(all);
+}
+
+enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_config *config)
+{
+    struct gn_folders_settings settings;
+    struct gn_slice bytes;
+    struct gn_id id;
+    struct gn_folders *all = gn_alloc_zeroed(config->alloc, 1, sizeof *all);
+    *out = all;
+    if (!all)
+        return GN_E_NO_MEMORY;
+    all->env = (struct gn_folders_env){.loop = config->loop,
+                                       .alloc = config->alloc,
+                                       .log = config->log,
+                                       .host = config->host,
+                                       .spaces = config->spaces,
+                                       .data_dir = config->data_dir};
+    all->budget = config->budget;
+    gn_list_init(&all->slots);
+    for (size_t i = 0; gn_spaces_reserved_at(config->spaces, &id, &bytes, i); i++) {
+        if (!decode_settings(&settings, bytes))
+            return GN_E_VERSION;
+        if (!open_folder(all, &id, &settings, false))
+            return GN_E_NO_MEMORY;
+    }
+    return GN_OK;
+}

@@ -1,0 +1,52 @@
+/* node/folders/folders.h - the synced folders of a node, and the API operations on them.
+ *
+ * A node without folders has no thread, timer or buffer for them. All functions must be called on the event loop's
+ * thread. A function with a `call` parameter finishes that call with the result that rpc/api/ops.h names, and fails it
+ * with GN_E_NOT_FOUND if the node has no such folder.
+ */
+#ifndef GN_NODE_FOLDERS_FOLDERS_H
+#define GN_NODE_FOLDERS_FOLDERS_H
+
+#include "node/folders/state.h"
+#include "node/spaces/spaces.h"
+#include "rpc/api/folders.h"
+
+struct gn_budget;
+struct gn_folders;
+
+/* All pointers are borrowed until the service has closed. */
+struct gn_folders_config {
+    uv_loop_t *loop;
+    const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
+    const struct gn_log *log;
+    struct gn_host *host;
+    struct gn_spaces *spaces;
+    struct gn_budget *budget;
+    const char *data_dir;
+};
+
+/* Creates the service, and starts the folders that the node had when it stopped. Returns GN_E_NO_MEMORY, or
+ * GN_E_VERSION if a folder's settings cannot be read. If `*out` is not NULL, the caller must pass it to
+ * gn_folders_close even after an error. */
+GN_MUST_CHECK enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_config *config);
+/* Stops all folders, frees `all`, and calls `closed`, which may happen before this function returns. `all` may be
+ * NULL. The spaces must stay open until then. */
+void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *data);
+
+/* Calls `visit` for each folder, without contacting the members. `all` may be NULL. */
+void gn_folders_visit(struct gn_folders *all,
+                      void (*visit)(void *data, const struct gn_api_folder *folder, enum gn_folders_state state),
+                      void *data);
+
+void gn_folders_list(struct gn_folders *all, struct gn_api_call *call);
+void gn_folders_add(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_add *req);
+void gn_folders_status(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
+void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req);
+void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req);
+void gn_folders_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
+void gn_folders_invite(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_invite *req);
+void gn_folders_writers(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
+void gn_folders_revoke(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_revoke *req);
+void gn_folders_leave(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
+
+#endif

@@ -1,0 +1,74 @@
+/* node/folders/message.h - the messages between the event loop and the worker thread of a folder.
+ *
+ * A message has one owner at a time. A request is sent back as its own response, so a response needs no memory.
+ */
+#ifndef GN_NODE_FOLDERS_MESSAGE_H
+#define GN_NODE_FOLDERS_MESSAGE_H
+
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/err.h"
+#include "base/id.h"
+#include "base/list.h"
+#include "base/slice.h"
+
+struct gn_api_call;
+
+enum gn_folders_message_type {
+    /* Changes of the index, which the worker handles in order. */
+    GN_FOLDERS_BATCH,   /* The space holds the batch `data` under `key`. */
+    GN_FOLDERS_REMOVED, /* The batch `key` has left the space. */
+    GN_FOLDERS_LOADED,  /* Every batch that the space held at the start has been sent. */
+    GN_FOLDERS_MET,     /* A sync with a member has finished, and its batches have been sent. */
+    /* Other inputs of the worker. */
+    GN_FOLDERS_CHANGED, /* The file at the path `data` does not have the expected content. */
+    GN_FOLDERS_CHECK,   /* Look for changes that cause no event. */
+    /* Requests of the worker. */
+    GN_FOLDERS_PUBLISH, /* Store the batch `data` under `key`. */
+    GN_FOLDERS_RETRACT, /* Delete the batch `key`. */
+    /* Download the content with the root `key` and the length `number`, and set `err`. `data` holds the path of the
+     * staging file, a NUL, and the path of an old version or "". */
+    GN_FOLDERS_FETCH,
+    GN_FOLDERS_CANCEL, /* End the download of the root `key`. This request has no response. */
+    /* Requests of the user. The worker sets `err`, and sets `number` to the number of files. */
+    GN_FOLDERS_CONFIRM,
+    GN_FOLDERS_UNDELETE, /* Cancel the held deletions. */
+    GN_FOLDERS_RESTORE,  /* Restore the path `data` from the trash. */
+    GN_FOLDERS_TRASH,    /* Fill `data` with a struct gn_folders_trash_list. */
+};
+
+struct gn_folders_message {
+    struct gn_list_node node;
+    enum gn_folders_message_type type;
+    enum gn_err err;
+    struct gn_id key, author;
+    struct gn_api_call *call; /* The user's call, which only the event loop uses. */
+    uint64_t number;
+    size_t len;
+    _Alignas(uint64_t) char data[]; /* `len` bytes and a NUL. */
+};
+
+/* Creates a message with a copy of `data`, or with zeros if data.data is NULL. Free the message with gn_alloc_free.
+ * Returns NULL if there is no memory. */
+static inline struct gn_folders_message *gn_folders_message_new(const struct gn_alloc *alloc,
+                                                                enum gn_folders_message_type type, struct gn_slice data)
+{
+    struct gn_folders_message *m = gn_alloc_zeroed(alloc, 1, sizeof *m + data.len + 1U);
+    if (!m)
+        return NULL;
+    m->type = type;
+    m->len = data.len;
+    if (data.data && data.len > 0)
+        memcpy(m->data, data.data, data.len);
+    return m;
+}
+
+/* Removes and returns the first message of `list`, or returns NULL if the list is empty. */
+static inline struct gn_folders_message *gn_folders_message_pop(struct gn_list *list)
+{
+    struct gn_list_node *n = gn_list_pop_front(list);
+    return n ? GN_CONTAINER_OF(n, struct gn_folders_message, node) : NULL;
+}
+
+#endif

@@ -1,0 +1,418 @@
+/* node/folders/probe.c - asks the members of a folder for their index fingerprint and their state. */
+#include "node/folders/probe.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/list.h"
+#include "base/os_clock.h"
+
+#define LINK_FOLDER_STATE ((enum gn_link_kind)10)
+#define PROOF_BYTES 32U
+#define MESSAGE_BYTES (PROOF_BYTES + 8U + 1U) /* A request or a response: proof, mark and state. */
+#define INBOUND_MAX 256U                      /* If more requests are incomplete, the oldest request is dropped. */
+#define RESPONSE_WAIT GN_SECONDS(5)           /* A member that is silent for this long counts as unreachable. */
+#define STREAM_LIFE GN_SECONDS(45)            /* A probe keeps dialling for this long. */
+#define INTERVAL_MIN GN_MS(200)               /* The pause between probes grows while a member's report is the same. */
+#define INTERVAL_MAX GN_SECONDS(5)
+
+struct gn_probe_server {
+    struct gn_host *host;
+    const struct gn_alloc *alloc;
+    struct gn_list folders, inbound;
+    size_t inbound_len;
+};
+
+struct message {
+    uint8_t bytes[MESSAGE_BYTES];
+    size_t len;
+};
+
+struct member {
+    struct gn_probes *probes; /* NULL if the slot is free. */
+    struct gn_id id;
+    struct gn_link_stream *stream; /* The probe in flight, or NULL. */
+    struct message response;
+    gn_time_us asked_at;    /* When the last probe began. */
+    gn_time_us reported_at; /* When the last probe that got a response began, or 0. */
+    gn_time_us failed_at;   /* When the member was found to be unreachable, or 0 if it has responded since. */
+    gn_time_us interval;
+    bool ask_again; /* True if the probe in flight is too old for a caller that wants a new report. */
+    struct gn_probe_report report;
+};
+
+struct gn_probes {
+    struct gn_list_node node;
+    struct gn_probe_server *server;
+    struct gn_members *table;
+    uint8_t key[32];
+    struct gn_probe_owner owner;
+    struct member members[GN_MEMBERS_MAX];
+};
+
+struct inbound {
+    struct gn_list_node node;
+    struct gn_probe_server *server;
+    struct gn_link_stream *stream;
+    struct message request;
+};
+
+/* ---- Messages ---- */
+
+static void make_proof(uint8_t out[PROOF_BYTES], const struct gn_probes *p, const struct gn_id *from,
+                       const struct gn_id *to)
+{
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 folder state"), gn_slice_of(from->b, GN_ID_BYTES),
+                                      gn_slice_of(to->b, GN_ID_BYTES)};
+    gn_hash_pieces(out, PROOF_BYTES, p->key, sizeof p->key, pieces, GN_ARRAY_LEN(pieces));
+}
+
+static enum gn_err send_report(const struct gn_probes *p, struct gn_link_stream *stream, const struct gn_id *to,
+                               const struct gn_probe_report *own)
+{
+    uint8_t bytes[MESSAGE_BYTES];
+    make_proof(bytes, p, gn_host_id(p->server->host), to);
+    gn_store_u64(bytes + PROOF_BYTES, own->mark);
+    bytes[PROOF_BYTES + 8U] = (uint8_t)own->state;
+    return gn_link_write(stream, gn_slice_of(bytes, sizeof bytes), true);
+}
+
+/* Returns false if the message does not prove that `from` is a member of the folder. */
+static bool read_report(const struct gn_probes *p, struct gn_probe_report *out, const struct message *m,
+                        const struct gn_id *from)
+{
+    uint8_t proof[PROOF_BYTES];
+    const uint8_t state = m->bytes[PROOF_BYTES + 8U];
+    make_proof(proof, p, from, gn_host_id(p->server->host));
+    *out = (struct gn_probe_report){.mark = gn_load_u64(m->bytes + PROOF_BYTES),
+                                    .state = state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING};
+    return m->len == MESSAGE_BYTES && gn_hash_equal(proof, m->bytes, sizeof proof);
+}
+
+/* Appends received bytes, and returns true if they complete the message. Further bytes are ignored. */
+static bool collect_message(struct message *m, struct gn_link_stream *stream, struct gn_slice data)
+{
+    const size_t len = data.len < MESSAGE_BYTES - m->len ? data.len : MESSAGE_BYTES - m->len;
+    if (len == 0)
+        return false;
+    memcpy(m->bytes + m->len, data.data, len);
+    m->len += len;
+    gn_link_consume(stream, len);
+    return m->len == MESSAGE_BYTES;
+}
+
+/* ---- The members ---- */
+
+static const struct member *find_member(const struct gn_probes *p, const struct gn_id *id)
+{
+    for (size_t i = 0; i < GN_MEMBERS_MAX; i++)
+        if (p->members[i].probes && gn_id_eq(&p->members[i].id, id))
+            return &p->members[i];
+    return NULL;
+}
+
+/* Returns the slot of a member that is in the space's table. A slot is reused after its member has left that table. */
+static struct member *claim_member(struct gn_probes *p, const struct gn_id *id)
+{
+    const struct member *known = find_member(p, id);
+    if (known)
+        return &p->members[known - p->members];
+    struct member *m = p->members;
+    while (m < p->members + GN_MEMBERS_MAX - 1U && m->probes && gn_members_find(p->table, &m->id))
+        m++;
+    if (m->stream)
+        gn_link_drop(m->stream, GN_LINK_DONE);
+    *m = (struct member){.probes = p, .id = *id};
+    return m;
+}
+
+/* Returns true if the last probe did not fail, or if the space has heard from the member since. */
+static bool seems_reachable(const struct member *m, const struct gn_member *entry)
+{
+    return m ? !m->failed_at || entry->heard_at > m->failed_at : entry->failures == 0;
+}
+
+static bool has_work(const struct gn_probe_report *report)
+{
+    return report->state == GN_FOLDERS_SCANNING || report->state == GN_FOLDERS_SYNCING;
+}
+
+/* ---- Asking ---- */
+
+static void on_response_data(void *user, struct gn_slice data, bool fin)
+{
+    struct member *m = user;
+    struct gn_probes *p = m->probes;
+    struct gn_probe_report report, own;
+    if (!collect_message(&m->response, m->stream, data) && !fin)
+        return;
+    gn_link_drop(m->stream, GN_LINK_DONE);
+    m->stream = NULL;
+    m->failed_at = read_report(p, &report, &m->response, &m->id) ? 0 : gn_os_clock_now();
+    if (!m->failed_at) {
+        const bool same = m->reported_at && report.mark == m->report.mark && report.state == m->report.state;
+        m->interval = same ? gn_time_min(m->interval + m->interval / 4U, INTERVAL_MAX) : INTERVAL_MIN;
+        m->report = report;
+        m->reported_at = m->asked_at;
+        p->owner.report(p->owner.data, &own);
+        if (own.mark != report.mark && (same || !has_work(&report))) /* Gossip has probably lost an entry. */
+            gn_members_want(p->table, &m->id, false);
+    }
+    p->owner.changed(p->owner.data);
+}
+
+static void on_response_closed(void *user, enum gn_err err)
+{
+    struct member *m = user;
+    (void)err;
+    m->stream = NULL;
+    m->failed_at = gn_os_clock_now();
+    m->ask_again = false;
+    m->probes->owner.changed(m->probes->owner.data);
+}
+
+static void ask_member(struct member *m, const struct gn_member *entry, const struct gn_probe_report *own)
+{
+    static const struct gn_link_stream_ops ops = {.data = on_response_data, .closed = on_response_closed};
+    const struct gn_contact peer = {.id = entry->id, .addr = entry->addr};
+    m->asked_at = gn_os_clock_now();
+    m->ask_again = false;
+    m->response.len = 0;
+    if (gn_links_open(gn_host_links(m->probes->server->host), &m->stream, &peer, LINK_FOLDER_STATE, &ops, m)) {
+        m->stream = NULL;
+    } else if (send_report(m->probes, m->stream, &m->id, own)) {
+        gn_link_drop(m->stream, GN_LINK_INTERNAL);
+        m->stream = NULL;
+    }
+    if (!m->stream)
+        m->failed_at = m->asked_at;
+}
+
+void gn_probes_refresh(struct gn_probes *p)
+{
+    struct gn_probe_report own;
+    p->owner.report(p->owner.data, &own);
+    for (size_t i = 0; i < gn_members_len(p->table); i++) {
+        const struct gn_member *entry = gn_members_at(p->table, i);
+        struct member *m = entry->candidate ? NULL : claim_member(p, &entry->id);
+        if (m && m->stream)
+            m->ask_again = true;
+        else if (m)
+            ask_member(m, entry, &own);
+    }
+}
+
+static void expire_probe(struct member *m, const struct gn_member *entry, gn_time_us now)
+{
+    const bool overdue = now - m->asked_at > RESPONSE_WAIT + 4U * entry->rtt;
+    if (overdue && m->failed_at <= m->asked_at)
+        m->failed_at = now;
+    /* A member that has come back may be reached sooner on a new stream. */
+    if (now - m->asked_at > STREAM_LIFE || (overdue && entry->heard_at > m->failed_at)) {
+        gn_link_drop(m->stream, GN_LINK_DONE);
+        m->stream = NULL;
+    }
+}
+
+bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
+{
+    const gn_time_us now = gn_os_clock_now();
+    bool soon = false;
+    for (size_t i = 0; i < gn_members_len(p->table); i++) {
+        const struct gn_member *entry = gn_members_at(p->table, i);
+        if (entry->candidate)
+            continue;
+        struct member *m = claim_member(p, &entry->id);
+        if (m->stream)
+            expire_probe(m, entry, now);
+        if (m->stream || !seems_reachable(m, entry))
+            continue;
+        const bool unknown = !m->reported_at || m->failed_at || (entry->failures > 0 && entry->lost_at > m->asked_at);
+        const bool differs = !has_work(own) && (has_work(&m->report) || m->report.mark != own->mark);
+        if (unknown || m->ask_again || (differs && now - m->asked_at >= m->interval))
+            ask_member(m, entry, own);
+        soon |= differs;
+    }
+    return soon;
+}
+
+/* ---- Reading the reports ---- */
+
+static bool is_fresh(const struct member *m, gn_time_us since)
+{
+    return m && m->reported_at && !m->failed_at && m->reported_at >= since;
+}
+
+bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
+{
+    for (size_t i = 0; i < gn_members_len(p->table); i++) {
+        const struct gn_member *entry = gn_members_at(p->table, i);
+        const struct member *m = find_member(p, &entry->id);
+        if (!entry->candidate && seems_reachable(m, entry) && !is_fresh(m, since))
+            return true;
+    }
+    return false;
+}
+
+void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark, gn_time_us since)
+{
+    *out = (struct gn_probe_summary){0};
+    for (size_t i = 0; i < gn_members_len(p->table); i++) {
+        const struct gn_member *entry = gn_members_at(p->table, i);
+        const struct member *m = find_member(p, &entry->id);
+        if (entry->candidate)
+            continue;
+        out->known++;
+        out->reached += is_fresh(m, 0);
+        if (seems_reachable(m, entry) && (!is_fresh(m, since) || m->report.mark != mark || has_work(&m->report))) {
+            out->waiting = true;
+            out->waiting_for = entry->id;
+        }
+    }
+}
+
+size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out[GN_MEMBERS_MAX])
+{
+    size_t len = 0;
+    for (size_t i = 0; i < gn_members_len(p->table); i++) {
+        const struct gn_member *entry = gn_members_at(p->table, i);
+        const struct member *m = find_member(p, &entry->id);
+        if (!entry->candidate)
+            out[len++] =
+                (struct gn_api_folder_member){.id = entry->id,
+                                              .reached = is_fresh(m, 0),
+                                              .state = is_fresh(m, 0) ? gn_folders_state_name(m->report.state) : NULL};
+    }
+    return len;
+}
+
+/* ---- Responding ---- */
+
+static void free_inbound(struct inbound *in)
+{
+    gn_list_remove(&in->node);
+    in->server->inbound_len--;
+    gn_alloc_free(in->server->alloc, in);
+}
+
+static void drop_inbound(struct inbound *in, enum gn_link_code code)
+{
+    gn_link_drop(in->stream, code);
+    free_inbound(in);
+}
+
+static void respond_to_member(struct gn_probes *p, struct inbound *in, const struct gn_probe_report *theirs)
+{
+    const struct gn_contact peer = *gn_link_peer(in->stream);
+    struct gn_probe_report own;
+    p->owner.report(p->owner.data, &own);
+    if (send_report(p, in->stream, &peer.id, &own))
+        drop_inbound(in, GN_LINK_INTERNAL);
+    gn_members_add(p->table, &peer);
+    if (!gn_members_find(p->table, &peer.id))
+        return;
+    struct member *m = claim_member(p, &peer.id);
+    if (m->failed_at && m->stream) {
+        gn_link_drop(m->stream, GN_LINK_DONE);
+        m->stream = NULL;
+    }
+    if (m->failed_at) { /* The member is back, but its report counts only after it has responded to a probe. */
+        m->failed_at = m->reported_at = 0;
+        gn_members_want(p->table, &peer.id, true);
+    }
+    m->report = *theirs;
+    p->owner.changed(p->owner.data);
+}
+
+static void on_request_data(void *user, struct gn_slice data, bool fin)
+{
+    struct inbound *in = user;
+    struct gn_probe_report theirs;
+    if (in->request.len == MESSAGE_BYTES || (!collect_message(&in->request, in->stream, data) && !fin))
+        return;
+    GN_LIST_FOR (n, &in->server->folders) {
+        struct gn_probes *p = GN_CONTAINER_OF(n, struct gn_probes, node);
+        if (read_report(p, &theirs, &in->request, &gn_link_peer(in->stream)->id)) {
+            respond_to_member(p, in, &theirs);
+            return;
+        }
+    }
+    drop_inbound(in, GN_LINK_BAD_REQUEST);
+}
+
+static void on_request_closed(void *user, enum gn_err err)
+{
+    (void)err;
+    free_inbound(user);
+}
+
+static void *accept_probe(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
+                          const struct gn_link_stream_ops **ops)
+{
+    static const struct gn_link_stream_ops request_ops = {.data = on_request_data, .closed = on_request_closed};
+    struct gn_probe_server *server = owner;
+    (void)peer;
+    if (server->inbound_len == INBOUND_MAX)
+        drop_inbound(GN_CONTAINER_OF(gn_list_first(&server->inbound), struct inbound, node), GN_LINK_BUSY);
+    struct inbound *in = gn_alloc_zeroed(server->alloc, 1, sizeof *in);
+    if (!in)
+        return NULL;
+    *in = (struct inbound){.server = server, .stream = stream};
+    gn_list_push_back(&server->inbound, &in->node);
+    server->inbound_len++;
+    *ops = &request_ops;
+    return in;
+}
+
+/* ---- Life cycle ---- */
+
+struct gn_probe_server *gn_probe_server_new(struct gn_host *host, const struct gn_alloc *alloc)
+{
+    struct gn_probe_server *server = gn_alloc_zeroed(alloc, 1, sizeof *server);
+    if (!server)
+        return NULL;
+    *server = (struct gn_probe_server){.host = host, .alloc = alloc};
+    gn_list_init(&server->folders);
+    gn_list_init(&server->inbound);
+    gn_links_serve(gn_host_links(host), LINK_FOLDER_STATE, accept_probe, server);
+    return server;
+}
+
+void gn_probe_server_free(struct gn_probe_server *server)
+{
+    if (!server)
+        return;
+    GN_CHECK(gn_list_is_empty(&server->folders));
+    gn_links_serve(gn_host_links(server->host), LINK_FOLDER_STATE, NULL, NULL);
+    GN_LIST_FOR_SAFE (n, after, &server->inbound)
+        drop_inbound(GN_CONTAINER_OF(n, struct inbound, node), GN_LINK_SHUTDOWN);
+    gn_alloc_free(server->alloc, server);
+}
+
+struct gn_probes *gn_probes_new(struct gn_probe_server *server, struct gn_members *members, const uint8_t seal_key[32],
+                                const struct gn_probe_owner *owner)
+{
+    struct gn_probes *p = gn_alloc_zeroed(server->alloc, 1, sizeof *p);
+    if (!p)
+        return NULL;
+    p->server = server;
+    p->table = members;
+    p->owner = *owner;
+    memcpy(p->key, seal_key, sizeof p->key);
+    gn_list_push_back(&server->folders, &p->node);
+    return p;
+}
+
+void gn_probes_free(struct gn_probes *p)
+{
+    if (!p)
+        return;
+    for (size_t i = 0; i < GN_MEMBERS_MAX; i++)
+        if (p->members[i].stream)
+            gn_link_drop(p->members[i].stream, GN_LINK_SHUTDOWN);
+    gn_list_remove(&p->node);
+    sodium_memzero(p->key, sizeof p->key);
+    gn_alloc_free(p->server->alloc, p);
+}

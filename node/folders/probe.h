@@ -1,0 +1,58 @@
+/* node/folders/probe.h - asks the members of a folder for their index fingerprint and their state.
+ *
+ * Equal indexes do not prove equal trees, because a member may have unpublished changes or unfinished downloads. A
+ * folder is therefore synced only if every reachable member also reports that it has no work. An idle folder sends no
+ * probes. All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_FOLDERS_PROBE_H
+#define GN_NODE_FOLDERS_PROBE_H
+
+#include "node/folders/state.h"
+#include "node/spaces/members.h"
+#include "rpc/api/folders.h"
+
+struct gn_probe_server;
+struct gn_probes; /* The reports of one folder's members. */
+
+/* A member's own state, which does not depend on the other members. */
+struct gn_probe_report {
+    uint64_t mark;
+    enum gn_folders_state state;
+};
+
+/* The callbacks run from the event loop. */
+struct gn_probe_owner {
+    void (*report)(void *data, struct gn_probe_report *out); /* Gets this node's current state. */
+    void (*changed)(void *data);                             /* Reports that a probe has ended. */
+    void *data;
+};
+
+/* Starts to accept probes. Returns NULL if there is no memory. */
+struct gn_probe_server *gn_probe_server_new(struct gn_host *host, const struct gn_alloc *alloc);
+/* Frees `server`, which may be NULL. The probes of all folders must have been freed. */
+void gn_probe_server_free(struct gn_probe_server *server);
+
+/* Adds a folder. Borrows `members`, and copies the other arguments. Returns NULL if there is no memory. */
+struct gn_probes *gn_probes_new(struct gn_probe_server *server, struct gn_members *members, const uint8_t seal_key[32],
+                                const struct gn_probe_owner *owner);
+void gn_probes_free(struct gn_probes *p); /* `p` may be NULL. */
+
+/* Asks every member now, and distrusts all earlier reports. */
+void gn_probes_refresh(struct gn_probes *p);
+/* Ends probes that have timed out, and asks the members whose last report differs from `own`. Returns true if the
+ * caller should call again within a fraction of a second. */
+bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own);
+/* Returns true if a member that is believed to be reachable has not responded to a probe that began after `since`. */
+bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since);
+
+struct gn_probe_summary {
+    size_t known, reached;
+    bool waiting; /* True if a member that is believed to be reachable has work, another index, or has not responded. */
+    struct gn_id waiting_for;
+};
+/* Compares the members' reports with this node's `mark`. Reports that were requested before `since` do not count. */
+void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark, gn_time_us since);
+/* Lists the known members, and returns their number. */
+size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out[GN_MEMBERS_MAX]);
+
+#endif

@@ -1,0 +1,265 @@
+/* node/spaces/attachment.c - lets a module of the node write and follow the entries of a reserved space. */
+#include "node/spaces/attachment.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "base/utf8.h"
+#include "node/spaces/store.h"
+
+/* A write outlives its attachment if the attachment is freed first. */
+struct write {
+    struct gn_api_call call;
+    const struct gn_alloc *alloc;
+    struct gn_attachment *attachment; /* NULL after the write was abandoned. */
+    void (*done)(void *owner, enum gn_err err, const char *detail);
+    void *owner;
+};
+
+struct gn_attachment {
+    struct gn_spaces *spaces;
+    const struct gn_alloc *alloc;
+    struct gn_id space;
+    struct gn_spaces_parts parts;
+    struct write *write; /* The write in progress, or NULL. */
+    struct gn_api_call watch;
+    bool watching;
+    uint64_t cursor;                 /* The last change that was delivered. */
+    gn_attachment_change_fn changed; /* NULL unless the owner follows the space. */
+    void *owner;
+};
+
+/* ---- Entering a space ---- */
+
+struct entering {
+    struct gn_api_call call;
+    struct gn_id *space;
+    char *why;
+    enum gn_err err;
+};
+
+static void on_entered(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct entering *e = GN_CONTAINER_OF(call, struct entering, call);
+    e->err = err;
+    if (err)
+        (void)snprintf(e->why, GN_API_DETAIL_MAX, "%s", detail ? detail : gn_err_text(err));
+    else
+        *e->space = ((const struct gn_api_space *)result)->id;
+}
+
+enum gn_err gn_attachment_enter(struct gn_spaces *s, struct gn_id *space, char why[GN_API_DETAIL_MAX],
+                                const char *ticket, struct gn_slice settings)
+{
+    struct entering e = {.call = {.finish = on_entered, .asker = s}, .space = space, .why = why, .err = GN_E_AGAIN};
+    if (ticket) /* Both functions finish the call before they return. */
+        gn_spaces_join(s, &e.call, &(struct gn_api_space_join){.ticket = ticket});
+    else
+        gn_spaces_make(s, &e.call, &(struct gn_api_space_new){.is_sealed = true});
+    if (e.err)
+        return e.err;
+    const enum gn_err err = gn_spaces_reserve(s, space, settings);
+    if (err)
+        (void)snprintf(why, GN_API_DETAIL_MAX, "cannot write to the data folder: %s", gn_err_text(err));
+    return err;
+}
+
+struct gn_attachment *gn_attachment_new(struct gn_spaces *s, const struct gn_alloc *alloc, const struct gn_id *space)
+{
+    struct gn_spaces_parts parts;
+    struct gn_attachment *a = gn_spaces_parts(s, space, &parts) ? gn_alloc_zeroed(alloc, 1, sizeof *a) : NULL;
+    if (a)
+        *a = (struct gn_attachment){.spaces = s, .alloc = alloc, .space = *space, .parts = parts};
+    return a;
+}
+
+void gn_attachment_free(struct gn_attachment *a)
+{
+    if (!a)
+        return;
+    gn_attachment_unfollow(a);
+    gn_attachment_abandon_write(a);
+    gn_alloc_free(a->alloc, a);
+}
+
+/* ---- Following ---- */
+
+static void on_watch_change(struct gn_api_call *call, const void *part)
+{
+    struct gn_attachment *a = GN_CONTAINER_OF(call, struct gn_attachment, watch);
+    const struct gn_api_kv_change *change = part;
+    if (a->changed(a->owner, change))
+        a->cursor = change->cursor;
+    else
+        call->full = true;
+}
+
+static void on_watch_ended(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_attachment *a = GN_CONTAINER_OF(call, struct gn_attachment, watch);
+    (void)detail;
+    (void)result;
+    a->watching = false;
+    if (err == GN_E_STALE || err == GN_E_EXPIRED)
+        a->cursor = 0;
+}
+
+static void start_watch(struct gn_attachment *a)
+{
+    a->watching = true;
+    a->watch = (struct gn_api_call){.finish = on_watch_ended, .part = on_watch_change, .asker = a->spaces};
+    gn_spaces_watch(a->spaces, &a->watch,
+                    &(struct gn_api_kv_watch){.space = a->space, .resume = true, .after = a->cursor});
+}
+
+void gn_attachment_follow(struct gn_attachment *a, uint64_t cursor, gn_attachment_change_fn changed, void *owner)
+{
+    gn_attachment_unfollow(a);
+    a->cursor = cursor;
+    a->changed = changed;
+    a->owner = owner;
+    start_watch(a);
+    if (!a->watching && cursor != a->cursor)
+        start_watch(a);
+}
+
+void gn_attachment_unfollow(struct gn_attachment *a)
+{
+    a->changed = NULL;
+    if (!a->watching)
+        return;
+    a->watch.gone = true;
+    a->watch.cancel(&a->watch);
+    GN_CHECK(!a->watching);
+}
+
+void gn_attachment_resume(struct gn_attachment *a)
+{
+    if (a->changed && !a->watching) {
+        start_watch(a);
+    } else if (a->watching && a->watch.full) {
+        a->watch.full = false;
+        a->watch.on_room(&a->watch);
+    }
+}
+
+/* ---- Writing ---- */
+
+static void on_written(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct write *w = GN_CONTAINER_OF(call, struct write, call);
+    (void)result;
+    if (w->attachment) {
+        w->attachment->write = NULL;
+        w->done(w->owner, err, detail);
+    }
+    gn_alloc_free(w->alloc, w);
+}
+
+void gn_attachment_write(struct gn_attachment *a, const struct gn_api_kv_operation *items, size_t len,
+                         void (*done)(void *owner, enum gn_err err, const char *detail), void *owner)
+{
+    GN_CHECK(!a->write);
+    struct write *w = gn_alloc_zeroed(a->alloc, 1, sizeof *w);
+    if (!w) {
+        done(owner, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *w = (struct write){.call = {.finish = on_written, .asker = a->spaces},
+                        .alloc = a->alloc,
+                        .attachment = a,
+                        .done = done,
+                        .owner = owner};
+    a->write = w;
+    gn_spaces_write_batch(a->spaces, &w->call,
+                          &(struct gn_api_kv_batch){.space = a->space, .items = items, .len = len});
+}
+
+void gn_attachment_abandon_write(struct gn_attachment *a)
+{
+    if (a->write)
+        a->write->attachment = NULL;
+    a->write = NULL;
+}
+
+struct proxy {
+    struct gn_api_call call;
+    const struct gn_alloc *alloc;
+    struct gn_api_call *outer;
+};
+
+static void on_proxy_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct proxy *p = GN_CONTAINER_OF(call, struct proxy, call);
+    p->outer->finish(p->outer, err, detail, result);
+    gn_alloc_free(p->alloc, p);
+}
+
+struct gn_api_call *gn_attachment_proxy(struct gn_spaces *s, const struct gn_alloc *alloc, struct gn_api_call *call)
+{
+    struct proxy *p = gn_alloc_zeroed(alloc, 1, sizeof *p);
+    if (!p) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return NULL;
+    }
+    *p = (struct proxy){.call = {.finish = on_proxy_finished, .asker = s}, .alloc = alloc, .outer = call};
+    return &p->call;
+}
+
+/* ---- The state of the replica ---- */
+
+static bool find_unread(void *data, const struct gn_space_entry *row)
+{
+    bool *found = data;
+    *found = gn_utf8_is_text(row->key.data, row->key.len); /* A watch skips the other keys. */
+    return !*found;
+}
+
+void gn_attachment_view(struct gn_attachment *a, struct gn_attachment_view *out)
+{
+    struct gn_replica *replica = a->parts.replica;
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(replica);
+    struct gn_api_space space = {.trouble = ""};
+    (void)gn_spaces_describe(a->spaces, &space, &a->space);
+    const bool revoked = gn_kv_writers_check(gn_replica_writers(replica), gn_replica_writer(replica),
+                                             gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION;
+    *out = (struct gn_attachment_view){
+        .mark = space.mark,
+        .is_owner = ticket->is_owner,
+        .can_write = ticket->is_owner || (ticket->can_write && !revoked),
+        .fault = gn_members_why_incomplete(a->parts.members) == GN_KV_REFUSALS ? "" : space.trouble};
+    if (gn_replica_changes(replica, a->cursor, find_unread, &out->has_unread))
+        out->has_unread = true;
+}
+
+const struct gn_kv_ticket *gn_attachment_ticket(const struct gn_attachment *a)
+{
+    return gn_replica_ticket(a->parts.replica);
+}
+
+struct gn_members *gn_attachment_members(const struct gn_attachment *a)
+{
+    return a->parts.members;
+}
+
+enum gn_err gn_attachment_find_writer(const struct gn_attachment *a, struct gn_id *out, struct gn_slice text)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(a->parts.replica);
+    size_t matches = 0;
+    if (gn_id_parse(out, (const char *)text.data, text.len) == GN_OK) {
+        const struct gn_member *m = gn_members_find(a->parts.members, out);
+        if (m)
+            *out = m->writer;
+        return gn_kv_writers_find(writers, out) ? GN_OK : GN_E_NOT_FOUND;
+    }
+    for (size_t i = 0; i < writers->len; i++) {
+        const struct gn_kv_grant *g = &writers->items[i];
+        if (g->until == GN_KV_VERSION_MAX && gn_slice_eq(gn_slice_of(g->name, g->name_len), text)) {
+            *out = g->writer;
+            matches++;
+        }
+    }
+    return matches == 0 ? GN_E_NOT_FOUND : matches > 1 ? GN_E_INVALID : GN_OK;
+}

@@ -1,0 +1,65 @@
+/* node/spaces/attachment.h - lets a module of the node write and follow the entries of a reserved space.
+ *
+ * All functions must be called on the event loop's thread, and before gn_spaces_close.
+ */
+#ifndef GN_NODE_SPACES_ATTACHMENT_H
+#define GN_NODE_SPACES_ATTACHMENT_H
+
+#include "node/spaces/members.h"
+#include "node/spaces/reserve.h"
+
+struct gn_attachment;
+
+/* Creates a sealed space, or joins the space of `ticket` if that is not NULL, and reserves the space with
+ * `settings`. Sets `*space`. Returns the errors of gn_spaces_make and gn_spaces_join, with details in `why`. */
+GN_MUST_CHECK enum gn_err gn_attachment_enter(struct gn_spaces *s, struct gn_id *space, char why[GN_API_DETAIL_MAX],
+                                              const char *ticket, struct gn_slice settings);
+
+/* Attaches to a reserved space. Returns NULL if there is no memory, or if this node is not a member. */
+struct gn_attachment *gn_attachment_new(struct gn_spaces *s, const struct gn_alloc *alloc, const struct gn_id *space);
+/* Frees `a`, which may be NULL. A write that is in progress continues, but its callback is not called. */
+void gn_attachment_free(struct gn_attachment *a);
+
+/* ---- Following and writing entries ---- */
+
+/* Receives a change that is on disk. Returns false if the owner has no room, in which case the change is delivered
+ * again after gn_attachment_resume. The callback must not call functions of this header. */
+typedef bool (*gn_attachment_change_fn)(void *owner, const struct gn_api_kv_change *change);
+
+/* Delivers all changes after `cursor` from the event loop, including this node's own writes. If the cursor is 0 or no
+ * longer valid, delivers all entries. */
+void gn_attachment_follow(struct gn_attachment *a, uint64_t cursor, gn_attachment_change_fn changed, void *owner);
+void gn_attachment_unfollow(struct gn_attachment *a);
+/* Continues the delivery after the owner had no room, or after an error. */
+void gn_attachment_resume(struct gn_attachment *a);
+
+/* Writes up to GN_API_KV_BATCH_MAX operations in one commit, and copies them. Calls `done` when the entries are on
+ * disk or the write has failed, which may be before this function returns. Only one write may be in progress. */
+void gn_attachment_write(struct gn_attachment *a, const struct gn_api_kv_operation *items, size_t len,
+                         void (*done)(void *owner, enum gn_err err, const char *detail), void *owner);
+/* Lets a write that is in progress continue without calling its callback. */
+void gn_attachment_abandon_write(struct gn_attachment *a);
+
+/* Returns a call with which the functions of spaces.h accept a reserved space. Its result is passed on to `call`.
+ * If there is no memory, fails `call` and returns NULL. Cancelling `call` has no effect. */
+struct gn_api_call *gn_attachment_proxy(struct gn_spaces *s, const struct gn_alloc *alloc, struct gn_api_call *call);
+
+/* ---- The state of the replica ---- */
+
+struct gn_attachment_view {
+    uint64_t mark; /* Fingerprint of the entries. Equal replicas have equal fingerprints. */
+    bool is_owner;
+    bool can_write;    /* False for a read-only member, and for a writer whose permission was revoked. */
+    bool has_unread;   /* True if the replica has changes that were not delivered yet. */
+    const char *fault; /* Why the replica lacks entries that a member has, or "". Valid until the next call. */
+};
+void gn_attachment_view(struct gn_attachment *a, struct gn_attachment_view *out);
+/* These two functions return pointers that stay valid until the node leaves the space. */
+const struct gn_kv_ticket *gn_attachment_ticket(const struct gn_attachment *a);
+struct gn_members *gn_attachment_members(const struct gn_attachment *a);
+/* Finds a writer by its id, by its name, or by the id of its node. Returns GN_E_NOT_FOUND, or GN_E_INVALID if several
+ * writers have the name. */
+GN_MUST_CHECK enum gn_err gn_attachment_find_writer(const struct gn_attachment *a, struct gn_id *out,
+                                                    struct gn_slice text);
+
+#endif
