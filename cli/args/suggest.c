@@ -75,6 +75,7 @@ static const struct alias aliases[] = {
     {"kv help", "help kv", NULL},
     {"kv spaces", "kv space list", NULL},
     {"spaces", "kv space list", NULL},
+    {"folders", "folder list", NULL},
     {"space", "kv space", NULL},
     {"pub", "publish", NULL},
     {"sub", "subscribe", NULL},
@@ -119,8 +120,7 @@ static const struct alias aliases[] = {
     {"init", NULL, "No setup is needed: 'ghostnet run' creates the identity and the data folder on its first start"},
     {"keygen", NULL,
      "'ghostnet run' creates the node's key on its first start. For a private network, use 'ghostnet network new-key'"},
-    {"sync", NULL,
-     "Use 'ghostnet kv space new' to sync keys between nodes, or 'ghostnet share {FOLDER}' to share files"},
+    {"sync", NULL, "Use 'ghostnet folder add {FOLDER}' to sync a directory, or 'ghostnet kv space new' to sync keys"},
 };
 
 /* Returns the number of words in `text` if argv starts with those words, and 0 otherwise. */

@@ -153,6 +153,27 @@ static void print_reachability(const json_t *nat)
         (void)printf("tunnel       %s, because UDP is blocked\n", gn_cli_text(nat, "tunnel"));
 }
 
+/* Prints the number of synced folders, and each folder that is not synced. */
+static void print_folders(struct gn_cli *cli)
+{
+    json_t *answer = NULL, *folder = NULL;
+    size_t i = 0;
+    cli->allow_not_found = true; /* Older nodes have no synced folders. */
+    (void)gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/folders"}, GN_SECONDS(5), NULL,
+                         &answer);
+    const json_t *folders = json_object_get(answer, "folders");
+    if (json_array_size(folders) > 0)
+        (void)printf("folders      %zu\n", json_array_size(folders));
+    json_array_foreach(folders, i, folder)
+    {
+        char path[PATH_MAX];
+        gn_cli_sanitize(path, sizeof path, gn_cli_text(folder, "path"));
+        if (strcmp(gn_cli_text(folder, "state"), "synced") != 0)
+            (void)printf("             %s: %s\n", gn_cli_text(folder, "state"), path);
+    }
+    json_decref(answer);
+}
+
 static int cmd_status(struct gn_cli *cli)
 {
     char up[GN_UNITS_TEXT_MAX], held[GN_UNITS_TEXT_MAX], in[GN_UNITS_TEXT_MAX], out[GN_UNITS_TEXT_MAX];
@@ -192,6 +213,7 @@ static int cmd_status(struct gn_cli *cli)
                  gn_cli_text(info, "api_url"), gn_cli_text(info, "data_dir"), up, gn_cli_number(info, "pid"),
                  gn_cli_text(info, "version"), gn_cli_number(info, "peers"), gn_cli_number(info, "connections"),
                  gn_cli_number(info, "records"), held, gn_cli_number(info, "files"), in, out);
+    print_folders(cli);
     gn_cli_print_limits(limits);
     json_decref(limits);
     print_clock(json_object_get(info, "clock"));

@@ -37,6 +37,17 @@
     X(fetch) \
     X(ls) \
     X(files) \
+    X(folder_add) \
+    X(folder_invite) \
+    X(folder_join) \
+    X(folder_list) \
+    X(folder_status) \
+    X(folder_pause) \
+    X(folder_resume) \
+    X(folder_confirm) \
+    X(folder_restore) \
+    X(folder_revoke) \
+    X(folder_leave) \
     X(dashboard) \
     X(token_new) \
     X(token_list) \

@@ -53,6 +53,8 @@ int gn_cli_read_ticket(char **out, const char *argument)
     free(ticket);
     if (gn_cli_is_link(argument))
         return gn_cli_fail(GN_EXIT_USAGE, "expected a space ticket, got a file link. Use 'ghostnet fetch LINK'");
+    if (strstr(argument, "ghostfolder:"))
+        return gn_cli_fail(GN_EXIT_USAGE, "expected a space ticket, got a folder ticket. Use 'ghostnet folder join'");
     if (body == 0)
         return gn_cli_fail(
             GN_EXIT_USAGE,

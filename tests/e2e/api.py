@@ -13,7 +13,7 @@ import subprocess
 import time
 
 from libstreams import Echo, echoes, expose, forward
-from libswarm import PATIENCE, Swarm, check, main
+from libswarm import PATIENCE, Swarm, check, main, wait_for
 
 BYTES = {"Content-Type": "application/octet-stream"}
 JSON = {"Content-Type": "application/json"}
@@ -175,6 +175,22 @@ def ask_about_files(api, other):
     api.ask("DELETE", "/v1/files/{root}", root=shared["root"])
 
 
+def ask_about_folders(api):
+    root = api.node.dir + "-folder"
+    os.mkdir(root)
+    folder = api.ask("POST", "/v1/folders", {"path": root})["id"]
+    wait_for("the first scan", lambda: api.ask("GET", "/v1/folders/{folder}", folder=folder)["state"] == "alone")
+    api.ask("POST", "/v1/folders/{folder}/tickets", {"write": True, "name": "laptop"}, folder=folder)
+    check(api.ask("GET", "/v1/folders/{folder}/writers", folder=folder)["writers"], "the writer is not listed")
+    api.ask("DELETE", "/v1/folders/{folder}/writers/{writer}", query="?force=1", folder=folder, writer="laptop")
+    api.ask("GET", "/v1/folders/{folder}/trash", folder=folder)
+    api.ask("POST", "/v1/folders/{folder}/restore", {"path": "nothing"}, folder=folder)
+    for action in ("confirm", "pause", "resume"):
+        api.ask("POST", "/v1/folders/{folder}/" + action, folder=folder)
+    check(api.ask("GET", "/v1/folders")["folders"][0]["path"] == root, "the folder is not listed")
+    api.ask("DELETE", "/v1/folders/{folder}", folder=folder)
+
+
 def every_answer_is_as_the_description_says():
     if not importlib.util.find_spec("jsonschema"):
         return "SKIPPED: Python's jsonschema is missing (Debian package python3-jsonschema)"
@@ -187,6 +203,7 @@ def every_answer_is_as_the_description_says():
         ask_about_peers_and_lookups(api, other)
         ask_about_values(api)
         ask_about_spaces(api)
+        ask_about_folders(api)
         ask_about_topics(api)
         ask_about_streams(api, other)
         ask_about_files(api, other)

@@ -1,0 +1,120 @@
+/* cli/commands/folder_id.c - finds a synced folder by its id, a prefix of its id, or a path. */
+#include "cli/commands/folder_id.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/name.h"
+
+#define PREFIX_MIN 4U
+
+/* Resolves the symbolic links in the part of `path` that exists, because the node knows a folder by its real path. */
+static bool resolve_path(char out[PATH_MAX], const char *path)
+{
+    char head[PATH_MAX], real[PATH_MAX];
+    if (!*path || (*path != '/' && !getcwd(real, sizeof real)))
+        return false;
+    const int len = snprintf(head, sizeof head, "%s/%s", *path == '/' ? "" : real, path);
+    if (len < 0 || len >= PATH_MAX)
+        return false;
+    size_t end = (size_t)len;
+    while (end > 1 && head[end - 1] == '/')
+        head[--end] = '\0';
+    for (size_t cut = end; cut > 0; cut--) {
+        const char next = head[cut];
+        if (next != '/' && next != '\0')
+            continue;
+        head[cut] = '\0';
+        const bool exists = realpath(head, real) != NULL;
+        head[cut] = next;
+        if (exists)
+            return snprintf(out, PATH_MAX, "%s%s", strcmp(real, "/") == 0 && next ? "" : real, head + cut) < PATH_MAX;
+    }
+    memcpy(out, head, end + 1U);
+    return true;
+}
+
+/* Returns the rest of `path` below `root`, or NULL if `path` is not inside `root`. */
+static const char *path_below(const char *root, const char *path)
+{
+    const size_t len = strlen(root);
+    if (strncmp(path, root, len) != 0 || (path[len] != '/' && path[len] != '\0'))
+        return NULL;
+    return path + len + (path[len] == '/');
+}
+
+bool gn_cli_folder_relative(char out[PATH_MAX], const struct gn_cli_folder *folder, const char *path)
+{
+    char real[PATH_MAX];
+    const char *rest = resolve_path(real, path) ? path_below(folder->root, real) : NULL;
+    if (rest)
+        (void)snprintf(out, PATH_MAX, "%s", rest);
+    return rest != NULL;
+}
+
+/* Returns true if `path` is inside `folder`. The API escapes a root that is not printable text, so the root is also
+ * tried in its unescaped form. */
+static bool contains_path(struct gn_cli_folder *folder, const char *path)
+{
+    char plain[PATH_MAX];
+    size_t len = 0;
+    if (path_below(folder->root, path))
+        return true;
+    if (gn_name_unescape((uint8_t *)plain, &len, sizeof plain - 1U, gn_slice_str(folder->root)))
+        return false;
+    plain[len] = '\0';
+    if (!path_below(plain, path))
+        return false;
+    memcpy(folder->root, plain, len + 1U);
+    return true;
+}
+
+static size_t id_prefix_len(const char *text)
+{
+    const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
+    /* A prefix that was copied from a listing may end in an ellipsis. */
+    return len >= PREFIX_MIN && (!text[len] || strcmp(text + len, "\u2026") == 0) ? len : 0;
+}
+
+int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char *text)
+{
+    struct gn_cli_folder by_path = {0};
+    char path[PATH_MAX], id[GN_ID_TEXT_LEN + 1], shown[128];
+    json_t *answer = NULL, *item = NULL;
+    size_t i = 0, matches = 0;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/folders"},
+                                    GN_SECONDS(15), NULL, &answer);
+    if (code)
+        return code;
+    const char *prefix = gn_cli_read_id(id, text) == GN_OK ? id : text;
+    const size_t prefix_len = id_prefix_len(prefix);
+    const bool is_path = prefix != id && resolve_path(path, text);
+    json_array_foreach(json_object_get(answer, "folders"), i, item)
+    {
+        struct gn_cli_folder folder = {0};
+        (void)snprintf(folder.id, sizeof folder.id, "%s", gn_cli_text(item, "id"));
+        (void)snprintf(folder.root, sizeof folder.root, "%s", gn_cli_text(item, "path"));
+        if (is_path && contains_path(&folder, path))
+            by_path = folder;
+        if (prefix_len > 0 && strncmp(folder.id, prefix, prefix_len) == 0) {
+            *out = folder;
+            matches++;
+        }
+    }
+    json_decref(answer);
+    by_path.by_path = true;
+    gn_cli_sanitize(shown, sizeof shown, text);
+    /* In a synced folder, every word is a path inside that folder, so a word that looks like an id must exist. */
+    if (*by_path.id &&
+        (prefix_len == 0 || access(text, F_OK) == 0 || (matches == 0 && strcmp(path, by_path.root) == 0)))
+        *out = by_path;
+    else if (matches > 1)
+        return gn_cli_fail(GN_EXIT_USAGE, "several folders have an id that starts with '%s'. Give more of the id",
+                           shown);
+    else if (matches == 0)
+        return gn_cli_fail(GN_EXIT_NOT_FOUND, "no synced folder has the id or path '%s'. See 'ghostnet folder list'",
+                           shown);
+    return GN_EXIT_DONE;
+}

@@ -1,0 +1,181 @@
+/* cli/commands/folder_status.c - the commands `folder list` and `folder status`. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/folder_id.h"
+#include "cli/term/progress.h"
+#include "cli/term/table.h"
+
+#define REQUEST_TIMEOUT GN_SECONDS(30)
+#define POLL_US 200000U
+#define TEXT_MAX 1024U
+
+static void list_folder(struct gn_listing *listing, const json_t *folder, bool on_terminal)
+{
+    char path[PATH_MAX], files[32], size[GN_UNITS_TEXT_MAX];
+    gn_cli_sanitize(path, sizeof path, gn_cli_text(folder, "path"));
+    (void)snprintf(files, sizeof files, "%.0f", gn_cli_number(folder, "files"));
+    gn_units_show_size(size, (uint64_t)gn_cli_number(folder, "bytes"));
+    const char *const cells[] = {
+        gn_cli_text(folder, "id"), gn_cli_text(folder, "state"), gn_cli_text(folder, "role"), files, size, path};
+    if (on_terminal)
+        gn_listing_add(listing, cells);
+    else
+        (void)printf("%s  %-8s  %-6s  %s\n", cells[0], cells[1], cells[2], path);
+}
+
+static int cmd_folder_list(struct gn_cli *cli)
+{
+    static const struct gn_listing_column columns[] = {{.title = "folder", .id = true, .drop = 4},
+                                                       {.title = "state"},
+                                                       {.title = "role", .drop = 2},
+                                                       {.title = "files", .right = true, .drop = 3},
+                                                       {.title = "size", .right = true, .drop = 1},
+                                                       {.title = "path"},
+                                                       {0}};
+    const size_t width = cli->json ? 0 : gn_listing_width();
+    struct gn_listing listing;
+    json_t *answer = NULL, *folder = NULL;
+    size_t i = 0;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/folders"},
+                                    REQUEST_TIMEOUT, NULL, &answer);
+    if (code)
+        return code;
+    gn_listing_init(&listing, columns);
+    json_array_foreach(json_object_get(answer, "folders"), i, folder)
+    {
+        if (cli->json)
+            gn_cli_print_json(folder);
+        else
+            list_folder(&listing, folder, width > 0);
+    }
+    gn_listing_print(&listing, stdout, width);
+    gn_listing_fini(&listing);
+    if (i == 0 && !cli->json)
+        gn_cli_say(cli, "this node has no synced folders. Add one with 'ghostnet folder add DIR'");
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+const struct gn_cli_command gn_cli_cmd_folder_list = {
+    .name = "folder list",
+    .args = "",
+    .summary = "list the synced folders",
+    .help = "Prints the id, state, role and path of each synced folder.",
+    .run = cmd_folder_list,
+};
+
+static void print_problems(const json_t *folder)
+{
+    json_t *problem = NULL;
+    size_t i = 0;
+    json_array_foreach(json_object_get(folder, "problems"), i, problem)
+    {
+        char path[PATH_MAX], reason[TEXT_MAX];
+        gn_cli_sanitize(path, sizeof path, gn_cli_text(problem, "path"));
+        gn_cli_sanitize(reason, sizeof reason, gn_cli_text(problem, "reason"));
+        (void)printf("%-9s %s: %s\n", i == 0 ? "problems" : "", path, reason);
+    }
+    if (gn_cli_number(folder, "problems_total") > (double)i)
+        (void)printf("%-9s and %.0f more\n", "", gn_cli_number(folder, "problems_total") - (double)i);
+}
+
+static void print_status(const json_t *folder)
+{
+    char path[PATH_MAX], detail[TEXT_MAX], size[GN_UNITS_TEXT_MAX];
+    json_t *member = NULL;
+    size_t i = 0;
+    gn_cli_sanitize(path, sizeof path, gn_cli_text(folder, "path"));
+    gn_cli_sanitize(detail, sizeof detail, gn_cli_text(folder, "detail"));
+    gn_units_show_size(size, (uint64_t)gn_cli_number(folder, "bytes"));
+    (void)printf("folder    %s\npath      %s\nrole      %s\n", gn_cli_text(folder, "id"), path,
+                 gn_cli_text(folder, "role"));
+    (void)printf("state     %s%s%s\n", gn_cli_text(folder, "state"), *detail ? ": " : "", detail);
+    (void)printf("files     %.0f (%s)\n", gn_cli_number(folder, "files"), size);
+    gn_units_show_size(size, (uint64_t)gn_cli_number(folder, "pending_bytes"));
+    if (gn_cli_number(folder, "pending") > 0)
+        (void)printf("pending   %.0f path%s, %s to download\n", gn_cli_number(folder, "pending"),
+                     gn_cli_plural(gn_cli_number(folder, "pending")), size);
+    gn_units_show_size(size, (uint64_t)gn_cli_number(folder, "trash_bytes"));
+    if (gn_cli_number(folder, "trash_files") > 0)
+        (void)printf("trash     %.0f (%s)\n", gn_cli_number(folder, "trash_files"), size);
+    json_array_foreach(json_object_get(folder, "members"), i, member)
+    {
+        (void)printf("%-9s %s  %s\n", i == 0 ? "members" : "", gn_cli_text(member, "id"),
+                     json_is_true(json_object_get(member, "reached")) ? gn_cli_text(member, "state") : "not reached");
+    }
+    print_problems(folder);
+}
+
+/* Returns true while the folder can still become synced without the user's help. */
+static bool is_progressing(const json_t *folder)
+{
+    const char *state = gn_cli_text(folder, "state");
+    return strcmp(state, "scanning") == 0 || strcmp(state, "syncing") == 0 || strcmp(state, "alone") == 0;
+}
+
+static int cmd_folder_status(struct gn_cli *cli)
+{
+    struct gn_cli_folder folder;
+    struct gn_progress bar;
+    char target[GN_ID_TEXT_LEN + 16], text[TEXT_MAX];
+    json_t *answer = NULL;
+    const bool waits = gn_cli_value(cli, "wait") != NULL;
+    const gn_time_us deadline = cli->timeout_us ? gn_os_clock_now() + cli->timeout_us : GN_TIME_NEVER;
+    int code = gn_cli_folder_find(cli, &folder, cli->args_len > 0 ? cli->args[0] : ".");
+    if (code)
+        return code;
+    (void)snprintf(target, sizeof target, "/v1/folders/%s", folder.id);
+    gn_progress_init(&bar, waits && !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    cli->bar = &bar;
+    for (;;) {
+        struct gn_rpc_request request = {.method = "GET", .target = target};
+        code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &answer);
+        if (code || !waits || !is_progressing(answer) || gn_os_clock_now() >= deadline)
+            break;
+        gn_cli_sanitize(text, sizeof text, gn_cli_text(answer, *gn_cli_text(answer, "detail") ? "detail" : "state"));
+        gn_progress_wait(&bar, text);
+        json_decref(answer);
+        answer = NULL;
+        (void)usleep(POLL_US);
+    }
+    cli->bar = NULL;
+    gn_progress_end(&bar);
+    if (!code && cli->json)
+        gn_cli_print_json(answer);
+    else if (!code)
+        print_status(answer);
+    if (!code && waits && strcmp(gn_cli_text(answer, "state"), "synced") != 0)
+        code = gn_cli_fail(is_progressing(answer) ? GN_EXIT_TIMEOUT : GN_EXIT_FAILED,
+                           "the folder is not synced: its state is '%s'", gn_cli_text(answer, "state"));
+    json_decref(answer);
+    return code;
+}
+
+static const struct gn_cli_option folder_status_options[] = {
+    {"wait", 0, NULL, "wait until the folder is synced; fail if it needs attention or --timeout expires"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_folder_status = {
+    .name = "folder status",
+    .args = "[FOLDER]",
+    .summary = "show whether a folder is in sync",
+    .help = "Asks the other members for their state, and prints the state of the folder:\n"
+            "  synced    this node and all reachable members have exchanged every change\n"
+            "  scanning  the node is looking for local changes\n"
+            "  syncing   changes are being sent or received\n"
+            "  alone     no other member is reachable\n"
+            "  held      most files were deleted, and the deletions wait for 'folder confirm' or 'folder restore'\n"
+            "  blocked   some paths cannot be synced, and are listed with the reasons\n"
+            "  paused    'folder pause' has stopped the sync\n"
+            "  missing   the directory is gone or was replaced, for example because its disk is not mounted\n\n"
+            "FOLDER is the folder's id, the first characters of the id, or a path inside the folder. The default\n"
+            "is the current directory.",
+    .options = folder_status_options,
+    .args_max = 1,
+    .run = cmd_folder_status,
+};
