@@ -354,7 +354,7 @@ static void deliver_committed_writes(struct gn_spaces *s)
 static void fail_uncommitted_write(struct gn_spaces *s, const struct write *w)
 {
     char why[GN_API_DETAIL_MAX];
-    (void)snprintf(why, sizeof why, "%.140s. The write was already sent to other members, so it may still take effect",
+    (void)snprintf(why, sizeof why, "%.140s. Other members may have the write, so it may still take effect",
                    gn_spaces_store_error(s->store));
     if (w->space->pushed_early)
         gn_api_fail(w->call, w->waiter.err, why);
