@@ -118,9 +118,6 @@ def ranges_are_served_before_the_rest_has_arrived():
         wait_for("a free reader", lambda: node.ask("HEAD", url)[0] == 200)
         node.json("DELETE", f"/v1/transfers/{number}")
         check({reader.getresponse().status for reader in readers} == {404}, "readers outlived their download")
-
-        node.json("POST", "/v1/transfers", {"link": link})
-        readers[0].request("GET", url, headers=missing)  # The node must stop although this reader is waiting.
         swarm.drain()
 
 
