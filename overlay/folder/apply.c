@@ -196,6 +196,8 @@ static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const 
     err = rename_to_copy(r, &copy, row, loser);
     if (err != GN_OK)
         return err;
+    /* The scan in this step may have published the file, and the sync of its old path would miss it now. */
+    gn_folder_tree_touch(tree, gn_slice_str(copy.path));
     gn_folder_dirty_add(r->local.dirty, copy.path, tree->now);
     if (!gn_folder_rules_ignore(r->local.rules, copy.path, row->base.content.kind)) {
         copy.base.stat = row->base.stat;

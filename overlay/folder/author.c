@@ -169,8 +169,11 @@ void gn_folder_author_keep_dir(struct gn_folder_author *a, struct gn_folder_row 
     while (a->writable && !has_own_child && gn_folder_store_next(x->store, &c)) {
         struct gn_folder_row child;
         gn_folder_index_load(x, &child, gn_folder_index_child(x, row->path, &c));
-        for (size_t i = 0; i < child.records_len; i++)
-            has_own_child = has_own_child || is_own(a, &child.records[i]);
+        for (size_t i = 0; i < child.records_len; i++) {
+            const struct gn_folder_actor *actor =
+                gn_folder_actors_find(&x->actors, child.records[i].record.stamp.actor);
+            has_own_child = has_own_child || (child.records[i].live && actor && gn_id_eq(&actor->member, &a->member));
+        }
     }
     if (has_own_child) {
         send_version(a, row, gn_slice_str(""), false);

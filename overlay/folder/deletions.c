@@ -30,7 +30,8 @@ static void publish(struct gn_folder_deletions *d, struct gn_folder_row *row)
         return;
     }
     const enum gn_err err = gn_folder_tree_stat_exact(tree, row->path, &st);
-    const bool replaced = row->base.content.kind == GN_FOLDER_DIR && st.kind != GN_FOLDER_DIR;
+    const bool replaced =
+        row->base.content.kind == GN_FOLDER_DIR && st.kind != GN_FOLDER_DIR && st.kind != GN_FOLDER_MOUNT;
     if (err != GN_OK || st.kind != GN_FOLDER_ABSENT)
         gn_folder_dirty_add(d->local.dirty, row->path, tree->now);
     if (err != GN_OK || (st.kind != GN_FOLDER_ABSENT && !replaced)) {

@@ -201,6 +201,13 @@ static bool verify(struct gn_folder_trash *t, struct entry *e, bool thorough)
     return false;
 }
 
+static void start_recent_checks(struct gn_folder_trash *t)
+{
+    const gn_time_us now = t->local.tree->now;
+    t->recent_due = t->recent_until > now ? t->recent_due : now + RECENT_INTERVAL;
+    t->recent_until = now + RECENT_PERIOD;
+}
+
 void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struct gn_folder_row *row, bool removed)
 {
     struct gn_folder_tree *tree = t->local.tree;
@@ -218,8 +225,7 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
     save(tree->store, &e);
     if (!expected)
         (void)verify(t, &e, true);
-    t->recent_due = t->recent_until > tree->now ? t->recent_due : tree->now + RECENT_INTERVAL;
-    t->recent_until = tree->now + RECENT_PERIOD;
+    start_recent_checks(t);
 }
 
 /* ---- Moves ---- */
@@ -287,6 +293,8 @@ void gn_folder_trash_recover(struct gn_folder_trash *t)
         gn_folder_store_release(s, mark);
     }
     gn_buffer_fini(&names, s->alloc);
+    if (count > 0)
+        start_recent_checks(t);
     t->sweep_due = 0;
     t->sweep_next = 0;
 }
