@@ -1,0 +1,1022 @@
+/* tests/sim/test_folder_situations.c - situations in which file synchronizers lose data, on model disks. */
+#include "tests/support/gn_cmocka.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "overlay/folder/path.h"
+#include "sim/folder/oracle.h"
+#include "tests/support/failing_alloc.h"
+
+#define SECOND_NS INT64_C(1000000000)
+#define DAY_NS (86400 * SECOND_NS)
+#define LISTING_SIZE 4096U
+
+/* A hook that acts on one kind of operation. */
+struct trap {
+    struct gn_fmember *member;
+    const char *operation, *path; /* A NULL path matches every path. */
+    enum gn_err error;
+    void (*once)(struct gn_fmember *m);
+};
+
+static struct gn_fswarm swarm;
+static struct trap trap;
+static struct gn_fmember *const a = &swarm.members[0], *const b = &swarm.members[1], *const c = &swarm.members[2];
+
+/* ---- Acting as a user ---- */
+
+static struct gn_folder_disk ops(struct gn_fmember *m)
+{
+    return gn_fdisk_interface(&m->disk);
+}
+
+static struct gn_fdisk_inode inode_at(const struct gn_fmember *m, const char *path)
+{
+    struct gn_fdisk_inode inode;
+    assert_true(gn_fdisk_find(&m->disk, path, &inode));
+    return inode;
+}
+
+static void put(struct gn_fmember *m, const char *path, const char *text)
+{
+    char dir[GN_FOLDER_PATH_MAX];
+    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
+        (void)snprintf(dir, sizeof dir, "%.*s", (int)(slash - path), path);
+        (void)ops(m).make_dir(&m->disk, dir, 0);
+    }
+    assert_int_equal(ops(m).write(&m->disk, path, gn_slice_str(text)), GN_OK);
+}
+
+static void put_many(struct gn_fmember *m, const char *dir, unsigned count)
+{
+    char path[64];
+    for (unsigned i = 0; i < count; i++) {
+        (void)snprintf(path, sizeof path, "%s/%u/%u", dir, i % 7U, i);
+        put(m, path, path);
+    }
+}
+
+static void rm(struct gn_fmember *m, const char *path)
+{
+    gn_fdisk_remove_tree(&m->disk, path);
+}
+
+static void mv(struct gn_fmember *m, const char *from, const char *to)
+{
+    assert_int_equal(ops(m).rename(&m->disk, from, to), GN_OK);
+}
+
+static void set_attributes(struct gn_fmember *m, const char *path, uint8_t mode, int64_t mtime_ns)
+{
+    assert_int_equal(ops(m).set_attributes(&m->disk, path, mode, mtime_ns), GN_OK);
+}
+
+static void run(gn_time_us duration)
+{
+    gn_fswarm_run(&swarm, duration, 100);
+    assert_false(swarm.spinning);
+}
+
+static void settle(void)
+{
+    run(GN_SECONDS(5));
+    run(GN_SECONDS(5));
+}
+
+static void restart(struct gn_fmember *m)
+{
+    gn_fmember_stop(m);
+    gn_fmember_start(m);
+}
+
+/* Lets every member publish its changes alone, and then connects them again. */
+static void settle_concurrently(void)
+{
+    b->partition = 1;
+    c->partition = 2;
+    settle();
+    b->partition = c->partition = 0;
+    settle();
+}
+
+static enum gn_err spring_trap(void *data, const char *operation, const char *path)
+{
+    void (*const once)(struct gn_fmember *) = trap.once;
+    (void)data;
+    if (strcmp(operation, trap.operation) != 0 || (trap.path && !gn_folder_path_within(path, trap.path)))
+        return GN_OK;
+    trap.once = NULL;
+    if (once)
+        once(trap.member);
+    return trap.error;
+}
+
+static void set_trap(struct trap t)
+{
+    trap = t;
+    t.member->hook.fn = spring_trap;
+}
+
+/* ---- Checking ---- */
+
+static void list_entry(void *data, const char *path, const struct gn_fdisk_inode *inode)
+{
+    char *out = data;
+    const size_t len = strlen(out);
+    const char *tag = strstr(path, ".conflict-");
+    const char *separator = inode->stat.kind == GN_FOLDER_DIR ? "/" : inode->stat.kind == GN_FOLDER_SYMLINK ? ">" : "=";
+    (void)snprintf(out + len, LISTING_SIZE - len, "%s%.*s%s%s%s", len ? " " : "",
+                   (int)(tag ? (size_t)(tag - path) : strlen(path)), path, tag ? "~" : "", separator, inode->data);
+}
+
+/* Describes a tree as "dir/ file=text link>target". A conflict name is cut to its stem and a tilde. */
+static const char *listing(const struct gn_fmember *m)
+{
+    static char text[LISTING_SIZE];
+    text[0] = '\0';
+    gn_fdisk_walk(&m->disk, "", false, list_entry, text);
+    return text;
+}
+
+static struct gn_folder_status status(const struct gn_fmember *m)
+{
+    struct gn_folder_status st;
+    gn_folder_engine_status(m->engine, &st);
+    return st;
+}
+
+static void list_problem(void *data, const struct gn_folder_problem *problem)
+{
+    char *out = data;
+    const size_t len = strlen(out);
+    (void)snprintf(out + len, LISTING_SIZE - len, "%s%s:%s", len ? " " : "", problem->path,
+                   gn_folder_reason_name(problem->reason));
+    for (unsigned i = 0; problem->reason == GN_FOLDER_UNAVAILABLE && i < swarm.len; i++) {
+        const struct gn_id id = gn_fmember_id(&swarm.members[i]);
+        if (gn_id_eq(&id, &problem->author))
+            (void)snprintf(out + strlen(out), LISTING_SIZE - strlen(out), "@%c", 'a' + i);
+    }
+}
+
+static const char *problems(const struct gn_fmember *m)
+{
+    static char text[LISTING_SIZE];
+    text[0] = '\0';
+    gn_folder_engine_problems(m->engine, 10, list_problem, text);
+    return text;
+}
+
+#define EXPECT_STATE(m, name) assert_string_equal(gn_folder_state_name(status(m).state), name)
+#define EXPECT_TREE(m, text) assert_string_equal(listing(m), text)
+#define EXPECT_EVERYWHERE(text) (expect_equal(), EXPECT_TREE(a, text))
+
+static void expect_equal(void)
+{
+    static struct gn_foracle oracle;
+    oracle.verdict[0] = '\0';
+    for (unsigned i = 0; i < swarm.len; i++) {
+        EXPECT_STATE(&swarm.members[i], "synced");
+        gn_foracle_check_equal(&oracle, "unequal", &a->disk, &swarm.members[i].disk);
+    }
+    assert_string_equal(oracle.verdict, "");
+}
+
+/* Checks that every member has each of the space-separated texts, under any name. */
+static void expect_texts(const char *texts, uint64_t files)
+{
+    char wanted[32];
+    expect_equal();
+    assert_int_equal(status(a).files, files);
+    for (size_t len; (len = strcspn(texts, " ")) > 0; texts += len + (texts[len] ? 1U : 0U)) {
+        (void)snprintf(wanted, sizeof wanted, "=%.*s", (int)len, texts);
+        assert_non_null(strstr(listing(a), wanted));
+    }
+}
+
+static int start_members(void **state)
+{
+    (void)state;
+    gn_fswarm_init(&swarm, 3, 1);
+    for (unsigned i = 0; i < swarm.len; i++)
+        gn_fmember_start(&swarm.members[i]);
+    settle();
+    return 0;
+}
+
+static int stop_members(void **state)
+{
+    (void)state;
+    gn_fswarm_fini(&swarm);
+    return 0;
+}
+
+#define TEST(name) static void name(__attribute__((unused)) void **state)
+
+/* Replaces a member with a new machine that has not started yet. */
+static void wipe(struct gn_fmember *m)
+{
+    gn_fmember_stop(m);
+    gn_fdisk_restore(&m->disk, NULL);
+    gn_fdb_fini(&m->db);
+    m->space.len = 0;
+}
+
+/* ---- Disks and databases that go away ---- */
+
+static void unmount(struct gn_fmember *m)
+{
+    m->disk.unmounted = true;
+}
+
+TEST(a_disk_that_vanishes_during_a_scan_is_missing_and_publishes_nothing)
+{
+    put(a, "d/x", "1");
+    put(a, "y", "2");
+    settle();
+    const uint64_t published = swarm.published;
+    set_trap((struct trap){a, "list", "d", GN_OK, unmount});
+    gn_folder_engine_rescan(a->engine);
+    settle();
+    EXPECT_STATE(a, "missing");
+    a->disk.unmounted = false;
+    settle();
+    assert_int_equal(swarm.published, published);
+    EXPECT_EVERYWHERE("d/ d/x=1 y=2");
+}
+
+TEST(an_empty_or_older_disk_merges_as_a_join_after_confirmation)
+{
+    struct gn_fdb backup = {0};
+    uint64_t count = 0;
+    put(a, "x", "1");
+    settle();
+    gn_fdb_copy(&backup, &a->disk.state);
+    put(a, "x", "2");
+    put(a, "y", "3");
+    settle();
+    for (unsigned older = 0; older < 2U; older++) {
+        gn_fdisk_restore(&a->disk, older ? &backup : NULL);
+        gn_folder_engine_rescan(a->engine);
+        settle();
+        EXPECT_STATE(a, "missing");
+        EXPECT_TREE(b, "x=2 y=3");
+        assert_int_equal(gn_fmember_confirm(a, &count), GN_OK);
+        settle();
+        EXPECT_EVERYWHERE(older ? "x=2 x~=1 y=3" : "x=2 y=3");
+    }
+    gn_fdb_fini(&backup);
+}
+
+TEST(the_deletion_of_most_files_is_held_until_the_user_decides)
+{
+    uint64_t count = 0;
+    put_many(a, "d", 120);
+    settle();
+    rm(a, "d");
+    put(a, "new", "1");
+    settle();
+    restart(a);
+    settle();
+    EXPECT_STATE(a, "held");
+    assert_int_equal(status(a).held, 120);
+    assert_int_equal(status(b).files, 121);
+    assert_int_equal(gn_fmember_restore(a, NULL, &count), GN_OK);
+    settle();
+    expect_equal();
+    assert_int_equal(status(a).files, 121);
+    rm(a, "d");
+    settle();
+    assert_int_equal(gn_fmember_confirm(a, &count), GN_OK);
+    assert_int_equal(count, 120);
+    settle();
+    EXPECT_EVERYWHERE("new=1");
+    assert_int_equal(gn_fmember_confirm(a, &count), GN_E_NOT_FOUND);
+}
+
+TEST(a_slow_deletion_of_most_files_is_held_too)
+{
+    char path[64];
+    put_many(a, "d", 120);
+    settle();
+    for (unsigned i = 0; i < 120U; i++) {
+        (void)snprintf(path, sizeof path, "d/%u/%u", i % 7U, i);
+        rm(a, path);
+        run(GN_MS(40));
+    }
+    settle();
+    assert_int_equal(status(a).held, 120);
+    assert_int_equal(status(b).files, 120);
+}
+
+TEST(joining_with_existing_files_gives_the_union_and_fetches_no_equal_file)
+{
+    wipe(b);
+    put(a, "same", "1");
+    put(a, "differs", "2");
+    put(a, "theirs", "3");
+    put(b, "same", "1");
+    put(b, "differs", "4");
+    put(b, "mine", "5");
+    settle();
+    gn_fmember_start(b);
+    settle();
+    EXPECT_EVERYWHERE("differs=2 differs~=4 mine=5 same=1 theirs=3");
+    assert_int_equal(b->fetched, 2);
+}
+
+TEST(edits_after_a_restore_or_a_lost_database_are_concurrent)
+{
+    struct gn_fdb disk = {0}, db = {0};
+    put(a, "x", "1");
+    settle();
+    gn_fdb_copy(&disk, &a->disk.state);
+    gn_fdb_copy(&db, &a->db);
+    const size_t space_len = a->space.len;
+    put(a, "x", "2");
+    settle();
+    gn_fmember_stop(a);
+    gn_fdisk_restore(&a->disk, &disk);
+    gn_fdb_copy(&a->db, &db);
+    a->space.len = space_len;
+    put(a, "x", "3");
+    gn_fmember_start(a);
+    settle_concurrently();
+    expect_texts("2 3", 2);
+    gn_fmember_stop(b);
+    gn_fdb_fini(&b->db);
+    put(b, "x", "4");
+    gn_fmember_start(b);
+    settle();
+    expect_texts("2 3 4", 3);
+    gn_fdb_fini(&disk);
+    gn_fdb_fini(&db);
+}
+
+TEST(a_full_disk_keeps_the_old_file_and_resumes_unaided)
+{
+    static const char *const operations[] = {"write", "commit", "exchange", "sync"};
+    char text[8] = "0", before[16];
+    put(a, "x", text);
+    settle();
+    for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++) {
+        (void)snprintf(before, sizeof before, "x=%s", text);
+        text[0]++;
+        set_trap((struct trap){b, operations[i], NULL, GN_E_NO_SPACE, NULL});
+        put(a, "x", text);
+        settle();
+        EXPECT_TREE(b, before);
+        EXPECT_STATE(b, "blocked");
+        b->hook.fn = NULL;
+        run(GN_MINUTES(1));
+        expect_texts(text, 1);
+    }
+}
+
+TEST(a_directory_that_cannot_be_listed_is_unknown_and_not_deleted)
+{
+    put(a, "d/x", "1");
+    settle();
+    for (unsigned i = 0; i < 2U; i++) {
+        set_trap((struct trap){a, i ? "stat" : "list", "d", GN_E_DESCRIPTORS, NULL});
+        put(a, "y", i ? "3" : "2");
+        gn_folder_engine_rescan(a->engine);
+        settle();
+        assert_string_equal(problems(a), "d:unreadable");
+        EXPECT_TREE(b, i ? "d/ d/x=1 y=3" : "d/ d/x=1 y=2");
+    }
+    a->hook.fn = NULL;
+    run(GN_MINUTES(2));
+    expect_equal();
+}
+
+/* ---- Concurrent changes ---- */
+
+static void find_conflict(void *data, const char *path, const struct gn_fdisk_inode *inode)
+{
+    (void)inode;
+    if (gn_folder_path_is_conflict(path))
+        (void)snprintf(data, GN_FOLDER_PATH_MAX, "%s", path);
+}
+
+TEST(concurrent_edits_are_all_kept_even_in_conflict_copies)
+{
+    char copy[GN_FOLDER_PATH_MAX] = "";
+    put(a, "x.txt", "0");
+    settle();
+    put(a, "x.txt", "1");
+    put(b, "x.txt", "2");
+    put(c, "x.txt", "3");
+    settle_concurrently();
+    expect_texts("1 2 3", 3);
+    assert_int_equal(status(a).conflicts, 2);
+    gn_fdisk_walk(&a->disk, "", false, find_conflict, copy);
+    put(a, copy, "4");
+    put(b, copy, "5");
+    settle_concurrently();
+    expect_texts("4 5", 4);
+}
+
+TEST(equal_edits_do_not_conflict_and_the_private_mode_wins)
+{
+    put(a, "x", "1");
+    put(b, "x", "1");
+    set_attributes(b, "x", GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    put(c, "x", "1");
+    settle_concurrently();
+    EXPECT_EVERYWHERE("x=1");
+    assert_int_equal(inode_at(a, "x").stat.mode, GN_FOLDER_MODE_PRIVATE);
+}
+
+TEST(an_edit_survives_a_concurrent_deletion_or_rename_at_its_path)
+{
+    put(a, "x", "1");
+    put(a, "y", "2");
+    settle();
+    rm(a, "x");
+    mv(a, "y", "z");
+    put(b, "x", "3");
+    put(b, "y", "4");
+    settle_concurrently();
+    EXPECT_EVERYWHERE("x=3 y=4 z=2");
+}
+
+TEST(a_child_added_to_a_deleted_directory_keeps_only_its_parents)
+{
+    put(a, "d/e/x", "1");
+    put(a, "d/f/y", "2");
+    set_attributes(a, "d", GN_FOLDER_MODE_PRIVATE, 0);
+    settle();
+    rm(a, "d");
+    put(b, "d/e/new", "3");
+    settle_concurrently();
+    EXPECT_EVERYWHERE("d/ d/e/ d/e/new=3");
+    assert_int_equal(inode_at(a, "d").stat.mode, GN_FOLDER_MODE_PRIVATE);
+}
+
+TEST(a_directory_keeps_the_name_and_a_concurrent_file_becomes_a_copy)
+{
+    put(a, "x", "1");
+    put(b, "x/y", "2");
+    settle_concurrently();
+    EXPECT_EVERYWHERE("x/ x/y=2 x~=1");
+}
+
+static void edit_x(struct gn_fmember *m)
+{
+    put(m, "x", "9");
+}
+
+TEST(an_edit_just_before_a_replacement_or_removal_survives)
+{
+    put(a, "x", "1");
+    settle();
+    set_trap((struct trap){b, "exchange", "x", GN_OK, edit_x});
+    put(a, "x", "2");
+    settle();
+    EXPECT_EVERYWHERE("x=2 x~=9");
+    set_trap((struct trap){b, "rename", "x", GN_OK, edit_x});
+    rm(a, "x");
+    settle();
+    EXPECT_EVERYWHERE("x=9 x~=9");
+}
+
+TEST(a_member_that_returns_after_a_year_applies_deletions_and_keeps_its_edits)
+{
+    swarm.compact_after = 1;
+    restart(a);
+    put(a, "deleted", "1");
+    put(a, "edited", "2");
+    settle();
+    gn_fmember_stop(c);
+    rm(a, "deleted");
+    rm(a, "edited");
+    put(c, "edited", "3");
+    settle();
+    swarm.now += GN_MINUTES(365U * 24U * 60U);
+    settle();
+    assert_true(swarm.retracted > 0);
+    gn_fmember_start(c);
+    settle();
+    EXPECT_EVERYWHERE("edited=3");
+}
+
+/* ---- Ignoring ---- */
+
+TEST(a_deleted_directory_with_ignored_files_stays_locally)
+{
+    put(a, ".ghostnetignore", "*.o\n");
+    put(a, "d/x", "1");
+    settle();
+    put(b, "d/x.o", "2");
+    rm(a, "d");
+    settle();
+    gn_folder_engine_rescan(b->engine);
+    settle();
+    EXPECT_TREE(a, ".ghostnetignore=*.o\n");
+    EXPECT_TREE(b, ".ghostnetignore=*.o\n d/ d/x.o=2");
+    EXPECT_STATE(b, "synced");
+    rm(b, "d/x.o");
+    settle();
+    EXPECT_EVERYWHERE(".ghostnetignore=*.o\n");
+}
+
+TEST(ignoring_and_unignoring_a_path_spreads_no_deletion)
+{
+    put(a, "d/x", "1");
+    put(a, "d/y", "2");
+    settle();
+    put(b, ".ghostnet/ignore", "d/");
+    rm(b, "d/x");
+    settle();
+    put(a, "d/y", "3");
+    settle();
+    EXPECT_TREE(b, "d/ d/y=2");
+    EXPECT_STATE(b, "synced");
+    rm(b, ".ghostnet/ignore");
+    settle();
+    EXPECT_EVERYWHERE("d/ d/x=1 d/y=3 d/y~=2");
+}
+
+TEST(a_joining_member_gets_the_shared_rules_before_it_scans)
+{
+    wipe(b);
+    put(a, ".ghostnetignore", "secret");
+    put(b, "secret", "1");
+    put(b, "x", "2");
+    settle();
+    gn_fmember_start(b);
+    settle();
+    EXPECT_TREE(a, ".ghostnetignore=secret x=2");
+    EXPECT_STATE(b, "synced");
+}
+
+TEST(rules_that_are_being_rewritten_or_unreadable_publish_nothing)
+{
+    put(a, ".ghostnetignore", "secret");
+    put(a, "secret", "1");
+    settle();
+    put(a, ".ghostnetignore", "");
+    gn_folder_engine_rescan(a->engine);
+    run(GN_MS(100));
+    put(a, ".ghostnetignore", "secret\n");
+    settle();
+    set_trap((struct trap){a, "read", ".ghostnetignore", GN_E_PERMISSION, NULL});
+    put(a, "x", "2");
+    settle();
+    EXPECT_STATE(a, "paused");
+    EXPECT_TREE(b, ".ghostnetignore=secret\n");
+    a->hook.fn = NULL;
+    settle();
+    EXPECT_TREE(b, ".ghostnetignore=secret\n x=2");
+}
+
+/* ---- Paths that cannot be synced ---- */
+
+TEST(unavailable_content_leaves_the_old_file_and_names_the_author)
+{
+    put(a, "x", "1");
+    settle();
+    put(a, "x", "2");
+    gn_fswarm_run(&swarm, GN_SECONDS(1), 0);
+    gn_fswarm_sync(a, b);
+    gn_fmember_stop(a);
+    put(c, "y", "3");
+    settle();
+    EXPECT_TREE(b, "x=1 y=3");
+    EXPECT_STATE(b, "blocked");
+    assert_string_equal(problems(b), "x:unavailable@a");
+    gn_fmember_start(a);
+    settle();
+    EXPECT_EVERYWHERE("x=2 y=3");
+}
+
+TEST(names_that_differ_in_case_block_one_path_and_renames_of_case_work)
+{
+    wipe(b);
+    b->disk.quirks.folds_case = true;
+    gn_fmember_start(b);
+    put(a, "d/x", "1");
+    settle();
+    put(a, "d/X", "2");
+    settle();
+    EXPECT_TREE(b, "d/ d/x=1");
+    assert_string_equal(problems(b), "d/X:collision");
+    EXPECT_TREE(c, "d/ d/X=2 d/x=1");
+    rm(a, "d/X");
+    settle();
+    mv(a, "d/x", "d/X");
+    settle();
+    EXPECT_EVERYWHERE("d/ d/X=1");
+    mv(b, "d", "tmp");
+    mv(b, "tmp", "D");
+    settle();
+    EXPECT_EVERYWHERE("D/ D/X=1");
+    mv(a, "D", "d");
+    settle();
+    EXPECT_EVERYWHERE("d/ d/X=1");
+}
+
+TEST(an_impossible_name_is_blocked_locally_and_never_removed)
+{
+    b->disk.quirks.forbidden = ':';
+    put(a, "a:b", "1");
+    put(a, "c:d/x", "2");
+    put(a, "y\xff\n", "3");
+    settle();
+    restart(b);
+    settle();
+    EXPECT_TREE(b, "y\xff\n=3");
+    assert_string_equal(problems(b), "a:b:unwritable c:d:unwritable");
+    EXPECT_TREE(c, "a:b=1 c:d/ c:d/x=2 y\xff\n=3");
+}
+
+TEST(special_files_mounts_and_reserved_names_are_listed_and_not_synced)
+{
+    put(a, "d/x", "1");
+    settle();
+    rm(a, "d");
+    assert_int_equal(gn_fdisk_make_other(&a->disk, "d", GN_FOLDER_MOUNT), GN_OK);
+    assert_int_equal(gn_fdisk_make_other(&a->disk, "fifo", GN_FOLDER_SPECIAL), GN_OK);
+    a->disk.events.len = 0;
+    restart(a);
+    settle();
+    assert_string_equal(problems(a), "d:skipped fifo:skipped");
+    EXPECT_STATE(a, "synced");
+    put(b, ".GhostNet/id", "2");
+    put(b, "d/.ghostnet/id", "3");
+    settle();
+    assert_string_equal(problems(b), ".GhostNet:over_limit");
+    EXPECT_TREE(c, "d/ d/x=1");
+}
+
+/* ---- Edits that are hard to see ---- */
+
+TEST(an_edit_that_keeps_size_and_mtime_is_found)
+{
+    put(a, "x", "1");
+    settle();
+    gn_fmember_stop(a);
+    gn_fdisk_write_inode(&a->disk, inode_at(a, "x").stat.inode, "2", GN_FDISK_KEEP_MTIME);
+    gn_fmember_start(a);
+    settle();
+    EXPECT_EVERYWHERE("x=2");
+    gn_fdisk_write_inode(&a->disk, inode_at(a, "x").stat.inode, "3", GN_FDISK_KEEP_MTIME | GN_FDISK_KEEP_CTIME);
+    settle();
+    EXPECT_EVERYWHERE("x=3");
+}
+
+TEST(a_file_that_is_being_written_is_busy_and_is_not_sent)
+{
+    put(a, "y", "1");
+    for (unsigned i = 0; i < 50U; i++) {
+        put(a, "x", i % 2U ? "odd" : "even");
+        gn_folder_engine_rescan(a->engine);
+        run(GN_MS(100));
+    }
+    assert_string_equal(problems(a), "x:busy");
+    EXPECT_TREE(b, "y=1");
+    set_trap((struct trap){a, "hash", "x", GN_OK, edit_x});
+    settle();
+    EXPECT_EVERYWHERE("x=9 y=1");
+    assert_int_equal(status(b).trash_files, 0);
+}
+
+TEST(without_watches_the_folder_is_scanned_every_minute)
+{
+    set_trap((struct trap){a, "watch", NULL, GN_E_NO_SPACE, NULL});
+    restart(a);
+    settle();
+    put(a, "x", "1");
+    run(GN_MINUTES(1));
+    assert_true(status(a).polling);
+    EXPECT_EVERYWHERE("x=1");
+}
+
+/* ---- Moves and costs ---- */
+
+TEST(a_moved_tree_is_neither_hashed_nor_copied_nor_sent)
+{
+    put_many(a, "old", 500);
+    settle();
+    assert_true(a->disk.syncs < 10U && b->disk.syncs < 20U && b->db.commits < 30U);
+    const uint64_t hashes = a->disk.hashes + b->disk.hashes, fetched = b->fetched, bytes = swarm.published_bytes;
+    const uint64_t inode = inode_at(b, "old/1/8").stat.inode;
+    mv(a, "old", "new");
+    run(GN_MS(1000));
+    expect_equal();
+    assert_int_equal(a->disk.hashes + b->disk.hashes, hashes);
+    assert_int_equal(b->fetched, fetched);
+    assert_int_equal(b->disk.copies + status(b).trash_files, 0);
+    assert_int_equal(inode_at(b, "new/1/8").stat.inode, inode);
+    assert_true(swarm.published_bytes - bytes < UINT64_C(500) * 150U);
+}
+
+TEST(swapped_copied_and_revived_files_reuse_local_content)
+{
+    put(a, "x", "1");
+    put(a, "y", "2");
+    put(a, "z", "3");
+    put(a, "twin", "3");
+    settle();
+    assert_int_equal(b->fetched, 3);
+    mv(a, "x", "tmp");
+    mv(a, "y", "x");
+    mv(a, "tmp", "y");
+    rm(a, "z");
+    rm(a, "twin");
+    run(GN_MINUTES(20));
+    put(a, "copy", "1");
+    put(a, "revived", "3");
+    settle();
+    EXPECT_EVERYWHERE("copy=1 revived=3 x=2 y=1");
+    assert_int_equal(b->fetched, 3);
+}
+
+TEST(an_idle_folder_wakes_only_for_the_hourly_checks)
+{
+    put_many(a, "d", 20);
+    settle();
+    const uint64_t steps = b->steps, commits = b->db.commits, hashes = b->disk.hashes, published = swarm.published;
+    run(GN_MINUTES(5U * 60U));
+    assert_true(b->steps - steps <= 12U);
+    assert_true(b->db.commits == commits && b->disk.hashes == hashes && swarm.published == published);
+}
+
+TEST(compaction_bounds_the_space_and_a_new_member_gets_the_same_tree)
+{
+    char text[8];
+    swarm.compact_after = 10;
+    wipe(c);
+    restart(a);
+    put(a, "kept", "1");
+    for (unsigned i = 0; i < 60U; i++) {
+        (void)snprintf(text, sizeof text, "%u", i);
+        put(a, "x", text);
+        run(GN_SECONDS(1));
+    }
+    settle();
+    assert_true(swarm.published - swarm.retracted < 16U);
+    gn_fmember_start(c);
+    settle();
+    EXPECT_EVERYWHERE("kept=1 x=59");
+}
+
+/* ---- Attributes and links ---- */
+
+TEST(times_of_1970_or_the_future_are_copied_and_decide_nothing)
+{
+    b->disk.clock_offset_ns = -20000 * DAY_NS;
+    put(a, "x", "1");
+    set_attributes(a, "x", 0, 90000 * DAY_NS);
+    settle();
+    assert_true(inode_at(b, "x").stat.mtime_ns == 90000 * DAY_NS);
+    put(b, "x", "2");
+    set_attributes(b, "x", GN_FOLDER_MODE_EXEC, 0);
+    settle();
+    EXPECT_EVERYWHERE("x=2");
+    assert_true(inode_at(a, "x").stat.mtime_ns == 0 && inode_at(a, "x").stat.mode == GN_FOLDER_MODE_EXEC);
+}
+
+TEST(a_parent_that_becomes_a_symbolic_link_is_never_followed)
+{
+    put(a, "d/x", "1");
+    put(a, "other/keep", "2");
+    settle();
+    b->lost_events = 100;
+    rm(b, "d");
+    assert_int_equal(ops(b).make_link(&b->disk, "d", "other"), GN_OK);
+    put(a, "d/new", "3");
+    run(GN_MINUTES(1));
+    EXPECT_EVERYWHERE("d/ d/new=3 d~>other other/ other/keep=2");
+}
+
+TEST(a_disk_without_modes_and_times_echoes_no_change)
+{
+    b->disk.quirks.lacks_attributes = true;
+    put(a, "x", "1");
+    set_attributes(a, "x", GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    run(GN_MS(400));
+    const uint64_t published = swarm.published;
+    settle();
+    restart(b);
+    settle();
+    assert_int_equal(swarm.published, published);
+    put(b, "x", "2");
+    settle();
+    EXPECT_EVERYWHERE("x=2");
+    assert_int_equal(inode_at(a, "x").stat.mode, GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE);
+}
+
+/* ---- The trash ---- */
+
+static void pass_days(unsigned days)
+{
+    swarm.now += GN_MINUTES(24U * 60U) * days;
+    settle();
+}
+
+TEST(writes_into_a_displaced_file_return_as_a_copy)
+{
+    put(a, "x", "1");
+    put(a, "y", "2");
+    settle();
+    const uint64_t x = inode_at(b, "x").stat.inode, y = inode_at(b, "y").stat.inode;
+    put(a, "x", "3");
+    put(a, "y", "4");
+    settle();
+    gn_fdisk_write_inode(&b->disk, x, "5", 0);
+    gn_fdisk_write_inode(&b->disk, y, "6", GN_FDISK_KEEP_MTIME | GN_FDISK_KEEP_CTIME);
+    settle();
+    EXPECT_EVERYWHERE("x=3 x~=5 y=4");
+    pass_days(31);
+    EXPECT_EVERYWHERE("x=3 x~=5 y=4 y~=6");
+}
+
+TEST(the_trash_keeps_files_for_30_days_or_for_one_day_when_it_is_full)
+{
+    swarm.trash_bytes_max = 3;
+    restart(b);
+    put(a, "x", "11");
+    put(a, "y", "22");
+    settle();
+    rm(a, "x");
+    rm(a, "y");
+    run(GN_MINUTES(180));
+    assert_int_equal(status(b).trash_bytes, 4);
+    pass_days(1);
+    assert_int_equal(status(b).trash_bytes, 2);
+    pass_days(28);
+    assert_int_equal(status(c).trash_files, 2);
+    pass_days(1);
+    assert_int_equal(status(b).trash_files + status(c).trash_files, 0);
+}
+
+TEST(deleted_and_replaced_files_can_be_restored)
+{
+    uint64_t count = 0;
+    put(a, "d/e/x", "1");
+    put(a, "y", "2");
+    settle();
+    put(a, "d/e/x", "3");
+    put(a, "y", "4");
+    settle();
+    rm(a, "d");
+    settle();
+    assert_int_equal(gn_fmember_restore(b, "nothing", &count), GN_E_NOT_FOUND);
+    assert_int_equal(gn_fmember_restore(b, "", &count), GN_OK);
+    assert_int_equal(count, 1);
+    assert_int_equal(gn_fmember_restore(b, "y", &count), GN_OK);
+    settle();
+    EXPECT_EVERYWHERE("d/ d/e/ d/e/x=3 y=4 y~=2");
+}
+
+/* ---- Members ---- */
+
+TEST(a_reader_keeps_its_edits_unpublished_and_lists_them)
+{
+    c->writable = false;
+    restart(c);
+    put(a, "x", "1");
+    put(a, "y", "2");
+    settle();
+    put(c, "x", "3");
+    rm(c, "y");
+    settle();
+    EXPECT_TREE(c, "x=3 y=2");
+    assert_string_equal(problems(c), "x:local_change");
+    put(a, "x", "4");
+    settle();
+    EXPECT_TREE(c, "x=4 x~=3 y=2");
+    EXPECT_TREE(b, "x=4 y=2");
+    EXPECT_STATE(c, "synced");
+}
+
+TEST(records_that_a_revocation_drops_are_published_again)
+{
+    put(a, "x", "1");
+    settle();
+    a->partition = 1;
+    rm(c, "x");
+    put(c, "y", "2");
+    settle();
+    gn_fswarm_revoke(c);
+    a->partition = 0;
+    settle();
+    EXPECT_TREE(a, "y=2");
+    EXPECT_TREE(b, "y=2");
+}
+
+TEST(a_group_acts_only_when_it_is_complete)
+{
+    put_many(a, "old", 300);
+    settle();
+    mv(a, "old", "new");
+    for (unsigned i = 0; i < 40U; i++) {
+        struct gn_fdisk_inode unused;
+        gn_fswarm_run(&swarm, GN_MS(100), 10);
+        assert_int_equal(status(b).files, 300);
+        assert_true(gn_fdisk_find(&b->disk, "old/0/0", &unused) != gn_fdisk_find(&b->disk, "new/6/293", &unused));
+    }
+    settle();
+    expect_equal();
+}
+
+TEST(a_database_of_a_newer_format_is_left_alone)
+{
+    uint8_t meta[512];
+    struct gn_slice value;
+    gn_fmember_stop(a);
+    assert_true(gn_fdb_get(&a->db, gn_slice_of("", 1), &value));
+    memcpy(meta, value.data, value.len);
+    assert_int_equal(gn_load_u64(meta), 1);
+    gn_store_u64(meta, 2);
+    gn_fdb_put(&a->db, gn_slice_of("", 1), gn_slice_of(meta, value.len));
+    gn_fdb_settle(&a->db, SIZE_MAX);
+    const uint64_t commits = a->db.commits;
+    put(a, "x", "1");
+    gn_fmember_start(a);
+    settle();
+    EXPECT_STATE(a, "blocked");
+    assert_int_equal(status(a).error, GN_E_VERSION);
+    assert_int_equal(a->db.commits, commits);
+}
+
+static void survive_failed_allocation(struct gn_failing_alloc *fa, uint64_t fail_after)
+{
+    gn_failing_alloc_init(fa, 0);
+    gn_fswarm_init(&swarm, 2, 1);
+    swarm.alloc = &fa->alloc;
+    gn_fmember_start(a);
+    gn_fmember_start(b);
+    put(a, "d/x", "1");
+    put(a, "y", "2");
+    run(GN_SECONDS(1));
+    fa->fail_at = fa->calls + fail_after;
+    mv(a, "d", "e");
+    put(a, "y", "3");
+    put(b, "y", "4");
+    settle();
+    fa->fail_at = 0;
+    settle();
+    expect_texts("1 3 4", 3);
+    gn_fswarm_fini(&swarm);
+    assert_int_equal(fa->live, 0);
+}
+
+TEST(no_failed_allocation_loses_a_change_or_leaks)
+{
+    struct gn_failing_alloc fa = {.failed = 1};
+    for (uint64_t n = 1; fa.failed > 0; n++)
+        survive_failed_allocation(&fa, n);
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, start_members, stop_members)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(a_disk_that_vanishes_during_a_scan_is_missing_and_publishes_nothing),
+        CASE(an_empty_or_older_disk_merges_as_a_join_after_confirmation),
+        CASE(the_deletion_of_most_files_is_held_until_the_user_decides),
+        CASE(a_slow_deletion_of_most_files_is_held_too),
+        CASE(joining_with_existing_files_gives_the_union_and_fetches_no_equal_file),
+        CASE(edits_after_a_restore_or_a_lost_database_are_concurrent),
+        CASE(a_full_disk_keeps_the_old_file_and_resumes_unaided),
+        CASE(a_directory_that_cannot_be_listed_is_unknown_and_not_deleted),
+        CASE(concurrent_edits_are_all_kept_even_in_conflict_copies),
+        CASE(equal_edits_do_not_conflict_and_the_private_mode_wins),
+        CASE(an_edit_survives_a_concurrent_deletion_or_rename_at_its_path),
+        CASE(a_child_added_to_a_deleted_directory_keeps_only_its_parents),
+        CASE(a_directory_keeps_the_name_and_a_concurrent_file_becomes_a_copy),
+        CASE(an_edit_just_before_a_replacement_or_removal_survives),
+        CASE(a_member_that_returns_after_a_year_applies_deletions_and_keeps_its_edits),
+        CASE(a_deleted_directory_with_ignored_files_stays_locally),
+        CASE(ignoring_and_unignoring_a_path_spreads_no_deletion),
+        CASE(a_joining_member_gets_the_shared_rules_before_it_scans),
+        CASE(rules_that_are_being_rewritten_or_unreadable_publish_nothing),
+        CASE(unavailable_content_leaves_the_old_file_and_names_the_author),
+        CASE(names_that_differ_in_case_block_one_path_and_renames_of_case_work),
+        CASE(an_impossible_name_is_blocked_locally_and_never_removed),
+        CASE(special_files_mounts_and_reserved_names_are_listed_and_not_synced),
+        CASE(an_edit_that_keeps_size_and_mtime_is_found),
+        CASE(a_file_that_is_being_written_is_busy_and_is_not_sent),
+        CASE(without_watches_the_folder_is_scanned_every_minute),
+        CASE(a_moved_tree_is_neither_hashed_nor_copied_nor_sent),
+        CASE(swapped_copied_and_revived_files_reuse_local_content),
+        CASE(an_idle_folder_wakes_only_for_the_hourly_checks),
+        CASE(compaction_bounds_the_space_and_a_new_member_gets_the_same_tree),
+        CASE(times_of_1970_or_the_future_are_copied_and_decide_nothing),
+        CASE(a_parent_that_becomes_a_symbolic_link_is_never_followed),
+        CASE(a_disk_without_modes_and_times_echoes_no_change),
+        CASE(writes_into_a_displaced_file_return_as_a_copy),
+        CASE(the_trash_keeps_files_for_30_days_or_for_one_day_when_it_is_full),
+        CASE(deleted_and_replaced_files_can_be_restored),
+        CASE(a_reader_keeps_its_edits_unpublished_and_lists_them),
+        CASE(records_that_a_revocation_drops_are_published_again),
+        CASE(a_group_acts_only_when_it_is_complete),
+        CASE(a_database_of_a_newer_format_is_left_alone),
+        cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
