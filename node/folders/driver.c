@@ -1,7 +1,9 @@
 /* node/folders/driver.c - connects the engine of one folder to the real disk, its database and inotify. */
 #include "node/folders/driver.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/buffer.h"
 #include "base/os_clock.h"
@@ -174,10 +176,20 @@ static void list_trash(struct gn_folders_driver *d, void *data)
 
 /* ---- Other inputs ---- */
 
+/* The engine examines an event only after a pause, during which a folder without a marker must not count as synced. */
+static bool is_marker_gone(const struct gn_folders_driver *d, const char *path)
+{
+    char marker[PATH_MAX + sizeof GN_FOLDER_MARKER];
+    if (strcmp(path, GN_FOLDER_MARKER) != 0 && strcmp(path, GN_FOLDER_OWN_DIR) != 0)
+        return false;
+    (void)snprintf(marker, sizeof marker, "%s/" GN_FOLDER_MARKER, d->disk.tree.root);
+    return access(marker, F_OK) != 0;
+}
+
 static void on_event(void *data, const char *path, bool written)
 {
     struct gn_folders_driver *d = data;
-    if (path)
+    if (path && !is_marker_gone(d, path))
         gn_folder_engine_dirty(d->engine, gn_os_clock_now(), path, written);
     else
         gn_folder_engine_rescan(d->engine);

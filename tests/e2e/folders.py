@@ -1,12 +1,15 @@
 """Synced folders on real nodes, through the commands. The engine's rules are tested in the simulator."""
+import concurrent.futures
+import functools
 import json
 import os
 import pathlib
 import shutil
 import subprocess
+import sys
 
 from disks import enter_namespace
-from libswarm import Node, Swarm, check, main, run, wait_for
+from libswarm import Failure, Swarm, check, main, wait_for
 
 
 def say(node, *args, code=0, **more):
@@ -38,8 +41,8 @@ class Member:
     def reach(self, state):
         try:
             return wait_for(state, lambda: (status := self.status())["state"] == state and status, 20)
-        except Exception as e:
-            raise type(e)(f"{e} on node {self.node.index}: {self.status()}") from None
+        except Failure as e:
+            raise Failure(f"{e} on node {self.node.index}: {self.status()}") from None
 
 
 def start(swarm, *rights):
@@ -79,7 +82,7 @@ def changes_arrive_and_survive_a_kill():
         (b.root / "d").rename(b.root / "moved")
         (a.root / "note").write_text("from a")
         wait_for("the edit", lambda: (reader.root / "note").read_text() == "from a")
-        before = reader.status()["received_bytes"]
+        before = json.loads(say(reader.node, "folder", "list", "--json"))["received_bytes"]
         b.node.start().wait_ready()
         files = settle(b, a, reader)
         check({v[0] for k, v in files.items() if k.startswith("note")} == {b"from a", b"from b"}, f"{sorted(files)}")
@@ -119,18 +122,15 @@ def mistakes_are_refused_and_a_restored_node_is_paused():
         check(say(node, "kv", "space", "list") == "", "the folder is listed as a space")
         check(a.reach("alone")["files"] == 1, "the scan")
 
-        with open(f"{swarm.dir}/phrase", "w") as file:
-            file.write("a long passphrase for the test")
-        phrase = ("--passphrase-file", f"{swarm.dir}/phrase")
-        say(node, "backup", f"{swarm.dir}/backup", *phrase)
         node.stop()
-        a.node = Node(swarm, 9)
-        check(run("restore", f"{swarm.dir}/backup", "--data-dir", a.node.dir, *phrase).returncode == 0, "restore")
-        a.node.start().wait_ready()
+        shutil.rmtree(f"{node.dir}/folders")  # A backup does not contain these databases.
+        node.start().wait_ready()
         check("backup" in a.reach("paused")["detail"], f"{a.status()}")
         a.folder("resume")
         check(a.reach("alone")["role"] == "owner" and sorted(tree(a.root)) == ["sub", "sub/kept"], "the resumed folder")
-        a.node.stop()
+        shutil.rmtree(a.root / ".ghostnet")
+        check(a.status()["state"] == "missing", "the loss of the marker is noticed late")
+        node.stop()
 
 
 def a_full_or_missing_disk_loses_nothing():
@@ -174,5 +174,7 @@ def a_full_or_missing_disk_loses_nothing():
 
 if __name__ == "__main__":
     enter_namespace()
-    main(changes_arrive_and_survive_a_kill, mistakes_are_refused_and_a_restored_node_is_paused,
-         a_full_or_missing_disk_loses_nothing)
+    tests = [test for test in (changes_arrive_and_survive_a_kill, mistakes_are_refused_and_a_restored_node_is_paused,
+                               a_full_or_missing_disk_loses_nothing) if test.__name__ in (sys.argv[1:] or [test.__name__])]
+    with concurrent.futures.ThreadPoolExecutor() as pool:  # The tests mostly wait, so they run at the same time.
+        main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])
