@@ -25,7 +25,7 @@ import ghostnet  # noqa: E402
 from ghostnet import Delete, Put, _http, aio  # noqa: E402
 
 # The package has a method for every route in these areas.
-COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfers", "topics")
+COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfers", "topics", "folders")
 # For each model, the route whose response contains it, and the path to the object inside the response.
 MODELS = {
     ghostnet.SpaceInfo: ("get", "/v1/spaces", "spaces"),
@@ -39,6 +39,8 @@ MODELS = {
     ghostnet.File: ("get", "/v1/files", "files"),
     ghostnet.ShareProgress: ("post", "/v1/files", "progress"),
     ghostnet.Transfer: ("get", "/v1/transfers", "transfers"),
+    ghostnet.FolderInfo: ("get", "/v1/folders", "folders"),
+    ghostnet.TrashedFile: ("get", "/v1/folders/{folder}/trash", "files"),
     ghostnet.TopicInfo: ("get", "/v1/topics", "topics"),
     ghostnet.Status: ("get", "/v1/node", None),
     ghostnet.PeerInfo: ("get", "/v1/peers", "peers"),
@@ -237,6 +239,25 @@ def streams_work_and_a_failure_never_looks_like_the_end():
             raises(ghostnet.Unavailable, server.serve_forever)
 
 
+def a_folder_is_synced_and_a_deleted_file_is_restored():
+    with Swarm() as swarm, ghostnet.Client(swarm.start(2)[0].dir) as first, ghostnet.Client(swarm.nodes[1].dir) as second:
+        ours, theirs = pathlib.Path(swarm.dir, "ours"), pathlib.Path(swarm.dir, "theirs")
+        ours.mkdir()
+        theirs.mkdir()
+        (ours / "100% done").write_text("text")
+        folder = first.add_folder(ours)
+        joined = second.join_folder(folder.ticket(write=True, name="second"), theirs)
+        wait_for("the file", (theirs / "100% done").exists, 20)
+        check([writer.name for writer in folder.writers()] == ["second"], "the writers")
+        (ours / "100% done").unlink()
+        wait_for("the trashed file", lambda: [file.path for file in joined.trash()] == ["100% done"], 20)
+        check(joined.restore("100% done") == 1 and (theirs / "100% done").read_text() == "text", "the restored file")
+        check([member.id for member in joined.status().members] == [swarm.nodes[0].id], "the members")
+        check(joined.pause().state == "paused", "the state")
+        joined.leave()
+        check(second.folders() == [] and first.folders()[0].id == folder.id, "the lists")
+
+
 def the_examples_of_the_guide_run():
     guide = (SOURCE / "docs/guides/python.md").read_text(encoding="utf-8")
     script = "\n".join(re.findall(r"^```python\n(.*?)^```", guide, re.S | re.M))
@@ -317,7 +338,7 @@ def requests_of_all_methods():
 
     client = aio.Client("/nonexistent")
     client._http.fetch = client._http.stream = record
-    for owner, blocking in ((client, ghostnet.Client), (client.space(), ghostnet.Space)):
+    for owner, blocking in ((client, ghostnet.Client), (client.space(), ghostnet.Space), (client.folder("x"), ghostnet.Folder)):
         for name, method in inspect.getmembers(owner, inspect.iscoroutinefunction):
             if name.startswith("_") or name == "close":
                 continue
@@ -376,5 +397,5 @@ if SANITIZED:
     sys.exit(77)
 main(keys_conditions_batches_and_watches_work, the_asyncio_client_moves_keys_files_and_messages,
      tcp_and_https_require_a_token, streams_work_and_a_failure_never_looks_like_the_end,
-     the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
+     a_folder_is_synced_and_a_deleted_file_is_restored, the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
      the_registry_examples_see_each_other_come_and_go, the_package_matches_the_openapi_description)

@@ -117,6 +117,28 @@ class Space:
     leave = _blocking(aio.Space.leave)
 
 
+class Folder:
+    __doc__ = aio.Folder.__doc__
+
+    def __init__(self, folder: aio.Folder) -> None:
+        self._aio = folder
+        self.id = folder.id
+
+    def __repr__(self) -> str:
+        return repr(self._aio)
+
+    status = _blocking(aio.Folder.status)
+    ticket = _blocking(aio.Folder.ticket)
+    writers = _blocking(aio.Folder.writers)
+    revoke = _blocking(aio.Folder.revoke)
+    pause = _blocking(aio.Folder.pause)
+    resume = _blocking(aio.Folder.resume)
+    confirm = _blocking(aio.Folder.confirm)
+    trash = _blocking(aio.Folder.trash)
+    restore = _blocking(aio.Folder.restore)
+    leave = _blocking(aio.Folder.leave)
+
+
 class Client:
     __doc__ = aio.Client.__doc__
 
@@ -141,6 +163,10 @@ class Client:
     def space(self, id: str = "own") -> Space:
         """Returns the space with this id or local name. "own" and the id of a node select that node's own keys."""
         return Space(self._aio.space(id))
+
+    def folder(self, id: str) -> Folder:
+        """Returns the synced folder with this id."""
+        return Folder(self._aio.folder(id))
 
     status = _blocking(aio.Client.status)
     join = _blocking(aio.Client.join)
@@ -170,6 +196,9 @@ class Client:
     transfers = _blocking(aio.Client.transfers)
     transfer = _blocking(aio.Client.transfer)
     cancel_transfer = _blocking(aio.Client.cancel_transfer)
+    add_folder = _wrapping(aio.Client.add_folder, Folder)
+    join_folder = _wrapping(aio.Client.join_folder, Folder)
+    folders = _blocking(aio.Client.folders)
     publish = _blocking(aio.Client.publish)
     subscribe = _wrapping(aio.Client.subscribe, Stream[Message])
     topics = _blocking(aio.Client.topics)

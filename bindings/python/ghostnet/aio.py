@@ -14,10 +14,11 @@ from . import _streams, errors
 from ._http import Connection, Request, Transport, deadline_after, without_none
 from ._native import NativePeer, Options
 from ._streams import Server
-from .models import (Change, Delete, Entry, File, FolderEntry, KeyInfo, Message, Name, PeerInfo, Put, Revocation,
-                     ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, Writer, Written, decode)
+from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Message, Name,
+                     PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
+                     Writer, Written, decode)
 
-__all__ = ["Client", "Hold", "Peer", "Server", "Space", "Stream"]
+__all__ = ["Client", "Folder", "Hold", "Peer", "Server", "Space", "Stream"]
 
 T = TypeVar("T")
 ClientT = TypeVar("ClientT", bound="Client")
@@ -301,6 +302,71 @@ class Space:
         await self._http.call(Request("DELETE", "/v1/spaces/{space}", self.id))
 
 
+def _folder_info(document: dict[str, Any]) -> FolderInfo:
+    return decode(FolderInfo, document, problems=[decode(FolderProblem, item) for item in document["problems"]],
+                  members=[decode(FolderMember, item) for item in document["members"]])
+
+
+class Folder:
+    """A directory that the node keeps equal to those of the folder's other members."""
+
+    def __init__(self, client: Client, id: str) -> None:
+        self.id = id
+        self._client = client  # The reference keeps an embedded peer running.
+        self._http = client._http
+
+    def __repr__(self) -> str:
+        return f"Folder({self.id!r})"
+
+    async def status(self) -> FolderInfo:
+        """Compares the folder with its reachable members, and returns its state."""
+        return _folder_info(await self._http.call(Request("GET", "/v1/folders/{folder}", self.id)))
+
+    async def ticket(self, *, write: bool = False, name: str | None = None) -> str:
+        """Returns a secret with which another node can join the folder. `name` labels a new writer."""
+        request = Request("POST", "/v1/folders/{folder}/tickets", self.id, body={"write": write, "name": name})
+        return str((await self._http.call(request))["ticket"])
+
+    async def writers(self) -> list[Writer]:
+        """Returns the writers that the owner has admitted."""
+        response = await self._http.call(Request("GET", "/v1/folders/{folder}/writers", self.id))
+        return [decode(Writer, writer) for writer in response["writers"]]
+
+    async def revoke(self, writer: str, *, force: bool = False) -> Revocation:
+        """Ends a writer's permission to write, but not to read. `force` revokes even if its changes cannot be collected."""
+        request = Request("DELETE", "/v1/folders/{folder}/writers/{writer}", self.id, writer, query={"force": int(force)})
+        return decode(Revocation, await self._http.call(request))
+
+    async def pause(self) -> FolderInfo:
+        """Stops syncing until `resume` is called."""
+        return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/pause", self.id)))
+
+    async def resume(self) -> FolderInfo:
+        """Continues to sync a paused folder."""
+        return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/resume", self.id)))
+
+    async def confirm(self) -> FolderInfo:
+        """Sends the held deletions to the members. In the state "missing", accepts the directory that is now at the path."""
+        return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/confirm", self.id)))
+
+    async def trash(self) -> list[TrashedFile]:
+        """Returns the 1,000 newest files in the folder's trash."""
+        response = await self._http.call(Request("GET", "/v1/folders/{folder}/trash", self.id))
+        return [decode(TrashedFile, file) for file in response["files"]]
+
+    async def restore(self, path: Path | None = None) -> int:
+        """Restores the trashed files at or below `path`, which is relative to the folder. Returns their number.
+
+        Without `path`, cancels the held deletions, so that the files are downloaded again.
+        """
+        body = {} if path is None else {"path": urllib.parse.quote(os.fsencode(path)), "escaped": True}
+        return int((await self._http.call(Request("POST", "/v1/folders/{folder}/restore", self.id, body=body)))["files"])
+
+    async def leave(self) -> None:
+        """Stops syncing the folder. Its files stay on the disk."""
+        await self._http.call(Request("DELETE", "/v1/folders/{folder}", self.id))
+
+
 class Client:
     """A client for a running node.
 
@@ -521,6 +587,25 @@ class Client:
     async def cancel_transfer(self, id: int) -> Transfer:
         """Ends a download and deletes its partial data."""
         return decode(Transfer, await self._http.call(Request("DELETE", "/v1/transfers/{id}", str(id))))
+
+    # ---- Synced folders ----
+
+    def folder(self, id: str) -> Folder:
+        """Returns the synced folder with this id."""
+        return Folder(self, id)
+
+    async def add_folder(self, path: Path) -> Folder:
+        """Starts to sync a directory. Requires the node's socket."""
+        return self.folder((await self._http.call(Request("POST", "/v1/folders", body=_path_fields(path))))["id"])
+
+    async def join_folder(self, ticket: str, path: Path) -> Folder:
+        """Joins a synced folder, and merges it with the files at `path` in the background. Requires the node's socket."""
+        request = Request("POST", "/v1/folders", body={**_path_fields(path), "ticket": ticket})
+        return self.folder((await self._http.call(request))["id"])
+
+    async def folders(self) -> list[FolderInfo]:
+        """Returns the synced folders, without contacting their members."""
+        return [_folder_info(item) for item in (await self._http.call(Request("GET", "/v1/folders")))["folders"]]
 
     # ---- Topics ----
 

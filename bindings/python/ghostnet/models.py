@@ -205,6 +205,54 @@ class Transfer:
 
 
 @dataclass(frozen=True)
+class FolderProblem:
+    """A path in a synced folder that needs attention."""
+    path: str
+    reason: str
+
+
+@dataclass(frozen=True)
+class FolderMember:
+    """Another member of a synced folder. `state` is the state that the member last reported."""
+    id: str
+    reached: bool
+    state: str | None
+
+
+@dataclass(frozen=True)
+class FolderInfo:
+    """A synced folder. `state` is "synced", "scanning", "syncing", "alone", "held", "blocked", "paused" or "missing".
+
+    `pending` counts the paths that wait to be synced, and `held` counts the deletions that wait for confirmation.
+    """
+    id: str
+    path: str
+    role: str
+    state: str
+    detail: str | None
+    files: int
+    bytes: int
+    pending: int
+    pending_bytes: int
+    held: int
+    trash_files: int
+    trash_bytes: int
+    received_bytes: int
+    sent_bytes: int
+    problems_total: int
+    problems: list[FolderProblem]
+    members: list[FolderMember]
+
+
+@dataclass(frozen=True)
+class TrashedFile:
+    """A file in the trash of a synced folder. `path` is its former path, relative to the folder."""
+    path: str
+    size: int
+    trashed_at: int
+
+
+@dataclass(frozen=True)
 class TopicInfo:
     """A topic that the node has joined. `neighbours` lists the subscribers that the node is connected to."""
     name: str
