@@ -10,13 +10,14 @@ import values from "./values.js";
 import spaces from "./spaces.js";
 import topics from "./topics.js";
 import files from "./files.js";
+import folders from "./folders.js";
 import streams from "./streams.js";
 import limits from "./limits.js";
 import tokens from "./tokens.js";
 import logs from "./logs.js";
 
 // A page is {path, title, needs, show}. show(main) returns a cleanup function. A page is hidden if the API lacks the route `needs`.
-let pages = [overview, peers, lookup, values, spaces, topics, files, streams, limits, tokens, logs];
+let pages = [overview, peers, lookup, values, spaces, topics, files, folders, streams, limits, tokens, logs];
 const main = document.getElementById("main"), nav = document.getElementById("nav"), live = document.getElementById("live");
 let leave = null;
 

@@ -307,6 +307,19 @@ async function aSpaceIsRenamed() {
   await page.getByRole("button", { name: "kitchen" }).waitFor();
 }
 
+async function aSyncedFolderIsControlled() {
+  await open("Folders");
+  await row("<b>notes").getByText("No member is reachable").waitFor();
+  await row("<i>pipe").waitFor();
+  await page.getByLabel("Invite a member").selectOption("write");
+  await button("Create a ticket").click();
+  await sees(/^ghostfolder:/);
+  await button("Pause").click();
+  await row("<b>notes").getByText("Paused").waitFor();
+  await button("Resume").click();
+  await button("Pause").waitFor();
+}
+
 async function logsAreFiltered() {
   await open("Logs");
   await sees("node.ready");
@@ -317,7 +330,7 @@ async function logsAreFiltered() {
 async function everyPageFitsAPhoneAndHasNames() {
   await page.setViewportSize(PHONE);
   await page.emulateMedia({ colorScheme: "dark" });
-  for (const name of ["Overview", "Peers", "Lookup", "Values", "Spaces", "Topics", "Files", "Streams", "Limits", "Tokens", "Logs"]) {
+  for (const name of ["Overview", "Peers", "Lookup", "Values", "Spaces", "Topics", "Files", "Folders", "Streams", "Limits", "Tokens", "Logs"]) {
     await open(name);
     await page.locator("h1").waitFor();
     const [wide, nameless] = await page.evaluate(() => [document.scrollingElement.scrollWidth > innerWidth,
@@ -361,7 +374,7 @@ async function aStoppedNodeIsToldAsGone() {
 let failed = 0;
 for (const test of [theLinkLogsIn, peersAreOnRingAndTable, aLookupIsDrawnHopByHop, valuesAreSetChangedAndDeleted,
   aSpaceIsMadeAndFilled, aTopicCarriesWords, filesGoInAndOut, aLinkIsBrowsedAndItsPicturesAreShown, contentFromAPeerNeverRuns, aChangedFileIsNotOffered, focusStaysWhenAnotherRowGoes, anotherTabIsLetIn, aSubscriptionOutlivesItsConnection,
-  aLimitIsSetAndLifted, aTokenIsCreatedAndRevoked, aSpaceIsRenamed, logsAreFiltered, everyPageFitsAPhoneAndHasNames, strangersMeetALogin, aStoppedNodeIsToldAsGone]) {
+  aLimitIsSetAndLifted, aTokenIsCreatedAndRevoked, aSpaceIsRenamed, aSyncedFolderIsControlled, logsAreFiltered, everyPageFitsAPhoneAndHasNames, strangersMeetALogin, aStoppedNodeIsToldAsGone]) {
   try {
     await test();
     console.log(`ok   ${test.name}`);

@@ -55,6 +55,10 @@ def people_click_through_the_dashboard():
         with open(draft, "w") as file:
             file.write("second thoughts, and more of them")
         node.ask("GET", f"/v1/files/{shared['root']}")  # now the node notices
+        notes = os.path.join(swarm.dir, "<b>notes")
+        os.mkdir(notes)
+        os.mkfifo(os.path.join(notes, "<i>pipe"))
+        node.json("POST", "/v1/folders", {"path": notes})
         link = node.cli("dashboard").stdout.decode().strip()
         check(link.startswith(node.api + "/#l"), link)
         with open(os.path.join(node.dir, "api.token")) as file:

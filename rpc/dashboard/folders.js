@@ -1,0 +1,132 @@
+// folders.js - the Folders page, which shows synced folders with their problems and members, and controls them.
+
+import * as api from "./api.js";
+import { h, text, attribute, act, copyButton, field, sentence, toast } from "./dom.js";
+import { bytes, count, short } from "./format.js";
+import { repeat } from "./state.js";
+import { Table } from "./table.js";
+
+const STATES = {
+  synced: ["ok", "Synced"], scanning: ["ok", "Scanning"], syncing: ["ok", "Syncing"], paused: ["ok", "Paused"], alone: ["warn", "No member is reachable"],
+  held: ["warn", "Deletions are held"], blocked: ["warn", "Some paths cannot be synced"], missing: ["warn", "The directory is missing"],
+};
+const ROLES = { owner: "Owner", writer: "Read and write", reader: "Read only" };
+const stateOf = (folder) => STATES[folder.state] ?? ["ok", folder.state];
+const nameOf = (folder) => folder.path.split("/").findLast(Boolean) ?? "/";
+
+function inviteForm(folder) {
+  const right = h("select", {}, h("option", { value: "read" }, "Read only"), folder.role === "owner" && h("option", { value: "write" }, "Read and write"));
+  const who = h("input", { type: "text", autocomplete: "off" }), whom = field("Writer's name", who);
+  const button = h("button", {}, "Create a ticket"), ticket = h("code", { class: "long" });
+  const result = h("div", { hidden: true }, h("div", { class: "copyable" }, ticket, copyButton(() => ticket.textContent, "the ticket")),
+    h("p", { class: "note" }, "The ticket is a secret. On the other machine, run ghostnet folder join TICKET DIRECTORY."));
+  whom.hidden = true;
+  right.addEventListener("change", () => { whom.hidden = right.value !== "write"; });
+  return h("form", { onsubmit: act(button, async () => {
+    const write = right.value === "write", name = who.value.trim();
+    text(ticket, (await api.ask("POST", `/v1/folders/${folder.id}/tickets`, { write, ...(write && name && { name }) })).ticket);
+    result.hidden = false;
+  }) }, h("div", { class: "invite" }, field("Invite a member", right), whom, button), h("div", { role: "status" }, result));
+}
+
+// Creates the buttons that control a folder. Each button is shown only in the states in which it applies.
+function controls(id, current, refresh) {
+  const control = (label, applies, method, path, question) => {
+    const button = h("button", { type: "button", onclick: act(null, async () => {
+      if (question && !confirm(question(current()))) return;
+      await api.ask(method, `/v1/folders/${id}${path}`, path === "/restore" ? {} : undefined);
+      await refresh();
+    }) }, label);
+    return { button, applies };
+  };
+  return [
+    control("Restore the deleted files", (f) => f.state === "held", "POST", "/restore"),
+    control("Confirm the deletions", (f) => f.state === "held", "POST", "/confirm", (f) => `Delete ${count(f.held, "file")} on all members?`),
+    control("Use the current directory", (f) => f.state === "missing", "POST", "/confirm",
+      (f) => `Sync the directory that is now at ${f.path}? Its files will be merged with those of the other members.`),
+    control("Pause", (f) => f.state !== "paused", "POST", "/pause"),
+    control("Resume", (f) => f.state === "paused", "POST", "/resume"),
+    control("Stop syncing", () => true, "DELETE", "", (f) => `Stop syncing ${f.path}? The files stay on the disk.`
+      + (f.role === "owner" ? " This node owns the folder, so nobody will be able to invite or revoke writers." : "")),
+  ];
+}
+
+// Creates the details of one folder. The result's `update` function shows a newer status.
+function details(folder, refresh) {
+  const facts = [
+    ["Directory", (f) => f.path],
+    ["Permission", (f) => ROLES[f.role]],
+    ["Waiting", (f) => (f.pending ? `${count(f.pending, "path")}, ${bytes(f.pending_bytes)} to download` : "nothing")],
+    ["Trash", (f) => `${count(f.trash_files, "file")}, ${bytes(f.trash_bytes)}`],
+    ["Transferred since the start", (f) => `${bytes(f.received_bytes)} received, ${bytes(f.sent_bytes)} sent`],
+  ].map(([name, value]) => ({ name, value, element: h("dd", { class: "long" }) }));
+  const problems = new Table("Paths that need attention", [
+    { name: "Path", sort: (p) => p.path, stamp: (p) => p.path, cell: (p) => h("code", { class: "long" }, p.path) },
+    { name: "Reason", kind: "most", sort: (p) => p.reason, cell: (p) => sentence(p.reason) },
+  ], (p) => p.path, "cards");
+  const members = new Table("Members", [
+    { name: "Member", sort: (m) => m.id, stamp: (m) => m.id, cell: (m) => h("code", { title: m.id }, short(m.id)) },
+    { name: "State", kind: "most", cell: (m) => (m.reached ? m.state ?? "reachable" : "not reachable") },
+  ], (m) => m.id);
+  const detail = h("p", { role: "status" }), more = h("p", { class: "note" });
+  const problemList = h("div", {}, h("h2", {}, "Paths that need attention"), problems.element, more);
+  const alone = h("p", { class: "empty" }, "No other members yet. Create a ticket to invite one.");
+  const buttons = controls(folder.id, () => folder, refresh);
+  const element = h("section", { class: "space", "aria-label": "The folder" }, h("h2", { class: "long" }, nameOf(folder)),
+    h("div", {}, detail, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element)))),
+    h("div", { class: "buttons" }, buttons.map((b) => b.button)), problemList,
+    h("div", {}, h("h2", {}, "Members"), members.element, alone), inviteForm(folder));
+  function update(newer) {
+    folder = newer;
+    text(detail, sentence(folder.detail ?? stateOf(folder)[1]));
+    for (const fact of facts) text(fact.element, fact.value(folder));
+    for (const { button, applies } of buttons) button.hidden = !applies(folder);
+    problems.show(folder.problems);
+    problemList.hidden = folder.problems.length === 0;
+    text(more, folder.problems_total > folder.problems.length ? `${count(folder.problems_total - folder.problems.length, "more path")} not shown.` : "");
+    members.show(folder.members);
+    attribute(members.element, "hidden", folder.members.length === 0);
+    alone.hidden = folder.members.length > 0;
+  }
+  return { key: folder.id + folder.role, element, update };
+}
+
+export default {
+  path: "/folders",
+  needs: "/v1/folders",
+  title: "Folders",
+  show(main) {
+    let folders = [], chosen = null, view = null;
+    const table = new Table("Synced folders", [
+      { name: "Folder", sort: nameOf, stamp: (f) => f.path, cell: (f) => h("button", { type: "button", class: "quiet long", title: f.path, onclick: () => choose(f.id) }, nameOf(f)) },
+      { name: "State", kind: "most", sort: (f) => f.state, stamp: (f) => f.state,
+        cell: (f) => h("span", { "data-status": stateOf(f)[0] }, stateOf(f)[1]) },
+      { name: "Files", kind: "number", sort: (f) => -f.files, cell: (f) => f.files.toLocaleString("en") },
+      { name: "Size", kind: "number", sort: (f) => -f.bytes, cell: (f) => bytes(f.bytes) },
+      { name: "Members reached", kind: "number extra", cell: (f) => `${f.members.filter((m) => m.reached).length} of ${f.members.length}` },
+    ], (f) => f.id, "cards");
+    table.onRow = (tr, folder) => tr.classList.toggle("pointed", folder.id === chosen);
+    const none = h("p", { class: "empty", hidden: true },
+      "No synced folders yet. On the node's machine, run ghostnet folder add DIRECTORY, or ghostnet folder join TICKET DIRECTORY.");
+    const slot = h("div");
+    function choose(id) {
+      const folder = folders.find((f) => f.id === id) ?? folders[0];
+      chosen = folder?.id;
+      table.show(folders);
+      if (view?.key !== (folder && folder.id + folder.role)) {
+        view = folder && details(folder, refresh);
+        slot.replaceChildren(view?.element ?? "");
+      }
+      view?.update(folder);
+    }
+    async function refresh() {
+      ({ folders } = await api.get("/v1/folders"));
+      none.hidden = folders.length > 0;
+      attribute(table.element, "hidden", folders.length === 0);
+      choose(chosen);
+    }
+    main.append(h("h1", {}, "Folders"), h("section", { "aria-label": "Folders" }, table.element, none), slot);
+    refresh().catch((error) => toast(sentence(error.message), true));
+    return repeat(refresh, 1000);
+  },
+};
