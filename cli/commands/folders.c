@@ -413,8 +413,10 @@ static int cmd_folder_leave(struct gn_cli *cli)
     if (code)
         return code;
     gn_cli_sanitize(shown, sizeof shown, folder.root);
-    gn_cli_say(cli, "left the folder. The files in %s are kept, and so is the trash in its subdirectory .ghostnet",
-               shown);
+    gn_cli_say(
+        cli,
+        "left the folder. The files in %s are kept. You can delete the subdirectory .ghostnet, which holds the trash",
+        shown);
     return GN_EXIT_DONE;
 }
 

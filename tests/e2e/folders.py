@@ -4,9 +4,11 @@ import functools
 import json
 import os
 import pathlib
+import resource
 import shutil
 import subprocess
 import sys
+import time
 
 from disks import enter_namespace
 from libswarm import Failure, Swarm, check, main, wait_for
@@ -133,6 +135,38 @@ def mistakes_are_refused_and_a_restored_node_is_paused():
         node.stop()
 
 
+def links_open_files_and_a_lack_of_descriptors_do_no_harm():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        outside = pathlib.Path(swarm.dir, "outside")
+        outside.mkdir()
+        (a.root / "d").mkdir()
+        (a.root / "d/old").write_text("old")
+        (a.root / "busy").write_bytes(bytes(1 << 20))
+        b.reach("synced")
+        settle(a, b)
+
+        limits = resource.prlimit(a.node.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(a.node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        (a.root / "d/new").write_text("new")
+        os.utime(a.root / "d")
+        with open(b.root / "busy", "r+b", buffering=0) as file:
+            for _ in range(16):
+                file.write(b"x" * (1 << 16))
+                time.sleep(0.05)
+        check((b.root / "d/old").exists(), "a directory that cannot be listed counts as deleted")
+        b.folder("pause")
+        resource.prlimit(a.node.process.pid, resource.RLIMIT_NOFILE, limits)
+        shutil.rmtree(b.root / "d")
+        (b.root / "d").symlink_to(outside)
+        a.reach("synced")
+        b.folder("resume")
+        files = settle(b, a)
+        check(files["d/new"][0] == b"new" and not os.listdir(outside), f"a link was followed: {sorted(files)}")
+        check(files["busy"][0] == b"x" * (1 << 20), "a file that was being written is incomplete")
+        swarm.drain()
+
+
 def a_full_or_missing_disk_loses_nothing():
     if "GN_DISKS_WRAPPED" not in os.environ:
         return "SKIPPED: mounting needs root"
@@ -175,6 +209,7 @@ def a_full_or_missing_disk_loses_nothing():
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (changes_arrive_and_survive_a_kill, mistakes_are_refused_and_a_restored_node_is_paused,
-                               a_full_or_missing_disk_loses_nothing) if test.__name__ in (sys.argv[1:] or [test.__name__])]
+                               links_open_files_and_a_lack_of_descriptors_do_no_harm, a_full_or_missing_disk_loses_nothing)
+             if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor() as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])
