@@ -1,0 +1,79 @@
+/* tests/unit/overlay/test_folder_ignore.c - ignore rules match the same paths as in git. */
+#include "tests/support/gn_cmocka.h"
+
+#include <string.h>
+
+#include "overlay/folder/ignore.h"
+
+/* A path that ends with a slash is a directory. */
+static bool ignores(const char *rules, const char *path)
+{
+    const bool is_dir = path[strlen(path) - 1U] == '/';
+    return gn_folder_ignore_match(gn_slice_str(rules), gn_slice_of(path, strlen(path) - (is_dir ? 1U : 0U)), is_dir);
+}
+
+static void each_kind_of_pattern_matches_one_path_and_not_another(void **state)
+{
+    static const struct {
+        const char *rules, *ignored, *kept;
+    } cases[] = {
+        {"a", "d/a/x", "d/ab"},
+        {"*.o", "d/.o", "d/x.ox"},
+        {"/a", "a", "d/a"},
+        {"d/a", "d/a/x", "e/d/a"},
+        {"d/", "e/d/", "e/d"},
+        {"d/*.c", "d/x.c", "d/e/x.c"},
+        {"a?c", "abc", "a/c"},
+        {"**/d/a", "x/d/y/d/a", "x/d/y/a"},
+        {"d/**", "d/e/x", "d/"},
+        {"a/**/b", "a/b", "a/xb"},
+        {"a/**/b", "a/x/y/b", "x/a/b"},
+        {"d/a**b", "d/axb", "d/a/b"},
+        {"[a-c]x", "bx", "dx"},
+        {"[!a-c]x", "dx", "bx"},
+        {"[]-]", "]", "a"},
+        {"[[:digit:]x]", "7", "a"},
+        {"[a\nb", "b", "[a"},
+        {"*.o\n!keep.o", "x.o", "keep.o"},
+        {"!keep.o\nk*.o", "keep.o", "x.o"},
+        {"d/\n!d/x", "d/x", "x"},
+        {"/*\n!/d\n/d/*\n!/d/e", "d/f", "d/e/x"},
+        {"#a\n\\#b", "#b", "#a"},
+        {"\\!a\\*", "!a*", "!ab"},
+        {"a  \r\n", "a", "a "},
+        {"a\\ ", "a ", "a"},
+        {"\xef\xbb\xbfx\n/\n!\n", "x", "X"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        if (!ignores(cases[i].rules, cases[i].ignored) || ignores(cases[i].rules, cases[i].kept))
+            fail_msg("the rules '%s' must ignore '%s' and keep '%s'", cases[i].rules, cases[i].ignored, cases[i].kept);
+    }
+}
+
+/* A recursive matcher would not finish these patterns. */
+static void many_wildcards_do_not_cause_backtracking(void **state)
+{
+    char rules[400] = "", path[400] = "";
+    (void)state;
+    for (size_t i = 0; i < 60U; i++)
+        memcpy(rules + 2U * i, "*a", 2);
+    rules[120] = 'b';
+    memset(path, 'a', 255);
+    assert_false(ignores(rules, path));
+    for (size_t i = 0; i < 60U; i++)
+        memcpy(rules + 5U * i, "**/a/", 5);
+    rules[300] = 'b';
+    for (size_t i = 1; i < 254U; i += 2U)
+        path[i] = '/';
+    assert_false(ignores(rules, path));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_kind_of_pattern_matches_one_path_and_not_another),
+        cmocka_unit_test(many_wildcards_do_not_cause_backtracking),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
