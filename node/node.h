@@ -26,6 +26,8 @@ struct gn_node_hooks {
     void (*stop)(void *owner);
     /* Called when an API client requests a reload of the settings. Must finish `call`. If NULL, the request fails. */
     void (*reload)(void *owner, struct gn_api_call *call);
+    /* Called when an API client requests a restart. Must finish `call`. If NULL, the request fails. */
+    void (*restart)(void *owner, struct gn_api_call *call);
     void *owner;
 };
 

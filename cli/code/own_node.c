@@ -1,11 +1,13 @@
 /* cli/code/own_node.c - uses the API of a running node, and the data folder of a node that is stopped. */
 #include "cli/code/own_node.h"
 
+#include <poll.h>
 #include <sodium.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/hex.h"
+#include "base/os_clock.h"
 #include "base/os_file.h"
 #include "node/names/names.h"
 #include "node/system/os_datadir.h"
@@ -13,6 +15,7 @@
 #include "storage/store/store.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
+#define RESTART_TIMEOUT GN_SECONDS(20)
 
 static int read_running_identity(struct gn_sodium_identity *out, const struct gn_cli *cli)
 {
@@ -131,4 +134,31 @@ int gn_own_node_name_peer(char out[GN_API_NAME_MAX + 1U], struct gn_cli *cli, co
     return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot store the peer's name in %s: %s", cli->data_dir,
                              *why ? why : gn_err_text(err))
                : GN_EXIT_DONE;
+}
+
+/* Returns true if a node responds that was started after `since`. */
+static bool has_restarted(struct gn_cli *cli, gn_time_us since)
+{
+    struct gn_rpc_response response;
+    struct gn_rpc_request request = {.method = "GET", .target = "/v1/node", .timeout_us = GN_SECONDS(2)};
+    const gn_time_us elapsed = gn_os_clock_now() - since;
+    if (gn_rpc_call(cli->client, &response, &request))
+        return false;
+    json_t *node = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
+    const bool is_new = json_object_get(node, "uptime_ms") && gn_cli_number(node, "uptime_ms") * 1000 < (double)elapsed;
+    json_decref(node);
+    return is_new;
+}
+
+int gn_own_node_restart(struct gn_cli *cli)
+{
+    const gn_time_us began = gn_os_clock_now();
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = "/v1/node/restart"},
+                                    REQUEST_TIMEOUT, NULL, NULL);
+    while (!code && !has_restarted(cli, began)) {
+        if (gn_os_clock_now() - began >= RESTART_TIMEOUT)
+            return gn_cli_fail(GN_EXIT_FAILED, "the settings are saved, but the node did not restart. Check its log");
+        (void)poll(NULL, 0, 50);
+    }
+    return code;
 }

@@ -15,5 +15,7 @@ int gn_own_node_identity(struct gn_sodium_identity *out, const struct gn_cli *cl
  * Writes the resulting name to `out`. */
 int gn_own_node_name_peer(char out[GN_API_NAME_MAX + 1U], struct gn_cli *cli, const struct gn_config *config,
                           const struct gn_id *peer, const char *wanted);
+/* Restarts the running node, and waits until it responds again. */
+int gn_own_node_restart(struct gn_cli *cli);
 
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/hex.h"
 #include "cli/code/join.h"
 #include "cli/code/own_node.h"
@@ -19,7 +20,8 @@ struct pairing {
     struct gn_id peer;                  /* The peer's permanent id. */
     char peer_name[GN_API_NAME_MAX + 1U];
     struct gn_invitation own, received;
-    bool has_switched; /* The joining side has changed its network. */
+    bool has_switched;  /* The joining side has changed its network. */
+    bool needs_restart; /* The running node stays in its old network because of its command-line options. */
 };
 
 static int choose_own_name(struct pairing *p)
@@ -158,6 +160,19 @@ static int confirm_switch(struct pairing *p)
                        from, p->peer_name);
 }
 
+/* Makes the running node use the new settings, unless its command-line options override them. */
+static int update_running_node(struct pairing *p)
+{
+    static const enum gn_config_key keys[] = {GN_CONF_NETWORK, GN_CONF_NETWORK_KEY, GN_CONF_NETWORK_HIDDEN,
+                                              GN_CONF_BOOTSTRAP};
+    struct gn_rpc_request reload = {.method = "POST", .target = "/v1/config/reload"};
+    if (!p->has_switched)
+        return gn_cli_request(p->temp.cli, &reload, GN_SECONDS(10), NULL, NULL);
+    for (size_t i = 0; i < GN_ARRAY_LEN(keys); i++)
+        p->needs_restart = p->needs_restart || p->temp.user.config.values[keys[i]].source == GN_CONF_FROM_FLAG;
+    return p->needs_restart ? GN_EXIT_DONE : gn_own_node_restart(p->temp.cli);
+}
+
 static int join_peer(struct pairing *p)
 {
     bool changed = false;
@@ -175,10 +190,7 @@ static int join_peer(struct pairing *p)
     if (!code)
         code = gn_join_write(cli, &changed, &p->received, p->has_switched);
     gn_temp_node_report(&p->temp, code);
-    struct gn_rpc_request reload = {.method = "POST", .target = "/v1/config/reload"};
-    if (!code && changed && !p->has_switched && p->temp.user.is_running)
-        code = gn_cli_request(cli, &reload, GN_SECONDS(10), NULL, NULL);
-    return code;
+    return !code && changed && p->temp.user.is_running ? update_running_node(p) : code;
 }
 
 /* ---- the command ---- */
@@ -187,22 +199,23 @@ static void print_paired(const struct pairing *p)
 {
     char id[GN_ID_TEXT_LEN + 1U], network[128];
     const struct gn_cli *cli = p->temp.cli;
-    const bool needs_restart = p->has_switched && p->temp.user.is_running;
     gn_id_print(id, &p->peer);
     if (cli->json)
         (void)printf("{\"id\":\"%s\",\"name\":\"%s\",\"restart\":%s}\n", id, p->peer_name,
-                     needs_restart ? "true" : "false");
+                     p->needs_restart ? "true" : "false");
     else
         (void)printf("%s  %s\n", id, p->peer_name);
     gn_cli_say(cli, "paired with %s", p->peer_name);
     if (!p->has_switched)
         return;
     gn_cli_sanitize(network, sizeof network, gn_config_text(&p->received.config, GN_CONF_NETWORK));
-    if (needs_restart)
+    if (p->needs_restart)
         gn_cli_say(cli,
                    "the network '%s' is saved in the settings, but the running node is still in its old network. Run "
                    "'ghostnet stop', then 'ghostnet run' without network or bootstrap options",
                    network);
+    else if (p->temp.user.is_running)
+        gn_cli_say(cli, "the node has restarted in the network '%s'", network);
     else
         gn_cli_say(cli, "the network '%s' is saved in the settings. Start the node with 'ghostnet run'", network);
 }

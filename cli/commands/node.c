@@ -38,10 +38,13 @@ static int cmd_run(struct gn_cli *cli)
     struct gn_config config;
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
-    int code = gn_cli_load_config(cli, &config);
-    if (!code)
-        code = exit_of_run(gn_run(&config, cli->data_dir));
-    gn_config_fini(&config);
+    int code = GN_EXIT_DONE;
+    for (bool restart = true; restart && !code;) {
+        code = gn_cli_load_config(cli, &config);
+        if (!code)
+            code = exit_of_run(gn_run(&restart, &config, cli->data_dir));
+        gn_config_fini(&config);
+    }
     /* Failing to write the ready line to stdout is not an error, because the log contains the same information. */
     __fpurge(stdout);
     clearerr(stdout);

@@ -25,6 +25,15 @@ static void stop_node(void *node, struct gn_api_call *call)
     n->hooks.stop(n->hooks.owner);
 }
 
+static void restart_node(void *node, struct gn_api_call *call)
+{
+    struct gn_node *n = node;
+    if (n->hooks.restart)
+        n->hooks.restart(n->hooks.owner, call);
+    else
+        gn_api_fail(call, GN_E_UNSUPPORTED, "only the program that embeds this node can restart it");
+}
+
 static void reload_settings(void *node, struct gn_api_call *call)
 {
     struct gn_node *n = node;
@@ -131,5 +140,6 @@ const struct gn_api_ops gn_api_node_ops = {
     .reload = reload_settings,
     .backup = copy_databases,
     .stop = stop_node,
+    .restart = restart_node,
     .ready = is_ready,
 };

@@ -37,6 +37,7 @@ struct gn_daemon {
     uv_signal_t signals[GN_ARRAY_LEN(signal_numbers)];
     uv_timer_t watchdog;      /* Sends keep-alive messages to the service manager. */
     uv_timer_t deadline;      /* Exits the process if the shutdown takes too long. */
+    bool restarts;            /* True if the node is stopping in order to be started again. */
     bool stops_with_terminal; /* True if the process started in a terminal and without nohup. */
 };
 
@@ -191,15 +192,39 @@ static void on_api_drained(void *node)
     gn_node_close(node);
 }
 
+static void drain_daemon(struct gn_daemon *d)
+{
+    gn_node_drain(d->node);
+    (void)uv_timer_start(&d->deadline, on_deadline, SHUTDOWN_TIMEOUT_MS, 0);
+    gn_rpc_server_drain(d->api, API_DRAIN_TIMEOUT, on_api_drained, d->node);
+}
+
 static void stop_daemon(void *data)
 {
     struct gn_daemon *d = data;
+    d->restarts = false;
     if (d->node->draining)
         return;
-    gn_node_drain(d->node);
     notify_manager(d, "STOPPING=1");
-    (void)uv_timer_start(&d->deadline, on_deadline, SHUTDOWN_TIMEOUT_MS, 0);
-    gn_rpc_server_drain(d->api, API_DRAIN_TIMEOUT, on_api_drained, d->node);
+    drain_daemon(d);
+}
+
+/* Reloads the settings first, so that an invalid file is reported while the node can still keep running. */
+static void restart_daemon(void *data, struct gn_api_call *call)
+{
+    struct gn_daemon *d = data;
+    struct gn_reload_change changes[GN_CONF_KEYS];
+    char why[GN_RELOAD_WHY_MAX] = "the node is already stopping";
+    size_t len = 0;
+    const enum gn_err err =
+        d->node->draining ? GN_E_CLOSED : gn_reload_settings(&d->reload, d->node, changes, &len, why);
+    if (err) {
+        gn_api_fail(call, err, why);
+        return;
+    }
+    gn_api_done(call, NULL);
+    d->restarts = true;
+    drain_daemon(d);
 }
 
 /* Returns true if the process has a controlling terminal that is still open. */
@@ -288,17 +313,21 @@ static enum gn_err serve(struct gn_daemon *d, char why[GN_WHY_MAX])
     return err;
 }
 
-enum gn_err gn_daemon_run(char why[GN_WHY_MAX], const struct gn_config *settings, const char *data_dir)
+enum gn_err gn_daemon_run(char why[GN_WHY_MAX], bool *restart, const struct gn_config *settings, const char *data_dir)
 {
     struct gn_daemon d = {.node = NULL};
-    struct gn_node_config config = {
-        .settings = settings,
-        .data_dir = data_dir,
-        .log = {.sink = gn_os_log_sink, .sink_data = &d.log_sink},
-        .hooks = {
-            .ready = on_ready, .upkeep = on_upkeep, .stop = stop_daemon, .reload = on_reload_request, .owner = &d}};
+    struct gn_node_config config = {.settings = settings,
+                                    .data_dir = data_dir,
+                                    .log = {.sink = gn_os_log_sink, .sink_data = &d.log_sink},
+                                    .hooks = {.ready = on_ready,
+                                              .upkeep = on_upkeep,
+                                              .stop = stop_daemon,
+                                              .reload = on_reload_request,
+                                              .restart = restart_daemon,
+                                              .owner = &d}};
     enum gn_err err = gn_log_level_parse(&config.log.level, gn_config_text(settings, GN_CONF_LOG_LEVEL));
     GN_CHECK(err == GN_OK); /* The level was validated when the setting was parsed. */
+    *restart = false;
     err = open_log(&d, why, settings);
     if (err)
         return err;
@@ -312,5 +341,6 @@ enum gn_err gn_daemon_run(char why[GN_WHY_MAX], const struct gn_config *settings
     gn_os_log_fini(&d.log_sink);
     if (d.log_file > 0)
         (void)close(d.log_file);
+    *restart = !err && d.restarts;
     return err;
 }

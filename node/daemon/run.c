@@ -29,7 +29,7 @@ static void refuse_core_dumps(void)
     }
 }
 
-enum gn_err gn_run(const struct gn_config *config, const char *data_dir)
+enum gn_err gn_run(bool *restart, const struct gn_config *config, const char *data_dir)
 {
     char why[GN_WHY_MAX];
     (void)signal(SIGPIPE, SIG_IGN);
@@ -43,7 +43,7 @@ enum gn_err gn_run(const struct gn_config *config, const char *data_dir)
     /* Use few malloc arenas and return freed memory early, so that an idle node stays small. */
     (void)mallopt(M_ARENA_MAX, 2);
     (void)mallopt(M_TRIM_THRESHOLD, 256 * 1024);
-    const enum gn_err err = gn_daemon_run(why, config, data_dir);
+    const enum gn_err err = gn_daemon_run(why, restart, config, data_dir);
     if (err)
         (void)fprintf(stderr, "ghostnet: %s\n", why);
     return err;

@@ -6,7 +6,8 @@
 #include "node/config/config.h"
 
 /* Runs a node in the foreground until it is stopped. Changes process-wide signal and resource settings, so call it
- * from the main thread. If the node cannot start, prints a message to stderr and returns the error. */
-enum gn_err gn_run(const struct gn_config *config, const char *data_dir);
+ * from the main thread. If the node cannot start, prints a message to stderr and returns the error. Sets
+ * *restart if the caller must read the settings again and repeat the call. */
+enum gn_err gn_run(bool *restart, const struct gn_config *config, const char *data_dir);
 
 #endif

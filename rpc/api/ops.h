@@ -150,7 +150,8 @@
     REQUEST(fetch_part, struct gn_api_fetch_part, struct gn_api_transfer) \
     REQUEST(entries, struct gn_api_entries_request, struct gn_api_entries) \
     /* Works like `file_open`, and can open a file inside a folder. */ \
-    REQUEST(entry_open, struct gn_api_entry_open, struct gn_api_open_file)
+    REQUEST(entry_open, struct gn_api_entry_open, struct gn_api_open_file) \
+    PLAIN(restart, void)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -66,6 +66,8 @@ const struct gn_rpc_route gn_rpc_node_routes[] = {
      GN_RPC_PLAIN(node_info, gn_json_none, node_json)},
     {GN_HTTP_POST, "/v1/node/stop", "Stop the node after the requests in flight have finished", .op = GN_RPC_OP(stop),
      .response = stopping_json, .status = 202, .on_result = on_stop},
+    {GN_HTTP_POST, "/v1/node/restart", "Stop the node, and start it again in the same process with reloaded settings",
+     .op = GN_RPC_OP(restart), .response = stopping_json, .status = 202, .on_result = on_stop},
     {GN_HTTP_POST, "/v1/config/reload", "Reload the configuration file and apply the settings that need no restart",
      GN_RPC_PLAIN(reload, gn_json_none, changes_json)},
     {GN_HTTP_POST, "/v1/backup", "Copy the databases into the data folder for `ghostnet backup`",

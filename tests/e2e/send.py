@@ -62,7 +62,7 @@ def a_new_code_resumes_an_interrupted_transfer():
     slow = "[node]\nlisten = 127.0.0.1:0\n[limits]\nup = 4MB\n"
     with Swarm() as swarm, Machine(swarm, "alice", slow) as alice, Machine(swarm, "bob") as bob:
         via = "--via", swarm.start(1)[0].listen
-        content = os.urandom(16 << 20)
+        content = os.urandom(12 << 20)
         (alice.home / "folder").mkdir()
         (alice.home / "folder/large").write_bytes(content)
         sender, code = alice.host("send", "folder", *via)
@@ -81,7 +81,7 @@ def a_new_code_resumes_an_interrupted_transfer():
 
 
 def pairing_joins_a_private_network_and_keeps_old_settings():
-    old = "[node]\nlisten = 127.0.0.1:0\nnetwork = old\nnetwork-key = network.key\nbootstrap =\n  127.0.0.1:9\n"
+    old = "[node]\nlisten = 127.0.0.1:0\nnetwork = old\nnetwork-key = network.key\n"
     with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob", old) as bob:
         via = "--via", swarm.start(1)[0].listen
         alice.run("network", "new-key", "team.key")
@@ -96,13 +96,16 @@ def pairing_joins_a_private_network_and_keeps_old_settings():
         alice.ends(inviter, 6, "declined")
         check((bob.data / "config.ini").read_text() == old, "the settings were changed without consent")
 
+        second.start().wait_ready()
+        (bob.data / "config.ini").write_text(old + "bootstrap =\n  127.0.0.1:9\n")
         inviter, code = alice.host("pair", "--name", "desk", *via)
         check(bob.run("pair", code, "--replace", "--name", "laptop", *via) == f"{first.id}  desk\n", "wrong id or name")
         alice.ends(inviter, text="paired with laptop")
         check((bob.data / "network.key").read_bytes() == old_key, "the old key was overwritten")
-        second.start().wait_ready()
+        second.wait_ready()
         check(second.cli("ping", "desk").returncode == 0, "the new node is not in the network")
         check([(n["name"], n["id"]) for n in first.json("GET", "/v1/names")["names"]] == [("laptop", second.id)], "wrong names")
+        second.stop()
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@ static void ops_that_are_missing_answer_501(void **state)
         "GET /v1/peers",
         "DELETE /v1/peers/" PEER,
         "POST /v1/node/stop",
+        "POST /v1/node/restart",
         "POST /v1/records",
         "GET /v1/records/" KEY,
         "GET /v1/kv/own",
