@@ -13,7 +13,7 @@ import sys
 import time
 from typing import Any, Callable
 
-from liblines import BUILD, Lab, Line, read_line
+from liblines import BUILD, Lab, Line, read_line, wait_for
 from lines import DSL, FAR, create_data
 from libtable import rows_of
 
@@ -39,7 +39,9 @@ def croc(lab: Lab, is_folder: bool) -> Prepared:
     lab.wait_for_port("c", 9009)
     command = ["env", "CROC_SECRET=4821-benchmark-of-croc", program, "--relay", f"{lab.ip['c']}:9009", "--yes", "--ignore-stdin",
                "--no-compress", "--disable-clipboard"]
-    return lab.spawn("a", *command, "send", "--no-local", *["--zip"] * is_folder, "data", cwd=lab.folder / "src"), command
+    sender = lab.spawn("a", *command, "send", "--no-local", *["--zip"] * is_folder, "data", cwd=lab.folder / "src")
+    wait_for(lambda: ":9009" in lab.run("a", "ss", "-tn"), "croc's sender", step=0.2)  # croc's receiver fails if it arrives first
+    return sender, command
 
 
 def measure(system: Callable[[Lab, bool], Prepared], line: Line, mib: int) -> float:
