@@ -72,13 +72,14 @@ static void describe_store_error(char why[GN_WHY_MAX], enum gn_err err, const ch
         (void)snprintf(why, GN_WHY_MAX, "store %.200s: %.200s: %s", path, detail, advice);
 }
 
-static enum gn_err open_store(struct gn_node *n, char why[GN_WHY_MAX])
+static enum gn_err open_store(struct gn_node *n, char why[GN_WHY_MAX], bool is_temporary)
 {
     char path[PATH_MAX], detail[GN_LMDB_STORE_WHY_MAX];
     enum gn_err err = gn_datadir_join(path, n->dir.path, "store");
     if (err)
         return gn_why_fail(why, err, "cannot use the data folder", n->dir.path, "use a shorter path");
-    struct gn_lmdb_store_options options = {.path = path, .limit_bytes = gn_config_number(n->config, GN_CONF_DB_MAX)};
+    struct gn_lmdb_store_options options = {
+        .path = path, .limit_bytes = gn_config_number(n->config, GN_CONF_DB_MAX), .no_sync = is_temporary};
     err = gn_lmdb_store_open(&n->store, detail, gn_alloc_default(), &options);
     if (err)
         describe_store_error(why, err, path, detail);
@@ -485,8 +486,9 @@ static void on_upkeep(uv_timer_t *timer)
 
 /* ---- Startup ---- */
 
-static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const char *data_dir)
+static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const struct gn_node_config *config)
 {
+    const char *data_dir = config->data_dir;
     const uint64_t memory = gn_config_number(n->config, GN_CONF_LIMIT_MEMORY);
     enum gn_err err = gn_datadir_open(&n->dir, why, data_dir);
     n->peer_history = calloc(1, sizeof *n->peer_history);
@@ -500,7 +502,7 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
     if (!err)
         gn_backup_remove_copies(n->dir.path); /* An interrupted backup may have left database copies behind. */
     if (!err)
-        err = open_store(n, why);
+        err = open_store(n, why, config->is_temporary);
     if (!err)
         err = open_host(n, why);
     if (!err) {
@@ -566,7 +568,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     gn_node_set_log_level(n, config->log.level);
     (void)uv_timer_init(&n->loop, &n->upkeep);
     n->upkeep.data = n;
-    const enum gn_err err = open_services(n, why, config->data_dir);
+    const enum gn_err err = open_services(n, why, config);
     if (err)
         gn_node_free(n);
     else

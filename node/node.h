@@ -36,6 +36,7 @@ struct gn_node_config {
     const char *data_dir;
     struct gn_log log; /* The destination of log events. The sink may be NULL. */
     struct gn_node_hooks hooks;
+    bool is_temporary; /* The data folder is deleted afterwards, so the store is not synced to disk. */
 };
 
 /* Locks the data folder, opens the stores and binds the ports. On failure, `why` receives a message for the user.

@@ -84,7 +84,8 @@ static int start_node(struct gn_temp_node *t, const struct gn_code *code)
 {
     char why[GN_WHY_MAX];
     const struct gn_log log = {.sink = t->cli->verbose ? on_temp_log : NULL, .level = GN_LOG_INFO};
-    if (gn_node_new(&t->node, why, &(struct gn_node_config){.settings = &t->settings, .data_dir = t->dir, .log = log}))
+    const struct gn_node_config node = {.settings = &t->settings, .data_dir = t->dir, .log = log, .is_temporary = true};
+    if (gn_node_new(&t->node, why, &node))
         return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
     struct gn_node *n = t->node;
     (void)uv_timer_init(&n->loop, &t->tick);

@@ -26,7 +26,7 @@ struct gn_lmdb_store_options {
     const char *path; /* Folder of the store. If it is missing, it is created with mode 0700. Its parent must exist. */
     /* Size limit of the data file, at least GN_LMDB_STORE_LIMIT_MIN. 0 selects GN_LMDB_STORE_LIMIT. */
     uint64_t limit_bytes;
-    bool no_sync; /* Skips fdatasync, for benchmarks only. Data then survives a process crash, but not a power cut. */
+    bool no_sync; /* Skips fdatasync, for temporary stores. Data then survives a process crash, but not a power cut. */
 };
 
 /* Size of the buffer that receives an error message. */

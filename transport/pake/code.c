@@ -62,7 +62,7 @@ static enum gn_err parse_code_word(uint16_t *out, char why[GN_CODE_WHY_MAX], con
 
 enum gn_err gn_code_parse(struct gn_code *out, char why[GN_CODE_WHY_MAX], struct gn_slice text)
 {
-    char part[PART_MAX + 1U];
+    char part[PART_MAX + 1U] = "";
     size_t at = 0;
     *out = (struct gn_code){0};
     (void)snprintf(why, GN_CODE_WHY_MAX, "expected four digits and three words, such as 4821-maple-otter-violin");
