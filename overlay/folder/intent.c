@@ -166,6 +166,12 @@ static void settle_in_place(struct gn_folder_intents *in, struct change *c)
         return;
     if (st.kind == GN_FOLDER_FILE && st.inode != c->row.base.stat.inode)
         return;
+    /* If the disk stores attributes, other values than the goal's are a user's change, which the scanner must see. */
+    if (in->local.tree->stores_attributes) {
+        const int64_t step = in->local.tree->granularity_ns;
+        st.mode = c->intent.goal.mode;
+        st.mtime_ns = st.mtime_ns / step == c->intent.goal.mtime_ns / step ? st.mtime_ns : c->intent.goal.mtime_ns;
+    }
     gn_folder_tree_touch(in->local.tree, gn_slice_str(c->row.path));
     set_base(in, c, &st, false);
 }

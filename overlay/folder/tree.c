@@ -57,6 +57,7 @@ static bool report_missing(struct gn_folder_tree *t, const char *reason, enum gn
 static bool attach(struct gn_folder_tree *t)
 {
     const enum gn_err err = t->disk.attach(t->disk.ctx, &t->granularity_ns);
+    t->granularity_ns = t->granularity_ns > 0 ? t->granularity_ns : 1;
     t->missing = NULL;
     return err == GN_OK || report_missing(t, "the folder's directory cannot be opened", err);
 }
@@ -129,17 +130,28 @@ bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch)
     return true;
 }
 
+static bool stores_attributes(const struct gn_folder_disk *disk, const char *path, uint8_t mode)
+{
+    const int64_t mtime_ns = INT64_C(1000000000) * 1000000000;
+    struct gn_folder_stat st;
+    return disk->set_attributes(disk->ctx, path, mode, mtime_ns) == GN_OK &&
+           disk->stat(disk->ctx, path, &st) == GN_OK && st.mode == mode && st.mtime_ns == mtime_ns;
+}
+
 void gn_folder_tree_probe(struct gn_folder_tree *t)
 {
-    static const char composed[] = GN_FOLDER_TMP_DIR "/probe-\xc3\xa9",
-                      decomposed[] = GN_FOLDER_TMP_DIR "/probe-e\xcc\x81";
+    static const char composed[] = GN_FOLDER_TMP_DIR "/probe-\xc3\xa9";
+    static const char decomposed[] = GN_FOLDER_TMP_DIR "/probe-e\xcc\x81";
+    const struct gn_folder_disk *disk = &t->disk;
     struct gn_folder_stat st;
-    t->folds_names = t->disk.stat(t->disk.ctx, GN_FOLDER_OWN_DIR "/ID", &st) == GN_OK;
-    if (!t->folds_names && t->disk.write(t->disk.ctx, composed, gn_slice_str("")) == GN_OK) {
-        t->folds_names = t->disk.stat(t->disk.ctx, decomposed, &st) == GN_OK;
-        (void)t->disk.remove_file(t->disk.ctx, composed);
-    }
-    t->lacks_exchange = false;
+    t->folds_names = disk->stat(disk->ctx, GN_FOLDER_OWN_DIR "/ID", &st) != GN_E_NOT_FOUND;
+    t->lacks_exchange = t->stores_attributes = false;
+    if (disk->write(disk->ctx, composed, gn_slice_str("")) != GN_OK)
+        return;
+    t->folds_names = t->folds_names || disk->stat(disk->ctx, decomposed, &st) != GN_E_NOT_FOUND;
+    t->stores_attributes = stores_attributes(disk, composed, GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE) &&
+                           stores_attributes(disk, composed, 0);
+    (void)disk->remove_file(disk->ctx, composed);
 }
 
 /* ---- Commits ---- */

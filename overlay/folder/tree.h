@@ -27,6 +27,7 @@ struct gn_folder_tree {
     enum gn_err missing_error; /* The error behind `missing`. */
     bool newer;                /* The marker was far ahead, so the database was restored from a backup. */
     bool folds_names;          /* The disk treats some different names as equal. */
+    bool stores_attributes;    /* The disk reports the modes and times that were set. */
     bool lacks_exchange;
     bool polling;             /* A directory could not be watched. */
     struct gn_map listed;     /* Ids of the directories that the step has listed, and of their entries. */
@@ -42,7 +43,7 @@ void gn_folder_tree_fini(struct gn_folder_tree *t);
 bool gn_folder_tree_open(struct gn_folder_tree *t);
 /* Makes the existing root the folder's directory, by writing a marker with a new non-zero `epoch`. */
 bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch);
-/* Finds out whether the disk folds case or normalizes Unicode. */
+/* Finds out whether the disk stores attributes, and whether it folds case or normalizes Unicode. */
 void gn_folder_tree_probe(struct gn_folder_tree *t);
 
 /* Notes that `path`, or the directory that contains it, must be durable before the database describes it. */

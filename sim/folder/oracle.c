@@ -99,16 +99,24 @@ void gn_foracle_move(struct gn_foracle *o, const struct gn_fmember *m, const cha
 void gn_foracle_excuse(struct gn_foracle *o, const struct gn_fmember *m, const struct gn_foracle_set *before,
                        bool with_own)
 {
-    struct gn_foracle_set own = {{false}}, others = {{false}};
+    struct gn_foracle_set own = {{false}}, held[GN_FSWARM_MEMBERS_MAX] = {{{false}}};
+    const struct gn_fswarm *s = m->swarm;
     gn_foracle_collect(&own, m, with_own);
-    for (const struct gn_fmember *peer = m->swarm->members; peer < m->swarm->members + m->swarm->len; peer++) {
-        if (peer != m && peer->writable)
-            gn_foracle_collect(&others, peer, false);
+    for (unsigned k = 0; k < s->len; k++) {
+        if (k != index_of(m) && s->members[k].writable)
+            gn_foracle_collect(&held[k], &s->members[k], false);
     }
     for (size_t i = 0; i < o->len; i++) {
         const bool moved = (o->texts[i].moved_by >> index_of(m) & 1U) != 0;
-        if (before->has[i] && ((!own.has[i] && !others.has[i]) || (moved && (!with_own || !own.has[i]))))
+        unsigned heir = 0;
+        while (heir < s->len && !held[heir].has[i])
+            heir++;
+        if (!before->has[i] || (own.has[i] && (with_own || !moved)))
+            continue;
+        if (moved || heir == s->len)
             o->texts[i].released = true;
+        else
+            o->texts[i].writer = (uint8_t)heir;
     }
 }
 

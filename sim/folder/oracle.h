@@ -12,7 +12,7 @@
 #define GN_FORACLE_VERDICT_SIZE 400U
 
 struct gn_foracle_text {
-    uint8_t writer;
+    uint8_t writer;   /* The member that wrote the text, or that still had it when the writer lost it. */
     uint8_t moved_by; /* One bit for each member whose user has moved a file with this text. */
     bool released;    /* A user replaced or deleted the text, or a fault destroyed its only copy. */
 };
