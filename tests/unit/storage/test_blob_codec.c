@@ -47,6 +47,24 @@ static void an_entry_comes_back_as_it_was(void **state)
     assert_int_equal(gn_blob_entry_encode(bytes, &in), 0);
 }
 
+/* Earlier releases read only format 1, so they cannot serve a restricted file. */
+static void only_restricted_entries_have_format_2(void **state)
+{
+    (void)state;
+    static const uint32_t flags[] = {0, GN_BLOB_RESTRICTED, GN_BLOB_UNANNOUNCED};
+    static struct gn_blob_entry in;
+    static struct gn_blob_entry out;
+    uint8_t bytes[GN_BLOB_ENTRY_MAX];
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        in = entry_of(99, "/a/b");
+        in.flags |= flags[i];
+        const size_t len = gn_blob_entry_encode(bytes, &in);
+        assert_int_equal(bytes[0], flags[i] ? 2 : 1);
+        assert_int_equal(gn_blob_entry_decode(&out, gn_slice_of(bytes, len)), GN_OK);
+        assert_int_equal(out.flags, in.flags);
+    }
+}
+
 static void a_damaged_entry_is_refused(void **state)
 {
     (void)state;
@@ -173,6 +191,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_entry_comes_back_as_it_was),
+        cmocka_unit_test(only_restricted_entries_have_format_2),
         cmocka_unit_test(a_damaged_entry_is_refused),
         cmocka_unit_test(the_index_gives_entries_and_counts_broken_ones),
         cmocka_unit_test(a_state_comes_back_and_damage_is_noticed),
