@@ -20,6 +20,7 @@
     X(ping) \
     X(connect) \
     X(find) \
+    X(crawl) \
     X(put) \
     X(get) \
     X(republish) \

@@ -11,6 +11,7 @@ extern const struct gn_api_ops gn_api_peers_ops;
 extern const struct gn_api_ops gn_api_forecast_ops;
 extern const struct gn_api_ops gn_api_connect_ops;
 extern const struct gn_api_ops gn_api_dht_ops;
+extern const struct gn_api_ops gn_api_crawl_ops;
 extern const struct gn_api_ops gn_api_records_ops;
 extern const struct gn_api_ops gn_api_kv_ops;
 extern const struct gn_api_ops gn_api_kv_batch_ops;
@@ -33,6 +34,7 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_forecast_ops},
     {.ops = &gn_api_connect_ops},
     {.ops = &gn_api_dht_ops},
+    {.ops = &gn_api_crawl_ops},
     {.ops = &gn_api_records_ops},
     {.ops = &gn_api_kv_ops},
     {.ops = &gn_api_kv_batch_ops},

@@ -151,7 +151,9 @@
     REQUEST(entries, struct gn_api_entries_request, struct gn_api_entries) \
     /* Works like `file_open`, and can open a file inside a folder. */ \
     REQUEST(entry_open, struct gn_api_entry_open, struct gn_api_open_file) \
-    PLAIN(restart, void)
+    PLAIN(restart, void) \
+    /* Reports a struct gn_api_crawl_progress twice a second. Fails with GN_E_IN_USE if a crawl is running. */ \
+    REQUEST(dht_crawl, struct gn_api_crawl, struct gn_api_crawled)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -92,6 +92,8 @@ def ask_about_peers_and_lookups(api, other):
     lines = {"Accept": "application/x-ndjson", **JSON}
     api.ask("POST", "/v1/dht/find", json.dumps({"target": other.id, "explain": True}).encode(), lines)
     api.ask("POST", "/v1/dht/republish")
+    check(other.id in [n["id"] for n in api.ask("POST", "/v1/dht/crawl")["nodes"]], "the crawl missed the peer")
+    api.ask("POST", "/v1/dht/crawl", None, {"Accept": "application/x-ndjson"})
     known = next(p["known_ms"] for p in api.ask("GET", "/v1/peers")["peers"] if p["id"] == other.id)
     check(known > 0, f"known for {known} ms")
     api.ask("DELETE", "/v1/peers/{id}", id=other.id)

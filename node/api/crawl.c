@@ -1,0 +1,216 @@
+/* node/api/crawl.c - runs the operations of a crawl (node/observe/crawl.h) at a limited rate. */
+#include "node/observe/crawl.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "base/os_random.h"
+#include "node/api/api.h"
+
+#define CRAWL_TICK_MS 20U /* At most one lookup or four pings start in each tick. */
+#define PINGS_PER_TICK 4U
+#define CRAWL_LOOKUPS_MAX 16U /* Maximum number of concurrent lookups. */
+#define CRAWL_SLOTS 64U       /* Maximum number of concurrent pings. */
+#define PROGRESS_INTERVAL GN_MS(500)
+
+struct crawl_slot {
+    struct crawl_run *run;
+    struct gn_crawl_task task;
+    gn_op_id op;
+    bool busy;
+};
+
+/* A run is freed when its timer has closed and all of its operations have finished. */
+struct crawl_run {
+    struct gn_node_activity activity;
+    struct gn_node *node;
+    struct gn_api_call *call; /* NULL after the call has finished. */
+    struct gn_crawl *crawl;
+    uv_timer_t timer;
+    bool timer_closed;
+    gn_time_us began, deadline, progress_at;
+    unsigned running, lookups_running;
+    struct crawl_slot slots[CRAWL_SLOTS];
+};
+
+static void free_run_if_idle(struct crawl_run *run)
+{
+    if (!run->timer_closed || run->running > 0)
+        return;
+    gn_crawl_free(run->crawl);
+    free(run);
+}
+
+static void on_crawl_timer_closed(uv_handle_t *timer)
+{
+    struct crawl_run *run = timer->data;
+
+    run->timer_closed = true;
+    free_run_if_idle(run);
+}
+
+/* Stops the run, and returns its call for the caller to finish. */
+static struct gn_api_call *stop_run(struct crawl_run *run)
+{
+    struct gn_api_call *call = run->call;
+
+    run->call = NULL;
+    call->cancel = NULL;
+    gn_list_remove(&run->activity.node);
+    uv_close((uv_handle_t *)&run->timer, on_crawl_timer_closed);
+    for (size_t i = 0; i < CRAWL_SLOTS; i++)
+        if (run->slots[i].busy)
+            gn_host_cancel(run->node->host, run->slots[i].op);
+    return call;
+}
+
+static void on_crawl_cancel(struct gn_api_call *call)
+{
+    gn_api_fail(stop_run(call->work), GN_E_CANCELLED, NULL);
+}
+
+static void on_crawl_node_close(struct gn_node_activity *activity)
+{
+    gn_api_fail(stop_run(GN_CONTAINER_OF(activity, struct crawl_run, activity)), GN_E_CLOSED,
+                "the node stopped during the crawl");
+}
+
+static void finish_run(struct crawl_run *run, gn_time_us now)
+{
+    struct gn_api_crawled result;
+    const enum gn_err err = gn_crawl_result(run->crawl, &result);
+    struct gn_api_call *call = stop_run(run);
+
+    result.took_us = now - run->began;
+    if (err)
+        gn_api_fail(call, err, "not enough memory for the crawl. Lower its node limit, or raise the memory limit");
+    else
+        gn_api_done(call, &result);
+    gn_alloc_free(run->node->alloc, result.nodes);
+}
+
+static void on_crawl_event(void *data, const struct gn_op_event *event)
+{
+    struct crawl_slot *slot = data;
+    struct crawl_run *run = slot->run;
+
+    gn_crawl_event(run->crawl, &slot->task, event);
+    if (event->type != GN_OPEV_DONE)
+        return;
+    slot->busy = false;
+    run->running--;
+    run->lookups_running -= slot->task.command.type == GN_CMD_FIND;
+    free_run_if_idle(run);
+}
+
+/* Starts the operations of one tick. */
+static enum gn_err start_tasks(struct crawl_run *run)
+{
+    unsigned started = 0;
+
+    for (size_t i = 0; i < CRAWL_SLOTS && started < PINGS_PER_TICK && run->lookups_running < CRAWL_LOOKUPS_MAX; i++) {
+        struct crawl_slot *slot = &run->slots[i];
+        if (slot->busy)
+            continue;
+        if (!gn_crawl_next(run->crawl, &slot->task))
+            break;
+        const enum gn_err err = gn_host_command(run->node->host, &slot->op, &slot->task.command, on_crawl_event, slot);
+        if (err)
+            return err;
+        slot->run = run;
+        slot->busy = true;
+        run->running++;
+        started++;
+        if (slot->task.command.type == GN_CMD_FIND) {
+            run->lookups_running++;
+            break;
+        }
+    }
+    return GN_OK;
+}
+
+static void on_crawl_tick(uv_timer_t *timer)
+{
+    struct crawl_run *run = timer->data;
+    const gn_time_us now = gn_os_clock_now();
+
+    if (gn_crawl_is_finished(run->crawl) || now >= run->deadline) {
+        finish_run(run, now);
+        return;
+    }
+    const enum gn_err err = start_tasks(run);
+    if (err) {
+        gn_api_fail(stop_run(run), err, NULL);
+    } else if (now >= run->progress_at) {
+        const struct gn_api_crawl_progress progress = gn_crawl_progress(run->crawl);
+        run->progress_at = now + PROGRESS_INTERVAL;
+        gn_api_part(run->call, &progress);
+    }
+}
+
+static bool is_crawling(const struct gn_node *n)
+{
+    GN_LIST_FOR (at, &n->activities) {
+        if (GN_CONTAINER_OF(at, struct gn_node_activity, node)->close == on_crawl_node_close)
+            return true;
+    }
+    return false;
+}
+
+static enum gn_err create_crawl(struct gn_node *n, struct gn_crawl **out, uint32_t max_nodes)
+{
+    struct gn_contact self = {.id = *gn_host_id(n->host)};
+    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
+    const bool is_server = gn_overlay_is_server(gn_host_overlay(n->host));
+    uint8_t seed[32];
+
+    if (gn_host_addrs(n->host, addrs) > 0)
+        self.addr = addrs[0];
+    const enum gn_err err = gn_os_random_fill(seed, sizeof seed);
+    return err ? err : gn_crawl_new(out, n->alloc, seed, is_server ? &self : NULL, max_nodes);
+}
+
+static void start_run(struct gn_node *n, struct gn_api_call *call, const struct gn_api_crawl *req)
+{
+    struct crawl_run *run = calloc(1, sizeof *run);
+    const enum gn_err err = run ? create_crawl(n, &run->crawl, (uint32_t)req->max_nodes) : GN_E_NO_MEMORY;
+
+    if (err) {
+        free(run);
+        gn_api_fail(call, err, NULL);
+        return;
+    }
+    run->activity.close = on_crawl_node_close;
+    run->node = n;
+    run->call = call;
+    run->began = gn_os_clock_now();
+    run->deadline = run->began + GN_SECONDS(req->timeout_s);
+    (void)uv_timer_init(&n->loop, &run->timer);
+    run->timer.data = run;
+    (void)uv_timer_start(&run->timer, on_crawl_tick, 0, CRAWL_TICK_MS);
+    gn_list_push_back(&n->activities, &run->activity.node);
+    call->work = run;
+    call->cancel = on_crawl_cancel;
+}
+
+static void dht_crawl(void *node, struct gn_api_call *call, const struct gn_api_crawl *req)
+{
+    struct gn_node *n = node;
+
+    if (req->max_nodes == 0 || req->max_nodes > GN_API_CRAWL_NODES_MAX)
+        gn_api_fail(call, GN_E_INVALID, "invalid max_nodes: expected a number from 1 to 20000");
+    else if (req->timeout_s == 0 || req->timeout_s > GN_API_CRAWL_TIMEOUT_S_MAX)
+        gn_api_fail(call, GN_E_INVALID, "invalid timeout: expected 1 to 3600 seconds");
+    else if (n->closing)
+        gn_api_fail(call, GN_E_CLOSED, "cannot start a crawl, because the node is stopping");
+    else if (is_crawling(n))
+        gn_api_fail(call, GN_E_IN_USE, "another crawl is running on this node. Try again when it has finished");
+    else if (gn_overlay_peers_len(gn_host_overlay(n->host)) == 0)
+        gn_api_fail(call, GN_E_UNREACHABLE,
+                    "cannot start a crawl, because this node knows no peers. See 'ghostnet doctor'");
+    else
+        start_run(n, call, req);
+}
+
+const struct gn_api_ops gn_api_crawl_ops = {.dht_crawl = dht_crawl};
