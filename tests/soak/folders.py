@@ -282,11 +282,14 @@ class Run:
         for node in self.nodes:
             if not node.running:
                 self.restart(node)
-        deadline = time.monotonic() + seconds * PATIENCE
+        deadline, noted = time.monotonic() + seconds * PATIENCE, None
         while True:
             statuses = [json.loads(self.command(i, "status", self.id, "--json")) for i in range(3)]
             if all(status["state"] == "synced" for status in statuses):
                 break
+            summary = [(status["state"], status.get("detail"), status.get("problems", [])[:2]) for status in statuses]
+            if summary != noted:
+                self.note(ascii(noted := summary))
             for i, status in enumerate(statuses):
                 if status["state"] == "held":
                     self.nodes[i].cli("folder", "confirm", self.id)
