@@ -1,5 +1,6 @@
 # GnThird.cmake - defines one INTERFACE target gn_<name> for each third-party library, so that no other file names a package.
 #
+# The minimum versions are those of Debian 12, the oldest that are tested. ./dev prints the same list on systems without apt.
 # This file also handles the one difference between Debian 12 and 13, which is the name of the msgpack package.
 
 find_package(PkgConfig REQUIRED)
@@ -10,37 +11,44 @@ set(GN_MODULES "")
 set(GN_LINKS -pthread)
 
 # gn_third(TARGET MODULE...) defines TARGET from pkg-config modules, whose headers are treated as system headers.
+# Each MODULE has the form NAME>=VERSION.
 function(gn_third target)
     add_library(${target} INTERFACE)
-    foreach(module IN LISTS ARGN)
-        pkg_check_modules(GN_PC_${module} REQUIRED IMPORTED_TARGET ${module})
+    foreach(requirement IN LISTS ARGN)
+        string(REGEX REPLACE ">=.*" "" module ${requirement})
+        list(APPEND GN_MODULES ${module})
+        pkg_check_modules(GN_PC_${module} REQUIRED IMPORTED_TARGET ${requirement})
         target_link_libraries(${target} INTERFACE PkgConfig::GN_PC_${module})
         list(APPEND GN_LINKS ${GN_PC_${module}_LDFLAGS})
     endforeach()
-    set(GN_MODULES ${GN_MODULES} ${ARGN} PARENT_SCOPE)
+    set(GN_MODULES ${GN_MODULES} PARENT_SCOPE)
     set(GN_LINKS ${GN_LINKS} PARENT_SCOPE)
 endfunction()
 
-gn_third(gn_sodium libsodium)
-gn_third(gn_lmdb lmdb)
-gn_third(gn_nettle nettle)
-gn_third(gn_quic libngtcp2 libngtcp2_crypto_gnutls gnutls)
-gn_third(gn_uv libuv liburing)
-gn_third(gn_jansson jansson)
-foreach(n 2 3)
-    if(GN_HTTP${n})
-        gn_third(gn_nghttp${n} libnghttp${n})
-    else()
-        gn_third(gn_nghttp${n}) # The target is empty if the protocol is disabled (see GnParts.cmake).
-    endif()
-endforeach()
-gn_third(gn_zlib zlib)
-gn_third(gn_brotli libbrotlidec libbrotlienc)
-gn_third(gn_zstd libzstd)
-gn_third(gn_psl libpsl)
+gn_third(gn_sodium libsodium>=1.0.18)
+gn_third(gn_lmdb lmdb>=0.9.24)
+gn_third(gn_nettle nettle>=3.8)
+gn_third(gn_quic libngtcp2>=0.12.1 libngtcp2_crypto_gnutls>=0.12.1 gnutls>=3.7.9)
+gn_third(gn_uv libuv>=1.44 liburing>=2.3)
+gn_third(gn_jansson jansson>=2.14)
+# The target of a disabled protocol is empty (see GnParts.cmake).
+if(GN_HTTP2)
+    gn_third(gn_nghttp2 libnghttp2>=1.52)
+else()
+    gn_third(gn_nghttp2)
+endif()
+if(GN_HTTP3)
+    gn_third(gn_nghttp3 libnghttp3>=0.8)
+else()
+    gn_third(gn_nghttp3)
+endif()
+gn_third(gn_zlib zlib>=1.2.13)
+gn_third(gn_brotli libbrotlidec>=1.0.9 libbrotlienc>=1.0.9)
+gn_third(gn_zstd libzstd>=1.5.4)
+gn_third(gn_psl libpsl>=0.21)
 
 # Port mapping: Debian's libnatpmp has no pkg-config file.
-gn_third(gn_portmap miniupnpc)
+gn_third(gn_portmap miniupnpc>=2.2.4)
 find_path(GN_NATPMP_INCLUDE natpmp.h REQUIRED)
 find_library(GN_NATPMP_LIBRARY natpmp REQUIRED)
 target_include_directories(gn_portmap SYSTEM INTERFACE ${GN_NATPMP_INCLUDE})
@@ -48,7 +56,7 @@ target_link_libraries(gn_portmap INTERFACE ${GN_NATPMP_LIBRARY})
 target_link_libraries(gn_uv INTERFACE gn_portmap) # Only event loop code uses the port mapping libraries.
 
 # pkg-config supplies only the name of the msgpack library, because Debian 13's msgpack-c.pc contains relative paths.
-pkg_search_module(GN_PC_MSGPACK REQUIRED msgpack-c msgpack)
+pkg_search_module(GN_PC_MSGPACK REQUIRED msgpack-c>=4.0 msgpack>=4.0)
 find_path(GN_MSGPACK_INCLUDE msgpack.h REQUIRED)
 find_library(GN_MSGPACK_LIBRARY NAMES msgpack-c msgpackc REQUIRED)
 add_library(gn_msgpack INTERFACE)

@@ -1,10 +1,14 @@
 #!/usr/bin/env bash
-# package.sh [13] [test] - builds the Debian packages, and optionally tests them. See `./dev help`.
+# package.sh [13] [deb|test], or package.sh tarball [ARCH] - builds the Debian packages and tarballs. See `./dev help`.
 set -euo pipefail
 # shellcheck source=../dev
 . "$(dirname "${BASH_SOURCE[0]}")/../dev"
 # shellcheck source=trees.sh
 . scripts/trees.sh
+# shellcheck source=sysroot.sh
+. scripts/sysroot.sh
+# shellcheck source=tarball.sh
+. scripts/tarball.sh
 
 # Puts the commit's time into the package version, so that apt treats a later commit as an upgrade.
 stamp_changelog() {
@@ -26,6 +30,14 @@ build_packages() {
     rm -rf "$1/src"
 }
 
+# build_tarballs [ARCH]: builds the tarball for ARCH, or both tarballs.
+build_tarballs() {
+    local arch
+    for arch in ${1:-amd64 arm64}; do
+        build_tarball "$arch"
+    done
+}
+
 cmd_package() {
     case ${1:-} in
     13)
@@ -33,11 +45,15 @@ cmd_package() {
         copy_source "$deb13_tree/src"
         stamp_changelog "$deb13_tree/src"
         [ "${2:-}" != test ] || unpack_commit 073f41e "$deb13_tree/src/build/mixed/073f41e"
-        in_tree "$deb13_tree" /src/dev package "${@:2}"
+        in_tree "$deb13_tree" /src/dev package "${2:-deb}"
         return
         ;;
-    '' | test) ;;
-    *) die "invalid argument '$1': expected 13 or test" ;;
+    tarball)
+        build_tarballs "${2:-}"
+        return
+        ;;
+    '' | deb | test) ;;
+    *) die "invalid argument '$1': expected deb, tarball, 13 or test" ;;
     esac
     need build package
     rm -rf build/package build/package-again
@@ -52,6 +68,7 @@ cmd_package() {
     lintian --fail-on error,warning build/package/*.changes
     (cd build/package && sha256sum ./*.deb)
     [ "${1:-}" != test ] || test_packages
+    [ -n "${1:-}" ] || build_tarballs
 }
 
 # Checks that a build in another folder gives identical packages, then installs them in a fresh chroot.
@@ -67,6 +84,8 @@ test_packages() {
     suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
     rm -rf "$tree"
     make_tree "$suite" "$tree"
+    build_tarball "$(dpkg --print-architecture)"
+    try_tarball "$tarball" "$tree"
     mkdir "$tree/packages"
     cp -r build/package/*.deb tests docs "$tree/packages/"
     cp "$old" "$tree/packages/old"

@@ -1,0 +1,92 @@
+# shellcheck shell=bash disable=SC2154 # ./dev sets root and jobs
+# tarball.sh - functions that pack the program with its libraries. Source ./dev, sysroot.sh and trees.sh first.
+#
+# The libraries are bundled and not linked statically, because Debian has no static p11-kit, and because the LGPL of GnuTLS,
+# Nettle and GMP requires that users can replace them. Only the C library comes from the target machine.
+
+# find_library SYSROOT TRIPLET NAME: prints the path of a shared library.
+find_library() {
+    local folder
+    for folder in usr/lib lib; do
+        [ ! -e "$1/$folder/$2/$3" ] || { echo "$1/$folder/$2/$3" && return; }
+    done
+    die "cannot find the library $3 in ${1:-/}"
+}
+
+# bundle_libraries FOLDER SYSROOT TRIPLET FILE: copies the libraries that FILE needs, with their licences.
+bundle_libraries() {
+    local name path package
+    for name in $(readelf -d "$4" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'); do
+        case $name in ld-linux* | libc.so.* | libm.so.* | libdl.so.* | libpthread.so.* | librt.so.*) continue ;; esac
+        [ ! -e "$1/lib/$name" ] || continue
+        path=$(find_library "$2" "$3" "$name")
+        install -m 644 "$path" "$1/lib/$name"
+        # A library's package has the same name on every architecture.
+        package=$(dpkg-query -S "*/lib/$(gcc -print-multiarch)/$name" "/lib/$(gcc -print-multiarch)/$name" 2>/dev/null |
+            sed -n '1s/:.*//p') || true
+        [ -n "$package" ] || die "no installed package contains $name"
+        install -m 644 "$2/usr/share/doc/$package/copyright" "$1/licenses/$package"
+        bundle_libraries "$1" "$2" "$3" "$path"
+    done
+}
+
+# pack_tarball ARCH PROGRAM [SYSROOT]: writes the tarball into build/tarball, and prints its path.
+pack_tarball() {
+    local triplet name folder time unit
+    triplet=$(triplet_of "$1")
+    name=ghostnet-$(sed -n 's/^project(ghostnet VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)-linux-$1
+    folder=$root/build/tarball/$name
+    rm -rf "$folder"
+    mkdir -p "$folder"/{bin,lib,licenses,systemd/user}
+    "$triplet-strip" -o "$folder/bin/ghostnet" "$2"
+    # Unlike RUNPATH, RPATH also applies to the libraries that the bundled libraries need.
+    # shellcheck disable=SC2016 # expanded by the dynamic loader
+    patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$folder/bin/ghostnet"
+    bundle_libraries "$folder" "${3:-}" "$triplet" "$2"
+    cp -rL /usr/share/common-licenses "$folder/licenses/"
+    cat >"$folder/licenses/README" <<TEXT
+The libraries in lib/ are unmodified files of Debian $(debian_version). Each file in this folder is the licence of the Debian package
+with that name. To get a library's source code, run 'apt-get source PACKAGE' or visit https://sources.debian.org/.
+TEXT
+    cp LICENSE README.md "$folder/"
+    cp packaging/systemd/{config.ini,ghostnet.sysusers} "$folder/systemd/"
+    for unit in ghostnet.service.in:ghostnet.service ghostnet.user.service.in:user/ghostnet.service; do
+        sed 's|@CMAKE_INSTALL_FULL_BINDIR@|/opt/ghostnet/bin|' "packaging/systemd/${unit%:*}" >"$folder/systemd/${unit#*:}"
+    done
+    time=$(git log -1 --format=%ct 2>/dev/null || date +%s)
+    tar -c -C build/tarball --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX --mtime="@$time" "$name" |
+        gzip -n >"$folder.tar.gz"
+    rm -rf "$folder"
+    echo "$folder.tar.gz"
+}
+
+# build_tarball ARCH: builds the release program for ARCH and packs it. Sets `tarball` to the path of the result.
+build_tarball() {
+    local folder=$root/build/release sysroot=
+    case $1 in amd64 | arm64) ;; *) die "invalid architecture '$1': expected amd64 or arm64" ;; esac
+    need tarball
+    [ "$(debian_version)" = 12 ] || say "this tarball needs the C library of this system. Build it on Debian 12 to support Debian 12"
+    if [ "$1" = "$(dpkg --print-architecture)" ]; then
+        build release ghostnet
+    else
+        folder=$root/build/release-$1 sysroot=$(sysroot_of "$1")
+        configure_cross "$1" "$folder" --preset release -DGN_TESTS=OFF -DGN_SHARED=OFF -DGN_INSTALL=OFF
+        say "building build/release-$1"
+        ninja -C "$folder" -j "$jobs" ghostnet >&2
+    fi
+    shopt -s inherit_errexit
+    tarball=$(pack_tarball "$1" "$folder/ghostnet" "$sysroot")
+    sha256sum "$tarball"
+}
+
+# try_tarball TARBALL TREE: unpacks the tarball in a bare Debian tree, and runs the demo in a network of its own.
+try_tarball() {
+    say "running the tarball in $2"
+    mkdir -p "$2/opt/ghostnet"
+    tar -x -f "$1" -C "$2/opt/ghostnet" --strip-components=1
+    install_missing iproute2
+    export -f in_tree as_root
+    # shellcheck disable=SC2016 # expanded by the inner shell
+    jobs=$jobs unshare --net bash -c 'ip link set lo up && in_tree "$1" /opt/ghostnet/bin/ghostnet demo' try "$2"
+    rm -r "$2/opt/ghostnet"
+}
