@@ -1,4 +1,4 @@
-/* node/api/restricted.c - the operations that share content with named peers only. */
+/* node/api/restricted.c - the operations that can share content with named peers only. */
 #include <stdio.h>
 
 #include "node/api/api.h"
@@ -49,6 +49,16 @@ static void upload_open_to(void *node, struct gn_api_call *call, const struct gn
         gn_files_open_upload(n->files, call, &share);
 }
 
+static void upload_open_bundle(void *node, struct gn_api_call *call, const struct gn_api_share_to *req)
+{
+    const struct gn_node *n = node;
+    struct gn_id peers[GN_API_SHARE_PEERS_MAX];
+    const struct gn_files_share share = {
+        .path = req->path, .bundle = true, .restricted = req->to != NULL, .to = peers, .to_len = req->to_len};
+    if ((!req->to && n->files) || resolve_peers(n, call, peers, req))
+        gn_files_open_upload(n->files, call, &share);
+}
+
 static void file_peers(void *node, struct gn_api_call *call, const struct gn_id *root)
 {
     const struct gn_node *n = node;
@@ -64,5 +74,7 @@ static void file_peers(void *node, struct gn_api_call *call, const struct gn_id 
     gn_api_done(call, &out);
 }
 
-const struct gn_api_ops gn_api_restricted_ops = {
-    .share_to = share_to, .upload_open_to = upload_open_to, .file_peers = file_peers};
+const struct gn_api_ops gn_api_restricted_ops = {.share_to = share_to,
+                                                 .upload_open_to = upload_open_to,
+                                                 .upload_open_bundle = upload_open_bundle,
+                                                 .file_peers = file_peers};

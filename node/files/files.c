@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
@@ -409,10 +410,15 @@ static void run_path_stat(struct gn_files_work *w)
 {
     struct path_stat *p = GN_CONTAINER_OF(w, struct path_stat, work);
     struct stat st;
-    if (stat(p->path, &st) == 0)
-        p->result = (struct gn_api_path_stat){.device = (uint64_t)st.st_dev, .inode = (uint64_t)st.st_ino};
-    else
+    if (stat(p->path, &st) != 0) {
         p->result.err = gn_err_from_errno(errno);
+        return;
+    }
+    const int search = S_ISDIR(st.st_mode) ? X_OK : 0;
+    p->result = (struct gn_api_path_stat){.device = (uint64_t)st.st_dev,
+                                          .inode = (uint64_t)st.st_ino,
+                                          .readable = access(p->path, R_OK | search) == 0,
+                                          .writable = access(p->path, W_OK | search) == 0};
 }
 
 static void on_path_stat(struct gn_files_work *w)

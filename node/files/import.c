@@ -1,5 +1,6 @@
 /* node/files/import.c - walks a shared path, hashes its files on two threads, builds the manifest, and indexes and
- * announces the result. Uploads are stored in the data folder. */
+ * announces the result. Uploads are stored in the data folder. An uploaded bundle is unpacked, and then continues as a
+ * share. */
 #include "node/files/import.h"
 
 #include <errno.h>
@@ -11,6 +12,8 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_file.h"
+#include "node/files/os_unpack.h"
 #include "node/files/os_walk.h"
 #include "node/limits/limits.h"
 #include "overlay/files/manifest.h"
@@ -81,6 +84,7 @@ struct share {
     char *path;
     struct access access;
     struct gn_walk walk;
+    struct gn_unpack *unpack; /* The temporary files of an uploaded bundle, or NULL if a path is shared in place. */
     atomic_bool stop;
     bool busy; /* A job is walking the folder, building the manifest, or pausing between batches of index writes. */
     struct gn_files_work work;
@@ -154,12 +158,43 @@ static enum gn_err list_root(struct gn_files_import *import, const char **detail
 
 /* ---- ending a share ---- */
 
+struct cleanup {
+    struct gn_files_work work;
+    const struct gn_alloc *alloc;
+    struct gn_unpack *unpack;
+};
+
+static void run_cleanup(struct gn_files_work *w)
+{
+    gn_os_unpack_discard(GN_CONTAINER_OF(w, struct cleanup, work)->unpack);
+}
+
+static void on_cleaned_up(struct gn_files_work *w)
+{
+    struct cleanup *c = GN_CONTAINER_OF(w, struct cleanup, work);
+    gn_os_unpack_free(c->unpack);
+    gn_alloc_free(c->alloc, c);
+}
+
+/* Frees `unpack`, which may be NULL. A worker thread deletes its temporary files, because there can be a million. */
+static void release_unpack(struct gn_files_import *import, struct gn_unpack *unpack)
+{
+    struct cleanup *c = unpack && !import->closing ? gn_alloc_zeroed(import->env->alloc, 1, sizeof *c) : NULL;
+    if (c) {
+        c->alloc = import->env->alloc;
+        c->unpack = unpack;
+        gn_files_work_heavy(import->pool, &c->work, run_cleanup, on_cleaned_up);
+    } else if (unpack) {
+        gn_os_unpack_free(unpack);
+    }
+}
+
 static void forget_tree(struct share *s, size_t i)
 {
     struct gn_blob_entry e;
     if (s->found[i] && !gn_blob_entry_decode(&e, gn_slice_of(s->found[i], s->found_len[i])) &&
-        !gn_files_item_get(s->import->catalog, &e.id))
-        gn_files_discard(s->import->catalog, &e.id, 0);
+        (s->unpack || !gn_files_item_get(s->import->catalog, &e.id)))
+        gn_files_discard(s->import->catalog, &e.id, e.flags & GN_BLOB_OWN_FILE);
 }
 
 static void free_share(struct share *s)
@@ -181,6 +216,7 @@ static void free_share(struct share *s)
     gn_alloc_free(import->env->alloc, s->found);
     gn_alloc_free(import->env->alloc, s->found_len);
     gn_os_walk_free(&s->walk);
+    release_unpack(import, s->unpack);
     gn_alloc_free(import->env->alloc, s->path);
     gn_alloc_free(import->env->alloc, s);
     gn_files_ended(import->pool);
@@ -302,10 +338,10 @@ static void list_share(struct share *s)
 {
     struct gn_files_import *import = s->import;
     char name[GN_NAME_COMPONENT_MAX + 1U];
-    gn_name_sanitize(name, gn_slice_str(base_name(s->walk.root)));
+    gn_name_sanitize(name, gn_slice_str(s->unpack ? s->path : base_name(s->walk.root)));
     enum gn_err err =
         s->walk.folder ? gn_files_item_private(import->catalog, &s->manifest.id, s->private_files) : GN_OK;
-    const struct gn_api_file file = {.name = name, .path = s->walk.root, .size = s->walk.total};
+    const struct gn_api_file file = {.name = name, .path = s->unpack ? NULL : s->walk.root, .size = s->walk.total};
     const char *detail = NULL;
     if (!err)
         err = list_root(import, &detail, &s->access, &s->manifest, &file);
@@ -443,11 +479,8 @@ static void report_left_out(struct share *s)
                GN_F_STR("first", w->left_out[0]));
 }
 
-static void finish_hashing(struct share *s)
+static void make_root(struct share *s)
 {
-    GN_CHECK(s->left == 0 && !s->indexing);
-    report_left_out(s);
-    report_progress(s, "announce", NULL);
     if (!s->walk.folder) {
         if (gn_blob_entry_decode(&s->manifest, gn_slice_of(s->found[0], s->found_len[0])))
             fail_share(s, GN_E_CORRUPT, NULL);
@@ -458,12 +491,58 @@ static void finish_hashing(struct share *s)
     gn_files_work_heavy(s->import->pool, &s->work, run_keep_manifest, on_manifest_kept);
 }
 
+/* Gives the uploaded files their final names. Of two files with the same content, the later file replaces the earlier
+ * one, as its entry does in the index. */
+static void run_keep_unpacked(struct gn_files_work *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    struct gn_blob_entry e;
+    enum gn_err err = gn_os_unpack_sync(s->unpack);
+    for (size_t i = 0; !err && i < s->walk.len; i++) {
+        if (!s->found[i])
+            continue;
+        err = gn_blob_entry_decode(&e, gn_slice_of(s->found[i], s->found_len[i]));
+        if (!err)
+            err = gn_os_unpack_keep(s->unpack, i, e.path);
+    }
+    s->hashers[0].err = err ? err : gn_os_file_sync_dir(s->import->env->path);
+}
+
+static void on_unpacked_kept(struct gn_files_work *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    s->busy = false;
+    if (s->hashers[0].err)
+        fail_share(s, s->hashers[0].err, NULL);
+    if (s->err)
+        end_share_if_idle(s);
+    else
+        make_root(s);
+}
+
+static void finish_hashing(struct share *s)
+{
+    GN_CHECK(s->left == 0 && !s->indexing);
+    report_left_out(s);
+    report_progress(s, "announce", NULL);
+    if (!s->unpack) {
+        make_root(s);
+        return;
+    }
+    s->busy = true;
+    gn_files_work_heavy(s->import->pool, &s->work, run_keep_unpacked, on_unpacked_kept);
+}
+
 /* ---- hashing ---- */
 
 static enum gn_err open_next_hash(struct hasher *h)
 {
     struct share *s = h->share;
     char path[GN_BLOB_PATH_MAX + 1U];
+    if (s->unpack) {
+        gn_os_unpack_path(s->unpack, path, h->index);
+        return gn_blob_hash_open(&h->hash, s->import->env->dir, path);
+    }
     const char *relative = s->walk.files[h->index].path;
     int n = relative[0] ? snprintf(path, sizeof path, "%s/%s", s->walk.root, relative)
                         : snprintf(path, sizeof path, "%s", s->walk.root);
@@ -474,7 +553,12 @@ static enum gn_err open_next_hash(struct hasher *h)
 
 static void finish_hash(struct hasher *h)
 {
+    const struct share *s = h->share;
     h->err = gn_blob_hash_finish(h->hash, &h->entry);
+    if (!h->err && s->unpack) {
+        h->entry.flags = s->walk.files[h->index].flags | GN_BLOB_OWN_FILE;
+        h->err = gn_files_own_path(s->import->env, h->entry.path, &h->entry.id);
+    }
     h->finished = !h->err;
 }
 
@@ -539,7 +623,8 @@ static enum gn_err keep_found(struct hasher *h)
 /* Returns true if the folder can be shared without this file, because the file was deleted, modified or unreadable. */
 static bool may_be_left_out(const struct share *s, enum gn_err err)
 {
-    return s->walk.folder && !s->err && (err == GN_E_NOT_FOUND || err == GN_E_CHANGED || err == GN_E_PERMISSION);
+    return s->walk.folder && !s->unpack && !s->err &&
+           (err == GN_E_NOT_FOUND || err == GN_E_CHANGED || err == GN_E_PERMISSION);
 }
 
 static const char *explain_left_out(enum gn_err err)
@@ -676,7 +761,7 @@ static void feed_hashers(struct share *s)
 static void run_walk(struct gn_files_work *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
-    s->hashers[0].err = gn_os_walk(&s->walk, s->path, &s->stop);
+    s->hashers[0].err = s->unpack ? gn_os_unpack_end(s->unpack, &s->walk) : gn_os_walk(&s->walk, s->path, &s->stop);
 }
 
 static void on_walked(struct gn_files_work *w)
@@ -686,7 +771,8 @@ static void on_walked(struct gn_files_work *w)
     s->busy = false;
     if (err) {
         fail_share(s, err, NULL);
-        (void)snprintf(s->detail, sizeof s->detail, "%s", s->walk.detail);
+        (void)snprintf(s->detail, sizeof s->detail, "%s",
+                       s->unpack ? "invalid bundle: it ends inside a record" : s->walk.detail);
     } else if (!s->err) {
         s->found = gn_alloc_zeroed(s->import->env->alloc, s->walk.len + 1U, sizeof *s->found);
         s->found_len = gn_alloc_zeroed(s->import->env->alloc, s->walk.len + 1U, sizeof *s->found_len);
@@ -710,27 +796,23 @@ static void on_share_cancel(struct gn_api_call *call)
     /* The call is finished when the worker threads have stopped. */
 }
 
-void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
+/* Shares `path` in place, or shares the files of `unpack` under the name `path`. Takes `unpack` if it returns true.
+ * Otherwise the call has failed. */
+static bool start_share(struct gn_files_import *import, struct gn_api_call *call, const char *path,
+                        const struct access *access, const char *never, struct gn_unpack *unpack)
 {
-    if (import->closing) {
-        gn_api_fail(call, GN_E_CLOSED, NULL);
-        return;
-    }
-    if (!req->path || req->path[0] != '/') {
-        gn_api_fail(call, GN_E_INVALID, "the path to share must be absolute");
-        return;
-    }
-    struct share *s = gn_alloc_zeroed(import->env->alloc, 1, sizeof *s);
-    if (!s || !(s->path = gn_files_text(import->env, req->path))) {
+    struct share *s = import->closing ? NULL : gn_alloc_zeroed(import->env->alloc, 1, sizeof *s);
+    if (!s || !(s->path = gn_files_text(import->env, path))) {
         gn_alloc_free(import->env->alloc, s);
-        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
-        return;
+        gn_api_fail(call, import->closing ? GN_E_CLOSED : GN_E_NO_MEMORY, NULL);
+        return false;
     }
     s->import = import;
     s->call = call;
     s->walk.alloc = import->env->alloc;
-    s->walk.never = req->never ? req->never : import->env->never;
-    copy_access(&s->access, req);
+    s->walk.never = never;
+    s->unpack = unpack;
+    s->access = *access;
     atomic_init(&s->stop, false);
     for (size_t i = 0; i < HASHERS; i++)
         s->hashers[i].share = s;
@@ -741,6 +823,18 @@ void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *c
     gn_files_claim(import->catalog, &s->claim, GN_FILES_CLAIM_HASH, NULL);
     s->busy = true;
     gn_files_work_heavy(import->pool, &s->work, run_walk, on_walked);
+    return true;
+}
+
+void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
+{
+    struct access access;
+    if (!req->path || req->path[0] != '/') {
+        gn_api_fail(call, GN_E_INVALID, "the path to share must be absolute");
+        return;
+    }
+    copy_access(&access, req);
+    (void)start_share(import, call, req->path, &access, req->never ? req->never : import->env->never, NULL);
 }
 
 static void close_shares(struct gn_files_import *import)
@@ -762,6 +856,8 @@ struct upload {
     char name[GN_NAME_COMPONENT_MAX + 1U];
     char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the temporary file, or an empty string after the commit. */
     int fd;
+    struct gn_unpack *unpack; /* Receives the bytes of a bundle, in place of `path` and `fd`. */
+    const char *problem;      /* Explains why the bundle is invalid, or NULL. */
     uint64_t at;
     struct gn_slice data;
     struct gn_api_call *call; /* The write or commit that is in progress, or NULL. */
@@ -787,9 +883,26 @@ static void free_upload(struct upload *u)
         (void)close(u->fd);
     if (u->path[0])
         (void)unlink(u->path);
+    release_unpack(import, u->unpack);
     gn_list_remove(&u->node);
     gn_alloc_free(import->env->alloc, u);
     gn_files_ended(import->pool);
+}
+
+static enum gn_err create_temporary(struct upload *u, bool bundle)
+{
+    u->fd = -1;
+    if (bundle) {
+        u->unpack = gn_os_unpack_new(u->import->env, u->handle);
+        return u->unpack ? GN_OK : GN_E_NO_MEMORY;
+    }
+    const int len = snprintf(u->path, sizeof u->path, "%s/upload-%" PRIu64 ".tmp", u->import->env->path, u->handle);
+    if (len < 0 || (size_t)len >= sizeof u->path) {
+        u->path[0] = '\0';
+        return GN_E_LIMIT;
+    }
+    u->fd = open(u->path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    return u->fd >= 0 ? GN_OK : gn_err_from_errno(errno);
 }
 
 void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
@@ -809,12 +922,8 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
     gn_name_sanitize(u->name, gn_slice_str(req->path ? req->path : ""));
     gn_list_push_back(&import->uploads, &u->node);
     gn_files_begun(import->pool);
-    int len = snprintf(u->path, sizeof u->path, "%s/upload-%" PRIu64 ".tmp", import->env->path, u->handle);
-    u->fd = len > 0 && (size_t)len < sizeof u->path
-                ? open(u->path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600)
-                : -1;
-    if (u->fd < 0) {
-        enum gn_err err = gn_err_from_errno(errno);
+    const enum gn_err err = create_temporary(u, req->bundle);
+    if (err) {
         free_upload(u);
         gn_api_fail(call, err, NULL);
         return;
@@ -826,7 +935,8 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
 static void run_write_upload(struct gn_files_work *w)
 {
     struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
-    u->err = gn_blob_tree_pwrite(u->fd, u->data.data, u->data.len, u->at);
+    u->err = u->unpack ? gn_os_unpack_write(u->unpack, &u->problem, u->data)
+                       : gn_blob_tree_pwrite(u->fd, u->data.data, u->data.len, u->at);
 }
 
 static void on_upload_written(struct gn_files_work *w)
@@ -835,7 +945,11 @@ static void on_upload_written(struct gn_files_work *w)
     struct gn_api_call *call = u->call;
     u->call = NULL;
     if (u->err) {
-        gn_api_fail(call, u->err, NULL);
+        char detail[GN_API_DETAIL_MAX];
+        (void)snprintf(detail, sizeof detail, "%s: %s",
+                       u->problem ? "invalid bundle" : "the node cannot store the upload in its data folder",
+                       u->problem ? u->problem : gn_err_text(u->err));
+        gn_api_fail(call, u->err, detail);
         return;
     }
     u->at += u->data.len;
@@ -942,6 +1056,12 @@ void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *
     struct upload *u = find_upload(import, req->handle);
     if (!u || u->call) {
         gn_api_fail(call, GN_E_NOT_FOUND, "the upload does not exist, or is still handling another request");
+        return;
+    }
+    if (u->unpack) {
+        if (start_share(import, call, u->name, &u->access, NULL, u->unpack))
+            u->unpack = NULL;
+        free_upload(u);
         return;
     }
     u->call = call;

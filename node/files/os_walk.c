@@ -54,8 +54,7 @@ static char *copy_walk_text(const struct gn_alloc *alloc, const char *text)
     return copy;
 }
 
-/* Adds an entry to the result. `coded` is the path in the manifest's encoding. */
-static enum gn_err add_walk_file(struct gn_walk *w, const char *path, const char *coded, bool folder, uint64_t size)
+enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder, uint64_t size)
 {
     if (w->len == GN_MANIFEST_ENTRIES_MAX)
         return fail_walk(w, GN_E_LIMIT, path);
@@ -139,7 +138,7 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
     }
     *kept = true;
     return S_ISDIR(st.st_mode) ? push_folder(w, t, relative)
-                               : add_walk_file(w, relative, coded, false, (uint64_t)st.st_size);
+                               : gn_os_walk_add(w, relative, coded, false, (uint64_t)st.st_size);
 }
 
 /* Adds an entry for an empty folder, which no file's path would imply. */
@@ -147,7 +146,7 @@ static enum gn_err add_folder(struct gn_walk *w, const char *folder)
 {
     char coded[GN_NAME_PATH_MAX + 1U];
     enum gn_err err = gn_manifest_path_encode(coded, gn_slice_str(folder));
-    return err ? fail_walk(w, err, folder) : add_walk_file(w, folder, coded, true, 0);
+    return err ? fail_walk(w, err, folder) : gn_os_walk_add(w, folder, coded, true, 0);
 }
 
 static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *folder, const atomic_bool *stop)
@@ -231,7 +230,7 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
         (void)snprintf(w->detail, sizeof w->detail, "%s: only regular files and folders can be shared", shown);
         return GN_E_INVALID;
     }
-    return add_walk_file(w, "", "", false, (uint64_t)st.st_size);
+    return gn_os_walk_add(w, "", "", false, (uint64_t)st.st_size);
 }
 
 void gn_os_walk_free(struct gn_walk *w)

@@ -21,9 +21,10 @@
 #define GN_WALK_MESSAGE_MAX 224U
 
 struct gn_walk_file {
-    char *path;  /* The path relative to the folder, or an empty string for a single file. */
-    char *coded; /* The path in the manifest's encoding, or NULL if it equals `path`. */
-    bool folder; /* The entry is an empty folder. */
+    char *path;     /* The path relative to the folder, or an empty string for a single file. */
+    char *coded;    /* The path in the manifest's encoding, or NULL if it equals `path`. */
+    bool folder;    /* The entry is an empty folder. */
+    uint32_t flags; /* GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE of an uploaded file. The walk does not set them. */
     uint64_t size;
 };
 
@@ -46,6 +47,9 @@ struct gn_walk {
  * special file, and GN_E_LIMIT for too many files or an overlong path. Other errors are GN_E_NOT_FOUND,
  * GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop);
+/* Appends an entry. `coded` is the path in the manifest's encoding. Returns GN_E_LIMIT or GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder,
+                                         uint64_t size);
 /* Records that `path` is skipped for the reason `why`. */
 void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why);
 void gn_os_walk_free(struct gn_walk *w);

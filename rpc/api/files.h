@@ -97,6 +97,7 @@ struct gn_api_checked {
 struct gn_api_path_stat {
     enum gn_err err; /* The result of stat(2). */
     uint64_t device, inode;
+    bool readable, writable; /* The results of access(2). A folder must also be searchable. */
 };
 struct gn_api_handle {
     uint64_t handle;

@@ -135,6 +135,8 @@
     /* Reports its progress as struct gn_api_progress. */ \
     REQUEST(share_to, struct gn_api_share_to, struct gn_api_file) \
     REQUEST(upload_open_to, struct gn_api_share_to, struct gn_api_handle) \
+    /* Opens an upload whose bytes are a bundle. If `to` is NULL, the share is not restricted. */ \
+    REQUEST(upload_open_bundle, struct gn_api_share_to, struct gn_api_handle) \
     REQUEST(file_peers, struct gn_id, struct gn_api_file_peers) \
     PLAIN(folders, struct gn_api_folders) \
     REQUEST(folder_add, struct gn_api_folder_add, struct gn_api_folder) \

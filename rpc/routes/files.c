@@ -44,6 +44,10 @@ static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path",
 static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN_IN_QUERY, .max = NAME_MAX_BYTES),
                      GN_FIELD(to, GN_IN_QUERY, .max = TO_MAX_BYTES));
 
+static GN_JSON_TABLE(bundle_json, struct upload_request, NULL, GN_FIELD(name, GN_IN_QUERY, .max = NAME_MAX_BYTES),
+                     GN_FIELD(to, GN_IN_QUERY, .max = TO_MAX_BYTES),
+                     GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_IN_BYTES));
+
 static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(stage), GN_FIELD(name, GN_NULLABLE),
                      GN_FIELD(done), GN_FIELD(total), GN_FIELD(files));
 
@@ -145,22 +149,21 @@ static void on_close(struct gn_exchange *x, bool complete)
 
 static const struct gn_exchange_handler upload_handler = {.on_data = on_data, .on_end = on_end, .on_close = on_close};
 
-static void open_restricted_upload(struct gn_rpc_task *t, const char *name, struct gn_slice list)
+/* Splits the query parameter `to` at its commas. The operation reports a list that is too long. */
+static size_t split_peers(struct gn_slice out[GN_API_SHARE_PEERS_MAX + 1U], struct gn_slice list)
 {
-    struct gn_slice peers[GN_API_SHARE_PEERS_MAX + 1U]; /* The operation reports a list that is too long. */
-    struct gn_api_share_to req = {.path = name, .to = peers};
-    while (list.len > 0 && req.to_len < GN_ARRAY_LEN(peers)) {
+    size_t count = 0;
+    while (list.len > 0 && count <= GN_API_SHARE_PEERS_MAX) {
         const uint8_t *comma = memchr(list.data, ',', list.len);
         const size_t len = comma ? (size_t)(comma - list.data) : list.len, used = comma ? len + 1U : len;
-        peers[req.to_len++] = gn_slice_of(list.data, len);
+        out[count++] = gn_slice_of(list.data, len);
         list = gn_slice_of(list.data + used, list.len - used);
     }
-    GN_RPC_CALL(t, upload_open_to, &req, on_opened, NULL);
+    return count;
 }
 
-static void begin_upload(struct gn_rpc_task *t, void *request)
+static void open_upload(struct gn_rpc_task *t, const struct upload_request *upload, bool bundle)
 {
-    const struct upload_request *upload = request;
     const struct gn_slice *text = &upload->name;
     char name[NAME_MAX_BYTES + 1];
     memcpy(name, text->data, text->len);
@@ -180,14 +183,38 @@ static void begin_upload(struct gn_rpc_task *t, void *request)
         on_fail(t, GN_E_NO_MEMORY, NULL);
         return;
     }
-    const struct gn_api_share req = {.path = name};
+    struct gn_slice peers[GN_API_SHARE_PEERS_MAX + 1U];
     uint8_t first;
     size_t len = 0;
     /* An empty `to` is an error, and must not share the upload without restriction. */
-    if (gn_router_query(&first, &len, 1, t->x->request.query, "to") != GN_E_NOT_FOUND)
-        open_restricted_upload(t, name, upload->to);
+    const bool restricted = gn_router_query(&first, &len, 1, t->x->request.query, "to") != GN_E_NOT_FOUND;
+    const struct gn_api_share plain = {.path = name};
+    const struct gn_api_share_to req = {
+        .path = name, .to = restricted ? peers : NULL, .to_len = split_peers(peers, upload->to)};
+    if (bundle)
+        GN_RPC_CALL(t, upload_open_bundle, &req, on_opened, NULL);
+    else if (restricted)
+        GN_RPC_CALL(t, upload_open_to, &req, on_opened, NULL);
     else
-        GN_RPC_CALL(t, upload_open, &req, on_opened, NULL);
+        GN_RPC_CALL(t, upload_open, &plain, on_opened, NULL);
+}
+
+static void begin_upload(struct gn_rpc_task *t, void *request)
+{
+    open_upload(t, request, false);
+}
+
+static void begin_bundle(struct gn_rpc_task *t, void *request)
+{
+    open_upload(t, request, true);
+}
+
+static void on_bundle_head(struct gn_rpc_task *t)
+{
+    if (!gn_rpc_task_type_is(t, GN_RPC_BYTES))
+        gn_rpc_task_fail_as(t, 415, GN_E_INVALID, "Content-Type must be application/octet-stream");
+    else if (gn_rpc_task_require(t, GN_RPC_OP(upload_open_bundle)))
+        gn_rpc_request_parse(t, upload_json, gn_slice_of(NULL, 0), begin_bundle);
 }
 
 static void begin_share(struct gn_rpc_task *t, void *request)
@@ -221,6 +248,9 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
     {GN_HTTP_POST, "/v1/files", "Share an uploaded file or, on the Unix socket, a local file or folder",
      .op = GN_RPC_OP(share), .request = share_json, .response = gn_rpc_file_json, .status = 201,
      .part_name = "progress", .part = progress_json, .on_head = on_post_head, .begin = begin_share},
+    {GN_HTTP_POST, "/v1/bundles", "Share a copy of a file or folder that is uploaded as one stream of records",
+     .op = GN_RPC_OP(upload_open_bundle), .request = bundle_json, .response = gn_rpc_file_json, .status = 201,
+     .on_head = on_bundle_head, .begin = begin_bundle},
     {GN_HTTP_GET, "/v1/files", "List the shared and downloaded files", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(files, gn_json_none, files_json)},
     {GN_HTTP_GET, "/v1/files/{root}/peers", "List the peers that may download a restricted file or folder",

@@ -44,7 +44,8 @@ static json_t *write_denied(const void *object)
 
 static GN_JSON_TABLE(stat_json, struct gn_api_path_stat, NULL,
                      GN_FIELD_COMPUTED("identity", GN_TYPE_STRING, GN_NULLABLE, .write = write_identity),
-                     GN_FIELD_COMPUTED("denied", GN_TYPE_BOOL, .write = write_denied));
+                     GN_FIELD_COMPUTED("denied", GN_TYPE_BOOL, .write = write_denied), GN_FIELD(readable),
+                     GN_FIELD(writable));
 
 static void begin_stat(struct gn_rpc_task *t, void *request)
 {
