@@ -31,6 +31,7 @@
 #include "storage/store/lmdb_store.h"
 
 #define UPKEEP_MS 30000U
+#define OTHER_PORTS_MAX 32U
 #define LOGIN_FILE_MAX 4096U
 
 /* ---- Creating the services from the settings ---- */
@@ -142,6 +143,38 @@ static enum gn_err open_journal(struct gn_node *n, char why[GN_WHY_MAX])
                : GN_OK;
 }
 
+/* Returns true if the machine has a system service, and this node is not that service. */
+static bool is_beside_service(const struct gn_node *n)
+{
+    char real[PATH_MAX];
+    const char *system = gn_datadir_system();
+    return system && realpath(system, real) && strcmp(real, n->dir.path) != 0;
+}
+
+/* Creates the host. Only the default addresses are adapted: IPv6 is optional, and a node beside the system service uses
+ * the next free port. That port is usually the same after a restart, so the node's links stay valid. */
+static enum gn_err bind_host(struct gn_node *n, struct gn_addr *failed, struct gn_host_config *config,
+                             struct gn_addr listen[2])
+{
+    const bool is_default = n->config->values[GN_CONF_LISTEN].source == GN_CONF_FROM_DEFAULT;
+    for (unsigned moves = 0;;) {
+        const enum gn_err err = gn_host_new(&n->host, failed, config);
+        if (!err && moves > 0)
+            GN_LOG(&n->log, GN_LOG_INFO, "net.other_port", GN_F_U64("port", listen[0].port));
+        if (!err || !is_default)
+            return err;
+        if (err != GN_E_IN_USE && failed->family == GN_ADDR_V6 && config->listen_len > 1) {
+            GN_LOG(&n->log, GN_LOG_INFO, "net.no_ipv6", GN_F_ERR("err", err));
+            config->listen_len = 1;
+        } else if (err == GN_E_IN_USE && moves++ < OTHER_PORTS_MAX && is_beside_service(n)) {
+            for (size_t i = 0; i < config->listen_len; i++)
+                listen[i].port++;
+        } else {
+            return err;
+        }
+    }
+}
+
 static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX])
 {
     struct gn_addr listen[2], announce[2], failed = {0};
@@ -184,13 +217,7 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX])
     config.budget = n->budget;
     config.epoch = n->dir.epoch;
     memcpy(config.identity_seed, n->dir.seed, sizeof config.identity_seed);
-    err = gn_host_new(&n->host, &failed, &config);
-    if (err && n->config->values[GN_CONF_LISTEN].source == GN_CONF_FROM_DEFAULT && failed.family == GN_ADDR_V6 &&
-        err != GN_E_IN_USE) {
-        GN_LOG(&n->log, GN_LOG_INFO, "net.no_ipv6", GN_F_ERR("err", err));
-        config.listen_len = 1;
-        err = gn_host_new(&n->host, &failed, &config);
-    }
+    err = bind_host(n, &failed, &config, listen);
     sodium_memzero(config.identity_seed, sizeof config.identity_seed);
     if (err) {
         char text[GN_ADDR_TEXT_MAX] = "";

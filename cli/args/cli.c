@@ -11,7 +11,9 @@
 #include "base/check.h"
 
 const struct gn_cli_option gn_cli_globals[] = {
-    {"data-dir", 0, "DIR", "the node's data folder (default: $XDG_DATA_HOME/ghostnet or ~/.local/share/ghostnet)"},
+    {"data-dir", 0, "DIR",
+     "the node's data folder (default: $XDG_DATA_HOME/ghostnet or ~/.local/share/ghostnet; the system service if that "
+     "folder is missing)"},
     {"json", 0, NULL,
      "print JSON, as one document or one line per item; stored values and file contents are printed unchanged"},
     {"timeout", 0, "T", "give up after this time, such as 500ms, 30s, 10m or 2h"},

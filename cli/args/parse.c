@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/units.h"
 #include "cli/args/cli.h"
-#include "node/system/os_datadir.h"
+#include "cli/args/service.h"
 #include "rpc/client.h"
 
 #define OPTIONS_MAX 64U
@@ -251,6 +251,8 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
     if (cli->command->args_max >= 0 && cli->args_len > cli->command->args_max)
         return gn_cli_fail(GN_EXIT_USAGE, "unexpected argument '%.80s'. See 'ghostnet help %s'",
                            cli->args[cli->command->args_max], cli->command->name);
+    if (!cli->data_dir[0])
+        gn_cli_service_choose(cli);
     code = cli->command->run(cli);
     gn_rpc_client_free(cli->client);
     return gn_cli_flush(code);
@@ -293,8 +295,6 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands)
     cli.command = gn_cli_find(commands, typed.len, typed.at, &words);
     if (!cli.command)
         return report_unknown_command(commands, typed.len, typed.at);
-    if (!cli.data_dir[0] && gn_datadir_default(cli.data_dir))
-        cli.data_dir[0] = '\0'; /* There is no default data folder. A command that needs one reports the error. */
     /* Pass the last word of the command as argv[0], because getopt skips it as the program name. */
     return run_command(&cli, typed.len - words + 1, typed.at + words - 1);
 }

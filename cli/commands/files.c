@@ -9,9 +9,12 @@
 #include "base/check.h"
 #include "base/id.h"
 #include "base/units.h"
+#include "cli/args/service.h"
 #include "cli/commands/cmd.h"
+#include "cli/commands/fetch_copy.h"
 #include "cli/commands/fetch_stdout.h"
 #include "cli/commands/same_path.h"
+#include "cli/commands/share_copy.h"
 #include "cli/commands/transfer.h"
 #include "cli/term/table.h"
 #include "overlay/files/link.h"
@@ -88,8 +91,11 @@ static int share_one(struct gn_cli *cli, const char *argument)
     json_t *file = NULL;
     int code = gn_cli_absolute(path, argument);
     if (!code)
+        code = gn_cli_share_copy(cli, &file, path);
+    const bool copied = file != NULL;
+    if (!code && !copied)
         code = gn_cli_same_path_source(cli, path);
-    if (!code)
+    if (!code && !copied)
         code = gn_cli_transfer_post(cli, "/v1/files", with_peers(cli, gn_cli_with_path(json_object(), path)), &file);
     if (!code)
         load_peers(cli, file);
@@ -102,6 +108,12 @@ static int share_one(struct gn_cli *cli, const char *argument)
         gn_units_show_size(size, (uint64_t)gn_cli_number(file, "size"));
         (void)printf("%s\n", gn_cli_text(file, "link"));
         gn_cli_say(cli, "sharing %s (%s, %s) while the node is running", name, gn_cli_text(file, "kind"), size);
+        if (copied)
+            gn_cli_say(cli,
+                       "the node shares a copy in its data folder%s. Later changes are not shared. To delete the copy, "
+                       "run 'ghostnet files --unshare %.8s'",
+                       gn_cli_value(cli, "copy") ? "" : ", because it cannot read the original",
+                       gn_cli_text(file, "root"));
         if (json_is_true(json_object_get(file, "public")))
             gn_cli_say(cli, "%s is public: any node of the network can fetch it without the link", name);
         if (json_is_true(json_object_get(file, "exposed")))
@@ -148,6 +160,7 @@ static int cmd_share(struct gn_cli *cli)
 
 static const struct gn_cli_option share_options[] = {
     {"public", 0, NULL, "announce the content id openly, so that any node of the network can fetch the content"},
+    {"copy", 0, NULL, "share a copy in the node's data folder, so that the original may be changed or deleted"},
     {"to", 0, "PEER", "serve the content only to the peer with this name or complete id; can be repeated"},
     {0},
 };
@@ -159,7 +172,8 @@ const struct gn_cli_command gn_cli_cmd_share = {
     .help = "Shares each PATH for as long as the node runs, without copying it. Prints one link per PATH:\n"
             "  ghost:<id>?name=...&size=...&peer=...\n"
             "Only holders of the link can fetch the content, unless you pass --public.\n"
-            "With --to, only the named peers can fetch the content, and they do not serve it to other peers.",
+            "With --to, only the named peers can fetch the content, and they do not serve it to other peers.\n"
+            "A node that runs as another user and cannot read PATH, such as the system service, gets a copy.",
     .options = share_options,
     .args_min = 1,
     .args_max = -1,
@@ -193,6 +207,18 @@ static int check_visible(const char *path)
     return gn_cli_fail(GN_EXIT_FAILED, "fetch: the node wrote %s, but this command finds nothing at that path", shown);
 }
 
+/* Makes the node write the download to `path` itself. */
+static int fetch_in_place(struct gn_cli *cli, json_t **done, const char *link, const char *path)
+{
+    int code = gn_cli_same_path_target(cli, path);
+    if (code)
+        return code;
+    json_t *body =
+        gn_cli_with_path(json_pack("{s:s,s:b}", "link", link, "overwrite", gn_cli_value(cli, "force") != NULL), path);
+    code = gn_cli_transfer_post(cli, "/v1/transfers", gn_cli_transfer_with_only(cli, body), done);
+    return code ? code : check_visible(gn_cli_text(*done, "path"));
+}
+
 static int cmd_fetch(struct gn_cli *cli)
 {
     char path[PATH_MAX], size[GN_UNITS_TEXT_MAX], text[GN_FILE_LINK_MAX + 1U];
@@ -208,14 +234,8 @@ static int cmd_fetch(struct gn_cli *cli)
         return gn_cli_fetch_stdout(cli, &link, text);
     code = target_path(cli, path);
     if (!code)
-        code = gn_cli_same_path_target(cli, path);
-    if (code)
-        return code;
-    json_t *body =
-        gn_cli_with_path(json_pack("{s:s,s:b}", "link", text, "overwrite", gn_cli_value(cli, "force") != NULL), path);
-    code = gn_cli_transfer_post(cli, "/v1/transfers", gn_cli_transfer_with_only(cli, body), &done);
-    if (!code)
-        code = check_visible(gn_cli_text(done, "path"));
+        code = gn_cli_service_is_other_user(cli) ? gn_cli_fetch_copy(cli, &done, &link, text, path)
+                                                 : fetch_in_place(cli, &done, text, path);
     if (!code && cli->json)
         gn_cli_print_json(done);
     else if (!code) {
@@ -244,6 +264,7 @@ const struct gn_cli_command gn_cli_cmd_fetch = {
     .help = "Downloads from all providers in parallel, verifies every 16 KiB block, and prints the path of the\n"
             "result. To resume an interrupted download, run the same command again.\n"
             "With '-o -', verified bytes are written as they arrive. For a folder, --only must then match one file.\n"
+            "If the node runs as another user, this command writes the files, and the node does not serve them.\n"
             "Put LINK in quotes, because the shell treats '&' specially.",
     .options = fetch_options,
     .args_min = 1,

@@ -56,6 +56,8 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     int code = *directory ? gn_cli_absolute(path, directory)
                           : gn_cli_fail(GN_EXIT_USAGE, "invalid directory '': expected a path");
     if (!code)
+        code = gn_cli_same_path_synced(cli, path);
+    if (!code)
         code = ticket ? gn_cli_same_path_target(cli, path) : gn_cli_same_path_source(cli, path);
     if (code)
         return code;

@@ -14,6 +14,7 @@
 #include "base/plain.h"
 #include "base/units.h"
 #include "base/utf8.h"
+#include "cli/args/service.h"
 #include "cli/commands/cmd.h"
 #include "cli/term/progress.h"
 #include "node/system/os_datadir.h"
@@ -95,8 +96,8 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
     if (gn_rpc_client_interrupted(cli->client))
         return gn_cli_fail(GN_EXIT_INTERRUPTED, "%s: interrupted%s", cli->command->name, continuation_hint(cli));
     if (err == GN_E_UNREACHABLE && gn_rpc_client_no_node(cli->client))
-        return gn_cli_fail(GN_EXIT_NO_NODE, "no node is running on the data folder %s. Start one with 'ghostnet run'",
-                           cli->data_dir);
+        return gn_cli_fail(GN_EXIT_NO_NODE, "no node is running on the data folder %s. Start one with 'ghostnet run'%s",
+                           cli->data_dir, gn_cli_service_hint(cli));
     if (err == GN_E_TIMEOUT && response->status != 0 && *continuation_hint(cli))
         return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: timed out%s", cli->command->name, continuation_hint(cli));
     /* A timeout that the node itself reports has its own explanation, and waiting longer often cannot help. */

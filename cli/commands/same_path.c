@@ -9,6 +9,7 @@
 
 #include "base/name.h"
 #include "base/utf8.h"
+#include "cli/args/service.h"
 #include "cli/commands/cmd.h"
 
 #define PATH_SHOWN 200U
@@ -26,8 +27,15 @@ json_t *gn_cli_with_path(json_t *body, const char *path)
     return NULL;
 }
 
-/* Sets *same to true if the node finds the file that `st` describes at `path`. Returns an exit code. */
-static int compare_with_node(struct gn_cli *cli, bool *same, const char *path, const struct stat *st)
+/* The node's view of a path. A node that is too old to report a permission is assumed to have it. */
+struct view {
+    bool same;   /* The node finds the same file as this command. */
+    bool denied; /* The node may not examine the path. */
+    bool readable, writable;
+};
+
+/* Compares the node's view of `path` with the file that `st` describes. Returns an exit code. */
+static int compare_with_node(struct gn_cli *cli, struct view *view, const char *path, const struct stat *st)
 {
     char identity[48];
     json_t *response = NULL, *body = gn_cli_with_path(json_object(), path);
@@ -41,10 +49,11 @@ static int compare_with_node(struct gn_cli *cli, bool *same, const char *path, c
     cli->allow_not_found = false;
     free(text);
     (void)snprintf(identity, sizeof identity, "%" PRIu64 ":%" PRIu64, (uint64_t)st->st_dev, (uint64_t)st->st_ino);
-    /* Accept the path if the node is too old to have this API route. Also accept it if access is denied, because the
-     * actual operation reports that error. */
-    *same = code == GN_EXIT_NOT_FOUND || json_is_true(json_object_get(response, "denied")) ||
-            strcmp(gn_cli_text(response, "identity"), identity) == 0;
+    /* Accept the path if the node is too old to have this API route. */
+    view->same = code == GN_EXIT_NOT_FOUND || strcmp(gn_cli_text(response, "identity"), identity) == 0;
+    view->denied = json_is_true(json_object_get(response, "denied"));
+    view->readable = view->same && !json_is_false(json_object_get(response, "readable"));
+    view->writable = view->same && !json_is_false(json_object_get(response, "writable"));
     json_decref(response);
     return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
 }
@@ -52,9 +61,9 @@ static int compare_with_node(struct gn_cli *cli, bool *same, const char *path, c
 static int require_same(struct gn_cli *cli, const char *path, const struct stat *st, const char *advice)
 {
     char shown[PATH_SHOWN];
-    bool same = false;
-    const int code = compare_with_node(cli, &same, path, st);
-    if (code || same)
+    struct view view = {0};
+    const int code = compare_with_node(cli, &view, path, st);
+    if (code || view.same || view.denied) /* If access is denied, the actual operation reports that error. */
         return code;
     gn_cli_sanitize(shown, sizeof shown, path);
     return gn_cli_fail(GN_EXIT_FAILED,
@@ -71,16 +80,50 @@ int gn_cli_same_path_source(struct gn_cli *cli, const char *path)
     return require_same(cli, path, &st, "Move the file to a folder that both can see");
 }
 
+int gn_cli_same_path_readable(struct gn_cli *cli, bool *readable, const char *path)
+{
+    struct stat st;
+    struct view view = {0};
+    const int code = stat(path, &st) == 0 ? compare_with_node(cli, &view, path, &st) : GN_EXIT_DONE;
+    *readable = view.readable;
+    return code;
+}
+
+/* Finds the closest existing folder that is or contains `path`. Returns false if there is none. */
+static bool find_ancestor(char out[PATH_MAX], struct stat *st, const char *path)
+{
+    (void)snprintf(out, PATH_MAX, "%s", path);
+    while (stat(out, st) != 0 || !S_ISDIR(st->st_mode)) {
+        char *slash = strrchr(out, '/');
+        if (!slash || out[1] == '\0')
+            return false;
+        slash[slash == out ? 1 : 0] = '\0';
+    }
+    return true;
+}
+
 int gn_cli_same_path_target(struct gn_cli *cli, const char *path)
 {
     char ancestor[PATH_MAX];
     struct stat st;
-    (void)snprintf(ancestor, sizeof ancestor, "%s", path);
-    while (stat(ancestor, &st) != 0 || !S_ISDIR(st.st_mode)) {
-        char *slash = strrchr(ancestor, '/');
-        if (!slash || ancestor[1] == '\0')
-            return GN_EXIT_DONE;
-        slash[slash == ancestor ? 1 : 0] = '\0';
-    }
+    if (!find_ancestor(ancestor, &st, path))
+        return GN_EXIT_DONE;
     return require_same(cli, ancestor, &st, "Choose a folder that both can see, or use 'fetch LINK -o - > FILE'");
+}
+
+int gn_cli_same_path_synced(struct gn_cli *cli, const char *path)
+{
+    char ancestor[PATH_MAX], shown[PATH_SHOWN];
+    struct stat st;
+    struct view view = {0};
+    if (!gn_cli_service_is_other_user(cli) || !find_ancestor(ancestor, &st, path))
+        return GN_EXIT_DONE;
+    const int code = compare_with_node(cli, &view, ancestor, &st);
+    if (code || (view.readable && view.writable))
+        return code;
+    gn_cli_sanitize(shown, sizeof shown, path);
+    return gn_cli_fail(GN_EXIT_REFUSED,
+                       "%s: the node runs as another user, and cannot write to %s. To sync your own folders, start "
+                       "your own node with 'systemctl --user enable --now ghostnet', and run this command again",
+                       cli->command->name, shown);
 }

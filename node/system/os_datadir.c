@@ -31,6 +31,12 @@ enum gn_err gn_datadir_join(char out[PATH_MAX], const char *dir, const char *nam
     return n > 0 && n < PATH_MAX ? GN_OK : GN_E_LIMIT;
 }
 
+const char *gn_datadir_system(void)
+{
+    const char *chosen = getenv("GHOSTNET_SYSTEM_DIR"), *path = chosen ? chosen : "/var/lib/ghostnet";
+    return path[0] == '/' && access(path, F_OK) == 0 ? path : NULL;
+}
+
 enum gn_err gn_datadir_default(char path[PATH_MAX])
 {
     const char *xdg = getenv("XDG_DATA_HOME");

@@ -60,6 +60,9 @@ GN_MUST_CHECK enum gn_err gn_datadir_note_settings(const struct gn_datadir *d, c
 GN_MUST_CHECK enum gn_err gn_datadir_settings(char out[PATH_MAX], const char *path);
 /* Marks the node as moved to another machine, so that no node starts from this folder again. */
 GN_MUST_CHECK enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d);
+/* Returns the data folder of the system service, or NULL if that folder does not exist. $GHOSTNET_SYSTEM_DIR replaces
+ * the usual /var/lib/ghostnet. */
+const char *gn_datadir_system(void);
 /* Returns true if a process holds the lock of the data folder `path`. */
 bool gn_datadir_is_locked(const char *path);
 /* Returns the name of the file system, such as "NFS", if `path` is on a known network file system. Otherwise returns

@@ -13,6 +13,7 @@ import time
 
 PROGRAM = os.environ.get("GN_PROGRAM", "build/dev/ghostnet")
 SANITIZED = os.environ.get("GN_PRESET", "") in ("asan", "tsan") or "wrapped" in PROGRAM
+os.environ["GHOSTNET_SYSTEM_DIR"] = ""  # No test may reach a system service that is installed on this machine.
 PATIENCE = 6 if SANITIZED else 1  # sanitizers and valgrind are slow, not wrong
 
 

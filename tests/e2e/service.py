@@ -1,81 +1,168 @@
-"""service.py - a node as a service: what the manager hears (sd_notify), and who else may use the node's API."""
+"""A node that runs as another user, like the system service, shares and fetches the files of a member of its group."""
+import contextlib
+import grp
+import hashlib
+import json
 import os
-import signal
-import socket
-import stat
-import time
+import random
+import shutil
+import subprocess
 
-from libswarm import Node, Swarm, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, wait_for
 
-
-class Manager:
-    """The service manager's end of $NOTIFY_SOCKET."""
-
-    def __init__(self, folder):
-        self.path = os.path.join(folder, "notify")
-        self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-        self.socket.bind(self.path)
-
-    def hear(self, seconds=20):
-        self.socket.settimeout(seconds)
-        return self.socket.recv(4096).decode()
+SERVICE, MEMBER = 47481, 47482
+BYTES = {"Content-Type": "application/octet-stream"}
+FILES = {b"big": (300000, 0o644), b"deep/run": (10, 0o755), b"deep/secret": (20, 0o600), b"empty": (0, 0o644),
+         b"caf\xe9\n": (5, 0o644), b"twin/a": (70000, 0o644), b"twin/b": (70000, 0o644)}
 
 
-def the_manager_hears_of_start_reload_watchdog_and_end():
-    with Swarm() as swarm:
-        manager = Manager(swarm.dir)
-        env = dict(os.environ, NOTIFY_SOCKET=manager.path, WATCHDOG_USEC="400000")
-        node = Node(swarm, 0, env=env).start().wait_ready()
-        check(manager.hear() == "READY=1", "the first thing is another one than READY=1")
-        check(manager.hear() == manager.hear() == "WATCHDOG=1", "the watchdog is not fed")
-        before = time.monotonic_ns() // 1000
-        node.process.send_signal(signal.SIGHUP)
-        told = wait_for("RELOADING=1", lambda: next((m for m in [manager.hear()] if m != "WATCHDOG=1"), None))
-        first, second = told.split("\n")
-        check(first == "RELOADING=1", f"a reload begins with {first}")
-        name, at = second.split("=")
-        check(name == "MONOTONIC_USEC" and before <= int(at) <= time.monotonic_ns() // 1000, f"no time of now: {second}")
-        check(wait_for("READY=1", lambda: next((m for m in [manager.hear()] if m != "WATCHDOG=1"), None)) == "READY=1",
-              "the reload does not end")
-        node.process.send_signal(signal.SIGTERM)
-        check(wait_for("STOPPING=1", lambda: next((m for m in [manager.hear()] if m != "WATCHDOG=1"), None)) == "STOPPING=1",
-              "the end is not told")
-        node.wait_end()
+class Machine:
+    """The service, a member's home folder, and an ordinary node of root."""
 
-
-def a_group_may_use_the_api_and_read_nothing():
-    if os.geteuid() != 0:
-        return "SKIPPED: to be another user needs root"
-    with Swarm() as swarm:
+    def __init__(self, swarm):
         os.chmod(swarm.dir, 0o755)
-        config = os.path.join(swarm.dir, "config.ini")
-        with open(config, "w", encoding="utf-8") as f:
-            f.write("[api]\ngroup = daemon\n")
-        node = Node(swarm, 0, ["--config", config]).start().wait_ready()
-        check(stat.S_IMODE(os.stat(node.dir).st_mode) == 0o710, "the folder has another mode than 0710")
+        self.program = shutil.copy(PROGRAM, swarm.dir)
+        self.group = grp.getgrnam("daemon").gr_gid
+        self.other, = swarm.start(1)
+        self.service = Node(swarm, 9)
+        self.home = os.path.join(swarm.dir, "home")
+        for path, user, mode in (self.service.dir, SERVICE, 0o710), (self.home, MEMBER, 0o700):
+            os.mkdir(path, mode)
+            os.chown(path, user, self.group)
+        with open(swarm.dir + "/service.ini", "w") as file:
+            file.write("[node]\nlisten = 127.0.0.1:0\n[api]\ngroup = daemon\n")
+        os.chmod(file.name, 0o644)
+        self.service.log = open(self.service.dir + ".log", "ab")
+        self.service.process = subprocess.Popen(
+            [self.program, "run", "--data-dir", self.service.dir, "--config", file.name], stdout=subprocess.PIPE,
+            stderr=self.service.log, user=SERVICE, group=self.group, extra_groups=[], umask=0o077)
+        swarm.nodes.append(self.service.wait_ready())
 
-        def as_member(what):
-            """Runs what() in a process of the user nobody, who is in the group daemon alone. Its exit code."""
-            child = os.fork()
-            if child == 0:
-                code = 99
-                try:
-                    os.setgroups([])
-                    os.setgid(1)
-                    os.setuid(65534)
-                    code = what()
-                except PermissionError:
-                    code = 13
-                finally:
-                    os._exit(code)
-            return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    def member(self, *args, code=0, text=""):
+        done = subprocess.run([self.program, *args], capture_output=True, text=True, timeout=60 * PATIENCE, cwd=self.home,
+                              env={"HOME": self.home, "GHOSTNET_SYSTEM_DIR": self.service.dir}, user=MEMBER, group=MEMBER,
+                              extra_groups=[self.group], umask=0o022)
+        check((done.returncode == code if code is not None else done.returncode > 0) and text in done.stderr,
+              f"{args[0]} {args[2:]} exited with {done.returncode}: {done.stderr}")
+        return done.stdout.strip()
 
-        check(as_member(lambda: 0 if node.ask("GET", "/v1/node")[0] == 200 else 1) == 0, "a member may not ask the node")
-        for name in ("identity.key", "api.token", "lock"):
-            check(as_member(lambda: len(open(os.path.join(node.dir, name), "rb").read())) == 13, f"a member reads {name}")
-        check(as_member(lambda: len(os.listdir(node.dir))) == 13, "a member lists the folder")
-        node.stop()
+    def copies(self):
+        return [name for name in os.listdir(self.service.dir + "/blobs") if name.endswith((".data", ".tmp"))]
+
+
+@contextlib.contextmanager
+def machine():
+    with Swarm() as swarm:
+        yield Machine(swarm)
+        swarm.drain()
+
+
+def write(path, content, mode=0o644):
+    with open(path, "wb") as file:
+        file.write(content)
+    os.chmod(path, mode)
+    os.chown(path, MEMBER, MEMBER)
+
+
+def make_photos(parent):
+    top = os.fsencode(parent) + b"/Photos"
+    for folder in b"", b"/deep", b"/twin", b"/void":
+        os.mkdir(top + folder)
+        os.chmod(top + folder, 0o755)
+    for name, (size, mode) in FILES.items():
+        write(top + b"/" + name, random.Random(size).randbytes(size), mode)
+    return os.fsdecode(top)
+
+
+def tree(top):
+    """Maps each path to its content and mode, or to None for a folder."""
+    found = {}
+    for at, folders, names in os.walk(top):
+        found |= {os.path.relpath(os.path.join(at, name), top): None for name in folders}
+        for path in (os.path.join(at, name) for name in names):
+            with open(path, "rb") as file:
+                found[os.path.relpath(path, top)] = file.read(), os.stat(path).st_mode & 0o777
+    return found
+
+
+def without_peers(link):
+    return link.split("&peer=")[0], [part for part in link.split("&") if part.startswith("private")]
+
+
+def a_copy_has_the_link_of_a_direct_share_and_outlives_the_original():
+    if os.geteuid() != 0 or "wrapped" in PROGRAM:
+        return "SKIPPED: running the program as other users requires root and no wrapper"
+    with machine() as m:
+        photos = make_photos(m.home)
+        expected = tree(photos)
+        link = m.member("share", "Photos", text="shares a copy")
+        single = m.member("share", "Photos/deep/secret", text="shares a copy")
+        for ours, path in (link, photos), (single, photos + "/deep/secret"):
+            direct = m.other.json("POST", "/v1/files", {"path": path})
+            check(without_peers(direct["link"]) == without_peers(ours), f"{ours} differs from {direct['link']}")
+            m.other.ask("DELETE", "/v1/files/" + direct["root"])
+        shutil.rmtree(photos)
+        done = m.other.cli("fetch", link, m.home + "/back")
+        check(done.returncode == 0 and tree(m.home + "/back") == expected, f"the copy differs: {done.stderr}")
+        for shared in link, single:
+            m.member("files", "--unshare", shared[6:58])
+        wait_for("the deletion of the copies", lambda: not m.copies())
+
+        public = make_photos(os.path.dirname(m.home))
+        check(json.loads(m.member("share", "--json", public))["kept"], "a folder with a private file is not copied")
+        check(not json.loads(m.member("share", "--json", public + "/twin"))["kept"], "a readable folder is copied")
+        m.member("share", m.service.dir + "/identity.key", code=None, text="private keys")
+        m.member("share", "--copy", m.service.dir + "/identity.key", code=None, text="private keys")
+        m.member("folder", "add", public, code=6, text="systemctl --user")
+        m.member("stop", code=4, text="systemctl stop")
+        os.makedirs(m.home + "/.local/share/ghostnet")
+        m.member("status", code=4, text="To use the system service")
+
+
+def a_member_owns_a_download_and_loses_no_file():
+    if os.geteuid() != 0 or "wrapped" in PROGRAM:
+        return "SKIPPED: running the program as other users requires root and no wrapper"
+    with machine() as m:
+        photos, target = make_photos(os.path.dirname(m.home)), m.home + "/Photos"
+        link, big = (m.other.json("POST", "/v1/files", {"path": path})["link"] for path in (photos, photos + "/big"))
+        check(m.member("fetch", link) == target and tree(target) == tree(photos), "the download differs")
+        check(all(os.stat(os.path.join(target, name)).st_uid == MEMBER for name in tree(target)), "another owner")
+        wait_for("the deletion of the node's copy", lambda: not m.copies())
+
+        write(target + "/big", b"mine")
+        m.member("fetch", link, code=None, text="--force")
+        check(tree(target)["big"][0] == b"mine", "a file was overwritten")
+        m.member("fetch", "--force", link.replace("&kind=folder", ""))
+        check(tree(target) == tree(photos), "--force with a truncated link did not restore the file")
+        m.member("fetch", link, "-o", "part", "--only", "deep/run")
+        check(list(tree(m.home + "/part")) == ["deep", "deep/run"], "--only selected other entries")
+
+        shutil.rmtree(target + "/deep")
+        os.symlink(m.home, target + "/deep")
+        m.member("fetch", "--force", link, code=None, text="symbolic link")
+        m.member("fetch", "--force", big, "-o", m.service.dir + "/api.token", code=None, text="cannot write")
+
+        content = tree(photos)["big"][0]
+        for name, begun in ("resumed", content[:1000]), ("restarted", b"wrong"):
+            write(f"{m.home}/.{big[6:22]}-{hashlib.sha256(name.encode()).hexdigest()[:8]}.ghostnet-part", begun)
+            m.member("fetch", big, name)
+            check(tree(m.home)[name][0] == content, f"the {name} file differs")
+        check(not [name for name in tree(m.home) if name.endswith("-part")], "a temporary file remains")
+
+
+def an_invalid_bundle_is_rejected_and_leaves_nothing():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        for bundle in (b"100644 1 ../a\0x", b"100644 1 /a\0x", b"120777 1 a\0x", b"100644 1 b\0x100644 1 a\0x",
+                       b"100644 1 a\0x100644 1 a/b\0x", b"100644 1 \0x100644 1 a\0x", b"100644 9 a\0short", b"1006"):
+            status, _, body = node.ask("POST", "/v1/bundles?name=n", bundle, BYTES)
+            check(status == 400 and b"invalid bundle" in body, f"{bundle} gave {status} {body}")
+            node.conn = node.conn and node.conn.close()
+        wait_for("the deletion of the temporary files", lambda: not os.listdir(node.dir + "/blobs"))
+        swarm.drain()
 
 
 if __name__ == "__main__":
-    main(the_manager_hears_of_start_reload_watchdog_and_end, a_group_may_use_the_api_and_read_nothing)
+    os.umask(0o022)
+    main(a_copy_has_the_link_of_a_direct_share_and_outlives_the_original, a_member_owns_a_download_and_loses_no_file,
+         an_invalid_bundle_is_rejected_and_leaves_nothing)

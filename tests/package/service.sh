@@ -48,6 +48,27 @@ for file in identity.key api.token store/data.mdb; do
     ! as member cat $folder/$file >/dev/null 2>&1 || fail "a member reads $file"
 done
 
+step "a member shares and fetches her own folder without naming the service, and owns the result"
+as member sh -ec 'cd; chmod 700 .; mkdir -p Photos/2026 Downloads; head -c 3000000 /dev/urandom >Photos/2026/one; echo two >Photos/two'
+link=$(as member ghostnet share ~member/Photos)
+! as member ghostnet folder add ~member/Photos 2>/tmp/refused || fail "the service accepts a folder that it cannot write"
+has "systemctl --user" </tmp/refused || fail "the error does not recommend the user unit"
+as stranger ghostnet run -q >/dev/null & # The service has the default port, so this node takes the next one.
+soon as stranger ghostnet -q id >/dev/null 2>&1
+as stranger ghostnet id | has :4748 || fail "the user's node does not use the next port"
+as stranger ghostnet fetch "$link" ~stranger/Photos
+diff -r ~member/Photos ~stranger/Photos || fail "the other node fetched different files"
+as stranger sh -c 'echo three >~/Photos/three'
+link=$(as stranger ghostnet share ~stranger/Photos)
+for target in ~member/Downloads /tmp; do
+    as member ghostnet fetch "$link" $target
+    diff -r ~stranger/Photos $target/Photos || fail "the member fetched different files into $target"
+    [ -z "$(find $target/Photos ! -user member)" ] || fail "the member does not own the files in $target"
+done
+as stranger ghostnet stop -q
+wait
+systemd-analyze security --no-pager --threshold=20 ghostnet.service | tail -n 1
+
 step "reload puts new settings into force, and says when they are wrong"
 cp $settings /tmp/settings
 printf '[limits]\nup = 123kB\n' >>$settings
@@ -106,7 +127,9 @@ soon ended
 refuses 6 "has moved to another machine"
 rm $folder/moved
 
-step "a user's own node"
+step "a user's own node starts beside the service"
+systemctl reset-failed ghostnet
+systemctl start ghostnet
 loginctl enable-linger member
 manager=/run/user/$(id -u member)
 soon test -S "$manager/systemd/private"

@@ -66,8 +66,8 @@ until [ -s /tmp/ready2 ]; do kill -0 $! || { cat /tmp/user.log; exit 1; }; sleep
 alice mkdir -p /home/alice/pictures/deep
 alice sh -c 'head -c 3000000 /dev/urandom >/home/alice/pictures/deep/one; echo two >/home/alice/pictures/two'
 link=$(alice ghostnet share -q /home/alice/pictures)
-machine fetch "$link" -o /var/lib/ghostnet/pictures
-diff -r /home/alice/pictures /var/lib/ghostnet/pictures
+machine fetch "$link" -o /home/alice/fetched
+diff -r /home/alice/pictures /home/alice/fetched
 ! alice cat /var/lib/ghostnet/identity.key 2>/dev/null
 TWO
 quietly alone bash /tmp/two.sh

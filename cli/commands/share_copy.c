@@ -1,0 +1,281 @@
+/* cli/commands/share_copy.c - walks a path with the user's permissions, and sends it to the node as a bundle. */
+#include "cli/commands/share_copy.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/args/service.h"
+#include "cli/commands/same_path.h"
+#include "cli/term/progress.h"
+#include "node/files/os_walk.h"
+#include "node/system/os_datadir.h"
+#include "overlay/files/bundle.h"
+
+#define PATH_SHOWN 256U
+#define FULL_PATH_MAX (GN_BLOB_PATH_MAX + GN_NAME_PATH_MAX + 2U)
+
+struct sender {
+    struct gn_cli *cli;
+    struct gn_walk walk;
+    char name[GN_NAME_COMPONENT_MAX + 1U];
+    char node_dir[PATH_MAX], own_dir[PATH_MAX]; /* The data folders of the node and of the user, or empty strings. */
+    size_t next;                                /* Index of the next entry of the walk. */
+    const char *last;                           /* The path of the last entry that has a record, or "". */
+    char header[GN_BUNDLE_HEADER_MAX];
+    size_t header_at, header_len;
+    int fd; /* The file that is being sent, or -1. */
+    struct stat before;
+    uint64_t left, sent;
+    bool failed; /* An error has been printed. */
+    struct gn_progress bar;
+};
+
+static void full_path(const struct sender *s, char out[FULL_PATH_MAX], const char *relative)
+{
+    (void)snprintf(out, FULL_PATH_MAX, "%s%s%s", s->walk.root, *relative ? "/" : "", relative);
+}
+
+static bool is_inside(const char *path, const char *folder, size_t folder_len)
+{
+    return folder_len > 0 && strncmp(path, folder, folder_len) == 0 &&
+           (path[folder_len] == '/' || path[folder_len] == '\0');
+}
+
+static size_t parent_len(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? (size_t)(slash - path) : 0;
+}
+
+/* ---- deciding whether a copy is needed ---- */
+
+/* Sets *readable if the node can read the entry `i`. The node is not asked about a world-readable file if it could read
+ * the previous file of the same folder. */
+static int ask_about_entry(struct sender *s, bool *readable, size_t i)
+{
+    char path[FULL_PATH_MAX];
+    struct stat st;
+    const char *relative = s->walk.files[i].path, *previous = i > 0 ? s->walk.files[i - 1U].path : NULL;
+    const size_t len = parent_len(relative);
+    full_path(s, path, relative);
+    if (access(path, R_OK) != 0 || stat(path, &st) != 0)
+        return GN_EXIT_DONE; /* A copy would not contain this entry either. */
+    const bool is_sibling = previous && parent_len(previous) == len && strncmp(previous, relative, len) == 0;
+    if (is_sibling && S_ISREG(st.st_mode) && (st.st_mode & 0044U) == 0044U)
+        return GN_EXIT_DONE;
+    int code = gn_cli_same_path_readable(s->cli, readable, path);
+    if (code || !*readable || is_sibling || len == 0)
+        return code;
+    path[parent_len(path)] = '\0';
+    return gn_cli_same_path_readable(s->cli, readable, path);
+}
+
+static int ask_node(struct sender *s, bool *readable, const char *path)
+{
+    int code = gn_cli_same_path_readable(s->cli, readable, path);
+    for (size_t i = 0; !code && *readable && s->walk.folder && i < s->walk.len; i++)
+        code = ask_about_entry(s, readable, i);
+    return code;
+}
+
+/* ---- producing the bundle ---- */
+
+static enum gn_err fail_entry(struct sender *s, const char *why)
+{
+    char path[FULL_PATH_MAX], shown[PATH_SHOWN];
+    full_path(s, path, s->walk.files[s->next - 1U].path);
+    gn_cli_sanitize(shown, sizeof shown, path);
+    gn_progress_end(&s->bar);
+    (void)gn_cli_fail(GN_EXIT_FAILED, "share: cannot copy %s: %s", shown, why);
+    s->failed = s->cli->stream_complete = true;
+    return GN_E_CANCELLED;
+}
+
+static void queue_header(struct sender *s, const struct gn_bundle_record *record)
+{
+    s->header_len = gn_bundle_header(s->header, record);
+    s->header_at = 0;
+    s->left = record->size;
+    s->last = s->walk.files[s->next - 1U].path;
+}
+
+/* Leaves out the current entry. Its parent is sent as an empty folder if no other entry is inside it. */
+static void skip_entry(struct sender *s, const char *relative, const char *why)
+{
+    char parent[GN_NAME_PATH_MAX + 1U];
+    const size_t len = parent_len(relative);
+    gn_os_walk_skip(&s->walk, relative, why);
+    if (len == 0 || is_inside(s->last, relative, len) ||
+        (s->next < s->walk.len && is_inside(s->walk.files[s->next].path, relative, len)))
+        return;
+    (void)snprintf(parent, sizeof parent, "%.*s", (int)len, relative);
+    queue_header(s, &(struct gn_bundle_record){.folder = true, .path = parent});
+}
+
+static enum gn_err begin_entry(struct sender *s)
+{
+    char path[FULL_PATH_MAX];
+    const struct gn_walk_file *entry = &s->walk.files[s->next++];
+    full_path(s, path, entry->path);
+    if (is_inside(path, s->node_dir, strlen(s->node_dir)) || is_inside(path, s->own_dir, strlen(s->own_dir))) {
+        gn_os_walk_skip(&s->walk, entry->path, "a node's data folder is never shared");
+        return GN_OK;
+    }
+    if (entry->folder) {
+        queue_header(s, &(struct gn_bundle_record){.folder = true, .path = entry->path});
+        return GN_OK;
+    }
+    /* The file may have been replaced by a symbolic link or a FIFO since the walk. */
+    s->fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (s->fd < 0 && s->walk.folder && (errno == ENOENT || errno == EACCES)) {
+        skip_entry(s, entry->path, errno == EACCES ? "permission denied" : "deleted while the folder was being read");
+        return GN_OK;
+    }
+    if (s->fd < 0 || fstat(s->fd, &s->before) != 0)
+        return fail_entry(s, strerror(errno));
+    if (!S_ISREG(s->before.st_mode))
+        return fail_entry(s, "it is not a regular file");
+    queue_header(s, &(struct gn_bundle_record){
+                        .permissions = s->before.st_mode, .size = (uint64_t)s->before.st_size, .path = entry->path});
+    return GN_OK;
+}
+
+static const char changed[] = "the file changed while it was being read. Run the command again";
+
+static enum gn_err read_entry(struct sender *s, uint8_t *out, size_t *len, size_t cap)
+{
+    const ssize_t n = read(s->fd, out, s->left < cap ? (size_t)s->left : cap);
+    if (n < 0 && errno == EINTR)
+        return GN_OK;
+    if (n <= 0)
+        return fail_entry(s, n < 0 ? strerror(errno) : changed);
+    *len += (size_t)n;
+    s->left -= (uint64_t)n;
+    s->sent += (uint64_t)n;
+    return GN_OK;
+}
+
+static enum gn_err end_entry(struct sender *s)
+{
+    struct stat after;
+    const bool same = fstat(s->fd, &after) == 0 && after.st_size == s->before.st_size &&
+                      after.st_mtim.tv_sec == s->before.st_mtim.tv_sec &&
+                      after.st_mtim.tv_nsec == s->before.st_mtim.tv_nsec;
+    (void)close(s->fd);
+    s->fd = -1;
+    return same ? GN_OK : fail_entry(s, changed);
+}
+
+static enum gn_err produce(void *data, uint8_t *out, size_t *len, size_t cap)
+{
+    struct sender *s = data;
+    enum gn_err err = GN_OK;
+    for (*len = 0; !err && *len < cap;) {
+        if (s->header_at < s->header_len)
+            out[(*len)++] = (uint8_t)s->header[s->header_at++];
+        else if (s->left > 0)
+            err = read_entry(s, out + *len, len, cap - *len);
+        else if (s->fd >= 0)
+            err = end_entry(s);
+        else if (s->next < s->walk.len)
+            err = begin_entry(s);
+        else
+            break;
+    }
+    if (!err)
+        gn_progress_update(&s->bar, s->name, s->sent, s->walk.total, 0);
+    return err;
+}
+
+/* ---- the request ---- */
+
+static void report_skipped(const struct sender *s)
+{
+    for (size_t i = 0; i < s->walk.skipped && i < GN_WALK_SKIPS_LISTED; i++)
+        gn_cli_say(s->cli, "skipped: %s", s->walk.left_out[i]);
+    if (s->walk.skipped > GN_WALK_SKIPS_LISTED)
+        gn_cli_say(s->cli, "skipped: %zu more", s->walk.skipped - GN_WALK_SKIPS_LISTED);
+}
+
+static void make_target(const struct sender *s, struct gn_rpc_target *target)
+{
+    const char *separator = "&to=";
+    gn_rpc_target_init(target, "/v1/bundles");
+    gn_rpc_target_query(target, "name", gn_slice_str(s->name));
+    for (size_t i = 0; i < s->cli->given_len; i++) {
+        if (strcmp(s->cli->given[i].option->name, "to") != 0)
+            continue;
+        gn_rpc_target_raw(target, separator);
+        gn_rpc_target_segment(target, gn_slice_str(s->cli->given[i].value));
+        separator = ",";
+    }
+}
+
+static int upload(struct sender *s, json_t **file)
+{
+    struct gn_cli *cli = s->cli;
+    struct gn_rpc_target target;
+    struct gn_rpc_response response = {0};
+    const char *base = strrchr(s->walk.root, '/') + 1;
+    gn_name_sanitize(s->name, gn_slice_str(*base ? base : "root"));
+    make_target(s, &target);
+    struct gn_rpc_request request = {.method = "POST", .target = target.text, .source = produce, .data = s};
+    gn_progress_init(&s->bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    cli->bar = &s->bar;
+    const int code = gn_cli_request(cli, &request, 0, &response, NULL);
+    cli->bar = NULL;
+    cli->stream_complete = false;
+    gn_progress_end(&s->bar);
+    if (s->fd >= 0)
+        (void)close(s->fd);
+    if (code || s->failed)
+        return code ? code : GN_EXIT_FAILED;
+    report_skipped(s);
+    *file = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
+    return *file ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "share: the node's response is not valid JSON");
+}
+
+static int walk_and_upload(struct sender *s, json_t **file, const char *path, bool required)
+{
+    char own[PATH_MAX];
+    atomic_bool stop = false;
+    bool readable = false;
+    if (!realpath(s->cli->data_dir, s->node_dir))
+        s->node_dir[0] = '\0';
+    if (gn_datadir_default(own) || !realpath(own, s->own_dir))
+        s->own_dir[0] = '\0';
+    s->walk.never = s->own_dir[0] ? s->own_dir : NULL;
+    const enum gn_err err = gn_os_walk(&s->walk, path, &stop);
+    if (err)
+        return gn_cli_fail(gn_cli_exit_of(err), "share: %s", s->walk.detail[0] ? s->walk.detail : gn_err_text(err));
+    if (is_inside(s->walk.root, s->node_dir, strlen(s->node_dir)))
+        return gn_cli_fail(GN_EXIT_REFUSED, "share: cannot share the data folder or a path inside it, because it holds "
+                                            "the node's private keys");
+    /* This request also reports a missing node before the first byte is read. */
+    const int code = required ? gn_cli_expect_stdin(s->cli, NULL) : ask_node(s, &readable, path);
+    return code || readable ? code : upload(s, file);
+}
+
+int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path)
+{
+    const bool required = gn_cli_value(cli, "copy") != NULL;
+    *file = NULL;
+    /* If the user cannot read the path, the user must mean a file of the node. */
+    if (!required && (!gn_cli_service_is_other_user(cli) || access(path, R_OK) != 0))
+        return GN_EXIT_DONE;
+    struct sender *s = calloc(1, sizeof *s);
+    if (!s)
+        return gn_cli_fail(GN_EXIT_FAILED, "share: out of memory");
+    s->cli = cli;
+    s->walk.alloc = gn_alloc_default();
+    s->last = "";
+    s->fd = -1;
+    const int code = walk_and_upload(s, file, path, required);
+    gn_os_walk_free(&s->walk);
+    free(s);
+    return code;
+}
