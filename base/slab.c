@@ -16,7 +16,9 @@ struct header {
 
 /* The counters of a slab. The first chunk of objects follows this struct in the same allocation. */
 struct gn_slab_objects {
-    uint8_t **chunks; /* All chunks except the first, so that a small slab needs no chunk array. */
+    /* All chunks except the first, so that a small slab needs no chunk array. The alignment keeps the objects that
+     * follow this struct aligned on 32-bit systems. */
+    _Alignas(8) uint8_t **chunks;
     uint32_t chunks_len;
     uint32_t chunks_cap;
     uint32_t used; /* Number of slots that have ever been used. */

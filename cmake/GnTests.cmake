@@ -45,9 +45,9 @@ function(gn_test_program name source)
     if(GN_SANITIZE AND name MATCHES "^(unit|e2e|conformance|bench)_")
         target_compile_options(${name} PRIVATE -O0)
     endif()
-    # cmocka's macros convert between pointers and 64-bit integers.
+    # The tests use small 64-bit values as sizes. A property of the source takes precedence over gn_flags.
     if(CMAKE_SIZEOF_VOID_P EQUAL 4)
-        target_compile_options(${name} PRIVATE -Wno-conversion -Wno-pointer-to-int-cast -Wno-int-to-pointer-cast)
+        set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -Wno-conversion)
     endif()
     # Fuzz targets may ignore return values, because errors are expected for random input.
     if(name MATCHES "^fuzz_")

@@ -1,6 +1,7 @@
 /* tests/support/failing_disk.c - writing calls that fail on demand. */
 #include "tests/support/failing_disk.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -50,6 +51,26 @@ static bool fails(void)
     return true;
 }
 
+/* Offsets are passed through the C library, because syscall() does not split them as each 32-bit system requires. */
+static ssize_t real_pread(int fd, void *buf, size_t len, off_t offset)
+{
+    return preadv(fd, &(struct iovec){.iov_base = buf, .iov_len = len}, 1, offset);
+}
+
+static ssize_t real_pwrite(int fd, const void *buf, size_t len, off_t offset)
+{
+    struct iovec iov = {.iov_len = len};
+    memcpy(&iov.iov_base, &buf, sizeof buf);
+    return pwritev(fd, &iov, 1, offset);
+}
+
+/* Sets the function pointer `out` to the C library's function `name`. */
+static void find_real(void *out, const char *name)
+{
+    void *found = dlsym(RTLD_NEXT, name);
+    memcpy(out, &found, sizeof found);
+}
+
 /* ---- one file, and what the disk has of it ---- */
 
 #define PAGE 4096U
@@ -84,9 +105,9 @@ static bool chance(void)
 static bool copy_page(int to, int from, size_t page)
 {
     uint8_t bytes[PAGE];
-    ssize_t len = syscall(SYS_pread64, from, bytes, sizeof bytes, (off_t)(page * PAGE));
+    ssize_t len = real_pread(from, bytes, sizeof bytes, (off_t)(page * PAGE));
     if (len > 0)
-        (void)syscall(SYS_pwrite64, to, bytes, (size_t)len, (off_t)(page * PAGE));
+        (void)real_pwrite(to, bytes, (size_t)len, (off_t)(page * PAGE));
     return len > 0;
 }
 
@@ -181,8 +202,10 @@ void gn_failing_disk_unfollow(void)
 /* What memory no longer keeps is read from the disk. */
 int posix_fadvise(int fd, off_t offset, off_t len, int advice)
 {
+    int (*real)(int, off_t, off_t, int);
+    find_real(&real, "posix_fadvise64");
     if (!is_followed(fd) || advice != POSIX_FADV_DONTNEED)
-        return syscall(SYS_fadvise64, fd, offset, len, advice) == 0 ? 0 : errno;
+        return real(fd, offset, len, advice);
     for (size_t i = 0; followed.dirty[i] || copy_page(fd, followed.disk, i);)
         i++;
     return 0;
@@ -203,7 +226,7 @@ static ssize_t write_followed(int fd, const void *buf, size_t len, off_t offset)
     const bool synced = (fcntl(fd, F_GETFL) & O_DSYNC) != 0;
     if (!synced && fails())
         return -1;
-    ssize_t n = syscall(SYS_pwrite64, followed.file, buf, len, offset); /* the real disk need not be waited for */
+    ssize_t n = real_pwrite(followed.file, buf, len, offset); /* the real disk need not be waited for */
     if (n <= 0)
         return n;
     note_write(offset, (size_t)n);
@@ -221,8 +244,17 @@ ssize_t pwrite(int fd, const void *buf, size_t len, off_t offset)
 {
     if (is_followed(fd))
         return write_followed(fd, buf, len, offset);
-    return fails() ? -1 : syscall(SYS_pwrite64, fd, buf, len, offset);
+    return fails() ? -1 : real_pwrite(fd, buf, len, offset);
 }
+
+#if SIZE_MAX == UINT32_MAX
+/* The function above is linked as pwrite64 here, but Debian's LMDB calls the variant with a 32-bit offset. */
+ssize_t gn_failing_disk_pwrite32(int fd, const void *buf, size_t len, long offset) __asm__("pwrite");
+ssize_t gn_failing_disk_pwrite32(int fd, const void *buf, size_t len, long offset)
+{
+    return pwrite(fd, buf, len, offset);
+}
+#endif
 
 ssize_t writev(int fd, const struct iovec *iov, int count)
 {
@@ -253,7 +285,9 @@ int fdatasync(int fd)
 
 int ftruncate(int fd, off_t len)
 {
-    return fails() ? -1 : (int)syscall(SYS_ftruncate, fd, len);
+    int (*real)(int, off_t);
+    find_real(&real, "ftruncate64");
+    return fails() ? -1 : real(fd, len);
 }
 
 int fallocate(int fd, int mode, off_t offset, off_t len)
@@ -262,7 +296,9 @@ int fallocate(int fd, int mode, off_t offset, off_t len)
         errno = EOPNOTSUPP;
         return -1;
     }
-    return fails() ? -1 : (int)syscall(SYS_fallocate, fd, mode, offset, len);
+    int (*real)(int, int, off_t, off_t);
+    find_real(&real, "fallocate64");
+    return fails() ? -1 : real(fd, mode, offset, len);
 }
 
 int renameat(int from_fd, const char *from, int to_fd, const char *to)

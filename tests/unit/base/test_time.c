@@ -70,7 +70,7 @@ static void stamps_agree_with_the_c_library(void **state)
     (void)state;
     gn_rng_init_test(&rng, 1, 0);
     for (int i = 0; i < 20000; i++) {
-        uint64_t wall = gn_rng_below(&rng, UINT64_C(253402300800));
+        uint64_t wall = gn_rng_below(&rng, sizeof(time_t) < 8U ? INT32_MAX : UINT64_C(253402300800));
         time_t t = (time_t)wall;
         char expected[64];
         char out[GN_STAMP_MAX];

@@ -405,10 +405,23 @@ void *mmap(void *at, size_t len, int prot, int flags, int fd, off_t offset)
         return MAP_FAILED;
     }
     void *out = NULL;
+#ifdef SYS_mmap2
+    const long got = syscall(SYS_mmap2, at, len, prot, flags, fd, (long)(offset / 4096));
+#else
     const long got = syscall(SYS_mmap, at, len, prot, flags, fd, offset);
+#endif
     memcpy(&out, &got, sizeof out);
     return out;
 }
+
+#if SIZE_MAX == UINT32_MAX
+/* The function above is linked as mmap64 here, but Debian's LMDB calls the variant with a 32-bit offset. */
+void *mmap32(void *at, size_t len, int prot, int flags, int fd, long offset) __asm__("mmap");
+void *mmap32(void *at, size_t len, int prot, int flags, int fd, long offset)
+{
+    return mmap(at, len, prot, flags, fd, offset);
+}
+#endif
 
 static void without_address_space_the_store_goes_on_with_what_it_has(void **state)
 {
