@@ -22,7 +22,6 @@
 
 struct gn_alarm;
 struct gn_alarms;
-struct gn_verifier;
 
 /* Services for the modules of node/spaces. Every pointer is borrowed and must outlive those modules. */
 struct gn_spaces_env {
@@ -32,7 +31,6 @@ struct gn_spaces_env {
     struct gn_host *host;     /* The host, which must have QUIC enabled. */
     struct gn_topics *topics; /* The gossip service, or NULL if there is none. */
     struct gn_rng *rng;
-    struct gn_verifier *verifier;
     struct gn_alarms *alarms;
     struct gn_alarm *tick; /* Runs the periodic work. It fires every second, or earlier if a module requests it. */
 };

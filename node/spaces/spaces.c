@@ -25,7 +25,6 @@
 #include "node/spaces/revoke.h"
 #include "node/spaces/store.h"
 #include "node/spaces/sync.h"
-#include "node/spaces/verifier.h"
 #include "overlay/sodium_crypto.h"
 
 #define TICK_MS 1000U
@@ -1219,7 +1218,6 @@ static void free_spaces(struct gn_spaces *s)
     gn_announce_free(s->announce);
     gn_sync_free(s->sync);
     gn_spaces_store_free(s->store);
-    gn_verifier_free(s->env.verifier);
     free(s->path);
     gn_rng_wipe(&s->rng);
     gn_alloc_free(s->env.alloc, s);
@@ -1246,7 +1244,6 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
                                     .host = config->host,
                                     .topics = config->topics,
                                     .rng = &s->rng,
-                                    .verifier = gn_verifier_new(config->alloc),
                                     .alarms = alarms,
                                     .tick = gn_alarms_add(alarms, on_tick_alarm, s)};
     s->path = path;
@@ -1259,7 +1256,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
                                 .committing = on_spaces_committing, .committed = on_spaces_committed, .owner = s});
     s->sync = gn_sync_new(&s->env, s->store);
     s->announce = gn_announce_new(&s->env, s->store);
-    if (!s->env.verifier || !s->store || !s->sync || !s->announce)
+    if (!s->store || !s->sync || !s->announce)
         return GN_E_NO_MEMORY;
     /* The store is opened only if its folder exists, so a node without spaces uses no resources for it. */
     return access(path, F_OK) == 0 ? load_spaces(s, why) : GN_OK;

@@ -8,7 +8,6 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "node/spaces/cipher.h"
-#include "node/spaces/verifier.h"
 #include "overlay/sodium_crypto.h"
 #include "overlay/spaces/validate.h"
 
@@ -551,13 +550,8 @@ enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice entry, bool pr
     struct gn_kv_entry e;
     struct gn_kv_rank rank;
     enum gn_err err = validate_entry(r, &e, &rank, entry);
-    if (!err && !proved) {
-        struct gn_verifier_item item = {.entry = entry};
-        gn_verifier_prepare(r->store->env->verifier, &item, 1);
-        gn_verifier_run(&item, 1, &r->ticket.space, &r->crypto);
-        gn_verifier_count(r->store->env->verifier, &item, 1);
-        err = item.valid ? GN_OK : GN_E_AUTH;
-    }
+    if (!err && !proved && !gn_kv_entry_verify(&e, &r->ticket.space, &r->crypto))
+        err = GN_E_AUTH;
     return err ? err : put_entry(r, &e, &rank);
 }
 

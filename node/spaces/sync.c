@@ -11,7 +11,6 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "node/spaces/verifier.h"
 #include "rpc/api/spaces.h"
 
 #define EXCHANGES_MAX 16U    /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
@@ -100,8 +99,8 @@ static void set_space_problem(struct gn_sync_space *sp, const char *event, const
 
 /* ---- Verifying signatures on worker threads ---- */
 
-/* Verifying a signature costs at least as much as all other work on an entry, and is the only part that can use
- * several cores. */
+/* Verifying a signature costs several times as much as all other work on an entry. On the event loop's thread, the
+ * first sync of a large space would block the node for a minute. */
 
 #define VERIFY_BATCH_MAX 256U /* Entries per batch. Verifying or storing this many takes a few milliseconds. */
 #define VERIFY_RUNNING_MAX 4U /* Limit on batches in the thread pool, which file transfers also need. */
@@ -115,7 +114,10 @@ struct verify_batch {
     const struct gn_crypto *crypto;
     uint64_t credit; /* Flow-control credit in bytes, which is returned to the stream when the batch is done. */
     size_t len, bytes_len;
-    struct gn_verifier_item items[VERIFY_BATCH_MAX];
+    struct {
+        struct gn_slice entry;
+        bool good;
+    } items[VERIFY_BATCH_MAX];
     uint8_t bytes[GN_KV_ENTRY_MAX];
 };
 
@@ -146,7 +148,11 @@ static bool verify_batch_add(struct verify_batch *p, struct gn_slice entry)
 /* Verifies the signatures in a batch. This may run on a worker thread, so it uses only `p` and immutable data. */
 static void verify_signatures(struct verify_batch *p)
 {
-    gn_verifier_run(p->items, p->len, &p->space, p->crypto);
+    for (size_t i = 0; i < p->len; i++) {
+        struct gn_kv_entry e;
+        p->items[i].good =
+            gn_kv_entry_decode(&e, p->items[i].entry) == GN_OK && gn_kv_entry_verify(&e, &p->space, p->crypto);
+    }
 }
 
 static void on_verify_work(uv_work_t *work)
@@ -173,7 +179,6 @@ static void start_verify_workers(struct gn_sync *s)
     for (struct gn_list_node *n; s->verify_running < VERIFY_RUNNING_MAX && (n = gn_list_pop_front(&s->verify_queue));) {
         struct verify_batch *p = GN_CONTAINER_OF(n, struct verify_batch, node);
         p->work.data = p;
-        gn_verifier_prepare(s->env->verifier, p->items, p->len);
         s->verify_running++;
         gn_alarms_hold(s->env->alarms);
         GN_CHECK(uv_queue_work(s->env->loop, &p->work, on_verify_work, on_verify_done) == 0);
@@ -189,7 +194,6 @@ static void submit_verify_batch(struct exchange *m, uint64_t credit)
     p->credit += credit;
     m->verifying++;
     if (credit > 0 && p->len <= VERIFY_INLINE_MAX) {
-        gn_verifier_prepare(m->sync->env->verifier, p->items, p->len);
         verify_signatures(p);
         on_batch_verified(p);
         return;
@@ -564,10 +568,9 @@ static void on_batch_verified(struct verify_batch *p)
     struct exchange *m = p->exchange;
     GN_CHECK(m->verifying > 0 && m->space);
     m->verifying--;
-    gn_verifier_count(m->sync->env->verifier, p->items, p->len);
     const bool may = !gn_alarms_are_closing(m->sync->env->alarms) && !m->space->leaving;
     for (size_t i = 0; i < p->len; i++)
-        record_entry_result(m, !p->items[i].valid ? GN_E_AUTH : may ? store_entry(m, p->items[i].entry) : GN_E_CLOSED);
+        record_entry_result(m, !p->items[i].good ? GN_E_AUTH : may ? store_entry(m, p->items[i].entry) : GN_E_CLOSED);
     if (m->stream)
         gn_link_consume(m->stream, p->credit);
     gn_alloc_free(m->sync->env->alloc, p);
@@ -961,8 +964,6 @@ static void sync_due_members(struct gn_sync_space *sp)
 void gn_sync_tick(struct gn_sync *s)
 {
     end_exchanges(s, NULL, false);
-    if (s->verify_running == 0) /* Workers use the tables. */
-        gn_verifier_trim(s->env->verifier);
     GN_LIST_FOR (n, &s->spaces) {
         struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
         if (!sp->leaving)

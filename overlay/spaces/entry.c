@@ -7,6 +7,7 @@
 
 #define FORMAT 1U
 #define SIG 64U
+#define MESSAGE (12U + 2U * GN_ID_BYTES)
 
 _Static_assert(GN_KV_ENTRY_FIXED == 2U + 32U + 8U + 8U + 1U + 4U + SIG, "GN_KV_ENTRY_FIXED matches the entry format");
 
@@ -35,7 +36,7 @@ enum gn_err gn_kv_entry_decode(struct gn_kv_entry *out, struct gn_slice bytes)
 }
 
 /* Builds the message that the writer signs. `bytes` is the encoded entry without its signature. */
-static void message_of(uint8_t out[GN_KV_ENTRY_MESSAGE], const struct gn_id *space, struct gn_slice bytes,
+static void message_of(uint8_t out[MESSAGE], const struct gn_id *space, struct gn_slice bytes,
                        const struct gn_crypto *crypto)
 {
     struct gn_id hash;
@@ -49,7 +50,7 @@ enum gn_err gn_kv_entry_sign(struct gn_kv_entry *e, uint8_t *out, size_t cap, co
                              const struct gn_crypto *writer)
 {
     struct gn_writer w;
-    uint8_t message[GN_KV_ENTRY_MESSAGE], sig[SIG];
+    uint8_t message[MESSAGE], sig[SIG];
     if (e->key.len == 0 || ((e->flags & GN_KV_TOMBSTONE) && (e->value.len > 0 || e->expires == 0)))
         return GN_E_INVALID;
     if (e->key.len > GN_KV_ENTRY_KEY_MAX || e->value.len > GN_KV_ENTRY_VALUE_MAX || e->version > GN_KV_VERSION_MAX)
@@ -74,19 +75,12 @@ enum gn_err gn_kv_entry_sign(struct gn_kv_entry *e, uint8_t *out, size_t cap, co
     return GN_OK;
 }
 
-const uint8_t *gn_kv_entry_message(uint8_t out[GN_KV_ENTRY_MESSAGE], const struct gn_kv_entry *e,
-                                   const struct gn_id *space, const struct gn_crypto *crypto)
-{
-    const size_t len = e->bytes.len - SIG;
-    message_of(out, space, gn_slice_of(e->bytes.data, len), crypto);
-    return e->bytes.data + len;
-}
-
 bool gn_kv_entry_verify(const struct gn_kv_entry *e, const struct gn_id *space, const struct gn_crypto *crypto)
 {
-    uint8_t message[GN_KV_ENTRY_MESSAGE];
-    const uint8_t *sig = gn_kv_entry_message(message, e, space, crypto);
-    return crypto->verify(crypto->ctx, sig, gn_slice_of(message, sizeof message), &e->writer);
+    uint8_t message[MESSAGE];
+    const size_t len = e->bytes.len - SIG;
+    message_of(message, space, gn_slice_of(e->bytes.data, len), crypto);
+    return crypto->verify(crypto->ctx, e->bytes.data + len, gn_slice_of(message, sizeof message), &e->writer);
 }
 
 void gn_kv_entry_hash(struct gn_id *out, const struct gn_kv_entry *e, const struct gn_crypto *crypto)

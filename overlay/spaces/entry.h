@@ -26,7 +26,6 @@
 #define GN_KV_ENTRY_FIXED 119U /* Size of an encoded entry in bytes, excluding its key and value. */
 #define GN_KV_ENTRY_MAX (GN_KV_ENTRY_FIXED + GN_KV_ENTRY_KEY_MAX + GN_KV_ENTRY_VALUE_MAX)
 #define GN_KV_PLACE 16U
-#define GN_KV_ENTRY_MESSAGE (12U + 2U * GN_ID_BYTES) /* Size of the message that the writer signs. */
 /* Seconds for which a deleted or expired entry is retained. The retained entry stops a member that was offline from
  * bringing back an older value of the key. */
 #define GN_KV_MARK_S (UINT64_C(30) * 86400U)
@@ -55,9 +54,6 @@ GN_MUST_CHECK enum gn_err gn_kv_entry_decode(struct gn_kv_entry *out, struct gn_
 GN_MUST_CHECK enum gn_err gn_kv_entry_sign(struct gn_kv_entry *e, uint8_t *out, size_t cap, const struct gn_id *space,
                                            const struct gn_crypto *writer);
 bool gn_kv_entry_verify(const struct gn_kv_entry *e, const struct gn_id *space, const struct gn_crypto *crypto);
-/* Builds the message that the writer of `e` has signed, and returns the signature, which points into e->bytes. */
-const uint8_t *gn_kv_entry_message(uint8_t out[GN_KV_ENTRY_MESSAGE], const struct gn_kv_entry *e,
-                                   const struct gn_id *space, const struct gn_crypto *crypto);
 /* Computes the hash that identifies an entry, which is the BLAKE2b-256 of the encoded entry. */
 void gn_kv_entry_hash(struct gn_id *out, const struct gn_kv_entry *e, const struct gn_crypto *crypto);
 /* Computes the position of a key in the ordered set that replicas compare. The position, called the place, is the
