@@ -142,6 +142,7 @@ static void deliver_inbox(struct gn_folder_engine *e)
     e->store.meta.has_synced = 1;
     e->repair_due = e->retract_due = true;
     e->incomplete_until = 0;
+    e->retry_pause = 0; /* The first retry may still fail, for example on the old connection to a restarted member. */
     if (e->retry_at != GN_TIME_NEVER)
         e->retry_at = gn_time_min(e->retry_at, e->retried_at + RETRY_MIN + retry_cost(e));
 }

@@ -591,6 +591,22 @@ TEST(unavailable_content_leaves_the_old_file_and_names_the_author)
     EXPECT_EVERYWHERE("x=2 y=3");
 }
 
+TEST(a_fetch_that_fails_just_after_a_sync_is_soon_repeated)
+{
+    put(a, "x", "1");
+    gn_fswarm_run(&swarm, GN_SECONDS(1), 0);
+    gn_fswarm_sync(a, b);
+    gn_fmember_stop(a);
+    for (unsigned i = 0; i < 10; i++) {
+        gn_fswarm_sync(b, c);
+        gn_fswarm_run(&swarm, GN_MS(1500), 99);
+    }
+    assert_string_equal(problems(b), "x:unavailable@a");
+    gn_fmember_start(a);
+    gn_fswarm_run(&swarm, GN_SECONDS(10), 99); /* No sync finishes in this run. */
+    EXPECT_TREE(b, "x=1");
+}
+
 TEST(names_that_differ_in_case_block_one_path_and_renames_of_case_work)
 {
     wipe(b);
@@ -996,6 +1012,7 @@ int main(void)
         CASE(a_joining_member_gets_the_shared_rules_before_it_scans),
         CASE(rules_that_are_being_rewritten_or_unreadable_publish_nothing),
         CASE(unavailable_content_leaves_the_old_file_and_names_the_author),
+        CASE(a_fetch_that_fails_just_after_a_sync_is_soon_repeated),
         CASE(names_that_differ_in_case_block_one_path_and_renames_of_case_work),
         CASE(an_impossible_name_is_blocked_locally_and_never_removed),
         CASE(special_files_mounts_and_reserved_names_are_listed_and_not_synced),
