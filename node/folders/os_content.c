@@ -85,7 +85,7 @@ enum gn_err gn_folder_content_reserve(int fd, uint64_t *size, uint64_t length)
     *size = (uint64_t)st.st_size < length ? (uint64_t)st.st_size : length;
     if ((uint64_t)st.st_size > length && ftruncate(fd, (off_t)length) != 0)
         return gn_err_from_errno(errno);
-    /* The size is kept, because it shows how far an interrupted transfer has come. */
+    /* The size stays unchanged, because it shows the progress of an interrupted transfer. */
     if (fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)length) == 0)
         return GN_OK;
     if (errno != ENOSPC && errno != EDQUOT && errno != EFBIG)

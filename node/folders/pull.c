@@ -300,7 +300,7 @@ static void finish(struct want *w, enum gn_folder_pull_outcome outcome, enum gn_
     pull->owner.done(pull->copies.data, tag, outcome, err);
 }
 
-/* Tells the member of the last attempt that its file has other content. */
+/* Notifies the member of the last attempt that its file has other content. */
 static void report_mismatch(struct want *w)
 {
     struct member *m = w->lane->member;

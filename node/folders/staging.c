@@ -66,7 +66,7 @@ struct gn_folder_staging {
     enum gn_folder_staging_state state;
     enum gn_err err;
     enum step step;
-    atomic_bool stopped; /* Tells queued jobs that the attempt has ended. */
+    atomic_bool stopped; /* True after the attempt has ended, so that queued jobs do nothing. */
     unsigned jobs, prefills;
     struct gn_files_work work; /* The job that opens the file, with its result in `work_err`. */
     enum gn_err work_err;

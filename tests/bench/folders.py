@@ -158,10 +158,11 @@ WATCHERS = ("ghostnet", "syncthing")
 ROWS = {f"write-{line}": Row("from a write to its arrival", line, write, WATCHERS, True) for line in LINES} | {
     "first-loopback": Row("first sync of 20,000 files, 2 GiB", "loopback", partial(first_sync, 20_000, 2048)),
     "first-dsl": Row("first sync of 2,000 files, 48 MiB", "dsl", partial(first_sync, 2000, 48), concurrent=True),
-    "first-far": Row("first sync of 3,000 files, 128 MiB", "far", partial(first_sync, 3000, 128)),
+    "first-far": Row("first sync of 3,000 files, 64 MiB", "far", partial(first_sync, 3000, 64)),
 } | {f"byte-{line}": Row("one changed byte in 1 GiB", line, one_byte, default=line == "dsl") for line in LINES} | {
-    f"rename-{line}": Row("a renamed tree of 10,000 files", line, rename, default=line == "far") for line in LINES} | {
-    "idle-loopback": Row("200,000 files, idle", "loopback", idle, WATCHERS)}
+    f"rename-{line}": Row("a renamed tree of 10,000 files", line, rename, default=line == "loopback") for line in LINES} | {
+    "idle-loopback": Row("200,000 files, idle", "loopback", idle, ("ghostnet",)),
+    "idle-both": Row("the same beside Syncthing, which needs minutes to index the files", "loopback", idle, WATCHERS, default=False)}
 
 
 def measure(name: str, system: str, scale: float, failures: list[str]) -> list[dict[str, Any]]:
