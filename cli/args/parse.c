@@ -156,8 +156,10 @@ static int report_bad_option(const struct gn_cli *cli, const struct parser *p, i
 static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
 {
     struct parser p = {0};
-    p.shorts[0] = cli->command ? ':' : '+'; /* '+' makes getopt stop at the command name. */
-    p.shorts[1] = cli->command ? '\0' : ':';
+    /* If the arguments contain another command, as in `swarm exec`, the later options belong to that command. */
+    const bool permute = cli->command && !(cli->command->args && strstr(cli->command->args, " COMMAND..."));
+    p.shorts[0] = permute ? ':' : '+'; /* '+' makes getopt stop at the first argument. */
+    p.shorts[1] = permute ? '\0' : ':';
     parser_add(&p, gn_cli_globals);
     parser_add(&p, cli->command ? cli->command->options : NULL);
     optind = 0; /* Setting optind to 0 makes glibc reset its state and read the mode from p.shorts again. */

@@ -66,6 +66,11 @@
     X(backup) \
     X(restore) \
     X(demo) \
+    X(swarm_up) \
+    X(swarm_status) \
+    X(swarm_exec) \
+    X(swarm_churn) \
+    X(swarm_down) \
     X(pair) \
     X(network_new_key) \
     X(network_export) \

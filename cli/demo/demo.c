@@ -88,7 +88,7 @@ static double number_of(const json_t *object, const char *name)
 static int node_of(const struct demo *d, const char *id)
 {
     for (size_t i = 0; i < d->swarm.len; i++)
-        if (strcmp(d->swarm.nodes[i].id, id) == 0)
+        if (strcmp(d->swarm.nodes[i].process.id, id) == 0)
             return (int)i;
     return -1;
 }
@@ -117,7 +117,7 @@ static enum gn_err step_join(struct demo *d)
         print_detail("all nodes were ready after %.0f ms; each started with only the address of node 0",
                      ms_since(began));
         print_detail("every node now knows at least %zu peer%s; for example, node 1 is %.16s...@%s", least,
-                     least == 1 ? "" : "s", d->swarm.nodes[1].id, d->swarm.nodes[1].listen);
+                     least == 1 ? "" : "s", d->swarm.nodes[1].process.id, d->swarm.nodes[1].process.listen);
     }
     return err;
 }
@@ -163,7 +163,7 @@ static enum gn_err step_find(struct demo *d)
 {
     size_t answered = 0;
     print_step(d, "Node %d finds node %d by its id with a Kademlia lookup", SEARCHER, READER);
-    enum gn_err err = find_from_node(d, SEARCHER, d->swarm.nodes[READER].id, &answered);
+    enum gn_err err = find_from_node(d, SEARCHER, d->swarm.nodes[READER].process.id, &answered);
     if (!err && answered == 0) {
         (void)snprintf(d->swarm.why, sizeof d->swarm.why, "no node responded to the lookup");
         err = GN_E_NOT_FOUND;
@@ -296,7 +296,8 @@ static enum gn_err on_progress(void *data, struct gn_slice line)
     /* Progress is reported every 100 ms, so a small transfer may send only one report. */
     bool begun = have > size * 0.05 || (size > 0 && d->file_bytes < FILE_BYTES / 2);
     if (last && d->link && !d->killed && progress && begun && have < size * 0.9 &&
-        d->swarm.nodes[FIRST_FETCHER].pid > 0 && d->swarm.nodes[SHARER].pid > 0 && d->have_at_kill == UINT64_MAX) {
+        d->swarm.nodes[FIRST_FETCHER].process.pid > 0 && d->swarm.nodes[SHARER].process.pid > 0 &&
+        d->have_at_kill == UINT64_MAX) {
         gn_swarm_kill(&d->swarm, SHARER);
         d->killed = true;
         d->have_at_kill = (uint64_t)have;
@@ -450,7 +451,7 @@ int gn_demo_run(const struct gn_demo_options *options)
     for (size_t i = 0; i < sizeof steps / sizeof *steps && !err; i++) {
         err = steps[i](d);
 
-        if (!err && gn_swarm_interrupted())
+        if (!err && gn_process_interrupted())
             err = GN_E_CANCELLED;
     }
     if (err)

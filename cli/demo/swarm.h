@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/time.h"
+#include "cli/demo/process.h"
 #include "rpc/client.h"
 
 #define GN_SWARM_MAX 64U
@@ -22,11 +23,8 @@
 #define GN_SWARM_DIR_MAX 64U
 
 struct gn_swarm_node {
-    pid_t pid; /* The node's process id, or 0 if the node is not running. */
-    int out;   /* The read end of the node's stdout. */
+    struct gn_process process;
     char dir[GN_SWARM_DIR_MAX + 16U];
-    char id[GN_ID_TEXT_LEN + 1];
-    char listen[64];
     struct gn_rpc_client *client;
 };
 
@@ -48,8 +46,6 @@ GN_MUST_CHECK enum gn_err gn_swarm_add_many(struct gn_swarm *s, size_t count);
  * response, which the caller releases with json_decref. */
 GN_MUST_CHECK enum gn_err gn_swarm_request(struct gn_swarm *s, size_t node, const struct gn_rpc_request *request,
                                            struct gn_rpc_response *response, json_t **body);
-/* Returns true if SIGINT or SIGTERM is pending. */
-bool gn_swarm_interrupted(void);
 /* Kills a node with SIGKILL and waits until the process has exited. */
 void gn_swarm_kill(struct gn_swarm *s, size_t index);
 /* Sends SIGTERM to all running nodes and waits up to `timeout`. Sets *running to the number of nodes signalled, and

@@ -1,0 +1,429 @@
+/* cli/swarm/commands.c - the commands `swarm up`, `status`, `exec`, `churn` and `down`. */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/contact.h"
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/demo/process.h"
+#include "cli/swarm/nodes.h"
+
+#define CHURN_ROUNDS_MAX 1000000U
+#define CHURN_INTERVAL GN_SECONDS(10)
+
+/* clang-format off */
+#define DIR_OPTION {"dir", 0, "DIR", "the swarm's folder (default: the data folder's path followed by -swarm)"}
+/* clang-format on */
+static const struct gn_cli_option dir_options[] = {DIR_OPTION, {0}};
+
+/* The state of one command. */
+struct swarm_command {
+    struct gn_cli *cli;
+    struct gn_swarm_folder folder;
+    unsigned nodes[GN_SWARM_FOLDER_NODES_MAX]; /* The node numbers, initially in ascending order. */
+};
+
+static int with_swarm(struct gn_cli *cli, int (*run)(struct swarm_command *s))
+{
+    struct swarm_command s = {.cli = cli};
+
+    for (unsigned i = 0; i < GN_SWARM_FOLDER_NODES_MAX; i++)
+        s.nodes[i] = i;
+    int code = gn_swarm_folder_locate(&s.folder, cli);
+    if (!code)
+        code = run(&s);
+    gn_swarm_folder_close(&s.folder);
+    return code;
+}
+
+/* Parses a number from `min` to `max`. If `text` is NULL, *out is unchanged. Returns an exit code. */
+static int parse_count(unsigned *out, const char *text, const char *what, unsigned min, unsigned max)
+{
+    uint64_t number = 0;
+
+    if (!text)
+        return GN_EXIT_DONE;
+    if (gn_http_number(&number, gn_slice_str(text)) || number < min || number > max)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid %s '%.40s': expected a number from %u to %u", what, text, min, max);
+    *out = (unsigned)number;
+    return GN_EXIT_DONE;
+}
+
+/* Prints `value` and releases it. Returns an exit code. */
+static int print_swarm_json(json_t *value)
+{
+    if (!value)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot print JSON: the folder's path is not UTF-8, or memory ran out");
+    gn_cli_print_json(value);
+    json_decref(value);
+    return GN_EXIT_DONE;
+}
+
+static json_int_t elapsed_ms(gn_time_us began)
+{
+    return (json_int_t)((gn_os_clock_now() - began) / 1000U);
+}
+
+/* Stops all nodes and deletes the swarm's files. The nodes are killed, because their data is deleted anyway. */
+static int destroy_swarm(struct swarm_command *s)
+{
+    const int code = gn_swarm_nodes_stop(&s->folder, s->nodes, s->folder.nodes, SIGKILL);
+    return code ? code : gn_swarm_folder_remove(&s->folder);
+}
+
+/* ---- up ---- */
+
+static int swarm_up(struct swarm_command *s)
+{
+    const gn_time_us began = gn_os_clock_now();
+    unsigned count = 0;
+
+    gn_process_block_signals();
+    int code = parse_count(&count, s->cli->args[0], "number of nodes", 1, GN_SWARM_FOLDER_NODES_MAX);
+    if (!code)
+        code = gn_swarm_nodes_check_limits(&s->folder, count);
+    if (!code)
+        code = gn_swarm_folder_create(&s->folder, count);
+    if (code)
+        return code;
+    if (!s->cli->json)
+        gn_cli_say(s->cli, "starting %u node%s in %s", count, gn_cli_plural(count), s->folder.path);
+    code = gn_swarm_nodes_start(&s->folder, s->nodes, count, NULL);
+    if (!code && gn_process_interrupted())
+        code = GN_EXIT_INTERRUPTED;
+    if (code) {
+        if (destroy_swarm(s) == GN_EXIT_DONE)
+            gn_cli_say(s->cli, "the swarm was not started, and its nodes and files were removed");
+        return code;
+    }
+    if (s->cli->json)
+        return print_swarm_json(json_pack("{s:s,s:s,s:i,s:I}", "dir", s->folder.path, "network", s->folder.network,
+                                          "size", (int)count, "took_ms", elapsed_ms(began)));
+    (void)printf("%u node%s joined in %.1f s\n", count, gn_cli_plural(count), (double)elapsed_ms(began) / 1000);
+    (void)fflush(stdout);
+    gn_cli_say(s->cli, "The nodes run until 'ghostnet swarm down'. Try 'ghostnet swarm exec 0 crawl'.");
+    return GN_EXIT_DONE;
+}
+
+static int cmd_swarm_up(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_up);
+}
+
+const struct gn_cli_command gn_cli_cmd_swarm_up = {
+    .name = "swarm up",
+    .args = "N",
+    .summary = "start N nodes on this machine",
+    .help = "Starts N nodes, numbered from 0, and waits until all of them have joined. Each node is a separate\n"
+            "process that keeps running until 'ghostnet swarm down'. The nodes form a network of their own,\n"
+            "listen only on loopback, and use neither mDNS nor port mapping.\n\n"
+            "The command first checks the limits on memory, disk space, processes and open files. If a node\n"
+            "fails to start, or if you press Ctrl-C, all nodes and files are removed again.",
+    .options = dir_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_swarm_up,
+};
+
+/* ---- status ---- */
+
+static void print_member(const json_t *node)
+{
+    (void)printf("%5.0f  %-12s", gn_cli_number(node, "node"), gn_cli_text(node, "state"));
+    if (json_is_number(json_object_get(node, "pid")))
+        (void)printf("  %7.0f", gn_cli_number(node, "pid"));
+    if (*gn_cli_text(node, "id"))
+        (void)printf("  %5.0f  %s@%s", gn_cli_number(node, "peers"), gn_cli_text(node, "id"),
+                     gn_cli_text(node, "address"));
+    (void)printf("\n");
+}
+
+static int swarm_status(struct swarm_command *s)
+{
+    const struct gn_swarm_folder *f = &s->folder;
+    const int code = gn_swarm_folder_open(&s->folder, false);
+    int running = 0;
+
+    if (code)
+        return code;
+    json_t *nodes = json_array();
+    if (!s->cli->json)
+        (void)printf("%5s  %-12s  %7s  %5s  %s\n", "node", "state", "pid", "peers", "address");
+    for (unsigned i = 0; i < f->nodes; i++) {
+        json_t *node = gn_swarm_nodes_describe(f, i);
+        if (json_array_append_new(nodes, node) != 0) {
+            json_decref(nodes);
+            return gn_cli_fail(GN_EXIT_FAILED, "cannot list the nodes: out of memory");
+        }
+        running += strcmp(gn_cli_text(node, "state"), "running") == 0;
+        if (!s->cli->json)
+            print_member(node);
+    }
+    if (s->cli->json)
+        return print_swarm_json(json_pack("{s:s,s:s,s:i,s:i,s:o}", "dir", f->path, "network", f->network, "size",
+                                          (int)f->nodes, "running", running, "nodes", nodes));
+    json_decref(nodes);
+    (void)printf("\n%d of %u nodes running in %s, network %s\n", running, f->nodes, f->path, f->network);
+    return GN_EXIT_DONE;
+}
+
+static int cmd_swarm_status(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_status);
+}
+
+const struct gn_cli_command gn_cli_cmd_swarm_status = {
+    .name = "swarm status",
+    .args = "",
+    .summary = "list the nodes of the swarm",
+    .help = "Prints the state, process id, number of peers and address of each node. The state is running,\n"
+            "stopped, or unresponsive if the process exists but does not respond within 3 seconds.\n"
+            "Exits with 4 if there is no swarm.",
+    .options = dir_options,
+    .run = cmd_swarm_status,
+};
+
+/* ---- exec ---- */
+
+/* Replaces this process with a command for the node in `dir`, and passes on the global options. */
+static int exec_for_member(const struct gn_cli *cli, char *dir)
+{
+    char words[][16] = {"ghostnet", "--data-dir", "--json", "--quiet", "--verbose", "--timeout"};
+    char timeout[GN_UNITS_TEXT_MAX];
+    const bool flags[] = {cli->json, cli->quiet, cli->verbose, cli->timeout_us != 0};
+    char **argv = calloc((size_t)cli->args_len + 8U, sizeof *argv);
+    size_t len = 0;
+
+    if (!argv)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot run the command: out of memory");
+    argv[len++] = words[0];
+    argv[len++] = words[1];
+    argv[len++] = dir;
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
+        if (flags[i])
+            argv[len++] = words[2 + i];
+    gn_units_print_duration(timeout, cli->timeout_us);
+    if (cli->timeout_us)
+        argv[len++] = timeout;
+    for (int i = 1; i < cli->args_len; i++)
+        argv[len++] = cli->args[i];
+    gn_process_exec_self(argv);
+    const int code = gn_cli_fail(GN_EXIT_FAILED, "cannot run the command: %s", strerror(errno));
+    free((void *)argv);
+    return code;
+}
+
+static int swarm_exec(struct swarm_command *s)
+{
+    char dir[GN_SWARM_FOLDER_PATH_MAX];
+    unsigned node = 0;
+
+    int code = gn_swarm_folder_open(&s->folder, false);
+    if (!code)
+        code = parse_count(&node, s->cli->args[0], "node", 0, s->folder.nodes ? s->folder.nodes - 1U : 0);
+    if (code)
+        return code;
+    if (gn_swarm_folder_pid(&s->folder, node) == 0)
+        return gn_cli_fail(GN_EXIT_NO_NODE, "node %u is not running. See 'ghostnet swarm status'", node);
+    gn_swarm_folder_path(dir, &s->folder, node, "");
+    return exec_for_member(s->cli, dir);
+}
+
+static int cmd_swarm_exec(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_exec);
+}
+
+const struct gn_cli_command gn_cli_cmd_swarm_exec = {
+    .name = "swarm exec",
+    .args = "NODE COMMAND...",
+    .summary = "run a command on one node of the swarm",
+    .help = "Runs a ghostnet command on the node with the number NODE, and exits with that command's exit code.\n"
+            "Everything after NODE belongs to the command, so --dir must come before NODE. For example:\n\n"
+            "  ghostnet swarm exec 7 put --ttl 5m hello",
+    .options = dir_options,
+    .args_min = 2,
+    .args_max = -1,
+    .run = cmd_swarm_exec,
+};
+
+/* ---- churn ---- */
+
+struct churn_plan {
+    unsigned keep, count, rounds;
+    gn_time_us interval;
+};
+
+static int parse_churn(struct churn_plan *plan, const struct gn_cli *cli, unsigned size)
+{
+    const char *every = gn_cli_value(cli, "every");
+
+    *plan = (struct churn_plan){.keep = 1, .rounds = 1, .interval = CHURN_INTERVAL};
+    if (size < 2)
+        return gn_cli_fail(GN_EXIT_USAGE, "cannot churn a swarm with fewer than two nodes");
+    if (every && gn_units_parse_duration(&plan->interval, every, strlen(every)))
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --every '%.40s': expected a duration such as 500ms or 30s", every);
+    int code = parse_count(&plan->keep, gn_cli_value(cli, "keep"), "--keep", 0, size - 1U);
+    const unsigned most = size - (plan->keep ? plan->keep : 1U), tenth = (size + 9U) / 10U;
+    plan->count = tenth < most ? tenth : most;
+    if (!code)
+        code = parse_count(&plan->count, gn_cli_value(cli, "nodes"), "--nodes", 1, most);
+    return code ? code : parse_count(&plan->rounds, gn_cli_value(cli, "rounds"), "--rounds", 1, CHURN_ROUNDS_MAX);
+}
+
+/* Moves the nodes to replace to the end of s->nodes. Stopped nodes are chosen first, and the others at random. */
+static void choose_leavers(struct swarm_command *s, const struct churn_plan *plan)
+{
+    unsigned end = s->folder.nodes, scanned = plan->keep;
+
+    for (unsigned chosen = 0; chosen < plan->count; chosen++) {
+        while (scanned < end && gn_swarm_folder_pid(&s->folder, s->nodes[scanned]) != 0)
+            scanned++;
+        const unsigned at = scanned < end ? scanned : plan->keep + randombytes_uniform(end - plan->keep);
+        const unsigned node = s->nodes[at];
+        s->nodes[at] = s->nodes[--end];
+        s->nodes[end] = node;
+    }
+}
+
+/* Finds a responsive node among the first `count` entries of s->nodes. Returns an exit code. */
+static int find_bootstrap(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_command *s, unsigned count)
+{
+    *contact = '\0';
+    for (unsigned i = 0; i < count && !*contact; i++) {
+        json_t *node = gn_swarm_nodes_describe(&s->folder, s->nodes[i]);
+        if (*gn_cli_text(node, "id"))
+            (void)snprintf(contact, GN_CONTACT_TEXT_MAX, "%s@%s", gn_cli_text(node, "id"),
+                           gn_cli_text(node, "address"));
+        json_decref(node);
+    }
+    return *contact ? GN_EXIT_DONE
+                    : gn_cli_fail(GN_EXIT_NO_NODE, "no running node would remain for new nodes to join. Start again "
+                                                   "with 'ghostnet swarm down' and 'ghostnet swarm up'");
+}
+
+static int churn_round(struct swarm_command *s, const struct churn_plan *plan, unsigned round)
+{
+    const unsigned staying = s->folder.nodes - plan->count, *leavers = s->nodes + staying;
+    const gn_time_us began = gn_os_clock_now();
+    char contact[GN_CONTACT_TEXT_MAX];
+
+    choose_leavers(s, plan);
+    int code = find_bootstrap(contact, s, staying);
+    if (!code)
+        code =
+            gn_swarm_nodes_stop(&s->folder, leavers, plan->count, gn_cli_value(s->cli, "graceful") ? SIGTERM : SIGKILL);
+    for (unsigned i = 0; i < plan->count && !code; i++)
+        code = gn_swarm_folder_remove_node(&s->folder, leavers[i]);
+    if (!code)
+        code = gn_swarm_nodes_start(&s->folder, leavers, plan->count, contact);
+    if (code)
+        return code;
+    if (!s->cli->json) {
+        (void)printf("round %u: replaced %u node%s in %.1f s\n", round, plan->count, gn_cli_plural(plan->count),
+                     (double)elapsed_ms(began) / 1000);
+        return GN_EXIT_DONE;
+    }
+    json_t *replaced = json_array();
+    for (unsigned i = 0; i < plan->count; i++)
+        (void)json_array_append_new(replaced, json_integer(leavers[i]));
+    return print_swarm_json(
+        json_pack("{s:i,s:o,s:I}", "round", (int)round, "replaced", replaced, "took_ms", elapsed_ms(began)));
+}
+
+static int swarm_churn(struct swarm_command *s)
+{
+    struct churn_plan plan = {0};
+    gn_time_us due = 0;
+
+    gn_process_block_signals();
+    int code = gn_swarm_folder_open(&s->folder, true);
+    if (!code)
+        code = parse_churn(&plan, s->cli, s->folder.nodes);
+    if (!code && sodium_init() < 0)
+        code = gn_cli_fail(GN_EXIT_FAILED, "cannot initialize the random number generator");
+    for (unsigned round = 1; round <= plan.rounds && !code; round++) {
+        while (gn_os_clock_now() < due && !gn_process_interrupted())
+            (void)poll(NULL, 0, 20);
+        if (gn_process_interrupted())
+            return GN_EXIT_INTERRUPTED;
+        due = gn_time_add(gn_os_clock_now(), plan.interval);
+        code = churn_round(s, &plan, round);
+        if (code == GN_EXIT_INTERRUPTED)
+            gn_cli_say(s->cli, "the round was interrupted. The next churn replaces the stopped nodes first");
+        (void)fflush(stdout);
+    }
+    return code;
+}
+
+static int cmd_swarm_churn(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_churn);
+}
+
+static const struct gn_cli_option churn_options[] = {
+    {"nodes", 0, "N", "the number of nodes to replace in each round (default: a tenth of the swarm)"},
+    {"rounds", 0, "N", "the number of rounds (default 1)"},
+    {"every", 0, "T", "the time between the starts of two rounds (default 10s)"},
+    {"keep", 0, "N", "never replace the first N nodes (default 1)"},
+    {"graceful", 0, NULL, "stop nodes with SIGTERM, so that they notify their neighbours"},
+    DIR_OPTION,
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_swarm_churn = {
+    .name = "swarm churn",
+    .args = "",
+    .summary = "replace random nodes of the swarm",
+    .help = "Kills randomly chosen nodes with SIGKILL and deletes their data. For each of them, a node with a\n"
+            "new identity joins under the same number. Nodes that have already stopped are replaced first.",
+    .options = churn_options,
+    .run = cmd_swarm_churn,
+};
+
+/* ---- down ---- */
+
+static int swarm_down(struct swarm_command *s)
+{
+    const bool exists = gn_swarm_folder_exists(&s->folder);
+    int code = exists ? gn_swarm_folder_open(&s->folder, true) : GN_EXIT_DONE;
+    int stopped = 0;
+
+    for (unsigned i = 0; !code && i < s->folder.nodes; i++)
+        stopped += gn_swarm_folder_pid(&s->folder, i) != 0;
+    if (!code && exists)
+        code = destroy_swarm(s);
+    if (code)
+        return code;
+    if (s->cli->json)
+        return print_swarm_json(
+            json_pack("{s:s,s:i,s:i}", "dir", s->folder.path, "size", (int)s->folder.nodes, "stopped", stopped));
+    if (exists)
+        (void)printf("stopped %d node%s and removed the swarm in %s\n", stopped, gn_cli_plural(stopped),
+                     s->folder.path);
+    else
+        gn_cli_say(s->cli, "there is no swarm in %s", s->folder.path);
+    return GN_EXIT_DONE;
+}
+
+static int cmd_swarm_down(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_down);
+}
+
+const struct gn_cli_command gn_cli_cmd_swarm_down = {
+    .name = "swarm down",
+    .args = "",
+    .summary = "stop the swarm and delete its files",
+    .help = "Kills the swarm's nodes and deletes their data folders and logs. The command identifies each node\n"
+            "by a file lock that its process holds, so it is also safe after a crash or a reboot. It succeeds\n"
+            "if there is no swarm.",
+    .options = dir_options,
+    .run = cmd_swarm_down,
+};

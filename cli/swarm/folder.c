@@ -1,0 +1,234 @@
+/* cli/swarm/folder.c - creates, reads, locks and deletes the folder of a swarm. */
+#include "cli/swarm/folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/os_file.h"
+#include "base/os_random.h"
+#include "cli/commands/cmd.h"
+#include "cli/demo/process.h"
+
+#define RECORD_PREFIX "ghostnet-swarm 1 "
+
+static bool lock_swarm_file(int fd)
+{
+    return fcntl(fd, F_SETLK, &(struct flock){.l_type = F_WRLCK, .l_whence = SEEK_SET}) == 0;
+}
+
+/* Returns the process that holds the lock of `fd`, 0 if the file is not locked, or -1 if the holder is unknown. */
+static pid_t lock_holder_of(int fd)
+{
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+
+    if (fcntl(fd, F_GETLK, &lock) != 0)
+        return -1;
+    if (lock.l_type == F_UNLCK)
+        return 0;
+    return lock.l_pid > 0 ? lock.l_pid : -1;
+}
+
+static void record_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_swarm_folder *f)
+{
+    (void)snprintf(out, GN_SWARM_FOLDER_PATH_MAX, "%s/swarm", f->path);
+}
+
+void gn_swarm_folder_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_swarm_folder *f, unsigned node,
+                          const char *suffix)
+{
+    (void)snprintf(out, GN_SWARM_FOLDER_PATH_MAX, "%s/node%u%.16s", f->path, node, suffix);
+}
+
+int gn_swarm_folder_locate(struct gn_swarm_folder *f, const struct gn_cli *cli)
+{
+    const char *dir = gn_cli_value(cli, "dir");
+    char path[PATH_MAX];
+
+    *f = (struct gn_swarm_folder){.fd = -1};
+    if (dir && !*dir)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --dir '': expected the path of a folder");
+    int code = dir ? GN_EXIT_DONE : gn_cli_require_data_dir(cli);
+    if (!code)
+        code = gn_cli_absolute(path, dir ? dir : cli->data_dir);
+    if (code)
+        return code;
+    size_t len = strlen(path);
+    while (len > 1 && path[len - 1] == '/')
+        len--;
+    if (snprintf(f->path, sizeof f->path, "%.*s%s", (int)len, path, dir ? "" : "-swarm") >= (int)sizeof f->path)
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "the path of the swarm's folder has more than %u bytes, which is too long for the nodes' "
+                           "sockets. Choose a shorter path with --dir",
+                           GN_SWARM_FOLDER_MAX - 1U);
+    return GN_EXIT_DONE;
+}
+
+/* Another user who can write to the folder could link a node's lock file to the lock of an unrelated process. */
+static int check_folder_is_private(const struct gn_swarm_folder *f)
+{
+    struct stat st;
+
+    if (stat(f->path, &st) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot open %s: %s", f->path, strerror(errno));
+    if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+        return gn_cli_fail(GN_EXIT_REFUSED, "refusing to use %s, because another user owns it or can write to it",
+                           f->path);
+    return GN_EXIT_DONE;
+}
+
+static bool is_empty_folder(const char *path)
+{
+    DIR *dir = opendir(path);
+    bool empty = dir != NULL;
+
+    for (const struct dirent *e; empty && (e = readdir(dir)) != NULL;)
+        empty = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0;
+    if (dir)
+        (void)closedir(dir);
+    return empty;
+}
+
+bool gn_swarm_folder_exists(const struct gn_swarm_folder *f)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX];
+
+    record_path(path, f);
+    return access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
+
+int gn_swarm_folder_create(struct gn_swarm_folder *f, unsigned nodes)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX];
+    uint32_t random = 0;
+
+    enum gn_err err = gn_os_random_fill(&random, sizeof random);
+    if (!err)
+        err = gn_os_file_mkdirs(f->path, 0700);
+    if (err)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot create the folder %s: %s", f->path, gn_err_text(err));
+    if (gn_swarm_folder_exists(f))
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "%s already contains a swarm. Remove it with 'ghostnet swarm down', or choose another --dir",
+                           f->path);
+    if (!is_empty_folder(f->path))
+        return gn_cli_fail(GN_EXIT_REFUSED, "cannot create a swarm in %s, because the folder is not empty", f->path);
+    struct stat st;
+    if (stat(f->path, &st) == 0 && st.st_uid == geteuid())
+        (void)chmod(f->path, st.st_mode & (mode_t) ~(S_IFMT | S_IWGRP | S_IWOTH));
+    const int code = check_folder_is_private(f);
+    if (code)
+        return code;
+    f->nodes = nodes;
+    (void)snprintf(f->network, sizeof f->network, "swarm-%08x", (unsigned)random);
+    record_path(path, f);
+    f->fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (f->fd >= 0 && lock_swarm_file(f->fd) && dprintf(f->fd, RECORD_PREFIX "%u %s\n", nodes, f->network) > 0 &&
+        fsync(f->fd) == 0)
+        return GN_EXIT_DONE;
+    const int error = errno;
+    if (f->fd >= 0)
+        (void)unlink(path);
+    (void)rmdir(f->path);
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(error));
+}
+
+static bool parse_swarm_record(struct gn_swarm_folder *f, const char *text)
+{
+    char *rest = NULL;
+
+    if (!*text) /* `swarm up` was killed before it had written the record, so no node exists. */
+        return true;
+    if (strncmp(text, RECORD_PREFIX, strlen(RECORD_PREFIX)) != 0)
+        return false;
+    const unsigned long nodes = strtoul(text + strlen(RECORD_PREFIX), &rest, 10);
+    f->nodes = (unsigned)nodes;
+    return nodes <= GN_SWARM_FOLDER_NODES_MAX && sscanf(rest, " %31[a-z0-9-]", f->network) == 1;
+}
+
+int gn_swarm_folder_open(struct gn_swarm_folder *f, bool lock)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX], text[128] = "";
+
+    if (!gn_swarm_folder_exists(f))
+        return gn_cli_fail(GN_EXIT_NO_NODE, "there is no swarm in %s. Start one with 'ghostnet swarm up N'", f->path);
+    const int code = check_folder_is_private(f);
+    if (code)
+        return code;
+    record_path(path, f);
+    f->fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+    if (f->fd >= 0 && lock && !lock_swarm_file(f->fd))
+        return gn_cli_fail(GN_EXIT_REFUSED, "another command (pid %ld) is changing the swarm. Stop it or wait for it",
+                           (long)lock_holder_of(f->fd));
+    if (f->fd < 0 || read(f->fd, text, sizeof text - 1) < 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));
+    if (!parse_swarm_record(f, text))
+        return gn_cli_fail(GN_EXIT_FAILED, "%s was not written by this version of 'ghostnet swarm up'", path);
+    return GN_EXIT_DONE;
+}
+
+void gn_swarm_folder_close(struct gn_swarm_folder *f)
+{
+    if (f->fd >= 0)
+        (void)close(f->fd);
+    f->fd = -1;
+}
+
+bool gn_swarm_folder_claim(const struct gn_swarm_folder *f, unsigned node)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX];
+
+    gn_swarm_folder_path(path, f, node, ".lock");
+    /* The descriptor deliberately stays open across exec, because closing it would release the lock. */
+    const int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+    return fd >= 0 && lock_swarm_file(fd);
+}
+
+pid_t gn_swarm_folder_pid(const struct gn_swarm_folder *f, unsigned node)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX];
+
+    gn_swarm_folder_path(path, f, node, ".lock");
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (fd < 0)
+        return errno == ENOENT ? 0 : -1;
+    const pid_t pid = lock_holder_of(fd);
+    (void)close(fd);
+    return pid;
+}
+
+int gn_swarm_folder_remove_node(const struct gn_swarm_folder *f, unsigned node)
+{
+    static const char *const suffixes[] = {"", ".log", ".lock"};
+    char path[GN_SWARM_FOLDER_PATH_MAX];
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(suffixes); i++) {
+        gn_swarm_folder_path(path, f, node, suffixes[i]);
+        if (!gn_process_remove_files(path))
+            return gn_cli_fail(GN_EXIT_FAILED, "cannot delete %s. Check its permissions", path);
+    }
+    return GN_EXIT_DONE;
+}
+
+int gn_swarm_folder_remove(const struct gn_swarm_folder *f)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX];
+
+    for (unsigned node = 0; node < f->nodes; node++) {
+        const int code = gn_swarm_folder_remove_node(f, node);
+        if (code)
+            return code;
+    }
+    /* The record is deleted last, so that an interrupted `swarm down` can be repeated. */
+    record_path(path, f);
+    if (unlink(path) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot delete %s: %s", path, strerror(errno));
+    (void)rmdir(f->path);
+    return GN_EXIT_DONE;
+}

@@ -1,0 +1,249 @@
+/* cli/swarm/nodes.c - manages the detached node processes of a swarm. */
+#include "cli/swarm/nodes.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/demo/process.h"
+
+#define BATCH_MAX 16U /* Number of nodes that start concurrently. */
+#define JOIN_TIMEOUT GN_SECONDS(60)
+#define STOP_TIMEOUT GN_SECONDS(10)
+#define QUERY_TIMEOUT GN_SECONDS(3)
+#define INHERITED_FDS_MAX 256
+
+/* Estimates of the resources that one node needs. */
+#define NODE_MEMORY (UINT64_C(4) << 20)
+#define NODE_DISK (UINT64_C(1) << 20)
+#define NODE_THREADS 5U /* The main thread, and the four threads that libuv starts on demand. */
+#define NODE_DESCRIPTORS 64
+
+/* ---- Limits ---- */
+
+static uint64_t available_memory(void)
+{
+#if UV_VERSION_HEX >= 0x012d00
+    return uv_get_available_memory();
+#else
+    /* This libuv does not count the page cache as free, so half of the memory is assumed to be reclaimable. */
+    const uint64_t unused = uv_get_free_memory(), half = uv_get_total_memory() / 2;
+    const uint64_t estimate = unused > half ? unused : half, limit = uv_get_constrained_memory();
+    return limit != 0 && limit < estimate ? limit : estimate;
+#endif
+}
+
+/* Returns the free space for the swarm's folder, which may not exist yet, or UINT64_MAX if the space is unknown. */
+static uint64_t available_disk(const struct gn_swarm_folder *f)
+{
+    char path[sizeof f->path];
+    struct statvfs disk;
+
+    memcpy(path, f->path, sizeof path);
+    while (statvfs(*path ? path : "/", &disk) != 0) {
+        char *slash = strrchr(path, '/');
+        if (!slash)
+            return UINT64_MAX;
+        *slash = '\0';
+    }
+    return disk.f_blocks ? (uint64_t)disk.f_bavail * disk.f_frsize : UINT64_MAX;
+}
+
+static int check_bytes(const char *resource, unsigned count, uint64_t per_node, uint64_t available)
+{
+    char needed_text[GN_UNITS_TEXT_MAX], available_text[GN_UNITS_TEXT_MAX];
+
+    if (count * per_node <= available)
+        return GN_EXIT_DONE;
+    gn_units_show_size(needed_text, count * per_node);
+    gn_units_show_size(available_text, available);
+    return gn_cli_fail(GN_EXIT_REFUSED,
+                       "%u nodes need about %s of %s, but only %s is available. Start at most %u nodes", count,
+                       needed_text, resource, available_text, (unsigned)(available / per_node));
+}
+
+int gn_swarm_nodes_check_limits(const struct gn_swarm_folder *f, unsigned count)
+{
+    const long descriptors = sysconf(_SC_OPEN_MAX), processes = sysconf(_SC_CHILD_MAX);
+    const uint64_t memory = available_memory();
+
+    if (descriptors > 0 && descriptors < NODE_DESCRIPTORS)
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "a node needs %d open files, but the limit is %ld. Raise it with 'ulimit -n'",
+                           NODE_DESCRIPTORS, descriptors);
+    if (processes > 0 && (unsigned long)processes < (unsigned long)count * NODE_THREADS)
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "%u nodes need up to %u processes and threads, but the limit is %ld. Raise it with "
+                           "'ulimit -u'",
+                           count, count * NODE_THREADS, processes);
+    const int code = check_bytes("memory", count, NODE_MEMORY, memory ? memory : UINT64_MAX);
+    return code ? code : check_bytes("disk space", count, NODE_DISK, available_disk(f));
+}
+
+/* ---- Starting ---- */
+
+struct swarm_member {
+    const struct gn_swarm_folder *folder;
+    unsigned node;
+};
+
+/* Detaches the child process from the terminal, the pipes and the working folder of the command. */
+static bool detach_member(const void *data)
+{
+    const struct swarm_member *m = data;
+    const int null = open("/dev/null", O_RDONLY);
+    const bool detached = null >= 0 && dup2(null, STDIN_FILENO) >= 0 && setsid() >= 0 && chdir("/") == 0;
+
+    for (int fd = STDERR_FILENO + 1; detached && fd < INHERITED_FDS_MAX; fd++)
+        (void)close(fd);
+    (void)unsetenv("NOTIFY_SOCKET");
+    if (detached && gn_swarm_folder_claim(m->folder, m->node))
+        return true;
+    perror("cannot detach the node");
+    return false;
+}
+
+/* Prints why a node has not joined, with the last line of its log. Returns an exit code. */
+static int report_failed_start(const struct gn_swarm_folder *f, unsigned node, enum gn_err err)
+{
+    char path[GN_SWARM_FOLDER_PATH_MAX], line[400], last[sizeof line] = "";
+
+    if (err == GN_E_CANCELLED)
+        return GN_EXIT_INTERRUPTED;
+    gn_swarm_folder_path(path, f, node, ".log");
+    FILE *log = fopen(path, "r");
+    while (log && fgets(line, sizeof line, log)) {
+        line[strcspn(line, "\n")] = '\0';
+        gn_cli_sanitize(last, sizeof last, line);
+    }
+    if (log)
+        (void)fclose(log);
+    return gn_cli_fail(err == GN_E_TIMEOUT ? GN_EXIT_TIMEOUT : GN_EXIT_FAILED, "node %u %s. Its last log line: %s",
+                       node, err == GN_E_TIMEOUT ? "did not join within a minute" : "failed to start",
+                       *last ? last : "none");
+}
+
+/* Starts up to BATCH_MAX nodes. If `contact` is empty, they found the network, and `contact` is set to the first. */
+static int start_batch(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count,
+                       char contact[GN_CONTACT_TEXT_MAX])
+{
+    struct gn_process batch[BATCH_MAX] = {{0}};
+    const gn_time_us until = gn_os_clock_now() + JOIN_TIMEOUT;
+    int code = GN_EXIT_DONE;
+
+    for (unsigned i = 0; i < count && !code; i++) {
+        char dir[GN_SWARM_FOLDER_PATH_MAX];
+        const struct swarm_member member = {f, nodes[i]};
+        const struct gn_process_config config = {dir, f->network, *contact ? contact : NULL, detach_member, &member};
+        gn_swarm_folder_path(dir, f, nodes[i], "");
+        if (!gn_process_spawn(&batch[i], &config))
+            code = gn_cli_fail(GN_EXIT_FAILED, "cannot start node %u: %s", nodes[i],
+                               errno == EAGAIN ? "the limit on processes has been reached" : strerror(errno));
+    }
+    for (unsigned i = 0; i < count; i++) {
+        const enum gn_err err = code ? GN_OK : gn_process_await_ready(&batch[i], until);
+        if (err)
+            code = report_failed_start(f, nodes[i], err);
+        if (code)
+            gn_process_kill(&batch[i]);
+        gn_process_release(&batch[i]);
+    }
+    if (!code && !*contact)
+        (void)snprintf(contact, GN_CONTACT_TEXT_MAX, "%s@%.21s", batch[0].id, batch[0].listen);
+    return code;
+}
+
+int gn_swarm_nodes_start(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, const char *bootstrap)
+{
+    char contact[GN_CONTACT_TEXT_MAX];
+    int code = GN_EXIT_DONE;
+
+    (void)snprintf(contact, sizeof contact, "%s", bootstrap ? bootstrap : "");
+    for (unsigned done = 0, len = 0; done < count && !code; done += len) {
+        const unsigned len_max = *contact ? BATCH_MAX : 1U;
+        len = count - done < len_max ? count - done : len_max;
+        code = start_batch(f, nodes + done, len, contact);
+    }
+    return code;
+}
+
+/* ---- Stopping ---- */
+
+/* Signals the listed nodes that are running, and returns true if all of them exit in time. */
+static bool signal_and_wait(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, int signal)
+{
+    unsigned stopped = 0;
+
+    for (unsigned i = 0; i < count; i++) {
+        const pid_t pid = gn_swarm_folder_pid(f, nodes[i]);
+        if (pid > 0 && kill(pid, signal) == 0 && signal != SIGKILL)
+            (void)kill(pid, SIGCONT); /* A suspended node must run to handle the signal. */
+    }
+    for (const gn_time_us until = gn_os_clock_now() + STOP_TIMEOUT; stopped < count && gn_os_clock_now() < until;) {
+        if (gn_swarm_folder_pid(f, nodes[stopped]) == 0)
+            stopped++;
+        else
+            (void)poll(NULL, 0, 10);
+    }
+    while (waitpid(-1, NULL, WNOHANG) > 0) { /* Collect the nodes that this command has started itself. */
+    }
+    return stopped == count;
+}
+
+int gn_swarm_nodes_stop(const struct gn_swarm_folder *f, const unsigned *nodes, unsigned count, int signal)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (gn_swarm_folder_pid(f, nodes[i]) < 0)
+            return gn_cli_fail(GN_EXIT_FAILED,
+                               "cannot identify the process of node %u. Run the command as the same user, and in the "
+                               "same container, as 'swarm up'",
+                               nodes[i]);
+    if (signal_and_wait(f, nodes, count, signal) || signal_and_wait(f, nodes, count, SIGKILL))
+        return GN_EXIT_DONE;
+    return gn_cli_fail(GN_EXIT_TIMEOUT, "some nodes are still running after SIGKILL. See 'ghostnet swarm status'");
+}
+
+/* ---- Querying ---- */
+
+/* Returns the node's response to GET /v1/node, or NULL. */
+static json_t *query_member(const struct gn_swarm_folder *f, unsigned node)
+{
+    const struct gn_rpc_request request = {.method = "GET", .target = "/v1/node", .timeout_us = QUERY_TIMEOUT};
+    char socket[GN_SWARM_FOLDER_PATH_MAX];
+    struct gn_rpc_client *client = NULL;
+    struct gn_rpc_response response;
+    json_t *info = NULL;
+
+    gn_swarm_folder_path(socket, f, node, "/api.sock");
+    if (gn_rpc_client_new(&client, gn_alloc_default(), socket))
+        return NULL;
+    if (gn_rpc_call(client, &response, &request) == GN_OK)
+        info = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
+    gn_rpc_client_free(client);
+    return info;
+}
+
+json_t *gn_swarm_nodes_describe(const struct gn_swarm_folder *f, unsigned node)
+{
+    const pid_t pid = gn_swarm_folder_pid(f, node);
+    json_t *info = pid != 0 ? query_member(f, node) : NULL;
+    const char *state = pid == 0 ? "stopped" : "unresponsive";
+
+    json_t *description =
+        json_pack("{s:i,s:s,s:o?,s:O?,s:O?,s:O?}", "node", (int)node, "state", info ? "running" : state, "pid",
+                  pid > 0 ? json_integer(pid) : NULL, "id", json_object_get(info, "id"), "address",
+                  json_array_get(json_object_get(info, "listen"), 0), "peers", json_object_get(info, "peers"));
+    json_decref(info);
+    return description;
+}

@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""The commands `swarm` and `crawl`, with real nodes on loopback."""
+import contextlib
+import json
+import os
+import pathlib
+import resource
+import signal
+import subprocess
+import tempfile
+
+from libswarm import PATIENCE, PROGRAM, check, main, run, wait_for
+
+
+def processes_of(folder):
+    found = set()
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):
+            if f"--data-dir={folder}/".encode() in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes():
+                found.add(int(pid))
+    return found
+
+
+@contextlib.contextmanager
+def swarm_folder():
+    with tempfile.TemporaryDirectory(prefix="gn-") as parent:
+        try:
+            yield f"{parent}/s"
+        finally:
+            for pid in processes_of(parent):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+
+
+def command(folder, action, *arguments):
+    return [PROGRAM, "swarm", action, "--dir", folder, "--json", *arguments]
+
+
+def swarm(folder, action, *arguments, code=0):
+    """Returns the JSON output, or the error message if the command is expected to fail."""
+    done = run(*command(folder, action, *arguments)[1:])
+    check(done.returncode == code, f"swarm {action} {arguments} exited with {done.returncode}: {done.stderr}")
+    return done.stderr.decode() if code else json.loads(done.stdout)
+
+
+def check_removed(folder):
+    wait_for("the end of all nodes", lambda: not processes_of(folder))
+    check(not os.path.exists(folder), "the swarm's folder still exists")
+
+
+def crawled_ids(folder):
+    return {node["id"] for node in swarm(folder, "exec", "0", "crawl")["nodes"] if node["reachable"]}
+
+
+def a_swarm_outlives_up_and_can_be_crawled_churned_and_removed():
+    with swarm_folder() as folder:
+        swarm(folder, "up", "5")
+        before = swarm(folder, "status")["nodes"]
+        check({node["pid"] for node in before} == processes_of(folder), f"wrong process ids: {before}")
+        check(all(node["address"].startswith("127.0.0.1:") for node in before), f"not on loopback: {before}")
+        wait_for("a crawl that finds all nodes", lambda: crawled_ids(folder) == {node["id"] for node in before})
+        check("partial" in swarm(folder, "exec", "0", "crawl", "--max-nodes", "2", code=1), "the limit is not reported")
+        key = swarm(folder, "exec", "1", "put", "--ttl", "5m", "[1]")["key"]
+        check("already contains a swarm" in swarm(folder, "up", "2", code=6), "a second swarm was not refused")
+        check("from 0 to 4" in swarm(folder, "exec", "5", "status", code=2), "the range of nodes is not named")
+
+        os.kill(before[3]["pid"], signal.SIGKILL)
+        wait_for("the crash", lambda: swarm(folder, "status")["nodes"][3]["state"] == "stopped")
+        swarm(folder, "exec", "3", "status", code=4)
+        replaced = swarm(folder, "churn", "--nodes", "2")["replaced"]
+        after = swarm(folder, "status")
+        changed = {new["node"] for old, new in zip(before, after["nodes"]) if old["id"] != new["id"]}
+        check(after["running"] == 5 and changed == set(replaced) and len(changed) == 2, f"{replaced}: {after}")
+        check(3 in changed and 0 not in changed, f"the wrong nodes were replaced: {changed}")
+        check(swarm(folder, "exec", "3", "get", key) == [1], "the new node reads another value")
+
+        check(swarm(folder, "down")["stopped"] == 5, "not all nodes were stopped")
+        check_removed(folder)
+        check(swarm(folder, "down")["stopped"] == 0, "a second down stopped a node")
+        swarm(folder, "status", code=4)
+
+
+def one_crawl_runs_at_a_time_and_can_be_cancelled():
+    with swarm_folder() as folder:
+        swarm(folder, "up", "2")
+        os.kill(swarm(folder, "status")["nodes"][0]["pid"], signal.SIGSTOP)  # The silent peer makes a crawl slow.
+        crawls = [subprocess.Popen(command(folder, "exec", "1", "crawl"), stdout=subprocess.DEVNULL,
+                                   stderr=subprocess.PIPE) for _ in range(2)]
+        refused = wait_for("the refusal of one crawl", lambda: [crawl for crawl in crawls if crawl.poll() is not None])[0]
+        check(b"another crawl" in refused.stderr.read(), "the running crawl is not named as the cause")
+        for crawl in crawls:
+            crawl.send_signal(signal.SIGINT)
+            crawl.communicate(timeout=10 * PATIENCE)
+        wait_for("a new crawl", lambda: b"another crawl" not in run(
+            *command(folder, "exec", "1", "crawl", "--timeout", "1s")[1:]).stderr, 3)
+        swarm(folder, "down")
+        check_removed(folder)
+
+
+def down_spares_a_process_with_a_reused_id_and_unrelated_files():
+    with swarm_folder() as folder, subprocess.Popen(["cat"], stdin=subprocess.PIPE) as bystander:
+        swarm(folder, "up", "1")
+        os.kill(swarm(folder, "status")["nodes"][0]["pid"], signal.SIGKILL)
+        wait_for("the crash", lambda: swarm(folder, "status")["running"] == 0 and not processes_of(folder))
+        for name in ("node0/lock", "node0.lock", "notes"):
+            pathlib.Path(folder, name).write_text(f"{bystander.pid}\n", encoding="ascii")
+        swarm(folder, "down")
+        check(bystander.poll() is None, "an unrelated process was killed")
+        check(os.listdir(folder) == ["notes"], f"wrong files remain: {os.listdir(folder)}")
+        check("not empty" in swarm(folder, "up", "1", code=6), "a folder with other files was accepted")
+
+
+def an_interrupted_up_leaves_nothing_and_a_killed_up_can_be_removed():
+    for number in (signal.SIGINT, signal.SIGKILL):
+        with swarm_folder() as folder, subprocess.Popen(command(folder, "up", "60"), stderr=subprocess.DEVNULL) as up:
+            wait_for("the first nodes", lambda: os.path.exists(f"{folder}/node1.lock"))
+            up.send_signal(number)
+            check(up.wait(30 * PATIENCE) in (130, -signal.SIGKILL), f"up exited with {up.returncode}")
+            if number == signal.SIGKILL:
+                swarm(folder, "down")
+            check_removed(folder)
+
+
+def up_names_the_limit_that_is_too_low():
+    for limit, value, advice in ((resource.RLIMIT_NOFILE, 40, b"ulimit -n"), (resource.RLIMIT_NPROC, 99, b"ulimit -u")):
+        with swarm_folder() as folder:
+            done = subprocess.run(command(folder, "up", "20"), capture_output=True, check=False, timeout=60,
+                                  preexec_fn=lambda: resource.setrlimit(limit, (value, value)))
+            check(done.returncode == 6 and advice in done.stderr, f"exit code {done.returncode}: {done.stderr}")
+            check_removed(folder)
+
+
+if __name__ == "__main__":
+    main(a_swarm_outlives_up_and_can_be_crawled_churned_and_removed, one_crawl_runs_at_a_time_and_can_be_cancelled,
+         down_spares_a_process_with_a_reused_id_and_unrelated_files,
+         an_interrupted_up_leaves_nothing_and_a_killed_up_can_be_removed, up_names_the_limit_that_is_too_low)
