@@ -12,6 +12,7 @@
 #include "base/name.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/manifest_path.h"
+#include "overlay/folder/disk.h"
 
 #define PART_SUFFIX ".ghostnet-part"
 #define SHOWN_MAX 160U /* Maximum size of a path in a message. */
@@ -115,6 +116,8 @@ static const char *why_left_out(const struct gn_walk *w, const struct stat *st, 
         return "not a regular file or folder";
     if (is_part(name))
         return "unfinished downloads are not shared";
+    if (S_ISDIR(st->st_mode) && strcmp(name, GN_FOLDER_OWN_DIR) == 0)
+        return "the trash and state of a synced folder are not shared";
     return w->never && strcmp(full, w->never) == 0 ? "the node's data folder is never shared" : NULL;
 }
 
