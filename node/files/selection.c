@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "overlay/files/manifest_path.h"
 #include "overlay/folder/ignore.h"
 
 #define PATTERN_SHOWN 100U
@@ -45,10 +46,27 @@ static bool split_patterns(struct patterns *out, const char *only)
     for (out->len = 0; *only && out->len < GN_FILES_ONLY_PATTERNS; only += *only == '\n') {
         const bool negated = *only == '!';
         const size_t len = strcspn(only + negated, "\n");
-        out->items[out->len++] = (struct pattern){.text = gn_slice_of(only + negated, len), .negated = negated};
+        const size_t dot = len > 2U && strncmp(only + negated, "./", 2) == 0; /* "./name" means "/name". */
+        out->items[out->len++] =
+            (struct pattern){.text = gn_slice_of(only + negated + dot, len - dot), .negated = negated};
         only += negated + len;
     }
     return *only == '\0';
+}
+
+/* Tests the manifest's path, and also the form with escapes such as %E9 that `ls` displays. */
+static bool matches_entry(const struct pattern *p, const struct gn_manifest_entry *e)
+{
+    char raw[GN_NAME_PATH_MAX + 1U], shown[3U * GN_NAME_PATH_MAX + 1U];
+    const bool is_folder = e->type == GN_MANIFEST_FOLDER;
+    if (gn_folder_ignore_match(p->text, e->path, is_folder))
+        return true;
+    if (p->text.len == 0 || !memchr(p->text.data, '%', p->text.len))
+        return false;
+    gn_manifest_path_decode(raw, e->path);
+    return !gn_slice_eq(gn_slice_str(raw), e->path) &&
+           gn_name_escape(shown, sizeof shown, gn_slice_str(raw), true) == GN_OK &&
+           gn_folder_ignore_match(p->text, gn_slice_str(shown), is_folder);
 }
 
 /* Each pattern is tested by itself. Unlike in a gitignore file, a negated pattern therefore also applies inside a
@@ -58,7 +76,7 @@ static bool is_selected(struct patterns *all, const struct gn_manifest_entry *e)
     bool decided = false, selected = false;
     for (size_t i = all->len; i > 0; i--) {
         struct pattern *p = &all->items[i - 1U];
-        if ((decided && p->matched) || !gn_folder_ignore_match(p->text, e->path, e->type == GN_MANIFEST_FOLDER))
+        if ((decided && p->matched) || !matches_entry(p, e))
             continue;
         p->matched = true;
         selected = decided ? selected : !p->negated;

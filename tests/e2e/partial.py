@@ -70,6 +70,11 @@ def a_folder_is_listed_and_fetched_in_part():
         os.remove(os.path.join(folder, "raw/b.jpg"))  # The complete fetch can succeed only by reusing this file.
         run(node, "fetch", link, "-o", target + "2")
         check(tree(target + "2") == content and [f["state"] for f in listed(node)] == ["complete"], listed(node))
+
+        with open(os.fsencode(folder) + b"/caf\xe9", "wb"):
+            link = link_of(source, folder)
+        for pattern in "caf%E9", "./caf*":
+            check(run(node, "ls", link, "--only", pattern).endswith(b" caf%E9\n"), f"{pattern} selects another entry")
         swarm.drain()
 
 
