@@ -95,6 +95,7 @@ enum gn_err gn_blob_entry_get(struct gn_store *s, struct gn_blob_entry *out, con
 struct list_walk {
     struct gn_blob_entry entry;
     size_t broken;
+    size_t left; /* Number of entries that may still be visited. Broken entries do not count. */
     gn_blob_entry_visit_fn visit;
     void *data;
 };
@@ -106,14 +107,14 @@ static bool list_visit(void *data, const struct gn_id *id, struct gn_slice bytes
         w->broken++;
         return true;
     }
-    return w->visit(w->data, &w->entry);
+    return w->visit(w->data, &w->entry) && --w->left > 0;
 }
 
 enum gn_err gn_blob_entry_list(struct gn_store *s, size_t *broken, const struct gn_id *after, size_t limit,
                                gn_blob_entry_visit_fn visit, void *data)
 {
-    struct list_walk w = {.visit = visit, .data = data};
-    enum gn_err e = gn_store_file_list(s, after, limit, list_visit, &w);
+    struct list_walk w = {.left = limit, .visit = visit, .data = data};
+    enum gn_err e = gn_store_file_list(s, after, limit > 0 ? SIZE_MAX : 0, list_visit, &w);
     if (broken)
         *broken = w.broken;
     return e;

@@ -120,6 +120,12 @@ static void the_index_gives_entries_and_counts_broken_ones(void **state)
     n = 2;
     assert_int_equal(gn_blob_entry_list(s, NULL, NULL, 10, count_entry, &n), GN_OK);
     assert_int_equal(n, 3); /* stopped */
+    /* Broken entries do not use up the limit, because an empty page would look like the end of the index. */
+    const struct gn_id lowest = {{0}};
+    assert_int_equal(gn_store_file_put(s, &lowest, gn_slice_str("junk")), GN_OK);
+    n = 0;
+    assert_int_equal(gn_blob_entry_list(s, &broken, NULL, 1, count_entry, &n), GN_OK);
+    assert_true(n == 1 && broken >= 1);
     e.path[0] = '\0';
     assert_int_equal(gn_blob_entry_put(s, &e), GN_E_INVALID);
     gn_store_close(s);
