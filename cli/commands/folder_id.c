@@ -4,14 +4,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/name.h"
 
 #define PREFIX_MIN 4U
 
-/* Resolves the symbolic links in the part of `path` that exists, because the node knows a folder by its real path. */
-static bool resolve_path(char out[PATH_MAX], const char *path)
+/* Resolves the symbolic links in the part of `path` that exists, because the node knows a folder by its real path.
+ * The last component is resolved only if `follows_last` is true. */
+static bool resolve_path(char out[PATH_MAX], const char *path, bool follows_last)
 {
     char head[PATH_MAX], real[PATH_MAX];
     if (!*path || (*path != '/' && !getcwd(real, sizeof real)))
@@ -22,7 +24,7 @@ static bool resolve_path(char out[PATH_MAX], const char *path)
     size_t end = (size_t)len;
     while (end > 1 && head[end - 1] == '/')
         head[--end] = '\0';
-    for (size_t cut = end; cut > 0; cut--) {
+    for (size_t cut = follows_last ? end : end - 1U; cut > 0; cut--) {
         const char next = head[cut];
         if (next != '/' && next != '\0')
             continue;
@@ -48,7 +50,12 @@ static const char *path_below(const char *root, const char *path)
 bool gn_cli_folder_relative(char out[PATH_MAX], const struct gn_cli_folder *folder, const char *path)
 {
     char real[PATH_MAX];
-    const char *rest = resolve_path(real, path) ? path_below(folder->root, real) : NULL;
+    struct stat st;
+    /* A symbolic link inside the folder is an entry of its own, and does not stand for its target. */
+    const bool is_link = lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
+    const char *rest = is_link && resolve_path(real, path, false) ? path_below(folder->root, real) : NULL;
+    if (!rest && resolve_path(real, path, true))
+        rest = path_below(folder->root, real);
     if (rest)
         (void)snprintf(out, PATH_MAX, "%s", rest);
     return rest != NULL;
@@ -90,7 +97,7 @@ int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char
         return code;
     const char *prefix = gn_cli_read_id(id, text) == GN_OK ? id : text;
     const size_t prefix_len = id_prefix_len(prefix);
-    const bool is_path = prefix != id && resolve_path(path, text);
+    const bool is_path = prefix != id && resolve_path(path, text, true);
     json_array_foreach(json_object_get(answer, "folders"), i, item)
     {
         struct gn_cli_folder folder = {0};
