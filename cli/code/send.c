@@ -115,6 +115,18 @@ static int send_offer(struct sending *s)
     return gn_temp_node_send(&s->temp, gn_offer_encode(&s->offer, address));
 }
 
+/* Fails if the receiver has requested a file whose offered content no longer exists. */
+static int check_unchanged(struct sending *s)
+{
+    char path[PATH_MAX], shown[PATH_MAX];
+    if (!gn_files_find_changed(s->temp.node->files, path, sizeof path))
+        return GN_EXIT_DONE;
+    gn_cli_sanitize(shown, sizeof shown, path);
+    gn_progress_end(&s->temp.bar);
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot send %s: the file was changed or deleted after this command had read it",
+                       shown);
+}
+
 /* Shows the receiver's progress until the receiver reports that it has verified everything. */
 static int await_completion(struct sending *s)
 {
@@ -129,6 +141,8 @@ static int await_completion(struct sending *s)
             gn_progress_wait(&s->temp.bar, "waiting for the receiver to accept");
         else if (message && have >= 0 && (uint64_t)have <= s->offer.total)
             gn_progress_update(&s->temp.bar, "sending", (uint64_t)have, s->offer.total, 0);
+        if (!code && !message)
+            code = check_unchanged(s);
         if (!code && !message)
             code = gn_temp_node_step(&s->temp);
         json_decref(message);

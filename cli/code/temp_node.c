@@ -20,13 +20,26 @@
 #define REPORT_TIMEOUT GN_SECONDS(10)
 #define REPORT_TIMEOUT_FAILED GN_SECONDS(1)
 
+/* Reads a code from stdin. Skips empty lines, and joins a code that was wrapped at a hyphen. */
+static bool read_code_lines(char *text, size_t cap)
+{
+    for (size_t len = 0; len + 1U < cap && fgets(text + len, (int)(cap - len), stdin);) {
+        size_t end = len = strlen(text);
+        while (end > 0 && strchr(" \t\r\n", text[end - 1U]))
+            end--;
+        if (end > 0 && text[end - 1U] != '-')
+            break;
+    }
+    return text[0] != '\0';
+}
+
 int gn_temp_node_read_code(struct gn_code *out, struct gn_cli *cli)
 {
     char line[256] = "", why[GN_CODE_WHY_MAX];
     const bool from_stdin = cli->args_len == 0 || strcmp(cli->args[0], "-") == 0;
     if (from_stdin && isatty(STDIN_FILENO))
         (void)fputs("Code: ", stderr);
-    if (from_stdin && !fgets(line, sizeof line, stdin))
+    if (from_stdin && !read_code_lines(line, sizeof line))
         return gn_cli_fail(GN_EXIT_USAGE, "missing code: pass it as an argument, or as a line on stdin");
     for (int i = 0; !from_stdin && i < cli->args_len; i++)
         (void)snprintf(line + strlen(line), sizeof line - strlen(line), " %s", cli->args[i]);
@@ -294,13 +307,22 @@ int gn_temp_node_expect(struct gn_temp_node *t, json_t **message, const char *ty
     return gn_cli_fail(GN_EXIT_FAILED, "%s sent an unexpected message: expected '%s'", t->peer_role, type);
 }
 
+static bool has_input(void)
+{
+    return poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 0) != 0;
+}
+
 int gn_temp_node_ask(struct gn_temp_node *t, const char *question)
 {
     char answer[64] = "";
     json_t *message = NULL;
     int code = GN_EXIT_DONE;
+    bool answered = false;
+    /* An empty line that precedes the question is no answer. A code that is pasted with its line break leaves one. */
+    while (!answered && has_input() && fgets(answer, sizeof answer, stdin))
+        answered = *gn_cli_trim(answer) != '\0';
     (void)fprintf(stderr, "%s [y/N] ", question);
-    while (!code && poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 0) == 0) {
+    while (!code && !answered && !feof(stdin) && !has_input()) {
         code = gn_temp_node_step(t);
         if (code || gn_rendezvous_status(t->rendezvous)->state == GN_RENDEZVOUS_ENDED)
             (void)fputc('\n', stderr);
@@ -308,7 +330,7 @@ int gn_temp_node_ask(struct gn_temp_node *t, const char *question)
         json_decref(message);
         message = NULL;
     }
-    if (code || !fgets(answer, sizeof answer, stdin))
+    if (code || (!answered && !fgets(answer, sizeof answer, stdin)))
         return code ? code : GN_EXIT_REFUSED;
     const char *word = gn_cli_trim(answer);
     return strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0 ? GN_EXIT_DONE : GN_EXIT_REFUSED;

@@ -293,6 +293,21 @@ void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out)
                                    .fetched_bytes = gn_files_download_bytes(f->download)};
 }
 
+bool gn_files_find_changed(struct gn_files *f, char *path, size_t cap)
+{
+    struct gn_blob_entry entry;
+    const struct gn_files_item *item = NULL;
+    if (gn_files_catalog_lost(f->catalog) == 0)
+        return false;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(f->catalog, &cursor));) {
+        if (!item->lost)
+            continue;
+        (void)snprintf(path, cap, "%s", gn_files_item_entry(f->catalog, &entry, &item->id) ? "a file" : entry.path);
+        return true;
+    }
+    return false;
+}
+
 /* ---- the control API ---- */
 
 void gn_files_share(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req)

@@ -48,6 +48,25 @@ def the_right_code_gets_the_files_and_nothing_is_overwritten():
         check(public.cli("receive", "--force", link, "-o", str(bob.home / "in/twin")).returncode == 0, "`receive LINK` is not `fetch`")
 
 
+def a_pasted_code_is_accepted_and_a_changed_file_is_named():
+    with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
+        via = "--via", swarm.start(1)[0].listen
+        (alice.home / "notes/.ghostnet/trash").mkdir(parents=True)
+        (alice.home / "notes/.ghostnet/trash/old").write_text("deleted")
+        (alice.home / "notes/todo").write_text("milk")
+        terminal, stdin = pty.openpty()
+        sender, code = alice.host("send", "notes", *via)
+        os.write(terminal, ("\n" + code.upper().replace("-", "-\n", 1) + "\n\n").encode())
+        receiver = bob.start("receive", *via, stdin=stdin)
+        check("4 B  notes/" in receiver.stderr.readline(), "the code was rejected, or the trash was offered")
+        (alice.home / "notes/todo").write_text("milk and bread")
+        os.write(terminal, b"y\n")
+        alice.ends(sender, 1, "notes/todo: the file was changed")
+        bob.ends(receiver, 1, "the sender has stopped")
+        os.close(terminal)
+        os.close(stdin)
+
+
 def eight_wrong_guesses_void_the_code():
     with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
         via = "--via", swarm.start(1)[0].listen
@@ -110,4 +129,5 @@ def pairing_joins_a_private_network_and_keeps_old_settings():
 
 if __name__ == "__main__":
     main(the_right_code_gets_the_files_and_nothing_is_overwritten, eight_wrong_guesses_void_the_code,
+         a_pasted_code_is_accepted_and_a_changed_file_is_named,
          a_new_code_resumes_an_interrupted_transfer, pairing_joins_a_private_network_and_keeps_old_settings)
