@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "overlay/folder/move.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
 
@@ -14,6 +15,7 @@
 struct round {
     struct gn_folder_local local;
     struct gn_folder_intents *intents;
+    bool moves_dirs;            /* A new directory may be made by renaming a removed one. */
     struct gn_map roots;        /* The contents that the round's intents install. */
     struct gn_buffer postponed; /* A stack of paths for the next round. */
 };
@@ -98,6 +100,14 @@ static enum gn_err find_file(struct round *r, struct gn_folder_intent *intent, c
     return gn_folder_wants_request(r->intents->wants, row, winner) ? WAITING : postpone(r, row->path);
 }
 
+static void find_moved_dir(struct round *r, struct gn_folder_intent *intent)
+{
+    const char *from = r->moves_dirs ? gn_folder_move_find_source(&r->local, intent->path) : NULL;
+    if (from && gn_folder_tree_stat_exact(r->local.tree, from, &intent->source_stat) == GN_OK &&
+        intent->source_stat.kind == GN_FOLDER_DIR)
+        intent->source = from;
+}
+
 /* Gives the source its attributes, and records its fingerprint. */
 static enum gn_err finish_source(struct round *r, struct gn_folder_intent *intent)
 {
@@ -132,8 +142,10 @@ static enum gn_err prepare_source(struct round *r, struct gn_folder_intent *inte
     const struct gn_folder_disk *disk = &r->local.tree->disk;
     struct gn_folder_store *s = r->local.store;
     enum gn_err err;
-    if (intent->goal.kind == GN_FOLDER_DIR)
+    if (intent->goal.kind == GN_FOLDER_DIR) {
+        find_moved_dir(r, intent);
         return GN_OK;
+    }
     if (intent->goal.kind == GN_FOLDER_FILE && intent->goal.length > 0) {
         err = find_file(r, intent, row, winner);
     } else {
@@ -287,13 +299,14 @@ static void plan_path(struct round *r, const char *path)
     }
 }
 
-bool gn_folder_apply_plan(struct gn_folder_intents *intents, enum gn_folder_priority lowest)
+bool gn_folder_apply_plan(struct gn_folder_intents *intents, enum gn_folder_priority lowest, bool is_scanning)
 {
     struct round r = {.local = intents->local, .intents = intents};
     struct gn_folder_store *s = r.local.store;
     const size_t mark = s->scratch_used;
     const uint64_t bytes_max = r.local.tree->bytes_read + GN_FOLDER_STEP_BYTES;
-    bool can_continue = true, removes = false;
+    unsigned previous = GN_FOLDER_PRIORITY_NORMAL;
+    bool can_continue = true;
     gn_map_init(&r.roots, s->alloc, sizeof(struct gn_folder_root), 0, 0);
     for (size_t i = 0; i < GN_FOLDER_STEP_PATHS && r.local.tree->bytes_read < bytes_max; i++) {
         struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_QUEUE));
@@ -302,12 +315,14 @@ bool gn_folder_apply_plan(struct gn_folder_intents *intents, enum gn_folder_prio
         const unsigned priority = c.key.b[1];
         can_continue = priority <= lowest &&
                        (priority < GN_FOLDER_PRIORITY_NORMAL || intents->wants->open < GN_FOLDER_FETCHES_MAX);
-        /* The removals must happen first, so that later paths find their files in the trash. */
-        if (!can_continue || (removes && priority != GN_FOLDER_PRIORITY_REMOVAL))
+        /* New directories and removals have rounds of their own, because later paths depend on their results. */
+        const bool separate = previous <= GN_FOLDER_PRIORITY_REMOVAL || priority <= GN_FOLDER_PRIORITY_REMOVAL;
+        if (!can_continue || (intents->order.len > 0 && priority != previous && separate))
             break;
+        previous = priority;
+        r.moves_dirs = priority == GN_FOLDER_PRIORITY_NEW_DIR && !is_scanning;
         (void)gn_folder_store_del(s, &c.key);
         plan_path(&r, (const char *)c.value.data);
-        removes = priority == GN_FOLDER_PRIORITY_REMOVAL && intents->order.len > 0;
         gn_folder_store_release(s, mark);
     }
     for (const char *path; (path = gn_folder_store_pop(s, &r.postponed, NULL)); gn_folder_store_release(s, mark))

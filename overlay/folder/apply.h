@@ -9,7 +9,8 @@
 #include "overlay/folder/intent.h"
 
 /* Plans one round of paths whose priority is `lowest` or higher. The caller then commits and runs the intents. Returns
- * false if the remaining paths cannot be planned now, because of their priority or because of the open requests. */
-bool gn_folder_apply_plan(struct gn_folder_intents *intents, enum gn_folder_priority lowest);
+ * false if the remaining paths cannot be planned now, because of their priority or because of the open requests. No
+ * directory is moved as a whole while a scan is in progress. */
+bool gn_folder_apply_plan(struct gn_folder_intents *intents, enum gn_folder_priority lowest, bool is_scanning);
 
 #endif

@@ -65,6 +65,16 @@ const struct gn_folder_dirty_path *gn_folder_dirty_find(const struct gn_folder_d
     return gn_map_get(&d->paths, &id);
 }
 
+bool gn_folder_dirty_has_within(const struct gn_folder_dirty *d, const char *dir)
+{
+    void *value;
+    for (uint32_t at = 0; gn_map_next(&d->paths, &at, NULL, &value);) {
+        if (gn_folder_path_within(((const struct gn_folder_dirty_path *)value)->path, dir))
+            return true;
+    }
+    return d->everything;
+}
+
 static bool is_busy(const struct gn_folder_dirty_path *p)
 {
     return p->due - p->since >= BUSY_AFTER;

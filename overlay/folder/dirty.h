@@ -31,6 +31,8 @@ void gn_folder_dirty_event(struct gn_folder_dirty *d, const char *path, gn_time_
 void gn_folder_dirty_add(struct gn_folder_dirty *d, const char *path, gn_time_us due);
 /* Returns NULL if the path is not dirty. */
 const struct gn_folder_dirty_path *gn_folder_dirty_find(const struct gn_folder_dirty *d, const char *path);
+/* Returns true if `dir` or a path below it may have changed. */
+bool gn_folder_dirty_has_within(const struct gn_folder_dirty *d, const char *dir);
 /* Removes the paths that are due or almost due, and calls `fn` for each. `fn` must not change `d`. */
 void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
                           void (*fn)(void *data, const struct gn_folder_dirty_path *p), void *data);

@@ -272,7 +272,8 @@ static void step_tree(struct gn_folder_engine *e)
         scan_tree(e);
     /* A join first learns which files the disk has, so that none of them is fetched. */
     const bool only_rules = !has_rules(e) || e->store.meta.joining;
-    e->stalled = !gn_folder_apply_plan(&e->intents, only_rules ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL);
+    e->stalled = !gn_folder_apply_plan(&e->intents, only_rules ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL,
+                                       e->scan.stack.len > 0);
     if (e->intents.order.len > 0) {
         seal_records(e);
         const bool committed = gn_folder_tree_commit(&e->tree);

@@ -163,6 +163,9 @@ void gn_folder_index_review(struct gn_folder_index *x, const struct gn_folder_ro
     if (plan.action == GN_FOLDER_DO_NOTHING && !gn_folder_problems_has(x->store, GN_FOLDER_T_WAITING, row->path) &&
         !gn_folder_problems_has(x->store, GN_FOLDER_T_FAILED, row->path))
         return;
+    /* The second entry gives a directory another try if a removal must free its name first. */
+    if (plan.action == GN_FOLDER_DO_INSTALL && plan.goal.kind == GN_FOLDER_DIR)
+        gn_folder_index_enqueue(x, row->path, GN_FOLDER_PRIORITY_NEW_DIR);
     gn_folder_index_enqueue(
         x, row->path, plan.goal.kind == GN_FOLDER_ABSENT ? GN_FOLDER_PRIORITY_REMOVAL : GN_FOLDER_PRIORITY_NORMAL);
 }
@@ -243,6 +246,8 @@ static void update_derived(struct gn_folder_store *s, const struct gn_folder_row
         const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_MISSING, row->path);
         gn_folder_store_put(s, &key, gn_slice_str(row->path));
     }
+    if (gn_folder_base_is_dir(old) && !gn_folder_base_is_dir(base))
+        gn_folder_problems_clear_children(s, row->path);
     if (old->unpublished && !base->unpublished)
         gn_folder_problems_clear(s, GN_FOLDER_T_SKIPPED, row->path);
 }
@@ -310,7 +315,7 @@ bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *r
 }
 
 void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
-                          void (*fn)(struct gn_folder_index *x, struct gn_folder_row *row))
+                          bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data)
 {
     struct gn_folder_store *s = x->store;
     struct gn_buffer stack = {0};
@@ -319,29 +324,29 @@ void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
         struct gn_folder_row row;
         gn_folder_index_load(x, &row, path);
         if (row.base.content.kind == GN_FOLDER_DIR || path[0] == '\0') {
-            gn_folder_problems_clear_children(s, path);
             struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_children(GN_FOLDER_T_ROWS, path));
             while (gn_folder_store_next(s, &c))
                 gn_folder_store_push(s, &stack, gn_folder_index_child(x, path, &c), 0);
         }
-        if (row.base.content.kind != GN_FOLDER_ABSENT) {
-            fn(x, &row);
-            gn_folder_index_save(x, &row);
-        }
+        if (row.base.content.kind != GN_FOLDER_ABSENT && !fn(x, &row, data))
+            break;
         gn_folder_store_release(s, mark);
     }
+    gn_folder_store_release(s, mark);
     gn_buffer_fini(&stack, s->alloc);
 }
 
-static void forget_base(struct gn_folder_index *x, struct gn_folder_row *row)
+static bool forget_base(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
 {
-    (void)x;
+    (void)data;
     row->base = (struct gn_folder_base){0};
+    gn_folder_index_save(x, row);
+    return true;
 }
 
 void gn_folder_index_forget(struct gn_folder_index *x, const char *path)
 {
-    gn_folder_index_walk(x, path, forget_base);
+    gn_folder_index_walk(x, path, forget_base, NULL);
 }
 
 enum gn_err gn_folder_locate(const struct gn_folder_db *reader, const struct gn_folder_root *root,

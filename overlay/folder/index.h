@@ -12,9 +12,11 @@
 
 #define GN_FOLDER_ROW_RECORDS_MAX 400U /* Further concurrent records of one path are dropped. */
 
-/* The second byte of a key in the queue. Removals precede creations, so that a moved file is found in the trash. */
+/* The second byte of a key in the queue. A new directory may be the new name of a removed one, so it comes before the
+ * removals. New files come after them, so that a moved file is found in the trash. */
 enum gn_folder_priority {
     GN_FOLDER_PRIORITY_RULES,
+    GN_FOLDER_PRIORITY_NEW_DIR,
     GN_FOLDER_PRIORITY_REMOVAL,
     GN_FOLDER_PRIORITY_STAGED,
     GN_FOLDER_PRIORITY_NORMAL,
@@ -46,9 +48,9 @@ bool gn_folder_index_has_parent(struct gn_folder_index *x, const char *path);
 const char *gn_folder_index_child(struct gn_folder_index *x, const char *dir, const struct gn_folder_cursor *c);
 /* Loads the row whose base most recently had the inode number. Returns false if there is none. */
 bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *row, uint64_t inode);
-/* Calls `fn` for `path` and every path below it that has a base, and saves each row afterwards. */
+/* Calls `fn` for `path` and every path below it that has a base, parents first, until `fn` returns false. */
 void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
-                          void (*fn)(struct gn_folder_index *x, struct gn_folder_row *row));
+                          bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data);
 /* Erases the bases of `path` and everything below it, without publishing anything. `path` may be the root. */
 void gn_folder_index_forget(struct gn_folder_index *x, const char *path);
 

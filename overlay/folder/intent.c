@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "overlay/folder/move.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
 
@@ -176,7 +177,37 @@ static void settle_in_place(struct gn_folder_intents *in, struct change *c)
     set_base(in, c, &st, false);
 }
 
+static bool moves_dir(const struct gn_folder_intent *intent)
+{
+    return intent->goal.kind == GN_FOLDER_DIR && intent->source[0] != '\0';
+}
+
+/* Moves the bases if the source directory has arrived at the path. */
+static void settle_moved_dir(struct gn_folder_intents *in, const struct change *c)
+{
+    struct gn_folder_stat st;
+    if (gn_folder_tree_stat_exact(in->local.tree, c->row.path, &st) == GN_OK && st.kind == GN_FOLDER_DIR &&
+        st.inode == c->intent.source_stat.inode)
+        gn_folder_move_bases(in->local.index, c->intent.source, c->row.path);
+    gn_folder_tree_touch_parent(in->local.tree, c->intent.source);
+    gn_folder_tree_touch_parent(in->local.tree, c->row.path);
+    gn_folder_dirty_add(in->local.dirty, c->intent.source, in->local.tree->now);
+    gn_folder_dirty_add(in->local.dirty, c->row.path, in->local.tree->now);
+}
+
 /* ---- Carrying out intents ---- */
+
+/* An earlier intent may have moved the source away. If the rename fails, the directory is created instead. */
+static bool move_dir(struct gn_folder_intents *in, const struct change *c)
+{
+    struct gn_folder_stat st;
+    if (gn_folder_tree_stat(in->local.tree, c->intent.source, &st) != GN_OK || st.kind != GN_FOLDER_DIR ||
+        st.inode != c->intent.source_stat.inode ||
+        gn_folder_tree_rename(in->local.tree, c->intent.source, c->row.path) != GN_OK)
+        return false;
+    settle_moved_dir(in, c);
+    return true;
+}
 
 /* Puts the source in the place of the file on the disk, which ends up in its slot. Sets `*displaced` if it did. */
 static enum gn_err replace_file(struct gn_folder_intents *in, const struct change *c, bool *displaced)
@@ -254,6 +285,8 @@ static enum gn_err carry_out(struct gn_folder_intents *in, struct change *c)
     const struct gn_folder_disk *disk = &in->local.tree->disk;
     const struct gn_folder_content *goal = &c->intent.goal;
     enum gn_err err;
+    if (moves_dir(&c->intent) && move_dir(in, c))
+        return GN_OK;
     if (c->intent.action == GN_FOLDER_DO_SET_ATTRIBUTES)
         err = disk->set_attributes(disk->ctx, c->row.path, goal->mode, goal->mtime_ns);
     else if (c->intent.action == GN_FOLDER_DO_INSTALL && goal->kind == GN_FOLDER_DIR)
@@ -281,7 +314,7 @@ void gn_folder_intents_run(struct gn_folder_intents *in)
             const enum gn_err err = carry_out(in, &c);
             if (err != GN_OK)
                 gn_folder_intents_fail(in, c.row.path, err);
-        } else {
+        } else if (!moves_dir(&c.intent)) {
             settle_file(in, &c, false, false);
         }
         (void)gn_folder_store_del(s, &key);
@@ -336,6 +369,8 @@ void gn_folder_intents_recover(struct gn_folder_intents *in)
     while (gn_folder_store_next(s, &cursor) && load_change(in, &c, cursor.value)) {
         if (c.intent.action == GN_FOLDER_DO_SET_ATTRIBUTES)
             recover_attributes(in, &c);
+        else if (moves_dir(&c.intent))
+            settle_moved_dir(in, &c);
         else if (c.intent.action == GN_FOLDER_DO_INSTALL && c.intent.goal.kind == GN_FOLDER_DIR)
             settle_in_place(in, &c);
         else if (c.row.base.content.kind != GN_FOLDER_DIR) /* The scanner notices a removed directory. */

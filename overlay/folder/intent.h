@@ -16,7 +16,7 @@ struct gn_folder_intent {
     const char *path;
     struct gn_folder_content goal;
     struct gn_folder_vector vector; /* The base's vector after the change. */
-    const char *source;             /* The finished file or link that will be renamed to `path`, or "". */
+    const char *source; /* The finished file or link, or the moved directory, that will be renamed to `path`, or "". */
     struct gn_folder_stat source_stat;
     bool source_is_staged;  /* The source is a staging file, which stays useful if the change fails. */
     uint64_t source_serial; /* The serial number of a source in the trash, or 0. */

@@ -73,3 +73,13 @@ bool gn_folder_rules_ignore(const struct gn_folder_rules *r, const char *path, e
     return r->text.len > 0 && strcmp(path, GN_FOLDER_SHARED_IGNORE) != 0 &&
            gn_folder_ignore_match(gn_buffer_slice(&r->text), gn_slice_str(path), kind == GN_FOLDER_DIR);
 }
+
+bool gn_folder_rules_depend_on_parents(const struct gn_folder_rules *r)
+{
+    const struct gn_slice text = gn_buffer_slice(&r->text);
+    for (size_t i = 0; i + 1U < text.len; i++) {
+        if (text.data[i] == '/' && text.data[i + 1U] != '\n')
+            return true;
+    }
+    return false;
+}

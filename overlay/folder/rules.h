@@ -28,5 +28,8 @@ void gn_folder_rules_fini(struct gn_folder_rules *r);
 void gn_folder_rules_update(struct gn_folder_rules *r);
 /* Returns true if the path or one of its parents is ignored. The shared rules themselves are never ignored. */
 bool gn_folder_rules_ignore(const struct gn_folder_rules *r, const char *path, enum gn_folder_kind kind);
+/* Returns true if some line has a slash before its end, so that moving a directory may change which files are ignored.
+ */
+bool gn_folder_rules_depend_on_parents(const struct gn_folder_rules *r);
 
 #endif

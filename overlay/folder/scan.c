@@ -182,10 +182,12 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
     return true;
 }
 
-static void mark_missing(struct gn_folder_index *x, struct gn_folder_row *row)
+static bool mark_missing(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
 {
-    (void)x;
+    (void)data;
     row->base.missing = true;
+    gn_folder_index_save(x, row);
+    return true;
 }
 
 static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st)
@@ -232,7 +234,7 @@ static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum 
     } else if (st.kind == GN_FOLDER_ABSENT ||
                (had == GN_FOLDER_DIR && (st.kind == GN_FOLDER_FILE || st.kind == GN_FOLDER_SYMLINK))) {
         if (had != GN_FOLDER_ABSENT) {
-            gn_folder_index_walk(s->local.index, row->path, mark_missing);
+            gn_folder_index_walk(s->local.index, row->path, mark_missing, NULL);
             s->found_missing = true;
         }
     } else {

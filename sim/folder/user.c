@@ -124,6 +124,13 @@ static void move(struct action *a)
     note(a, "move", a->path, a->fresh);
 }
 
+/* Moves the top directory of the chosen entry, because random entries are rarely directories with contents. */
+static void move_top(struct action *a)
+{
+    a->path[strcspn(a->path, "/")] = '\0';
+    move(a);
+}
+
 static void copy(struct action *a)
 {
     struct gn_fdisk_inode existing;
@@ -156,9 +163,8 @@ static void use_descriptor(struct action *a)
 void gn_fuser_act(struct gn_fuser *u, struct gn_rng *rng, bool during_step)
 {
     static void (*const actions[])(struct action *) = {
-        save_fresh,     save_fresh,     save_fresh,   make_dir,    make_dir,
-        link_fresh,     edit,           edit,         edit,        edit,
-        move,           move,           move,         copy,        change_attributes,
+        save_fresh,     save_fresh,     save_fresh,   make_dir,    make_dir, link_fresh, edit, edit,
+        edit,           edit,           move,         move,        move_top, move_top,   copy, change_attributes,
         use_descriptor, use_descriptor, remove_entry, remove_entry};
     static const char *const names[] = {"a", "b", "c.txt", "d"};
     struct gn_fdisk *d = &u->member->disk;

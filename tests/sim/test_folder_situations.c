@@ -717,7 +717,7 @@ TEST(a_moved_tree_is_neither_hashed_nor_copied_nor_sent)
     settle();
     assert_true(a->disk.syncs < 10U && b->disk.syncs < 20U && b->db.commits < 30U);
     const uint64_t hashes = a->disk.hashes + b->disk.hashes, fetched = b->fetched, bytes = swarm.published_bytes;
-    const uint64_t inode = inode_at(b, "old/1/8").stat.inode;
+    const uint64_t inode = inode_at(b, "old/1/8").stat.inode, dir = inode_at(b, "old").stat.inode;
     mv(a, "old", "new");
     run(GN_MS(1000));
     expect_equal();
@@ -726,6 +726,42 @@ TEST(a_moved_tree_is_neither_hashed_nor_copied_nor_sent)
     assert_int_equal(b->disk.copies + status(b).trash_files, 0);
     assert_int_equal(inode_at(b, "new/1/8").stat.inode, inode);
     assert_true(swarm.published_bytes - bytes < UINT64_C(500) * 150U);
+    assert_int_equal(inode_at(b, "new").stat.inode, dir);
+    /* With this rule, the files move one by one. */
+    put(b, ".ghostnet/ignore", "/new/secret");
+    put(b, "new/secret", "1");
+    settle();
+    mv(a, "new", "newer");
+    settle();
+    assert_int_equal(b->fetched, fetched);
+    assert_int_equal(b->disk.copies + status(b).trash_files, 0);
+    assert_int_equal(inode_at(b, "newer/1/8").stat.inode, inode);
+    assert_string_equal(inode_at(b, "new/secret").data, "1");
+    assert_int_equal(status(a).files, 500);
+}
+
+static void kill_member(struct gn_fmember *m)
+{
+    m->killed = true;
+}
+
+TEST(an_edit_or_a_crash_during_the_move_of_a_directory_loses_nothing)
+{
+    put(a, "d/x", "1");
+    put(a, "d/y", "2");
+    settle();
+    mv(a, "d", "e");
+    run(GN_MS(200));
+    put(b, "d/x", "3");
+    settle();
+    EXPECT_EVERYWHERE("d/ d/x=3 e/ e/x=1 e/y=2");
+    set_trap((struct trap){b, "sync", NULL, GN_OK, kill_member});
+    mv(a, "e", "f");
+    settle();
+    put(b, "f/y", "4");
+    gn_fmember_start(b);
+    settle();
+    EXPECT_EVERYWHERE("d/ d/x=3 f/ f/x=1 f/y=4");
 }
 
 TEST(swapped_copied_and_revived_files_reuse_local_content)
@@ -1020,6 +1056,7 @@ int main(void)
         CASE(a_file_that_is_being_written_is_busy_and_is_not_sent),
         CASE(without_watches_the_folder_is_scanned_every_minute),
         CASE(a_moved_tree_is_neither_hashed_nor_copied_nor_sent),
+        CASE(an_edit_or_a_crash_during_the_move_of_a_directory_loses_nothing),
         CASE(swapped_copied_and_revived_files_reuse_local_content),
         CASE(an_idle_folder_wakes_only_for_the_hourly_checks),
         CASE(compaction_bounds_the_space_and_a_new_member_gets_the_same_tree),
