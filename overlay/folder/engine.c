@@ -210,8 +210,9 @@ static bool open_tree(struct gn_folder_engine *e)
         e->tree_due = e->tree.now + RESUME_AFTER;
         return false;
     }
-    if (!e->recovered || e->tree.newer) {
+    if (!e->recovered || !e->tree.probed)
         gn_folder_tree_probe(&e->tree);
+    if (!e->recovered || e->tree.newer) {
         gn_folder_intents_recover(&e->intents);
         gn_folder_trash_recover(&e->trash);
         gn_folder_scan_reset(&e->scan);

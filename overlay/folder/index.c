@@ -7,7 +7,7 @@
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
 
-enum { HAS_BASE = 1, IS_MISSING = 2, IS_UNPUBLISHED = 4 };
+enum { HAS_BASE = 1, IS_MISSING = 2, IS_UNPUBLISHED = 4, HAD_PRIVATE_DIR = 8 };
 
 /* ---- Records ---- */
 
@@ -86,6 +86,7 @@ static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, str
     const uint8_t flags = gn_reader_u8(&r);
     row->base.missing = (flags & IS_MISSING) != 0;
     row->base.unpublished = (flags & IS_UNPUBLISHED) != 0;
+    row->dir_mode = flags & HAD_PRIVATE_DIR ? GN_FOLDER_MODE_PRIVATE : 0U;
     if (flags & HAS_BASE) {
         gn_folder_content_read(&r, &row->base.content);
         gn_folder_stat_read(&r, &row->base.stat);
@@ -125,7 +126,7 @@ static void store_row(struct gn_folder_index *x, const struct gn_folder_row *row
     const size_t mark = x->store->scratch_used;
     struct gn_writer w = gn_folder_store_writer(x->store, (row->records_len + 1U) * GN_FOLDER_BODY_MAX);
     gn_writer_u8(&w, (uint8_t)((has_base ? HAS_BASE : 0) | (base->missing ? IS_MISSING : 0) |
-                               (base->unpublished ? IS_UNPUBLISHED : 0)));
+                               (base->unpublished ? IS_UNPUBLISHED : 0) | (row->dir_mode ? HAD_PRIVATE_DIR : 0)));
     if (has_base) {
         gn_folder_content_write(&w, &base->content);
         gn_folder_stat_write(&w, &base->stat);
@@ -276,6 +277,8 @@ static void update_parents(struct gn_folder_index *x, const char *path, bool liv
 void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
 {
     const bool live = counts_as_live(row);
+    if (row->base.content.kind == GN_FOLDER_DIR)
+        row->dir_mode = row->base.content.mode;
     store_row(x, row);
     update_derived(x->store, row);
     if (live != row->stored_live)

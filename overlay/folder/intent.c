@@ -160,13 +160,13 @@ static void settle_file(struct gn_folder_intents *in, struct change *c, bool ins
 
 /* Takes over a directory that was created, or a path whose attributes were set. A write just before the change of the
  * mtime would leave no trace, so the path is always scanned afterwards. */
-static void settle_in_place(struct gn_folder_intents *in, struct change *c)
+static enum gn_err settle_in_place(struct gn_folder_intents *in, struct change *c)
 {
     struct gn_folder_stat st;
-    if (gn_folder_tree_stat_exact(in->local.tree, c->row.path, &st) != GN_OK || st.kind != c->intent.goal.kind)
-        return;
-    if (st.kind == GN_FOLDER_FILE && st.inode != c->row.base.stat.inode)
-        return;
+    const enum gn_err err = gn_folder_tree_stat_exact(in->local.tree, c->row.path, &st);
+    if (err != GN_OK || st.kind != c->intent.goal.kind ||
+        (st.kind == GN_FOLDER_FILE && st.inode != c->row.base.stat.inode))
+        return err;
     /* If the disk stores attributes, other values than the goal's are a user's change, which the scanner must see. */
     if (in->local.tree->stores_attributes) {
         const int64_t step = in->local.tree->granularity_ns;
@@ -175,6 +175,7 @@ static void settle_in_place(struct gn_folder_intents *in, struct change *c)
     }
     gn_folder_tree_touch(in->local.tree, gn_slice_str(c->row.path));
     set_base(in, c, &st, false);
+    return GN_OK;
 }
 
 static bool moves_dir(const struct gn_folder_intent *intent)
@@ -183,16 +184,17 @@ static bool moves_dir(const struct gn_folder_intent *intent)
 }
 
 /* Moves the bases if the source directory has arrived at the path. */
-static void settle_moved_dir(struct gn_folder_intents *in, const struct change *c)
+static enum gn_err settle_moved_dir(struct gn_folder_intents *in, const struct change *c)
 {
     struct gn_folder_stat st;
-    if (gn_folder_tree_stat_exact(in->local.tree, c->row.path, &st) == GN_OK && st.kind == GN_FOLDER_DIR &&
-        st.inode == c->intent.source_stat.inode)
+    const enum gn_err err = gn_folder_tree_stat_exact(in->local.tree, c->row.path, &st);
+    if (err == GN_OK && st.kind == GN_FOLDER_DIR && st.inode == c->intent.source_stat.inode)
         gn_folder_move_bases(in->local.index, c->intent.source, c->row.path);
     gn_folder_tree_touch_parent(in->local.tree, c->intent.source);
     gn_folder_tree_touch_parent(in->local.tree, c->row.path);
     gn_folder_dirty_add(in->local.dirty, c->intent.source, in->local.tree->now);
     gn_folder_dirty_add(in->local.dirty, c->row.path, in->local.tree->now);
+    return err;
 }
 
 /* ---- Carrying out intents ---- */
@@ -205,7 +207,7 @@ static bool move_dir(struct gn_folder_intents *in, const struct change *c)
         st.inode != c->intent.source_stat.inode ||
         gn_folder_tree_rename(in->local.tree, c->intent.source, c->row.path) != GN_OK)
         return false;
-    settle_moved_dir(in, c);
+    gn_folder_store_fail(in->local.store, settle_moved_dir(in, c));
     return true;
 }
 
@@ -294,8 +296,9 @@ static enum gn_err carry_out(struct gn_folder_intents *in, struct change *c)
     else
         return c->row.base.content.kind == GN_FOLDER_DIR ? remove_dir(in, c) : change_file(in, c);
     gn_map_fini(&in->local.tree->listed);
+    /* If the result cannot be read, the step fails, and the recovery settles the intent. */
     if (err == GN_OK)
-        settle_in_place(in, c);
+        gn_folder_store_fail(in->local.store, settle_in_place(in, c));
     return err;
 }
 
@@ -370,9 +373,9 @@ void gn_folder_intents_recover(struct gn_folder_intents *in)
         if (c.intent.action == GN_FOLDER_DO_SET_ATTRIBUTES)
             recover_attributes(in, &c);
         else if (moves_dir(&c.intent))
-            settle_moved_dir(in, &c);
+            (void)settle_moved_dir(in, &c);
         else if (c.intent.action == GN_FOLDER_DO_INSTALL && c.intent.goal.kind == GN_FOLDER_DIR)
-            settle_in_place(in, &c);
+            (void)settle_in_place(in, &c);
         else if (c.row.base.content.kind != GN_FOLDER_DIR) /* The scanner notices a removed directory. */
             recover_file(in, &c);
         (void)gn_folder_store_del(s, &cursor.key);

@@ -55,7 +55,7 @@ static void choose_goal(struct gn_folder_plan *plan, const struct gn_folder_row 
     plan->winner = gn_folder_plan_find(row, &dir);
     if (!plan->winner && row->live_children > 0) {
         plan->goal = dir;
-        plan->goal.mode = row->base.content.kind == GN_FOLDER_DIR ? row->base.content.mode : 0;
+        plan->goal.mode = row->dir_mode;
         return;
     }
     if (!plan->winner)

@@ -29,6 +29,7 @@ struct gn_folder_row {
     struct gn_folder_row_record *records; /* The records that are not obsolete. */
     size_t records_len;
     uint32_t live_children; /* Number of entries that have a live version, or a live version below them. */
+    uint8_t dir_mode; /* The mode of the last directory at this path, for when the directory must be created again. */
 
     struct gn_folder_base stored_base; /* The base when the row was loaded. */
     bool stored_live;                  /* True if the path counted in its parent's `live_children` then. */

@@ -135,7 +135,9 @@ static enum gn_err move_to(struct gn_folder_trash *t, const struct entry *e, con
     struct gn_folder_tree *tree = t->local.tree;
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
         const char *dir = gn_folder_store_string(tree->store, gn_slice_of(path, (size_t)(slash - path)));
-        if (tree->store->error == GN_OK && tree->disk.make_dir(tree->disk.ctx, dir, 0) == GN_OK)
+        struct gn_folder_row row;
+        gn_folder_index_load(t->local.index, &row, dir);
+        if (tree->store->error == GN_OK && tree->disk.make_dir(tree->disk.ctx, dir, row.dir_mode) == GN_OK)
             gn_folder_tree_touch_parent(tree, dir);
     }
     const enum gn_err err = gn_folder_tree_rename(tree, e->slot, path);

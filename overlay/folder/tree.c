@@ -130,12 +130,17 @@ bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch)
     return true;
 }
 
-static bool stores_attributes(const struct gn_folder_disk *disk, const char *path, uint8_t mode)
+/* Clears `stores_attributes` unless the file reports the attributes that it is given. */
+static enum gn_err probe_attributes(struct gn_folder_tree *t, const char *path, uint8_t mode)
 {
     const int64_t mtime_ns = INT64_C(1000000000) * 1000000000;
     struct gn_folder_stat st;
-    return disk->set_attributes(disk->ctx, path, mode, mtime_ns) == GN_OK &&
-           disk->stat(disk->ctx, path, &st) == GN_OK && st.mode == mode && st.mtime_ns == mtime_ns;
+    enum gn_err err = t->disk.set_attributes(t->disk.ctx, path, mode, mtime_ns);
+    if (err == GN_OK)
+        err = t->disk.stat(t->disk.ctx, path, &st);
+    if (err == GN_OK && (st.mode != mode || st.mtime_ns != mtime_ns))
+        t->stores_attributes = false;
+    return err;
 }
 
 void gn_folder_tree_probe(struct gn_folder_tree *t)
@@ -145,12 +150,13 @@ void gn_folder_tree_probe(struct gn_folder_tree *t)
     const struct gn_folder_disk *disk = &t->disk;
     struct gn_folder_stat st;
     t->folds_names = disk->stat(disk->ctx, GN_FOLDER_OWN_DIR "/ID", &st) != GN_E_NOT_FOUND;
-    t->lacks_exchange = t->stores_attributes = false;
+    t->stores_attributes = true;
+    t->lacks_exchange = t->probed = false;
     if (disk->write(disk->ctx, composed, gn_slice_str("")) != GN_OK)
         return;
     t->folds_names = t->folds_names || disk->stat(disk->ctx, decomposed, &st) != GN_E_NOT_FOUND;
-    t->stores_attributes = stores_attributes(disk, composed, GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE) &&
-                           stores_attributes(disk, composed, 0);
+    t->probed = probe_attributes(t, composed, GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE) == GN_OK &&
+                probe_attributes(t, composed, 0) == GN_OK;
     (void)disk->remove_file(disk->ctx, composed);
 }
 

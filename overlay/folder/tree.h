@@ -28,6 +28,7 @@ struct gn_folder_tree {
     bool newer;                /* The marker was far ahead, so the database was restored from a backup. */
     bool folds_names;          /* The disk treats some different names as equal. */
     bool stores_attributes;    /* The disk reports the modes and times that were set. */
+    bool probed;               /* False if an error interrupted gn_folder_tree_probe. */
     bool lacks_exchange;
     bool polling;             /* A directory could not be watched. */
     struct gn_map listed;     /* Ids of the directories that the step has listed, and of their entries. */

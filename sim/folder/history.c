@@ -169,6 +169,9 @@ static void run_destructive(struct participant *p, enum gn_fhistory_event event,
         (void)snprintf(p->user.note, sizeof p->user.note, "ignore '%s'", rule);
         count(p, event, p->user.note);
     } else if (index_of(p) == p->trial->swarm.len - 1U && !p->trial->has_reader && !p->revoked) {
+        struct gn_foracle_set before = {{false}};
+        gn_foracle_collect(&before, p->user.member, false);
+        gn_foracle_excuse(&p->trial->oracle, p->user.member, &before, false);
         gn_fswarm_revoke(p->user.member);
         p->revoked = true;
         count(p, event, "revoked");

@@ -912,6 +912,7 @@ TEST(deleted_and_replaced_files_can_be_restored)
     settle();
     put(a, "d/e/x", "3");
     put(a, "y", "4");
+    set_attributes(a, "d", GN_FOLDER_MODE_PRIVATE, 0);
     settle();
     rm(a, "d");
     settle();
@@ -921,6 +922,7 @@ TEST(deleted_and_replaced_files_can_be_restored)
     assert_int_equal(gn_fmember_restore(b, "y", &count), GN_OK);
     settle();
     EXPECT_EVERYWHERE("d/ d/e/ d/e/x=3 y=4 y~=2");
+    assert_true(inode_at(a, "d").stat.mode == GN_FOLDER_MODE_PRIVATE && inode_at(a, "d/e").stat.mode == 0);
 }
 
 /* ---- Members ---- */
