@@ -99,7 +99,7 @@ static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, str
         row->records[i].copies = gn_reader_u32(&r);
         gn_folder_record_read(&r, &row->records[i].record);
     }
-    row->records_len = gn_folder_store_decoded(x->store, &r) ? len : 0;
+    row->records_len = gn_folder_store_decoded(x->store, &r) && row->records ? len : 0;
     mark_live(x, row);
     row->stored_base = row->base;
     row->stored_live = counts_as_live(row);
