@@ -164,11 +164,18 @@ static enum gn_err create_crawl(struct gn_node *n, struct gn_crawl **out, uint32
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     const bool is_server = gn_overlay_is_server(gn_host_overlay(n->host));
     uint8_t seed[32];
+    size_t peers_len = 0;
 
     if (gn_host_addrs(n->host, addrs) > 0)
         self.addr = addrs[0];
-    const enum gn_err err = gn_os_random_fill(seed, sizeof seed);
-    return err ? err : gn_crawl_new(out, n->alloc, seed, is_server ? &self : NULL, max_nodes);
+    struct gn_peer_info *peers = gn_api_table_peers(n, &peers_len);
+    enum gn_err err = peers ? gn_os_random_fill(seed, sizeof seed) : GN_E_NO_MEMORY;
+    if (!err)
+        err = gn_crawl_new(out, n->alloc, seed, is_server ? &self : NULL, max_nodes);
+    for (size_t i = 0; !err && i < peers_len; i++)
+        gn_crawl_add(*out, &peers[i].contact);
+    free(peers);
+    return err;
 }
 
 static void start_run(struct gn_node *n, struct gn_api_call *call, const struct gn_api_crawl *req)

@@ -12,7 +12,7 @@
 /* Regions with a longer prefix are not split. Honest networks stay far below this depth. */
 #define DEPTH_MAX 48U
 #define LOOKUP_ATTEMPTS 3U
-#define PINGS_MAX 2U
+#define PINGS_MAX 3U
 /* A crawl needs about one lookup for six nodes. It may use this many lookups, plus one for every two nodes. */
 #define LOOKUPS_BASE 64U
 
@@ -67,10 +67,15 @@ static struct crawl_entry *entry_of(struct gn_crawl *c, const struct gn_contact 
     return e;
 }
 
-static void record_query(struct gn_crawl *c, const struct gn_hop *hop)
+static void record_listed(struct gn_crawl *c, const struct gn_contact *contact, const struct gn_id *via)
 {
     if (c->counts.unreachable < c->max_nodes)
-        (void)entry_of(c, &hop->contact, &hop->learned_from);
+        (void)entry_of(c, contact, via);
+}
+
+void gn_crawl_add(struct gn_crawl *c, const struct gn_contact *contact)
+{
+    record_listed(c, contact, &(struct gn_id){{0}});
 }
 
 static void record_reply(struct gn_crawl *c, const struct gn_contact *contact, const struct gn_id *via,
@@ -242,7 +247,7 @@ void gn_crawl_event(struct gn_crawl *c, const struct gn_crawl_task *task, const 
     const struct gn_hop *hop = &event->hop;
 
     if (event->type == GN_OPEV_HOP && hop->status == GN_HOP_ASKED)
-        record_query(c, hop);
+        record_listed(c, &hop->contact, &hop->learned_from);
     else if (event->type == GN_OPEV_HOP && hop->rtt_us != 0)
         record_reply(c, &hop->contact, &hop->learned_from, hop->rtt_us);
     if (event->type != GN_OPEV_DONE)

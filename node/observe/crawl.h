@@ -4,7 +4,7 @@
  * target than its farthest result does. The rest of the lookup's region is split into smaller regions, which get
  * lookups of their own. Finally, each node that was listed but never replied is pinged, in case packets were lost.
  *
- * The crawl learns only of contacts that a lookup has already queried, so the overlay's rules for addresses apply.
+ * The crawl learns only of contacts that the overlay has already queried, so the overlay's rules for addresses apply.
  * It stores at most `max_nodes` reachable and `max_nodes` unreachable nodes, so invented contacts cannot displace
  * real nodes. The number of lookups is limited in proportion to `max_nodes`.
  */
@@ -30,6 +30,9 @@ GN_MUST_CHECK enum gn_err gn_crawl_new(struct gn_crawl **out, const struct gn_al
 /* Frees the crawl, which may be NULL. */
 void gn_crawl_free(struct gn_crawl *c);
 
+/* Adds a contact from the routing table. The contact is pinged unless it replies to a lookup. Lookups alone would miss
+ * a live peer that they skip because of recent timeouts. */
+void gn_crawl_add(struct gn_crawl *c, const struct gn_contact *contact);
 /* Fills `task` with the next operation. Returns false if no operation can start now. */
 bool gn_crawl_next(struct gn_crawl *c, struct gn_crawl_task *task);
 /* Processes an event of a task. Every task must end with GN_OPEV_DONE. After GN_E_FULL, the task is repeated. */

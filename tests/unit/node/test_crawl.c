@@ -17,6 +17,7 @@ struct network {
     unsigned full_percent; /* The share of operations that the overlay rejects with GN_E_FULL. */
     unsigned invented;     /* The number of invented, silent contacts in every lookup. */
     bool endless;          /* Every lookup is answered by new nodes that are next to its target. */
+    bool skips_first;      /* The first node is in the routing table, but lookups skip it. */
     unsigned operations;
 };
 
@@ -79,6 +80,8 @@ static void run_task(struct network *net, struct gn_crawl *c, const struct gn_cr
         for (; net->endless && done.closest_len < K; done.closest_len++)
             closest[done.closest_len] = invent_near(net, target);
         for (const struct gn_contact *n = NULL; done.closest_len < K && (n = next_closest(net, target, n));) {
+            if (net->skips_first && n == net->nodes)
+                continue;
             const bool replies = n >= net->nodes + net->dead && !happens(net, net->loss_percent);
             report_query(c, task, n, replies);
             if (replies)
@@ -101,6 +104,8 @@ static struct gn_api_crawled crawl(struct network *net, uint32_t max_nodes)
     for (size_t i = 0; i < net->len; i++)
         gn_rng_bytes(&net->rng, &net->nodes[i].id, sizeof net->nodes[i].id);
     assert_int_equal(gn_crawl_new(&c, gn_alloc_default(), seed, NULL, max_nodes), GN_OK);
+    if (net->skips_first)
+        gn_crawl_add(c, &net->nodes[0]);
     while (!gn_crawl_is_finished(c)) {
         struct gn_crawl_task tasks[8];
         size_t len = 0;
@@ -147,6 +152,12 @@ static void loss_departed_nodes_and_a_busy_overlay_hide_less_than_one_percent(vo
     assert_int_equal(result.counts.size + result.counts.unreachable, 1200);
 }
 
+static void a_peer_that_lookups_skip_is_found_by_a_ping(void **state)
+{
+    (void)state;
+    assert_int_equal(crawl(&(struct network){.len = 50, .skips_first = true}, 100).counts.size, 50);
+}
+
 static void invented_contacts_are_limited_and_do_not_displace_real_nodes(void **state)
 {
     const struct gn_api_crawled result = crawl(&(struct network){.len = 200, .invented = 48}, 300);
@@ -181,6 +192,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_node_is_found_in_networks_of_any_size),
         cmocka_unit_test(loss_departed_nodes_and_a_busy_overlay_hide_less_than_one_percent),
+        cmocka_unit_test(a_peer_that_lookups_skip_is_found_by_a_ping),
         cmocka_unit_test(invented_contacts_are_limited_and_do_not_displace_real_nodes),
         cmocka_unit_test(ids_next_to_every_target_cannot_make_a_crawl_endless),
         cmocka_unit_test(a_partial_result_names_its_cause),
