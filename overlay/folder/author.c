@@ -83,7 +83,7 @@ static void send_version(struct gn_folder_author *a, struct gn_folder_row *row, 
     struct gn_folder_record record = {.content = row->base.content, .replaces = row->base.vector, .target = target};
     for (size_t i = 0; i < row->records_len; i++) {
         const struct gn_folder_row_record *r = &row->records[i];
-        /* The new stamp covers the own earlier versions, which a forgotten base no longer lists. */
+        /* The new stamp covers this database's earlier versions, which a forgotten base no longer lists. */
         if (is_own(a, r))
             record.replaces = gn_folder_vector_add_version(actors, record.replaces, &r->record);
         record.rank = r->record.rank > record.rank ? r->record.rank : record.rank;

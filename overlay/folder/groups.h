@@ -52,7 +52,7 @@ void gn_folder_groups_acknowledge(struct gn_folder_groups *g, const struct gn_id
 
 /* Drops the broken groups. If `writable` is true, records that no other batch contains are sent again. */
 bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable);
-/* Retires the own groups of which at least half is obsolete, and sends their other records again. */
+/* Retires this node's groups of which at least half is obsolete, and sends their other records again. */
 bool gn_folder_groups_compact(struct gn_folder_groups *g);
 /* Asks the owner to delete the batches of retired groups, unless their replacements are unacknowledged. */
 void gn_folder_groups_retract(struct gn_folder_groups *g, const struct gn_folder_output *output);

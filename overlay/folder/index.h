@@ -12,8 +12,8 @@
 
 #define GN_FOLDER_ROW_RECORDS_MAX 400U /* Further concurrent records of one path are dropped. */
 
-/* The second byte of a key in the queue. A new directory may be the new name of a removed one, so it comes before the
- * removals. New files come after them, so that a moved file is found in the trash. */
+/* The second byte of a key in the queue. A new directory may be the new name of a removed one, so it precedes the
+ * removals. New files follow them, so that a moved file is found in the trash. */
 enum gn_folder_priority {
     GN_FOLDER_PRIORITY_RULES,
     GN_FOLDER_PRIORITY_NEW_DIR,
@@ -44,7 +44,7 @@ struct gn_folder_row_record *gn_folder_index_find(const struct gn_folder_index *
 bool gn_folder_base_is_dir(const struct gn_folder_base *base);
 /* Returns true if the parent of `path` is the root, or has such a base. */
 bool gn_folder_index_has_parent(struct gn_folder_index *x, const char *path);
-/* Returns the path of the row at which a cursor over gn_folder_key_children(GN_FOLDER_T_ROWS, dir) stands. */
+/* Returns the path of the row to which a cursor over gn_folder_key_children(GN_FOLDER_T_ROWS, dir) points. */
 const char *gn_folder_index_child(struct gn_folder_index *x, const char *dir, const struct gn_folder_cursor *c);
 /* Loads the row whose base most recently had the inode number. Returns false if there is none. */
 bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *row, uint64_t inode);

@@ -19,7 +19,7 @@ struct gn_folder_rules {
     struct gn_buffer text; /* The shared rules, followed by the local rules, which therefore take precedence. */
     enum gn_folder_rules_state state;
     enum gn_err error;
-    uint64_t candidate_hash; /* Hash of changed rules, which come into force if they are unchanged at `settled_at`. */
+    uint64_t candidate_hash; /* Hash of changed rules, which take effect if they are unchanged at `settled_at`. */
     gn_time_us settled_at;
 };
 

@@ -80,7 +80,7 @@ static void enter_dir(struct gn_folder_scan *s, const char *dir)
     struct gn_folder_tree *tree = s->local.tree;
     struct gn_buffer listing = {0};
     size_t count = 0;
-    /* The watch comes first, so that every entry is either listed or reported. */
+    /* The watch is added first, so that every entry is either listed or reported. */
     enum gn_err err = tree->disk.watch(tree->disk.ctx, dir);
     if (err != GN_OK && err != GN_E_NOT_FOUND && err != GN_E_PERMISSION)
         tree->polling = true;
