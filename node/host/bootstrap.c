@@ -16,7 +16,11 @@
 #define ROUND GN_SECONDS(10)
 #define LONGEST_WAIT GN_SECONDS(12)
 #define CHECK_EVERY GN_SECONDS(15) /* How often a bootstrap node that has responded is checked again. */
-#define HEALTHY_PEERS 16U          /* With this many live peers, the node is assumed to be well connected. */
+/* After a network change, the routing table needs some seconds to notice which of its addresses no longer work. Checks
+ * are more frequent during that time. */
+#define CHECK_UNSETTLED GN_SECONDS(3)
+#define UNSETTLED_FOR GN_SECONDS(30)
+#define HEALTHY_PEERS 16U /* With this many live peers, the node is assumed to be well connected. */
 /* Interval at which a node that is already well connected retries a bootstrap node that has failed. */
 #define HEALTHY_WAIT GN_MINUTES(10)
 #define PEERS_SAMPLED 64U
@@ -45,9 +49,10 @@ struct gn_bootstrap {
     struct gn_rng rng;
     unsigned refs; /* Reference count. The timer and each attempt in progress hold one reference. */
     bool first_round_done, joined, stopped, closing;
-    gn_time_us first_until;   /* The deadline for reporting readiness, even if a name is still being resolved. */
-    size_t saved;             /* The size of the routing table when it was last saved. */
-    uint64_t network_changes; /* The value of gn_host_network_changes at the last tick. */
+    gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
+    size_t saved;               /* The size of the routing table when it was last saved. */
+    uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
+    gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
 };
 
 static void release_bootstrap(struct gn_bootstrap *b)
@@ -262,6 +267,11 @@ static void note_failure(struct configured *c, enum gn_err err)
     c->due_at = gn_time_add(c->ended_at, gn_backoff_next(&c->backoff, &b->rng));
 }
 
+static gn_time_us next_check(const struct gn_bootstrap *b, gn_time_us now)
+{
+    return gn_time_add(now, now < b->unsettled_until ? CHECK_UNSETTLED : CHECK_EVERY);
+}
+
 static void note_success(struct configured *c, const struct gn_contact *peer, gn_time_us rtt)
 {
     struct gn_bootstrap *b = c->bootstrap;
@@ -271,7 +281,7 @@ static void note_success(struct configured *c, const struct gn_contact *peer, gn
     c->contact = *peer;
     c->err = GN_OK;
     c->ended_at = gn_os_clock_now();
-    c->due_at = gn_time_add(c->ended_at, CHECK_EVERY);
+    c->due_at = next_check(b, c->ended_at);
     gn_backoff_reset(&c->backoff);
     b->joined = true;
     b->config.on_ready(b->config.owner); /* One responding bootstrap node is enough to finish the startup. */
@@ -350,7 +360,7 @@ static bool is_live(const struct table_sample *table, const struct gn_contact *p
 static void check_configured(struct configured *c, const struct table_sample *table, gn_time_us now)
 {
     const bool has_replied = !c->err && c->contact.addr.family != GN_ADDR_NONE;
-    c->due_at = gn_time_add(now, CHECK_EVERY);
+    c->due_at = next_check(c->bootstrap, now);
     if (table->live >= HEALTHY_PEERS && c->ended_at != 0) {
         if (!has_replied && gn_time_sub(now, c->ended_at) >= HEALTHY_WAIT)
             join_configured(c);
@@ -388,6 +398,7 @@ static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
         if (changes != b->network_changes) {
             gn_backoff_reset(&c->backoff);
             c->due_at = now;
+            b->unsettled_until = gn_time_add(now, UNSETTLED_FOR);
         }
         if (c->joining || c->resolve || now < c->due_at)
             continue;
