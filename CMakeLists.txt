@@ -51,7 +51,7 @@ gn_folder(overlay   BELOW base                                THIRD gn_msgpack g
 gn_folder(storage   BELOW base                                THIRD gn_lmdb gn_nettle)
 gn_folder(transport BELOW base                                THIRD gn_quic gn_sodium gn_nettle gn_uv gn_nghttp2 gn_nghttp3 gn_zlib
                                                               gn_brotli gn_zstd gn_psl)
-gn_folder(rpc       BELOW base transport                      THIRD gn_jansson)
+gn_folder(rpc       BELOW base transport                      THIRD gn_jansson gn_qrencode)
 include(GnDashboard)
 gn_folder(node      BELOW base overlay storage transport rpc  THIRD gn_uv gn_sodium gn_jansson)
 

@@ -19,7 +19,7 @@ execute_process(COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DHEADER
     -P ${PROJECT_SOURCE_DIR}/cmake/write_deprecated_headers.cmake COMMAND_ERROR_IS_FATAL ANY)
 
 set(third gn_sodium gn_msgpack gn_lmdb gn_nettle gn_quic gn_uv gn_jansson gn_nghttp2 gn_nghttp3 gn_zlib
-    gn_brotli gn_zstd gn_psl gn_portmap Threads::Threads)
+    gn_brotli gn_zstd gn_psl gn_qrencode gn_portmap Threads::Threads)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/ghostnet)
 
 # gn_offer(TARGET NAME) exports TARGET as ghostnet::NAME, with include paths for both <ghostnet/peer.h> and "base/id.h".

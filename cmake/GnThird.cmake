@@ -46,6 +46,7 @@ gn_third(gn_zlib zlib>=1.2.13)
 gn_third(gn_brotli libbrotlidec>=1.0.9 libbrotlienc>=1.0.9)
 gn_third(gn_zstd libzstd>=1.5.4)
 gn_third(gn_psl libpsl>=0.21)
+gn_third(gn_qrencode libqrencode>=4.1)
 
 # Port mapping: Debian's libnatpmp has no pkg-config file.
 gn_third(gn_portmap miniupnpc>=2.2.4)

@@ -75,6 +75,8 @@ static int change_limit(struct gn_cli *cli, const char *text, json_t **answer)
                            "invalid argument '%.60s': expected NAME=VALUE, such as up=200kB, or up=0 for no limit",
                            text);
     json_t *body = json_pack("{s:s%,s:s}", "name", text, (size_t)(equals - text), "value", equals + 1);
+    if (gn_cli_value(cli, "save"))
+        (void)json_object_set_new(body, "save", json_true());
     char *bytes = body ? json_dumps(body, JSON_COMPACT) : NULL;
     json_decref(body);
     if (!bytes)
@@ -82,6 +84,8 @@ static int change_limit(struct gn_cli *cli, const char *text, json_t **answer)
     struct gn_rpc_request request = {.method = "POST", .target = "/v1/limits", .body = gn_slice_str(bytes)};
     const int code = gn_cli_request(cli, &request, GN_SECONDS(5), NULL, answer);
     free(bytes);
+    if (!code && json_is_true(json_object_get(*answer, "needs_restart")))
+        gn_cli_say(cli, "saved %.60s, which takes effect when the node restarts", text);
     return code;
 }
 
@@ -89,6 +93,8 @@ static int cmd_limits(struct gn_cli *cli)
 {
     json_t *answer = NULL;
     int code = GN_EXIT_DONE;
+    if (gn_cli_value(cli, "save") && cli->args_len == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "limits: --save needs at least one NAME=VALUE, such as up=200kB");
     for (int i = 0; !code && i < cli->args_len; i++) {
         json_decref(answer);
         answer = NULL;
@@ -105,13 +111,19 @@ static int cmd_limits(struct gn_cli *cli)
     return code;
 }
 
+static const struct gn_cli_option limits_options[] = {
+    {"save", 0, NULL, "also write the changes to config.ini, so that they survive a restart"},
+    {0},
+};
+
 const struct gn_cli_command gn_cli_cmd_limits = {
     .name = "limits",
     .args = "[NAME=VALUE...]",
     .summary = "show or change resource limits",
     .help = "Prints each limit, its current usage, and whether the limit was reached in the last minute.\n\n"
             "To change a limit until the node stops, pass NAME=VALUE, such as up=200kB. The value 0 removes\n"
-            "the limit. To keep a change, set the limit in the [limits] section of config.ini.",
+            "the limit. To keep a change after a restart, add --save.",
+    .options = limits_options,
     .args_max = -1,
     .run = cmd_limits,
 };

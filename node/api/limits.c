@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/edit_distance.h"
 #include "node/api/api.h"
+#include "node/config/edit.h"
 
 static const char *unit_of(enum gn_query_limit which)
 {
@@ -35,15 +36,9 @@ static uint64_t used_of(struct gn_node *n, const struct gn_limit_state *state, e
     return which == GN_LIMIT_MONTH || (which == GN_LIMIT_MEMORY && state->used > 0) ? state->used : UINT64_MAX;
 }
 
-void gn_api_limits(void *node, struct gn_api_call *call)
+static struct gn_api_limits list_limits(struct gn_node *n, struct gn_api_limit items[GN_LIMIT_KINDS])
 {
-    struct gn_node *n = node;
     struct gn_limit_state states[GN_LIMIT_KINDS];
-    struct gn_api_limit items[GN_LIMIT_KINDS];
-    if (!n->limits) {
-        gn_api_fail(call, GN_E_CLOSED, NULL);
-        return;
-    }
     gn_limits_state(n->limits, states);
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++)
         items[i] = (struct gn_api_limit){.name = states[i].name,
@@ -53,8 +48,19 @@ void gn_api_limits(void *node, struct gn_api_call *call)
                                          .binds = states[i].binds,
                                          .scheduled = states[i].scheduled,
                                          .help = gn_config_row(gn_limits_setting(i))->help};
-    gn_api_done(call, &(struct gn_api_limits){
-                          .items = items, .len = GN_LIMIT_KINDS, .idle_month = gn_limits_idle_month(n->limits)});
+    return (struct gn_api_limits){.items = items, .len = GN_LIMIT_KINDS, .idle_month = gn_limits_idle_month(n->limits)};
+}
+
+void gn_api_limits(void *node, struct gn_api_call *call)
+{
+    struct gn_node *n = node;
+    struct gn_api_limit items[GN_LIMIT_KINDS];
+    if (!n->limits) {
+        gn_api_fail(call, GN_E_CLOSED, NULL);
+        return;
+    }
+    const struct gn_api_limits limits = list_limits(n, items);
+    gn_api_done(call, &limits);
 }
 
 /* Parses `text` as a value of the setting `key`. Fills `why` after an error. */
@@ -88,11 +94,11 @@ static const char *similar_limit(const char *word)
     return similar.best ? similar.best : prefix;
 }
 
-void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req)
+/* Returns the limit that `req` names, and sets *value. Fails the call and returns GN_LIMIT_KINDS after an error. */
+static enum gn_query_limit parse_request(const struct gn_node *n, struct gn_api_call *call, uint64_t *value,
+                                         const struct gn_api_limit_set *req)
 {
-    struct gn_node *n = node;
     char why[GN_CONF_WHY_MAX];
-    uint64_t value = 0;
     unsigned which = 0;
     while (which < GN_LIMIT_KINDS && strcmp(gn_limits_name((enum gn_query_limit)which), req->name) != 0)
         which++;
@@ -105,14 +111,24 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
             (void)snprintf(detail, sizeof detail, "no such limit: '%.64s'. Run 'ghostnet limits' to list the limits",
                            req->name);
         gn_api_fail(call, n->limits ? GN_E_NOT_FOUND : GN_E_CLOSED, n->limits ? detail : NULL);
-        return;
+        return GN_LIMIT_KINDS;
     }
-    const enum gn_err err = read_value(&value, why, gn_limits_setting(which), req->value);
+    const enum gn_err err = read_value(value, why, gn_limits_setting(which), req->value);
     if (err) {
         gn_api_fail(call, err == GN_E_LIMIT ? GN_E_INVALID : err, why[0] ? why : NULL);
-        return;
+        return GN_LIMIT_KINDS;
     }
-    if (!gn_limits_may_set(n->limits, (enum gn_query_limit)which, value)) {
+    return (enum gn_query_limit)which;
+}
+
+void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req)
+{
+    struct gn_node *n = node;
+    uint64_t value = 0;
+    const enum gn_query_limit which = parse_request(n, call, &value, req);
+    if (which == GN_LIMIT_KINDS)
+        return;
+    if (!gn_limits_may_set(n->limits, which, value)) {
         gn_api_fail(call, GN_E_UNSUPPORTED,
                     which == GN_LIMIT_MEMORY
                         ? "cannot set a memory limit, because this node started without one. Set the limit in "
@@ -121,8 +137,32 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
                           "[transport] section of config.ini and restart the node");
         return;
     }
-    gn_limits_override(n->limits, (enum gn_query_limit)which, value);
+    gn_limits_override(n->limits, which, value);
     gn_api_limits(node, call);
 }
 
-const struct gn_api_ops gn_api_limits_ops = {.limits = gn_api_limits, .limit_set = gn_api_limit_set};
+/* The file is written first, so that a failure leaves the limit unchanged. */
+static void save_limit(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req)
+{
+    struct gn_node *n = node;
+    struct gn_api_limit items[GN_LIMIT_KINDS];
+    char why[GN_CONF_EDIT_WHY_MAX] = "this node is embedded in a program and has no configuration file";
+    uint64_t value = 0;
+    const enum gn_query_limit which = parse_request(n, call, &value, req);
+    if (which == GN_LIMIT_KINDS)
+        return;
+    const enum gn_err err = n->hooks.save_setting
+                                ? n->hooks.save_setting(n->hooks.owner, why, gn_limits_setting(which), req->value)
+                                : GN_E_UNSUPPORTED;
+    if (err) {
+        gn_api_fail(call, err, why);
+        return;
+    }
+    const bool applies = gn_limits_may_set(n->limits, which, value);
+    if (applies)
+        gn_limits_override(n->limits, which, value);
+    gn_api_done(call, &(struct gn_api_limit_saved){.limits = list_limits(n, items), .needs_restart = !applies});
+}
+
+const struct gn_api_ops gn_api_limits_ops = {
+    .limits = gn_api_limits, .limit_set = gn_api_limit_set, .limit_save = save_limit};

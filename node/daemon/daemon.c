@@ -152,6 +152,12 @@ static void on_reload_request(void *data, struct gn_api_call *call)
     gn_api_done(call, &(struct gn_api_changes){.items = items, .len = len});
 }
 
+static enum gn_err save_setting(void *data, char *why, enum gn_config_key key, const char *value)
+{
+    struct gn_daemon *d = data;
+    return gn_reload_save(&d->reload, d->node, why, key, value);
+}
+
 /* Reloads the settings after SIGHUP. It sends RELOADING and then READY to systemd, which meanwhile delays the jobs
  * that depend on the new settings. */
 static void reload_on_signal(struct gn_daemon *d)
@@ -324,6 +330,7 @@ enum gn_err gn_daemon_run(char why[GN_WHY_MAX], bool *restart, const struct gn_c
                                               .stop = stop_daemon,
                                               .reload = on_reload_request,
                                               .restart = restart_daemon,
+                                              .save_setting = save_setting,
                                               .owner = &d}};
     enum gn_err err = gn_log_level_parse(&config.log.level, gn_config_text(settings, GN_CONF_LOG_LEVEL));
     GN_CHECK(err == GN_OK); /* The level was validated when the setting was parsed. */

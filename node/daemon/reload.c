@@ -254,6 +254,44 @@ enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn
     return err ? err : apply_streams(n, why);
 }
 
+/* Fills `out` with the node's settings, in which `key` has the new `value`. */
+static enum gn_err copy_with_change(const struct gn_node *n, struct gn_config *out, enum gn_config_key key,
+                                    const char *value)
+{
+    char why[GN_CONF_WHY_MAX];
+    enum gn_err err = gn_config_init(out);
+    for (size_t k = 0; !err && k < GN_CONF_KEYS; k++)
+        if (k != key)
+            err = gn_config_copy(out, n->config, (enum gn_config_key)k);
+    if (!err && n->config->file) {
+        out->file = strdup(n->config->file);
+        err = out->file ? GN_OK : GN_E_NO_MEMORY;
+    }
+    return err ? err : gn_config_set(out, why, key, value, GN_CONF_FROM_FILE);
+}
+
+enum gn_err gn_reload_save(struct gn_reload *r, struct gn_node *n, char why[GN_CONF_EDIT_WHY_MAX],
+                           enum gn_config_key key, const char *value)
+{
+    char path[PATH_MAX];
+    struct gn_reloaded *next = calloc(1, sizeof *next);
+    enum gn_err err = next ? copy_with_change(n, &next->config, key, value) : GN_E_NO_MEMORY;
+    if (!err)
+        err = gn_datadir_join(path, n->dir.path, "config.ini");
+    (void)snprintf(why, GN_CONF_EDIT_WHY_MAX, "%s", gn_err_text(err));
+    if (!err)
+        err = gn_config_edit(why, n->config->file ? n->config->file : path, key, value);
+    if (!err && can_apply(n, &next->config, key) && !gn_config_is_same(n->config, &next->config, key)) {
+        next->older = r->newest;
+        r->newest = next;
+        n->config = &next->config;
+    } else if (next) {
+        gn_config_fini(&next->config);
+        free(next);
+    }
+    return err;
+}
+
 void gn_reload_init(struct gn_reload *r, const struct gn_config *settings)
 {
     r->newest = NULL;

@@ -77,6 +77,10 @@ struct gn_api_limit_set {
     /* The new value of the limit, as unvalidated text in the syntax of config.ini, such as "200kB". */
     const char *value;
 };
+struct gn_api_limit_saved {
+    struct gn_api_limits limits;
+    bool needs_restart; /* The saved value takes effect only when the node starts again. */
+};
 
 /* A setting whose value changed when the configuration was reloaded. */
 struct gn_api_change {

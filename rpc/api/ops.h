@@ -155,7 +155,9 @@
     REQUEST(entry_open, struct gn_api_entry_open, struct gn_api_open_file) \
     PLAIN(restart, void) \
     /* Reports a struct gn_api_crawl_progress twice a second. Fails with GN_E_IN_USE if a crawl is running. */ \
-    REQUEST(dht_crawl, struct gn_api_crawl, struct gn_api_crawled)
+    REQUEST(dht_crawl, struct gn_api_crawl, struct gn_api_crawled) \
+    /* Works like `limit_set`, and also saves the limit in the configuration file. */ \
+    REQUEST(limit_save, struct gn_api_limit_set, struct gn_api_limit_saved)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

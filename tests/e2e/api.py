@@ -217,6 +217,10 @@ def every_answer_is_as_the_description_says():
         api.ask("GET", "/v1/limits")
         limit = node.json("GET", "/v1/limits")["limits"][0]
         api.ask("POST", "/v1/limits", {"name": limit["name"], "value": str(limit["value"])})
+        api.ask("POST", "/v1/limits", {"name": "up", "value": "1GB", "save": True})
+        check(api.ask("POST", "/v1/qr", {"text": "x" * 2953})["rows"][176].startswith("11111110"), "no finder pattern")
+        for text in ("", "x" * 2954):
+            node.json("POST", "/v1/qr", {"text": text}, expect=(400,))
         api.ask("GET", "/v1/records/{key}", key="nonsense")  # a problem document
         api.ask("GET", "/v1/events")  # no WebSocket: another one
         api.ask("POST", "/v1/config/reload")

@@ -2,6 +2,7 @@
 
 limits.py --table [NAME...] prints what was asked and measured of each as a table for documents."""
 import os
+import pathlib
 import random
 import re
 import subprocess
@@ -262,6 +263,46 @@ TABLE = {"up": a_node_sends_no_faster_than_up, "down": a_node_receives_no_faster
          "profile": the_gentle_profile_spares_the_line}
 
 
+def saved_limits_survive_a_crash_and_keep_comments():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        path = pathlib.Path(node.dir, "config.ini")
+
+        def save(*changes):
+            done = node.cli("limits", "--save", *changes)
+            check(done.returncode == 0, str(done.stderr))
+            return done.stderr.decode()
+
+        save("up=1MB")
+        check(path.read_text() == "[limits]\nup = 1MB\n", path.read_text())
+        path.write_text("")
+        node.json("POST", "/v1/config/reload")
+        check(limits(node)["up"]["value"] == 0, "a reload kept a saved limit that was removed from the file")
+
+        path.unlink()
+        path.symlink_to(os.path.join(swarm.dir, "settings.ini"))
+        path.write_text("# Home\r\n [ Limits ] ; slow line\r\n; down = 1kB\r\n  Peer_Up: '5MB'  # per peer\r\nup=7MB")
+        path.chmod(0o640)
+        save("peer-up=2MB", "up=200kB", "down=3MB")
+        check("restart" in save("connections=2000"), "no hint that the limit needs a restart")
+        set_limit(node, "month", "5GB")
+        expected = ("# Home\n [ Limits ] ; slow line\ndown = 3MB\n; down = 1kB\n  Peer_Up: 2MB  # per peer\nup=200kB\n"
+                    "\n[transport]\nconnections-max = 2000\n")
+        check(path.read_text() == expected, path.read_text())
+        check(path.is_symlink() and path.stat().st_mode & 0o777 == 0o640, "the link or the mode was lost")
+
+        for text, value, reason in ((expected + "nonsense\n", "1kB", "settings.ini:10"), (expected, "1kB\n[api]", "size")):
+            path.write_text(text)
+            problem = node.json("POST", "/v1/limits", {"name": "up", "value": value, "save": True}, expect=(400,))
+            check(reason in problem["detail"], str(problem))
+            check(path.read_text() == text and limits(node)["up"]["value"] == 200000, "a failed request changed the limit")
+
+        node.kill()
+        node.start().wait_ready()
+        values = [limits(node)[name]["value"] for name in ("up", "down", "peer-up", "connections", "month")]
+        check(values == [200000, 3 * MB, 2 * MB, 2000, 0], str(values))
+
+
 def print_table(names):
     """A limit that does not hold ends it."""
     print("| limit | asked | measured |\n| --- | --- | --- |")
@@ -276,4 +317,5 @@ if __name__ == "__main__":
     main(*(() if SANITIZED else RATES),  # the code is the same, and a slow program shows no rate
          a_limit_that_is_lifted_lets_a_transfer_go_on_at_once, a_month_that_is_used_up_ends_transfers_and_is_remembered,
          only_so_many_connections_stand, memory_keeps_to_its_limit_and_transfers_end,
-         values_of_others_keep_to_their_limit, what_is_no_limit_is_refused_with_the_reason)
+         values_of_others_keep_to_their_limit, what_is_no_limit_is_refused_with_the_reason,
+         saved_limits_survive_a_crash_and_keep_comments)

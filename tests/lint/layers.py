@@ -32,6 +32,7 @@ LIBRARIES = {
     # the socket headers are there for the address types in ngtcp2's interface
     "transport": r"sodium\.h|ngtcp2/.*|gnutls/.*|nettle/.*|nghttp[23]/.*|zlib\.h|brotli/.*|zstd\.h|libpsl\.h|sys/types\.h|sys/socket\.h|netinet/in\.h",
     "rpc": r"jansson\.h",
+    "rpc/routes/qr.c": r"qrencode\.h",
     "node": r".*",
     "cli": r".*",
     "sim": r"",
