@@ -17,7 +17,7 @@ const { chromium } = require("playwright-core");
 const [, executablePath, url, path] = process.argv;
 (async () => {
   const browser = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-background-networking"] });
-  const page = await browser.newPage({ viewport: { width: 1200, height: 520 } });
+  const page = await browser.newPage({ viewport: { width: 1200, height: 600 } });
   await page.goto(url);
   await page.getByRole("link", { name: "Peers", exact: true }).click();
   await page.locator("tbody tr").nth(15).waitFor();

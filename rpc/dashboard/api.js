@@ -35,16 +35,34 @@ async function answer(response) {
   throw error;
 }
 
-export async function ask(method, path, body, headers = {}) {
+export async function ask(method, path, body, headers = {}, signal = null) {
   const json = body !== undefined && !(body instanceof Blob) && !(body instanceof Uint8Array);
   const response = await send(path, {
     method,
+    signal,
     headers: { Authorization: `Bearer ${pass()}`, ...(body !== undefined && {
       "Content-Type": json ? "application/json" : "application/octet-stream" }), ...headers },
     body: json ? JSON.stringify(body) : body,
   });
   if (response.status === 401) renew(); // A 401 can also come from a peer's error, so check the session before logging out.
   return answer(response);
+}
+
+// Sends a POST request whose response is a stream of JSON lines. Passes each progress report to `onProgress`, and returns the result.
+export async function askWithProgress(path, onProgress, signal) {
+  const response = await ask("POST", path, undefined, { Accept: "application/x-ndjson" }, signal);
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = ""; ;) {
+    const { value, done } = await reader.read().catch(() => ({ done: true }));
+    if (done) throw new Error("the connection to the node was lost");
+    const lines = (rest + value).split("\n");
+    rest = lines.pop();
+    for (const { progress, result, error } of lines.filter(Boolean).map((line) => JSON.parse(line))) {
+      if (error) throw new Error(error.detail);
+      if (result) return result;
+      if (progress) onProgress(progress);
+    }
+  }
 }
 
 export const get = (path) => ask("GET", path);

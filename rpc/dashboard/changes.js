@@ -14,8 +14,8 @@ export class Changes {
     this.space = space;
     this.items = new Map(); // Keyed by version and key, because a change can arrive twice.
     this.writers = new Map([[space, "owner"]]);
-    this.list = h("ol", { class: "messages changes", role: "log", "aria-label": "Latest changes", tabindex: "0" });
-    this.element = h("section", {}, h("h3", {}, "Latest changes"), this.list);
+    this.list = h("ol", { class: "messages changes", tabindex: "0" });
+    this.element = h("section", {}, h("h3", {}, "Latest changes"), h("div", { role: "log", "aria-label": "Latest changes" }, this.list));
   }
 
   async load() {

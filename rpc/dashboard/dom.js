@@ -46,16 +46,22 @@ export function keyed(parent, items, key, create, update) {
   if (focused !== document.activeElement && parent.contains(focused)) focused.focus({ preventScroll: true }); // Moving an element removes its focus.
 }
 
+const TOASTS_MAX = 3;
+export const clearToasts = () => document.getElementById("toasts").replaceChildren();
+
+// Shows a message in the page header, where it cannot cover a control. A message replaces earlier ones, except for errors.
 export function toast(message, bad = false) {
-  const element = h("p", { class: bad ? "toast bad" : "toast" }, message);
-  document.getElementById("toasts").append(element);
-  setTimeout(() => element.remove(), bad ? 9000 : 4000);
+  const toasts = document.getElementById("toasts"), element = h("p", { class: bad ? "toast bad" : "toast" }, message);
+  for (const old of [...toasts.children])
+    if (!old.classList.contains("bad") || toasts.childElementCount >= TOASTS_MAX) old.remove();
+  toasts.append(element);
+  setTimeout(() => element.remove(), (bad ? 9000 : 4000) + 30 * message.length);
 }
 
 export function copyButton(value, what, label = "Copy") {
   const get = typeof value === "function" ? value : () => value;
   return h("button", {
-    type: "button", class: "quiet", "aria-label": `Copy ${what}`, title: `Copy ${what}`,
+    type: "button", class: "quiet", "aria-label": label === "Copy" && `Copy ${what}`, title: `Copy ${what}`,
     onclick: async (event) => {
       try {
         await navigator.clipboard.writeText(get());
@@ -75,6 +81,7 @@ export function act(button, action) {
     const target = button ?? event.currentTarget;
     if (target.getAttribute("aria-busy")) return;
     target.setAttribute("aria-busy", "true");
+    clearToasts();
     try {
       await action(event);
     } catch (error) {

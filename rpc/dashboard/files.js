@@ -4,6 +4,7 @@ import * as api from "./api.js";
 import { h, text, attribute, keyed, act, copyButton, field, toast, sentence } from "./dom.js";
 import { Browser, list, mediaOf, view } from "./browse.js";
 import { bytes, count, short } from "./format.js";
+import { qrButton } from "./qr.js";
 import { Table } from "./table.js";
 import { state, watch, repeat, loadFiles } from "./state.js";
 
@@ -141,7 +142,7 @@ async function showPeers(file) {
 const stateOf = (file) => (file.restricted && isWhole(file) ? (file.state === "shared" ? "shared with named peers" : "downloaded, restricted") : STATES[file.state] ?? file.state);
 
 function actions(file) {
-  const link = file.link && copyButton(file.link, "the link", "Copy link");
+  const link = file.link && [copyButton(file.link, "the link", "Copy link"), qrButton(file.link, "the link")];
   const look = (file.kind === "folder" || mediaOf(file.name)) && h("button", { type: "button", class: "quiet", onclick: act(null, async () => {
     if (file.kind !== "folder") return view(file.root, file.name);
     if (file.state === "fetching") await list(file.link);

@@ -2,7 +2,9 @@
 
 import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, sentence, toast } from "./dom.js";
-import { bytes, count, short } from "./format.js";
+import { bytes, count } from "./format.js";
+import { peerName } from "./names.js";
+import { qrButton } from "./qr.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
@@ -18,7 +20,7 @@ function inviteForm(folder) {
   const right = h("select", {}, h("option", { value: "read" }, "Read only"), folder.role === "owner" && h("option", { value: "write" }, "Read and write"));
   const who = h("input", { type: "text", autocomplete: "off" }), whom = field("Writer's name", who);
   const button = h("button", {}, "Create a ticket"), ticket = h("code", { class: "long" });
-  const result = h("div", { hidden: true }, h("div", { class: "copyable" }, ticket, copyButton(() => ticket.textContent, "the ticket")),
+  const result = h("div", { hidden: true }, h("div", { class: "copyable" }, ticket, copyButton(() => ticket.textContent, "the ticket"), qrButton(() => ticket.textContent, "the ticket")),
     h("p", { class: "note" }, "The ticket is a secret. On the other machine, run ghostnet folder join TICKET DIRECTORY."));
   whom.hidden = true;
   right.addEventListener("change", () => { whom.hidden = right.value !== "write"; });
@@ -62,10 +64,10 @@ function details(folder, refresh) {
   ].map(([name, value]) => ({ name, value, element: h("dd", { class: "long" }) }));
   const problems = new Table("Paths that need attention", [
     { name: "Path", sort: (p) => p.path, stamp: (p) => p.path, cell: (p) => h("code", { class: "long" }, p.path) },
-    { name: "Reason", kind: "most", sort: (p) => p.reason, cell: (p) => sentence(p.reason) },
+    { name: "Reason", kind: "most wrap", sort: (p) => p.reason, cell: (p) => sentence(p.reason) },
   ], (p) => p.path, "cards");
   const members = new Table("Members", [
-    { name: "Member", sort: (m) => m.id, stamp: (m) => m.id, cell: (m) => h("code", { title: m.id }, short(m.id)) },
+    { name: "Member", sort: (m) => m.id, stamp: (m) => m.id, cell: (m) => peerName(m.id) },
     { name: "State", kind: "most", cell: (m) => (m.reached ? m.state ?? "reachable" : "not reachable") },
   ], (m) => m.id);
   const detail = h("p", { role: "status" }), more = h("p", { class: "note" });
@@ -101,7 +103,7 @@ export default {
       { name: "Folder", sort: nameOf, stamp: (f) => f.path, cell: (f) => h("button", { type: "button", class: "quiet long", title: f.path, onclick: () => choose(f.id) }, nameOf(f)) },
       { name: "State", kind: "most", sort: (f) => f.state, stamp: (f) => f.state,
         cell: (f) => h("span", { "data-status": stateOf(f)[0] }, stateOf(f)[1]) },
-      { name: "Files", kind: "number", sort: (f) => -f.files, cell: (f) => f.files.toLocaleString("en") },
+      { name: "Files", kind: "number extra", sort: (f) => -f.files, cell: (f) => f.files.toLocaleString("en") },
       { name: "Size", kind: "number", sort: (f) => -f.bytes, cell: (f) => bytes(f.bytes) },
       { name: "Members reached", kind: "number extra", cell: (f) => `${f.members.filter((m) => m.reached).length} of ${f.members.length}` },
     ], (f) => f.id, "cards");

@@ -2,7 +2,7 @@
 
 import * as api from "./api.js";
 import { h, text, attribute, act, toast } from "./dom.js";
-import { bytes, count } from "./format.js";
+import { bytes } from "./format.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
@@ -12,6 +12,7 @@ const WORDS = {
   "peer-up": ["Upload rate per peer", "keeps one peer from using all upload bandwidth"],
   "peer-down": ["Download rate per peer", "keeps one peer from using all download bandwidth"],
   month: ["Monthly traffic", "sent and received in any 30 days; transfers pause at the limit"],
+  memory: ["Memory", "for connections, transfers and tables"],
   connections: ["Connections", "peers that are connected at the same time"],
   "new-peers": ["New peers", "new peers that may connect per second"],
   fetched: ["Downloads in the data folder", "the least recently used files are deleted first, except pinned files and last copies"],
@@ -31,16 +32,22 @@ function exact(limit) {
   return String(limit.value);
 }
 
-function editor(limit, onChanged) {
+// `keep` is the checkbox that decides whether a change is saved in config.ini.
+function editor(limit, keep, onChanged) {
   const [name] = WORDS[limit.name] ?? [limit.name];
   const value = h("input", { type: "text", autocomplete: "off", spellcheck: "false", size: 8, value: exact(limit), placeholder: "no limit", "aria-label": `New limit: ${name}` });
   const save = h("button", { class: "quiet", "aria-label": `Set ${name}` }, "Set");
   const isSize = limit.unit.startsWith("bytes"), right = isSize ? /^\d+([kKMGT]?B|[KMGT]iB)?$/ : /^\d+$/;
-  return h("form", { class: "actions", onsubmit: act(save, async () => {
+  return h("form", { class: "actions limit", onsubmit: act(save, async () => {
     const wanted = value.value.replaceAll(" ", "") || "0";
     if (!right.test(wanted)) throw new Error(`“${value.value}” is not ${isSize ? "a valid size. Use a value such as 200kB, 2MB or 50GB" : "a whole number"}`);
-    onChanged(await api.ask("POST", "/v1/limits", { name: limit.name, value: wanted }));
-    toast(`${name}: ${value.value ? "changed" : "no limit"} until the node stops.`);
+    const result = await api.ask("POST", "/v1/limits", { name: limit.name, value: wanted, save: keep.checked }).catch((error) => {
+      if (!error.message.startsWith("cannot save")) throw error;
+      throw new Error(`${error.message}. To change the limit until the node stops, turn off “Save changes in config.ini”`);
+    });
+    onChanged(result);
+    const change = `${name}: ${wanted === "0" ? "no limit" : wanted}`;
+    toast(!keep.checked ? `${change} until the node stops.` : `${change}, saved in config.ini.${result.needs_restart ? " Restart the node to apply it." : ""}`);
   }) }, value, save);
 }
 
@@ -49,13 +56,13 @@ export default {
   needs: "/v1/limits",
   title: "Limits",
   show(main) {
-    const idle = h("p", { class: "note" });
+    const idle = h("p", { class: "note" }), keep = h("input", { type: "checkbox", checked: true });
     const table = new Table("Limits", [
-      { name: "Limit", kind: "most", sort: (l) => l.name, stamp: (l) => l.name, cell: (l) => h("span", {}, h("b", {}, WORDS[l.name]?.[0] ?? l.name), " ", h("small", {}, WORDS[l.name]?.[1] ?? l.help)) },
+      { name: "Limit", kind: "most wrap", stamp: (l) => l.name, cell: (l) => h("span", {}, h("b", {}, WORDS[l.name]?.[0] ?? l.name), " ", h("small", { class: "label" }, WORDS[l.name]?.[1] ?? l.help)) },
       { name: "Now", kind: "number", sort: (l) => l.value, cell: (l) => (l.value ? amount(l.value, l.unit) + (l.scheduled ? " (scheduled)" : "") : "none") },
       { name: "Used", kind: "number extra", sort: (l) => l.used ?? -1, cell: (l) => (l.used === null ? "" : amount(l.used, l.unit)) },
-      { name: "", stamp: (l) => l.binds, cell: (l) => h("span", { "data-status": l.binds && "warn" }, l.binds ? "reached" : "") },
-      { name: "", stamp: (l) => l.value, cell: (l) => editor(l, show) },
+      { name: "", label: "State", stamp: (l) => l.binds, cell: (l) => h("span", { "data-status": l.binds && "warn" }, l.binds ? "reached" : "") },
+      { name: "New limit", stamp: (l) => l.value, cell: (l) => editor(l, keep, show) },
     ], (l) => l.name, "cards");
     function show({ limits, idle_month: month }) {
       table.show(limits);
@@ -63,7 +70,8 @@ export default {
       attribute(idle, "hidden", false);
     }
     const load = async () => show(await api.get("/v1/limits"));
-    main.append(h("h1", {}, "Limits"), h("p", {}, "Enter a size such as 200kB, 2MB or 50GB, or leave a field empty for no limit. Changes last until the node stops. To make a limit permanent, set it in the [limits] section of config.ini."),
+    main.append(h("h1", {}, "Limits"), h("div", {}, h("p", {}, "Enter a size such as 200kB, 2MB or 50GB, or leave a field empty for no limit."),
+      h("label", { class: "entry" }, keep, h("span", {}, "Save changes in config.ini, so that they survive a restart"))),
       table.element, idle);
     load().catch((error) => toast(error.message, true));
     return repeat(load, 3000);

@@ -2,14 +2,20 @@
 
 import { h, text, attribute, keyed, field } from "./dom.js";
 import { clock, count } from "./format.js";
+import { nameOfPrefix } from "./names.js";
 import { state, watch } from "./state.js";
 
 const LEVELS = ["error", "warn", "info"];
 
+function withName(value) {
+  const name = nameOfPrefix(String(value));
+  return name ? `${value} (${name})` : value;
+}
+
 function line(entry) {
   const { ts, level, event, number, ...fields } = entry;
   return h("li", { "data-level": level }, h("time", { datetime: ts }, clock(ts)), h("b", {}, level), h("span", { class: "event" }, event),
-    h("span", { class: "fields" }, Object.entries(fields).map(([name, value]) => h("span", {}, h("i", {}, name), ` ${value}`))));
+    h("span", { class: "fields" }, Object.entries(fields).map(([name, value]) => h("span", {}, h("i", {}, name), ` ${withName(value)}`))));
 }
 
 export default {
@@ -18,11 +24,11 @@ export default {
   show(main) {
     const level = h("select", { onchange: () => show() }, h("option", { value: "info" }, "Everything"), h("option", { value: "warn" }, "Warnings and errors"), h("option", { value: "error" }, "Errors"));
     const search = h("input", { type: "search", spellcheck: "false", oninput: () => show() });
-    const list = h("ol", { class: "log", role: "log", "aria-live": "off", tabindex: "0", "aria-label": "Log" });
+    const list = h("ol", { class: "log", tabindex: "0", "aria-label": "Log" });
     const none = h("p", { class: "empty" }), total = h("p", { class: "note" });
     function show() {
       const most = LEVELS.indexOf(level.value), wanted = search.value.trim().toLowerCase();
-      const found = state.lines.filter((l) => LEVELS.indexOf(l.level) <= most && JSON.stringify(l).toLowerCase().includes(wanted));
+      const found = state.lines.filter((l) => LEVELS.indexOf(l.level) <= most && JSON.stringify(l, (_, value) => (typeof value === "string" ? withName(value) : value)).toLowerCase().includes(wanted));
       const atEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 30; // Scroll to new lines only if the list is already at its end.
       keyed(list, found, (l) => l.ts + l.number, line);
       if (atEnd) list.scrollTop = list.scrollHeight;

@@ -2,7 +2,8 @@
 
 import * as api from "./api.js";
 import { h, text, attribute, keyed, act, field } from "./dom.js";
-import { clock, count, isId, ms, randomId, short } from "./format.js";
+import { clock, count, isId, ms, randomId } from "./format.js";
+import { nameOf, peerName } from "./names.js";
 import { Ring, legend } from "./ring.js";
 import { Table } from "./table.js";
 import { state, watch } from "./state.js";
@@ -39,14 +40,14 @@ class View {
     this.said = h("p", { class: "unseen", role: "status" });
     this.table = new Table("Queried peers", [
       { name: "#", kind: "number extra", sort: (p) => p.number, cell: (p) => p.number },
-      { name: "Peer", cell: (p) => h("code", { title: p.id }, short(p.id)), stamp: (p) => p.id },
+      { name: "Peer", cell: (p) => peerName(p.id), stamp: (p) => p.id },
       { name: "Closeness", sort: (p) => -p.common_bits, stamp: (p) => p.common_bits,
         cell: (p) => h("meter", { min: 0, max: this.most, value: p.common_bits, title: "Leading bits that the peer's id shares with the target" }, p.common_bits) },
       { name: "Bits", kind: "number extra", cell: (p) => p.common_bits },
       { name: "Round trip", kind: "number", sort: (p) => p.rtt_ms ?? 1e9, cell: (p) => ms(p.rtt_ms) },
       { name: "Outcome", sort: (p) => p.outcome, cell: (p) => OUTCOMES[p.outcome] ?? p.outcome },
       { name: "Contacts", kind: "number extra", sort: (p) => -p.learned, cell: (p) => p.learned },
-      { name: "Reason for the query", kind: "extra", cell: (p) => p.reason },
+      { name: "Reason", kind: "extra wrap", cell: (p) => p.reason },
     ], (p) => p.id);
   }
 
@@ -71,14 +72,14 @@ class View {
   draw() {
     const peers = peersOf(this.lookup, this.steps), asked = new Map(peers.map((p) => [p.id, p]));
     this.most = Math.max(8, ...peers.map((p) => p.common_bits));
-    const others = [...state.peers.values()].filter((p) => !asked.has(p.id)).map((p) => ({ id: p.id, kind: "faint", title: short(p.id) }));
-    this.ring.setDots([...others, ...peers.map((p) => ({ id: p.id, kind: p.outcome, title: `${short(p.id)}: ${OUTCOMES[p.outcome] ?? p.outcome}, ${ms(p.rtt_ms)}` }))]);
+    const others = [...state.peers.values()].filter((p) => !asked.has(p.id)).map((p) => ({ id: p.id, kind: "faint", title: nameOf(p.id) }));
+    this.ring.setDots([...others, ...peers.map((p) => ({ id: p.id, kind: p.outcome, title: `${nameOf(p.id)}: ${OUTCOMES[p.outcome] ?? p.outcome}, ${ms(p.rtt_ms)}` }))]);
     this.ring.setBows(peers.map((p) => ({ id: p.id, kind: p.outcome })));
     this.table.show(peers);
     const [big, small] = summary(this.lookup, this.steps, peers);
     text(this.big, big);
     text(this.small, small);
-    text(this.heading, `${KINDS[this.lookup.kind] ?? this.lookup.kind}${this.lookup.target ? ` ${short(this.lookup.target)}` : ""}`);
+    text(this.heading, `${KINDS[this.lookup.kind] ?? this.lookup.kind}${this.lookup.target ? ` ${nameOf(this.lookup.target)}` : ""}`);
     if (this.lookup.done && this.steps >= this.lookup.hops.length) text(this.said, `Lookup finished: ${big}, ${small}`);
   }
 }
@@ -127,7 +128,7 @@ export default {
         view.lookup = null;
         view.select(l);
         update();
-      } }, h("time", {}, clock(l.at)), h("span", {}, KINDS[l.kind] ?? l.kind), h("code", {}, l.target ? short(l.target) : ""), h("output"))), (li, l) => {
+      } }, h("time", {}, clock(l.at)), h("span", {}, KINDS[l.kind] ?? l.kind), h("code", {}, l.target ? nameOf(l.target) : ""), h("output"))), (li, l) => {
         text(li.querySelector("output"), l.done ? ms(l.done.took_ms) : "…");
         attribute(li.firstChild, "aria-pressed", l === view.lookup);
       });

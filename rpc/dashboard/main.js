@@ -1,10 +1,13 @@
 // main.js - the entry point, which handles the login, the navigation and the connection indicator.
 
 import * as api from "./api.js";
-import { h, text, attribute, field, act, sentence } from "./dom.js";
-import { state, watch, follow } from "./state.js";
+import { h, text, attribute, field, act, sentence, clearToasts } from "./dom.js";
+import { keepFocusIn } from "./focus.js";
+import { loadNames } from "./names.js";
+import { state, watch, follow, repeat } from "./state.js";
 import overview from "./overview.js";
 import peers from "./peers.js";
+import swarm from "./swarm.js";
 import lookup from "./lookup.js";
 import values from "./values.js";
 import spaces from "./spaces.js";
@@ -17,7 +20,7 @@ import tokens from "./tokens.js";
 import logs from "./logs.js";
 
 // A page is {path, title, needs, show}. show(main) returns a cleanup function. A page is hidden if the API lacks the route `needs`.
-let pages = [overview, peers, lookup, values, spaces, topics, files, folders, streams, limits, tokens, logs];
+let pages = [overview, peers, swarm, lookup, values, spaces, topics, files, folders, streams, limits, tokens, logs];
 const main = document.getElementById("main"), nav = document.getElementById("nav"), live = document.getElementById("live");
 let leave = null;
 
@@ -25,6 +28,7 @@ function show() {
   const [path] = location.hash.slice(1).split("?");
   const page = pages.find((p) => p.path === path) ?? overview;
   leave?.();
+  clearToasts();
   main.replaceChildren();
   document.title = page === overview ? "ghostnet" : `${page.title} – ghostnet`;
   for (const link of nav.children) attribute(link, "aria-current", link.hash === `#${page.path}` ? "page" : null);
@@ -76,12 +80,14 @@ async function start() {
     pages = pages.filter((page) => !page.needs || paths[page.needs]);
     nav.replaceChildren(...pages.map((page) => h("a", { href: `#${page.path}` }, page.title)));
   }
+  await loadNames().catch(() => {}); // Without the names, the pages show ids.
   nav.hidden = false;
   show();
   if (started) return;
   started = true;
   watch("live", showState);
   follow();
+  repeat(loadNames, 5000); // No event reports a change of names.
 }
 
 async function begin() {
@@ -108,4 +114,5 @@ addEventListener("hashchange", () => {
     main.focus({ preventScroll: true });
   }
 });
+keepFocusIn(main);
 begin().then(() => api.shareSession(begin));

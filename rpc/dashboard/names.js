@@ -1,7 +1,24 @@
-// names.js - the button that sets or removes the local name of a peer or space.
+// names.js - shows peers by their local names, and provides the button that changes a name.
 
 import * as api from "./api.js";
-import { h, act } from "./dom.js";
+import { h, text, act } from "./dom.js";
+import { short } from "./format.js";
+
+let names = new Map();
+
+// Returns the local name of a peer or space, or the start of its id.
+export const nameOf = (id) => names.get(id) ?? short(id);
+
+// Returns the local name of the id that starts with `prefix`, or undefined.
+export const nameOfPrefix = (prefix) => (/^[a-z2-7]{8,52}$/.test(prefix) ? [...names].find(([id]) => id.startsWith(prefix))?.[1] : undefined);
+
+// Creates an element that shows nameOf(id) and follows later changes of the name.
+export const peerName = (id) => h("code", { class: "name", title: id, "data-peer": id }, nameOf(id));
+
+export async function loadNames() {
+  names = new Map((await api.get("/v1/names")).names.map((entry) => [entry.id, entry.name]));
+  for (const element of document.querySelectorAll("[data-peer]")) text(element, nameOf(element.dataset.peer));
+}
 
 // `kind` is "peer" or "space", and `item` is {id, name}. `onChanged` is called after the name has changed.
 export function renameButton(kind, item, onChanged) {
@@ -9,6 +26,7 @@ export function renameButton(kind, item, onChanged) {
     const name = prompt(`Local name for this ${kind}. Leave the field empty to remove the name.`, item.name ?? "")?.trim();
     if (name) await api.ask("PUT", `/v1/names/${api.part(name)}`, { kind, id: item.id });
     else if (name === "" && item.name) await api.ask("DELETE", `/v1/names/${item.name}`);
+    await loadNames();
     await onChanged();
   }) }, "Rename");
 }

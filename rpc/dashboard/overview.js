@@ -3,6 +3,8 @@
 import { h, text, attribute, keyed, copyButton } from "./dom.js";
 import { bytes, ms, span, count, short, clock, until } from "./format.js";
 import { Chart } from "./chart.js";
+import { nameOf, peerName } from "./names.js";
+import { qrButton } from "./qr.js";
 import { state, watch, since } from "./state.js";
 
 const REACH = {
@@ -52,7 +54,7 @@ function identity(stop) {
     text(reach, address());
     const relaying = state.nat?.relaying;
     const rows = [["Network", n.network || "public"], ["Role", n.mode === "server" ? "DHT server" : "DHT client"],
-      n.relays.length > 0 && ["Reached through", n.relays.map((r) => `${short(r.id)} at ${r.address}`).join(", ")],
+      n.relays.length > 0 && ["Reached through", n.relays.map((r) => `${nameOf(r.id)} at ${r.address}`).join(", ")],
       relaying?.reservations > 0 && ["Relaying for", `${count(relaying.reservations, "node")}, ${bytes(relaying.bytes)} so far`],
       ["Peers", `${n.peers.toLocaleString("en")} known, ${n.connections.toLocaleString("en")} connected`],
       ["Uptime", span(n.uptime_ms + since(n.asked))], ["Stored", `${count(n.records, "record")}, ${bytes(n.record_bytes)}`],
@@ -64,17 +66,17 @@ function identity(stop) {
   stop.push(watch("node nat", show), () => clearInterval(timer));
   return h("section", { "aria-labelledby": "identity" },
     h("h2", { id: "identity" }, "This node"),
-    h("div", { class: "copyable" }, h("div", {}, h("span", { class: "label" }, "Address to share"), reach), copyButton(address, "the address")),
+    h("div", { class: "copyable" }, h("div", {}, h("span", { class: "label" }, "Address to share"), reach), copyButton(address, "the address"), qrButton(address, "the address")),
     h("p", { class: "note" }, "Other nodes can join by passing this address to ghostnet run --bootstrap."),
     h("div", { class: "copyable" }, h("div", {}, h("span", { class: "label" }, "Id"), id), copyButton(() => state.node.id, "the id")),
     facts);
 }
 
 const WORDS = {
-  "peer.added": (peer) => ["Peer ", h("code", {}, short(peer.id)), " appeared"],
-  "peer.removed": (peer) => ["Peer ", h("code", {}, short(peer.id)), " was removed"],
+  "peer.added": (peer) => ["Peer ", peerName(peer.id), " appeared"],
+  "peer.removed": (peer) => ["Peer ", peerName(peer.id), " was removed"],
   lookup: (l) => [{ find: "Looked up ", get: "Read ", put: "Stored ", providers: "Searched for providers of ", provide: "Announced ",
-    bootstrap: "Joined near " }[l.kind], h("code", {}, l.target ? short(l.target) : "a key"),
+    bootstrap: "Joined near " }[l.kind], h("code", {}, l.target ? nameOf(l.target) : "a key"),
     l.done.error ? `: ${l.done.error === "NOT_FOUND" ? "not found" : "failed"}`
       : ` in ${ms(l.done.took_ms)}, ${count(l.done.asked, "peer")} queried`],
   record: (r) => [r.own ? "Stored this node's record " : "Stored a peer's record ", h("code", {}, short(r.key)), ` (${bytes(r.size)}, expires ${until(r.expires)})`],
@@ -116,11 +118,11 @@ const rate = (name) => (now, before) => Math.max(0, (now[name] - before[name]) /
 
 function charts(stop) {
   const all = [
-    new Chart("Traffic", [{ of: rate("bytes_in") }, { of: rate("bytes_out") }], ([i, o]) => [`${bytes(i)}/s in`, `${bytes(o)}/s out`], 100),
-    new Chart("Round trip to peers", [{ of: (s) => s.rtt_ms }], ([v]) => ms(v)),
+    new Chart("Traffic", [{ of: rate("bytes_in") }, { of: rate("bytes_out") }], ([i, o]) => [`${bytes(i)}/s in`, `${bytes(o)}/s out`], (v) => `${bytes(v).replace(".0", "")}/s`, 100),
+    new Chart("Round trip to peers", [{ of: (s) => s.rtt_ms }], ([v]) => ms(v), (v) => `${v.toLocaleString("en")} ms`),
     new Chart("Lookups", [{ of: (s, b) => Math.max(0, s.lookups - b.lookups) / (s.at - b.at || 1) * 60 }],
-      ([v]) => `${v < 10 && v % 1 ? v.toFixed(1) : Math.round(v)} per minute`),
-    new Chart("Lookup duration", [{ of: (s) => s.lookup_ms }], ([v]) => ms(v)),
+      ([v]) => `${v < 10 && v % 1 ? v.toFixed(1) : Math.round(v)} per minute`, (v) => v.toLocaleString("en")),
+    new Chart("Lookup duration", [{ of: (s) => s.lookup_ms }], ([v]) => ms(v), (v) => `${v.toLocaleString("en")} ms`),
   ];
   stop.push(watch("samples", () => all.forEach((chart) => chart.update(state.samples))));
   return h("section", { class: "charts", "aria-label": "The last hour" }, all.map((chart) => chart.element));

@@ -3,8 +3,8 @@
 import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
 import { forecastSection } from "./forecast.js";
-import { ago, count, ms, short } from "./format.js";
-import { renameButton } from "./names.js";
+import { ago, count, ms } from "./format.js";
+import { nameOf, peerName, renameButton } from "./names.js";
 import { Ring, legend } from "./ring.js";
 import { Table } from "./table.js";
 import { state, watch, repeat, since, loadPeers } from "./state.js";
@@ -15,20 +15,20 @@ const STATES = {
 const kindOf = (peer) => (peer.connected ? "connected" : peer.state);
 const wordOf = (peer) => STATES[kindOf(peer)] ?? kindOf(peer);
 
-const pathOf = (peer) => (!peer.connected ? "–" : peer.relay ? `relayed by ${short(peer.relay.id)}` : peer.path);
+const pathOf = (peer) => (!peer.connected ? "–" : peer.relay ? `relayed by ${nameOf(peer.relay.id)}` : peer.path);
 
 function actions(peer) {
   const ping = h("button", { type: "button", class: "quiet" }, "Ping");
   ping.addEventListener("click", act(ping, async () => {
     const pong = await api.ask("POST", `/v1/peers/${peer.id}/ping`);
-    toast(`${short(peer.id)} responded in ${ms(pong.rtt_ms)}.`);
+    toast(`${nameOf(peer.id)} responded in ${ms(pong.rtt_ms)}.`);
   }));
   const forget = h("button", { type: "button", class: "quiet" }, "Forget");
   forget.addEventListener("click", act(forget, async () => {
     await api.ask("DELETE", `/v1/peers/${peer.id}`);
-    toast(`Forgot ${short(peer.id)}. The peer is added again if it contacts this node.`);
+    toast(`Forgot ${nameOf(peer.id)}. The peer is added again if it contacts this node.`);
   }));
-  return h("span", { class: "actions" }, ping, renameButton("peer", peer, loadPeers), peer.in_table && forget, copyButton(`${peer.id}@${peer.address}`, "the peer's address", "Copy address"));
+  return h("span", { class: "actions flexible" }, ping, renameButton("peer", peer, loadPeers), peer.in_table && forget, copyButton(`${peer.id}@${peer.address}`, "the peer's address"));
 }
 
 function connectForm() {
@@ -36,7 +36,7 @@ function connectForm() {
   const button = h("button", {}, "Connect");
   return h("form", { class: "line", onsubmit: act(button, async () => {
     const peer = await api.ask("POST", "/v1/connect", { peer: address.value.trim() });
-    toast(`Connected to ${short(peer.id)}${peer.path === "relayed" ? ", through a relay" : ""}.`);
+    toast(`Connected to ${nameOf(peer.id)}${peer.path === "relayed" ? ", through a relay" : ""}.`);
     address.value = "";
   }) }, field("Connect to a peer", address), button);
 }
@@ -48,16 +48,15 @@ export default {
     const ring = new Ring("The key space with this node and its peers. The table lists the same peers."), total = h("strong"), under = h("span");
     ring.middle.append(total, under);
     const table = new Table("Known peers", [
-      { name: "Peer", sort: (p) => p.name ?? p.id, cell: (p) => h("code", { title: p.id }, p.name ?? short(p.id)), stamp: (p) => p.id + p.name },
-      { name: "Address", sort: (p) => p.address, cell: (p) => p.address },
+      { name: "Peer", sort: (p) => nameOf(p.id), kind: "wrap", cell: (p) => h("span", {}, peerName(p.id), h("span", { class: "label" }, p.address)), stamp: (p) => p.id + p.address },
       { name: "State", sort: wordOf, cell: wordOf },
       { name: "Round trip", kind: "number", sort: (p) => p.rtt_ms ?? 1e9, cell: (p) => ms(p.rtt_ms) },
-      { name: "Path", sort: pathOf, cell: pathOf },
+      { name: "Path", kind: "path", sort: pathOf, cell: pathOf },
       { name: "Last seen", kind: "number extra", sort: (p) => p.seen_ago_ms ?? 1e15, cell: (p) => ago(p.seen_ago_ms === null ? null : p.seen_ago_ms + since(p.asked)) },
       { name: "Shared bits", kind: "number extra", sort: (p) => -p.common_bits, cell: (p) => p.common_bits },
       { name: "", cell: actions, stamp: (p) => p.id + p.address + p.in_table + p.name },
     ], (p) => p.id, "cards");
-    table.by = 3;
+    table.by = 2;
     const filter = h("input", { type: "search", oninput: () => show(), spellcheck: "false" });
     const none = h("p", { class: "empty" });
     table.onRow = (tr, peer) => {
@@ -70,9 +69,9 @@ export default {
     }
     function show() {
       const peers = [...state.peers.values()], wanted = filter.value.trim().toLowerCase();
-      const found = peers.filter((p) => `${p.id} ${p.name?.toLowerCase() ?? ""} ${p.address} ${wordOf(p)} ${pathOf(p)}`.includes(wanted));
+      const found = peers.filter((p) => `${p.id} ${nameOf(p.id).toLowerCase()} ${p.address} ${wordOf(p)} ${pathOf(p)}`.includes(wanted));
       if (state.node) ring.setOwn(state.node.id);
-      ring.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${p.name ?? short(p.id)}, ${p.address}, ${ms(p.rtt_ms)}` })), point);
+      ring.setDots(peers.map((p) => ({ id: p.id, kind: kindOf(p), title: `${nameOf(p.id)}, ${p.address}, ${ms(p.rtt_ms)}` })), point);
       ring.setBows(peers.length <= 80 ? peers.filter((p) => p.state === "good") : peers.filter((p) => p.connected));
       table.show(found);
       text(total, peers.length.toLocaleString("en"));
@@ -82,7 +81,7 @@ export default {
       text(none, peers.length ? `None of ${count(peers.length, "peer")} matches “${filter.value}”.`
         : "No peers are known yet. Start a second node with --bootstrap and this node's address, or enter a peer's address above.");
     }
-    main.append(h("h1", {}, "Peers"), h("div", { class: "ring-and-table" }, h("section", { "aria-label": "Key space" }, ring.element,
+    main.append(h("h1", {}, "Peers"), h("div", { class: "ring-and-table compact" }, h("section", { "aria-label": "Key space" }, ring.element,
       legend({ own: "this node", good: "responsive", connected: "connected", silent: "unresponsive or spare" })),
       h("section", { "aria-label": "Peers in a table" }, h("div", { class: "tools" }, field("Filter", filter), connectForm()), table.element, none)), forecastSection());
     const end = watch("peers node", show), stop = repeat(loadPeers, 5000); // No event reports when a peer was last seen, so poll.

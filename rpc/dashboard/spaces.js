@@ -6,6 +6,7 @@ import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
 import { ago, short } from "./format.js";
 import { keys } from "./keys.js";
 import { renameButton } from "./names.js";
+import { qrButton } from "./qr.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
@@ -30,7 +31,7 @@ function newForms(onNew) {
     await add({ ticket: ticket.value.trim() });
     ticket.value = "";
     toast("Joined the space. Its keys will arrive when a member responds.");
-  }) }, field("Join with a ticket", ticket), join), h("div", { class: "line" }, field("Access", kind), make));
+  }) }, field("Join with a ticket", ticket), join), h("div", { class: "invite" }, field("Access", kind), make));
 }
 
 function inviteForm(space, onMade) {
@@ -39,7 +40,7 @@ function inviteForm(space, onMade) {
   const button = h("button", {}, "Create a ticket"), ticket = h("code", { class: "long" });
   whom.hidden = true;
   right.addEventListener("change", () => { whom.hidden = right.value !== "write"; });
-  const result = h("div", { class: "copyable", hidden: true }, ticket, copyButton(() => ticket.textContent, "the ticket"));
+  const result = h("div", { class: "copyable", hidden: true }, ticket, copyButton(() => ticket.textContent, "the ticket"), qrButton(() => ticket.textContent, "the ticket"));
   return h("form", { onsubmit: act(button, async () => {
     const made = await api.ask("POST", `/v1/spaces/${space.id}/tickets`, { right: right.value, ...(right.value === "write" && who.value.trim() && { name: who.value.trim() }) });
     text(ticket, made.ticket);
@@ -120,12 +121,12 @@ export default {
     const table = new Table("Spaces", [
       { name: "Space", sort: (s) => s.name ?? s.id, stamp: (s) => s.id + s.name, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, s.name ?? short(s.id))) },
       { name: "Role", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
-      { name: "Entries", kind: "number", sort: (s) => -s.entries, cell: (s) => s.entries.toLocaleString("en") },
+      { name: "Entries", kind: "number extra", sort: (s) => -s.entries, cell: (s) => s.entries.toLocaleString("en") },
       { name: "Members reached", kind: "number extra", sort: (s) => -s.reached, cell: (s) => `${s.reached} of ${s.members}` },
       { name: "Last synced", kind: "number extra", sort: (s) => s.equal_ago_ms ?? 1e15, cell: (s) => ago(s.equal_ago_ms) },
-      { name: "", kind: "most", cell: (s) => s.trouble ?? "" },
+      { name: "", label: "Problem", kind: "most wrap", cell: (s) => s.trouble ?? "" },
       { name: "", cell: (s) => renameButton("space", s, load), stamp: (s) => s.id + s.name },
-    ], (s) => s.id);
+    ], (s) => s.id, "cards");
     table.onRow = (tr, space) => tr.classList.toggle("pointed", space.id === chosen);
     const none = h("p", { class: "empty", hidden: true }, "No spaces yet. A space is a set of keys that is replicated on several nodes. Writers can change keys even while offline, and the replicas sync when they reconnect.");
     function choose(id) {
@@ -141,7 +142,7 @@ export default {
       const wanted = spaces.some((s) => s.id === id) ? id : spaces[0]?.id ?? null;
       if (wanted !== chosen || (wanted && !view.space)) choose(wanted);
     }
-    main.append(h("h1", {}, "Spaces"), newForms((space) => load(space.id).catch(() => {})), h("section", { "aria-label": "Spaces" }, table.element, none), view.element);
+    main.append(h("h1", {}, "Spaces"), newForms((space) => load(space.id).catch(() => {})), h("div", {}, table.element, none), view.element);
     load().catch((error) => toast(error.message, true));
     const stop = repeat(load, 5000);
     return () => {

@@ -2,11 +2,12 @@
 
 import * as api from "./api.js";
 import { h, act, toast } from "./dom.js";
-import { bytes, ms, short, span, until } from "./format.js";
+import { bytes, ms, span, until } from "./format.js";
+import { nameOf, peerName } from "./names.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
-const peerOf = (row) => row.peer_name ?? short(row.peer);
+const peerOf = (row) => nameOf(row.peer);
 const duration = (row) => (row.permanent ? "permanent" : "until its command ends");
 const column = (name, cell, kind, sort = cell) => ({ name, cell, kind, sort });
 
@@ -25,7 +26,7 @@ export default {
       }),
     }, "Revoke");
     const access = (s) => h("div", {}, s.anyone && h("div", {}, "anyone"), s.tickets && h("div", {}, "ticket holders"),
-      s.allow.map((id) => h("div", {}, h("code", { title: id }, short(id)), " ", !s.permanent && revokeButton(s.name, "peers", id, `the peer ${short(id)}`))));
+      s.allow.map((id) => h("div", {}, peerName(id), " ", !s.permanent && revokeButton(s.name, "peers", id, `the peer ${nameOf(id)}`))));
 
     const parts = [
       ["streams", "Open streams", (s) => s.number, [
@@ -39,7 +40,7 @@ export default {
       ["services", "Services", (s) => s.name, [
         column("Service", (s) => s.name),
         column("Target", (s) => s.target ?? "a program", "most"),
-        { name: "Allowed callers", cell: access, stamp: (s) => [s.anyone, s.tickets, s.permanent, ...s.allow].join() },
+        { name: "Allowed callers", cell: access, stamp: (s) => [s.anyone, s.tickets, s.permanent, ...s.allow.map((id) => id + nameOf(id))].join() },
         column("Duration", duration)]],
       ["tickets", "Tickets", (t) => `${t.service} ${t.name}`, [
         column("Service", (t) => t.service),

@@ -4,14 +4,15 @@ import { h, attribute, keyed } from "./dom.js";
 
 // A column is {name, sort, cell, stamp, kind}. sort(row) returns the sort key, and a column without `sort` is not sortable.
 // cell(row) returns text or an element. An element is replaced only when stamp(row) changes.
-// The kind "number" aligns right, "most" takes the remaining width, and "extra" is hidden on phones.
+// The kind "number" aligns right, "most" takes the remaining width, "wrap" allows several lines, and "extra" is hidden on phones.
+// If `name` is empty, screen readers announce `label`, or "Actions".
 export class Table {
   // If `cards` is "cards", phones show each row as a block, so that no column is cut off.
   constructor(caption, columns, key, cards = "") {
-    Object.assign(this, { columns, key, by: 0, down: false });
+    Object.assign(this, { columns, key, by: 0, down: false, most: Infinity });
     this.body = h("tbody");
     this.heads = columns.map((column, i) => h("th", { scope: "col", class: column.kind },
-      column.sort ? h("button", { type: "button", onclick: () => this.sort(i) }, column.name) : column.name));
+      column.sort ? h("button", { type: "button", onclick: () => this.sort(i) }, column.name) : column.name || h("span", { class: "unseen" }, column.label ?? "Actions")));
     this.element = h("div", { class: "scroll", tabindex: "0", role: "region", "aria-label": caption },
       h("table", { class: cards || null }, h("caption", { class: "unseen" }, caption), h("thead", {}, h("tr", {}, this.heads)), this.body));
   }
@@ -30,7 +31,7 @@ export class Table {
       const x = value(a), y = value(b);
       return (x > y ? 1 : x < y ? -1 : 0) * sign;
     }) : rows;
-    keyed(this.body, sorted, this.key, () => h("tr", {}, this.columns.map((c) => h("td", { class: c.kind, "data-name": c.name }))), (tr, row) => {
+    keyed(this.body, sorted.slice(0, this.most), this.key, () => h("tr", {}, this.columns.map((c) => h("td", { class: c.kind, "data-name": c.name }))), (tr, row) => {
       this.columns.forEach((column, i) => {
         const cell = tr.children[i], content = column.cell(row);
         if (content instanceof Node) {

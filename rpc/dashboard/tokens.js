@@ -2,7 +2,7 @@
 
 import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, sentence, toast } from "./dom.js";
-import { short } from "./format.js";
+import { nameOf } from "./names.js";
 import { Table } from "./table.js";
 
 const listOf = (input) => input.value.split(",").map((word) => word.trim()).filter(Boolean);
@@ -30,8 +30,7 @@ export default {
   needs: "/v1/tokens",
   title: "Tokens",
   show(main) {
-    let names = new Map();
-    const scopeOf = (token) => [...token.spaces.map((id) => `space ${names.get(id) ?? short(id)}`), ...token.topics.map((topic) => `topic ${topic}`)].join(", ") || "the entire node";
+    const scopeOf = (token) => [...token.spaces.map((id) => `space ${nameOf(id)}`), ...token.topics.map((topic) => `topic ${topic}`)].join(", ") || "the entire node";
     const revokeButton = (token) => h("button", { type: "button", class: "quiet", "aria-label": `Revoke ${token.name}`, onclick: act(null, async () => {
       if (!confirm(`Revoke the token ${token.name}? Programs that use it lose access immediately.`)) return;
       await api.ask("DELETE", `/v1/tokens/${token.name}`);
@@ -40,21 +39,20 @@ export default {
     const table = new Table("Limited tokens", [
       { name: "Name", sort: (t) => t.name, cell: (t) => t.name },
       { name: "Access", cell: (t) => (t.read_only ? "read-only" : "read and write") },
-      { name: "Applies to", kind: "most", cell: scopeOf },
+      { name: "Applies to", kind: "most wrap", cell: scopeOf },
       { name: "", cell: revokeButton, stamp: (t) => t.name },
     ], (t) => t.name, "cards");
     const none = h("p", { class: "empty" });
     async function load() {
       const { tokens } = await api.get("/v1/tokens");
-      names = new Map((await api.get("/v1/names")).names.map((entry) => [entry.id, entry.name]));
       table.show(tokens);
       attribute(table.element, "hidden", tokens.length === 0);
       attribute(none, "hidden", tokens.length > 0);
       text(none, "No limited tokens yet. A limited token lets a program use the API without full control of the node.");
     }
     table.element.hidden = true;
-    main.append(h("h1", {}, "Tokens"), h("section", { "aria-label": "Limited tokens" }, table.element, none),
-      h("section", { "aria-label": "New token" }, h("h2", {}, "New token"), createForm(load)));
+    main.append(h("h1", {}, "Tokens"), h("div", {}, table.element, none),
+      h("section", { class: "narrow", "aria-label": "New token" }, h("h2", {}, "New token"), createForm(load)));
     load().catch((error) => text(none, sentence(error.message)));
     return () => {};
   },

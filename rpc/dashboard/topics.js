@@ -2,7 +2,8 @@
 
 import * as api from "./api.js";
 import { h, text, attribute, keyed, act, field, toast } from "./dom.js";
-import { clock, count, ms, short } from "./format.js";
+import { clock, count, ms } from "./format.js";
+import { peerName } from "./names.js";
 import { state, repeat } from "./state.js";
 import { Table } from "./table.js";
 
@@ -60,7 +61,7 @@ function onceForm() {
   }) }, field("To topic", topic), field("Message text", words), send));
 }
 
-const line = (m) => h("li", {}, h("time", {}, clock(m.at)), h("code", { title: m.publisher }, m.publisher ? (m.publisher === state.node?.id ? "this node" : short(m.publisher)) : ""),
+const line = (m) => h("li", {}, h("time", {}, clock(m.at)), m.publisher && m.publisher !== state.node?.id ? peerName(m.publisher) : h("code", {}, m.publisher ? "this node" : ""),
   h("span", {}, m.text ?? `${m.hex.length / 2} bytes of binary data`));
 
 export default {
@@ -72,12 +73,12 @@ export default {
     const name = h("input", { type: "text", required: true, autocomplete: "off" }), button = h("button", {}, "Subscribe");
     const list = h("ul", { class: "tabs", "aria-label": "Subscribed topics" });
     const none = h("p", { class: "empty" }, "No subscriptions yet. A message that is published to a topic reaches every subscribed node. Subscribe here, then run ghostnet publish on another node.");
-    const messages = h("ol", { class: "messages", role: "log", "aria-label": "Messages", tabindex: "0" }), quiet = h("p", { class: "empty" }, "No messages since this page subscribed.");
+    const messages = h("ol", { class: "messages", tabindex: "0" }), quiet = h("p", { class: "empty" }, "No messages since this page subscribed.");
     const say = h("input", { type: "text", required: true, autocomplete: "off" }), send = h("button", { class: "main" }, "Publish");
     const note = h("p", { class: "note" }), table = h("ul", { class: "neighbours" });
     const unsubscribe = h("button", { type: "button", class: "quiet", onclick: () => leave(rooms.get(chosen)) }, "Unsubscribe");
     const room = h("section", { "aria-label": "Subscription", hidden: true }, h("div", { class: "columns" },
-      h("div", {}, h("div", {}, messages, quiet), h("form", { class: "line", onsubmit: act(send, () => {
+      h("div", {}, h("div", { role: "log", "aria-label": "Messages" }, messages, quiet), h("form", { class: "line", onsubmit: act(send, () => {
         publish(rooms.get(chosen), say.value);
         say.value = "";
       }) }, field("Message", say), send)),
@@ -112,7 +113,7 @@ export default {
       const topic = topics.find((t) => t.name === chosen);
       all.show(topics);
       others.hidden = topics.length === 0;
-      keyed(table, topic?.neighbours ?? [], (n) => n.id, (n) => h("li", {}, h("code", { title: n.id }, short(n.id)), h("span")),
+      keyed(table, topic?.neighbours ?? [], (n) => n.id, (n) => h("li", {}, peerName(n.id), h("span")),
         (li, n) => text(li.lastChild, `${ms(n.rtt_ms)}${n.eager ? "" : ", standby"}`));
     }
     main.append(h("h1", {}, "Topics"), h("form", { class: "line", onsubmit: act(button, () => {

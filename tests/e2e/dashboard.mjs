@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
+import { axeProblems, layoutProblems } from "./dashboard_layout.mjs";
 
 const { chromium } = createRequire(`${process.env.GN_TOOLS}/`)("playwright-core");
 const [, , link, token, fileLink, folderLink, galleryLink] = process.argv;
 const origin = new URL(link).origin;
-const PHONE = { width: 375, height: 812 };
+const DESKTOP = { width: 1280, height: 720 }, PHONE = { width: 375, height: 812 };
 
 const browser = await chromium.launch({
   executablePath: process.env.GN_CHROMIUM,
@@ -18,12 +19,14 @@ const page = await context.newPage();
 const problems = []; // a blocked script or style, an error nobody caught
 page.on("pageerror", (error) => problems.push(error.stack));
 page.on("console", (message) => message.type() === "error" && problems.push(message.text()));
-page.on("dialog", (dialog) => dialog.accept(dialog.type() === "prompt" ? "kitchen" : undefined));
+const acceptDialog = (dialog) => dialog.accept(dialog.type() === "prompt" ? "kitchen" : undefined);
+page.on("dialog", acceptDialog);
 
 const open = (name) => page.getByRole("link", { name, exact: true }).click();
 const button = (name, place = page) => place.getByRole("button", { name, exact: true });
 const row = (text) => page.getByRole("row").filter({ hasText: text });
 const sees = (text) => page.getByText(text).first().waitFor();
+const focused = () => page.evaluate(() => document.activeElement.closest("main *")?.getAttribute("aria-label") ?? document.activeElement.tagName);
 const ask = (method, path, body) => fetch(origin + path, {
   method, body, headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/octet-stream" },
 });
@@ -49,6 +52,20 @@ async function peersAreOnRingAndTable() {
   await sees(/The sample is biased/);
   const [scenario] = await Promise.all([page.waitForEvent("download"), button("Save swarm.ini").click()]);
   assert.equal(scenario.suggestedFilename(), "swarm.ini");
+}
+
+async function aNamedPeerAppearsInTheCrawledSwarm() {
+  const [{ id }] = (await (await ask("GET", "/v1/peers")).json()).peers;
+  await page.getByLabel("Filter").fill(id);
+  page.removeAllListeners("dialog").once("dialog", (dialog) => dialog.accept("attic"));
+  await button("Rename").click();
+  await row("attic").waitFor();
+  page.on("dialog", acceptDialog);
+  await open("Swarm");
+  await button("Crawl the swarm").click();
+  await sees(/^4 nodes responded, and 0 did not\. The median/);
+  assert.equal(await page.locator(".swarm .dot.good").count(), 3);
+  await page.locator("td:first-child").getByText("attic").waitFor();
 }
 
 async function aLookupIsDrawnHopByHop() {
@@ -84,8 +101,13 @@ async function valuesAreSetChangedAndDeleted() {
   const saved = await ask("GET", "/v1/kv/own/colour");
   assert.ok(Math.abs(saved.headers.get("X-Ghost-Expires") - expires) < 60);
   assert.deepEqual(Buffer.from(await saved.arrayBuffer()), Buffer.from(words));
+  await ask("PUT", "/v1/kv/own/animal", "cat");
+  await button("Delete animal").click();
+  await row("animal").waitFor({ state: "detached" });
+  assert.equal(await focused(), "Delete colour");
   await button("Delete colour").click();
   await sees(/^No keys yet/);
+  assert.notEqual(await focused(), "BODY");
 
   const forms = page.locator(".halves form");
   await forms.nth(0).getByLabel("Value").fill("<b>for everybody</b>");
@@ -128,6 +150,9 @@ async function aSpaceIsMadeAndFilled() {
   await page.getByLabel("Ticket permission").selectOption("write");
   await button("Create a ticket").click();
   await sees(/^ghostspace:/);
+  await button("QR code of the ticket").click();
+  await page.getByRole("img", { name: "QR code of the ticket" }).waitFor();
+  await button("Close").click();
   await page.getByLabel("Writer's name").fill("Anna");
   await button("Create a ticket").click();
   await page.getByText("Writers", { exact: true }).click();
@@ -283,12 +308,16 @@ async function aLimitIsSetAndLifted() {
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("200 kB");
   await button("Set Upload rate").click();
   await row("total for all peers").getByText("195 KiB/s").waitFor();
+  assert.equal(await focused(), "Set Upload rate");
+  assert.match(await readFile(process.env.GN_CONFIG, "utf8"), /^up = 200kB$/m);
+  await page.getByLabel("Save changes in config.ini").uncheck();
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("fast");
   await button("Set Upload rate").click();
   await sees("“fast” is not a valid size. Use a value such as 200kB, 2MB or 50GB.");
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("");
   await button("Set Upload rate").click();
   await row("total for all peers").getByText("none").waitFor();
+  assert.match(await readFile(process.env.GN_CONFIG, "utf8"), /^up = 200kB$/m);
 }
 
 async function aTokenIsCreatedAndRevoked() {
@@ -327,21 +356,20 @@ async function logsAreFiltered() {
   await sees("No matching lines.");
 }
 
-async function everyPageFitsAPhoneAndHasNames() {
-  await page.setViewportSize(PHONE);
-  await page.emulateMedia({ colorScheme: "dark" });
-  for (const name of ["Overview", "Peers", "Lookup", "Values", "Spaces", "Topics", "Files", "Folders", "Streams", "Limits", "Tokens", "Logs"]) {
+async function everyPageFitsAndIsAccessible() {
+  const found = [];
+  for (const name of await page.locator("nav a").allTextContents()) {
     await open(name);
-    await page.locator("h1").waitFor();
-    const [wide, nameless] = await page.evaluate(() => [document.scrollingElement.scrollWidth > innerWidth,
-      [...document.querySelectorAll("button, input, textarea, select")].filter((e) =>
-        !(e.labels?.length || e.getAttribute("aria-label") || e.textContent.trim())).map((e) => e.outerHTML)]);
-    assert.ok(!wide, `${name} is wider than a phone`);
-    const cut = await page.evaluate(() => [...document.querySelectorAll(".scroll, .chart strong")].filter((e) =>
-      e.scrollWidth > e.clientWidth + 1).map((e) => e.getAttribute("aria-label") ?? e.textContent));
-    assert.deepEqual(cut, [], `${name}: cut on a phone`);
-    assert.deepEqual(nameless, [], `${name}: nothing for a screen reader to say`);
+    await page.locator("nav a[aria-current]").getByText(name).waitFor();
+    if (!["Overview", "Streams", "Tokens", "Logs", "Values"].includes(name)) await page.locator("tbody tr").first().waitFor();
+    // Only the contrast depends on the theme, so the slow run of all rules is not repeated.
+    for (const [size, colorScheme, rules] of [[DESKTOP, "light"], [PHONE, "dark", ["color-contrast"]]]) {
+      await page.setViewportSize(size);
+      await page.emulateMedia({ colorScheme });
+      found.push(...[...await layoutProblems(page), ...await axeProblems(page, rules)].map((problem) => `${name}, ${size.width} px: ${problem}`));
+    }
   }
+  assert.deepEqual(found, []);
 }
 
 async function strangersMeetALogin() {
@@ -372,9 +400,9 @@ async function aStoppedNodeIsToldAsGone() {
 }
 
 let failed = 0;
-for (const test of [theLinkLogsIn, peersAreOnRingAndTable, aLookupIsDrawnHopByHop, valuesAreSetChangedAndDeleted,
+for (const test of [theLinkLogsIn, peersAreOnRingAndTable, aNamedPeerAppearsInTheCrawledSwarm, aLookupIsDrawnHopByHop, valuesAreSetChangedAndDeleted,
   aSpaceIsMadeAndFilled, aTopicCarriesWords, filesGoInAndOut, aLinkIsBrowsedAndItsPicturesAreShown, contentFromAPeerNeverRuns, aChangedFileIsNotOffered, focusStaysWhenAnotherRowGoes, anotherTabIsLetIn, aSubscriptionOutlivesItsConnection,
-  aLimitIsSetAndLifted, aTokenIsCreatedAndRevoked, aSpaceIsRenamed, aSyncedFolderIsControlled, logsAreFiltered, everyPageFitsAPhoneAndHasNames, strangersMeetALogin, aStoppedNodeIsToldAsGone]) {
+  aLimitIsSetAndLifted, aTokenIsCreatedAndRevoked, aSpaceIsRenamed, aSyncedFolderIsControlled, logsAreFiltered, everyPageFitsAndIsAccessible, strangersMeetALogin, aStoppedNodeIsToldAsGone]) {
   try {
     await test();
     console.log(`ok   ${test.name}`);

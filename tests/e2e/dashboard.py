@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The dashboard, clicked through in headless Chromium by dashboard.mjs. Needs chromium, node and playwright-core, which
+"""The dashboard, clicked through in headless Chromium by dashboard.mjs. Needs chromium, node, playwright-core and axe-core, which
 ./dev test installs; set GN_SHOTS to a folder to get a picture of a failure."""
 import json
 import os
@@ -25,8 +25,9 @@ GALLERY = {
 def missing():
     if not shutil.which("node"):
         return "node is missing"
-    if not os.path.isdir(os.path.join(TOOLS, "node_modules/playwright-core")):
-        return "playwright-core is missing in build/tools"
+    for package in ("playwright-core", "axe-core"):
+        if not os.path.isdir(os.path.join(TOOLS, "node_modules", package)):
+            return f"{package} is missing in build/tools"
     return None if shutil.which("chromium") else "chromium is missing"
 
 
@@ -63,7 +64,7 @@ def people_click_through_the_dashboard():
         check(link.startswith(node.api + "/#l"), link)
         with open(os.path.join(node.dir, "api.token")) as file:
             token = file.read().strip()
-        env = dict(os.environ, GN_TOOLS=TOOLS, GN_CHROMIUM=shutil.which("chromium"))
+        env = dict(os.environ, GN_TOOLS=TOOLS, GN_CHROMIUM=shutil.which("chromium"), GN_CONFIG=os.path.join(node.dir, "config.ini"))
         run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e/dashboard.mjs"), link, token, theirs["link"], folder["link"], gallery_link],
                              env=env, capture_output=True, timeout=200 * PATIENCE)
         print(run.stdout.decode(), end="", flush=True)

@@ -1,0 +1,34 @@
+// dashboard_layout.mjs - checks the layout and the accessibility of the page that a browser tab currently shows.
+import { createRequire } from "node:module";
+
+const axeSource = createRequire(`${process.env.GN_TOOLS}/`)("axe-core").source;
+
+// Returns the violations of axe-core's serious and critical rules. `rules` optionally limits the check to some rules.
+export async function axeProblems(page, rules) {
+  if (!await page.evaluate(() => "axe" in window)) await page.evaluate(axeSource);
+  return page.evaluate(async (runOnly) => {
+    await Promise.all(document.getAnimations().map((animation) => animation.finished.catch(() => {}))); // A fade changes the contrast.
+    const { violations } = await axe.run({ resultTypes: ["violations"], preload: false, ...(runOnly && { runOnly }) });
+    return violations.filter((v) => ["serious", "critical"].includes(v.impact)).map((v) => `${v.id}: ${v.nodes[0].html}`);
+  }, rules);
+}
+
+// Returns a description of each element that is too narrow, too wide, cut off or covered by a toast.
+export const layoutProblems = (page) => page.evaluate(async () => {
+  const { toast, clearToasts } = await import("/ui/dom.js");
+  const all = (selector) => [...document.querySelectorAll(selector)].filter((e) => e.getBoundingClientRect().width > 1);
+  const describe = (problem) => (e) => `${problem}: ${e.getAttribute("aria-label") ?? e.outerHTML.slice(0, 100)}`;
+  const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+  scrollTo(0, 0);
+  toast("This error message is long enough to need several lines on a phone. ".repeat(3), true);
+  const box = document.querySelector(".toast:last-child").getBoundingClientRect();
+  const covered = all("a, button, input, select, textarea").filter((e) => overlap(box, e.getBoundingClientRect()));
+  clearToasts();
+  return [
+    ...covered.map(describe("covered by a toast")),
+    ...all("html").filter((e) => e.scrollWidth > innerWidth).map(() => "the page is wider than the window"),
+    ...all(".scroll, .chart strong, nav").filter((e) => e.scrollWidth > e.clientWidth + 1).map(describe("cut off")),
+    ...all("input:not([type=checkbox]), select, textarea").filter((e) => e.offsetWidth < 60).map(describe("too narrow")),
+    ...all(".chart").filter((e) => !e.querySelector(".y-axis").textContent || !e.querySelector(".x-axis").textContent).map(describe("no axes")),
+  ];
+});
