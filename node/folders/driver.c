@@ -14,7 +14,7 @@
 #define RETRY GN_SECONDS(2)      /* Pause before a batch that the engine could not store is offered again. */
 #define ROOT_CHECK GN_SECONDS(5) /* Mounting over the root, or renaming one of its parents, causes no event. */
 #define SCAN_VALID GN_SECONDS(5) /* Without events, a request for the status starts a scan if the last is older. */
-#define TRIM_AFTER GN_SECONDS(10)
+#define TRIM_AFTER GN_SECONDS(3) /* Time after a step at which the mapped pages of the database are released. */
 
 struct gn_folders_driver {
     const struct gn_alloc *alloc;
@@ -268,7 +268,7 @@ enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *i
     if (d->loaded && gn_folder_engine_deadline(d->engine) <= now) {
         gn_folder_engine_step(d->engine, now);
         now = gn_os_clock_now();
-        d->trim_at = now + TRIM_AFTER;
+        d->trim_at = gn_time_min(d->trim_at, now + TRIM_AFTER);
     } else if (now >= d->trim_at) {
         gn_lmdb_folder_trim(d->db);
         d->trim_at = now + GN_MINUTES(1); /* Serving content maps pages again. */
@@ -281,7 +281,8 @@ enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *i
 
 gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d)
 {
-    const gn_time_us own = d->backlog_len > 0 ? gn_time_min(d->retry_at, d->root_check_at) : d->root_check_at;
+    const gn_time_us periodic = gn_time_min(d->root_check_at, d->trim_at);
+    const gn_time_us own = d->backlog_len > 0 ? gn_time_min(d->retry_at, periodic) : periodic;
     return d->loaded ? gn_time_min(own, gn_folder_engine_deadline(d->engine)) : own;
 }
 
