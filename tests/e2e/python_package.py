@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import sys
 import threading
+import types
 
 from libswarm import PATIENCE, SANITIZED, Swarm, check, main, wait_for
 
@@ -346,6 +347,12 @@ def requests_of_all_methods():
             arguments = {p.name: samples.get(p.name, 1 if re.match("int|float|bool", p.annotation) else "x")
                          for p in inspect.signature(method).parameters.values()}
             raises(Recorded, asyncio.run, method(**arguments))
+
+    async def finish_transfer(*_):
+        return types.SimpleNamespace(root="x")
+
+    client._run_transfer = finish_transfer  # list_folder sends a second request after its transfer.
+    raises(Recorded, asyncio.run, client.list_folder("x", only="x"))
     return requests
 
 
