@@ -7,6 +7,8 @@
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
 
+#define RECOVERY_TRIES 3U
+
 /* One intent that is being carried out or recovered. */
 struct change {
     struct gn_folder_intent intent;
@@ -363,6 +365,15 @@ static void recover_attributes(struct gn_folder_intents *in, struct change *c)
         (void)carry_out(in, c);
 }
 
+/* An error may be transient, so it fails the step a few times. A path that stays unreadable must not stop the rest. */
+static void retry_recovery(struct gn_folder_intents *in, enum gn_err err)
+{
+    if (err != GN_OK && in->local.store->error == GN_OK && in->failed_recoveries < RECOVERY_TRIES) {
+        in->failed_recoveries++;
+        gn_folder_store_fail(in->local.store, err);
+    }
+}
+
 void gn_folder_intents_recover(struct gn_folder_intents *in)
 {
     struct gn_folder_store *s = in->local.store;
@@ -373,12 +384,14 @@ void gn_folder_intents_recover(struct gn_folder_intents *in)
         if (c.intent.action == GN_FOLDER_DO_SET_ATTRIBUTES)
             recover_attributes(in, &c);
         else if (moves_dir(&c.intent))
-            (void)settle_moved_dir(in, &c);
+            retry_recovery(in, settle_moved_dir(in, &c));
         else if (c.intent.action == GN_FOLDER_DO_INSTALL && c.intent.goal.kind == GN_FOLDER_DIR)
-            (void)settle_in_place(in, &c);
+            retry_recovery(in, settle_in_place(in, &c));
         else if (c.row.base.content.kind != GN_FOLDER_DIR) /* The scanner notices a removed directory. */
             recover_file(in, &c);
         (void)gn_folder_store_del(s, &cursor.key);
         gn_folder_index_review_path(in->local.index, c.row.path);
     }
+    if (s->error == GN_OK)
+        in->failed_recoveries = 0;
 }

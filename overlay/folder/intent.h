@@ -27,6 +27,7 @@ struct gn_folder_intents {
     struct gn_folder_local local;
     struct gn_folder_trash *trash;
     struct gn_folder_wants *wants;
+    unsigned failed_recoveries;
     struct gn_buffer order; /* The paths of the stored intents, as consecutive strings. */
 };
 
