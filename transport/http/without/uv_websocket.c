@@ -63,7 +63,8 @@ enum gn_err gn_uv_ws_client_open(struct gn_uv_ws_client **out, struct gn_http_cl
 {
     (void)http;
     (void)config;
-    *out = NULL;
+    if (out)
+        *out = NULL;
     return GN_E_UNSUPPORTED;
 }
 
