@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "base/os_compat.h"
 
 static gn_time_us monotonic_us(clockid_t clock)
 {

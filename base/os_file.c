@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_compat_file.h"
 #include "base/plain.h"
 
 /* A buffer that grows while a file is read. One of its `cap` bytes is reserved for the NUL. */

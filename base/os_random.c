@@ -3,7 +3,8 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/random.h>
+
+#include "base/os_compat.h"
 
 enum gn_err gn_os_random_fill(void *out, size_t len)
 {

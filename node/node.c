@@ -109,7 +109,8 @@ static uint32_t connections_max(const struct gn_config *c)
 {
     uint64_t wanted = gn_config_number(c, GN_CONF_CONNECTIONS_MAX);
     struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY && limit.rlim_cur < wanted * 2)
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY &&
+        (uint64_t)limit.rlim_cur < wanted * 2)
         wanted = limit.rlim_cur / 2;
     return (uint32_t)(wanted < 4 ? 4 : wanted);
 }

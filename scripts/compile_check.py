@@ -59,10 +59,13 @@ def main() -> int:
         system_folders = [f"{output_of('clang', '-print-resource-dir')}/include", libraries,
                           *(str(args.zig / "lib/zig/libc/include" / name) for name in header_folders)]
         options = ["-target", target, "-std=c11", "-fsyntax-only", "-nostdinc", "-I.", "-Iinclude", "-Wall", "-Wextra",
-                   "-Werror", "-fno-caret-diagnostics", '-DGN_VERSION="0"', '-DGN_BUILD="check"', "-DGN_HTTP2=1", "-DGN_HTTP3=1",
+                   "-Werror", "-fno-caret-diagnostics", '-DGN_BUILD="check"', "-DGN_HTTP2=1", "-DGN_HTTP3=1", "-DGN_SLOW_CHECKS",
+                   f'-DGN_VERSION="{(ROOT / "CMakeLists.txt").read_text().split("ghostnet VERSION ")[1].split()[0]}"',
                    *(f"-isystem{folder}" for folder in system_folders)]
         if args.system == "freebsd":
             options.append("-D__FreeBSD_version=1400000")  # zig's headers expect the compiler to define this.
+        if args.system == "macos":
+            options.append("-D__APPLE_USE_RFC_3542")
         with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("GN_JOBS", os.cpu_count() or 1))) as pool:
             failures = [text for text in pool.map(lambda path: errors_of(options, path), paths) if text]
     print("".join(failures) + f"{args.system}: {len(paths) - len(failures)} of {len(paths)} files compile")

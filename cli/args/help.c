@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/os_compat.h"
 #include "cli/args/cli.h"
 #include "node/config/config.h"
 

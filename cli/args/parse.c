@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_compat.h"
 #include "base/units.h"
 #include "cli/args/cli.h"
 #include "cli/args/service.h"

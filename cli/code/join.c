@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/os_compat.h"
 #include "base/os_file.h"
 #include "node/config/validate.h"
 #include "node/system/os_datadir.h"

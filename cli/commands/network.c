@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/id.h"
+#include "base/os_compat_file.h"
 #include "base/os_random.h"
 #include "cli/commands/cmd.h"
 

@@ -1,6 +1,5 @@
 /* cli/commands/node.c - the commands `run`, `stop`, `status`, `id` and `dashboard`. */
 #include <stdio.h>
-#include <stdio_ext.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/cmd.h"
+#include "cli/os_compat.h"
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
 

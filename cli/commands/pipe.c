@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -21,6 +20,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "base/os_compat.h"
 #include "cli/commands/cmd.h"
 #include "cli/commands/streams.h"
 #include "rpc/api/streams.h"

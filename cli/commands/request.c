@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -16,6 +15,7 @@
 #include "base/utf8.h"
 #include "cli/args/service.h"
 #include "cli/commands/cmd.h"
+#include "cli/os_compat.h"
 #include "cli/term/progress.h"
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_compat_file.h"
 #include "cli/args/service.h"
 #include "cli/commands/same_path.h"
 #include "cli/term/progress.h"

@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "cli/os_compat.h"
 #include "node/system/os_datadir.h"
 
 #define READY_TIMEOUT GN_SECONDS(20)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/units.h"
+#include "cli/os_compat.h"
 #include "cli/sim/cli_sim.h"
 #include "cli/sim/os_children.h"
 #include "rpc/json/json.h"

@@ -8,11 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
+#include "cli/os_compat.h"
 
 #define NOT_RUN 127 /* Exit code of a child that could not be run, following the shell convention. */
 
@@ -115,7 +115,7 @@ enum gn_err gn_children_fork(struct gn_children *c, uint64_t number, int (*run)(
 static int exec_self(void *argv, uint64_t number)
 {
     (void)number;
-    (void)execv("/proc/self/exe", *(char *const **)argv);
+    gn_os_exec_self(*(char *const **)argv);
     return NOT_RUN;
 }
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_random.h"
 #include "cli/commands/cmd.h"

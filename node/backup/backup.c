@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "node/backup/entries.h"
 #include "node/backup/os_sealed.h"

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "base/os_compat.h"
 #include "base/os_log.h"
 #include "node/api/server.h"
 #include "node/daemon/https.h"

@@ -1,11 +1,11 @@
 /* node/daemon/run.c - prepares the process for `ghostnet run` and starts the daemon. */
 #include "node/daemon/run.h"
 
-#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
 
+#include "base/os_compat.h"
 #include "node/daemon/daemon.h"
 
 /* Raises the open-file limit to its maximum, because every API connection and every open file needs a descriptor. */

@@ -187,7 +187,8 @@ static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
         .data = f, .ended = on_files_ended, .tick = on_files_tick, .lost = on_file_lost};
     struct rlimit limit;
     size_t ours = 1024;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY && limit.rlim_cur / 4U < ours)
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY &&
+        (uint64_t)limit.rlim_cur / 4U < ours)
         ours = (size_t)limit.rlim_cur / 4U;
     enum gn_err err = gn_files_pool_new(&f->pool, env, &owner, clamp_size(OPENS_MIN, ours / 4U, OPENS_MAX));
     if (!err)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "node/files/os_unpack.h"
 #include "node/files/os_walk.h"

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_compat_file.h"
 #include "base/utf8.h"
 #include "overlay/files/manifest.h"
 #include "storage/blob/os_blob_folder.h"

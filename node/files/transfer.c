@@ -539,6 +539,8 @@ static void run_sync_small_files(struct gn_files_work *w)
 {
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
+    if (!t->work_err && t->link.folder)
+        t->work_err = gn_blob_sync_target(t->target);
 }
 
 /* Goes through the folder's manifest again after a failed fsync, because any small file may have been lost. Returns

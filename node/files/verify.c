@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/check.h"
+#include "base/os_compat_file.h"
 #include "node/files/damage.h"
 
 #define CHECK_STEP (UINT64_C(64) * 1024U * 1024U) /* Bytes that one job hashes. */

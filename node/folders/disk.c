@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/os_compat_file.h"
 #include "storage/blob/merkle.h"
 #include "storage/blob/sha256_pair.h"
 

@@ -6,10 +6,10 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "base/os_compat.h"
 #include "node/folders/db.h"
 
 #define BATCHES_MAX 128U /* Maximum number of batches that wait for the engine. The space holds the other batches. */

@@ -174,12 +174,12 @@ size_t gn_addrs_choose(struct gn_addr *out, size_t cap, const struct gn_addrs_en
     return n;
 }
 
-enum scope { PUBLIC_V6, PUBLIC_V4, PRIVATE_V4, PRIVATE_V6, MACHINE };
+enum scope { PUBLIC_V6, PUBLIC_V4, PRIVATE_V4, PRIVATE_V6, SAME_HOST };
 
 static enum scope scope_of(const struct gn_addr *a)
 {
     if (gn_addr_is_loopback(a))
-        return MACHINE;
+        return SAME_HOST;
     if (gn_addr_is_private(a))
         return a->family == GN_ADDR_V4 ? PRIVATE_V4 : PRIVATE_V6;
     return a->family == GN_ADDR_V4 ? PUBLIC_V4 : PUBLIC_V6;
@@ -199,7 +199,7 @@ size_t gn_addrs_order(struct gn_addr *out, size_t cap, const struct gn_addr *add
     /* The order in which address types alternate. Private IPv4 appears twice, because a LAN address and a VPN
      * address usually reach different peers. */
     static const enum scope round[] = {PUBLIC_V6, PUBLIC_V4, PRIVATE_V4, PRIVATE_V4, PRIVATE_V6};
-    size_t taken[MACHINE] = {0}, n = 0;
+    size_t taken[SAME_HOST] = {0}, n = 0;
     for (size_t i = 0; i < len * GN_ARRAY_LEN(round) && n < cap; i++) {
         const enum scope scope = round[i % GN_ARRAY_LEN(round)];
         const struct gn_addr *next = nth_in_scope(addrs, len, scope, taken[scope]++);
@@ -207,7 +207,7 @@ size_t gn_addrs_order(struct gn_addr *out, size_t cap, const struct gn_addr *add
             out[n++] = *next;
     }
     for (size_t i = 0; i < len && n < cap; i++)
-        if (scope_of(&addrs[i]) == MACHINE)
+        if (scope_of(&addrs[i]) == SAME_HOST)
             out[n++] = addrs[i];
     return n;
 }

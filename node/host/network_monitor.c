@@ -2,17 +2,14 @@
 #include "node/host/network_monitor.h"
 
 #include <errno.h>
-#include <linux/netlink.h>
-#include <linux/rtnetlink.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/timerfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "base/os_compat.h"
 #include "node/host/addrs.h"
+#include "node/host/os_network_events.h"
 #include "transport/nat/os_route.h"
 
 /* Time without netlink messages to wait for before reacting, because one address change causes a burst of messages. */
@@ -24,8 +21,9 @@
 
 struct gn_network_monitor {
     struct gn_network_monitor_config config;
-    int fd, tick_fd;
-    uv_poll_t poll, tick;
+    int fd;
+    uv_poll_t poll;
+    struct gn_os_ticker tick;
     uv_timer_t settle;
     uint64_t addrs;                                    /* The result of gn_addrs_digest after the last change. */
     struct gn_os_route routes[2];                      /* The current IPv4 and IPv6 routes to the internet. */
@@ -95,33 +93,13 @@ static void on_settled(uv_timer_t *timer)
     w->config.on_change(w->config.owner, GN_NETWORK_CHANGE_PATHS);
 }
 
-static bool is_change(const struct nlmsghdr *m)
-{
-    return m->nlmsg_type == RTM_NEWADDR || m->nlmsg_type == RTM_DELADDR || m->nlmsg_type == RTM_NEWROUTE ||
-           m->nlmsg_type == RTM_DELROUTE || m->nlmsg_type == RTM_NEWRULE || m->nlmsg_type == RTM_DELRULE ||
-           m->nlmsg_type == RTM_NEWLINK;
-}
-
 static void on_netlink(uv_poll_t *poll, int status, int events)
 {
     struct gn_network_monitor *w = poll->data;
-    _Alignas(struct nlmsghdr) char buf[8192];
     (void)events;
-    bool changed = false;
     if (status < 0) /* libuv stops the handle when the socket has an error. The next read clears the error. */
         (void)uv_poll_start(poll, UV_READABLE, on_netlink);
-    for (;;) {
-        ssize_t n = recv(w->fd, buf, sizeof buf, MSG_DONTWAIT);
-        if (n < 0 && errno == ENOBUFS) { /* The kernel dropped messages, so assume that the network has changed. */
-            changed = w->overrun = true;
-            continue;
-        }
-        if (n <= 0)
-            break;
-        size_t left = (size_t)n;
-        for (struct nlmsghdr *m = (struct nlmsghdr *)(void *)buf; NLMSG_OK(m, left); m = NLMSG_NEXT(m, left))
-            changed = changed || is_change(m);
-    }
+    const bool changed = gn_os_netlink_read(w->fd, &w->overrun);
     if (!uv_is_active((uv_handle_t *)&w->settle))
         w->unsettled_ms = uv_now(poll->loop);
     if (changed && uv_now(poll->loop) - w->unsettled_ms < SETTLE_MAX_MS)
@@ -146,14 +124,11 @@ static bool observed_ip_changed(struct gn_network_monitor *w)
     return moved;
 }
 
-static void on_tick(uv_poll_t *poll, int status, int events)
+static void on_tick(void *data)
 {
-    struct gn_network_monitor *w = poll->data;
-    uint64_t times = 0;
-    (void)status;
-    (void)events;
-    if (read(w->tick_fd, &times, sizeof times) != (ssize_t)sizeof times)
-        return;
+    struct gn_network_monitor *w = data;
+    if (!GN_LINUX && digest_addrs() != w->addrs) /* Other systems have no netlink, so the addresses are polled. */
+        (void)uv_timer_start(&w->settle, on_settled, SETTLE_MS, 0);
     gn_time_us suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
     gn_time_us slept = gn_time_sub(suspended, w->suspended);
     w->suspended = suspended;
@@ -174,41 +149,13 @@ static void on_tick(uv_poll_t *poll, int status, int events)
     w->config.on_change(w->config.owner, GN_NETWORK_CHANGE_PATHS);
 }
 
-/* Creates the periodic timer on CLOCK_BOOTTIME. That clock advances during suspend, so the timer fires as soon as
- * the machine resumes. */
-static int open_tick(void)
-{
-    int fd = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
-    struct itimerspec every = {.it_interval.tv_sec = TICK_S, .it_value.tv_sec = TICK_S};
-    if (fd >= 0 && timerfd_settime(fd, 0, &every, NULL) != 0) {
-        (void)close(fd);
-        return -1;
-    }
-    return fd;
-}
-
-static int open_netlink(void)
-{
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
-    struct sockaddr_nl addr = {.nl_family = AF_NETLINK,
-                               .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE |
-                                            RTMGRP_IPV6_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_RULE |
-                                            1U << (RTNLGRP_IPV6_RULE - 1U)};
-    if (fd >= 0 && bind(fd, (struct sockaddr *)&addr, sizeof addr) != 0) {
-        (void)close(fd);
-        return -1;
-    }
-    return fd;
-}
-
 enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct gn_network_monitor_config *config)
 {
     struct gn_network_monitor *w = calloc(1, sizeof *w);
     *out = NULL;
     if (!w)
         return GN_E_NO_MEMORY;
-    w->tick_fd = open_tick();
-    if (w->tick_fd < 0) {
+    if (!gn_os_ticker_start(&w->tick, config->loop, TICK_S, on_tick)) {
         enum gn_err err = gn_err_from_errno(errno);
         free(w);
         return err;
@@ -221,11 +168,9 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
     w->wall_ahead_s = wall_ahead();
     w->open_handles = 2;
     (void)uv_timer_init(config->loop, &w->settle);
-    (void)uv_poll_init(config->loop, &w->tick, w->tick_fd);
     w->settle.data = w;
-    w->tick.data = w;
-    (void)uv_poll_start(&w->tick, UV_READABLE, on_tick);
-    w->fd = open_netlink();
+    w->tick.handle.data = w;
+    w->fd = gn_os_netlink_open();
     if (w->fd < 0) {
         /* Some containers forbid netlink sockets. The timer still detects a resume and a change of the observed
          * address. */
@@ -246,7 +191,8 @@ static void on_closed(uv_handle_t *handle)
         return;
     if (w->fd >= 0)
         (void)close(w->fd);
-    (void)close(w->tick_fd);
+    if (w->tick.fd >= 0)
+        (void)close(w->tick.fd);
     free(w);
 }
 
@@ -255,7 +201,7 @@ void gn_network_monitor_close(struct gn_network_monitor *w)
     if (!w)
         return;
     uv_close((uv_handle_t *)&w->settle, on_closed);
-    uv_close((uv_handle_t *)&w->tick, on_closed);
+    uv_close(&w->tick.handle, on_closed);
     if (w->fd >= 0)
         uv_close((uv_handle_t *)&w->poll, on_closed);
 }

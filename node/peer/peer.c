@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_compat_file.h"
 #include "node/api/server.h"
 #include "node/node.h"
 #include "node/peer/fork.h"
@@ -184,7 +184,7 @@ static void free_node(struct gn_peer *p)
     p->node->dir.lock_fd = -1;
     gn_node_free(p->node);
     gn_rpc_server_free(p->api);
-    (void)fcntl(lock, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
+    (void)gn_os_lock_file(lock, F_UNLCK);
     (void)close(lock);
     if (p->fork_guard >= 0)
         (void)close(p->fork_guard);

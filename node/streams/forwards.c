@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/os_compat_socket.h"
 #include "node/streams/socket.h"
 #include "transport/udp/os_sockaddr.h"
 

@@ -14,6 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/os_compat_socket.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define READ_BYTES 65536U
@@ -228,9 +229,8 @@ bool gn_bridge_socket_adopt_pair(struct gn_bridge *b, int fd, const struct gn_br
 
 static bool leads_to_this_process(int fd)
 {
-    struct ucred listener;
-    socklen_t len = sizeof listener;
-    return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &len) != 0 || listener.pid == getpid();
+    const pid_t listener = gn_os_socket_peer_pid(fd);
+    return listener < 0 || listener == getpid();
 }
 
 void gn_bridge_socket_connect(struct gn_bridge *b, const struct gn_service_target *target)

@@ -15,6 +15,7 @@
 #include "base/addr.h"
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "base/os_compat_socket.h"
 #include "base/units.h"
 #include "node/system/os_datadir.h"
 #include "transport/seal/seal.h"

@@ -11,13 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/hex.h"
 #include "base/os_clock.h"
+#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_random.h"
 
@@ -122,8 +122,7 @@ static enum gn_err take_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX])
         return fail_datadir(why, gn_err_from_errno(errno), "cannot open", path, "check the owner of the data folder");
     /* Use an open file description lock. A process would lose a classic POSIX lock whenever it closed any other
      * descriptor for this file. */
-    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    if (fcntl(d->lock_fd, F_OFD_SETLK, &lock) != 0) {
+    if (gn_os_lock_file(d->lock_fd, F_WRLCK) != 0) {
         if (errno == EAGAIN || errno == EACCES)
             return explain_lock_holder(d, why);
         return fail_datadir(why, errno == EIO ? GN_E_IO : GN_E_UNSUPPORTED, "cannot lock", path,

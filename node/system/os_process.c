@@ -2,7 +2,6 @@
 #include "node/system/os_process.h"
 
 #include <dirent.h>
-#include <malloc.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -11,6 +10,8 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
+
+#include "base/os_compat.h"
 
 #define LARGE_PAGE ((size_t)2 << 20)
 #define MAPS_MAX 65536   /* The default value of M_MMAP_MAX in glibc. */

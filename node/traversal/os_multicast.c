@@ -7,12 +7,9 @@
 #include <unistd.h>
 
 #include "base/addr_zone.h"
+#include "base/os_compat_socket.h"
 #include "transport/mdns/mdns.h"
 #include "transport/nat/os_route.h"
-
-#ifndef IPV6_MULTICAST_ALL
-#define IPV6_MULTICAST_ALL 29 /* The value from linux/in6.h, which cannot be included together with netinet/in.h. */
-#endif
 
 static const uint8_t group4[4] = {224, 0, 0, 251};
 static const uint8_t group6[16] = {0xff, 0x02, [15] = 0xfb};
@@ -192,7 +189,10 @@ static bool join_group4(int fd, unsigned index)
     memcpy(&r.imr_multiaddr, group4, sizeof group4);
     return setsockopt(fd, IPPROTO_IP, IP_ADD_MEMBERSHIP, &r, sizeof r) == 0 &&
            setsockopt(fd, IPPROTO_IP, IP_MULTICAST_IF, &r, sizeof r) == 0 &&
-           set_int_option(fd, IPPROTO_IP, IP_MULTICAST_ALL, 0) && set_int_option(fd, IPPROTO_IP, IP_MULTICAST_TTL, 255);
+#ifdef IP_MULTICAST_ALL /* BSD always behaves as if this option were 0. */
+           set_int_option(fd, IPPROTO_IP, IP_MULTICAST_ALL, 0) &&
+#endif
+           set_int_option(fd, IPPROTO_IP, IP_MULTICAST_TTL, 255);
 }
 
 static bool join_group6(int fd, unsigned index)

@@ -4,14 +4,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "storage/blob/os_blob_tree.h"
 #include "storage/blob/sha256_pair.h"

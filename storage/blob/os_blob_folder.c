@@ -4,14 +4,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/os_compat_file.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_tree.h"
 
@@ -58,7 +57,7 @@ static int open_beneath(int root, const char *path)
     const struct open_how how = {.flags = FLAGS, .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
     long fd = -1;
     for (unsigned tries = 0; tries < 100U; tries++) { /* openat2 fails with EAGAIN if it races with a rename. */
-        fd = syscall(SYS_openat2, root, *path ? path : ".", &how, sizeof how);
+        fd = gn_os_openat2(root, *path ? path : ".", &how);
         if (fd >= 0 || errno != EAGAIN)
             break;
     }

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,11 +10,11 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/name.h"
+#include "base/os_compat_file.h"
 #include "base/utf8.h"
 #include "storage/blob/blob_state.h"
 #include "storage/blob/os_blob_folder.h"

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_compat_file.h"
 #include "storage/blob/os_blob_tree.h"
 
 uint32_t gn_blob_sync_begin(struct gn_blob_dir *d)
@@ -69,6 +70,17 @@ enum gn_err gn_blob_sync_all(struct gn_blob_dir *d, uint32_t *seen)
     *seen = d->lost;
     (void)pthread_mutex_unlock(&d->disks_lock);
     (void)pthread_mutex_unlock(&d->sync_lock);
+    return e;
+}
+
+enum gn_err gn_blob_sync_target(const char *path)
+{
+    if (GN_LINUX || !path)
+        return GN_OK;
+    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const enum gn_err e = fd >= 0 && syncfs(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+    if (fd >= 0)
+        (void)close(fd);
     return e;
 }
 

@@ -23,6 +23,9 @@ GN_MUST_CHECK enum gn_err gn_blob_sync_note(struct gn_blob_dir *d, int fd);
  * written since the last call with this `*seen` may be lost, even if it can still be read. This function is slow, so
  * call it on a worker thread. */
 GN_MUST_CHECK enum gn_err gn_blob_sync_all(struct gn_blob_dir *d, uint32_t *seen);
+/* Syncs the folder `path` and everything below it on systems without syncfs, where gn_blob_sync_all is only certain to
+ * cover the blob folder. Does nothing on Linux, or if `path` is NULL. */
+GN_MUST_CHECK enum gn_err gn_blob_sync_target(const char *path);
 void gn_blob_sync_end(struct gn_blob_dir *d);
 
 #endif

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "base/os_compat_file.h"
 #include "base/slice.h"
 
 /* Format of the header: "GNTREE" | version u8 | complete u8 | length u64 | id 32 | root 32 | checksum u64 | zeros. */

@@ -4,12 +4,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/syscall.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
+
+#include "base/os_compat_file.h"
 
 enum gn_err gn_os_tree_error(int errno_value)
 {
@@ -54,8 +53,9 @@ bool gn_os_tree_was_replaced(const struct gn_os_tree *t)
 /* Works like lstat for `name` in the directory `parent`. Returns -1 and sets errno on failure. */
 static int stat_name(const struct gn_os_tree *t, struct stat *out, bool *is_mount, int parent, const char *name)
 {
-    struct statx x;
     *is_mount = false;
+#if GN_LINUX && defined(STATX_ATTR_MOUNT_ROOT)
+    struct statx x;
     if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BASIC_STATS, &x) == 0) {
         *out = (struct stat){.st_dev = makedev(x.stx_dev_major, x.stx_dev_minor),
                              .st_ino = x.stx_ino,
@@ -67,6 +67,10 @@ static int stat_name(const struct gn_os_tree *t, struct stat *out, bool *is_moun
     } else if ((errno != ENOSYS && errno != EPERM) || fstatat(parent, name, out, AT_SYMLINK_NOFOLLOW) != 0) {
         return -1;
     }
+#else
+    if (fstatat(parent, name, out, AT_SYMLINK_NOFOLLOW) != 0)
+        return -1;
+#endif
     /* Only the devices of directories are compared, because overlayfs reports other devices for files. */
     *is_mount |= S_ISDIR(out->st_mode) && out->st_dev != t->attached.st_dev;
     return 0;
@@ -99,7 +103,7 @@ static int open_directory(struct gn_os_tree *t, char *path)
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
     if (t->walks || !*path)
         return walk_to_directory(t, path);
-    const int fd = (int)syscall(SYS_openat2, t->fd, path, &how, sizeof how);
+    const int fd = (int)gn_os_openat2(t->fd, path, &how);
     if (fd >= 0 || (errno != ENOSYS && errno != EPERM && errno != EAGAIN))
         return fd;
     t->walks = errno != EAGAIN; /* openat2 fails with EAGAIN if it races with a rename. */

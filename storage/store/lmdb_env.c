@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/slice.h"
 #include "storage/store/lmdb_check.h"

@@ -9,6 +9,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/os_compat_socket.h"
+
 enum gn_err gn_uv_http_socket_err(int uv_result)
 {
     /* On Linux, libuv's error codes are negated errno values. */

@@ -8,15 +8,8 @@
 #include <unistd.h>
 
 #include "base/addr_zone.h"
+#include "base/os_compat_socket.h"
 #include "transport/udp/os_sockaddr.h"
-
-/* Older C libraries do not define these options of Linux 4.18 and 5.0. */
-#ifndef UDP_SEGMENT
-#define UDP_SEGMENT 103
-#endif
-#ifndef UDP_GRO
-#define UDP_GRO 104
-#endif
 
 #define HEADERS 48           /* Size of the IPv6 and UDP headers. */
 #define COALESCED_MAX 65536U /* The largest message that receive offload (GRO) produces. */
@@ -32,13 +25,13 @@ struct control {
 static int system_sendmmsg(void *ctx, int fd, struct mmsghdr *messages, unsigned count, int flags)
 {
     (void)ctx;
-    return sendmmsg(fd, messages, count, flags);
+    return GN_OS_SENDMMSG(fd, messages, count, flags);
 }
 
 static int system_recvmmsg(void *ctx, int fd, struct mmsghdr *messages, unsigned count, int flags)
 {
     (void)ctx;
-    return recvmmsg(fd, messages, count, flags, NULL);
+    return GN_OS_RECVMMSG(fd, messages, count, flags);
 }
 
 static const struct gn_os_udp_calls system_calls = {.sendmmsg = system_sendmmsg, .recvmmsg = system_recvmmsg};
@@ -150,7 +143,7 @@ struct arrival {
 
 static void read_control(struct arrival *out, struct msghdr *m)
 {
-    for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c; c = CMSG_NXTHDR(m, c)) {
+    for (struct cmsghdr *c = CMSG_FIRSTHDR(m); c; c = gn_os_next_control(m, c)) {
         if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO) {
             struct in_pktinfo info;
 

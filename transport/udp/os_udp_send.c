@@ -5,13 +5,9 @@
 #include <sys/socket.h>
 
 #include "base/addr_zone.h"
+#include "base/os_compat_socket.h"
 #include "transport/udp/os_sockaddr.h"
 #include "transport/udp/os_udp.h"
-
-/* Older C libraries do not define this option of Linux 4.18. */
-#ifndef UDP_SEGMENT
-#define UDP_SEGMENT 103
-#endif
 
 /* Maximum number of datagrams in one offloaded send. This is the value of UDP_MAX_SEGMENTS before Linux 6.9. */
 #define SEGMENTS_MAX 64U
@@ -64,13 +60,13 @@ static void write_control(struct msghdr *h, const struct gn_os_udp_out *o, size_
             memcpy(&info.ipi6_addr, source.ip, sizeof info.ipi6_addr);
             memcpy(put_control(h, IPPROTO_IPV6, IPV6_PKTINFO, sizeof info), &info, sizeof info);
         } else {
-            struct in_pktinfo info = {.ipi_ifindex = 0};
+            struct in_pktinfo info = {.ipi_addr = {0}};
 
             memcpy(&info.ipi_spec_dst, o->train.local.ip, sizeof info.ipi_spec_dst);
             memcpy(put_control(h, IPPROTO_IP, IP_PKTINFO, sizeof info), &info, sizeof info);
         }
     }
-    if (o->train.ecn != 0) {
+    if (GN_LINUX && o->train.ecn != 0) { /* Other systems expect a different control message. */
         const int class = o->train.ecn & 3;
 
         memcpy(put_control(h, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_TCLASS : IP_TOS, sizeof class), &class,

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_compat.h"
 
 #define SLAB_BLOCKS 64U
 #define ALL_FREE UINT64_MAX

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/os_compat_socket.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define TRIES 64U

@@ -11,6 +11,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "base/os_compat_file.h"
 #include "transport/http/encode.h"
 #include "transport/http/h1/h1_write.h"
 #include "transport/http/uri.h"

@@ -1,12 +1,12 @@
 /* transport/http/server/uv_http_threads.c - runs one event loop and HTTP server per thread. */
 #include <ghostnet/http_server.h>
 
-#include <sched.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <uv.h>
 
 #include "base/check.h"
+#include "base/os_compat.h"
 #include "transport/http/server/os_ring.h"
 #include "transport/http/server/uv_http_base.h"
 
@@ -32,9 +32,7 @@ struct gn_uv_http_threads {
 
 static unsigned count_usable_cores(void)
 {
-    cpu_set_t set;
-    CPU_ZERO(&set);
-    int n = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;
+    const int n = gn_os_processor_count();
     return n > 0 ? (unsigned)n : 1;
 }
 
