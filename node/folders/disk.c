@@ -320,7 +320,8 @@ static enum gn_err disk_set_attributes(void *ctx, const char *path, uint8_t mode
     struct gn_folders_disk *d = ctx;
     const int64_t rest = mtime_ns % NS_PER_S;
     const struct timespec times[] = {
-        {.tv_nsec = UTIME_OMIT}, {.tv_sec = mtime_ns / NS_PER_S - (rest < 0), .tv_nsec = rest + (rest < 0) * NS_PER_S}};
+        {.tv_nsec = UTIME_OMIT},
+        {.tv_sec = (time_t)(mtime_ns / NS_PER_S - (rest < 0)), .tv_nsec = (long)(rest + (rest < 0) * NS_PER_S)}};
     struct stat st = {0};
     int fd = -1;
     const enum gn_err err = gn_os_tree_open(&d->tree, &fd, path, O_RDONLY);

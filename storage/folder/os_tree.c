@@ -61,8 +61,8 @@ static int stat_name(const struct gn_os_tree *t, struct stat *out, bool *is_moun
                              .st_ino = x.stx_ino,
                              .st_mode = x.stx_mode,
                              .st_size = (off_t)x.stx_size,
-                             .st_mtim = {.tv_sec = x.stx_mtime.tv_sec, .tv_nsec = x.stx_mtime.tv_nsec},
-                             .st_ctim = {.tv_sec = x.stx_ctime.tv_sec, .tv_nsec = x.stx_ctime.tv_nsec}};
+                             .st_mtim = {.tv_sec = (time_t)x.stx_mtime.tv_sec, .tv_nsec = (long)x.stx_mtime.tv_nsec},
+                             .st_ctim = {.tv_sec = (time_t)x.stx_ctime.tv_sec, .tv_nsec = (long)x.stx_ctime.tv_nsec}};
         *is_mount = (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
     } else if ((errno != ENOSYS && errno != EPERM) || fstatat(parent, name, out, AT_SYMLINK_NOFOLLOW) != 0) {
         return -1;
