@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <stdio.h>
 
+#include "base/check.h"
 #include "base/os_file.h"
 #include "node/folders/folder.h"
 #include "node/folders/place.h"
@@ -415,6 +416,7 @@ void gn_folders_leave(struct gn_folders *all, struct gn_api_call *call, const st
     if (!need_folder(all, call, id))
         return;
     struct slot *slot = find_slot(all, id);
+    GN_CHECK(slot);
     slot->closing = true;
     slot->leave = call;
     gn_synced_folder_close(slot->folder, true, on_folder_closed, slot);

@@ -354,8 +354,9 @@ static void *accept_probe(void *owner, struct gn_link_stream *stream, const stru
     static const struct gn_link_stream_ops request_ops = {.data = on_request_data, .closed = on_request_closed};
     struct gn_probe_server *server = owner;
     (void)peer;
-    if (server->inbound_len == INBOUND_MAX)
-        drop_inbound(GN_CONTAINER_OF(gn_list_first(&server->inbound), struct inbound, node), GN_LINK_BUSY);
+    struct gn_list_node *oldest = gn_list_first(&server->inbound);
+    if (oldest && server->inbound_len == INBOUND_MAX)
+        drop_inbound(GN_CONTAINER_OF(oldest, struct inbound, node), GN_LINK_BUSY);
     struct inbound *in = gn_alloc_zeroed(server->alloc, 1, sizeof *in);
     if (!in)
         return NULL;

@@ -504,7 +504,7 @@ bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable)
     struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_BROKEN));
     while (work < STEP_RECORDS && gn_folder_store_next(s, &c)) {
         const struct group group = load_group(s, last_number(&c));
-        /* An own group stays while some of its batches may still have to be output or retracted. */
+        /* A group that this member wrote stays while some of its batches may still have to be output or retracted. */
         if (group.own && group.present > 0 &&
             (gn_folder_store_count(s, GN_FOLDER_T_OUTBOX) > 0 || (writable && is_in(s, GN_FOLDER_T_RETIRED, group.id))))
             continue;
