@@ -177,10 +177,11 @@ static enum gn_err send_push(struct gn_pushes *all, size_t index, const struct c
 }
 
 /* Returns true if new writes may be pushed to the member now. A push sends entries before the member has replied, so
- * it requires an earlier completed sync, which proves that the member has the space's read key. */
+ * it requires an earlier completed sync, which proves that the member has the space's read key. A member that has
+ * refused entries gets a full sync instead, because only a sync shows that the problem is resolved. */
 static bool may_push(const struct gn_member *m)
 {
-    return m->synced_at && m->failures == 0 && gn_os_clock_now() >= m->push_after;
+    return m->synced_at && m->failures == 0 && !m->last.refused_there && gn_os_clock_now() >= m->push_after;
 }
 
 /* Returns the newest unacknowledged push to the member, or NULL if there is none. */

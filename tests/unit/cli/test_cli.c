@@ -124,7 +124,7 @@ static void a_line_ends_with_the_code_and_the_hint(void **state)
         {"peers list", 4, "no node is running"},
         {"add notes.txt", 4, "no node is running"},
         {"unshare", 2, "--unshare requires a value"},
-        {"send a.txt", 2, "'ghostnet share a.txt'"},
+        {"send a.txt", 3, "cannot send a.txt"},
         {"rm notes", 2, "'ghostnet kv del notes'"},
         {"put a b", 2, "'ghostnet kv put a b'"},
         {"kv put", 2, "--from FILE"},
