@@ -38,6 +38,7 @@ struct gn_topics_topic {
     gn_time_us keep_until;    /* When to leave the topic if it has no subscribers. */
     gn_time_us announce_at;   /* When to announce membership again, or GN_TIME_NEVER if no announcement is scheduled. */
     unsigned announce_failed; /* The number of consecutive failed announcements. */
+    bool announced_on_lan;    /* The latest announcement succeeded, but reached no node outside this node's LAN. */
     struct gn_topics_found found[GN_GOSSIP_MEMBERS_MAX];
     size_t found_len;
     bool searched;
@@ -208,6 +209,23 @@ static void topics_forget_ops(struct gn_topics *t)
 
 /* ---- Announcing ---- */
 
+/* Returns true if a node outside this node's LAN replied to the finished operation. A neighbour on the LAN may have a
+ * public IPv6 address, so the address is also compared with this node's own networks. */
+static bool reached_beyond_lan(const struct gn_topics *t, const struct gn_op_event *done)
+{
+    struct gn_addr ours[GN_HOST_ADDRS_MAX];
+    const size_t ours_len = gn_host_addrs(t->config.host, ours);
+    for (size_t i = 0; i < done->closest_len; i++) {
+        const struct gn_addr *addr = &done->closest[i].addr;
+        bool local = gn_addr_is_private(addr);
+        for (size_t j = 0; j < ours_len && !local; j++)
+            local = gn_addr_group(&ours[j]) == gn_addr_group(addr);
+        if (!local)
+            return true;
+    }
+    return false;
+}
+
 static void on_announced(void *data, const struct gn_op_event *ev)
 {
     struct gn_topics_op *op = data;
@@ -220,6 +238,7 @@ static void on_announced(void *data, const struct gn_op_event *ev)
         return;
     bool done = !ev->err && ev->stored > 0;
     unsigned doubled = topic->announce_failed < RETRY_DOUBLED_MAX ? topic->announce_failed : RETRY_DOUBLED_MAX;
+    topic->announced_on_lan = done && !reached_beyond_lan(t, ev);
     topic->announce_failed = done ? 0 : topic->announce_failed + 1U;
     topic->announce_at = gn_time_add(gn_os_clock_now(), done ? ANNOUNCE_EVERY : RETRY_FIRST << doubled);
     topics_arm(t);
@@ -232,6 +251,7 @@ static void topics_announce(struct gn_topics *t, struct gn_topics_topic *topic)
                                  .target = topic->target,
                                  .ttl_s = GN_TOPICS_ANNOUNCE_FOR_S};
     topic->announce_at = GN_TIME_NEVER;
+    topic->announced_on_lan = false;
     topics_note_addrs(t);
     if (topics_begin_op(t, &command, on_announced))
         topic->announce_at = gn_time_add(gn_os_clock_now(), RETRY_FIRST);
@@ -303,6 +323,9 @@ static void on_found(void *data, const struct gn_op_event *ev)
     struct gn_topics_topic *topic = t ? topics_find(t, &op->target) : NULL;
     if (topic)
         topics_note_found(topic, op->found, op->found_len);
+    /* Members elsewhere cannot read a record that is stored only on this LAN, so announce again once that can help. */
+    if (topic && topic->announced_on_lan && reached_beyond_lan(t, ev))
+        topic->announce_at = gn_time_min(topic->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
     if (t)
         (void)topics_step(t, &in);
     topics_end_op(op);
