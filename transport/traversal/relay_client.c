@@ -243,6 +243,9 @@ static void on_closed(void *user, enum gn_err err)
         rest_relay(client, &p->relay.id, lost_last ? AGAIN_LOST_LAST : AGAIN_LOST);
     else if (p->refused)
         rest_relay(client, &p->relay.id, AGAIN_REFUSED);
+    else if (err == GN_E_TIMEOUT && gn_traversal_io_hears(client->config.env->io, &p->relay.id))
+        /* The request was sent on a dead connection, but the relay responds on another one, so it is not silent. */
+        rest_relay(client, &p->relay.id, AGAIN_LOST_LAST);
     else
         rest_silent_relay(client, &p->relay.id, relays_len > 0);
     drop_circuits(client, &p->relay.id);
