@@ -113,14 +113,6 @@ size_t gn_qpath_begin_train(struct gn_quic_link *link)
     return gn_qpath_send_at(link) <= link->q->now ? (size_t)gn_qbbr_burst(&p->bbr) : 0;
 }
 
-size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic_stream *stream)
-{
-    const struct gn_qmtu *m = &link->path.mtu;
-    const size_t probe = stream && link->connected && !link->small ? gn_qmtu_probe_due(m, link->q->now) : 0;
-
-    return probe > 0 && stream->queued - stream->sent >= PROBE_BACKLOG * probe ? probe : m->size;
-}
-
 /* Returns the stream with the most unacknowledged bytes, or NULL. Retransmissions are attributed to that stream,
  * because ngtcp2 does not report which stream they belong to. */
 static const struct gn_quic_stream *stream_with_most_unacked(const struct gn_quic_link *link)
@@ -137,6 +129,19 @@ static const struct gn_quic_stream *stream_with_most_unacked(const struct gn_qui
         }
     }
     return best;
+}
+
+size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic_stream *stream)
+{
+    const struct gn_qmtu *m = &link->path.mtu;
+    const size_t probe = stream && link->connected && !link->small ? gn_qmtu_probe_due(m, link->q->now) : 0;
+
+    /* ngtcp2 pads PATH_CHALLENGE and PATH_RESPONSE to the full packet size. Only stream data reveals that the MTU has
+     * dropped, so a connection without any uses the minimum size. Otherwise path validation could fail forever. */
+    if (!stream && link->connected && m->size > GN_QMTU_MIN && m->watched.len == 0 && !stream_with_most_unacked(link)) {
+        return GN_QMTU_MIN;
+    }
+    return probe > 0 && stream->queued - stream->sent >= PROBE_BACKLOG * probe ? probe : m->size;
 }
 
 bool gn_qpath_packet_sent(struct gn_quic_link *link, const struct gn_qpath_packet *packet)
