@@ -55,7 +55,7 @@ struct numbered {
 
 static inline void numbered_make(struct numbered *x, uint32_t n)
 {
-    size_t len = 1 + (n * 7919U) % sizeof x->data;
+    size_t len = 1 + (size_t)(n * 7919U) % sizeof x->data;
     memset(&x->r, 0, sizeof x->r);
     fill_pattern(x->data, len, n);
     x->r.key.kind = (uint8_t)(1 + n % 3);
