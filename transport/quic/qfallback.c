@@ -8,6 +8,9 @@
  * margin. */
 #define VALIDATION_PTOS 4U
 #define VALIDATION_MARGIN GN_SECONDS(1)
+/* The timeout of a validation starts only when its first challenge can be sent, which an outage can delay. The recorded
+ * fallback path is therefore avoided for this much longer, unless ngtcp2 is seen to drop it. */
+#define LATE_VALIDATION GN_SECONDS(15)
 
 static gn_time_us current_pto(const struct gn_quic_link *link)
 {
@@ -19,6 +22,11 @@ static bool arrived_on(const struct gn_udp_packet *packet, const struct gn_addr 
     return gn_addr_eq(&packet->remote, remote) && gn_addr_eq(&packet->local, local);
 }
 
+static bool may_still_validate(const struct gn_quic_link *link)
+{
+    return link->fallback.until != 0 && link->q->now < gn_time_add(link->fallback.until, LATE_VALIDATION);
+}
+
 void gn_qfallback_choose(struct gn_quic_link *link, struct gn_addr *local, struct gn_addr *remote,
                          const struct gn_udp_packet *packet)
 {
@@ -27,7 +35,7 @@ void gn_qfallback_choose(struct gn_quic_link *link, struct gn_addr *local, struc
 
     gn_qaddr_get(local, &current->local);
     gn_qaddr_get(remote, &current->remote);
-    if (arrived_on(packet, local, remote)) {
+    if (arrived_on(packet, local, remote) || (may_still_validate(link) && arrived_on(packet, &f->local, &f->remote))) {
         return;
     }
     const bool is_validated = gn_addr_eq(remote, &link->remote) && gn_addr_eq(local, &link->local);
@@ -67,7 +75,7 @@ void gn_qfallback_sent(struct gn_quic_link *link, const ngtcp2_path *path)
     struct gn_quic_fallback *f = &link->fallback;
     struct gn_qaddr_path earlier;
 
-    if (link->q->now >= f->until || f->paths != 1) {
+    if (!may_still_validate(link) || f->paths != 1) {
         return;
     }
     gn_qaddr_path_set(&earlier, &f->local, &f->remote);
