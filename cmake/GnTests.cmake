@@ -122,11 +122,11 @@ function(gn_register name label timeout)
     add_test(NAME ${name} COMMAND ${command})
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
         ENVIRONMENT "${environment}")
-    # Long tests start first, so that no core is idle at the end. NAT tests run beside one other test at most, because they depend on timing.
+    # Long tests start first, so that no core is idle at the end. NAT tests reserve two cores, because they depend on timing.
     if(name STREQUAL "lint_tidy") # clang-tidy runs on all cores.
-        set_tests_properties(${name} PROPERTIES COST 200 PROCESSORS 3)
+        set_tests_properties(${name} PROPERTIES COST 200 PROCESSORS 2)
     elseif(label STREQUAL "nat")
-        set_tests_properties(${name} PROPERTIES COST 100 PROCESSORS 3)
+        set_tests_properties(${name} PROPERTIES COST 100 PROCESSORS 2)
     elseif(label MATCHES "^(e2e|interop|sim)$")
         set_tests_properties(${name} PROPERTIES COST 50)
     endif()
