@@ -390,13 +390,27 @@ static void requests_can_be_cancelled_and_repeated_at_any_time(void **state)
     assert_all_staged_like(1);
 }
 
+/* Returns true if the first MiB of file 0 is in its staging file. Bytes that were only received can still be lost. */
+static bool has_staged_one_mib(void *unused)
+{
+    (void)unused;
+    const int fd = open(path_of(0, "staged", 0), O_RDONLY | O_CLOEXEC);
+    bool staged = fd >= 0;
+    for (off_t at = 8; staged && at < (off_t)MIB; at += 16384) { /* The test data begins with 8 zero bytes. */
+        uint64_t word = 0;
+        staged = pread(fd, &word, sizeof word, at) == sizeof word && word != 0;
+    }
+    if (fd >= 0)
+        (void)close(fd);
+    return staged;
+}
+
 static void the_other_member_continues_when_the_author_leaves(void **state)
 {
-    uint64_t bytes = MIB;
     (void)state;
     (void)add_file(24 * MIB, true);
     want_file(0, false);
-    assert_true(world_run_until(&w, has_received, &bytes));
+    assert_true(world_run_until(&w, has_staged_one_mib, NULL));
     gn_folder_serve_detach(t.members[1].served);
     t.members[1].served = NULL;
     assert_true(world_run_until(&w, is_zero, &t.unfinished));
