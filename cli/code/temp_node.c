@@ -318,7 +318,7 @@ int gn_temp_node_ask(struct gn_temp_node *t, const char *question)
     json_t *message = NULL;
     int code = GN_EXIT_DONE;
     bool answered = false;
-    /* An empty line that precedes the question is no answer. A code that is pasted with its line break leaves one. */
+    /* An empty line before the question is not an answer. A code that is pasted with its line break leaves one. */
     while (!answered && has_input() && fgets(answer, sizeof answer, stdin))
         answered = *gn_cli_trim(answer) != '\0';
     (void)fprintf(stderr, "%s [y/N] ", question);
