@@ -37,6 +37,8 @@ make_tree() {
     mkdir -p "$2"
     debootstrap --variant=minbase "$1" "$2" "$(mirror)" >"$(log_of "debootstrap-$1")" 2>&1 ||
         die "debootstrap failed: see build/log/debootstrap-$1.log"
+    # Behind a proxy that inspects TLS, downloads need the certificates that the administrator added to this machine.
+    [ ! -d /usr/local/share/ca-certificates ] || cp -rL /usr/local/share/ca-certificates "$2/usr/local/share/"
     touch "$2/etc/gn-tree-ready"
 }
 
