@@ -1,7 +1,9 @@
 /* tests/unit/transport/test_uv_quic.c - QUIC over real sockets on loopback: two nodes on one libuv loop. */
 #include <errno.h>
+#include <netinet/in.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "tests/support/gn_cmocka.h"
 #include "transport/quic/uv_quic.h"
@@ -239,9 +241,26 @@ static void eight_megabytes_are_echoed_without_any_offload(void **state)
     transfer(&v4, PLAIN);
 }
 
+/* Linux fails with ENOTCONN for an unconnected socket. qemu-user does not implement the option. */
+static bool system_reports_mtu(void)
+{
+    const int fd = socket(AF_INET, SOCK_DGRAM, 0);
+    int mtu = 0;
+    socklen_t len = sizeof mtu;
+
+    assert_true(fd >= 0);
+    const bool implemented = getsockopt(fd, IPPROTO_IP, IP_MTU, &mtu, &len) == 0 || errno != ENOPROTOOPT;
+    assert_int_equal(close(fd), 0);
+    return implemented;
+}
+
 static void eight_megabytes_are_echoed_in_packets_as_large_as_loopback_takes(void **state)
 {
     (void)state;
+    if (!system_reports_mtu()) {
+        print_message("SKIPPED: this system does not implement IP_MTU\n");
+        skip();
+    }
     assert_true(gn_os_udp_loopback_payload() >= 1200);
     transfer(&v4, LARGE);
     transfer(&v6, LARGE);

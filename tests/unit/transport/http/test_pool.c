@@ -1,6 +1,7 @@
 /* tests/unit/transport/http/test_pool.c - blocks that are used again: their contents, their limit, missing memory. */
 #include "tests/support/gn_cmocka.h"
 
+#include <stdalign.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -43,7 +44,7 @@ static void replace_block(struct gn_http_pool *p, struct owned *o, struct gn_rng
     o->fill = 0;
     o->data = gn_alloc_zeroed(&p->alloc, 1, o->len);
     assert_non_null(o->data);
-    assert_int_equal((uintptr_t)o->data % 16, 0);
+    assert_int_equal((uintptr_t)o->data % alignof(max_align_t), 0);
     assert_is_untouched(o, o->len);
     o->fill = (uint8_t)(1 + gn_rng_below(rng, 255));
     fill_block(o, 0);
@@ -141,7 +142,7 @@ static void many_large_blocks_take_few_mappings(void **state)
                 continue;
             blocks[i] = gn_alloc_resize(&b.alloc, NULL, LARGE);
             assert_non_null(blocks[i]);
-            assert_int_equal((uintptr_t)blocks[i] % 16, 0);
+            assert_int_equal((uintptr_t)blocks[i] % alignof(max_align_t), 0);
             blocks[i][0] = i;
             blocks[i][LARGE / sizeof i - 1] = i;
         }
