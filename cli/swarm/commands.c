@@ -26,14 +26,14 @@ static const struct gn_cli_option dir_options[] = {DIR_OPTION, {0}};
 struct swarm_command {
     struct gn_cli *cli;
     struct gn_swarm_folder folder;
-    unsigned nodes[GN_SWARM_FOLDER_NODES_MAX]; /* The node numbers, initially in ascending order. */
+    unsigned nodes[GN_SWARM_RECORD_NODES_MAX]; /* The node numbers, initially in ascending order. */
 };
 
 static int with_swarm(struct gn_cli *cli, int (*run)(struct swarm_command *s))
 {
     struct swarm_command s = {.cli = cli};
 
-    for (unsigned i = 0; i < GN_SWARM_FOLDER_NODES_MAX; i++)
+    for (unsigned i = 0; i < GN_SWARM_RECORD_NODES_MAX; i++)
         s.nodes[i] = i;
     int code = gn_swarm_folder_locate(&s.folder, cli);
     if (!code)
@@ -59,7 +59,7 @@ static int parse_count(unsigned *out, const char *text, const char *what, unsign
 static int print_swarm_json(json_t *value)
 {
     if (!value)
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot print JSON: the folder's path is not UTF-8, or memory ran out");
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot print JSON: out of memory");
     gn_cli_print_json(value);
     json_decref(value);
     return GN_EXIT_DONE;
@@ -73,7 +73,7 @@ static json_int_t elapsed_ms(gn_time_us began)
 /* Stops all nodes and deletes the swarm's files. The nodes are killed, because their data is deleted anyway. */
 static int destroy_swarm(struct swarm_command *s)
 {
-    const int code = gn_swarm_nodes_stop(&s->folder, s->nodes, s->folder.nodes, SIGKILL);
+    const int code = gn_swarm_nodes_stop(&s->folder, s->nodes, s->folder.record.nodes, SIGKILL);
     return code ? code : gn_swarm_folder_remove(&s->folder);
 }
 
@@ -85,7 +85,7 @@ static int swarm_up(struct swarm_command *s)
     unsigned count = 0;
 
     gn_process_block_signals();
-    int code = parse_count(&count, s->cli->args[0], "number of nodes", 1, GN_SWARM_FOLDER_NODES_MAX);
+    int code = parse_count(&count, s->cli->args[0], "number of nodes", 1, GN_SWARM_RECORD_NODES_MAX);
     if (!code)
         code = gn_swarm_nodes_check_limits(&s->folder, count);
     if (!code)
@@ -103,11 +103,12 @@ static int swarm_up(struct swarm_command *s)
         return code;
     }
     if (s->cli->json)
-        return print_swarm_json(json_pack("{s:s,s:s,s:i,s:I}", "dir", s->folder.path, "network", s->folder.network,
-                                          "size", (int)count, "took_ms", elapsed_ms(began)));
+        return print_swarm_json(json_pack("{s:s,s:s,s:i,s:I}", "dir", s->folder.path, "network",
+                                          s->folder.record.network, "size", (int)count, "took_ms", elapsed_ms(began)));
     (void)printf("%u node%s joined in %.1f s\n", count, gn_cli_plural(count), (double)elapsed_ms(began) / 1000);
     (void)fflush(stdout);
-    gn_cli_say(s->cli, "The nodes run until 'ghostnet swarm down'. Try 'ghostnet swarm exec 0 crawl'.");
+    gn_cli_say(s->cli, "The nodes run until 'ghostnet swarm down%s'. Try 'ghostnet swarm exec%s 0 crawl'.",
+               s->folder.option, s->folder.option);
     return GN_EXIT_DONE;
 }
 
@@ -155,7 +156,7 @@ static int swarm_status(struct swarm_command *s)
     json_t *nodes = json_array();
     if (!s->cli->json)
         (void)printf("%5s  %-12s  %7s  %5s  %s\n", "node", "state", "pid", "peers", "address");
-    for (unsigned i = 0; i < f->nodes; i++) {
+    for (unsigned i = 0; i < f->record.nodes; i++) {
         json_t *node = gn_swarm_nodes_describe(f, i);
         if (json_array_append_new(nodes, node) != 0) {
             json_decref(nodes);
@@ -166,10 +167,10 @@ static int swarm_status(struct swarm_command *s)
             print_member(node);
     }
     if (s->cli->json)
-        return print_swarm_json(json_pack("{s:s,s:s,s:i,s:i,s:o}", "dir", f->path, "network", f->network, "size",
-                                          (int)f->nodes, "running", running, "nodes", nodes));
+        return print_swarm_json(json_pack("{s:s,s:s,s:i,s:i,s:o}", "dir", f->path, "network", f->record.network, "size",
+                                          (int)f->record.nodes, "running", running, "nodes", nodes));
     json_decref(nodes);
-    (void)printf("\n%d of %u nodes running in %s, network %s\n", running, f->nodes, f->path, f->network);
+    (void)printf("\n%d of %u nodes running in %s, network %s\n", running, f->record.nodes, f->path, f->record.network);
     return GN_EXIT_DONE;
 }
 
@@ -226,11 +227,12 @@ static int swarm_exec(struct swarm_command *s)
 
     int code = gn_swarm_folder_open(&s->folder, false);
     if (!code)
-        code = parse_count(&node, s->cli->args[0], "node", 0, s->folder.nodes ? s->folder.nodes - 1U : 0);
+        code = parse_count(&node, s->cli->args[0], "node", 0, s->folder.record.nodes ? s->folder.record.nodes - 1U : 0);
     if (code)
         return code;
     if (gn_swarm_folder_pid(&s->folder, node) == 0)
-        return gn_cli_fail(GN_EXIT_NO_NODE, "node %u is not running. See 'ghostnet swarm status'", node);
+        return gn_cli_fail(GN_EXIT_NO_NODE, "node %u is not running. See 'ghostnet swarm status%s'", node,
+                           s->folder.option);
     gn_swarm_folder_path(dir, &s->folder, node, "");
     return exec_for_member(s->cli, dir);
 }
@@ -280,7 +282,7 @@ static int parse_churn(struct churn_plan *plan, const struct gn_cli *cli, unsign
 /* Moves the nodes to replace to the end of s->nodes. Stopped nodes are chosen first, and the others at random. */
 static void choose_leavers(struct swarm_command *s, const struct churn_plan *plan)
 {
-    unsigned end = s->folder.nodes, scanned = plan->keep;
+    unsigned end = s->folder.record.nodes, scanned = plan->keep;
 
     for (unsigned chosen = 0; chosen < plan->count; chosen++) {
         while (scanned < end && gn_swarm_folder_pid(&s->folder, s->nodes[scanned]) != 0)
@@ -304,13 +306,15 @@ static int find_bootstrap(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_
         json_decref(node);
     }
     return *contact ? GN_EXIT_DONE
-                    : gn_cli_fail(GN_EXIT_NO_NODE, "no running node would remain for new nodes to join. Start again "
-                                                   "with 'ghostnet swarm down' and 'ghostnet swarm up'");
+                    : gn_cli_fail(GN_EXIT_NO_NODE,
+                                  "no running node would remain for new nodes to join. Start again "
+                                  "with 'ghostnet swarm down%s' and 'ghostnet swarm up N%s'",
+                                  s->folder.option, s->folder.option);
 }
 
 static int churn_round(struct swarm_command *s, const struct churn_plan *plan, unsigned round)
 {
-    const unsigned staying = s->folder.nodes - plan->count, *leavers = s->nodes + staying;
+    const unsigned staying = s->folder.record.nodes - plan->count, *leavers = s->nodes + staying;
     const gn_time_us began = gn_os_clock_now();
     char contact[GN_CONTACT_TEXT_MAX];
 
@@ -345,7 +349,7 @@ static int swarm_churn(struct swarm_command *s)
     gn_process_block_signals();
     int code = gn_swarm_folder_open(&s->folder, true);
     if (!code)
-        code = parse_churn(&plan, s->cli, s->folder.nodes);
+        code = parse_churn(&plan, s->cli, s->folder.record.nodes);
     if (!code && sodium_init() < 0)
         code = gn_cli_fail(GN_EXIT_FAILED, "cannot initialize the random number generator");
     for (unsigned round = 1; round <= plan.rounds && !code; round++) {
@@ -357,7 +361,8 @@ static int swarm_churn(struct swarm_command *s)
         code = churn_round(s, &plan, round);
         if (code == GN_EXIT_INTERRUPTED)
             gn_cli_say(s->cli, "the round was interrupted. The next churn replaces the stopped nodes first");
-        (void)fflush(stdout);
+        if (!code && gn_cli_end_line(s->cli))
+            return gn_cli_report_write_error(s->cli);
     }
     return code;
 }
@@ -395,7 +400,7 @@ static int swarm_down(struct swarm_command *s)
     int code = exists ? gn_swarm_folder_open(&s->folder, true) : GN_EXIT_DONE;
     int stopped = 0;
 
-    for (unsigned i = 0; !code && i < s->folder.nodes; i++)
+    for (unsigned i = 0; !code && i < s->folder.record.nodes; i++)
         stopped += gn_swarm_folder_pid(&s->folder, i) != 0;
     if (!code && exists)
         code = destroy_swarm(s);
@@ -403,7 +408,7 @@ static int swarm_down(struct swarm_command *s)
         return code;
     if (s->cli->json)
         return print_swarm_json(
-            json_pack("{s:s,s:i,s:i}", "dir", s->folder.path, "size", (int)s->folder.nodes, "stopped", stopped));
+            json_pack("{s:s,s:i,s:i}", "dir", s->folder.path, "size", (int)s->folder.record.nodes, "stopped", stopped));
     if (exists)
         (void)printf("stopped %d node%s and removed the swarm in %s\n", stopped, gn_cli_plural(stopped),
                      s->folder.path);

@@ -16,18 +16,18 @@
 #include "base/os_random.h"
 #include "cli/commands/cmd.h"
 #include "cli/demo/process.h"
-
-#define RECORD_PREFIX "ghostnet-swarm 1 "
+#include "node/system/os_datadir.h"
 
 static bool lock_swarm_file(int fd)
 {
     return fcntl(fd, F_SETLK, &(struct flock){.l_type = F_WRLCK, .l_whence = SEEK_SET}) == 0;
 }
 
-/* Returns the process that holds the lock of `fd`, 0 if the file is not locked, or -1 if the holder is unknown. */
+/* Returns the process that holds the write lock of `fd`, 0 if there is no such lock, or -1 if the holder is unknown.
+ * Read locks are ignored, because they belong to other programs, such as backup tools. */
 static pid_t lock_holder_of(int fd)
 {
-    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    struct flock lock = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
 
     if (fcntl(fd, F_GETLK, &lock) != 0)
         return -1;
@@ -47,17 +47,44 @@ void gn_swarm_folder_path(char out[GN_SWARM_FOLDER_PATH_MAX], const struct gn_sw
     (void)snprintf(out, GN_SWARM_FOLDER_PATH_MAX, "%s/node%u%.16s", f->path, node, suffix);
 }
 
+/* Sets f->option, with the path quoted for a shell if necessary. */
+static void set_dir_option(struct gn_swarm_folder *f)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-";
+    const char *quote = f->path[strspn(f->path, plain)] ? "\"" : "";
+    char escaped[2 * GN_SWARM_FOLDER_MAX] = "", *end = escaped;
+
+    for (const char *c = f->path; *c; c++) {
+        if (strchr("\"$`\\", *c))
+            *end++ = '\\';
+        *end++ = *c;
+    }
+    (void)snprintf(f->option, sizeof f->option, " --dir %s%s%s", quote, escaped, quote);
+}
+
+static bool is_json_text(const char *text)
+{
+    json_t *string = json_string(text);
+
+    json_decref(string);
+    return string != NULL;
+}
+
 int gn_swarm_folder_locate(struct gn_swarm_folder *f, const struct gn_cli *cli)
 {
-    const char *dir = gn_cli_value(cli, "dir");
-    char path[PATH_MAX];
+    const char *dir = gn_cli_value(cli, "dir"), *system = gn_datadir_system();
+    char path[PATH_MAX], own[PATH_MAX];
 
     *f = (struct gn_swarm_folder){.fd = -1};
     if (dir && !*dir)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --dir '': expected the path of a folder");
+    /* A swarm belongs to its user, even if the user's other commands are sent to the system service. */
+    const bool is_default = !dir && gn_datadir_default(own) == GN_OK &&
+                            (strcmp(cli->data_dir, own) == 0 || (system && strcmp(cli->data_dir, system) == 0));
+    const char *data_dir = is_default ? own : cli->data_dir;
     int code = dir ? GN_EXIT_DONE : gn_cli_require_data_dir(cli);
     if (!code)
-        code = gn_cli_absolute(path, dir ? dir : cli->data_dir);
+        code = gn_cli_absolute(path, dir ? dir : data_dir);
     if (code)
         return code;
     size_t len = strlen(path);
@@ -68,6 +95,10 @@ int gn_swarm_folder_locate(struct gn_swarm_folder *f, const struct gn_cli *cli)
                            "the path of the swarm's folder has more than %u bytes, which is too long for the nodes' "
                            "sockets. Choose a shorter path with --dir",
                            GN_SWARM_FOLDER_MAX - 1U);
+    if (cli->json && !is_json_text(f->path))
+        return gn_cli_fail(GN_EXIT_USAGE, "cannot use --json, because the path of the swarm's folder is not UTF-8");
+    if (!is_default)
+        set_dir_option(f);
     return GN_EXIT_DONE;
 }
 
@@ -104,9 +135,16 @@ bool gn_swarm_folder_exists(const struct gn_swarm_folder *f)
     return access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
 
+static int refuse_second_swarm(const struct gn_swarm_folder *f)
+{
+    return gn_cli_fail(GN_EXIT_REFUSED,
+                       "%s already contains a swarm. Remove it with 'ghostnet swarm down%s', or choose another --dir",
+                       f->path, f->option);
+}
+
 int gn_swarm_folder_create(struct gn_swarm_folder *f, unsigned nodes)
 {
-    char path[GN_SWARM_FOLDER_PATH_MAX];
+    char path[GN_SWARM_FOLDER_PATH_MAX], line[GN_SWARM_RECORD_MAX];
     uint32_t random = 0;
 
     enum gn_err err = gn_os_random_fill(&random, sizeof random);
@@ -114,24 +152,25 @@ int gn_swarm_folder_create(struct gn_swarm_folder *f, unsigned nodes)
         err = gn_os_file_mkdirs(f->path, 0700);
     if (err)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot create the folder %s: %s", f->path, gn_err_text(err));
-    if (gn_swarm_folder_exists(f))
-        return gn_cli_fail(GN_EXIT_REFUSED,
-                           "%s already contains a swarm. Remove it with 'ghostnet swarm down', or choose another --dir",
-                           f->path);
     if (!is_empty_folder(f->path))
-        return gn_cli_fail(GN_EXIT_REFUSED, "cannot create a swarm in %s, because the folder is not empty", f->path);
+        return gn_swarm_folder_exists(f)
+                   ? refuse_second_swarm(f)
+                   : gn_cli_fail(GN_EXIT_REFUSED, "cannot create a swarm in %s, because the folder is not empty",
+                                 f->path);
     struct stat st;
     if (stat(f->path, &st) == 0 && st.st_uid == geteuid())
         (void)chmod(f->path, st.st_mode & (mode_t) ~(S_IFMT | S_IWGRP | S_IWOTH));
     const int code = check_folder_is_private(f);
     if (code)
         return code;
-    f->nodes = nodes;
-    (void)snprintf(f->network, sizeof f->network, "swarm-%08x", (unsigned)random);
+    f->record.nodes = nodes;
+    (void)snprintf(f->record.network, sizeof f->record.network, "swarm-%08x", (unsigned)random);
     record_path(path, f);
     f->fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (f->fd >= 0 && lock_swarm_file(f->fd) && dprintf(f->fd, RECORD_PREFIX "%u %s\n", nodes, f->network) > 0 &&
-        fsync(f->fd) == 0)
+    if (f->fd < 0 && errno == EEXIST)
+        return refuse_second_swarm(f);
+    (void)gn_swarm_record_print(line, &f->record);
+    if (f->fd >= 0 && lock_swarm_file(f->fd) && dprintf(f->fd, "%s", line) > 0 && fsync(f->fd) == 0)
         return GN_EXIT_DONE;
     const int error = errno;
     if (f->fd >= 0)
@@ -140,38 +179,72 @@ int gn_swarm_folder_create(struct gn_swarm_folder *f, unsigned nodes)
     return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(error));
 }
 
-static bool parse_swarm_record(struct gn_swarm_folder *f, const char *text)
+/* Returns the number of nodes that the lock files in the folder imply. */
+static unsigned count_lock_files(const struct gn_swarm_folder *f)
 {
-    char *rest = NULL;
+    DIR *dir = opendir(f->path);
+    unsigned count = 0;
 
-    if (!*text) /* `swarm up` was killed before it had written the record, so no node exists. */
-        return true;
-    if (strncmp(text, RECORD_PREFIX, strlen(RECORD_PREFIX)) != 0)
-        return false;
-    const unsigned long nodes = strtoul(text + strlen(RECORD_PREFIX), &rest, 10);
-    f->nodes = (unsigned)nodes;
-    return nodes <= GN_SWARM_FOLDER_NODES_MAX && sscanf(rest, " %31[a-z0-9-]", f->network) == 1;
+    for (const struct dirent *e; dir && (e = readdir(dir)) != NULL;) {
+        if (strncmp(e->d_name, "node", 4) != 0 || e->d_name[4] < '0' || e->d_name[4] > '9')
+            continue;
+        char *rest = NULL;
+        const unsigned long node = strtoul(e->d_name + 4, &rest, 10);
+        if (strcmp(rest, ".lock") == 0 && node >= count && node < GN_SWARM_RECORD_NODES_MAX)
+            count = (unsigned)node + 1U;
+    }
+    if (dir)
+        (void)closedir(dir);
+    return count;
+}
+
+/* Parses the file `swarm`, and checks that it covers every node. Returns an exit code. A damaged file is not repaired
+ * automatically, because the folder may belong to another program. */
+static int accept_record(struct gn_swarm_folder *f, const char *path, const char *text, size_t len)
+{
+    const bool parsed = gn_swarm_record_parse(&f->record, text, len);
+    const unsigned found = count_lock_files(f);
+
+    /* The file is empty if `swarm up` was killed before it had started a node. */
+    if ((parsed || len == 0) && found <= f->record.nodes)
+        return GN_EXIT_DONE;
+    if (found == 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "%s was not written by this version of 'ghostnet swarm up'", path);
+    return gn_cli_fail(GN_EXIT_FAILED,
+                       "%s is damaged, or belongs to another version. To remove the swarm, replace the file's contents "
+                       "with the line '" GN_SWARM_RECORD_PREFIX "%u unknown' and run 'ghostnet swarm down%s'",
+                       path, found, f->option);
+}
+
+static int report_no_swarm(const struct gn_swarm_folder *f)
+{
+    return gn_cli_fail(GN_EXIT_NO_NODE, "there is no swarm in %s. Start one with 'ghostnet swarm up N%s'", f->path,
+                       f->option);
 }
 
 int gn_swarm_folder_open(struct gn_swarm_folder *f, bool lock)
 {
-    char path[GN_SWARM_FOLDER_PATH_MAX], text[128] = "";
+    char path[GN_SWARM_FOLDER_PATH_MAX], text[GN_SWARM_RECORD_MAX];
+    struct stat st;
 
     if (!gn_swarm_folder_exists(f))
-        return gn_cli_fail(GN_EXIT_NO_NODE, "there is no swarm in %s. Start one with 'ghostnet swarm up N'", f->path);
+        return report_no_swarm(f);
     const int code = check_folder_is_private(f);
     if (code)
         return code;
     record_path(path, f);
-    f->fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+    f->fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK); /* O_NONBLOCK keeps a FIFO from blocking. */
     if (f->fd >= 0 && lock && !lock_swarm_file(f->fd))
-        return gn_cli_fail(GN_EXIT_REFUSED, "another command (pid %ld) is changing the swarm. Stop it or wait for it",
-                           (long)lock_holder_of(f->fd));
-    if (f->fd < 0 || read(f->fd, text, sizeof text - 1) < 0)
+        return errno == EAGAIN || errno == EACCES
+                   ? gn_cli_fail(GN_EXIT_REFUSED,
+                                 "another command (pid %ld) is changing the swarm. Stop it or wait for it",
+                                 (long)lock_holder_of(f->fd))
+                   : gn_cli_fail(GN_EXIT_FAILED, "cannot lock %s: %s", path, strerror(errno));
+    const ssize_t len = f->fd >= 0 && fstat(f->fd, &st) == 0 ? read(f->fd, text, sizeof text) : -1;
+    if (len < 0)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));
-    if (!parse_swarm_record(f, text))
-        return gn_cli_fail(GN_EXIT_FAILED, "%s was not written by this version of 'ghostnet swarm up'", path);
-    return GN_EXIT_DONE;
+    /* `swarm down` may have deleted the file before this command got the lock. */
+    return st.st_nlink == 0 ? report_no_swarm(f) : accept_record(f, path, text, (size_t)len);
 }
 
 void gn_swarm_folder_close(struct gn_swarm_folder *f)
@@ -196,7 +269,7 @@ pid_t gn_swarm_folder_pid(const struct gn_swarm_folder *f, unsigned node)
     char path[GN_SWARM_FOLDER_PATH_MAX];
 
     gn_swarm_folder_path(path, f, node, ".lock");
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0)
         return errno == ENOENT ? 0 : -1;
     const pid_t pid = lock_holder_of(fd);
@@ -221,7 +294,7 @@ int gn_swarm_folder_remove(const struct gn_swarm_folder *f)
 {
     char path[GN_SWARM_FOLDER_PATH_MAX];
 
-    for (unsigned node = 0; node < f->nodes; node++) {
+    for (unsigned node = 0; node < f->record.nodes; node++) {
         const int code = gn_swarm_folder_remove_node(f, node);
         if (code)
             return code;

@@ -1,10 +1,10 @@
 /* cli/swarm/folder.h - the folder that records a running swarm. It contains these files:
  *
- *   swarm       One line with the format number, the number of nodes and the network name. A command that changes
- *               the swarm locks this file.
+ *   swarm       One line with the number of nodes and the network name (record.h). A command that changes the swarm
+ *               locks this file.
  *   nodeN/      The data folder of node N, counted from 0.
  *   nodeN.log   The node's log.
- *   nodeN.lock  An empty file on which the node's process holds a POSIX record lock.
+ *   nodeN.lock  An empty file on which the node's process holds a POSIX write lock.
  *
  * No file stores a process id. The kernel reports the holder of a lock, and releases the lock when the process ends,
  * so a reused process id is never mistaken for a node.
@@ -18,8 +18,8 @@
 #include <sys/types.h>
 
 #include "cli/args/cli.h"
+#include "cli/swarm/record.h"
 
-#define GN_SWARM_FOLDER_NODES_MAX 10000U
 /* Buffer size for the folder's path. It is small because the path of a Unix socket is limited to 103 bytes on some
  * systems. */
 #define GN_SWARM_FOLDER_MAX 85U
@@ -27,8 +27,9 @@
 
 struct gn_swarm_folder {
     char path[GN_SWARM_FOLDER_MAX];
-    char network[32];
-    unsigned nodes;
+    /* The option that selects this swarm in a suggested command, with a leading space. It is empty for the default. */
+    char option[2 * GN_SWARM_FOLDER_MAX + 16];
+    struct gn_swarm_record record;
     int fd; /* The open file `swarm`, or -1. */
 };
 

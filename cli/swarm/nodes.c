@@ -1,6 +1,7 @@
 /* cli/swarm/nodes.c - manages the detached node processes of a swarm. */
 #include "cli/swarm/nodes.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -22,7 +23,7 @@
 #define JOIN_TIMEOUT GN_SECONDS(60)
 #define STOP_TIMEOUT GN_SECONDS(10)
 #define QUERY_TIMEOUT GN_SECONDS(3)
-#define INHERITED_FDS_MAX 256
+#define INHERITED_FDS_MIN 256 /* These descriptors are closed even if /dev/fd does not list them. */
 
 /* Estimates of the resources that one node needs. */
 #define NODE_MEMORY (UINT64_C(4) << 20)
@@ -68,9 +69,12 @@ static int check_bytes(const char *resource, unsigned count, uint64_t per_node, 
         return GN_EXIT_DONE;
     gn_units_show_size(needed_text, count * per_node);
     gn_units_show_size(available_text, available);
-    return gn_cli_fail(GN_EXIT_REFUSED,
-                       "%u nodes need about %s of %s, but only %s is available. Start at most %u nodes", count,
-                       needed_text, resource, available_text, (unsigned)(available / per_node));
+    const unsigned fitting = (unsigned)(available / per_node);
+    char advice[48] = "";
+    if (fitting > 0)
+        (void)snprintf(advice, sizeof advice, ". Start at most %u node%s", fitting, gn_cli_plural(fitting));
+    return gn_cli_fail(GN_EXIT_REFUSED, "the swarm needs about %s of %s, but only %s is available%s", needed_text,
+                       resource, available_text, advice);
 }
 
 int gn_swarm_nodes_check_limits(const struct gn_swarm_folder *f, unsigned count)
@@ -84,9 +88,9 @@ int gn_swarm_nodes_check_limits(const struct gn_swarm_folder *f, unsigned count)
                            NODE_DESCRIPTORS, descriptors);
     if (processes > 0 && (unsigned long)processes < (unsigned long)count * NODE_THREADS)
         return gn_cli_fail(GN_EXIT_REFUSED,
-                           "%u nodes need up to %u processes and threads, but the limit is %ld. Raise it with "
+                           "the swarm needs up to %u processes and threads, but the limit is %ld. Raise it with "
                            "'ulimit -u'",
-                           count, count * NODE_THREADS, processes);
+                           count * NODE_THREADS, processes);
     const int code = check_bytes("memory", count, NODE_MEMORY, memory ? memory : UINT64_MAX);
     return code ? code : check_bytes("disk space", count, NODE_DISK, available_disk(f));
 }
@@ -96,7 +100,24 @@ int gn_swarm_nodes_check_limits(const struct gn_swarm_folder *f, unsigned count)
 struct swarm_member {
     const struct gn_swarm_folder *folder;
     unsigned node;
+    pid_t parent;
 };
+
+/* Closes every descriptor above stderr, so that a node does not keep a pipe or a lock of the calling script. */
+static void close_inherited_fds(void)
+{
+    DIR *dir = opendir("/dev/fd");
+
+    for (const struct dirent *e; dir && (e = readdir(dir)) != NULL;) {
+        const int fd = (int)strtol(e->d_name, NULL, 10);
+        if (fd >= INHERITED_FDS_MIN && fd != dirfd(dir))
+            (void)close(fd);
+    }
+    if (dir)
+        (void)closedir(dir);
+    for (int fd = STDERR_FILENO + 1; fd < INHERITED_FDS_MIN; fd++)
+        (void)close(fd);
+}
 
 /* Detaches the child process from the terminal, the pipes and the working folder of the command. */
 static bool detach_member(const void *data)
@@ -105,11 +126,11 @@ static bool detach_member(const void *data)
     const int null = open("/dev/null", O_RDONLY);
     const bool detached = null >= 0 && dup2(null, STDIN_FILENO) >= 0 && setsid() >= 0 && chdir("/") == 0;
 
-    for (int fd = STDERR_FILENO + 1; detached && fd < INHERITED_FDS_MAX; fd++)
-        (void)close(fd);
+    close_inherited_fds();
     (void)unsetenv("NOTIFY_SOCKET");
+    /* If the command was killed before this claim, `swarm down` may already have looked for the node. */
     if (detached && gn_swarm_folder_claim(m->folder, m->node))
-        return true;
+        return getppid() == m->parent;
     perror("cannot detach the node");
     return false;
 }
@@ -144,8 +165,9 @@ static int start_batch(const struct gn_swarm_folder *f, const unsigned *nodes, u
 
     for (unsigned i = 0; i < count && !code; i++) {
         char dir[GN_SWARM_FOLDER_PATH_MAX];
-        const struct swarm_member member = {f, nodes[i]};
-        const struct gn_process_config config = {dir, f->network, *contact ? contact : NULL, detach_member, &member};
+        const struct swarm_member member = {f, nodes[i], getpid()};
+        const struct gn_process_config config = {dir, f->record.network, *contact ? contact : NULL, detach_member,
+                                                 &member};
         gn_swarm_folder_path(dir, f, nodes[i], "");
         if (!gn_process_spawn(&batch[i], &config))
             code = gn_cli_fail(GN_EXIT_FAILED, "cannot start node %u: %s", nodes[i],
@@ -211,7 +233,8 @@ int gn_swarm_nodes_stop(const struct gn_swarm_folder *f, const unsigned *nodes, 
                                nodes[i]);
     if (signal_and_wait(f, nodes, count, signal) || signal_and_wait(f, nodes, count, SIGKILL))
         return GN_EXIT_DONE;
-    return gn_cli_fail(GN_EXIT_TIMEOUT, "some nodes are still running after SIGKILL. See 'ghostnet swarm status'");
+    return gn_cli_fail(GN_EXIT_TIMEOUT, "some nodes are still running after SIGKILL. See 'ghostnet swarm status%s'",
+                       f->option);
 }
 
 /* ---- Querying ---- */

@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
 """The commands `swarm` and `crawl`, with real nodes on loopback."""
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
+import re
 import resource
+import shlex
 import signal
 import subprocess
 import tempfile
@@ -97,6 +100,11 @@ def one_crawl_runs_at_a_time_and_can_be_cancelled():
         check_removed(folder)
 
 
+def hold_read_lock(file):
+    os.set_inheritable(file.fileno(), True)
+    fcntl.lockf(file, fcntl.LOCK_SH)
+
+
 def down_spares_a_process_with_a_reused_id_and_unrelated_files():
     with swarm_folder() as folder, subprocess.Popen(["cat"], stdin=subprocess.PIPE) as bystander:
         swarm(folder, "up", "1")
@@ -104,7 +112,9 @@ def down_spares_a_process_with_a_reused_id_and_unrelated_files():
         wait_for("the crash", lambda: swarm(folder, "status")["running"] == 0 and not processes_of(folder))
         for name in ("node0/lock", "node0.lock", "notes"):
             pathlib.Path(folder, name).write_text(f"{bystander.pid}\n", encoding="ascii")
-        swarm(folder, "down")
+        with open(f"{folder}/node0.lock", "rb") as lock, subprocess.Popen(
+                ["cat"], stdin=subprocess.PIPE, pass_fds=[lock.fileno()], preexec_fn=lambda: hold_read_lock(lock)) as reader:
+            check(swarm(folder, "down")["stopped"] == 0 and reader.poll() is None, "a reader of the lock file was killed")
         check(bystander.poll() is None, "an unrelated process was killed")
         check(os.listdir(folder) == ["notes"], f"wrong files remain: {os.listdir(folder)}")
         check("not empty" in swarm(folder, "up", "1", code=6), "a folder with other files was accepted")
@@ -130,7 +140,70 @@ def up_names_the_limit_that_is_too_low():
             check_removed(folder)
 
 
+def a_damaged_swarm_file_is_reported_with_its_repair():
+    with swarm_folder() as folder:
+        swarm(folder, "up", "2")
+        record = pathlib.Path(folder, "swarm")
+        for damaged in (b"", bytes(30), b"ghostnet-swarm 1 1 x\n", b"ghostnet-swarm 1 2 x", b"junk\n"):
+            record.write_bytes(damaged)
+            swarm(folder, "status", code=1)
+            message = swarm(folder, "down", code=1)
+            check("damaged" in message and len(processes_of(folder)) == 2, f"{damaged}: {message}")
+        record.write_text(re.search(r"the line '(.*?)'", message)[1] + "\n", encoding="ascii")
+        check(swarm(folder, "down")["stopped"] == 2, "the repaired swarm was not stopped")
+        check_removed(folder)
+
+
+def suggested_commands_name_the_swarm():
+    with swarm_folder() as folder:
+        folder += " 2"
+        for expected in (0, 6):
+            done = run("swarm", "up", "1", "--dir", folder)
+            check(done.returncode == expected, f"exit code {done.returncode}: {done.stderr}")
+            suggested = shlex.split(re.search(r"'ghostnet (swarm down.*?)'", done.stderr.decode())[1])
+            check(suggested == ["swarm", "down", "--dir", folder], f"the suggestion is {suggested}")
+        run(*suggested)
+        check_removed(folder)
+
+
+def the_default_folder_does_not_depend_on_the_system_service():
+    with swarm_folder() as folder:
+        os.mkdir(folder)
+        pathlib.Path(folder, "api.sock").touch()
+        done = subprocess.run([PROGRAM, "swarm", "down", "--json"], capture_output=True, check=True, timeout=60,
+                              env={**os.environ, "GHOSTNET_SYSTEM_DIR": folder, "XDG_DATA_HOME": f"{folder}/user"})
+        check(json.loads(done.stdout)["dir"] == f"{folder}/user/ghostnet-swarm", f"wrong folder: {done.stdout}")
+
+
+def up_starts_nothing_if_it_cannot_print_its_json():
+    with swarm_folder() as folder:
+        folder += os.fsdecode(b"\xff")
+        check("UTF-8" in swarm(folder, "up", "1", code=2) and not os.path.exists(folder), "the swarm was created")
+
+
+def nodes_release_the_callers_descriptors_and_churn_stops_without_a_reader():
+    with swarm_folder() as folder:
+        reader, writer = os.pipe2(os.O_NONBLOCK)
+        high = fcntl.fcntl(writer, fcntl.F_DUPFD, 300)
+        subprocess.run(command(folder, "up", "2"), capture_output=True, check=True, timeout=120, pass_fds=[high])
+        os.close(high)
+        os.close(writer)
+        check(os.read(reader, 1) == b"", "the pipe contains data")  # The read raises an error if a writer remains.
+        os.close(reader)
+
+        reader, writer = os.pipe()
+        os.close(reader)
+        subprocess.run(command(folder, "churn", "--rounds", "2", "--every", "1h"), stdout=writer, check=True,
+                       timeout=30 * PATIENCE)
+        os.close(writer)
+        swarm(folder, "down")
+        check_removed(folder)
+
+
 if __name__ == "__main__":
     main(a_swarm_outlives_up_and_can_be_crawled_churned_and_removed, one_crawl_runs_at_a_time_and_can_be_cancelled,
          down_spares_a_process_with_a_reused_id_and_unrelated_files,
-         an_interrupted_up_leaves_nothing_and_a_killed_up_can_be_removed, up_names_the_limit_that_is_too_low)
+         an_interrupted_up_leaves_nothing_and_a_killed_up_can_be_removed, up_names_the_limit_that_is_too_low,
+         a_damaged_swarm_file_is_reported_with_its_repair, suggested_commands_name_the_swarm,
+         the_default_folder_does_not_depend_on_the_system_service, up_starts_nothing_if_it_cannot_print_its_json,
+         nodes_release_the_callers_descriptors_and_churn_stops_without_a_reader)
