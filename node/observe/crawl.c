@@ -40,6 +40,7 @@ struct gn_crawl {
     uint32_t pings_due; /* Number of nodes for which needs_ping returns true. */
     struct gn_api_crawl_progress counts;
     bool node_limit, lookup_limit, lookups_failed, no_memory;
+    bool omitted_listed; /* True if a listed node did not fit, so that the result may lack it. */
 };
 
 /* ---- Nodes ---- */
@@ -67,10 +68,31 @@ static struct crawl_entry *entry_of(struct gn_crawl *c, const struct gn_contact 
     return e;
 }
 
+/* Returns true if the peer `via` is too remote to know a node at `addr`, because the address is private or loopback.
+ * `via` is zero for a contact from the routing table. */
+static bool is_out_of_scope(const struct gn_crawl *c, const struct gn_addr *addr, const struct gn_id *via)
+{
+    const struct crawl_entry *peer = gn_map_get(&c->nodes, via);
+
+    if (gn_id_is_zero(via) || !gn_addr_is_private(addr))
+        return false;
+    return !peer || !gn_addr_is_private(&peer->node.contact.addr) ||
+           (gn_addr_is_loopback(addr) && !gn_addr_is_loopback(&peer->node.contact.addr));
+}
+
 static void record_listed(struct gn_crawl *c, const struct gn_contact *contact, const struct gn_id *via)
 {
-    if (c->counts.unreachable < c->max_nodes)
-        (void)entry_of(c, contact, via);
+    if (gn_map_get(&c->nodes, &contact->id))
+        return;
+    if (c->counts.unreachable >= c->max_nodes) {
+        c->omitted_listed = true;
+        return;
+    }
+    struct crawl_entry *e = entry_of(c, contact, via);
+    if (e && is_out_of_scope(c, &contact->addr, via)) {
+        e->pings = PINGS_MAX;
+        c->pings_due--;
+    }
 }
 
 void gn_crawl_add(struct gn_crawl *c, const struct gn_contact *contact)
@@ -308,6 +330,8 @@ static const char *shortfall_of(const struct gn_crawl *c)
         return "timeout";
     if (c->lookup_limit)
         return "lookup-limit";
+    if (c->omitted_listed)
+        return "node-limit";
     return c->lookups_failed ? "lookups-failed" : NULL;
 }
 

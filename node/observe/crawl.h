@@ -5,8 +5,10 @@
  * lookups of their own. Finally, each node that was listed but never replied is pinged, in case packets were lost.
  *
  * The crawl learns only of contacts that the overlay has already queried, so the overlay's rules for addresses apply.
+ * It does not ping a private address that a public peer has listed, or a loopback address from another machine.
  * It stores at most `max_nodes` reachable and `max_nodes` unreachable nodes, so invented contacts cannot displace
- * real nodes. The number of lookups is limited in proportion to `max_nodes`.
+ * real nodes. Exceeding either limit makes the result partial. The number of lookups is limited in proportion to
+ * `max_nodes`.
  */
 #ifndef GN_NODE_OBSERVE_CRAWL_H
 #define GN_NODE_OBSERVE_CRAWL_H

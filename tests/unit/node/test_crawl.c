@@ -165,6 +165,54 @@ static void invented_contacts_are_limited_and_do_not_displace_real_nodes(void **
     (void)state;
     assert_int_equal(result.counts.size, 200);
     assert_int_equal(result.counts.unreachable, 300);
+    assert_string_equal(result.ended, "node-limit");
+}
+
+static struct gn_contact contact_at(uint8_t id, const char *address)
+{
+    struct gn_contact contact = {.id = {{id}}};
+
+    assert_int_equal(gn_addr_parse(&contact.addr, address, strlen(address)), GN_OK);
+    return contact;
+}
+
+/* Returns the number of pings to a silent contact at `listed`, which a peer at `peer` has returned. */
+static unsigned count_pings(const char *peer, const char *listed)
+{
+    const struct gn_contact sender = contact_at(1, peer);
+    const struct gn_op_event hop = {
+        .type = GN_OPEV_HOP,
+        .hop = {.contact = contact_at(2, listed), .learned_from = sender.id, .status = GN_HOP_ASKED}};
+    const uint8_t seed[32] = {1};
+    struct gn_crawl *c = NULL;
+    struct gn_crawl_task task;
+    unsigned pings = 0;
+
+    assert_int_equal(gn_crawl_new(&c, gn_alloc_default(), seed, NULL, 10), GN_OK);
+    while (gn_crawl_next(c, &task)) {
+        if (task.command.type == GN_CMD_PING) {
+            pings++;
+        } else {
+            report_query(c, &task, &sender, true);
+            gn_crawl_event(c, &task, &hop);
+        }
+        gn_crawl_event(c, &task, &(struct gn_op_event){.type = GN_OPEV_DONE, .err = GN_E_TIMEOUT});
+    }
+    assert_true(gn_crawl_is_finished(c));
+    assert_int_equal(gn_crawl_progress(c).unreachable, 1);
+    gn_crawl_free(c);
+    return pings;
+}
+
+static void a_remote_peer_cannot_direct_pings_to_local_addresses(void **state)
+{
+    (void)state;
+    assert_int_equal(count_pings("203.0.113.1:1", "192.168.1.1:53"), 0);
+    assert_int_equal(count_pings("203.0.113.1:1", "[::1]:53"), 0);
+    assert_int_equal(count_pings("192.168.1.2:1", "127.0.0.1:53"), 0);
+    assert_int_equal(count_pings("203.0.113.1:1", "198.51.100.1:1"), 3);
+    assert_int_equal(count_pings("192.168.1.2:1", "192.168.1.3:1"), 3);
+    assert_int_equal(count_pings("127.0.0.1:1", "127.0.0.1:2"), 3);
 }
 
 static void ids_next_to_every_target_cannot_make_a_crawl_endless(void **state)
@@ -194,6 +242,7 @@ int main(void)
         cmocka_unit_test(loss_departed_nodes_and_a_busy_overlay_hide_less_than_one_percent),
         cmocka_unit_test(a_peer_that_lookups_skip_is_found_by_a_ping),
         cmocka_unit_test(invented_contacts_are_limited_and_do_not_displace_real_nodes),
+        cmocka_unit_test(a_remote_peer_cannot_direct_pings_to_local_addresses),
         cmocka_unit_test(ids_next_to_every_target_cannot_make_a_crawl_endless),
         cmocka_unit_test(a_partial_result_names_its_cause),
     };
