@@ -390,7 +390,7 @@ static mode_t read_umask(void)
 struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char *root, struct gn_folders_watch *watch,
                                            const atomic_bool *cancel)
 {
-    d->tree = (struct gn_os_tree){.root = root, .fd = -1};
+    d->tree = (struct gn_os_tree){.root = root, .own_dir = GN_FOLDER_OWN_DIR, .fd = -1};
     d->watch = watch;
     d->cancel = cancel;
     d->umask = read_umask();

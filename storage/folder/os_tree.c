@@ -161,6 +161,7 @@ enum gn_err gn_os_tree_stat(struct gn_os_tree *t, struct stat *out, bool *is_mou
 struct move {
     int from_dir, to_dir;
     const char *from, *to;
+    bool owns_source; /* True if no other program changes `from`. */
 };
 
 static bool lacks_rename_flags(int errno_value)
@@ -168,12 +169,14 @@ static bool lacks_rename_flags(int errno_value)
     return errno_value == EINVAL || errno_value == ENOSYS || errno_value == EOPNOTSUPP;
 }
 
-/* Renames on a file system without RENAME_NOREPLACE. A hard link never replaces its target. Where links are impossible
- * too, a file that is created between the check and the rename is overwritten. */
+/* Renames on a file system without RENAME_NOREPLACE. A hard link never replaces its target, but removing the old name
+ * would delete a file that an editor has just saved under that name. A user's file is therefore renamed after a check,
+ * as is every file where links are impossible. A file that is created between the check and the rename is overwritten.
+ */
 static enum gn_err rename_without_flags(const struct move *m)
 {
     struct stat st;
-    if (linkat(m->from_dir, m->from, m->to_dir, m->to, 0) == 0) {
+    if (m->owns_source && linkat(m->from_dir, m->from, m->to_dir, m->to, 0) == 0) {
         if (unlinkat(m->from_dir, m->from, 0) == 0)
             return GN_OK;
         const enum gn_err err = gn_os_tree_error(errno);
@@ -188,7 +191,9 @@ static enum gn_err rename_without_flags(const struct move *m)
 
 static enum gn_err move_path(struct gn_os_tree *t, const char *from, const char *to, unsigned flags)
 {
+    const size_t own_len = t->own_dir ? strlen(t->own_dir) : 0;
     struct move m = {.from_dir = -1, .to_dir = -1};
+    m.owns_source = own_len > 0 && strncmp(from, t->own_dir, own_len) == 0 && from[own_len] == '/';
     enum gn_err err = gn_os_tree_parent(t, &m.from_dir, &m.from, from);
     if (!err)
         err = gn_os_tree_parent(t, &m.to_dir, &m.to, to);

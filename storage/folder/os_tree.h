@@ -17,6 +17,7 @@
 /* Initialize the struct with the root's absolute path, which is borrowed, and with an `fd` of -1. */
 struct gn_os_tree {
     const char *root;
+    const char *own_dir; /* A directory in the root that no other program changes, or NULL. The name is borrowed. */
     int fd;
     struct stat attached; /* The root directory at the last gn_os_tree_attach, or zeros if that call has failed. */
     bool walks;           /* True if the kernel lacks openat2, so that paths are opened one component at a time. */
@@ -40,7 +41,8 @@ GN_MUST_CHECK enum gn_err gn_os_tree_open(struct gn_os_tree *t, int *fd, const c
 /* Works like lstat, and sets `*is_mount` if the path belongs to another mount or file system than the root. */
 GN_MUST_CHECK enum gn_err gn_os_tree_stat(struct gn_os_tree *t, struct stat *out, bool *is_mount, const char *path);
 
-/* Renames without replacing. Returns GN_E_EXISTS if `to` exists. */
+/* Renames without replacing. Returns GN_E_EXISTS if `to` exists. Without RENAME_NOREPLACE, that check is atomic only
+ * if `from` is under `own_dir` and the file system has hard links. */
 GN_MUST_CHECK enum gn_err gn_os_tree_rename(struct gn_os_tree *t, const char *from, const char *to);
 /* Swaps two paths atomically. Returns GN_E_UNSUPPORTED if the file system cannot do that. */
 GN_MUST_CHECK enum gn_err gn_os_tree_exchange(struct gn_os_tree *t, const char *a, const char *b);
