@@ -6,10 +6,9 @@
 #ifndef GN_NODE_FOLDERS_FOLDER_H
 #define GN_NODE_FOLDERS_FOLDER_H
 
-#include <limits.h>
-
 #include "node/folders/contents.h"
 #include "node/folders/probe.h"
+#include "node/folders/settings.h"
 
 /* The services that all folders of a node share. They must outlive the folders. */
 struct gn_folders_env {
@@ -22,12 +21,6 @@ struct gn_folders_env {
     struct gn_folder_server *server;
     struct gn_folder_puller *puller;
     struct gn_probe_server *probes;
-};
-
-/* The settings of a folder. They are stored with its space, so that a backup includes them. */
-struct gn_folders_settings {
-    bool paused;
-    char root[PATH_MAX];
 };
 
 struct gn_synced_folder;

@@ -10,9 +10,6 @@
 #include "node/folders/place.h"
 #include "node/spaces/store.h"
 
-#define SETTINGS_FORMAT 1U /* Stored settings are this byte, a byte of flags, and the root's path. */
-#define SETTINGS_PAUSED 1U
-#define SETTINGS_MAX (2U + PATH_MAX)
 #define SPACE_TICKET_PREFIX "ghostspace:"
 
 struct slot {
@@ -31,26 +28,6 @@ struct gn_folders {
     void (*closed)(void *data); /* NULL unless the service is closing. */
     void *closed_data;
 };
-
-/* ---- Settings ---- */
-
-static struct gn_slice encode_settings(uint8_t out[SETTINGS_MAX], const struct gn_folders_settings *settings)
-{
-    const size_t len = strlen(settings->root);
-    out[0] = SETTINGS_FORMAT;
-    out[1] = settings->paused ? SETTINGS_PAUSED : 0;
-    memcpy(out + 2, settings->root, len + 1U);
-    return gn_slice_of(out, 2U + len);
-}
-
-static bool decode_settings(struct gn_folders_settings *out, struct gn_slice bytes)
-{
-    if (bytes.len < 3U || bytes.len >= SETTINGS_MAX || bytes.data[0] != SETTINGS_FORMAT || bytes.data[2] != '/')
-        return false;
-    *out = (struct gn_folders_settings){.paused = (bytes.data[1] & SETTINGS_PAUSED) != 0};
-    memcpy(out->root, bytes.data + 2, bytes.len - 2U);
-    return true;
-}
 
 /* ---- The list ---- */
 
@@ -199,7 +176,7 @@ static enum gn_err check_overlap(const struct gn_folders *all, struct adding *a)
 
 static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const struct gn_api_folder_add *req)
 {
-    uint8_t bytes[SETTINGS_MAX];
+    uint8_t bytes[GN_FOLDERS_SETTINGS_MAX];
     if (req->ticket && read_ticket(a, req->ticket))
         return GN_E_MALFORMED;
     enum gn_err err = gn_folders_place_resolve(a->settings.root, a->why, req->path, req->ticket != NULL);
@@ -215,7 +192,7 @@ static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const 
         return err;
     }
     err = gn_attachment_enter(all->env.spaces, &a->id, a->why, req->ticket ? a->ticket : NULL,
-                              encode_settings(bytes, &a->settings));
+                              gn_folders_settings_encode(bytes, &a->settings));
     return err == GN_E_INVALID ? GN_E_MALFORMED : err;
 }
 
@@ -251,7 +228,7 @@ void gn_folders_status(struct gn_folders *all, struct gn_api_call *call, const s
 
 void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req)
 {
-    uint8_t bytes[SETTINGS_MAX];
+    uint8_t bytes[GN_FOLDERS_SETTINGS_MAX];
     struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
     if (!folder)
         return;
@@ -261,7 +238,8 @@ void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const 
     }
     struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
     settings.paused = req->action == GN_API_FOLDER_PAUSE;
-    const enum gn_err err = gn_spaces_reserve(all->env.spaces, &req->folder, encode_settings(bytes, &settings));
+    const enum gn_err err =
+        gn_spaces_reserve(all->env.spaces, &req->folder, gn_folders_settings_encode(bytes, &settings));
     if (err)
         gn_api_fail(call, err, "cannot save the folder's settings. Check the disk that holds the data folder");
     else
@@ -458,7 +436,7 @@ enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_conf
     all->budget = config->budget;
     gn_list_init(&all->slots);
     for (size_t i = 0; gn_spaces_reserved_at(config->spaces, &id, &bytes, i); i++) {
-        if (!decode_settings(&settings, bytes))
+        if (!gn_folders_settings_decode(&settings, bytes))
             return GN_E_VERSION;
         if (!open_folder(all, &id, &settings, false))
             return GN_E_NO_MEMORY;

@@ -5,17 +5,14 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/hash.h"
 #include "base/list.h"
 #include "base/os_clock.h"
 
 #define LINK_FOLDER_STATE ((enum gn_link_kind)10)
-#define PROOF_BYTES 32U
-#define MESSAGE_BYTES (PROOF_BYTES + 8U + 1U) /* A request or a response: proof, mark and state. */
-#define INBOUND_MAX 256U                      /* If more requests are incomplete, the oldest request is dropped. */
-#define RESPONSE_WAIT GN_SECONDS(5)           /* A member that is silent for this long counts as unreachable. */
-#define STREAM_LIFE GN_SECONDS(45)            /* A probe keeps dialling for this long. */
-#define INTERVAL_MIN GN_MS(200)               /* The pause between probes grows while a member's report is the same. */
+#define INBOUND_MAX 256U            /* If more requests are incomplete, the oldest request is dropped. */
+#define RESPONSE_WAIT GN_SECONDS(5) /* A member that is silent for this long counts as unreachable. */
+#define STREAM_LIFE GN_SECONDS(45)  /* A probe keeps dialling for this long. */
+#define INTERVAL_MIN GN_MS(200)     /* The pause between probes grows while a member's report is the same. */
 #define INTERVAL_MAX GN_SECONDS(5)
 
 struct gn_probe_server {
@@ -26,7 +23,7 @@ struct gn_probe_server {
 };
 
 struct message {
-    uint8_t bytes[MESSAGE_BYTES];
+    uint8_t bytes[GN_PROBE_REPORT_BYTES];
     size_t len;
 };
 
@@ -61,21 +58,11 @@ struct inbound {
 
 /* ---- Messages ---- */
 
-static void make_proof(uint8_t out[PROOF_BYTES], const struct gn_probes *p, const struct gn_id *from,
-                       const struct gn_id *to)
-{
-    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 folder state"), gn_slice_of(from->b, GN_ID_BYTES),
-                                      gn_slice_of(to->b, GN_ID_BYTES)};
-    gn_hash_pieces(out, PROOF_BYTES, p->key, sizeof p->key, pieces, GN_ARRAY_LEN(pieces));
-}
-
 static enum gn_err send_report(const struct gn_probes *p, struct gn_link_stream *stream, const struct gn_id *to,
                                const struct gn_probe_report *own)
 {
-    uint8_t bytes[MESSAGE_BYTES];
-    make_proof(bytes, p, gn_host_id(p->server->host), to);
-    gn_store_u64(bytes + PROOF_BYTES, own->mark);
-    bytes[PROOF_BYTES + 8U] = (uint8_t)own->state;
+    uint8_t bytes[GN_PROBE_REPORT_BYTES];
+    gn_probe_report_encode(bytes, &(struct gn_probe_parties){p->key, gn_host_id(p->server->host), to}, own);
     return gn_link_write(stream, gn_slice_of(bytes, sizeof bytes), true);
 }
 
@@ -83,24 +70,20 @@ static enum gn_err send_report(const struct gn_probes *p, struct gn_link_stream 
 static bool read_report(const struct gn_probes *p, struct gn_probe_report *out, const struct message *m,
                         const struct gn_id *from)
 {
-    uint8_t proof[PROOF_BYTES];
-    const uint8_t state = m->bytes[PROOF_BYTES + 8U];
-    make_proof(proof, p, from, gn_host_id(p->server->host));
-    *out = (struct gn_probe_report){.mark = gn_load_u64(m->bytes + PROOF_BYTES),
-                                    .state = state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING};
-    return m->len == MESSAGE_BYTES && gn_hash_equal(proof, m->bytes, sizeof proof);
+    const struct gn_probe_parties parties = {p->key, from, gn_host_id(p->server->host)};
+    return gn_probe_report_decode(out, &parties, gn_slice_of(m->bytes, m->len));
 }
 
 /* Appends received bytes, and returns true if they complete the message. Further bytes are ignored. */
 static bool collect_message(struct message *m, struct gn_link_stream *stream, struct gn_slice data)
 {
-    const size_t len = data.len < MESSAGE_BYTES - m->len ? data.len : MESSAGE_BYTES - m->len;
+    const size_t len = data.len < GN_PROBE_REPORT_BYTES - m->len ? data.len : GN_PROBE_REPORT_BYTES - m->len;
     if (len == 0)
         return false;
     memcpy(m->bytes + m->len, data.data, len);
     m->len += len;
     gn_link_consume(stream, len);
-    return m->len == MESSAGE_BYTES;
+    return m->len == GN_PROBE_REPORT_BYTES;
 }
 
 /* ---- The members ---- */
@@ -330,7 +313,7 @@ static void on_request_data(void *user, struct gn_slice data, bool fin)
 {
     struct inbound *in = user;
     struct gn_probe_report theirs;
-    if (in->request.len == MESSAGE_BYTES || (!collect_message(&in->request, in->stream, data) && !fin))
+    if (in->request.len == GN_PROBE_REPORT_BYTES || (!collect_message(&in->request, in->stream, data) && !fin))
         return;
     GN_LIST_FOR (n, &in->server->folders) {
         struct gn_probes *p = GN_CONTAINER_OF(n, struct gn_probes, node);

@@ -7,18 +7,12 @@
 #ifndef GN_NODE_FOLDERS_PROBE_H
 #define GN_NODE_FOLDERS_PROBE_H
 
-#include "node/folders/state.h"
+#include "node/folders/report.h"
 #include "node/spaces/members.h"
 #include "rpc/api/folders.h"
 
 struct gn_probe_server;
 struct gn_probes; /* The reports of one folder's members. */
-
-/* A member's own state, which does not depend on the other members. */
-struct gn_probe_report {
-    uint64_t mark;
-    enum gn_folders_state state;
-};
 
 /* The callbacks run from the event loop. */
 struct gn_probe_owner {
