@@ -27,6 +27,8 @@
 #define GN_LINUX 0
 #endif
 
+/* NOLINTBEGIN(readability-identifier-naming): the macros have the names of the calls that they replace. */
+
 /* ---- The allocator ---- */
 
 #if defined(__APPLE__)
@@ -101,5 +103,7 @@ int gn_os_compat_eventfd_write(int fd);
 #define eventfd_write(fd, count) gn_os_compat_eventfd_write(fd)
 
 #endif
+
+/* NOLINTEND(readability-identifier-naming) */
 
 #endif

@@ -18,7 +18,7 @@
 
 /* ---- Syncing ---- */
 
-int gn_os_compat_fsync(int fd)
+static int flush_once(int fd)
 {
 #ifdef F_FULLFSYNC
     if (fcntl(fd, F_FULLFSYNC) == 0)
@@ -29,27 +29,42 @@ int gn_os_compat_fsync(int fd)
     return fsync(fd);
 }
 
+int gn_os_compat_fsync(int fd)
+{
+    int result = flush_once(fd);
+    while (result != 0 && errno == EINTR)
+        result = flush_once(fd);
+    return result;
+}
+
 /* The directories from the top of a walk down to the current one. */
 struct walk {
     DIR *open[DEPTH_MAX];
     size_t depth;
     dev_t device;
+    bool skipped; /* True if an entry that this process may have written could not be opened. */
 };
 
 /* Syncs a file, or enters a directory. Returns 0 or an errno value. */
 static int sync_entry(struct walk *w, int parent, const char *name)
 {
     struct stat st;
-    if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
-        return errno == ENOENT ? 0 : errno;
+    if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
+        w->skipped |= errno == EACCES; /* The parent is readable, but not searchable. */
+        return errno == ENOENT || errno == EACCES ? 0 : errno;
+    }
     const bool is_directory = S_ISDIR(st.st_mode);
     if (is_directory ? st.st_dev != w->device : !S_ISREG(st.st_mode))
         return 0;
     if (is_directory && w->depth == DEPTH_MAX)
         return ENAMETOOLONG;
     const int fd = openat(parent, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-    if (fd < 0) /* An entry that belongs to another user was not written by this process. */
-        return errno == ENOENT || (errno == EACCES && st.st_uid != geteuid()) ? 0 : errno;
+    if (fd < 0 && (errno == EACCES || errno == EPERM)) {
+        w->skipped |= st.st_uid == geteuid(); /* This process has not written an entry that belongs to another user. */
+        return 0;
+    }
+    if (fd < 0) /* The entry may have been deleted, or replaced with a symbolic link. */
+        return errno == ENOENT || errno == ELOOP ? 0 : errno;
     int error = gn_os_compat_fsync(fd) == 0 || (is_directory && errno == EINVAL) ? 0 : errno;
     if (error == 0 && is_directory) {
         w->open[w->depth] = fdopendir(fd);
@@ -92,6 +107,8 @@ int gn_os_compat_syncfs(int fd)
             error = sync_entry(&w, dirfd(dir), entry->d_name);
         }
     }
+    if (w.skipped)
+        sync();
     error = error != 0 ? error : sync_parent(fd);
     return error == 0 ? 0 : gn_os_compat_fail(error);
 }

@@ -23,6 +23,8 @@ static inline int gn_os_lock_file(int fd, short type)
 #endif
 }
 
+/* NOLINTBEGIN(readability-identifier-naming): the macros have the names of the calls that they replace. */
+
 #if GN_LINUX
 
 #include <linux/magic.h>
@@ -79,9 +81,17 @@ struct open_how {
 
 /* ---- Calls with a replacement ---- */
 
+/* Returns `fd`, the result of openat. FreeBSD reports EMLINK instead of ELOOP if O_NOFOLLOW meets a symbolic link. */
+static inline int gn_os_compat_opened(int fd)
+{
+    return fd < 0 && errno == EMLINK ? gn_os_compat_fail(ELOOP) : fd;
+}
+#define openat(...) gn_os_compat_opened(openat(__VA_ARGS__))
+
 /* Also flushes the drive's cache on macOS, where fsync does not. */
 int gn_os_compat_fsync(int fd);
-/* Syncs the directory `fd`, its parent and everything below `fd`, but not the rest of the file system. */
+/* Syncs the directory `fd`, its parent and everything below `fd`, but not the rest of the file system. If an entry
+ * is unreadable, the function calls sync instead of failing. */
 int gn_os_compat_syncfs(int fd);
 /* Supports only RENAME_NOREPLACE for a directory. Otherwise it fails with ENOSYS, and callers use a hard link. */
 int gn_os_compat_renameat2(int from_dir, const char *from, int to_dir, const char *to, unsigned flags);
@@ -121,5 +131,7 @@ int gn_os_compat_fstatfs(int fd, struct gn_os_compat_statfs *out);
 #define fstatfs gn_os_compat_fstatfs
 
 #endif
+
+/* NOLINTEND(readability-identifier-naming) */
 
 #endif
