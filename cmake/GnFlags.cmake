@@ -13,6 +13,18 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 
 include(CheckCCompilerFlag)
+include(CheckLinkerFlag)
+
+# gn_link_options_if_supported(TARGET SCOPE OPTION...) adds each option that the linker accepts.
+function(gn_link_options_if_supported target scope)
+    foreach(option IN LISTS ARGN)
+        string(MAKE_C_IDENTIFIER GN_HAS${option} known)
+        check_linker_flag(C ${option} ${known})
+        if(${known})
+            target_link_options(${target} ${scope} ${option})
+        endif()
+    endforeach()
+endfunction()
 
 add_library(gn_flags INTERFACE)
 target_include_directories(gn_flags INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
@@ -59,7 +71,7 @@ if(GN_HARDEN)
     endforeach()
     target_compile_options(gn_flags INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=$<IF:$<BOOL:${GN_HAS_FORTIFY_3}>,3,2> -fstack-protector-strong
         -fstack-clash-protection -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
-    target_link_options(gn_flags INTERFACE -Wl,-z,relro -Wl,-z,now -Wl,-z,noexecstack)
+    gn_link_options_if_supported(gn_flags INTERFACE -Wl,-z,relro -Wl,-z,now -Wl,-z,noexecstack)
 endif()
 
 # Fat LTO objects keep libghostnet.a usable for programs that are linked without LTO.

@@ -57,8 +57,15 @@ if(GN_SHARED)
         DEPENDS ${headers} ${PROJECT_SOURCE_DIR}/cmake/write_exports.cmake ${PROJECT_SOURCE_DIR}/cmake/deprecated_symbols.txt)
     add_library(ghostnet_shared SHARED ${objects} ${map})
     target_link_libraries(ghostnet_shared PRIVATE gn_flags ${third})
-    target_link_options(ghostnet_shared PRIVATE
-        -Wl,--version-script=${map} -Wl,-z,defs -Wl,--exclude-libs,ALL)
+    # The real version script does not exist until the build, so the check uses a minimal script.
+    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/check.map CONTENT "{ global: *; };\n")
+    check_linker_flag(C -Wl,--version-script=${PROJECT_BINARY_DIR}/check.map GN_HAS_VERSION_SCRIPT)
+    if(GN_HAS_VERSION_SCRIPT)
+        target_link_options(ghostnet_shared PRIVATE -Wl,--version-script=${map})
+    else()
+        message(WARNING "The linker does not support version scripts, so libghostnet also exports its internal functions.")
+    endif()
+    gn_link_options_if_supported(ghostnet_shared PRIVATE -Wl,-z,defs -Wl,--exclude-libs,ALL)
     set_target_properties(ghostnet_shared PROPERTIES
         VERSION ${PROJECT_VERSION} SOVERSION 1 LINK_DEPENDS ${map})
     gn_offer(ghostnet_shared ghostnet)

@@ -23,7 +23,6 @@ set(all_folders gn_node gn_rpc gn_transport gn_storage gn_overlay gn_base)
 set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
 
 # Several hundred test programs are linked, and lld does that in a third of the time. It cannot read gcc's LTO objects.
-include(CheckLinkerFlag)
 if(NOT GN_LTO AND NOT CMAKE_CROSSCOMPILING)
     check_linker_flag(C -fuse-ld=lld GN_HAS_LLD)
 endif()

@@ -8,6 +8,11 @@
 if(GN_HARDEN OR GN_LTO)
     return()
 endif()
+check_linker_flag(C -Wl,--wrap=gn_unused GN_HAS_WRAP)
+if(NOT GN_HAS_WRAP)
+    message(STATUS "The linker has no --wrap option, so the whole-node simulator is not built")
+    return()
+endif()
 
 file(GLOB_RECURSE world_sources CONFIGURE_DEPENDS ${tests_dir}/world/*.c)
 

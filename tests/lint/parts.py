@@ -33,6 +33,8 @@ SAME = "CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAG
 options = [f"-D{line}" for line in re.findall(rf"^(?:{SAME}):.*", (BUILD / "CMakeCache.txt").read_text(), re.M)]
 run("cmake", "-G", "Ninja", "-S", ROOT, "-B", tree, *options, "-DGN_WERROR=ON",
     "-DGN_TESTS=OFF", "-DGN_SHARED=ON", "-DGN_PORTABLE=ON", *(f"-DGN_{part}=OFF" for part in PARTS))
+if re.search(r"liburing|-luring", (tree / "build.ninja").read_text()):
+    sys.exit("the build with GN_PORTABLE still links liburing")
 run("cmake", "--build", tree, "-j", os.environ.get("GN_JOBS", "2"))
 if needed(tree / "ghostnet"):
     sys.exit(f"it still needs {needed(tree / 'ghostnet')}")
