@@ -28,7 +28,7 @@ struct gn_node_hooks {
     void (*reload)(void *owner, struct gn_api_call *call);
     /* Called when an API client requests a restart. Must finish `call`. If NULL, the request fails. */
     void (*restart)(void *owner, struct gn_api_call *call);
-    /* Writes a setting to the configuration file, like gn_config_edit. `why` has GN_CONF_EDIT_WHY_MAX bytes. */
+    /* Saves a limit, like gn_saved_limits_write. `why` has GN_CONF_EDIT_WHY_MAX bytes. */
     enum gn_err (*save_setting)(void *owner, char *why, enum gn_config_key key, const char *value);
     void *owner;
 };

@@ -4,7 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/args/service.h"
 #include "cli/commands/cmd.h"
+#include "node/config/saved_limits.h"
 #include "node/config/validate.h"
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
@@ -25,6 +27,18 @@ static int apply_flag(struct gn_config *config, const struct gn_cli_option *opti
         value = path;
     enum gn_err err = gn_config_set(config, why, key, value ? value : "no", GN_CONF_FROM_FLAG);
     return err ? gn_cli_fail(GN_EXIT_USAGE, "--%s: %s", option->name, why) : GN_EXIT_DONE;
+}
+
+static int load_saved_limits(struct gn_cli *cli, struct gn_config *config)
+{
+    char why[GN_CONF_EDIT_WHY_MAX];
+    const enum gn_err err = cli->data_dir[0] ? gn_saved_limits_read(config, why, cli->data_dir) : GN_OK;
+    /* A member of the service's group may inspect the settings, but cannot read the service's files. */
+    if (err == GN_E_PERMISSION && gn_cli_service_is_other_user(cli) && strcmp(cli->command->name, "run") != 0) {
+        gn_cli_say(cli, "note: %s. The saved limits are not included", why);
+        return GN_EXIT_DONE;
+    }
+    return err ? gn_cli_fail(err == GN_E_INVALID ? GN_EXIT_USAGE : GN_EXIT_FAILED, "%s", why) : GN_EXIT_DONE;
 }
 
 int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config)
@@ -56,7 +70,7 @@ int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config)
         if (code)
             return code;
     }
-    return GN_EXIT_DONE;
+    return load_saved_limits(cli, config);
 }
 
 /* Prints the result of `config check` as JSON. `report` contains one error per line. */
@@ -219,11 +233,29 @@ const struct gn_cli_command gn_cli_cmd_config_show = {
     .name = "config show",
     .args = "",
     .summary = "print the current settings",
-    .help = "Prints every setting of the running node with its source: default, profile, file or flag.\n"
+    .help = "Prints every setting of the running node with its source: default, profile, file,\n"
+            "saved (limits.ini in the data folder) or flag.\n"
             "With --config, or if no node is running, prints the settings that a new node would use.",
     .options = config_show_options,
     .run = cmd_config_show,
 };
+
+/* Prints the limits that are set in limits.ini, because an edit of the configuration file cannot change them. */
+static void report_saved_limits(struct gn_cli *cli)
+{
+    json_t *answer = NULL, *s = NULL;
+    size_t i = 0;
+    if (gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/config"}, GN_SECONDS(5), NULL,
+                       &answer))
+        return;
+    json_array_foreach(json_object_get(answer, "settings"), i, s)
+    {
+        if (strcmp(gn_cli_text(s, "source"), gn_config_source_name(GN_CONF_FROM_SAVED)) == 0)
+            gn_cli_say(cli, "note: '%s = %s' in %s/" GN_SAVED_LIMITS_FILE " overrides the configuration file",
+                       gn_cli_text(s, "name"), gn_cli_text(s, "value"), cli->data_dir);
+    }
+    json_decref(answer);
+}
 
 static int cmd_config_reload(struct gn_cli *cli)
 {
@@ -245,6 +277,7 @@ static int cmd_config_reload(struct gn_cli *cli)
     if (i == 0)
         gn_cli_say(cli, "no settings have changed");
     json_decref(answer);
+    report_saved_limits(cli);
     return GN_EXIT_DONE;
 }
 

@@ -112,7 +112,7 @@ static int cmd_limits(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option limits_options[] = {
-    {"save", 0, NULL, "also write the changes to config.ini, so that they survive a restart"},
+    {"save", 0, NULL, "also save the changes in config.ini, or in limits.ini if config.ini is read-only"},
     {0},
 };
 

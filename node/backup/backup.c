@@ -310,17 +310,19 @@ static enum gn_err unpack(struct restoring *r, struct gn_sealed *in)
 }
 
 /* Moves the unpacked files into the data folder. The identity is moved and synced last, so an interrupted restore
- * never leaves a usable but incomplete node. An existing config.ini is kept. */
+ * never leaves a usable but incomplete node. An existing config.ini or limits.ini is kept. */
 static enum gn_err move_into_place(struct restoring *r, const char *folder)
 {
-    static const enum gn_entry order[] = {GN_ENTRY_CONFIG, GN_ENTRY_STORE, GN_ENTRY_SPACES, GN_ENTRY_IDENTITY};
+    static const enum gn_entry order[] = {GN_ENTRY_CONFIG, GN_ENTRY_LIMITS, GN_ENTRY_STORE, GN_ENTRY_SPACES,
+                                          GN_ENTRY_IDENTITY};
     enum gn_err err = GN_OK;
     for (size_t i = 0; !err && i < sizeof order / sizeof *order; i++) {
         char to[PATH_MAX];
         err = gn_datadir_join(r->path, r->top, gn_entry_path(order[i]));
         if (!err)
             err = gn_datadir_join(to, folder, gn_entry_path(order[i]));
-        if (err || access(r->path, F_OK) != 0 || (order[i] == GN_ENTRY_CONFIG && access(to, F_OK) == 0))
+        const bool is_settings = order[i] == GN_ENTRY_CONFIG || order[i] == GN_ENTRY_LIMITS;
+        if (err || access(r->path, F_OK) != 0 || (is_settings && access(to, F_OK) == 0))
             continue;
         char *slash = strrchr(to, '/');
         *slash = '\0';

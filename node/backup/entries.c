@@ -8,10 +8,8 @@
 const char *gn_entry_path(enum gn_entry entry)
 {
     static const char *const paths[GN_ENTRY_COUNT] = {
-        [GN_ENTRY_IDENTITY] = "identity.key",
-        [GN_ENTRY_CONFIG] = "config.ini",
-        [GN_ENTRY_STORE] = "store/data.mdb",
-        [GN_ENTRY_SPACES] = "spaces/data.mdb",
+        [GN_ENTRY_IDENTITY] = "identity.key",  [GN_ENTRY_CONFIG] = "config.ini", [GN_ENTRY_STORE] = "store/data.mdb",
+        [GN_ENTRY_SPACES] = "spaces/data.mdb", [GN_ENTRY_LIMITS] = "limits.ini",
     };
     GN_CHECK(entry > GN_ENTRY_END && entry < GN_ENTRY_COUNT);
     return paths[entry];

@@ -14,7 +14,15 @@
 #include "base/slice.h"
 
 /* Files are identified by number instead of by name, so a malicious backup cannot write to other paths. */
-enum gn_entry { GN_ENTRY_END, GN_ENTRY_IDENTITY, GN_ENTRY_CONFIG, GN_ENTRY_STORE, GN_ENTRY_SPACES, GN_ENTRY_COUNT };
+enum gn_entry {
+    GN_ENTRY_END,
+    GN_ENTRY_IDENTITY,
+    GN_ENTRY_CONFIG,
+    GN_ENTRY_STORE,
+    GN_ENTRY_SPACES,
+    GN_ENTRY_LIMITS,
+    GN_ENTRY_COUNT
+};
 #define GN_ENTRY_HEAD 9U
 
 /* Returns the path of an entry relative to the data folder, such as "store/data.mdb". */

@@ -361,7 +361,7 @@ const struct gn_config_row *gn_config_by_flag(const char *flag, enum gn_config_k
 
 const char *gn_config_source_name(enum gn_config_source source)
 {
-    static const char *const names[] = {"default", "profile", "file", "flag"};
+    static const char *const names[] = {"default", "profile", "file", "saved", "flag"};
     return names[source];
 }
 

@@ -82,7 +82,13 @@ enum gn_config_type {
 };
 
 /* The origin of a value, in order of increasing precedence. */
-enum gn_config_source { GN_CONF_FROM_DEFAULT, GN_CONF_FROM_PROFILE, GN_CONF_FROM_FILE, GN_CONF_FROM_FLAG };
+enum gn_config_source {
+    GN_CONF_FROM_DEFAULT,
+    GN_CONF_FROM_PROFILE,
+    GN_CONF_FROM_FILE,
+    GN_CONF_FROM_SAVED, /* The value is from limits.ini (node/config/saved_limits.h). */
+    GN_CONF_FROM_FLAG,
+};
 
 #define GN_CONF_PATH_MAX 4096U
 #define GN_CONF_VALUES_MAX 64U /* The default limit on the number of values of a repeatable setting. */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "node/config/saved_limits.h"
 #include "node/config/validate.h"
 #include "node/limits/limits.h"
 #include "node/state.h"
@@ -114,11 +115,11 @@ static bool can_apply(const struct gn_node *n, const struct gn_config *next, enu
 
 /* ---- Reading and comparing the settings ---- */
 
-/* Builds new settings from the original command-line flags and the configuration file. If the node started without a
- * file, config.ini in the data folder is used if it now exists. */
+/* Builds new settings from the original command-line flags, the saved limits and the configuration file. If the node
+ * started without a file, config.ini in the data folder is used if it now exists. */
 static enum gn_err read_settings(const struct gn_node *n, struct gn_config *out, char why[GN_RELOAD_WHY_MAX])
 {
-    char path[PATH_MAX], detail[GN_WHY_MAX] = "", *report = NULL;
+    char path[PATH_MAX], detail[GN_WHY_MAX] = "", saved_why[GN_CONF_EDIT_WHY_MAX] = "", *report = NULL;
     size_t report_len = 0;
     enum gn_err err = gn_config_init(out);
     for (size_t k = 0; !err && k < GN_CONF_KEYS; k++)
@@ -127,9 +128,11 @@ static enum gn_err read_settings(const struct gn_node *n, struct gn_config *out,
             err = gn_config_set(out, detail, (enum gn_config_key)k, n->config->values[k].texts[i], GN_CONF_FROM_FLAG);
     if (!err)
         err = gn_datadir_join(path, n->dir.path, "config.ini");
+    if (!err)
+        err = gn_saved_limits_read(out, saved_why, n->dir.path);
     const char *file = n->config->file ? n->config->file : path;
     if (err || (!n->config->file && access(path, F_OK) != 0)) {
-        (void)snprintf(why, GN_RELOAD_WHY_MAX, "%s", gn_err_text(err));
+        (void)snprintf(why, GN_RELOAD_WHY_MAX, "%s", saved_why[0] ? saved_why : gn_err_text(err));
         return err;
     }
     FILE *errors = open_memstream(&report, &report_len);
@@ -166,6 +169,14 @@ static enum gn_err compare_settings(const struct gn_node *n, struct gn_config *n
         }
     }
     return GN_OK;
+}
+
+static bool has_same_sources(const struct gn_config *a, const struct gn_config *b)
+{
+    for (size_t k = 0; k < GN_CONF_KEYS; k++)
+        if (a->values[k].source != b->values[k].source)
+            return false;
+    return true;
 }
 
 /* Returns the entry for `key` in the list of changes, and adds the entry if it is missing. */
@@ -240,7 +251,7 @@ enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn
         compare_files(r, &next->config, out, len);
     if (!err && n->limits && gn_limits_resume_schedule(n->limits))
         (void)ensure_change(out, len, GN_CONF_LIMIT_SCHEDULE, true);
-    if (err || *len == 0) {
+    if (err || (*len == 0 && has_same_sources(n->config, &next->config))) {
         gn_config_fini(&next->config);
         free(next);
     } else {
@@ -280,8 +291,10 @@ enum gn_err gn_reload_save(struct gn_reload *r, struct gn_node *n, char why[GN_C
         err = gn_datadir_join(path, n->dir.path, "config.ini");
     (void)snprintf(why, GN_CONF_EDIT_WHY_MAX, "%s", gn_err_text(err));
     if (!err)
-        err = gn_config_edit(why, n->config->file ? n->config->file : path, key, value);
-    if (!err && can_apply(n, &next->config, key) && !gn_config_is_same(n->config, &next->config, key)) {
+        err = gn_saved_limits_write(&next->config.values[key].source, why, n->dir.path,
+                                    n->config->file ? n->config->file : path, key, value);
+    if (!err && can_apply(n, &next->config, key) &&
+        !(gn_config_is_same(n->config, &next->config, key) && has_same_sources(n->config, &next->config))) {
         next->older = r->newest;
         r->newest = next;
         n->config = &next->config;

@@ -28,7 +28,7 @@ void gn_reload_fini(struct gn_reload *r);
  * a service or a forward cannot start, its error is returned, and all other changes are applied. */
 enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS],
                                size_t *len, char why[GN_RELOAD_WHY_MAX]);
-/* Writes one setting to the configuration file with gn_config_edit. If the change needs no restart, the value also
+/* Saves one limit with gn_saved_limits_write. If the change needs no restart, the value also
  * enters the node's settings, so that the next reload compares the file with it. The caller applies the value. */
 GN_MUST_CHECK enum gn_err gn_reload_save(struct gn_reload *r, struct gn_node *n, char why[GN_CONF_EDIT_WHY_MAX],
                                          enum gn_config_key key, const char *value);

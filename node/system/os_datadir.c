@@ -60,7 +60,8 @@ static enum gn_err fail_datadir(char why[GN_DATADIR_WHY_MAX], enum gn_err err, c
  * program. */
 static enum gn_err check_folder_is_ours(const char *path)
 {
-    static const char *const ours[] = {"identity.key", "api.token", "lock", "store", "blobs", "config.ini", "api.sock"};
+    static const char *const ours[] = {"identity.key", "api.token",  "lock",     "store",
+                                       "blobs",        "config.ini", "api.sock", "limits.ini"};
     DIR *dir = opendir(path);
     if (!dir)
         return gn_err_from_errno(errno);

@@ -4,6 +4,7 @@
  *   api.token     0600  The bearer token of the control API, on one line.
  *   api.sock      0600  The Unix socket of the control API.
  *   config.ini          The user's settings. This file is optional.
+ *   limits.ini    0600  The saved limits, if the node may not write its configuration file.
  *   config.path         The path of the settings, if the node was started with --config.
  *   moved               Marks a node that has moved to another machine and must not start here.
  *   lock                Locked while a node runs. Contains its pid. The modification time is `epoch`.

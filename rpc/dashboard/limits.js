@@ -32,7 +32,7 @@ function exact(limit) {
   return String(limit.value);
 }
 
-// `keep` is the checkbox that decides whether a change is saved in config.ini.
+// `keep` is the checkbox that decides whether a change is saved for later starts.
 function editor(limit, keep, onChanged) {
   const [name] = WORDS[limit.name] ?? [limit.name];
   const value = h("input", { type: "text", autocomplete: "off", spellcheck: "false", size: 8, value: exact(limit), placeholder: "no limit", "aria-label": `New limit: ${name}` });
@@ -43,11 +43,11 @@ function editor(limit, keep, onChanged) {
     if (!right.test(wanted)) throw new Error(`“${value.value}” is not ${isSize ? "a valid size. Use a value such as 200kB, 2MB or 50GB" : "a whole number"}`);
     const result = await api.ask("POST", "/v1/limits", { name: limit.name, value: wanted, save: keep.checked }).catch((error) => {
       if (!error.message.startsWith("cannot save")) throw error;
-      throw new Error(`${error.message}. To change the limit until the node stops, turn off “Save changes in config.ini”`);
+      throw new Error(`${error.message}. To change the limit until the node stops, turn off “Save changes”`);
     });
     onChanged(result);
     const change = `${name}: ${wanted === "0" ? "no limit" : wanted}`;
-    toast(!keep.checked ? `${change} until the node stops.` : `${change}, saved in config.ini.${result.needs_restart ? " Restart the node to apply it." : ""}`);
+    toast(!keep.checked ? `${change} until the node stops.` : `${change}, saved.${result.needs_restart ? " Restart the node to apply it." : ""}`);
   }) }, value, save);
 }
 
@@ -71,7 +71,7 @@ export default {
     }
     const load = async () => show(await api.get("/v1/limits"));
     main.append(h("h1", {}, "Limits"), h("div", {}, h("p", {}, "Enter a size such as 200kB, 2MB or 50GB, or leave a field empty for no limit."),
-      h("label", { class: "entry" }, keep, h("span", {}, "Save changes in config.ini, so that they survive a restart"))),
+      h("label", { class: "entry" }, keep, h("span", {}, "Save changes, so that they survive a restart"))),
       table.element, idle);
     load().catch((error) => toast(error.message, true));
     return repeat(load, 3000);

@@ -310,7 +310,7 @@ async function aLimitIsSetAndLifted() {
   await row("total for all peers").getByText("195 KiB/s").waitFor();
   assert.equal(await focused(), "Set Upload rate");
   assert.match(await readFile(process.env.GN_CONFIG, "utf8"), /^up = 200kB$/m);
-  await page.getByLabel("Save changes in config.ini").uncheck();
+  await page.getByLabel("Save changes").uncheck();
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("fast");
   await button("Set Upload rate").click();
   await sees("“fast” is not a valid size. Use a value such as 200kB, 2MB or 50GB.");

@@ -4,11 +4,12 @@ import grp
 import hashlib
 import json
 import os
+import pathlib
 import random
 import shutil
 import subprocess
 
-from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, run, wait_for
 
 SERVICE, MEMBER = 47481, 47482
 BYTES = {"Content-Type": "application/octet-stream"}
@@ -29,14 +30,17 @@ class Machine:
         for path, user, mode in (self.service.dir, SERVICE, 0o710), (self.home, MEMBER, 0o700):
             os.mkdir(path, mode)
             os.chown(path, user, self.group)
-        with open(swarm.dir + "/service.ini", "w") as file:
-            file.write("[node]\nlisten = 127.0.0.1:0\n[api]\ngroup = daemon\n")
-        os.chmod(file.name, 0o644)
+        self.settings = pathlib.Path(swarm.dir, "service.ini")
+        self.settings.write_text("[node]\nlisten = 127.0.0.1:0\n[api]\ngroup = daemon\n[limits]\nmonth = 9GB\n")
+        self.settings.chmod(0o644)
+        swarm.nodes.append(self.start_service())
+
+    def start_service(self):
         self.service.log = open(self.service.dir + ".log", "ab")
         self.service.process = subprocess.Popen(
-            [self.program, "run", "--data-dir", self.service.dir, "--config", file.name], stdout=subprocess.PIPE,
+            [self.program, "run", "--data-dir", self.service.dir, "--config", self.settings], stdout=subprocess.PIPE,
             stderr=self.service.log, user=SERVICE, group=self.group, extra_groups=[], umask=0o077)
-        swarm.nodes.append(self.service.wait_ready())
+        return self.service.wait_ready()
 
     def member(self, *args, code=0, text=""):
         done = subprocess.run([self.program, *args], capture_output=True, text=True, timeout=60 * PATIENCE, cwd=self.home,
@@ -150,6 +154,41 @@ def a_member_owns_a_download_and_loses_no_file():
         check(not [name for name in tree(m.home) if name.endswith("-part")], "a temporary file remains")
 
 
+def limits_are_saved_although_the_settings_are_read_only():
+    if os.geteuid() != 0 or "wrapped" in PROGRAM:
+        return "SKIPPED: running the program as other users requires root and no wrapper"
+    with machine() as m:
+        def setting(name, *options):
+            settings = json.loads(m.member("config", "show", "--json", *options))["settings"]
+            return next((s["value"], s["source"]) for s in settings if s["name"] == name)
+
+        saved, before = pathlib.Path(m.service.dir, "limits.ini"), m.settings.read_text()
+        m.member("limits", "--save", "month=5GB", "up=3MB")
+        m.member("limits", "--save", "connections=2000", text="restarts")
+        check(setting("month") == ("5GB", "saved") and m.settings.read_text() == before, "the limit is not in limits.ini")
+        m.member("config", "reload", text="'month = 5GB' in " + str(saved))
+        check(setting("month", "--config", m.settings) == ("9GB", "file"), "a member cannot show the settings")
+        m.service.kill()
+        m.start_service()
+        check([setting(name)[0] for name in ("month", "up", "connections-max")] == ["5GB", "3MB", "2000"], "a limit is lost")
+
+        backup, restored = m.home + "/backup", m.home + "/restored"
+        write(m.home + "/passphrase", b"a long passphrase", 0o600)
+        for args in ("backup", backup), ("restore", backup, "--data-dir", restored):
+            done = (m.service.cli if args[0] == "backup" else run)(*args, "--passphrase-file", m.home + "/passphrase")
+            check(done.returncode == 0, str(done.stderr))
+        check(pathlib.Path(restored, "limits.ini").read_text() == saved.read_text(), "the backup lacks the limits")
+
+        for text, reason in ("[limits]\nup = much\n", "limits.ini:2"), ("[api]\ngroup = root\n", "expected a limit"):
+            saved.write_text(text)
+            m.member("config", "reload", code=None, text=reason)
+        saved.write_text("[limits]\nmonth = 9GB\n")
+        m.member("config", "reload")
+        saved.unlink()
+        m.member("config", "reload")
+        check(setting("month") == ("9GB", "file") and setting("up")[1] == "default", "the settings do not apply again")
+
+
 def an_invalid_bundle_is_rejected_and_leaves_nothing():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -165,4 +204,5 @@ def an_invalid_bundle_is_rejected_and_leaves_nothing():
 if __name__ == "__main__":
     os.umask(0o022)
     main(a_copy_has_the_link_of_a_direct_share_and_outlives_the_original, a_member_owns_a_download_and_loses_no_file,
+         limits_are_saved_although_the_settings_are_read_only,
          an_invalid_bundle_is_rejected_and_leaves_nothing)

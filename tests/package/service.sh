@@ -79,6 +79,17 @@ echo 'down = much' >>$settings
 is ActiveState active
 is MainPID "$pid"
 
+step "a member saves a limit, which overrides the settings until root deletes it"
+sed -i '/^down = much$/d' $settings
+as member ghostnet limits --save up=456kB >/dev/null
+has "up = 456kB" <$folder/limits.ini || fail "the limit is not in limits.ini"
+systemctl restart ghostnet
+as member ghostnet config show | has "up = 456kB" || fail "the saved limit is lost after a restart"
+rm $folder/limits.ini
+systemctl reload ghostnet
+as member ghostnet config show | has "up = 123kB" || fail "the limit in the settings does not apply again"
+echo 'down = much' >>$settings
+
 step "wrong settings end the service, until somebody mends them"
 systemctl stop ghostnet
 refuses 2 "much"
