@@ -11,6 +11,7 @@
 #include "base/os_clock.h"
 #include "node/files/entries.h"
 #include "node/files/state.h"
+#include "storage/blob/os_blob_guard.h"
 
 /* Bounds on the number of files that are open for serving (OPENS) and for fetching (PARTS). The service uses a
  * quarter of the descriptor limit. A served file needs two descriptors, and a fetched file needs three. */
@@ -242,6 +243,8 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
     if (!err && !(f->path = realpath(config->path, NULL)))
         err = GN_E_NO_MEMORY;
     f->env.path = f->path;
+    if (!err)
+        gn_blob_guard_enable(f->env.dir, config->never);
     if (!err)
         err = create_modules(f, config->stuck_after);
     if (err) {

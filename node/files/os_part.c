@@ -24,7 +24,7 @@
 #define KEPT_FILES_MAX 999U
 
 /* Appends "/." to the path, because gn_blob_folder_open creates only the parent folders of its argument. */
-enum gn_err gn_os_part_mkdirs(const char *path)
+enum gn_err gn_os_part_mkdirs(const struct gn_blob_dir *dir, const char *path)
 {
     char inside[GN_BLOB_PATH_MAX + 3U];
     int fd = -1;
@@ -32,7 +32,9 @@ enum gn_err gn_os_part_mkdirs(const char *path)
     if (len > GN_BLOB_PATH_MAX - 2U)
         return GN_E_LIMIT;
     (void)snprintf(inside, sizeof inside, "%s/.", path);
-    enum gn_err err = gn_blob_folder_open(&fd, inside, 0, true);
+    enum gn_err err = gn_blob_guard_check_new(dir, inside);
+    if (!err)
+        err = gn_blob_folder_open(&fd, inside, 0, true);
     if (!err)
         (void)close(fd);
     return err;
@@ -60,30 +62,60 @@ static void target_folder_of(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_bl
     out[len] = '\0';
 }
 
-/* Opens the parent folder of `path`, and creates it if necessary. Returns GN_E_AGAIN if its disk is not mounted. */
-static enum gn_err enter_folder(struct gn_os_part *g, int *folder, const char *path)
-{
-    char whole[GN_BLOB_PATH_MAX + 1U];
-    struct stat st;
-    if (gn_blob_folder_find_held(g->held, folder, path, g->what.root_len)) {
-        g->what.folder_ino = g->held->ino;
-        return GN_OK;
-    }
-    target_folder_of(whole, &g->what);
-    if (g->what.folder_ino != 0 && gn_blob_folder_is_away(whole, g->what.folder_ino))
-        return GN_E_AGAIN;
-    enum gn_err err = gn_blob_folder_open(folder, path, g->what.root_len, true);
-    if (!err && g->what.folder_ino == 0 && stat(whole, &st) == 0)
-        g->what.folder_ino = (uint64_t)st.st_ino;
-    if (!err && g->held)
-        gn_blob_folder_hold(g->held, *folder, path, g->what.root_len, g->what.folder_ino);
-    return err;
-}
-
 static void leave_folder(const struct gn_os_part *g, int folder)
 {
     if (!g->held)
         (void)close(folder);
+}
+
+static bool is_user_target(const struct gn_os_part *g)
+{
+    return !(g->what.flags & GN_BLOB_OWN_FILE);
+}
+
+/* Opens the parent folder of `path`, which is not cached, and sets g->zone. */
+static enum gn_err open_uncached(struct gn_os_part *g, int *folder, const char *path, bool make)
+{
+    char whole[GN_BLOB_PATH_MAX + 1U];
+    struct stat st;
+    target_folder_of(whole, &g->what);
+    if (make && g->what.folder_ino != 0 && gn_blob_folder_is_away(whole, g->what.folder_ino))
+        return GN_E_AGAIN;
+    enum gn_err err = gn_blob_folder_open(folder, path, g->what.root_len, false);
+    if (err == GN_E_NOT_FOUND && make) {
+        err = is_user_target(g) ? gn_blob_guard_check_new(g->dir, path) : GN_OK;
+        g->guarded = err == GN_E_REFUSED;
+        if (!err)
+            err = gn_blob_folder_open(folder, path, g->what.root_len, true);
+    }
+    if (err)
+        return err;
+    if (make && g->what.folder_ino == 0 && stat(whole, &st) == 0)
+        g->what.folder_ino = (uint64_t)st.st_ino;
+    g->zone = gn_blob_guard_zone(g->dir, *folder);
+    if (g->held) {
+        gn_blob_folder_hold(g->held, *folder, path, g->what.root_len, g->what.folder_ino);
+        g->held->zone = g->zone;
+    }
+    return GN_OK;
+}
+
+/* Opens the parent folder of `path`. If `make` is true, creates a missing folder, and returns GN_E_AGAIN if its disk
+ * is not mounted. */
+static enum gn_err enter_folder(struct gn_os_part *g, int *folder, const char *path, bool make)
+{
+    if (gn_blob_folder_find_held(g->held, folder, path, g->what.root_len)) {
+        g->what.folder_ino = make ? g->held->ino : g->what.folder_ino;
+        g->zone = g->held->zone;
+    } else {
+        const enum gn_err err = open_uncached(g, folder, path, make);
+        if (err)
+            return err;
+    }
+    g->guarded = is_user_target(g) && gn_blob_guard_is_reserved(g->zone, gn_blob_folder_name(path));
+    if (g->guarded)
+        leave_folder(g, *folder);
+    return g->guarded ? GN_E_REFUSED : GN_OK;
 }
 
 /* Creates an empty folder at the target. */
@@ -94,7 +126,7 @@ static enum gn_err make_folder(struct gn_os_part *g)
     if (strlen(g->what.target) > GN_BLOB_PATH_MAX - 2U)
         return GN_E_LIMIT;
     (void)snprintf(inside, sizeof inside, "%s/.", g->what.target);
-    enum gn_err err = enter_folder(g, &fd, inside);
+    enum gn_err err = enter_folder(g, &fd, inside, true);
     if (!err)
         leave_folder(g, fd);
     return err;
@@ -403,12 +435,23 @@ static bool may_replace(const struct gn_os_part *g, int folder)
     return !S_ISDIR(st.st_mode) && (!g->repair || is_damaged_target(g, &st));
 }
 
+/* Returns true, and sets g->guarded, if the user has asked to overwrite a file in the data folder. Such a file may be a
+ * key that the settings refer to. A download may still replace its own damaged files. */
+static bool refuses_overwrite(struct gn_os_part *g, int folder)
+{
+    g->guarded = g->overwrite && g->zone != GN_BLOB_ZONE_OUTSIDE && is_user_target(g) && !g->repair && !g->what.again &&
+                 !is_left_over(g, folder);
+    return g->guarded;
+}
+
 static enum gn_err begin_part(struct gn_os_part *g, int folder)
 {
     distrust_index(g);
     enum gn_err err = g->what.again ? distrust_target(g, folder) : check_target(g, folder);
     if (err == GN_E_EXISTS && !g->overwrite)
         g->overwrite = is_left_over(g, folder);
+    if (err == GN_E_EXISTS && refuses_overwrite(g, folder))
+        return GN_E_REFUSED;
     if (err == GN_E_EXISTS && may_replace(g, folder))
         err = GN_E_NOT_FOUND;
     if (err == GN_E_EXISTS && g->repair && !g->single)
@@ -431,7 +474,7 @@ enum gn_err gn_os_part_open(struct gn_os_part *g)
     enum gn_err err = g->quick && gn_blob_is_treeless(g->what.length) ? GN_E_NOT_FOUND : resume_part(g);
     if (err != GN_E_NOT_FOUND)
         return err;
-    err = enter_folder(g, &folder, g->what.target);
+    err = enter_folder(g, &folder, g->what.target, true);
     if (err)
         return err;
     err = begin_part(g, folder);
@@ -465,6 +508,8 @@ static enum gn_err finish_part(struct gn_os_part *g, int folder)
     if (g->what.again && may_replace(g, folder))
         return replace_target(g, folder);
     enum gn_err err = gn_blob_part_finish(g->part, &g->entry, NULL);
+    if (err == GN_E_EXISTS && refuses_overwrite(g, folder))
+        return GN_E_REFUSED;
     return err == GN_E_EXISTS && may_replace(g, folder) ? replace_target(g, folder) : err;
 }
 
@@ -489,12 +534,7 @@ enum gn_err gn_os_part_finish(struct gn_os_part *g)
     g->other_kind = g->single ? is_manifest(g) : g->maybe_file && !is_manifest(g);
     if (g->other_kind)
         return GN_E_UNSUPPORTED;
-    enum gn_err err = GN_OK;
-    if (!gn_blob_folder_find_held(g->held, &folder, g->what.target, g->what.root_len)) {
-        err = gn_blob_folder_open(&folder, g->what.target, g->what.root_len, false);
-        if (!err && g->held)
-            gn_blob_folder_hold(g->held, folder, g->what.target, g->what.root_len, g->what.folder_ino);
-    }
+    enum gn_err err = enter_folder(g, &folder, g->what.target, false);
     if (err)
         return err;
     gn_blob_part_lend_folder(g->part, folder);

@@ -28,8 +28,10 @@ struct gn_os_part {
     /* True if the content is fetched as a folder's manifest, although it may turn out to be a single file. */
     bool maybe_file;
     bool other_kind; /* The content is not of the expected kind (file or manifest), and was not moved to the target. */
-    bool copied;     /* The index has a local copy of the content, which `entry` describes. */
-    bool have_entry; /* `entry` describes the finished file, and must be put into the index. */
+    bool guarded;    /* The download was refused to protect the files in the data folder. */
+    enum gn_blob_zone zone; /* The zone of the target's folder. */
+    bool copied;            /* The index has a local copy of the content, which `entry` describes. */
+    bool have_entry;        /* `entry` describes the finished file, and must be put into the index. */
     /* A cache of the most recently opened folder, which the jobs of one batch share. May be NULL. */
     struct gn_blob_folder_held *held;
     /* The index entry of the local copy at first, and later the entry of the finished file. */
@@ -39,13 +41,15 @@ struct gn_os_part {
 
 /* Starts or resumes the download, and sets g->part. Leaves g->part NULL if the file is already at its target or was
  * copied there. Sets g->have_entry if the file at the target must be indexed. Returns GN_E_EXISTS if a different
- * file is at the target, or an error of storage/blob/os_blob_part.h. */
+ * file is at the target, or an error of storage/blob/os_blob_part.h. Returns GN_E_REFUSED and sets g->guarded if the
+ * target is one of the node's own files, or would overwrite a file in the data folder. */
 GN_MUST_CHECK enum gn_err gn_os_part_open(struct gn_os_part *g);
 /* Moves the completely downloaded file to its target, and fills g->entry. Returns GN_E_UNSUPPORTED and sets
  * g->other_kind if a supposed file is a manifest, or the reverse. Other errors are those of gn_blob_part_finish. */
 GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);
-/* Creates a folder and its parents. Returns GN_E_EXISTS if something other than a folder is in the way. */
-GN_MUST_CHECK enum gn_err gn_os_part_mkdirs(const char *path);
+/* Creates a folder and its parents. Returns GN_E_EXISTS if something other than a folder is in the way, and
+ * GN_E_REFUSED if the path is reserved for the node. */
+GN_MUST_CHECK enum gn_err gn_os_part_mkdirs(const struct gn_blob_dir *dir, const char *path);
 bool gn_os_part_is_folder(const char *path);
 /* Returns true if no earlier download of the content is on disk, and nothing exists at `target`, which may be NULL. */
 bool gn_os_part_is_new(struct gn_blob_dir *dir, const struct gn_id *id, const char *target);

@@ -142,6 +142,11 @@ bool gn_files_part_is_other_kind(const struct gn_files_part *g)
     return g->disk.other_kind;
 }
 
+bool gn_files_part_is_guarded(const struct gn_files_part *g)
+{
+    return g->disk.guarded;
+}
+
 const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g)
 {
     return &g->disk.what;

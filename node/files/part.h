@@ -75,6 +75,8 @@ enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g);
 bool gn_files_part_is_finishing(const struct gn_files_part *g);
 /* Returns true if `finished` reported GN_E_UNSUPPORTED because a supposed file is a manifest, or the reverse. */
 bool gn_files_part_is_other_kind(const struct gn_files_part *g);
+/* Returns true if GN_E_REFUSED was reported to protect the files in the data folder. */
+bool gn_files_part_is_guarded(const struct gn_files_part *g);
 const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g);
 /* Returns the incomplete file on disk, or NULL if it is not open. */
 struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g);

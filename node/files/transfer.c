@@ -588,7 +588,7 @@ static void complete_transfer(struct gn_files_transfer *t)
     enum gn_err err = t->target ? gn_files_item_copied(t->shared->catalog, &t->link.root, t->target) : GN_OK;
     const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
     if (!err && t->link.folder && t->manifest.entries == 0 && t->target)
-        err = gn_os_part_mkdirs(t->target);
+        err = gn_os_part_mkdirs(t->shared->env->dir, t->target);
     if (!err && item && (!item->name || (t->target && item->path && strcmp(t->target, item->path) != 0)))
         /* The catalog had the content without a name or at another path, so this copy is recorded too. */
         err = list_content(t);
@@ -734,8 +734,10 @@ static void fail_part(struct gn_files_transfer *t, const struct gn_files_part *g
     char detail[GN_FILES_DETAIL];
     const char *target = gn_files_part_target(g)->target;
     if (err == GN_E_REFUSED) {
-        (void)snprintf(detail, sizeof detail,
-                       "cannot write %.160s: a symbolic link in its path points outside the target folder", target);
+        (void)snprintf(detail, sizeof detail, "cannot write %.160s: %s", target,
+                       gn_files_part_is_guarded(g)
+                           ? "the node protects the files in its data folder. Choose another path"
+                           : "a symbolic link in its path points outside the target folder");
         fail_transfer(t, err, detail);
         return;
     }

@@ -12,6 +12,7 @@
 
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
+#include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"
 #include "storage/blob/sha256_pair.h"
 
@@ -153,6 +154,18 @@ static enum gn_err open_error(int error)
     return gn_err_from_errno(error);
 }
 
+/* Inode numbers repeat across file systems, so a secret of the node can pass for the file that was shared. */
+static enum gn_err check_opened_blob(struct gn_blob *b, const struct gn_blob_dir *d, const struct gn_blob_entry *entry)
+{
+    struct stat st;
+    const enum gn_err e = gn_blob_check(b);
+    if (e != GN_OK || !d->data_folder)
+        return e;
+    if (fstat(b->fd, &st) != 0)
+        return gn_err_from_errno(errno);
+    return gn_blob_guard_check_read(d, entry->path, &st);
+}
+
 enum gn_err gn_blob_open(struct gn_blob **out, struct gn_blob_dir *d, const struct gn_blob_entry *entry)
 {
     *out = NULL;
@@ -170,7 +183,7 @@ enum gn_err gn_blob_open(struct gn_blob **out, struct gn_blob_dir *d, const stru
     b->tree.fd = -1;
     /* O_NONBLOCK keeps open from blocking if the file has been replaced by a FIFO. */
     b->fd = open(entry->path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    enum gn_err e = b->fd < 0 ? open_error(errno) : gn_blob_check(b);
+    enum gn_err e = b->fd < 0 ? open_error(errno) : check_opened_blob(b, d, entry);
     if (e == GN_OK && !gn_blob_is_treeless(b->length)) {
         gn_blob_tree_name(name, &entry->id, ".tree");
         e = gn_blob_tree_open(&b->tree, d, name, &of, true);

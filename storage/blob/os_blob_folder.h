@@ -13,6 +13,7 @@
 
 #include "base/err.h"
 #include "storage/blob/blob_entry.h"
+#include "storage/blob/os_blob_guard.h"
 
 /* Opens the parent folder of the file at the absolute `path`. The caller closes `*fd`, which is -1 after an error.
  * The first `root_len` bytes of `path` name the root folder. If `root_len` is 0, all symbolic links are followed. If
@@ -29,7 +30,8 @@ struct gn_blob_folder_held {
     bool open;
     int fd;
     size_t path_len, root_len;
-    uint64_t ino; /* Inode of the root folder, or of the cached folder if `root_len` is 0. */
+    uint64_t ino;           /* Inode of the root folder, or of the cached folder if `root_len` is 0. */
+    enum gn_blob_zone zone; /* The caller of gn_blob_folder_hold sets this field. */
     char path[GN_BLOB_PATH_MAX + 1U];
 };
 /* Returns true and sets `*fd` if the parent folder of `path` is cached. The cache still owns the descriptor. Returns

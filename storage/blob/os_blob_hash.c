@@ -10,6 +10,7 @@
 
 #include "base/os_compat_file.h"
 #include "storage/blob/os_blob.h"
+#include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"
 
 #define GROUP_BYTES ((uint64_t)GN_MERKLE_GROUP_LEAVES * GN_MERKLE_LEAF)
@@ -54,7 +55,7 @@ static enum gn_err open_file(struct gn_blob_hash *h)
         return GN_E_LIMIT;
     (void)posix_fadvise(h->fd, 0, 0, POSIX_FADV_SEQUENTIAL);
     h->groups = (h->length + GROUP_BYTES - 1U) / GROUP_BYTES;
-    return GN_OK;
+    return gn_blob_guard_check_read(h->dir, h->path, &h->before);
 }
 
 /* Creates a temporary tree file with a unique name. */

@@ -189,6 +189,49 @@ def limits_are_saved_although_the_settings_are_read_only():
         check(setting("month") == ("9GB", "file") and setting("up")[1] == "default", "the settings do not apply again")
 
 
+def download(node, link, path):
+    """Returns the finished transfer of a download that may overwrite files."""
+    started = node.json("POST", "/v1/transfers", {"link": link, "path": path, "overwrite": True})
+
+    def finished():
+        transfer = node.json("GET", f"/v1/transfers/{started['id']}")
+        return transfer["state"] in ("done", "failed") and transfer
+    return wait_for("the end of the transfer", finished)
+
+
+def no_request_reaches_the_files_of_the_node():
+    with Swarm() as swarm:
+        other, node = swarm.start(2)
+        data, source, alias = pathlib.Path(node.dir), pathlib.Path(swarm.dir, "source"), pathlib.Path(swarm.dir, "alias")
+        (source / data.name).mkdir(parents=True)
+        (source / data.name / "identity.key").write_text("another key")
+        (source / "void").mkdir()
+        alias.symlink_to(data)
+        folder, file, void = (other.json("POST", "/v1/files", {"path": str(source / name)})["link"]
+                              for name in ("", data.name + "/identity.key", "void"))
+        (data / "tls").mkdir()
+        (data / "tls/key.pem").write_text("secret")
+        names, key = sorted(os.listdir(data)), (data / "identity.key").read_text()
+
+        targets = [data / name for name in names if name != "tls"]
+        targets += [data / name for name in ("", "config.ini", "limits.ini", "moved/x", "store/data.mdb", "tls/key.pem")]
+        for link, path in [(file, path) for path in targets + [alias / "api.token"]] + [(folder, swarm.dir)]:
+            transfer = download(node, link, str(path))
+            check(transfer["state"] == "failed" and "protects" in transfer["detail"], f"{path}: {transfer}")
+        for link, path in (void, f"{data}/moved"), (file, f"{swarm.dir}/new/../{data.name}/moved/x"):
+            check(download(node, link, path)["state"] == "failed", f"{path} was accepted")
+        for route in "/v1/files", "/v1/folders":
+            for path in data, data / "identity.key", alias / "store", f"/proc/self/root{data}/store":
+                node.json("POST", route, {"path": str(path)}, expect=(400, 403))
+        check(sorted(os.listdir(data)) == names and (data / "identity.key").read_text() == key and
+              (data / "tls/key.pem").read_text() == "secret", "the data folder has changed")
+
+        # The data folder may be the only writable folder of a sandbox or container.
+        for link, path in (file, "file"), (file, "file"), (folder, "downloads/store"):
+            check(download(node, link, str(data / path))["state"] == "done", f"{path} was refused")
+        swarm.drain()
+
+
 def an_invalid_bundle_is_rejected_and_leaves_nothing():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -204,5 +247,5 @@ def an_invalid_bundle_is_rejected_and_leaves_nothing():
 if __name__ == "__main__":
     os.umask(0o022)
     main(a_copy_has_the_link_of_a_direct_share_and_outlives_the_original, a_member_owns_a_download_and_loses_no_file,
-         limits_are_saved_although_the_settings_are_read_only,
+         limits_are_saved_although_the_settings_are_read_only, no_request_reaches_the_files_of_the_node,
          an_invalid_bundle_is_rejected_and_leaves_nothing)

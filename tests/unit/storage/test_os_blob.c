@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/rng.h"
 #include "storage/blob/os_blob.h"
+#include "storage/blob/os_blob_guard.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/failing_disk.h"
 #include "tests/unit/storage/fixtures.h"
@@ -521,9 +522,35 @@ static void left_overs_of_a_killed_process_are_swept(void **state)
 
 #define TEST(t) cmocka_unit_test_setup_teardown(t, start, end)
 
+/* The path is a symbolic link, as if a user had swapped it after the node had checked the path. */
+static void a_secret_is_neither_hashed_nor_served_through_a_symbolic_link(void **state)
+{
+    struct world *w = *state;
+    char secret[512], alias[512];
+    struct gn_blob_entry entry;
+    struct gn_blob_hash *h = NULL;
+    struct gn_blob *b = NULL;
+    free(make_file(w, 65));
+    assert_int_equal(chmod(w->path, 0600), 0);
+    assert_int_equal(symlink(w->path, temp_dir_join(&w->dir, alias, "alias")), 0);
+    gn_blob_guard_enable(w->blobs, w->dir.path);
+    assert_int_equal(gn_blob_hash_open(&h, w->blobs, alias), GN_OK);
+    assert_int_equal(gn_blob_hash_step(h, 65), GN_OK);
+    assert_int_equal(gn_blob_hash_finish(h, &entry), GN_OK);
+    gn_blob_hash_close(h);
+    assert_int_equal(gn_blob_open(&b, w->blobs, &entry), GN_OK);
+    gn_blob_close(b);
+
+    assert_int_equal(rename(w->path, temp_dir_join(&w->dir, secret, "identity.key")), 0);
+    assert_int_equal(symlink(secret, w->path), 0);
+    assert_int_equal(gn_blob_hash_open(&h, w->blobs, alias), GN_E_CHANGED);
+    assert_int_equal(gn_blob_open(&b, w->blobs, &entry), GN_E_CHANGED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_secret_is_neither_hashed_nor_served_through_a_symbolic_link, start, end),
         TEST(a_hashed_file_has_the_root_of_the_plain_builder),
         TEST(several_threads_hash_one_file_together),
         TEST(holes_of_a_10_gib_file_are_not_read),
