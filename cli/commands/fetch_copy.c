@@ -100,6 +100,7 @@ static void single_target(const struct copy *c, struct gn_save_target *out, uint
     *out = (struct gn_save_target){.id = c->link->root,
                                    .size = size,
                                    .folder = c->folder,
+                                   .executable = c->link->executable,
                                    .is_private = c->link->private_files[0] != '\0',
                                    .overwrite = gn_cli_value(c->cli, "force") != NULL};
     memcpy(out->path, c->target, sizeof out->path);

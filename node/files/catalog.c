@@ -555,6 +555,7 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
     struct gn_file_link link = {.root = item->id, .has_size = true, .size = item->total};
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     link.folder = (item->flags & GN_BLOB_MANIFEST) != 0;
+    link.executable = !link.folder && (item->flags & GN_BLOB_EXECUTABLE);
     link.is_public = (item->flags & GN_BLOB_PUBLIC) != 0;
     link.restricted = (item->flags & GN_BLOB_UNANNOUNCED) != 0;
     if (link.folder)

@@ -358,6 +358,8 @@ static enum gn_err add_single(struct gn_files_transfer *t)
                                  .folder_ino = t->target ? t->folder_ino : 0,
                                  .flags = t->link.private_files[0] ? GN_BLOB_PRIVATE : 0U};
     enum gn_err err = GN_OK;
+    if (t->link.executable)
+        what.flags |= GN_BLOB_EXECUTABLE;
     t->total = t->length;
     t->phase = PHASE_LAST_FILES;
     if (t->target)

@@ -91,6 +91,8 @@ static void parse_parameter(struct gn_file_link *out, struct gn_slice key, struc
         out->has_size = read_size(&out->size, v) || out->has_size;
     else if (is_key(key, "kind"))
         out->folder = is_key(v, "folder");
+    else if (is_key(key, "exec"))
+        out->executable = is_key(v, "1");
     else if (is_key(key, "public"))
         out->is_public = is_key(v, "1") && !out->restricted;
     else if (is_key(key, "peer"))
@@ -251,6 +253,8 @@ void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_li
     }
     if (link->folder)
         put_parameter(&t, "kind", "folder");
+    if (link->executable)
+        put_parameter(&t, "exec", "1");
     if (link->is_public)
         put_parameter(&t, "public", "1");
     if (link->private_files[0] != '\0')

@@ -32,6 +32,7 @@ struct gn_file_link {
      * by that id. */
     bool is_public;
     bool restricted; /* The content is shared with named peers only, so a downloader must not serve or announce it. */
+    bool executable; /* Set by exec=1 in the link of a single file. A folder's manifest marks its own files. */
     bool has_size;
     uint64_t size; /* Size of the file, or the total size of the folder's files. */
     /* The sanitized name for display, or an empty string if the link has no name. */

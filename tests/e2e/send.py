@@ -17,6 +17,7 @@ def the_right_code_gets_the_files_and_nothing_is_overwritten():
         files = {"photos/large": os.urandom(300000), odd: b"same", "twin": b"same", "nothing": b""}
         for name, content in files.items():
             (alice.home / name).write_bytes(content)
+        (alice.home / odd).chmod(0o755)
         alice.run("send", "missing", code=3, text="missing")
         alice.run("send", "twin", "photos/../twin", code=2, text="two items")
 
@@ -28,6 +29,7 @@ def the_right_code_gets_the_files_and_nothing_is_overwritten():
         check(len(bob.run("receive", "--yes", "-o", "in", *via, stdin=code + "\n").splitlines()) == 4, "expected four paths")
         alice.ends(sender, text="wrong code (attempt 1 of 8)")
         check(all((bob.home / "in" / name).read_bytes() == content for name, content in files.items()), "a copy differs")
+        check([name for name in files if os.access(bob.home / "in" / name, os.X_OK)] == [odd], "wrong executable bits")
 
         (bob.home / "in/twin").write_text("mine")
         sender, code = alice.host("send", "twin", *via)

@@ -141,6 +141,9 @@ def a_member_owns_a_download_and_loses_no_file():
         m.member("fetch", link, "-o", "part", "--only", "deep/run")
         check(list(tree(m.home + "/part")) == ["deep", "deep/run"], "--only selected other entries")
 
+        m.member("fetch", m.other.json("POST", "/v1/files", {"path": photos + "/deep/run"})["link"])
+        check(tree(m.home)["run"] == tree(photos)["deep/run"], "a single file is not executable")
+
         shutil.rmtree(target + "/deep")
         os.symlink(m.home, target + "/deep")
         m.member("fetch", "--force", link, code=None, text="symbolic link")
