@@ -2,6 +2,7 @@
  *
  * Each destination has a folder below $XDG_CACHE_HOME/ghostnet. The folder records which blocks are verified, and has
  * one marker file for each item of an unfinished transfer. The received data itself is stored at the destination.
+ * `fetch` uses only the markers, to recognize the copies that it has left in a node of another user.
  */
 #ifndef GN_CLI_CODE_RESUME_H
 #define GN_CLI_CODE_RESUME_H

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/utf8.h"
+#include "cli/code/resume.h"
 #include "cli/commands/os_save.h"
 #include "cli/commands/transfer.h"
 #include "cli/term/progress.h"
@@ -32,9 +33,11 @@ struct copy {
     char root[GN_ID_TEXT_LEN + 1U], name[GN_NAME_COMPONENT_MAX + 1U];
     char target[GN_BLOB_PATH_MAX + 1U]; /* The path of the resulting file or folder. */
     bool folder;
-    json_t *before, *after; /* The node's complete files before and after the download, by their ids. */
-    json_t *done;           /* The result of the node's transfer, or NULL. */
-    uint8_t *bytes;         /* The encoded manifest. */
+    json_t *before, *after;  /* The node's complete files before and after the download, by their ids. */
+    struct gn_resume resume; /* Has a marker from the start of a download until the node's copy is deleted. */
+    bool resumed;            /* An earlier run of this command has started the download. */
+    json_t *done;            /* The result of the node's transfer, or NULL. */
+    uint8_t *bytes;          /* The encoded manifest. */
     size_t bytes_len;
     struct gn_manifest manifest;
     struct gn_files_selection selection;
@@ -176,14 +179,17 @@ static int download(struct copy *c)
     int code = list_complete(c, &c->after);
     if (code || json_object_get(c->after, c->root))
         return code;
+    gn_resume_mark(&c->resume, c->link, true);
     json_decref(c->done);
     json_t *body = gn_cli_transfer_with_only(c->cli, json_pack("{s:s}", "link", c->link_text));
     code = gn_cli_transfer_post(c->cli, "/v1/transfers", body, &c->done);
     c->cli->bar = &c->bar;
+    if (code == GN_EXIT_REFUSED)
+        gn_cli_say(c->cli, "the node runs as another user, so it stores every download in its data folder first");
     return code ? code : list_complete(c, &c->after);
 }
 
-/* Deletes the node's copy of `id` if this command has caused the download. */
+/* Deletes the node's copy of `id` if this command, or an unfinished run of it, has caused the download. */
 static int remove_copy(struct copy *c, const struct gn_id *id)
 {
     char text[GN_ID_TEXT_LEN + 1U];
@@ -192,7 +198,7 @@ static int remove_copy(struct copy *c, const struct gn_id *id)
     if (strcmp(gn_cli_text(file, "state"), "complete") != 0 || !json_is_true(json_object_get(file, "kept")) ||
         json_is_true(json_object_get(file, "pinned")))
         return GN_EXIT_DONE;
-    if (!json_object_get(c->before, text)) {
+    if (c->resumed || !json_object_get(c->before, text)) {
         const int code = request_content(c, (struct gn_rpc_request){.method = "DELETE"}, id);
         return code == REPEAT_COPY ? GN_EXIT_DONE : code;
     }
@@ -370,6 +376,14 @@ static json_t *describe(const struct copy *c)
     return done;
 }
 
+static void open_resume(struct copy *c)
+{
+    char destination[2U * PATH_MAX]; /* The node's folder keeps these markers apart from those of `receive`. */
+    (void)snprintf(destination, sizeof destination, "%s:%s", c->cli->data_dir, c->path);
+    gn_resume_open(&c->resume, destination);
+    c->resumed = gn_resume_has(&c->resume, c->link);
+}
+
 int gn_cli_fetch_copy(struct gn_cli *cli, json_t **done, const struct gn_file_link *link, const char *text,
                       const char *path)
 {
@@ -377,6 +391,7 @@ int gn_cli_fetch_copy(struct gn_cli *cli, json_t **done, const struct gn_file_li
         .cli = cli, .link = link, .link_text = text, .path = path, .folder = link->folder || gn_cli_value(cli, "only")};
     gn_id_print(c.root, &link->root);
     gn_progress_init(&c.bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    open_resume(&c);
     int code = list_complete(&c, &c.before);
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX && code == (attempt ? REPEAT_COPY : GN_EXIT_DONE); attempt++) {
         cli->bar = &c.bar;
@@ -390,6 +405,9 @@ int gn_cli_fetch_copy(struct gn_cli *cli, json_t **done, const struct gn_file_li
             "fetch: the node's copy is missing or damaged. Run 'ghostnet files --check --repair', and try again");
     if (!code)
         code = remove_copy(&c, &link->root);
+    if (!code)
+        gn_resume_mark(&c.resume, link, false);
+    gn_resume_close(&c.resume);
     *done = code ? NULL : describe(&c);
     gn_files_selection_fini(&c.selection);
     free(c.present);

@@ -72,7 +72,11 @@ static bool is_command(const struct gn_cli *cli, const char *name)
 /* Returns a sentence for the error message if the node continues the operation after the command exits. */
 static const char *continuation_hint(const struct gn_cli *cli)
 {
-    return is_command(cli, "fetch") ? ". The node continues the download in the background; see 'ghostnet files'" : "";
+    if (!is_command(cli, "fetch"))
+        return "";
+    return gn_cli_service_is_other_user(cli)
+               ? ". The node continues the download into its data folder. To get the files, run the same command again"
+               : ". The node continues the download in the background; see 'ghostnet files'";
 }
 
 int gn_cli_report_write_error(const struct gn_cli *cli)

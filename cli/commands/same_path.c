@@ -1,6 +1,7 @@
 /* cli/commands/same_path.c - compares the device and inode numbers that the command and the node see at a path. */
 #include "cli/commands/same_path.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,11 +73,23 @@ static int require_same(struct gn_cli *cli, const char *path, const struct stat 
                        cli->command->name, shown, advice);
 }
 
+/* Reports a missing file itself if the node may not look for the file, because the node would blame its permissions. */
+static int check_missing_source(struct gn_cli *cli, const char *path)
+{
+    char shown[PATH_SHOWN];
+    struct view view = {0};
+    const int code = compare_with_node(cli, &view, path, &(struct stat){0});
+    if (code || !view.denied)
+        return code;
+    gn_cli_sanitize(shown, sizeof shown, path);
+    return gn_cli_fail(GN_EXIT_NOT_FOUND, "%s: %s: no such file or folder", cli->command->name, shown);
+}
+
 int gn_cli_same_path_source(struct gn_cli *cli, const char *path)
 {
     struct stat st;
     if (stat(path, &st) != 0)
-        return GN_EXIT_DONE;
+        return errno == ENOENT && gn_cli_service_is_other_user(cli) ? check_missing_source(cli, path) : GN_EXIT_DONE;
     return require_same(cli, path, &st, "Move the file to a folder that both can see");
 }
 

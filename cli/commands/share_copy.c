@@ -54,32 +54,37 @@ static size_t parent_len(const char *path)
 
 /* ---- deciding whether a copy is needed ---- */
 
-/* Sets *readable if the node can read the entry `i`. The node is not asked about a world-readable file if it could read
- * the previous file of the same folder. */
-static int ask_about_entry(struct sender *s, bool *readable, size_t i)
+/* Sets *readable if the node can read the entry `i` and the folders that lead to it. The node is not asked again about
+ * the folders of `*checked`, which is the last entry that it could read, or about a world-readable file next to that
+ * entry. */
+static int ask_about_entry(struct sender *s, bool *readable, const char **checked, size_t i)
 {
     char path[FULL_PATH_MAX];
     struct stat st;
-    const char *relative = s->walk.files[i].path, *previous = i > 0 ? s->walk.files[i - 1U].path : NULL;
-    const size_t len = parent_len(relative);
+    const char *relative = s->walk.files[i].path, *previous = *checked;
+    size_t len = parent_len(relative);
     full_path(s, path, relative);
     if (access(path, R_OK) != 0 || stat(path, &st) != 0)
         return GN_EXIT_DONE; /* A copy would not contain this entry either. */
-    const bool is_sibling = previous && parent_len(previous) == len && strncmp(previous, relative, len) == 0;
+    *checked = relative;
+    const bool is_sibling = *previous && parent_len(previous) == len && strncmp(previous, relative, len) == 0;
     if (is_sibling && S_ISREG(st.st_mode) && (st.st_mode & 0044U) == 0044U)
         return GN_EXIT_DONE;
     int code = gn_cli_same_path_readable(s->cli, readable, path);
-    if (code || !*readable || is_sibling || len == 0)
-        return code;
-    path[parent_len(path)] = '\0';
-    return gn_cli_same_path_readable(s->cli, readable, path);
+    char *inside = path + strlen(s->walk.root) + 1U;
+    for (; !code && *readable && len > 0 && !is_inside(previous, relative, len); len = parent_len(inside)) {
+        inside[len] = '\0';
+        code = gn_cli_same_path_readable(s->cli, readable, path);
+    }
+    return code;
 }
 
 static int ask_node(struct sender *s, bool *readable, const char *path)
 {
+    const char *checked = "";
     int code = gn_cli_same_path_readable(s->cli, readable, path);
     for (size_t i = 0; !code && *readable && s->walk.folder && i < s->walk.len; i++)
-        code = ask_about_entry(s, readable, i);
+        code = ask_about_entry(s, readable, &checked, i);
     return code;
 }
 

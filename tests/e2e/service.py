@@ -115,6 +115,12 @@ def a_copy_has_the_link_of_a_direct_share_and_outlives_the_original():
         public = make_photos(os.path.dirname(m.home))
         check(json.loads(m.member("share", "--json", public))["kept"], "a folder with a private file is not copied")
         check(not json.loads(m.member("share", "--json", public + "/twin"))["kept"], "a readable folder is copied")
+        os.makedirs(public + "/twin/unlisted/open")
+        write(public + "/twin/unlisted/open/file", b"text")
+        os.chown(public + "/twin/unlisted", MEMBER, MEMBER)
+        os.chmod(public + "/twin/unlisted", 0o711)
+        m.member("share", public + "/twin", text="shares a copy")
+        m.member("share", "misspelled", code=3, text="no such file")
         m.member("share", m.service.dir + "/identity.key", code=None, text="private keys")
         m.member("share", "--copy", m.service.dir + "/identity.key", code=None, text="private keys")
         m.member("folder", "add", public, code=6, text="systemctl --user")
@@ -157,6 +163,25 @@ def a_member_owns_a_download_and_loses_no_file():
         check(not [name for name in tree(m.home) if name.endswith("-part")], "a temporary file remains")
 
 
+def a_repeated_fetch_deletes_the_copy_that_its_first_run_left():
+    if os.geteuid() != 0 or "wrapped" in PROGRAM:
+        return "SKIPPED: running the program as other users requires root and no wrapper"
+    with machine() as m:
+        photos = make_photos(os.path.dirname(m.home))
+        link = m.other.json("POST", "/v1/files", {"path": photos})["link"]
+        for name, options in ("whole", ()), ("part", ("--only", "big")):
+            os.mkdir(f"{m.home}/{name}")
+            m.member("fetch", link, "-o", name + "/new/Photos", *options, code=6, text="cannot write")
+            check(m.member("files"), "the node has no copy to resume from")
+            os.chown(f"{m.home}/{name}", MEMBER, MEMBER)
+            m.member("fetch", link, "-o", name + "/new/Photos", *options)
+            check(not m.member("files"), f"the node keeps its copy of the {name} folder")
+        check(not os.listdir(m.home + "/.cache/ghostnet"), "a marker remains")
+
+        check(download(m.service, link, None)["state"] == "done", "the download into the data folder failed")
+        m.member("fetch", link, text="keeps its copy")
+
+
 def limits_are_saved_although_the_settings_are_read_only():
     if os.geteuid() != 0 or "wrapped" in PROGRAM:
         return "SKIPPED: running the program as other users requires root and no wrapper"
@@ -194,7 +219,7 @@ def limits_are_saved_although_the_settings_are_read_only():
 
 def download(node, link, path):
     """Returns the finished transfer of a download that may overwrite files."""
-    started = node.json("POST", "/v1/transfers", {"link": link, "path": path, "overwrite": True})
+    started = node.json("POST", "/v1/transfers", {"link": link, "overwrite": True} | ({"path": path} if path else {}))
 
     def finished():
         transfer = node.json("GET", f"/v1/transfers/{started['id']}")
@@ -220,7 +245,7 @@ def no_request_reaches_the_files_of_the_node():
         targets += [data / name for name in ("", "config.ini", "limits.ini", "moved/x", "store/data.mdb", "tls/key.pem")]
         for link, path in [(file, path) for path in targets + [alias / "api.token"]] + [(folder, swarm.dir)]:
             transfer = download(node, link, str(path))
-            check(transfer["state"] == "failed" and "protects" in transfer["detail"], f"{path}: {transfer}")
+            check(transfer["state"] == "failed" and "protects" in str(transfer["error"]), f"{path}: {transfer}")
         for link, path in (void, f"{data}/moved"), (file, f"{swarm.dir}/new/../{data.name}/moved/x"):
             check(download(node, link, path)["state"] == "failed", f"{path} was accepted")
         for route in "/v1/files", "/v1/folders":
@@ -250,5 +275,6 @@ def an_invalid_bundle_is_rejected_and_leaves_nothing():
 if __name__ == "__main__":
     os.umask(0o022)
     main(a_copy_has_the_link_of_a_direct_share_and_outlives_the_original, a_member_owns_a_download_and_loses_no_file,
+         a_repeated_fetch_deletes_the_copy_that_its_first_run_left,
          limits_are_saved_although_the_settings_are_read_only, no_request_reaches_the_files_of_the_node,
          an_invalid_bundle_is_rejected_and_leaves_nothing)
