@@ -133,6 +133,17 @@ static inline void gn_compat_pace(ngtcp2_conn *conn, ngtcp2_tstamp ts)
 
 #endif
 
+/* Overwrites ngtcp2's copy of the peer's transport parameter max_udp_payload_size. The handshake must be complete. */
+static inline void gn_compat_set_peer_payload_max(ngtcp2_conn *conn, uint64_t size)
+{
+    union {
+        const ngtcp2_transport_params *in;
+        ngtcp2_transport_params *out;
+    } params = {.in = ngtcp2_conn_get_remote_transport_params(conn)};
+
+    params.out->max_udp_payload_size = size;
+}
+
 /* ngtcp2 has no interface for an external congestion controller. However, its window never falls below two packets of
  * max_tx_udp_payload_size, so the largest legal value keeps the window at 32 MiB or more. The real packet size is the
  * size of the buffer that each write call gets. This requires no_tx_udp_payload_size_shaping, and holds in 0.12 and in

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "transport/quic/qfallback.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qstream.h"
 #include "transport/quic/qtimer.h"
@@ -352,6 +351,7 @@ static int on_handshake_completed(ngtcp2_conn *conn, void *user)
     link->peer = peer;
     link->connected = true;
     link->small = ngtcp2_conn_get_remote_transport_params(conn)->max_udp_payload_size <= GN_QMTU_MIN || link->small;
+    gn_qpath_connected(link);
     link->resumed = gnutls_session_is_resumed(link->session) != 0;
     q->counters.handshakes_done++;
     q->counters.resumed += link->resumed;
@@ -460,11 +460,46 @@ void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path)
     }
 }
 
+/* Keeps the addresses of an inbound connection right if ngtcp2 returns to its fallback path.
+ *
+ * If the first PATH_CHALLENGE was sent in a small packet, ngtcp2 0.12 reports success, and then validates the path a
+ * second time. If the client moves during the second validation, the fallback is still the path before the reported
+ * one. ngtcp2 returns to that path when the client does or when a validation fails, and reports no success for it. */
+static void follow_fallback(struct gn_quic_link *link, const ngtcp2_path *path, ngtcp2_path_validation_result result)
+{
+    struct gn_qaddr_path reported, fallback;
+
+    if (result == NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
+        if (!link->may_fall_back) {
+            link->fallback_local = link->local;
+            link->fallback_remote = link->remote;
+        }
+        link->may_fall_back = false;
+        return;
+    }
+    gn_qaddr_path_set(&reported, &link->local, &link->remote);
+    if (result == NGTCP2_PATH_VALIDATION_RESULT_ABORTED && ngtcp2_path_eq(path, &reported.path)) {
+        link->may_fall_back = true;
+    }
+    if (!link->may_fall_back) {
+        return;
+    }
+    gn_qaddr_path_set(&fallback, &link->fallback_local, &link->fallback_remote);
+    if (result == NGTCP2_PATH_VALIDATION_RESULT_FAILURE ||
+        ngtcp2_path_eq(&fallback.path, ngtcp2_conn_get_path(link->conn))) {
+        link->may_fall_back = false;
+        adopt_path(link, &fallback.path);
+    }
+}
+
 static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
 {
     struct gn_quic_link *link = user;
 
     (void)flags;
+    if (link->inbound) {
+        follow_fallback(link, path, result);
+    }
     if (result != NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
         /* After an immediate migration, ngtcp2 stays on the new path even if the validation times out. */
         link->path_unvalidated = !link->inbound;
@@ -476,8 +511,6 @@ static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
          * stream, because the resulting MAX_STREAMS frame restarts the timer. */
         ngtcp2_conn_extend_max_streams_bidi(conn, 1);
         link->streams_granted_early++;
-    } else {
-        gn_qfallback_validated(link);
     }
     adopt_path(link, path);
     return 0;

@@ -35,7 +35,7 @@ void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings)
     } else {
         gn_qmtu_init(&p->mtu, GN_QMTU_MIN, GN_QUIC_PAYLOAD);
     }
-    settings->no_pmtud = 1;
+    settings->no_pmtud = !link->inbound; /* For a server, see gn_qpath_begin_read. */
     settings->no_tx_udp_payload_size_shaping = 1;
     settings->max_tx_udp_payload_size = p->mtu.max;
     settings->cc_algo = NGTCP2_CC_ALGO_CUBIC;
@@ -45,6 +45,35 @@ void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings)
     if (p->uses_bbr) {
         gn_qbbr_init(&p->bbr);
         gn_compat_lift_window(settings);
+    }
+}
+
+void gn_qpath_connected(struct gn_quic_link *link)
+{
+    if (link->inbound) {
+        link->path.peer_payload_max = ngtcp2_conn_get_remote_transport_params(link->conn)->max_udp_payload_size;
+        gn_qpath_begin_read(link);
+    }
+}
+
+/* A server must not set no_pmtud. If a client returns to its earlier path during a path validation, ngtcp2 0.12 and
+ * 1.11 start their MTU discovery regardless, and abort the process if that setting is on. Letting the discovery run
+ * is not safe either, because 0.12 also aborts if it is still running at that point.
+ *
+ * A server's discovery starts only while a packet is read, and it ends immediately if the peer accepts no more than
+ * 1,200 bytes. The peer's limit is therefore lowered during each read. ngtcp2's only other use of the limit is to size
+ * the packets that it writes. */
+void gn_qpath_begin_read(struct gn_quic_link *link)
+{
+    if (link->path.peer_payload_max > 0) {
+        gn_compat_set_peer_payload_max(link->conn, GN_QMTU_MIN);
+    }
+}
+
+void gn_qpath_end_read(struct gn_quic_link *link)
+{
+    if (link->path.peer_payload_max > 0) {
+        gn_compat_set_peer_payload_max(link->conn, link->path.peer_payload_max);
     }
 }
 

@@ -19,6 +19,11 @@ struct gn_qpath_packet {
 void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings);
 /* Reports the path that ngtcp2 is using now. */
 void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, const struct gn_addr *remote);
+/* Call when the handshake has completed, which happens while ngtcp2 reads a packet. */
+void gn_qpath_connected(struct gn_quic_link *link);
+/* These two calls must enclose every ngtcp2_conn_read_pkt. They keep ngtcp2's own MTU discovery from running. */
+void gn_qpath_begin_read(struct gn_quic_link *link);
+void gn_qpath_end_read(struct gn_quic_link *link);
 /* Call after ngtcp2 has read a packet (`received`) or handled a timer. */
 void gn_qpath_update(struct gn_quic_link *link, bool received);
 /* Starts a batch of packets, and returns its size limit in bytes. If the limit is 0, only acknowledgements, control

@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
-#include "transport/quic/qfallback.h"
 #include "transport/quic/qpath.h"
 
 /* Maximum number of queued stateless responses, such as Retry packets. Further responses are dropped, which is safe
@@ -38,13 +37,10 @@ static void queue_reply(struct gn_quic *q, const struct gn_udp_packet *to, const
  * migrated with, even if the kernel now uses another, because ngtcp2 drops packets on an unknown path. */
 static void choose_path(struct gn_quic_link *link, struct gn_qaddr_path *out, const struct gn_udp_packet *packet)
 {
-    struct gn_addr remote = packet->remote;
-    struct gn_addr local = gn_addr_eq(&remote, &link->other_remote) ? link->other_local : link->local;
+    const struct gn_addr *dialled_from =
+        gn_addr_eq(&packet->remote, &link->other_remote) ? &link->other_local : &link->local;
 
-    if (link->inbound) {
-        gn_qfallback_choose(link, &local, &remote, packet);
-    }
-    gn_qaddr_path_set(out, &local, &remote);
+    gn_qaddr_path_set(out, link->inbound ? &packet->local : dialled_from, &packet->remote);
 }
 
 /* The client of a connection discards packets from any other address, so they do not show that the path works. */
@@ -74,8 +70,10 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
         return 0;
     }
     choose_path(link, &path, packet);
+    gn_qpath_begin_read(link);
     const int rv = ngtcp2_conn_read_pkt(link->conn, &path.path, &pi, packet->data, packet->len, gn_quic_ts(now));
 
+    gn_qpath_end_read(link);
     if (rv != 0) {
         gn_qend_by(link, rv, now);
         return rv;

@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
-#include "transport/quic/qfallback.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qreceive.h"
 #include "transport/quic/qstream.h"
@@ -163,9 +162,6 @@ static ngtcp2_ssize write_packet(struct gn_quic_link *link, struct packet *p, bo
     ngtcp2_ssize n = allowed && link->connected ? write_dgram(link, p, ts) : 0;
 
     n = n != 0 ? n : write_streams(link, p, allowed, ts);
-    if (n > 0) {
-        gn_qfallback_sent(link, &p->ps.path);
-    }
     if (link->path.uses_bbr) {
         p->pi.ecn = 0; /* The BBR controller cannot see ECN marks, so packets must not be ECN-capable (RFC 8311). */
     }

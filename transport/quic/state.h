@@ -117,19 +117,12 @@ enum gn_quic_link_state {
 struct gn_quic_path {
     struct gn_addr local, remote;
     struct gn_qmtu mtu;
-    bool uses_bbr; /* If false, ngtcp2's CUBIC controls congestion, and the fields below are unused. */
+    uint64_t peer_payload_max; /* The client's max_udp_payload_size, once an inbound connection is established. */
+    bool uses_bbr;             /* If false, ngtcp2's CUBIC controls congestion, and the fields below are unused. */
     struct gn_qbbr bbr;
     struct gn_qlimit limit;
     uint64_t in_flight;     /* Bytes in flight, as last reported by ngtcp2. */
     uint64_t retransmitted; /* Retransmitted bytes in the current batch. */
-};
-
-/* The paths that ngtcp2 may be keeping as its fallback; see qfallback.h. */
-struct gn_quic_fallback {
-    struct gn_addr local, remote; /* The path that was in use before the current series of migrations. */
-    unsigned paths;               /* The number of paths that were validated since then. */
-    gn_time_us pto;               /* The longest probe timeout of these paths. */
-    gn_time_us until;             /* By this time, the latest validation has certainly ended. */
 };
 
 /* The state of one QUIC connection. */
@@ -153,8 +146,10 @@ struct gn_quic_link {
     /* True if validation of a new path failed after a migration, so `remote` may differ from the address that ngtcp2
      * is using. */
     bool path_unvalidated;
+    /* For an inbound connection, the path that was in use before the latest series of migrations. */
+    struct gn_addr fallback_local, fallback_remote;
+    bool may_fall_back; /* True if ngtcp2 is known to keep that path as its fallback; see follow_fallback. */
     struct gn_quic_path path;
-    struct gn_quic_fallback fallback;
     bool inbound, connected, resumed, half_open;
     bool small; /* True if the connection was dialled with gn_quic_dial_small. */
     bool reset_received;
