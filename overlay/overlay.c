@@ -495,6 +495,7 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
     }
     if ((may_enter || gn_table_find(&k->table, &in->from.id).contact != 0) && gn_addr_is_usable(&in->from.addr)) {
         note_answered_contact(o, &in->from, sample);
+        gn_publish_server_replied(k->publish, &in->from.addr, k->now);
     }
     if (in->via == GN_VIA_DATAGRAM) {
         gn_probe_heard(k, &in->from.addr, &in->observed);

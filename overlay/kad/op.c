@@ -501,7 +501,10 @@ static void count_put_reply(struct gn_kad *k, struct gn_op *op, unsigned slot, c
     const struct gn_lookup_node *n = &op->lookup.nodes[slot];
 
     if (reply->status == GN_MSG_OK) {
-        count_stored(k, op, gn_book_get(k->book, n->contact));
+        const struct gn_contact *holder = gn_book_get(k->book, n->contact);
+
+        op->write.left_lan = op->write.left_lan || !gn_publish_is_on_lan(k->publish, &holder->addr);
+        count_stored(k, op, holder);
     } else if (reply->status == GN_MSG_STALE || reply->status == GN_MSG_CONFLICT) {
         op->write.conflicts++;
     } else {
@@ -1441,6 +1444,9 @@ static void op_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
     if (is_write(op) && ticket == 0) {
         /* If many nodes are joining, the record may have been written to the few nodes that were known. */
         (void)gn_growth_check(k);
+    }
+    if (is_write(op) && (stored > 0 || op_store_is_under_replicated(op))) {
+        gn_publish_note_spread(k->publish, op->kind, &op->target, op->write.left_lan);
     }
     if (is_write(op) && op_store_is_under_replicated(op)) {
         gn_publish_note_under_replicated(k->publish, op->kind, &op->target, k->now);

@@ -81,6 +81,7 @@ struct gn_op_write {
     bool fills_region; /* The lookup finds all nodes of the key's region, for the region cache (region.h). */
     /* The nodes to write to were taken from the cache of the key's region (region.h), so no lookup was made. */
     bool used_region;
+    bool left_lan; /* A node outside this node's LAN has stored the record. */
 };
 
 /* State of the write to this node's own store. */

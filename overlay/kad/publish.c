@@ -47,6 +47,8 @@ struct gn_publish_key {
     bool in_round; /* The current pass over all records (gn_publish_all) is waiting for this key to be published. */
     bool under_replicated; /* Too few nodes stored the record in the publication that is in progress. */
     bool durable;          /* The local store has this record or an earlier version of it. */
+    bool only_on_lan;      /* No node outside the LAN stored the latest publication, and no repeat is scheduled. */
+    uint8_t lan_repeats;   /* Number of repeats for that reason since the record last left the LAN. */
     unsigned fails;
     gn_time_us due;
     gn_wall_s ends_at;
@@ -96,8 +98,9 @@ struct gn_publish {
     gn_time_us deadline; /* Cached result of find_deadline. It is placed first because every step reads it. */
     bool changed;        /* The cached deadline must be recomputed. */
     bool started;
-    bool in_round; /* A pass that republishes all of this node's records (gn_publish_all) is in progress. */
-    bool scanned;  /* This field and the next two are described in struct gn_publish_stats. */
+    bool in_round;     /* A pass that republishes all of this node's records (gn_publish_all) is in progress. */
+    bool scanned;      /* This field and the next two are described in struct gn_publish_stats. */
+    bool has_lan_keys; /* Some key may have `only_on_lan` set. */
     uint32_t failed;
     uint32_t handed_on;
     uint32_t next_req;
@@ -115,6 +118,7 @@ struct gn_publish {
      * reached. */
     gn_time_us full_until;
     gn_time_us sweep_at;
+    gn_time_us lan_check_at; /* The keys are not searched for `only_on_lan` again before this time. */
     /* Time of the last rapid growth of the network. Other nodes' records that were stored before it are replicated
      * without the usual hour of delay. */
     gn_wall_s grown_at;
@@ -345,6 +349,56 @@ static bool publish_keys_gather(struct gn_publish *p, const struct gn_publish_ke
 static struct gn_publish_key *publish_keys_first(const struct gn_publish *p)
 {
     return p->owned ? (struct gn_publish_key *)(void *)gn_heap_peek(&p->owned->due) : NULL;
+}
+
+/* ---- Records that only the LAN has stored ---- */
+
+/* A node that finds its neighbours before its bootstrap node, or whose uplink is down, writes only to its LAN. Nodes
+ * elsewhere cannot read those copies. */
+
+#define LAN_REPEAT_US GN_SECONDS(2)
+#define LAN_DOUBLINGS_MAX 16U /* The delay then exceeds every republishing interval. */
+
+bool gn_publish_is_on_lan(const struct gn_publish *p, const struct gn_addr *addr)
+{
+    for (uint32_t i = 0; i < p->addrs_len; i++) {
+        if (gn_addr_group(&p->addrs[i]) == gn_addr_group(addr)) {
+            return true;
+        }
+    }
+    return gn_addr_is_private(addr);
+}
+
+void gn_publish_note_spread(struct gn_publish *p, uint8_t kind, const struct gn_id *target, bool left_lan)
+{
+    struct gn_publish_key *key = publish_keys_find(p, kind, target);
+
+    if (key) {
+        key->only_on_lan = !left_lan;
+        key->lan_repeats = left_lan ? 0 : key->lan_repeats;
+        p->has_lan_keys = p->has_lan_keys || !left_lan;
+    }
+}
+
+void gn_publish_server_replied(struct gn_publish *p, const struct gn_addr *addr, gn_time_us now)
+{
+    struct gn_publish_key *key;
+    uint32_t cursor = 0;
+
+    if (!p->has_lan_keys || now < p->lan_check_at || gn_publish_is_on_lan(p, addr)) {
+        return;
+    }
+    p->changed = true;
+    p->has_lan_keys = false;
+    p->lan_check_at = gn_time_add(now, LAN_REPEAT_US);
+    while ((key = publish_keys_next(p, &cursor)) != NULL) {
+        if (!key->only_on_lan || key->busy) { /* The result of a running publication is reported when it ends. */
+            continue;
+        }
+        publish_keys_set_due(p, key, gn_time_min(key->due, gn_time_add(now, LAN_REPEAT_US << key->lan_repeats)));
+        key->only_on_lan = false;
+        key->lan_repeats = (uint8_t)(key->lan_repeats + (key->lan_repeats < LAN_DOUBLINGS_MAX));
+    }
 }
 
 /* ---- Rounds, which republish all owned records and report the result ---- */

@@ -147,6 +147,15 @@ const struct gn_publish_round *gn_publish_round(const struct gn_publish *p);
  * the records that are stored for other nodes are also replicated. */
 void gn_publish_grown(struct gn_publish *p, bool held, gn_time_us now);
 
+/* Returns true if `addr` is private, or is in the address group of one of this node's addresses. The second test finds
+ * the neighbours that have a public IPv6 address. */
+bool gn_publish_is_on_lan(const struct gn_publish *p, const struct gn_addr *addr);
+/* Reports whether a node outside this node's LAN stored the record of a PUT. */
+void gn_publish_note_spread(struct gn_publish *p, uint8_t kind, const struct gn_id *target, bool left_lan);
+/* Reports a reply from the DHT server at `addr`. If that server is outside the LAN, the owned records that no such
+ * node has stored are republished after 2 s. The delay doubles each time that a record still does not leave the LAN. */
+void gn_publish_server_replied(struct gn_publish *p, const struct gn_addr *addr, gn_time_us now);
+
 /* Reports that too few nodes stored the record of a PUT. If it is one of this node's own records, it is republished
  * after a backoff of 1 to 30 minutes. */
 void gn_publish_note_under_replicated(struct gn_publish *p, uint8_t kind, const struct gn_id *target, gn_time_us now);

@@ -335,6 +335,35 @@ static void a_put_that_few_took_is_repeated_ever_later(void **state)
     gn_publish_note_under_replicated(world.p, t.r.kind, &world.peer.identity.id, world.now); /* not ours */
 }
 
+static void a_record_that_only_the_lan_stored_is_republished_when_a_distant_server_replies(void **state)
+{
+    const struct gn_addr own = test_addr("[2a00:1:2::1]:1"), distant = test_addr("98.7.6.5:1");
+    const struct gn_addr neighbours[] = {test_addr("192.168.1.6:1"), test_addr("[2a00:1:2::6]:1")};
+    const struct gn_id on_lan = test_id(8), spread = test_id(9);
+
+    (void)state;
+    gn_publish_set_addrs(world.p, &own, 1, world.now);
+    assert_int_equal(announce(&world, &on_lan, UINT64_MAX, true), GN_OK);
+    assert_int_equal(announce(&world, &spread, UINT64_MAX, true), GN_OK);
+    run_store(&world);
+    gn_publish_note_spread(world.p, GN_RECORD_PROVIDER, &on_lan, false);
+    gn_publish_note_spread(world.p, GN_RECORD_PROVIDER, &spread, true);
+    gn_publish_server_replied(world.p, &neighbours[0], world.now);
+    gn_publish_server_replied(world.p, &neighbours[1], world.now);
+    pass(&world, GN_MINUTES(10));
+    assert_int_equal(world.puts_len, 0);
+    /* On a large LAN, all of the closest nodes can be neighbours, so the repeats must become rare. */
+    for (unsigned i = 0; i < 8; i++) {
+        gn_publish_server_replied(world.p, &distant, world.now);
+        assert_int_equal(stats_of(&world).next_due - world.now, GN_SECONDS(2) << i);
+        pass(&world, GN_SECONDS(2) << i);
+        assert_int_equal(world.puts_len, i + 1U);
+        gn_publish_note_spread(world.p, GN_RECORD_PROVIDER, &on_lan, i == 7);
+    }
+    gn_publish_server_replied(world.p, &distant, world.now);
+    assert_true(stats_of(&world).next_due - world.now > GN_HOURS(9));
+}
+
 static void a_record_that_is_owned_stays_so_when_it_cannot_be_written_again(void **state)
 {
     struct test_record t, newer;
@@ -529,6 +558,7 @@ int main(void)
         TEST(a_record_dropped_while_it_is_read_is_not_sent),
         TEST(a_put_that_no_node_took_is_tried_again_ever_later),
         TEST(a_put_that_few_took_is_repeated_ever_later),
+        TEST(a_record_that_only_the_lan_stored_is_republished_when_a_distant_server_replies),
         TEST(a_record_that_is_owned_stays_so_when_it_cannot_be_written_again),
         TEST(a_record_waits_when_no_operation_is_free),
         TEST(everything_now_goes_in_key_order_and_few_at_a_time),

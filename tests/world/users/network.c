@@ -108,8 +108,6 @@ static bool check_own_keys(struct problem *out, unsigned owner, unsigned reader)
             has_acknowledged_value(client_wait(&(struct call){.node = reader}, "GET /v1/kv/%s/k%u", nodes_id(owner), i),
                                    key))
             continue;
-        /* The owner republishes its keys every hour. Requesting that now keeps the run short. */
-        client_wait(&(struct call){.node = owner}, "POST /v1/dht/republish");
         return unfulfilled(out, "record", "node %u cannot read the latest value of key k%u of node %u", reader, i,
                            owner);
     }
