@@ -13,9 +13,10 @@
 /* Keep-alive interval for the connection to a relay. It is shorter than the 30 s after which home routers drop an
  * idle NAT mapping. */
 #define KEEP_ALIVE GN_SECONDS(17)
-/* Delays before a relay is contacted again. AGAIN_NEVER_HEARD applies if the relay never responded. AGAIN_REFUSED
- * applies if it refused, possibly because it has just started. AGAIN_LOST applies if a working reservation was lost. */
-#define AGAIN_NEVER_HEARD GN_SECONDS(600)
+/* Delays before a relay is contacted again. AGAIN_SILENT_MAX is the longest for a relay that does not respond.
+ * AGAIN_REFUSED applies if it refused, possibly because it has just started. AGAIN_LOST applies if a working
+ * reservation was lost. */
+#define AGAIN_SILENT_MAX GN_SECONDS(600)
 #define AGAIN_REFUSED GN_SECONDS(15)
 #define AGAIN_LOST GN_SECONDS(5)
 /* Delay after the last remaining reservation was lost. It is short because the node is unreachable without a relay. */
@@ -64,19 +65,21 @@ static void rest_relay(struct gn_traversal_relay_client *client, const struct gn
     client->refused_next = (client->refused_next + 1) % REFUSED_MAX;
 }
 
-/* One failure may have been caused by a change of this node's own network, so only a second one has the long delay. */
+/* The delay doubles with each failure. The first failures may be caused by a change of this node's own network or by a
+ * restart of the relay, which can be the only one that peers of the other address family can reach. */
 static void rest_silent_relay(struct gn_traversal_relay_client *client, const struct gn_id *id, bool has_relay)
 {
     struct refused *entry = &client->refused[client->refused_next];
-    bool repeated = false;
+    gn_time_us wait = AGAIN_REFUSED;
 
     for (size_t i = 0; i < REFUSED_MAX; i++)
-        repeated = repeated || (client->refused[i].was_silent && gn_id_eq(&client->refused[i].id, id));
+        if (client->refused[i].was_silent && gn_id_eq(&client->refused[i].id, id))
+            wait = gn_time_min(2U * wait, AGAIN_SILENT_MAX);
     /* If no relay is working, retry soon, because the cause may be an outage of this node's own internet connection. */
     if (has_relay)
-        rest_relay(client, id, repeated ? AGAIN_NEVER_HEARD : AGAIN_REFUSED);
+        rest_relay(client, id, wait);
     else
-        rest_relay(client, id, repeated ? AGAIN_REFUSED : AGAIN_LOST_LAST);
+        rest_relay(client, id, wait > AGAIN_REFUSED ? AGAIN_REFUSED : AGAIN_LOST_LAST);
     entry->was_silent = true;
 }
 
