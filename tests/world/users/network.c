@@ -15,7 +15,7 @@ struct pending_put {
 };
 
 static struct own_key own_keys[MACHINES_MAX][RECORDS_MAX];
-static bool restored[MACHINES_MAX];
+static bool restored[MACHINES_MAX], any_restored;
 
 static void on_stored(void *context, const struct response *r)
 {
@@ -108,6 +108,10 @@ static bool check_own_keys(struct problem *out, unsigned owner, unsigned reader)
             has_acknowledged_value(client_wait(&(struct call){.node = reader}, "GET /v1/kv/%s/k%u", nodes_id(owner), i),
                                    key))
             continue;
+        /* A restored node may have held the only remote copy. The owner replaces that copy within an hour, and
+         * requesting this now keeps the run short. */
+        if (any_restored)
+            client_wait(&(struct call){.node = owner}, "POST /v1/dht/republish");
         return unfulfilled(out, "record", "node %u cannot read the latest value of key k%u of node %u", reader, i,
                            owner);
     }
@@ -143,6 +147,7 @@ static void forget_own_keys(unsigned node, gn_time_us backup_at)
 {
     (void)backup_at;
     restored[node] = true;
+    any_restored = true;
 }
 
 static const struct verb verbs[] = {
