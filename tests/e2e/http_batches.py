@@ -95,10 +95,12 @@ def ends_a_long_message(s, body, _):
         check(ws.recv() == long + body and ws.recv() == body, "other messages")
 
 
-def has_ring(s):
-    with contextlib.suppress(FileNotFoundError):  # a descriptor was closed meanwhile
-        return any("io_uring" in os.readlink(fd) for fd in pathlib.Path(f"/proc/{s.process.pid}/fd").iterdir())
-    return False
+def count_rings(s):
+    count = 0
+    for fd in pathlib.Path(f"/proc/{s.process.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # a descriptor was closed meanwhile
+            count += "io_uring" in os.readlink(fd)
+    return count
 
 
 def serve_all_at_once(s):
@@ -119,18 +121,17 @@ def serve_all_at_once(s):
         list(pool.map(list, clients))
 
 
-def clients_that_are_ready_together_get_their_own_answers_in_batches():
-    with server("--batch", "on") as s:
-        serve_all_at_once(s)
-        if not has_ring(s):
-            return "SKIPPED: this system refuses io_uring; the server did without"
+def clients_that_are_ready_together_get_their_own_answers_with_and_without_batches():
+    rings = {}
+    for batch in ("on", "off"):
+        with server("--batch", batch) as s:
+            serve_all_at_once(s)
+            rings[batch] = count_rings(s)
+    if not any(rings.values()):
+        return "SKIPPED: this system refuses io_uring; the server did without"
+    # Since version 1.45, libuv has a ring of its own.
+    check(rings["on"] == rings["off"] + 1, f"expected one more io_uring with batches than without, got {rings}")
     return None
 
 
-def clients_that_are_ready_together_get_their_own_answers_without_batches():
-    with server("--batch", "off") as s:
-        serve_all_at_once(s)
-        check(not has_ring(s), "it uses io_uring unasked")
-
-
-main(clients_that_are_ready_together_get_their_own_answers_in_batches, clients_that_are_ready_together_get_their_own_answers_without_batches)
+main(clients_that_are_ready_together_get_their_own_answers_with_and_without_batches)

@@ -19,9 +19,14 @@ def reload(node):
 
 
 def saved_in_store(node, name):
-    """Returns true once the store's file contains this metadata key."""
+    """Returns true once the store has committed this metadata key."""
     with open(os.path.join(node.dir, "store", "data.mdb"), "rb") as f:
-        return name in f.read()
+        if name not in f.read():
+            return False
+    # The file contains the key before its transaction is committed. A put returns only after a later commit.
+    put = node.cli("kv", "put", "barrier", "1")
+    check(put.returncode == 0, put.stderr)
+    return True
 
 
 def dropped_by_relay(node):
