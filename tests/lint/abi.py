@@ -19,7 +19,9 @@ from _lint import BUILD, ROOT, finish, must_accept, must_refuse, output_of, skip
 KEPT = ROOT / "tests" / "lint" / "abi"
 LIBRARY = BUILD / "libghostnet.so"
 # gn_peer_config says its own size: programs with a shorter one are understood.
-MAY_GROW = "[suppress_type]\nname = gn_peer_config\nhas_data_member_inserted_at = end\n"
+MAY_GROW = "[suppress_type]\nname = gn_peer_config\nhas_data_member_inserted_at = end\nhas_size_change = yes\n"
+# libuv's structures belong to libuv's interface, and their private fields differ between its versions.
+LIBUV = "[suppress_type]\nname_regexp = ^uv_.*_s$\n"
 
 
 def soname() -> str:
@@ -40,7 +42,7 @@ def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
 def differences(old: pathlib.Path, new: pathlib.Path) -> list[str]:
     """abidiff ends with a sum: 1 an error, 2 wrong usage, 4 a difference, 8 one that breaks every program."""
     rules = new.with_suffix(".rules")
-    rules.write_text(MAY_GROW, encoding="utf-8")
+    rules.write_text(MAY_GROW + LIBUV, encoding="utf-8")
     result = subprocess.run(["abidiff", "--no-added-syms", "--no-corpus-path", "--suppressions", rules, old, new],
                             capture_output=True, text=True, check=False)
     if result.returncode & 3:
@@ -75,7 +77,7 @@ with tempfile.TemporaryDirectory() as folder:
 
     interface = (tmp / "new.xml").read_text(encoding="utf-8")
     (tmp / "grown.xml").write_text(
-        changed(interface, r"(<class-decl name='gn_http_client_config' size-in-bits=')\d+", r"\g<1>64"), encoding="utf-8")
+        changed(interface, r"(<class-decl name='gn_http_client_config'[^>]* size-in-bits=')\d+", r"\g<1>64"), encoding="utf-8")
     (tmp / "less.xml").write_text(
         changed(interface, r"<elf-symbol name='gn_peer_new'[^>]*/>", ""), encoding="utf-8")
     must_accept(differences(tmp / "new.xml", tmp / "new.xml"), "the library itself")
