@@ -190,11 +190,14 @@ static enum gn_err seal_entry(struct gn_sealed *out, char path[PATH_MAX], const 
     return err;
 }
 
-static enum gn_err seal_all(struct gn_sealed *out, char path[PATH_MAX], const char *folder, const char *databases)
+static enum gn_err seal_all(struct gn_sealed *out, char path[PATH_MAX], const char *folder, const char *databases,
+                            enum gn_sealed_format format)
 {
     uint8_t end[GN_ENTRY_HEAD];
     enum gn_err err = GN_OK;
     for (unsigned i = GN_ENTRY_IDENTITY; !err && i < GN_ENTRY_COUNT; i++) {
+        if (i == GN_ENTRY_LIMITS && format == GN_SEALED_FORMAT_1)
+            continue;
         const bool database = i == GN_ENTRY_STORE || i == GN_ENTRY_SPACES;
         /* A backup of a running node always includes a copy of its record store. If that copy is missing, it was
          * deleted during the backup. */
@@ -205,6 +208,14 @@ static enum gn_err seal_all(struct gn_sealed *out, char path[PATH_MAX], const ch
     if (!err)
         err = gn_sealed_write(out, gn_slice_of(end, sizeof end));
     return err ? err : gn_sealed_finish(out);
+}
+
+static enum gn_sealed_format choose_format(const char *folder)
+{
+    char path[PATH_MAX];
+    const bool has_limits =
+        gn_datadir_join(path, folder, gn_entry_path(GN_ENTRY_LIMITS)) == GN_OK && access(path, F_OK) == 0;
+    return has_limits ? GN_SEALED_FORMAT_2 : GN_SEALED_FORMAT_1;
 }
 
 /* Returns true if the node was started with a configuration file that no longer exists. */
@@ -226,9 +237,10 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
     if (fd < 0)
         return fail_backup(why, gn_err_from_errno(errno), "cannot create", file,
                            errno == EEXIST ? "an existing backup is never overwritten. Choose another file name" : "");
-    enum gn_err err = gn_sealed_create(&sealed, fd, passphrase);
+    const enum gn_sealed_format format = choose_format(folder);
+    enum gn_err err = gn_sealed_create(&sealed, fd, format, passphrase);
     if (!err)
-        err = seal_all(sealed, path, folder, databases);
+        err = seal_all(sealed, path, folder, databases, format);
     gn_sealed_close(sealed);
     if (!err && fsync(fd) != 0)
         err = gn_err_from_errno(errno);

@@ -91,14 +91,14 @@ static struct gn_sealed *new_sealed(int fd)
     return s;
 }
 
-enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, struct gn_slice passphrase)
+enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, enum gn_sealed_format format, struct gn_slice passphrase)
 {
     uint8_t key[crypto_secretstream_xchacha20poly1305_KEYBYTES];
     struct gn_sealed *s = *out = new_sealed(fd);
     if (!s)
         return GN_E_NO_MEMORY;
     memcpy(s->head, MAGIC, MAGIC_LEN);
-    gn_store_u32(s->head + FORMAT_AT, GN_SEALED_FORMAT);
+    gn_store_u32(s->head + FORMAT_AT, format);
     gn_store_u32(s->head + PASSES_AT, PASSES);
     gn_store_u64(s->head + MEMORY_AT, MEMORY);
     randombytes_buf(s->head + SALT_AT, crypto_pwhash_SALTBYTES);
@@ -151,7 +151,8 @@ static enum gn_err check_head(const struct gn_sealed *s, size_t len)
 {
     if (len < PASSES_AT || memcmp(s->head, MAGIC, MAGIC_LEN) != 0)
         return GN_E_MALFORMED;
-    if (gn_load_u32(s->head + FORMAT_AT) != GN_SEALED_FORMAT)
+    const uint32_t format = gn_load_u32(s->head + FORMAT_AT);
+    if (format != GN_SEALED_FORMAT_1 && format != GN_SEALED_FORMAT_2)
         return GN_E_VERSION;
     const uint32_t passes = gn_load_u32(s->head + PASSES_AT);
     const uint64_t memory = gn_load_u64(s->head + MEMORY_AT);

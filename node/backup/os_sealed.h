@@ -13,14 +13,17 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-#define GN_SEALED_FORMAT 1U
+/* Format 2 adds limits.ini. Other backups are written in format 1, which earlier releases can restore. */
+enum gn_sealed_format { GN_SEALED_FORMAT_1 = 1, GN_SEALED_FORMAT_2 = 2 };
+
 #define GN_SEALED_PIECE 65536U
 
 struct gn_sealed;
 
 /* Derives a key and writes the file header to `fd`. Returns GN_E_NO_MEMORY if 64 MiB are not available, or the
  * error of the write. */
-GN_MUST_CHECK enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, struct gn_slice passphrase);
+GN_MUST_CHECK enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, enum gn_sealed_format format,
+                                           struct gn_slice passphrase);
 GN_MUST_CHECK enum gn_err gn_sealed_write(struct gn_sealed *s, struct gn_slice bytes);
 /* Writes the final chunk. Without this call, a reader reports the file as truncated. */
 GN_MUST_CHECK enum gn_err gn_sealed_finish(struct gn_sealed *s);

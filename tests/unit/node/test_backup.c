@@ -121,6 +121,7 @@ static void nothing_of_the_content_can_be_read_in_the_file(void **state)
     size_t len = 0;
     struct stat st;
     assert_int_equal(gn_os_file_read(gn_alloc_default(), &data, &len, f->file, 1U << 20), GN_OK);
+    assert_memory_equal(data, "ghostnet backup\n\0\0\0\1", 20); /* Without limits.ini, the format is 1. */
     assert_null(memmem(data, len, "the key", 7));
     assert_null(memmem(data, len, f->store + 100, 16));
     gn_alloc_free(gn_alloc_default(), data);
