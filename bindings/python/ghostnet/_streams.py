@@ -204,7 +204,7 @@ class StreamTransport(asyncio.Transport):
 
 
 class _Writer(asyncio.StreamWriter):
-    def __del__(self) -> None:
+    def __del__(self, *_: object) -> None:
         """Aborts a forgotten stream. The base class would end it normally, and truncated data would look complete."""
         if not self.transport.is_closing():
             self.transport.abort()
