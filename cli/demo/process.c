@@ -153,6 +153,6 @@ bool gn_process_remove_files(const char *path)
 {
     struct stat st;
 
-    (void)nftw(path, remove_path, 16, FTW_DEPTH | FTW_PHYS);
+    (void)nftw(path, remove_path, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
     return lstat(path, &st) != 0 && errno == ENOENT;
 }

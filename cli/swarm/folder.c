@@ -285,7 +285,8 @@ int gn_swarm_folder_remove_node(const struct gn_swarm_folder *f, unsigned node)
     for (size_t i = 0; i < GN_ARRAY_LEN(suffixes); i++) {
         gn_swarm_folder_path(path, f, node, suffixes[i]);
         if (!gn_process_remove_files(path))
-            return gn_cli_fail(GN_EXIT_FAILED, "cannot delete %s. Check its permissions", path);
+            return gn_cli_fail(GN_EXIT_FAILED,
+                               "cannot delete %s. Check its permissions, and that nothing is mounted in it", path);
     }
     return GN_EXIT_DONE;
 }
