@@ -82,7 +82,7 @@ static void snapshot_comes_back_as_it_was(void **state)
         struct gn_table_entry e = gn_table_find(&f.table, &c.id);
 
         assert_int_not_equal(e.contact, 0);
-        assert_memory_equal(&c.addr, &gn_book_get(&f.book, e.contact)->addr, sizeof c.addr);
+        assert_true(gn_addr_eq(&c.addr, &gn_book_get(&f.book, e.contact)->addr));
         if (n < 8) {
             assert_int_equal(gn_id_common_bits(&f.table.self, &c.id), 7 - n); /* one of each bucket first */
         }
