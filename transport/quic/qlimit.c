@@ -9,12 +9,13 @@
  * connection to time out. */
 #define RATE_MIN 8192U
 
-void gn_qlimit_init(struct gn_qlimit *l, uint32_t rate, uint32_t burst)
+void gn_qlimit_init(struct gn_qlimit *l, uint32_t rate, uint32_t burst, uint32_t spent, gn_time_us now)
 {
     *l = (struct gn_qlimit){0};
     if (rate > 0) {
         l->rate = (uint64_t)(rate < RATE_MIN ? RATE_MIN : rate) * USABLE_PERCENT / 100U;
         l->tolerance = (uint64_t)burst * USABLE_PERCENT / 100U * GN_SECONDS(1) / l->rate;
+        l->full_at = gn_time_add(now, gn_time_min(l->tolerance, spent * GN_SECONDS(1) / l->rate));
     }
 }
 

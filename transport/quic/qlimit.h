@@ -20,15 +20,16 @@ struct gn_qlimit {
     gn_time_us full_at;   /* The time at which the bucket will be full again. */
 };
 
-/* Sets the limit to `rate` bytes per second after an initial `burst` of bytes. A rate of 0 removes the limit. */
-void gn_qlimit_init(struct gn_qlimit *l, uint32_t rate, uint32_t burst);
+/* Sets the limit to `rate` bytes per second after an initial `burst` of bytes, of which `spent` bytes are already
+ * used. A rate of 0 removes the limit. */
+void gn_qlimit_init(struct gn_qlimit *l, uint32_t rate, uint32_t burst, uint32_t spent, gn_time_us now);
 /* Takes `bytes` from the bucket. If the bucket has fewer, the debt delays the next packet. */
 void gn_qlimit_sent(struct gn_qlimit *l, uint64_t bytes, gn_time_us now);
 /* Returns the earliest time at which more data may be sent, possibly in the past. */
 gn_time_us gn_qlimit_send_at(const struct gn_qlimit *l);
 
 /* Calls gn_qlimit_init on `out` if the relayed path to `remote` has announced a limit. */
-typedef void (*gn_qlimit_lookup_fn)(void *owner, struct gn_qlimit *out, const struct gn_addr *remote);
+typedef void (*gn_qlimit_lookup_fn)(void *owner, struct gn_qlimit *out, const struct gn_addr *remote, gn_time_us now);
 /* Sets the function that the endpoint calls to learn the limits of relayed paths. NULL removes the function. */
 void gn_qlimit_set_lookup(struct gn_quic *q, gn_qlimit_lookup_fn lookup, void *owner);
 

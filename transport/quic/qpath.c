@@ -137,7 +137,7 @@ size_t gn_qpath_begin_train(struct gn_quic_link *link)
         return SIZE_MAX; /* A handshake has only a few packets, so they are sent without congestion control. */
     }
     if (p->limit.rate == 0 && link->q->lookup_limit && gn_addr_is_relayed(&p->remote)) {
-        link->q->lookup_limit(link->q->lookup_limit_owner, &p->limit, &p->remote);
+        link->q->lookup_limit(link->q->lookup_limit_owner, &p->limit, &p->remote, link->q->now);
     }
     return gn_qpath_send_at(link) <= link->q->now ? (size_t)gn_qbbr_burst(&p->bbr) : 0;
 }

@@ -213,13 +213,14 @@ static size_t begin_train(struct gn_quic_link *link)
 }
 
 /* Suspends sending until an acknowledgement arrives or the pacer allows more. After a retransmission, ngtcp2 may
- * have further retransmissions, which wait only for the pacer. */
+ * have further retransmissions, which wait only for the pacer and for a relay's limit. */
 static void wait_for_controller(struct gn_quic_link *link, bool retransmitted)
 {
     const bool has_data = !gn_list_is_empty(&link->sendable) || !gn_list_is_empty(&link->dgrams_out);
-    const gn_time_us at = retransmitted ? gn_qbbr_resend_at(&link->path.bbr)
-                          : has_data    ? gn_qpath_send_at(link)
-                                        : GN_TIME_NEVER;
+    const gn_time_us at = retransmitted
+                              ? gn_time_max(gn_qbbr_resend_at(&link->path.bbr), gn_qlimit_send_at(&link->path.limit))
+                          : has_data ? gn_qpath_send_at(link)
+                                     : GN_TIME_NEVER;
 
     gn_list_remove(&link->ready_node);
     link->paced_until = at == GN_TIME_NEVER ? 0 : gn_time_max(at, link->q->now + 1);

@@ -137,22 +137,26 @@ bool gn_traversal_engine_packet(struct gn_traversal_engine *e, enum gn_demux_kin
     if (gn_demux_classify(NULL, inner.data, inner.len) != GN_DEMUX_QUIC)
         return false;
     e->bytes_in += inner.len;
+    gn_circuits_count(&e->circuits, &inner.remote, inner.len);
     gn_traversal_io_deliver(e->env.io, &inner);
     return true;
 }
 
-static void lookup_circuit_limit(void *owner, struct gn_qlimit *out, const struct gn_addr *remote)
+/* A connection can return to a circuit that it has used before. The relay may not have refilled its bucket by then,
+ * so all earlier traffic counts against the burst. */
+static void lookup_circuit_limit(void *owner, struct gn_qlimit *out, const struct gn_addr *remote, gn_time_us now)
 {
     const struct gn_traversal_engine *e = owner;
     const struct gn_circuit *circuit = gn_circuits_get(&e->circuits, remote);
 
     if (circuit)
-        gn_qlimit_init(out, circuit->rate, circuit->burst);
+        gn_qlimit_init(out, circuit->rate, circuit->burst, circuit->carried, now);
 }
 
 bool gn_traversal_engine_train(struct gn_traversal_engine *e, struct gn_udp_train *train, uint8_t *buf)
 {
     e->bytes_out += train->len;
+    gn_circuits_count(&e->circuits, &train->remote, train->len);
     return gn_circuits_wrap(&e->circuits, train, buf);
 }
 

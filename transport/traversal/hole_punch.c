@@ -40,8 +40,9 @@ struct attempt {
     struct gn_addr seen; /* The peer's address as the relay sees it. */
     enum state state;
     bool initiator;
-    bool was_direct; /* True if the connection has been direct since the last attempt. */
-    bool heard;      /* True if a probe from the peer has arrived. */
+    bool was_direct;      /* True if the connection has been direct since the last attempt. */
+    bool heard;           /* True if a probe from the peer has arrived. */
+    bool exchange_failed; /* True if the initiator's previous request got no response; see open_early. */
     /* True if this side offers or performs a port search, in which one peer keeps many ports open and the other
      * probes random ports. */
     bool search;
@@ -228,7 +229,7 @@ static bool begin_probing(struct attempt *a)
         gn_punch_add(&a->punch, &targets[i], now);
     for (size_t i = 0; i < a->punch.targets_len; i++)
         note_attempt_step(a, GN_TRAVERSAL_PROBED, &a->punch.targets[i].addr, NULL);
-    a->heard = false;
+    a->heard = a->exchange_failed = false;
     a->state = PROBING;
     a->next_at = gn_time_add(now, GN_PUNCH_LASTS);
     if (!a->initiator)
@@ -275,6 +276,7 @@ static void on_closed(void *user, enum gn_err err)
     if (a->state != EXCHANGING)
         return;
     note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL, "the exchange of addresses with the peer failed");
+    a->exchange_failed = a->initiator;
     if (a->initiator)
         rest_attempt(a);
     else
@@ -302,6 +304,27 @@ static void *accept_attempt(void *owner, struct gn_traversal_stream *stream, con
     return a;
 }
 
+static void send_probe(const struct gn_traversal_hole_punch *d, const struct gn_punch_packet *p)
+{
+    const struct gn_traversal_env *env = d->config.env;
+
+    gn_traversal_io_send(env->io, p);
+}
+
+/* Opens this node's NAT before the peer has responded, so that the peer's probes can replace its response.
+ *
+ * QUIC sends retransmissions before new data. After a fast direct path has failed, the response can therefore wait
+ * behind megabytes that a relay forwards slowly. */
+static void open_early(struct attempt *a, gn_time_us now)
+{
+    struct gn_punch_packet opener;
+
+    gn_punch_begin(&a->punch, a->secret, true, a->hole_punch->config.env->rng, now);
+    gn_punch_probe(&a->punch, &opener, &a->seen);
+    opener.ttl = GN_PUNCH_TTL;
+    send_probe(a->hole_punch, &opener);
+}
+
 static void propose_attempt(struct attempt *a)
 {
     struct gn_traversal_hole_punch *d = a->hole_punch;
@@ -314,20 +337,17 @@ static void propose_attempt(struct attempt *a)
         rest_attempt(a);
         return;
     }
+    const gn_time_us now = gn_traversal_io_now(d->config.env->io);
+
     a->state = EXCHANGING;
-    a->next_at = gn_time_add(gn_traversal_io_now(d->config.env->io), EXCHANGE_TIMEOUT);
+    a->next_at = gn_time_add(now, EXCHANGE_TIMEOUT);
+    if (a->exchange_failed)
+        open_early(a, now);
     if (send_candidates(a))
         gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
 }
 
 /* ---- Probes ---- */
-
-static void send_probe(const struct gn_traversal_hole_punch *d, const struct gn_punch_packet *p)
-{
-    const struct gn_traversal_env *env = d->config.env;
-
-    gn_traversal_io_send(env->io, p);
-}
 
 static void move_to_found_path(struct attempt *a, gn_time_us now)
 {
@@ -357,6 +377,17 @@ static void on_open(struct attempt *a, gn_time_us now)
         move_to_found_path(a, now);
 }
 
+/* Starts probing without the peer's response, because an authentic probe has shown the peer's address. */
+static void skip_exchange(struct attempt *a, gn_time_us now)
+{
+    a->state = PROBING;
+    a->heard = a->search_next = false;
+    a->next_at = a->punch.until = gn_time_add(now, GN_PUNCH_LASTS);
+    if (a->stream)
+        gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
+    gn_traversal_io_wake(a->hole_punch->config.env->io);
+}
+
 /* Handles a probe or its response. Returns false if the packet is invalid or has no effect. */
 static bool handle_probe(struct attempt *a, const struct gn_udp_packet *packet, gn_time_us now)
 {
@@ -365,6 +396,8 @@ static bool handle_probe(struct attempt *a, const struct gn_udp_packet *packet, 
     const bool probed = gn_punch_receive(&a->punch, &answer, &packet->remote, packet->data, now);
     const bool opened = !found && a->punch.found.family != GN_ADDR_NONE;
 
+    if (a->state == EXCHANGING && (probed || opened))
+        skip_exchange(a, now);
     if (probed) {
         send_probe(a->hole_punch, &answer);
         if (!a->heard && !found)
@@ -380,7 +413,8 @@ bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const str
 {
     GN_LIST_FOR (n, &d->attempts) {
         struct attempt *a = GN_CONTAINER_OF(n, struct attempt, node);
-        if (a->state != EXCHANGING && memcmp(gn_punch_name_of(packet->data), a->punch.name, sizeof a->punch.name) == 0)
+        if ((a->state != EXCHANGING || a->exchange_failed) &&
+            memcmp(gn_punch_name_of(packet->data), a->punch.name, sizeof a->punch.name) == 0)
             return handle_probe(a, packet, gn_traversal_io_now(d->config.env->io));
     }
     return false;

@@ -159,10 +159,11 @@ static void a_relayed_sender_stays_within_the_announced_limit(void **state)
     end(l);
 }
 
-static void roam_during_a_transfer(bool taker_roams)
+static void roam_during_a_transfer(uint64_t seed, bool taker_roams)
 {
-    struct gn_lab *l = begin(4, 4);
+    struct gn_lab *l = begin(seed, 4);
     struct gn_lab_fetch fetch;
+    struct gn_traversal_status status;
 
     (void)start(l, "none");
     (void)start(l, "none");
@@ -174,8 +175,13 @@ static void roam_during_a_transfer(bool taker_roams)
         run(l, GN_MS(10));
     assert_true(fetch.is_direct && fetch.done_at == 0);
     gn_lab_roam(l, taker_roams ? taker : giver);
-    run(l, GN_SECONDS(25));
+    run(l, GN_SECONDS(15));
     assert_int_equal(fetch.got, 64 * BYTES);
+    for (uint32_t relay = 0; relay < 2; relay++) {
+        /* Each acknowledgement can release one retransmission beyond the limit, so up to half a burst is dropped. */
+        gn_lab_status(l, relay, &status);
+        assert_in_range(status.counters.dropped_limit, 0, 2 * BYTES / 1200);
+    }
     assert_true(fetch.done_at > 0);
     assert_true(fetch.is_direct);
     assert_false(fetch.failed);
@@ -185,8 +191,12 @@ static void roam_during_a_transfer(bool taker_roams)
 static void a_transfer_becomes_direct_again_in_another_network(void **state)
 {
     (void)state;
-    roam_during_a_transfer(true);
-    roam_during_a_transfer(false);
+    /* With seeds 1 and 5, the connection returns to a used circuit, and has megabytes to retransmit. */
+    roam_during_a_transfer(1, true);
+    roam_during_a_transfer(4, true);
+    roam_during_a_transfer(5, true);
+    roam_during_a_transfer(1, false);
+    roam_during_a_transfer(4, false);
 }
 
 /* ---- Recorded and repeated ---- */

@@ -113,6 +113,16 @@ void gn_circuits_set_limit(struct gn_circuits *c, const struct gn_id *relay, uin
     }
 }
 
+void gn_circuits_count(struct gn_circuits *c, const struct gn_addr *name, size_t bytes)
+{
+    const uint32_t number = gn_addr_relayed_number(name);
+    struct gn_circuit *circuit = gn_map_get(&c->names, &number);
+
+    if (circuit) {
+        circuit->carried = bytes < UINT32_MAX - circuit->carried ? circuit->carried + (uint32_t)bytes : UINT32_MAX;
+    }
+}
+
 void gn_circuits_move_relay(struct gn_circuits *c, const struct gn_contact *relay)
 {
     uint32_t cursor = 0;

@@ -31,6 +31,7 @@ struct gn_circuit {
     uint32_t group;
     bool inbound;         /* True if the peer requested the circuit. */
     uint32_t rate, burst; /* The rate limit that the relay announced for this circuit. A rate of 0 means no limit. */
+    uint32_t carried;     /* Bytes that were sent and received through the circuit, up to UINT32_MAX. */
     void *user;           /* Reserved for the caller. */
 };
 
@@ -57,6 +58,8 @@ bool gn_circuits_seen(struct gn_circuits *c, const struct gn_id *relay, uint64_t
 /* Records the limit that a relay announced for a circuit. An unknown token is ignored. */
 void gn_circuits_set_limit(struct gn_circuits *c, const struct gn_id *relay, uint64_t token, uint32_t rate,
                            uint32_t burst);
+/* Adds `bytes` to the field `carried` of a circuit. An unknown name is ignored. */
+void gn_circuits_count(struct gn_circuits *c, const struct gn_addr *name, size_t bytes);
 /* Sends the packets of all circuits through the relay `relay->id` to `relay->addr` from now on. */
 void gn_circuits_move_relay(struct gn_circuits *c, const struct gn_contact *relay);
 void gn_circuits_remove(struct gn_circuits *c, const struct gn_addr *name);
