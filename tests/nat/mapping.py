@@ -81,7 +81,7 @@ def behind_a_carriers_nat_it_says_so_and_does_not_serve():
         check("kad.mode server=true" not in log_of(home), "it serves")
         nat = home.json("GET", "/v1/nat")
         check(nat["carrier_nat"] and nat["portmap"]["state"] == "carrier-nat" and nat["reachability"] != "public", f"{nat}")
-        check("ask your internet provider" in home.cli("status").stdout.decode(), "status advises something else")
+        wait_for("status to give advice", lambda: "ask your internet provider" in home.cli("status").stdout.decode())
 
 
 def the_end_does_not_wait_for_a_silent_router():

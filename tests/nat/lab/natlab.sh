@@ -113,6 +113,12 @@ public_address() { echo "$((80 + $1)).$((61 + $1)).45.1"; }  # of public host nu
 
 # ---- what routers do -------------------------------------------------------------------------------------------------
 
+# Prints the end of a jhash expression that selects a port between 20000 and 59999. It uses a map, because
+# nftables 1.1 does not accept the hash itself as a port.
+hashed_port() {
+    echo "mod 8192 seed 0x5eed map { $(seq 0 8191 | awk '{ printf "%s%d : %d", (NR > 1 ? ", " : ""), $1, 20000 + $1 * 7919 % 40000 }') }"
+}
+
 # set_rules ROUTER ADDRESS TYPE: the interfaces are named wan and lan.
 set_rules() {
     local router=$1 address=$2 type=$3 tables='' before='' after='' ports
@@ -124,8 +130,8 @@ set_rules() {
     fw) ;;
     portres | upnp | pcponly) after=$masquerade ;;
     clash) after=$masquerade into='' ;;
-    portrand) after="$udp snat to $address : jhash ip saddr . udp sport mod 40000 seed 0x5eed offset 20000; $masquerade" ;;
-    adm) after="$udp snat to $address : jhash ip saddr . udp sport . ip daddr mod 40000 seed 0x5eed offset 20000; $masquerade" ;;
+    portrand) after="$udp snat to $address : jhash ip saddr . udp sport $(hashed_port); $masquerade" ;;
+    adm) after="$udp snat to $address : jhash ip saddr . udp sport . ip daddr $(hashed_port); $masquerade" ;;
     symmetric) after="$masquerade fully-random" ;;
     symseq) # a map, because numgen alone gives ports in the wrong byte order, 256 apart
         ports=$(seq 0 1999 | awk '{ printf "%s%d : %d", (NR > 1 ? ", " : ""), $1, 30000 + $1 }')
