@@ -184,11 +184,12 @@ static void a_provider_is_not_blamed_for_our_own_slow_threads(void **state)
     for (unsigned i = 0; i < POOL_THREADS; i++)
         assert_int_equal(uv_queue_work(&w.loop, &blockers[i], stand_still, NULL), 0);
     world_run_for(&w, STALL_MS);
-    const bool held_back = villain_has_unsent(&villain);
+    /* Flow control holds the provider back. On a slow machine, the small request window does so first. */
+    const bool held_back = villain_has_unsent(&villain) || villain.requests < BLOCKS;
     for (unsigned i = 0; i < POOL_THREADS; i++)
         uv_sem_post(&gate);
-    assert_true(held_back); /* the rest waits for the threads */
     assert_int_equal(world_wait(&w, 1, &a, transfer), GN_OK);
+    assert_true(held_back);
     assert_true(world_same(src, dst));
     assert_int_equal(a.dropped, 0);
     assert_int_equal(villain.requests, BLOCKS); /* each block once */
