@@ -1,8 +1,8 @@
 /* tests/unit/node/test_files_memory.c - without memory at any one moment: an error, no crash, no leak, and later it
  * works. And what is over takes little.
  */
-#include <malloc.h>
 #include <limits.h>
+#include <malloc.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
