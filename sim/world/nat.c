@@ -136,7 +136,9 @@ static enum gn_err grow_remotes(struct gn_nat *n)
     for (uint32_t i = 0; i < old.cap; i++) {
         const struct remote *r = &old.remotes[i];
         if (r->used != 0) { /* There is always room in the new table, because each old hash bucket is split into two. */
-            *make_remote_room(n, (struct gn_nat_remote){r->ip, r->port}, 0, true) = *r;
+            struct remote *slot = make_remote_room(n, (struct gn_nat_remote){r->ip, r->port}, 0, true);
+            GN_CHECK(slot != NULL);
+            *slot = *r;
         }
     }
     gn_alloc_free(n->alloc, old.remotes);
