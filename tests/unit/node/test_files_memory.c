@@ -1,7 +1,6 @@
 /* tests/unit/node/test_files_memory.c - without memory at any one moment: an error, no crash, no leak, and later it
  * works. And what is over takes little.
  */
-#include <limits.h>
 #include <malloc.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -163,18 +162,7 @@ static void fetch_small_files(unsigned times)
         assert_true(world_run_until(&w, is_quiet, NULL)); /* what its connection holds is given back */
         world_remove(world_path(&w, "copy"));
     }
-}
-
-/* Fetches four files, and returns the lowest memory use after any of them, because a buffer can be freed late. */
-static long settled_bytes(void)
-{
-    long lowest = LONG_MAX;
-    for (unsigned i = 0; i < 4; i++) {
-        fetch_small_files(1);
-        const long now = atomic_load(&bytes);
-        lowest = now < lowest ? now : lowest;
-    }
-    return lowest;
+    gn_files_buf_trim(w.nodes[1].files->pool); /* Otherwise a timer frees the spare buffers at an arbitrary time. */
 }
 
 /* They are listed for a while: hundreds. */
@@ -186,10 +174,10 @@ static void ended_transfers_take_little_memory(void **state)
     (void)snprintf(uri, sizeof uri, "%s", a.link);
     w.files_alloc = &failing;
     assert_int_equal(world_node_start(&w, 1, true), GN_OK);
-    fetch_small_files(3);
-    const long before = settled_bytes();
-    fetch_small_files(12);
-    const long each = (settled_bytes() - before) / 16;
+    fetch_small_files(4);
+    const long before = atomic_load(&bytes);
+    fetch_small_files(16);
+    const long each = (atomic_load(&bytes) - before) / 16;
     print_message("an ended transfer: %ld bytes\n", each);
     assert_in_range(each, 0, 4000);
     world_node_stop(&w, 1);
