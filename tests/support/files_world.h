@@ -14,7 +14,10 @@
 
 #define WORLD_NODES 4U
 #define WORLD_PATH 512U
-#define WORLD_WAIT_MS 50000U
+#ifndef GN_TEST_SLOWDOWN /* A cross build sets this factor, because its tests run under an emulator. */
+#define GN_TEST_SLOWDOWN 1U
+#endif
+#define WORLD_WAIT_MS (50000U * GN_TEST_SLOWDOWN)
 
 struct world_node {
     struct gn_host *host;
