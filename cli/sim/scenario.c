@@ -136,10 +136,28 @@ static int check_sites(const struct gn_cli_sim_input *in)
     return -1;
 }
 
+struct warning_source {
+    const struct gn_cli *cli;
+    const char *path;
+};
+
+static void print_scenario_warning(void *ctx, const struct gn_text_error *w)
+{
+    const struct warning_source *from = ctx;
+
+    if (w->line > 0) {
+        gn_cli_say(from->cli, "warning: %s:%u: %s", from->path, w->line, w->why);
+    } else {
+        gn_cli_say(from->cli, "warning: %s with --set: %s", from->path, w->why);
+    }
+}
+
 static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *path, struct gn_slice text)
 {
     const char *list[GN_CLI_GIVEN_MAX];
-    struct gn_scenario_changes changes = {.list = list, .len = gn_cli_sim_changes(cli, list)};
+    struct warning_source source = {.cli = cli, .path = path};
+    struct gn_scenario_changes changes = {
+        .list = list, .len = gn_cli_sim_changes(cli, list), .warn = print_scenario_warning, .ctx = &source};
     struct gn_text_error e = {0};
 
     if (gn_scenario_parse_changed(&in->scenario, &e, text, &changes) != GN_OK) {

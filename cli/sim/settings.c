@@ -104,7 +104,7 @@ int gn_cli_sim_change_topic(const struct gn_cli *cli, struct gn_gtrial_scenario 
             return code;
         }
     }
-    if (given[HOSTILE] && s->hostile_percent == 0) {
+    if (values[HOSTILE] > 0 && s->hostile_percent == 0) {
         return gn_cli_fail(GN_EXIT_USAGE, "topic.hostile has no effect in %s. Use the scenario 'silencer' or 'liar'",
                            s->name);
     }

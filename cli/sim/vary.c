@@ -97,7 +97,9 @@ static int check_points(struct vary *v)
             code = gn_cli_sim_change_topic(v->cli, &copy);
         } else if (!gn_cli_sim_is_standalone(name)) {
             struct gn_cli_sim_input in;
-            code = gn_cli_sim_load_scenario(v->cli, &in, name);
+            struct gn_cli quiet = *v->cli;
+            quiet.quiet = true; /* The sweep of each value prints the warnings. */
+            code = gn_cli_sim_load_scenario(&quiet, &in, name);
             gn_cli_sim_free_input(&in);
         }
     }

@@ -512,19 +512,45 @@ static bool is_switched_off(const struct gn_scenario *s, const struct gn_param *
 {
     char text[GN_SCENARIO_PATH_MAX];
 
+    if (k->shape == GN_PARAM_TURNOVER) {
+        return s->churn.session.kind == GN_DISTRIBUTION_NEVER;
+    }
     gn_scenario_print_param(text, s, k);
     return strcmp(text, "0") == 0 || strcmp(text, "0%") == 0 || strcmp(text, "0s") == 0 || strcmp(text, "never") == 0;
 }
 
-/* Rejects a given setting that has no effect. `file` holds the settings before the changes. A change may disable a
- * setting of the file, so that a sweep can include the value 0. */
-static enum gn_err check_effects(const struct reader *r, const struct gn_scenario *file)
+/* Returns true if the file or a change sets any setting of this section to zero, as the control run of an experiment
+ * does. */
+static bool has_switched_off(const struct reader *r, const char *section)
+{
+    for (size_t i = 0; i < gn_params_len; i++) {
+        if (r->given[i] != 0 && strcmp(gn_params[i].section, section) == 0 && is_switched_off(r->s, &gn_params[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Warns about each given setting that has no effect. A change without an effect is rejected instead, unless its fault
+ * was switched off explicitly. */
+static enum gn_err check_effects(const struct reader *r, const struct gn_scenario_changes *changes)
 {
     for (size_t i = 0; i < gn_params_len; i++) {
         const struct gn_param *k = &gn_params[i];
         const char *why = r->given[i] != 0 ? gn_scenario_why_unused(r->s, k) : NULL;
-        if (why && !is_switched_off(r->s, k) && (r->given[i] == BY_CHANGE || gn_scenario_why_unused(file, k))) {
-            return gn_text_fail(r->e, GN_E_INVALID, r->given[i], "[%s] %s has no effect %s", k->section, k->name, why);
+        bool is_change = r->given[i] == BY_CHANGE;
+        struct gn_text_error e;
+        if (!why || is_switched_off(r->s, k)) {
+            continue;
+        }
+        enum gn_err err = gn_text_fail(&e, GN_E_INVALID, is_change ? 0 : r->given[i], "[%s] %s has no effect %s",
+                                       k->section, k->name, why);
+        if (is_change && !has_switched_off(r, k->section)) {
+            *r->e = e;
+            return err;
+        }
+        if (changes->warn) {
+            changes->warn(changes->ctx, &e);
         }
     }
     return GN_OK;
@@ -610,6 +636,14 @@ static bool is_region_listed(const struct gn_scenario *s, uint32_t number)
     return number == 0 || gn_regions_is_set(s->net.regions[number - 1U]);
 }
 
+/* Returns true if only one of two settings that require each other is on, and the other setting was omitted instead of
+ * being set to zero. */
+static bool lacks_partner(const struct reader *r, const char *section, const char *a, bool has_a, const char *b,
+                          bool has_b)
+{
+    return has_a != has_b && line_of(r, section, has_a ? b : a) == 0;
+}
+
 static enum gn_err check_network(const struct reader *r)
 {
     const struct gn_scenario *s = r->s;
@@ -630,7 +664,8 @@ static enum gn_err check_network(const struct reader *r)
         !is_region_listed(s, s->severed_from)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0, "in [regions], gone, cut and cut_from must be listed in places");
     }
-    if ((s->gone_region > 0) != (s->gone_for > 0) || (s->severed_region > 0) != (s->severed_for > 0)) {
+    if (lacks_partner(r, "regions", "gone", s->gone_region > 0, "gone_for", s->gone_for > 0) ||
+        lacks_partner(r, "regions", "cut", s->severed_region > 0, "cut_for", s->severed_for > 0)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "in [regions], 'gone' requires 'gone_for' and 'cut' requires 'cut_for', and vice versa");
     }
@@ -652,7 +687,7 @@ static enum gn_err check_demands(struct reader *r)
         of_lookups && s->lookup_every == 0             ? "the lookup criteria in [pass] require [users] lookup_every"
         : s->pass.reads_found > 0 && s->get_every == 0 ? "[pass] reads_found requires [users] get_every"
         : s->pass.values_kept > 0 && s->put_every == 0 ? "[pass] values_kept requires [users] put_every"
-        : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0
+        : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0 && !has_switched_off(r, "hostile")
             ? "the setting 'kind' in [hostile] requires 'share' or 'sybils'"
             : NULL;
 
@@ -676,10 +711,11 @@ static enum gn_err check_consistency(struct reader *r)
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "a [partition] whose kind is 'flapping' or 'clogged' requires the setting 'time'");
     }
-    if ((s->net.burst_gap_us > 0) != (s->net.burst_us > 0)) {
+    if (lacks_partner(r, "network", "burst_gap", s->net.burst_gap_us > 0, "burst_length", s->net.burst_us > 0)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0, "[network] burst_gap and burst_length must be set together");
     }
-    if ((s->freeze_every > 0) != (s->freeze_for > 0) || (s->suspend_every > 0) != (s->suspend_for > 0)) {
+    if (lacks_partner(r, "clock", "freeze_every", s->freeze_every > 0, "freeze_for", s->freeze_for > 0) ||
+        lacks_partner(r, "clock", "suspend_every", s->suspend_every > 0, "suspend_for", s->suspend_for > 0)) {
         return gn_text_fail(
             r->e, GN_E_INVALID, 0,
             "in [clock], freeze_every and freeze_for must be set together, and so must suspend_every and suspend_for");
@@ -703,12 +739,12 @@ static enum gn_err check_consistency(struct reader *r)
     return err == GN_OK ? check_network(r) : err;
 }
 
-static enum gn_err finish_scenario(struct reader *r, const struct gn_scenario *file)
+static enum gn_err finish_scenario(struct reader *r, const struct gn_scenario_changes *changes)
 {
     complete_rate(r);
     enum gn_err err = check_consistency(r);
     if (err == GN_OK) {
-        err = check_effects(r, file);
+        err = check_effects(r, changes);
     }
     if (err == GN_OK) {
         reset_unused(r->s);
@@ -738,13 +774,12 @@ enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_er
     if (err != GN_OK) {
         return err;
     }
-    const struct gn_scenario file = *out;
     r.line = BY_CHANGE;
     r.any = true;
     for (size_t i = 0; err == GN_OK && i < changes->len; i++) {
         err = read_change(&r, changes->list[i]);
     }
-    err = err == GN_OK ? finish_scenario(&r, &file) : err;
+    err = err == GN_OK ? finish_scenario(&r, changes) : err;
     e->line = e->line == BY_CHANGE ? 0 : e->line;
     changes->failed = err != GN_OK && changes->len > 0 && e->line == 0;
     changes->has_nodes = line_of(&r, "scenario", "nodes") != 0;

@@ -21,7 +21,7 @@
 
 #define GN_SCENARIO_TEXT_MAX 16384U
 
-/* Parses a scenario into `out`. Returns GN_E_INVALID if a line is invalid, a setting has no effect, or the
+/* Parses a scenario into `out`. Returns GN_E_INVALID if a line is invalid or the
  * settings contradict each other, and GN_E_LIMIT if the text is longer than GN_SCENARIO_TEXT_MAX. After an error, `e`
  * describes the problem and `out` must not be used. */
 GN_MUST_CHECK enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, struct gn_slice text);
@@ -32,8 +32,12 @@ struct gn_scenario_changes {
     size_t len;
     bool has_nodes; /* Receives true if the file or a change sets the number of nodes. */
     bool failed;    /* Receives true if there are changes, and the error is not on a line of the file. */
+    /* Is called for each setting that is ignored because it has no effect. May be NULL. */
+    void (*warn)(void *ctx, const struct gn_text_error *warning);
+    void *ctx;
 };
-/* Works like gn_scenario_parse, and then applies the changes. */
+/* Works like gn_scenario_parse, and then applies the changes. A change that has no effect is an error, unless its
+ * section sets a fault to zero. */
 GN_MUST_CHECK enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_error *e,
                                                     struct gn_slice text, struct gn_scenario_changes *changes);
 /* Formats a scenario so that gn_scenario_parse returns the same settings. Settings with default values are omitted.

@@ -54,6 +54,21 @@ check("session" not in sim("show", "t.ini").stdout, "an inherited setting withou
 for setting in ("churn.crash_at=1m", "network.queue=1KiB", "partition.groups=3", "nat.timeout=5s", "users.renew=no"):
     run = sim("run", "churn", *changes(setting))
     check(run.returncode == 2 and "no effect" in run.stderr, f"{setting} alone is rejected")
+for section, off, rest in (
+        ("clock", "wrong = 0%", "jump = 1h"), ("clock", "freeze_every = 0s", "freeze_for = 5s"),
+        ("clock", "suspend_for = 0s", "suspend_every = 5m"), ("disk", "slow = 0%", "slow_by = 1s"),
+        ("disk", "forget = 0%", "torn = 5%"), ("disk", "full = 0%", "full_for = 1m"), ("churn", "crash = 0%", "crash_at = 9s"),
+        ("churn", "crowd = 0%", "crowd_within = 9s"), ("churn", "rate = 0%/h", "offline = fixed 1m"),
+        ("network", "burst_loss = 0%", "burst_gap = 9s\nburst_length = 1s"), ("network", "mtu_share = 0%", "mtu = 1400"),
+        ("network", "burst_gap = 0s", "burst_length = 1s\nburst_loss = 5%"), ("nat", "symmetric = 0%", "timeout = 9s"),
+        ("hostile", "share = 0%", "kind = poison"), ("hostile", "sybils = 0", "sybil_keys = 3\nkind = eclipse"),
+        ("partition", "for = 0s", "groups = 3")):
+    write("off.ini", f"[{section}]\n{off}\n{rest}\n")
+    run = sim("show", "off.ini")
+    check(run.returncode == 0 and "warning: off.ini:3: " in run.stderr and f"[{section}]" not in run.stdout,
+          f"a file with {off} is accepted with a warning")
+run = sim("sweep", "kv", *SMALL, "--seeds", "1..1", *changes("churn.crash=0%,10%", "churn.crash_at=1m"))
+check(run.returncode == 0 and run.stderr.count("crash_at has no effect") == 1, "a sweep can include its control run")
 check("no effect" in sim("run", "t.ini", *changes("churn.rate=1%/h")).stderr, "a rate together with a trace is rejected")
 check("no effect" in sim("run", "gossip", *changes("topic.hostile=5%")).stderr, "a topic setting without an effect is rejected")
 check("session = exponential mean 5h\n" in sim("show", "kv", *changes("churn.rate=20%/h")).stdout, "20%/h means sessions of 5 h")
