@@ -106,3 +106,28 @@ void gn_json_free_text(char *text)
 {
     free(text);
 }
+
+size_t gn_json_measure(struct gn_slice text, size_t *values)
+{
+    size_t depth = 0;
+    bool in_string = false;
+    *values = 1;
+    for (size_t i = 0; i < text.len; i++) {
+        const uint8_t c = text.data[i];
+        if (in_string && c == '\\') {
+            i++;
+        } else if (in_string || c == '"') {
+            in_string = in_string != (c == '"');
+        } else if (c == '{' || c == '[') {
+            depth++;
+            ++*values;
+        } else if (depth == 0 && (c == ',' || c == '}' || c == ']')) {
+            return i;
+        } else if (c == ',') {
+            ++*values;
+        } else if ((c == '}' || c == ']') && --depth == 0) {
+            return i + 1U;
+        }
+    }
+    return text.len;
+}

@@ -37,6 +37,11 @@ json_t *gn_json_addr(const struct gn_addr *addr);
 /* Appends `value` to `array` and takes ownership of `value`. Returns false if either argument is NULL. */
 bool gn_json_append(json_t *array, json_t *value);
 
+/* Returns the length of the JSON value at the start of `text`, without validating the value or allocating memory. Sets
+ * `*values` to an upper bound of the number of values that a parser would create. Parsed JSON needs up to 200 bytes
+ * for each value, so check that number before you parse a large input. */
+size_t gn_json_measure(struct gn_slice text, size_t *values);
+
 /* The jansson flags for all JSON output. They print one line, and print 3.84 instead of 3.8399999999999999. */
 #define GN_JSON_PRINTED (JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(15))
 

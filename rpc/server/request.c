@@ -9,6 +9,8 @@
 
 /* Maximum number of progress reports that one response collects. A lookup produces a few dozen. */
 #define PARTS_MAX 4096U
+/* Maximum number of JSON values in a request body. The largest batch, with every field present, has fewer. */
+#define VALUES_MAX 32768U
 
 struct parser {
     struct gn_rpc_task *task;
@@ -148,9 +150,27 @@ static enum gn_err parse_parameter(struct parser *p, const struct gn_json_field 
     return GN_OK;
 }
 
+/* Refuses a body whose parsed form would need much more memory than the body itself. */
+static enum gn_err check_value_count(struct parser *p, const struct gn_json_table *type)
+{
+    size_t values = 0;
+    (void)gn_json_measure(p->body, &values);
+    if (values <= VALUES_MAX)
+        return GN_OK;
+    const size_t len =
+        (size_t)snprintf(p->detail, sizeof p->detail, "the request body has more than %u JSON values", VALUES_MAX);
+    for (size_t i = 0; i < type->len; i++)
+        if (type->fields[i].list && type->fields[i].max)
+            (void)snprintf(p->detail + len, sizeof p->detail - len, ": expected at most %zu items in \"%s\"",
+                           type->fields[i].max, type->fields[i].name);
+    return GN_E_INVALID;
+}
+
 static enum gn_err parse_json(struct parser *p, gn_json_table_fn table)
 {
     json_error_t error;
+    if (check_value_count(p, table()))
+        return GN_E_INVALID;
     p->doc = json_loadb(p->body.len ? (const char *)p->body.data : "", p->body.len, JSON_REJECT_DUPLICATES, &error);
     if (json_is_object(p->doc))
         return gn_json_read(table, p->request, p->detail, p->doc);
