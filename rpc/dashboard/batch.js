@@ -11,10 +11,17 @@ const ESCAPES = { n: "\n", r: "\r", t: "\t" };
 const QUOTED = String.raw`"(?:[^"\\]|\\[^])*"|'[^']*'`;
 const KEY = new RegExp(String.raw`(?:export[ \t]+(?=[^=\s][^\n]*=))?(${QUOTED}|[^=\t\n"'][^=\t\n]*)(?:[ \t]*=|\t)[ \t]*`, "y");
 const QUOTED_VALUE = new RegExp(String.raw`(${QUOTED})[ \t]*(?:#[^\n]*)?(?=\n|$)`, "y");
+// Matches a comment after an unquoted value, or quoted text, in which "#" does not start a comment.
+const COMMENT = new RegExp(String.raw`(?<![\w\\])(?:${QUOTED})|([ \t]#(?:[ \t].*)?$)`, "g");
+// These patterns match lines that have several plausible meanings. Only `kv import` resolves such lines.
+const DOUBTFUL_KEY = /^[[<$]|[ ,;|"]/;
+const DOUBTFUL_ROW = /^[^=\t]*\t(?:=\S|.*\t *\S|.* #|values?\s*$|\s*$|".*\\)/i;
+const DOUBTFUL_VALUE = /^[^=\t]*=[ \t]+#(?![\da-f]+(?:\s*$|\s+#))\S|^export\s[^=]*=(?:\$'|[^"'#]*\s\w+=)/i;
+const USE_IMPORT = "Put the key and the value in quotes, as in \"KEY\"=\"VALUE\", or use 'ghostnet kv import'";
 
 const unquote = (words) => (words[0] === "'" ? words.slice(1, -1) : words.slice(1, -1).replace(/\\([nrt"\\$])/g, (_, c) => ESCAPES[c] ?? c));
 
-// Reads the syntax of `kv import`, which docs/guides/spaces.md describes in "Import and export".
+// Reads the unambiguous lines of `kv import`, which docs/guides/spaces.md describes in "Import and export".
 class Parser {
   constructor(source) {
     this.source = source.replace(/\r\n?/g, "\n");
@@ -34,12 +41,15 @@ class Parser {
   }
 
   pair() {
+    const end = this.source.indexOf("\n", this.at), line = this.source.slice(this.at, end < 0 ? undefined : end);
     const name = this.match(KEY)?.[1] ?? this.fail("expected KEY=VALUE or a JSON object");
+    if (!/^["']/.test(name) && (DOUBTFUL_KEY.test(name.trimEnd()) || DOUBTFUL_ROW.test(line) || DOUBTFUL_VALUE.test(line)))
+      this.fail(`the line may be a title, a comment or another format. ${USE_IMPORT}`);
     const key = /^["']/.test(name) ? unquote(name) : name.trimEnd();
     if (/["']/.test(this.source[this.at] ?? ""))
       return { key, value: unquote(this.match(QUOTED_VALUE)?.[1] ?? this.fail("expected a closing quote at the end of the value")) };
     const words = this.source[this.at - 1] + this.match(/[^\n]*/y)[0]; // A comment needs a space before its "#".
-    return { key, value: words.replace(/[ \t]#(?:[ \t].*)?$/, "").slice(1).trim() };
+    return { key, value: words.replace(COMMENT, (found, comment) => (comment ? "" : found)).slice(1).trim() };
   }
 
   // Converts a line of `kv export` or an operation of a batch request. The node checks the remaining fields.

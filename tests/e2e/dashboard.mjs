@@ -139,6 +139,9 @@ async function aSpaceIsMadeAndFilled() {
   await page.getByLabel("Lines").fill("menu/friday=fish\nnonsense");
   await button("Write all").click();
   await sees(/^Line 2: expected KEY=VALUE/);
+  await page.getByLabel("Lines").fill("menu/friday=fish\n\nurl: http://host/?a=b");
+  await button("Write all").click();
+  await sees(/^Line 3: the line may be a title/);
   const imported = '\ufeff# week\r\nexport menu/tuesday = "rice\\n" # hot\r\nmenu/colour = #fff # white\r\n{"key": "menu/monday", "delete": true}\r\n';
   await page.getByLabel("File to import").setInputFiles({ name: "menu.env", mimeType: "text/plain", buffer: Buffer.from(imported) });
   await page.waitForFunction(() => document.querySelector("details textarea").value.includes("week"));
