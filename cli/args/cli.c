@@ -15,7 +15,7 @@ const struct gn_cli_option gn_cli_globals[] = {
      "the node's data folder (default: $XDG_DATA_HOME/ghostnet or ~/.local/share/ghostnet; the system service if that "
      "folder is missing)"},
     {"json", 0, NULL,
-     "print JSON, as one document or one line per item; stored values and file contents are printed unchanged"},
+     "print JSON, as one document or one line per item; 'get' and 'fetch -o -' still print the stored bytes"},
     {"timeout", 0, "T", "give up after this time, such as 500ms, 30s, 10m or 2h"},
     {"quiet", 'q', NULL, "print only data and errors; with 'ghostnet run', log only errors"},
     {"verbose", 'v', NULL, "print more detail; with 'ghostnet run', log at debug level"},

@@ -178,6 +178,8 @@ static int cmd_kv_put(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_USAGE, "--hold cannot be combined with --from");
     if (gn_cli_value(cli, "from"))
         return put_many(cli, gn_cli_value(cli, "from"));
+    if (gn_cli_value(cli, "literal"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--literal requires --from. A VALUE argument is always stored unchanged");
     if (cli->args_len == 0)
         return gn_cli_fail(
             GN_EXIT_USAGE,
@@ -205,6 +207,7 @@ static const struct gn_cli_option kv_put_options[] = {
      "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
     {"space", 0, "SPACE", "write to this replicated space instead of this node's own keys"},
     {"from", 0, "FILE", "read the keys from FILE, or from stdin for '-', as 'kv import' does"},
+    {"literal", 0, NULL, "with --from, split each line at its first '=' or tab, and keep quotes, comments and spaces"},
     {0},
 };
 
@@ -296,9 +299,9 @@ const struct gn_cli_command gn_cli_cmd_kv_get = {
     .name = "kv get",
     .args = "KEY",
     .summary = "print the value of a key",
-    .help = "Writes the value of KEY to stdout. The bytes are written unchanged, and no newline is added.\n"
-            "With --json and without --output, prints an object with key, value, version and expires. A value\n"
-            "that is not text is in the field value_base64.\n\n"
+    .help = "Writes the value of KEY to stdout. The bytes are written unchanged, and no newline is added.\n\n"
+            "With --json, prints an object with key, value, version and expires instead. A value that is not\n"
+            "text is in the field value_base64. --output always writes the unchanged value.\n\n"
             "You can write SPACE/KEY instead of KEY --space SPACE, where SPACE is an id or a local name.",
     .options = kv_get_options,
     .args_min = 1,
@@ -522,17 +525,19 @@ static const struct gn_cli_option kv_import_options[] = {
     {"space", 0, "SPACE", "write to this replicated space instead of this node's own keys"},
     {"ttl", 0, "T", "time until the keys expire, from 1s to 48h, for keys that have no expiry time in the file"},
     {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
+    {"literal", 0, NULL, "split each line at its first '=' or tab, and keep quotes, comments and spaces"},
     {0},
 };
 
 const struct gn_cli_command gn_cli_cmd_kv_import = {
     .name = "kv import",
     .args = "[FILE|-]",
-    .summary = "store the keys of a KEY=VALUE or JSON Lines file",
+    .summary = "store the keys of a KEY=VALUE or JSON file",
     .help = "Stores the keys in FILE, or in stdin if FILE is '-' or missing. Each line has one of these forms:\n\n"
             "  host = db1             # a comment\n"
             "  export GREETING=\"two\\nlines\"\n"
             "  {\"key\": \"port\", \"value\": \"5432\", \"ttl\": 3600}\n\n"
+            "FILE can also be the output of 'etcdctl get \"\" --prefix -w json' or 'consul kv export'.\n\n"
             "The entire file is checked first, and nothing is stored if a line is invalid. The keys are then\n"
             "written in batches of up to 4,096. Without --space, the keys expire after 2 hours (see --ttl).",
     .options = kv_import_options,

@@ -1,11 +1,14 @@
-/* cli/commands/kv_file.c - parses and prints KEY=VALUE lines and JSON Lines. */
+/* cli/commands/kv_file.c - parses KEY=VALUE lines, and prints them and JSON Lines. */
 #include "cli/commands/kv_file.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/base64.h"
+#include "base/plain.h"
 #include "base/utf8.h"
+#include "cli/commands/kv_json.h"
 
 /* The escape sequences inside double quotes. A backslash followed by ESCAPES[i] is decoded to ESCAPED[i]. */
 #define ESCAPES "nrt\"\\$`"
@@ -58,173 +61,385 @@ static void next_line(struct gn_kv_file *f)
     f->lines++;
 }
 
-/* ---- Parsing KEY=VALUE ---- */
-
-/* Decodes the quoted text at f->at, which may span several lines, and moves past the closing quote. */
-static enum gn_err parse_quoted(struct gn_kv_file *f, struct gn_slice *out)
+static bool is_alnum(uint8_t c)
 {
-    const uint8_t quote = *f->at++;
-    uint8_t *start = f->at, *to = start;
-    while (f->at < f->end && *f->at != quote) {
-        uint8_t c = *f->at++;
-        f->lines += c == '\n';
-        if (quote == '"' && c == '\\' && f->at < f->end && is_one_of(*f->at, ESCAPES))
-            c = (uint8_t)ESCAPED[strcspn(ESCAPES, (const char[]){(char)*f->at++, '\0'})];
-        *to++ = c;
+    return is_one_of(c, "0123456789") || ((c | 0x20U) >= 'a' && (c | 0x20U) <= 'z');
+}
+
+/* Returns the number of bytes at the start of `text` that are not in `set`. */
+static size_t span_until(struct gn_slice text, const char *set)
+{
+    size_t len = 0;
+    while (len < text.len && !is_one_of(text.data[len], set))
+        len++;
+    return len;
+}
+
+static bool contains_any(struct gn_slice text, const char *set)
+{
+    return span_until(text, set) < text.len;
+}
+
+/* Returns true if `word` is in the space-separated list `words`, ignoring case. */
+static bool is_listed(struct gn_slice word, const char *words)
+{
+    for (size_t len; *words; words += len + (words[len] == ' ')) {
+        len = strcspn(words, " ");
+        if (len == word.len && strncasecmp(words, (const char *)word.data, len) == 0)
+            return true;
     }
-    if (f->at == f->end)
-        return reject(f, "the closing quote is missing");
-    f->at++;
-    *out = gn_slice_of(start, (size_t)(to - start));
+    return false;
+}
+
+/* ---- Lines that appear to be in another format ---- */
+
+/* Reports that the line's author probably did not mean a KEY=VALUE pair. This is an error only in the strict mode. */
+static enum gn_err suspect(struct gn_kv_file *f, struct gn_kv_file_item *out, const char *problem)
+{
+    out->warning = problem;
+    return f->mode == GN_KV_FILE_STRICT ? reject(f, problem) : GN_OK;
+}
+
+/* Returns a message if `key`, the unquoted text before a '=', belongs to another format. Returns NULL otherwise. */
+static const char *foreign_syntax(struct gn_slice key)
+{
+    const struct gn_slice word = gn_slice_of(key.data, span_until(key, " "));
+    const uint8_t *end = key.data + key.len;
+    if (is_one_of(key.data[0], "[<") || has_prefix(key.data, end, "{\""))
+        return "the line looks like a section, JSON or XML: expected KEY=VALUE";
+    for (const uint8_t *at = key.data; at < end; at++)
+        if (has_prefix(at, end, at == key.data ? "- " : ": "))
+            return "the line looks like YAML or a title: expected KEY=VALUE";
+    if (contains_any(key, ",;|\""))
+        return "the line looks like CSV: expected KEY=VALUE, or a key, a tab and a value. Put the key in quotes if it "
+               "contains ',', ';' or '|'";
+    if (has_prefix(key.data, end, "$env:") || has_prefix(key.data, end, "$Env:") ||
+        (word.len < key.len &&
+         is_listed(word, "set @set setx setenv rem :: // -- env arg local alias declare typeset")))
+        return "the line looks like a command or a comment of another language: expected KEY=VALUE, with at most "
+               "'export' or 'declare -x' before the key";
+    if (word.len < key.len && (is_one_of(end[-1], ":+?") || contains_any(key, "(") != contains_any(key, ")")))
+        return "the text before '=' looks like a title or an expression: expected KEY=VALUE";
+    return NULL;
+}
+
+static bool has_invisible_character(struct gn_slice key)
+{
+    uint8_t copy[256];
+    const size_t len = key.len < sizeof copy ? key.len : sizeof copy;
+    memcpy(copy, key.data, len);
+    return gn_plain_bytes(copy, len) != len;
+}
+
+static enum gn_err check_plain_key(struct gn_kv_file *f, struct gn_kv_file_item *out, bool is_table)
+{
+    const char *problem = out->key.len && !is_table ? foreign_syntax(out->key) : NULL;
+    if (problem)
+        return suspect(f, out, problem);
+    if (!is_table && contains_any(out->key, " "))
+        out->warning = "the key contains a space. If this line is a title, start it with '#'";
+    else if (has_invisible_character(out->key))
+        out->warning = "the key contains an invisible character or an unusual space";
     return GN_OK;
 }
 
-/* Parses the key and moves past its separator, which is '=' or a tab. */
-static enum gn_err parse_key(struct gn_kv_file *f, struct gn_slice *key)
+static enum gn_err check_plain_value(struct gn_kv_file *f, struct gn_kv_file_item *out, bool is_table, bool is_shell)
 {
-    uint8_t *end = line_end(f), *start = f->at;
-    if (has_prefix(start, end, "export") && start + 6 < end && is_one_of(start[6], " \t")) {
-        uint8_t *rest = skip_spaces(start + 6, end);
-        if (rest < end && *rest != '=' && memchr(rest, '=', (size_t)(end - rest)))
-            f->at = start = rest;
-    }
-    if (is_one_of(*start, "\"'")) {
-        if (parse_quoted(f, key))
-            return GN_E_MALFORMED;
-        end = line_end(f);
-    } else {
-        while (f->at < end && *f->at != '=' && *f->at != '\t')
-            f->at++;
-        *key = trim_end(start, f->at);
-    }
-    uint8_t *sign = skip_spaces(f->at, end);
-    if (sign < end && *sign == '=')
-        f->at = sign + 1;
-    else if (f->at < end && *f->at == '\t')
-        f->at++;
-    else
-        return reject(f, *start == '[' || *start == '{' ? "expected KEY=VALUE, or one complete JSON object per line. "
-                                                          "Sections and JSON arrays are not supported"
-                                                        : "expected KEY=VALUE");
+    const uint8_t *start = out->value.data, *end = start + out->value.len;
+    if (is_table && contains_any(out->value, "\t"))
+        return suspect(f, out, "the row has more than two columns: expected a key, a tab and a value");
+    if (is_table && start == end && !f->separator)
+        return suspect(f, out, "the first row has no value, and looks like a title. Write KEY= for an empty value");
+    if (is_shell &&
+        (has_prefix(start, end, "$'") || has_prefix(start, end, "(") ||
+         (contains_any(out->value, " ") && contains_any(out->value, "=")) || (start < end && end[-1] == ';')))
+        return suspect(f, out, "the line uses shell syntax that is not supported: expected one KEY=\"VALUE\"");
+    if (!is_table && has_prefix(start, end, "> ") && start[-1] == '=')
+        return suspect(f, out, "the line has '=>': expected KEY=VALUE");
+    if (has_prefix(start, end, "\xe2\x80\x9c") || has_prefix(start, end, "\xe2\x80\x98") ||
+        has_prefix(start, end, "\xe2\x80\x9e"))
+        out->warning = "the value includes its typographic quotes. Only \" and ' are removed";
+    else if (out->value.len > 1 && has_prefix(end - 2, end, " \\"))
+        out->warning = "the value includes the final backslash. Put a value in quotes to continue it on the next line";
     return GN_OK;
+}
+
+/* ---- Parsing KEY=VALUE ---- */
+
+/* Returns the quote that closes the quote at `open`, or NULL. A spreadsheet doubles a quote inside a cell. */
+static uint8_t *closing_quote(uint8_t *open, const uint8_t *end, bool is_table)
+{
+    for (uint8_t *at = open + 1; at < end; at++) {
+        if (*open == '"' && at + 1 < end && (*at == '\\' || (is_table && has_prefix(at, end, "\"\""))))
+            at++;
+        else if (*at == *open)
+            return at;
+    }
+    return NULL;
+}
+
+/* Decodes the text between the quotes at `open` and `close` in place, and counts its lines. */
+static struct gn_slice unquote(struct gn_kv_file *f, uint8_t *open, const uint8_t *close)
+{
+    uint8_t *to = open + 1;
+    for (const uint8_t *at = to; at < close;) {
+        uint8_t c = *at++;
+        f->lines += c == '\n';
+        if (*open == '"' && c == '\\' && is_one_of(*at, ESCAPES))
+            c = (uint8_t)ESCAPED[strcspn(ESCAPES, (const char[]){(char)*at++, '\0'})];
+        else if (c == *open)
+            at++;
+        *to++ = c;
+    }
+    return gn_slice_of(open + 1, (size_t)(to - open - 1));
+}
+
+/* Returns the text after "export", "declare -x" or a similar word of the shell, or `start` if there is no such word. */
+static uint8_t *skip_shell_word(uint8_t *start, const uint8_t *end)
+{
+    static const char *const words[] = {"export", "readonly", "declare -x", "declare -rx", "declare --", "typeset -x"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (!has_prefix(start, end, words[i]))
+            continue;
+        uint8_t *after = start + strlen(words[i]), *rest = skip_spaces(after, end);
+        if (rest > after && rest < end && *rest != '=' && memchr(rest, '=', (size_t)(end - rest)))
+            return rest;
+    }
+    return start;
+}
+
+/* Returns the '=' or tab that follows a key which ends at `at`, or NULL. */
+static uint8_t *find_separator(const struct gn_kv_file *f, uint8_t *at)
+{
+    uint8_t *sign = skip_spaces(at, f->end);
+    const bool is_tab = at < f->end && *at == '\t';
+    /* In a table, a value can start with '='. */
+    if (is_tab && f->separator == '\t' && f->mode == GN_KV_FILE_STRICT && !has_prefix(sign, f->end, "= ") &&
+        !has_prefix(sign, f->end, "=\t"))
+        return at;
+    return has_prefix(sign, f->end, "=") ? sign : is_tab ? at : NULL;
+}
+
+/* Parses the key, and moves to its separator. */
+static enum gn_err parse_key(struct gn_kv_file *f, struct gn_kv_file_item *out)
+{
+    uint8_t *start = f->at, *close = is_one_of(*start, "\"'") ? closing_quote(start, f->end, false) : NULL;
+    uint8_t *sign = close ? find_separator(f, close + 1) : NULL;
+    if (sign) {
+        out->key = unquote(f, start, close);
+        f->at = sign;
+        return GN_OK;
+    }
+    uint8_t *after = start + span_until(gn_slice_of(start, (size_t)(f->end - start)), "=\t\n");
+    sign = find_separator(f, after);
+    out->key = trim_end(start, after);
+    if (!sign)
+        return reject(f, is_one_of(*start, "[{") ? "expected KEY=VALUE, one JSON object per line, or a JSON array of "
+                                                   "objects. Sections are not supported"
+                         : contains_any(out->key, ",;:")
+                             ? "expected KEY=VALUE, or a key, a tab and a value. CSV and YAML are not supported"
+                             : "expected KEY=VALUE. A title or a comment must start with '#'");
+    f->at = sign;
+    if (is_one_of(*start, "\"'") &&
+        suspect(f, out, "expected '=' or a tab after a key in quotes. CSV is not supported"))
+        return GN_E_MALFORMED;
+    if (*sign == '=' && *after == '\t' && !f->separator && sign + 1 < f->end && !is_one_of(sign[1], " \t\n"))
+        out->warning = "the '=' after the tab is read as the separator. Put the value in quotes if it starts with '='";
+    else if (*sign == '=' && f->separator == '\t' && memchr(sign, '\t', (size_t)(line_end(f) - sign)))
+        out->warning = "the key ends at the '=', not at the tab. Put the key in quotes if it contains '='";
+    return check_plain_key(f, out, *sign == '\t');
+}
+
+/* Returns true if the quoted text from `open` to `close` contains \n, \r or \t. */
+static bool has_control_escape(const uint8_t *open, const uint8_t *close)
+{
+    for (const uint8_t *at = open; *open == '"' && at < close; at++)
+        if (*at == '\\' && is_one_of(*++at, "nrt"))
+            return true;
+    return false;
+}
+
+static enum gn_err parse_quoted_value(struct gn_kv_file *f, struct gn_kv_file_item *out, bool is_table)
+{
+    uint8_t *open = f->at, *end = line_end(f), *close = closing_quote(open, f->end, is_table);
+    uint8_t *after = close ? skip_spaces(close + 1, f->end) : NULL;
+    if (after && (after == f->end || is_one_of(*after, "\n#"))) {
+        const bool is_path =
+            has_prefix(open + 1, close, ".\\") || (close - open > 3 && has_prefix(open + 2, close, ":\\"));
+        if ((is_table || is_path) && has_control_escape(open, close))
+            out->warning =
+                "\\n, \\r and \\t in double quotes are read as escapes. Use single quotes to keep a backslash";
+        out->value = unquote(f, open, close);
+        f->at = after;
+        return GN_OK;
+    }
+    /* The value only starts with a quote, as in: "yes" or "no". */
+    out->value = gn_slice_of(open, (size_t)(end - open));
+    if (!close || close > end)
+        return suspect(f, out, "the closing quote is missing");
+    return f->mode == GN_KV_FILE_STRICT
+               ? reject(f, "unexpected text after the closing quote. Put the entire value in quotes, or use --literal")
+               : GN_OK;
+}
+
+/* Returns the start of the comment after the unquoted value at `start`, or `end`. A '#' between quotes, as in a JSON
+ * document, does not start a comment. */
+static uint8_t *find_comment(struct gn_kv_file_item *out, uint8_t *start, uint8_t *end)
+{
+    for (uint8_t *at = start; at < end; at++) {
+        const bool opens = is_one_of(*at, "\"'") && !is_alnum(at[-1]) && at[-1] != '\\';
+        uint8_t *close = opens ? closing_quote(at, end, false) : NULL;
+        if (close)
+            at = close;
+        else if (*at == '#' && is_one_of(at[-1], " \t") && (at + 1 == end || is_one_of(at[1], " \t")))
+            return at;
+        else if (*at == '#' && is_one_of(at[-1], " \t") && at > start)
+            out->warning = "the value includes the '#'. A comment after a value needs a space on both sides of '#'";
+    }
+    return end;
+}
+
+/* Decides whether a value that starts with '#' after a space is a comment, as in "PASSWORD= #set later", or a value,
+ * as in "colour = #fff". */
+static void resolve_leading_hash(const struct gn_kv_file *f, struct gn_kv_file_item *out, const uint8_t *sign)
+{
+    size_t digits = 1;
+    while (digits < out->value.len && is_one_of(out->value.data[digits], "0123456789abcdefABCDEF"))
+        digits++;
+    if (f->mode == GN_KV_FILE_STRICT && (!is_one_of(sign[-1], " \t") || contains_any(out->value, " \t"))) {
+        out->value.len = 0;
+        out->warning = "the text from '#' is read as a comment, so the value is empty. Put it in quotes to store it";
+    } else if (digits < out->value.len) {
+        out->warning = "the value includes the '#'. A comment after a value needs a space on both sides of '#'";
+    }
+}
+
+/* Parses the value after the separator at f->at. */
+static enum gn_err parse_value(struct gn_kv_file *f, struct gn_kv_file_item *out, bool is_shell)
+{
+    uint8_t *sign = f->at, *end = line_end(f), *start = skip_spaces(sign + 1, end);
+    const bool is_table = *sign == '\t';
+    f->at = start;
+    if (start < end && is_one_of(*start, "\"'"))
+        return parse_quoted_value(f, out, is_table);
+    const uint8_t *comment = find_comment(out, start, end);
+    out->value = trim_end(start, comment);
+    if (is_table && comment < end)
+        out->warning = "the text from '#' is read as a comment. Put the value in quotes to store all of it";
+    if (!is_table && out->value.len && *start == '#' && start > sign + 1)
+        resolve_leading_hash(f, out, sign);
+    return check_plain_value(f, out, is_table, is_shell);
+}
+
+static bool is_header_row(struct gn_slice key_title, struct gn_slice value_title)
+{
+    return is_listed(key_title, "key keys name setting variable parameter property option field") &&
+           is_listed(value_title, "value values");
 }
 
 static enum gn_err parse_pair(struct gn_kv_file *f, struct gn_kv_file_item *out)
 {
-    if (parse_key(f, &out->key))
+    const uint8_t *start = f->at;
+    f->at = skip_shell_word(f->at, line_end(f));
+    const bool is_shell = f->at > start;
+    if (parse_key(f, out))
         return GN_E_MALFORMED;
-    uint8_t *end = line_end(f), *start = skip_spaces(f->at, end);
-    if (start < end && is_one_of(*start, "\"'")) {
-        f->at = start;
-        if (parse_quoted(f, &out->value))
-            return GN_E_MALFORMED;
-        f->at = skip_spaces(f->at, f->end);
-        return f->at == f->end || is_one_of(*f->at, "\n#")
-                   ? GN_OK
-                   : reject(f, "unexpected text after the closing quote. Put the entire value in quotes");
+    const uint8_t separator = *f->at;
+    if (out->key.len == 0)
+        return reject(f, "the key is empty");
+    if (parse_value(f, out, is_shell))
+        return GN_E_MALFORMED;
+    f->separator = separator;
+    if (separator == '\t' && is_header_row(out->value, out->key))
+        return suspect(f, out, "the header has the value before the key: expected the keys in the first column");
+    if (separator == '\t' && is_header_row(out->key, out->value)) {
+        out->key.len = f->mode == GN_KV_FILE_STRICT ? 0 : out->key.len;
+        out->warning = out->key.len ? "the row looks like the header of a table, but is stored as a key"
+                                    : "skipping the header of the table";
     }
-    for (f->at = start; f->at < end; f->at++) {
-        if (*f->at != '#' || !is_one_of(f->at[-1], " \t"))
-            continue;
-        if (f->at + 1 == end || is_one_of(f->at[1], " \t"))
-            break;
-        out->keeps_hash |= f->at > start;
+    for (size_t i = 0, len = 0; i < out->value.len; i += len) {
+        len = out->value.data[i] < 0x80U ? 1U : gn_utf8_char_len(out->value.data + i, out->value.len - i);
+        if (len == 0)
+            return suspect(f, out,
+                           "the value is not UTF-8. Save the file as UTF-8, or use --literal to keep the bytes");
     }
-    out->value = trim_end(start, f->at);
     return GN_OK;
 }
 
-/* ---- Parsing JSON Lines ---- */
-
-static struct gn_slice string_of(const json_t *value)
+/* Splits the line at f->at at its first '=' or tab. The key is empty if the line is not such a pair. */
+static struct gn_kv_file_item split_literally(const struct gn_kv_file *f)
 {
-    return gn_slice_of(json_string_value(value), json_string_length(value));
-}
-
-static enum gn_err check_fields(struct gn_kv_file *f, json_t *object)
-{
-    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
-        const char *name = json_object_iter_key(at);
-        const json_t *value = json_object_iter_value(at);
-        const bool is_string = !strcmp(name, "key") || !strcmp(name, "value") || !strcmp(name, "value_base64");
-        const bool is_number = !strcmp(name, "ttl") || !strcmp(name, "expires") || !strcmp(name, "version");
-        if (!is_string && !is_number)
-            return reject(f, "unknown field: expected only \"key\", \"value\", \"value_base64\", \"ttl\", \"expires\" "
-                             "and \"version\"");
-        if (is_string ? json_is_string(value) : json_is_integer(value) && json_integer_value(value) >= 0)
-            continue;
-        (void)snprintf(f->problem, sizeof f->problem, "invalid field \"%.20s\": expected %s", name,
-                       is_string ? "a string in quotes" : "a non-negative integer");
-        return GN_E_MALFORMED;
+    const size_t len = (size_t)(line_end(f) - f->at), key_len = span_until(gn_slice_of(f->at, len), "=\t");
+    struct gn_kv_file_item item = {.line = f->lines + 1U};
+    if (key_len < len && *f->at != '#') {
+        item.key = gn_slice_of(f->at, key_len);
+        item.value = gn_slice_of(f->at + key_len + 1, len - key_len - 1U);
     }
-    if (!json_object_get(object, "key") ||
-        !json_object_get(object, "value") == !json_object_get(object, "value_base64"))
-        return reject(f, "expected the field \"key\", and either \"value\" or \"value_base64\"");
-    if (json_object_get(object, "ttl") && json_object_get(object, "expires"))
-        return reject(f, "expected only one of \"ttl\" and \"expires\"");
-    return GN_OK;
+    return item;
 }
 
-/* Extracts the key and the value from the JSON `object`, and stores them in the input buffer in place of the current
- * line. They always fit, because a decoded JSON string is never longer than its source. */
-static enum gn_err read_object(struct gn_kv_file *f, struct gn_kv_file_item *out, json_t *object)
+static bool is_same_text(struct gn_slice a, struct gn_slice b)
 {
-    if (check_fields(f, object))
-        return GN_E_MALFORMED;
-    const struct gn_slice key = string_of(json_object_get(object, "key"));
-    const struct gn_slice text = string_of(json_object_get(object, "value"));
-    uint8_t *value = f->at + key.len;
-    memcpy(f->at, key.data, key.len);
-    out->key = gn_slice_of(f->at, key.len);
-    out->value = gn_slice_of(value, text.len);
-    out->ttl_s = (uint64_t)json_integer_value(json_object_get(object, "ttl"));
-    out->expires = (gn_wall_s)json_integer_value(json_object_get(object, "expires"));
-    if (text.data)
-        memcpy(value, text.data, text.len);
-    else if (gn_base64_decode(value, &out->value.len, string_of(json_object_get(object, "value_base64"))))
-        return reject(f, "invalid field \"value_base64\": expected standard base64 with padding");
-    return GN_OK;
+    return a.data == b.data && a.len == b.len;
 }
 
-static enum gn_err parse_object(struct gn_kv_file *f, struct gn_kv_file_item *out)
+/* Parses the item that starts on the line at f->at, and stops on the item's last line. Returns GN_E_NOT_FOUND for an
+ * empty line or a comment. */
+static enum gn_err parse_line(struct gn_kv_file *f, struct gn_kv_file_item *out)
 {
-    json_error_t error;
+    const struct gn_kv_file_item literal = split_literally(f);
+    const bool must_warn = f->mode == GN_KV_FILE_LENIENT && literal.key.len > 0;
     uint8_t *end = line_end(f);
-    json_t *object =
-        json_loadb((const char *)f->at, (size_t)(end - f->at), JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
-    if (!object) {
-        (void)snprintf(f->problem, sizeof f->problem, "invalid JSON at column %d: expected one object per line",
-                       error.column);
-        return GN_E_MALFORMED;
+    *out = (struct gn_kv_file_item){.line = literal.line};
+    if (f->at == end || *f->at == '#')
+        return GN_E_NOT_FOUND;
+    if (memchr(f->at, '\0', (size_t)(end - f->at)))
+        return reject(f, "the line contains a NUL byte: expected text");
+    if (f->mode == GN_KV_FILE_LITERAL) {
+        *out = literal;
+        return literal.key.len ? GN_OK : reject(f, "expected KEY=VALUE");
     }
-    const enum gn_err err = read_object(f, out, object);
-    json_decref(object);
-    f->at = end;
-    return err;
+    f->at = skip_spaces(f->at, end);
+    if (f->at == end || is_one_of(*f->at, "#;")) {
+        out->warning = "the line is skipped as a comment. Use --literal to store it";
+        return must_warn && f->at < end ? GN_OK : GN_E_NOT_FOUND;
+    }
+    /* `export -p` also lists the variables that are not set. */
+    if (has_prefix(f->at, end, "declare -x ") && !memchr(f->at, '=', (size_t)(end - f->at)))
+        return GN_E_NOT_FOUND;
+    if (*f->at == '{' && has_prefix(skip_spaces(f->at + 1, end), end, "\""))
+        return gn_kv_json_entry(f, out, (size_t)(end - f->at));
+    if (parse_pair(f, out))
+        return GN_E_MALFORMED;
+    if (must_warn && !out->warning && !(is_same_text(out->key, literal.key) && is_same_text(out->value, literal.value)))
+        out->warning = "quotes, a comment, 'export' or surrounding spaces are removed. Use --literal to keep them";
+    return GN_OK;
 }
 
 enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_file_item *out)
 {
-    for (;; next_line(f)) {
+    const bool is_literal = f->mode == GN_KV_FILE_LITERAL;
+    enum gn_err err = GN_E_NOT_FOUND;
+    while (err == GN_E_NOT_FOUND && (f->at < f->end || f->document)) {
         /* Concatenated files can have a byte order mark at the start of each original file. */
-        if (has_prefix(f->at, f->end, BYTE_ORDER_MARK))
+        if (!f->document && !is_literal && has_prefix(f->at, f->end, BYTE_ORDER_MARK))
             f->at += strlen(BYTE_ORDER_MARK);
-        f->at = skip_spaces(f->at, f->end);
-        if (f->at == f->end)
-            return GN_E_NOT_FOUND;
-        if (!is_one_of(*f->at, "\n#;"))
-            break;
+        uint8_t *start = skip_spaces(f->at, f->end);
+        if (f->document || (!is_literal && start < f->end && is_one_of(*start, "[{") && gn_kv_json_is_document(f))) {
+            f->at = f->document ? f->at : start;
+            err = gn_kv_json_next(f, out);
+        } else {
+            err = parse_line(f, out);
+            next_line(f);
+        }
     }
-    *out = (struct gn_kv_file_item){.line = f->lines + 1U};
-    if (memchr(f->at, '\0', (size_t)(line_end(f) - f->at)))
-        return reject(f, "the line contains a NUL byte: expected text");
-    const bool is_json = *f->at == '{' && has_prefix(skip_spaces(f->at + 1, f->end), f->end, "\"");
-    if (is_json ? parse_object(f, out) : parse_pair(f, out))
-        return GN_E_MALFORMED;
-    next_line(f);
+    if (err || (out->key.len == 0 && out->warning && !out->entry))
+        return err;
     if (out->key.len == 0)
         return reject(f, "the key is empty");
-    return gn_utf8_is_text(out->key.data, out->key.len) ? GN_OK : reject(f, "invalid key: expected UTF-8 without NUL");
+    return gn_utf8_is_text(out->key.data, out->key.len)
+               ? GN_OK
+               : reject(f, "invalid key: expected UTF-8 without NUL. Save the file as UTF-8");
 }
 
 /* ---- Printing ---- */
@@ -254,12 +469,12 @@ json_t *gn_kv_file_json(struct gn_slice key, struct gn_slice value)
     return object;
 }
 
-static void print_word(FILE *out, struct gn_slice word)
+/* Prints `word`, in quotes unless it has only letters, digits and the characters of `plain`. */
+static void print_word(FILE *out, struct gn_slice word, const char *plain)
 {
     bool quoted = false;
     for (size_t i = 0; i < word.len && !quoted; i++) {
-        const uint8_t c = word.data[i], lower = c | 0x20U;
-        quoted = !(lower >= 'a' && lower <= 'z') && !is_one_of(c, "0123456789_./:@,+-");
+        quoted = !is_alnum(word.data[i]) && !is_one_of(word.data[i], plain);
     }
     if (quoted)
         (void)fputc('"', out);
@@ -275,8 +490,8 @@ static void print_word(FILE *out, struct gn_slice word)
 
 void gn_kv_file_print_pair(FILE *out, struct gn_slice key, struct gn_slice value)
 {
-    print_word(out, key);
+    print_word(out, key, "_./:@+-");
     (void)fputc('=', out);
-    print_word(out, value);
+    print_word(out, value, "_./:@,+-");
     (void)fputc('\n', out);
 }

@@ -1,6 +1,6 @@
 /* cli/commands/kv_file.h - reads and writes the files of `kv import` and `kv export`.
  *
- * Each line is either KEY=VALUE or a JSON object. docs/guides/spaces.md, "Import and export", describes both forms.
+ * A file has KEY=VALUE lines or JSON. docs/guides/spaces.md, "Import and export", describes the forms.
  */
 #ifndef GN_CLI_COMMANDS_KV_FILE_H
 #define GN_CLI_COMMANDS_KV_FILE_H
@@ -14,19 +14,30 @@
 #include "base/time.h"
 
 struct gn_kv_file_item {
-    struct gn_slice key, value; /* The key is non-empty UTF-8 text without NUL. */
-    uint64_t ttl_s;             /* The value of the JSON field "ttl", or 0 if it is absent. */
-    gn_wall_s expires;          /* The value of the JSON field "expires", or 0 if it is absent. */
-    unsigned line;              /* Number of the input line on which the item starts. */
-    /* True if the value includes a '#' that the file's author may have meant as the start of a comment. */
-    bool keeps_hash;
+    struct gn_slice key,
+        value;         /* The key is UTF-8 text without NUL. It is empty only if the line is skipped with a warning. */
+    uint64_t ttl_s;    /* The value of the JSON field "ttl", or 0 if it is absent. */
+    gn_wall_s expires; /* The value of the JSON field "expires", or 0 if it is absent. */
+    unsigned line;     /* Number of the input line on which the item starts. */
+    unsigned entry;    /* Position of the item in a JSON array, starting at 1, or 0 outside an array. */
+    const char *warning; /* A static text that says how the author may have meant the item differently, or NULL. */
 };
 
-/* The state of the parser for an import file. To start, point `at` and `end` at text with LF line endings, and zero
- * the other fields. */
+enum gn_kv_file_mode {
+    GN_KV_FILE_STRICT,  /* For `kv import`. A line that appears to be in another format is an error. */
+    GN_KV_FILE_LENIENT, /* For `kv put --from`. Such a line, and any line that is not read literally, has a warning. */
+    GN_KV_FILE_LITERAL, /* Each line is split at its first '=' or tab, and both parts are kept byte for byte. */
+};
+
+/* The state of the parser for an import file. To start, point `at` and `end` at text with LF line endings, set `mode`,
+ * and zero the other fields. */
 struct gn_kv_file {
     uint8_t *at, *end;
-    unsigned lines; /* Number of input lines that have been consumed. */
+    enum gn_kv_file_mode mode;
+    unsigned lines;    /* Number of input lines that have been consumed. */
+    uint8_t separator; /* The '=' or tab of the previous pair, or 0 before the first pair. */
+    enum { GN_KV_FILE_NO_DOCUMENT, GN_KV_FILE_ARRAY, GN_KV_FILE_ETCD } document; /* The open JSON document. */
+    unsigned entries;                                                            /* Entries read from that document. */
     char problem[200];
 };
 

@@ -12,6 +12,7 @@
 /* Upper bound on the JSON size in bytes of one batch operation, without its key and value. */
 #define OPERATION_OVERHEAD 64U
 #define BATCH_TIMEOUT GN_SECONDS(60)
+#define WARNINGS_SHOWN 20U
 
 struct limits {
     size_t key, value;
@@ -107,43 +108,54 @@ static bool add_item(struct import *im, const struct gn_kv_file_item *item)
     return true;
 }
 
+/* Formats the position of `item` for a message. The entries of a JSON array can all be on one line. */
+static const char *position_of(char out[40], const struct gn_kv_file_item *item)
+{
+    if (item->entry)
+        (void)snprintf(out, 40, "%u: entry %u", item->line, item->entry);
+    else
+        (void)snprintf(out, 40, "%u", item->line);
+    return out;
+}
+
 static int parse_file(struct import *im, struct gn_kv_file *f)
 {
     struct gn_kv_file_item item;
-    size_t expired = 0;
-    unsigned hash_line = 0;
+    size_t expired = 0, warnings = 0;
+    char position[40];
     for (enum gn_err err; (err = gn_kv_file_next(f, &item)) != GN_E_NOT_FOUND;) {
         if (err || !check_item(im, f, &item))
-            return gn_cli_fail(GN_EXIT_USAGE, "%s:%u: %s. No keys were stored", im->file, item.line, f->problem);
-        if (item.keeps_hash && hash_line == 0)
-            hash_line = item.line;
+            return gn_cli_fail(GN_EXIT_USAGE, "%s:%s: %s. No keys were stored", im->file, position_of(position, &item),
+                               f->problem);
+        if (item.warning && warnings++ < WARNINGS_SHOWN)
+            gn_cli_say(im->cli, "%s:%s: warning: %s", im->file, position_of(position, &item), item.warning);
         if (item.expires && item.expires <= gn_os_clock_wall())
             expired++;
-        else if (!add_item(im, &item))
+        else if (item.key.len && !add_item(im, &item))
             return fail_for_memory(im);
     }
-    if (hash_line)
-        gn_cli_say(im->cli,
-                   "%s:%u: the value includes the '#'. A comment after a value needs a space on both sides of '#'",
-                   im->file, hash_line);
+    if (warnings > WARNINGS_SHOWN)
+        gn_cli_say(im->cli, "%s: %zu more warning%s not shown", im->file, warnings - WARNINGS_SHOWN,
+                   gn_cli_plural((double)(warnings - WARNINGS_SHOWN)));
     if (expired)
         gn_cli_say(im->cli, "skipping %zu expired key%s", expired, gn_cli_plural((double)expired));
     return GN_EXIT_DONE;
 }
 
-static int compare_lines(const void *left, const void *right)
+/* Orders items by their position in the file, into which their keys point. */
+static int compare_positions(const void *left, const void *right)
 {
     const struct gn_kv_file_item *x = left, *y = right;
-    return (x->line > y->line) - (x->line < y->line);
+    return (x->key.data > y->key.data) - (x->key.data < y->key.data);
 }
 
-static int compare_keys_and_lines(const void *left, const void *right)
+static int compare_keys_and_positions(const void *left, const void *right)
 {
     const struct gn_kv_file_item *x = left, *y = right;
     if (x->key.len != y->key.len)
         return x->key.len < y->key.len ? -1 : 1;
     const int order = memcmp(x->key.data, y->key.data, x->key.len);
-    return order ? order : compare_lines(left, right);
+    return order ? order : compare_positions(left, right);
 }
 
 /* If a key appears on several lines of the file, keeps only the last of those lines, because a batch must not
@@ -154,7 +166,7 @@ static void drop_repeated_keys(struct import *im)
     unsigned dropped = 0, replacement = 0;
     if (im->len == 0)
         return;
-    qsort(im->items, im->len, sizeof *im->items, compare_keys_and_lines);
+    qsort(im->items, im->len, sizeof *im->items, compare_keys_and_positions);
     for (size_t i = 0; i < im->len; i++) {
         if (i + 1U == im->len || !gn_slice_eq(im->items[i].key, im->items[i + 1U].key)) {
             im->items[kept++] = im->items[i];
@@ -167,7 +179,7 @@ static void drop_repeated_keys(struct import *im)
         gn_cli_say(im->cli, "%s:%u: this key is also on line %u. The last value of a repeated key is stored", im->file,
                    replacement, dropped);
     im->len = kept;
-    qsort(im->items, im->len, sizeof *im->items, compare_lines);
+    qsort(im->items, im->len, sizeof *im->items, compare_positions);
 }
 
 /* ---- Storing the keys ---- */
@@ -266,6 +278,13 @@ static int store_all(struct import *im)
     return GN_EXIT_DONE;
 }
 
+static enum gn_kv_file_mode mode_of(const struct gn_cli *cli)
+{
+    if (gn_cli_value(cli, "literal"))
+        return GN_KV_FILE_LITERAL;
+    return gn_cli_value(cli, "from") ? GN_KV_FILE_LENIENT : GN_KV_FILE_STRICT;
+}
+
 int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn target_of)
 {
     const bool from_stdin = strcmp(path, "-") == 0;
@@ -282,7 +301,7 @@ int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn t
     if (!code)
         code = inspect_space(&im);
     if (!code)
-        code = parse_file(&im, &(struct gn_kv_file){.at = text, .end = text + len});
+        code = parse_file(&im, &(struct gn_kv_file){.at = text, .end = text + len, .mode = mode_of(cli)});
     if (!code) {
         drop_repeated_keys(&im);
         code = store_all(&im);

@@ -27,24 +27,34 @@ static void check_printed(const struct gn_kv_file_item *item, bool as_json)
     free(text);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void parse_all(const uint8_t *data, size_t size, enum gn_kv_file_mode mode)
 {
     struct gn_kv_file_item item;
     enum gn_err err;
-    unsigned line = 0;
+    unsigned line = 1;
     uint8_t *text = malloc(size ? size : 1U);
     GN_CHECK(text != NULL);
     if (size > 0)
         memcpy(text, data, size);
-    struct gn_kv_file f = {.at = text, .end = text + size};
-    while ((err = gn_kv_file_next(&f, &item)) == GN_OK) {
-        GN_CHECK(item.line > line && item.key.data >= text && item.value.data + item.value.len <= f.at);
+    struct gn_kv_file f = {.at = text, .end = text + size, .mode = mode};
+    for (const uint8_t *previous = text; (err = gn_kv_file_next(&f, &item)) == GN_OK; previous = f.at) {
+        GN_CHECK(item.line >= line && f.at > previous && (item.key.len > 0 || item.warning));
         line = item.line;
+        if (item.key.len == 0)
+            continue;
+        GN_CHECK(item.key.data >= previous && item.value.data + item.value.len <= f.at);
         check_printed(&item, true);
         if (gn_kv_file_is_text(item.key) && gn_kv_file_is_text(item.value))
             check_printed(&item, false);
     }
-    GN_CHECK(err == GN_E_NOT_FOUND || (item.line > line && f.problem[0]));
+    GN_CHECK(err == GN_E_NOT_FOUND || (item.line >= line && f.problem[0]));
     free(text);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    parse_all(data, size, GN_KV_FILE_STRICT);
+    parse_all(data, size, GN_KV_FILE_LENIENT);
+    parse_all(data, size, GN_KV_FILE_LITERAL);
     return 0;
 }

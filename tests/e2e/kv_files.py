@@ -1,0 +1,102 @@
+"""Key files as other programs write them: each file gives the intended keys, or an error that names the line and the cause."""
+import base64
+import json
+
+from kv_batches import batch, exported
+from libswarm import Swarm, check, main
+
+
+class Importer:
+    """Imports each file into a space of its own."""
+
+    def __init__(self, node):
+        self.node = node
+
+    def run(self, text, *command):
+        space = self.node.json("POST", "/v1/spaces", {})["id"]
+        done = self.node.cli("kv", *(command or ["import"]), "--space", space, stdin=text if isinstance(text, bytes) else text.encode())
+        keys = {key: value.decode("utf-8", "replace") for key, value in exported(self.node, space).items()}
+        return done.returncode, done.stderr.decode(), keys
+
+    def reads(self, text, expected, *command, warned=()):
+        code, messages, keys = self.run(text, *command)
+        check(code == 0 and keys == expected, f"{text[:200]!r}: exit {code}, {messages}, {keys}")
+        lines = [int(line.split(":")[1]) for line in messages.splitlines() if "warning" in line]
+        check(lines == list(warned), f"{text[:200]!r}: {messages}")
+
+
+def b64(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def put_from_keeps_values_that_are_not_simply_quoted_or_commented():
+    exact = {"json": '{"a": "b # c", "d": ["#e", "\\" # "]}', "choice": '"on" or "off"', "command": "echo 'a # b'", "colour": "#123"}
+    disputed = 'tag="v1"\nnote=soon # or later\nexport HOME=/root\nlong="a\nb=c"\n;old=1\nyear=\'90s\n'
+    with Swarm() as swarm:
+        importer, put = Importer(*swarm.start(1)), ("put", "--from", "-")
+        importer.reads("".join(f"{key}={value}\n" for key, value in exact.items()), exact, *put)
+        importer.reads(disputed, {"tag": "v1", "note": "soon", "HOME": "/root", "long": "a\nb=c", "year": "'90s"}, *put, warned=[1, 2, 3, 4, 6, 7])
+        importer.reads("a,b=1\n", {"a,b": "1"}, *put, warned=[1])
+        for command in (put, ("import",)):
+            importer.reads("# note\n\n" + disputed, dict(line.split("=", 1) for line in disputed.splitlines()), *command, "--literal")
+
+
+def import_reads_shells_and_spreadsheets():
+    table = 'Name\tValue\r\nhost\tdb1\t\r\n\t\t\r\nformula\t=A1+1\r\nquote\t"say ""hi""\r\nagain"\r\n'
+    with Swarm() as swarm:
+        importer = Importer(*swarm.start(1))
+        for encoding in ("utf-8-sig", "utf-16"):
+            importer.reads(table.encode(encoding), {"host": "db1", "formula": "=A1+1", "quote": 'say "hi"\nagain'}, warned=[1])
+        importer.reads('declare -x A="1 \\$x"\ndeclare -x OLDPWD\ndeclare -rx B=""\n', {"A": "1 $x", "B": ""})
+        importer.reads("A= #later\nB = #ask the owner\nC = #fff\nD = #general\n", {"A": "", "B": "", "C": "#fff", "D": "#general"}, warned=[1, 2, 4])
+        importer.reads('full name=Ann\nDIR="C:\\temp"\n', {"full name": "Ann", "DIR": "C:\temp"}, warned=[1, 2])
+
+
+def import_refuses_other_formats_and_names_the_cause():
+    files = [("a=1\nurl: http://host/?a=b\n", 2, "YAML"), ("- A=b\n", 1, "YAML"), ("url,http://host/?a=b\n", 1, "CSV"),
+             ("a;b=c\n", 1, "CSV"), ('"a","b=c"\n', 1, "CSV"), ("Settings (stage=test)\na=1\n", 1, "title"),
+             ("Settings\t\nhost\tdb1\n", 1, "title"), ("a\t1\nb\t2\tnote\n", 2, "columns"), ("SET A=1\n", 1, "command"),
+             ("Value\tKey\n1\ta\n", 1, "first column"),
+             ("$env:A = 'b'\n", 1, "command"), ("export A=1 B=2\n", 1, "shell"), ("declare -x A=$'a\\nb'\n", 1, "shell"),
+             ('<add key="a"/>\n', 1, "XML"), ("city=Z\u00fcrich\n".encode("cp1252"), 1, "UTF-8"),
+             ('[{"key": "a", "value": "1"},\n{"key": "b"}]', 2, "entry 2"), ('[{"key": "a", "value": "1"}', 1, "truncated"),
+             ('{"header": {}, "kvs": [{"key": "YQ=="}], "more": true}', 1, "--limit"),
+             ('{"key": "a", "value": "' + "x" * 600000 + '"}', 1, "512 KiB"), ('{"key": [' + "{}," * 1000 + "{}]}", 1, "64 fields")]
+    with Swarm() as swarm:
+        importer = Importer(*swarm.start(1))
+        for text, line, cause in files:
+            code, messages, keys = importer.run(text)
+            error = messages.splitlines()[-1]
+            check(code == 2 and not keys and f"stdin:{line}: " in error and cause in error, f"{text[:60]!r}: {messages}")
+
+
+def import_reads_the_exports_of_etcd_and_consul():
+    keys = {f"/app/{i}": f'"{i}" ]}}\n' * 9 for i in range(5000)}
+    etcd = {"header": {"cluster_id": 2**64 - 1}, "count": len(keys),
+            "kvs": [{"key": b64(key), "version": 1, "value": b64(value)} for key, value in keys.items()]}
+    with Swarm() as swarm:
+        importer = Importer(*swarm.start(1))
+        importer.reads(json.dumps(etcd), keys)
+        etcd["kvs"] = [{"key": b64("leader"), "value": b64("a"), "lease": 2**62}]
+        importer.reads(json.dumps(etcd, indent=2, sort_keys=True), {"leader": "a"}, warned=[7])
+        importer.reads('{"header": {"revision": 1}}\n[]\n', {})
+        consul = [{"key": "app/", "flags": 0, "value": ""}, {"key": "app/port", "flags": 2**64 - 1, "value": b64("80")}]
+        importer.reads(json.dumps(consul, indent="\t"), {"app/": "", "app/port": "80"}, warned=[7])
+        importer.reads(json.dumps([{"Key": "a", "Flags": 0, "Value": None}, {"Key": "b", "Flags": 0, "Value": b64("1")}]), {"a": "", "b": "1"})
+        importer.reads(json.dumps([{"key": "a", "value": "MQ=="}, {"key": "b", "value": "1"}, {"key": "b", "value": "2"}]), {"a": "MQ==", "b": "2"})
+
+
+def a_batch_with_too_many_values_is_refused_before_it_is_parsed():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        status, problem = batch(node, space, [{}] * 10**6)
+        check(status == 400 and "JSON values" in problem["detail"] and "4096" in problem["detail"], f"{problem}")
+        largest = [{"key": f"{i}", "value": "[,{" * 9, "delete": False, "if_version": 0, "ttl": 60} for i in range(4096)]
+        check(batch(node, space, largest)[0] == 200, "a batch with every field is refused")
+
+
+if __name__ == "__main__":
+    main(put_from_keeps_values_that_are_not_simply_quoted_or_commented, import_reads_shells_and_spreadsheets,
+         import_refuses_other_formats_and_names_the_cause, import_reads_the_exports_of_etcd_and_consul,
+         a_batch_with_too_many_values_is_refused_before_it_is_parsed)
