@@ -25,6 +25,7 @@
 #include "node/observe/sample.h"
 #include "node/state.h"
 #include "node/streams/streams.h"
+#include "node/system/own_files.h"
 #include "node/topics/topics.h"
 #include "node/traversal/nat.h"
 #include "node/traversal/traversal.h"
@@ -379,6 +380,18 @@ static enum gn_err open_limits(struct gn_node *n, char why[GN_WHY_MAX])
     return err ? gn_why_fail(why, err, "cannot set up", "limits", "free some memory") : GN_OK;
 }
 
+static enum gn_err open_guard(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    enum gn_err err = gn_own_files_guard(&n->guard, n->dir.path);
+    if (!err)
+        err = gn_own_files_add_settings(n->guard, n->config);
+    if (!err)
+        err = gn_own_files_record(n->dir.path, n->config);
+    return err ? gn_why_fail(why, err, "cannot list the secret files in", n->dir.path,
+                             "check the free disk space and the permissions")
+               : GN_OK;
+}
+
 static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
 {
     char path[PATH_MAX];
@@ -390,6 +403,7 @@ static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
                                      .limits = n->limits,
                                      .budget = n->budget,
                                      .never = n->dir.path,
+                                     .guard = n->guard,
                                      .alloc = n->alloc,
                                      .log = &n->log};
     if (!err)
@@ -542,6 +556,8 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
         err = open_names(n, why);
     if (!err)
         err = open_limits(n, why);
+    if (!err)
+        err = open_guard(n, why);
     if (!err)
         err = open_files(n, why);
     if (!err)
@@ -753,6 +769,7 @@ void gn_node_free(struct gn_node *n)
     gn_memory_free(n->memory);
     gn_names_free(n->names);
     gn_store_close(n->store);
+    gn_blob_guard_free(n->guard);
     gn_datadir_close(&n->dir);
     gn_sodium_crypto_wipe(&n->identity);
     gn_recent_errors_fini(&n->recent_errors);

@@ -36,6 +36,7 @@ struct gn_node {
     struct gn_node_hooks hooks;
     const struct gn_config *config; /* The settings in effect. A reload replaces this pointer. */
     struct gn_datadir dir;
+    struct gn_blob_guard *guard;           /* The node's own files, which shares and downloads must not reach. */
     struct gn_log log;                     /* Forwards events to `output`, `log_tail` and `recent_errors`. */
     struct gn_log output;                  /* The front end's log. */
     struct gn_log_tail log_tail;           /* The latest lines of level info or higher, for the control API. */

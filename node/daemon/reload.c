@@ -13,6 +13,7 @@
 #include "node/limits/limits.h"
 #include "node/state.h"
 #include "node/streams/streams.h"
+#include "node/system/own_files.h"
 
 /* One version of the settings. Services keep pointers to strings in the settings, so no version is freed before the
  * node. Each reload that changes a setting therefore costs a few kilobytes. */
@@ -234,6 +235,18 @@ static enum gn_err apply_streams(struct gn_node *n, char why[GN_RELOAD_WHY_MAX])
     return err;
 }
 
+/* Guards the files that `next` names, including a key that takes effect only at the next start. */
+static enum gn_err guard_files(struct gn_node *n, const struct gn_config *next, char why[GN_RELOAD_WHY_MAX])
+{
+    enum gn_err err = gn_own_files_add_settings(n->guard, next);
+    if (!err)
+        err = gn_own_files_record(n->dir.path, next);
+    if (err)
+        (void)snprintf(why, GN_RELOAD_WHY_MAX, "cannot list the secret files in %.300s: %s", n->dir.path,
+                       gn_err_text(err));
+    return err;
+}
+
 enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn_reload_change out[GN_CONF_KEYS],
                                size_t *len, char why[GN_RELOAD_WHY_MAX])
 {
@@ -245,6 +258,8 @@ enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn
     enum gn_err err = read_settings(n, &next->config, why);
     if (!err && n->streams)
         err = gn_node_streams_check_names(n->streams, why, &next->config);
+    if (!err)
+        err = guard_files(n, &next->config, why);
     if (!err)
         err = compare_settings(n, &next->config, out, len);
     if (!err)

@@ -236,6 +236,7 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
                                    .limits = config->limits,
                                    .budget = config->budget,
                                    .never = config->never,
+                                   .guard = config->guard,
                                    .alloc = config->alloc,
                                    .log = config->log};
     gn_list_init(&f->listings);
@@ -244,7 +245,7 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
         err = GN_E_NO_MEMORY;
     f->env.path = f->path;
     if (!err)
-        gn_blob_guard_enable(f->env.dir, config->never);
+        gn_blob_guard_enable(f->env.dir, config->guard);
     if (!err)
         err = create_modules(f, config->stuck_after);
     if (err) {

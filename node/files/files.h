@@ -19,6 +19,7 @@
 #include "rpc/api/api.h"
 #include "storage/store/store.h"
 
+struct gn_blob_guard;
 struct gn_budget;
 struct gn_files;
 struct gn_limits;
@@ -29,6 +30,7 @@ struct gn_files_config {
     struct gn_store *store; /* The store that holds the index of files. */
     const char *path;       /* The folder for Merkle trees and downloads. The string is copied. */
     const char *never;      /* The node's data folder, which must never be shared, or NULL. The string is borrowed. */
+    struct gn_blob_guard *guard; /* The node's own files, or NULL. The guard is borrowed. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     struct gn_limits *limits; /* The node's resource limits. This pointer and `budget` may be NULL. */

@@ -812,6 +812,7 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     s->call = call;
     s->walk.alloc = import->env->alloc;
     s->walk.never = never;
+    s->walk.guard = import->env->guard;
     s->unpack = unpack;
     s->access = *access;
     atomic_init(&s->stop, false);

@@ -112,7 +112,7 @@ static enum gn_err enter_folder(struct gn_os_part *g, int *folder, const char *p
         if (err)
             return err;
     }
-    g->guarded = is_user_target(g) && gn_blob_guard_is_reserved(g->zone, gn_blob_folder_name(path));
+    g->guarded = is_user_target(g) && gn_blob_guard_is_reserved(g->dir, g->zone, gn_blob_folder_name(path));
     if (g->guarded)
         leave_folder(g, *folder);
     return g->guarded ? GN_E_REFUSED : GN_OK;
@@ -435,12 +435,12 @@ static bool may_replace(const struct gn_os_part *g, int folder)
     return !S_ISDIR(st.st_mode) && (!g->repair || is_damaged_target(g, &st));
 }
 
-/* Returns true, and sets g->guarded, if the user has asked to overwrite a file in the data folder. Such a file may be a
- * key that the settings refer to. A download may still replace its own damaged files. */
+/* Returns true, and sets g->guarded, if the download would overwrite a file in the data folder that the settings name.
+ */
 static bool refuses_overwrite(struct gn_os_part *g, int folder)
 {
-    g->guarded = g->overwrite && g->zone != GN_BLOB_ZONE_OUTSIDE && is_user_target(g) && !g->repair && !g->what.again &&
-                 !is_left_over(g, folder);
+    g->guarded = g->overwrite && g->zone != GN_BLOB_ZONE_OUTSIDE &&
+                 gn_blob_guard_is_in_use(g->dir, folder, gn_blob_folder_name(g->what.target));
     return g->guarded;
 }
 

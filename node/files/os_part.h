@@ -42,7 +42,7 @@ struct gn_os_part {
 /* Starts or resumes the download, and sets g->part. Leaves g->part NULL if the file is already at its target or was
  * copied there. Sets g->have_entry if the file at the target must be indexed. Returns GN_E_EXISTS if a different
  * file is at the target, or an error of storage/blob/os_blob_part.h. Returns GN_E_REFUSED and sets g->guarded if the
- * target is one of the node's own files, or would overwrite a file in the data folder. */
+ * target is one of the node's own files. */
 GN_MUST_CHECK enum gn_err gn_os_part_open(struct gn_os_part *g);
 /* Moves the completely downloaded file to its target, and fills g->entry. Returns GN_E_UNSUPPORTED and sets
  * g->other_kind if a supposed file is a manifest, or the reverse. Other errors are those of gn_blob_part_finish. */

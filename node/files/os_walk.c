@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/check.h"
 #include "base/name.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/manifest_path.h"
@@ -22,6 +23,8 @@ struct todo {
     char **paths;
     size_t len, cap;
 };
+
+static const char why_secret[] = "the node's secret files are never shared";
 
 static void show_walk_name(char out[SHOWN_MAX], const char *path)
 {
@@ -41,8 +44,12 @@ void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why)
 {
     char shown[SHOWN_MAX];
     show_walk_name(shown, path);
-    if (w->skipped < GN_WALK_SKIPS_LISTED)
-        (void)snprintf(w->left_out[w->skipped], GN_WALK_MESSAGE_MAX, "%s: %s", shown, why);
+    size_t slot = w->skipped;
+    /* A secret file is named even if the list is full of other entries. */
+    for (size_t i = 0; why == why_secret && slot >= GN_WALK_SKIPS_LISTED && i < GN_WALK_SKIPS_LISTED; i++)
+        slot = strstr(w->left_out[i], why_secret) ? slot : i;
+    if (slot < GN_WALK_SKIPS_LISTED)
+        (void)snprintf(w->left_out[slot], GN_WALK_MESSAGE_MAX, "%s: %s", shown, why);
     w->skipped++;
 }
 
@@ -108,15 +115,32 @@ static bool join_walk_path(char out[GN_BLOB_PATH_MAX + 1U], const char *a, const
     return n >= 0 && (size_t)n <= GN_BLOB_PATH_MAX;
 }
 
+/* Returns true if the directory `full` holds the state of a synced folder. The user's own directory of that name does
+ * not. */
+static bool is_sync_state(const char *full, const char *name)
+{
+    static const char *const signs[] = {GN_FOLDER_MARKER, GN_FOLDER_TRASH_DIR};
+    char path[GN_BLOB_PATH_MAX + 1U];
+    struct stat st;
+    if (strcmp(name, GN_FOLDER_OWN_DIR) != 0)
+        return false;
+    for (size_t i = 0; i < GN_ARRAY_LEN(signs); i++)
+        if (!join_walk_path(path, full, signs[i] + sizeof GN_FOLDER_OWN_DIR) || lstat(path, &st) == 0)
+            return true;
+    return false;
+}
+
 static const char *why_left_out(const struct gn_walk *w, const struct stat *st, const char *full, const char *name)
 {
     if (S_ISLNK(st->st_mode))
         return "symbolic links are not shared";
     if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode))
         return "not a regular file or folder";
+    if (gn_blob_guard_is_secret(w->guard, st))
+        return why_secret;
     if (is_part(name))
         return "unfinished downloads are not shared";
-    if (S_ISDIR(st->st_mode) && strcmp(name, GN_FOLDER_OWN_DIR) == 0)
+    if (S_ISDIR(st->st_mode) && is_sync_state(full, name))
         return "the trash and state of a synced folder are not shared";
     return w->never && strcmp(full, w->never) == 0 ? "the node's data folder is never shared" : NULL;
 }
@@ -232,6 +256,11 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
         show_walk_name(shown, path);
         (void)snprintf(w->detail, sizeof w->detail, "%s: only regular files and folders can be shared", shown);
         return GN_E_INVALID;
+    }
+    if (gn_blob_guard_is_secret(w->guard, &st)) {
+        show_walk_name(shown, path);
+        (void)snprintf(w->detail, sizeof w->detail, "%s: %s", shown, why_secret);
+        return GN_E_PERMISSION;
     }
     return gn_os_walk_add(w, "", "", false, (uint64_t)st.st_size);
 }

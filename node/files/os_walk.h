@@ -1,9 +1,9 @@
 /* node/files/os_walk.h - lists the files of a folder that is to be shared.
  *
- * The walk skips symbolic links, special files, unfinished downloads, the data folder, unreadable folders, and names
- * that are too long for a manifest. Skipped entries are counted, and the first few are described. A file that is
- * deleted during the walk is ignored. A name may contain any bytes (overlay/files/manifest_path.h). The walk blocks,
- * so it runs on a worker thread.
+ * The walk skips symbolic links, special files, unfinished downloads, the data folder, secret files, unreadable
+ * folders, and names that are too long for a manifest. Skipped entries are counted, and the first few are described. A
+ * file that is deleted during the walk is ignored. A name may contain any bytes (overlay/files/manifest_path.h). The
+ * walk blocks, so it runs on a worker thread.
  */
 #ifndef GN_NODE_FILES_OS_WALK_H
 #define GN_NODE_FILES_OS_WALK_H
@@ -16,6 +16,7 @@
 #include "base/alloc.h"
 #include "base/err.h"
 #include "storage/blob/blob_entry.h"
+#include "storage/blob/os_blob_guard.h"
 
 #define GN_WALK_SKIPS_LISTED 16U
 #define GN_WALK_MESSAGE_MAX 224U
@@ -31,6 +32,7 @@ struct gn_walk_file {
 struct gn_walk {
     const struct gn_alloc *alloc;
     const char *never;                /* The canonical path of the data folder, which must not be shared, or NULL. */
+    struct gn_blob_guard *guard;      /* The node's secret files, which must not be shared, or NULL. */
     bool folder;                      /* The root is a folder instead of a single file. */
     char root[GN_BLOB_PATH_MAX + 1U]; /* The absolute path of the root, without symbolic links. */
     struct gn_walk_file *files;       /* The entries, sorted in manifest order. */
@@ -42,10 +44,10 @@ struct gn_walk {
     char detail[256]; /* A message that explains why the walk failed. */
 };
 
-/* Lists the files under `path` in `w`, which must be zeroed except for `alloc` and `never`. Returns GN_E_CANCELLED
- * once *stop is true, and GN_E_PERMISSION for an unreadable path or a path in `never`. Returns GN_E_INVALID for a
- * special file, and GN_E_LIMIT for too many files or an overlong path. Other errors are GN_E_NOT_FOUND,
- * GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
+/* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `never` and `guard`. Returns
+ * GN_E_CANCELLED once *stop is true, and GN_E_PERMISSION for an unreadable path, a secret file or a path in `never`.
+ * Returns GN_E_INVALID for a special file, and GN_E_LIMIT for too many files or an overlong path. Other errors are
+ * GN_E_NOT_FOUND, GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop);
 /* Appends an entry. `coded` is the path in the manifest's encoding. Returns GN_E_LIMIT or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder,

@@ -1,16 +1,4 @@
-/* node/system/os_datadir.h - opens and locks a node's data folder, which contains these files:
- *
- *   identity.key  0600  The 32-byte Ed25519 seed, as one line of hexadecimal digits.
- *   api.token     0600  The bearer token of the control API, on one line.
- *   api.sock      0600  The Unix socket of the control API.
- *   config.ini          The user's settings. This file is optional.
- *   limits.ini    0600  The saved limits, if the node may not write its configuration file.
- *   config.path         The path of the settings, if the node was started with --config.
- *   moved               Marks a node that has moved to another machine and must not start here.
- *   lock                Locked while a node runs. Contains its pid. The modification time is `epoch`.
- *   store/              The LMDB database.
- *   blobs/              Merkle trees and downloads of files.
- */
+/* node/system/os_datadir.h - opens and locks a node's data folder. node/system/layout.c lists its contents. */
 #ifndef GN_NODE_SYSTEM_OS_DATADIR_H
 #define GN_NODE_SYSTEM_OS_DATADIR_H
 

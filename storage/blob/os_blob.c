@@ -159,7 +159,7 @@ static enum gn_err check_opened_blob(struct gn_blob *b, const struct gn_blob_dir
 {
     struct stat st;
     const enum gn_err e = gn_blob_check(b);
-    if (e != GN_OK || !d->data_folder)
+    if (e != GN_OK || !d->guard)
         return e;
     if (fstat(b->fd, &st) != 0)
         return gn_err_from_errno(errno);

@@ -26,8 +26,8 @@ struct gn_blob_dir {
     const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
     int fd;
     char *path;
-    const char *data_folder; /* The folder that os_blob_guard.c protects, or NULL. */
-    bool sha_pairs;          /* Cached result of gn_sha256_pair_supported. */
+    struct gn_blob_guard *guard; /* The node's own files, or NULL. */
+    bool sha_pairs;              /* Cached result of gn_sha256_pair_supported. */
     /* Bytes that downloads to the tmpfs `tmpfs_dev` still need and have not preallocated. */
     _Atomic uint64_t tmpfs_pending;
     uint64_t tmpfs_dev; /* Device number of the tmpfs that `tmpfs_pending` refers to. Protected by `disks_lock`. */

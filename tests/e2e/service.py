@@ -240,6 +240,10 @@ def no_request_reaches_the_files_of_the_node():
                               for name in ("", data.name + "/identity.key", "void"))
         (data / "tls").mkdir()
         (data / "tls/key.pem").write_text("secret")
+        (data / "node.ini").write_text("[api]\nkey = tls/key.pem\n")
+        node.stop()
+        node.options += ["--config", str(data / "node.ini")]
+        node.start().wait_ready()
         names, key = sorted(os.listdir(data)), (data / "identity.key").read_text()
 
         targets = [data / name for name in names if name != "tls"]
@@ -258,6 +262,11 @@ def no_request_reaches_the_files_of_the_node():
         # The data folder may be the only writable folder of a sandbox or container.
         for link, path in (file, "file"), (file, "file"), (folder, "downloads/store"):
             check(download(node, link, str(data / path))["state"] == "done", f"{path} was refused")
+        for path in data / "file", data / "downloads/store" / data.name / "identity.key":
+            for night in "Monday", "Tuesday":
+                (source / night).write_text(night)
+                link = other.json("POST", "/v1/files", {"path": str(source / night)})["link"]
+                check(download(node, link, str(path))["state"] == "done" and path.read_text() == night, f"{path} was not replaced")
         swarm.drain()
 
 

@@ -533,7 +533,10 @@ static void a_secret_is_neither_hashed_nor_served_through_a_symbolic_link(void *
     free(make_file(w, 65));
     assert_int_equal(chmod(w->path, 0600), 0);
     assert_int_equal(symlink(w->path, temp_dir_join(&w->dir, alias, "alias")), 0);
-    gn_blob_guard_enable(w->blobs, w->dir.path);
+    struct gn_blob_guard *guard = NULL;
+    assert_int_equal(gn_blob_guard_new(&guard, w->dir.path), GN_OK);
+    gn_blob_guard_reserve(guard, "*.key", GN_BLOB_ZONE_TOP);
+    gn_blob_guard_enable(w->blobs, guard);
     assert_int_equal(gn_blob_hash_open(&h, w->blobs, alias), GN_OK);
     assert_int_equal(gn_blob_hash_step(h, 65), GN_OK);
     assert_int_equal(gn_blob_hash_finish(h, &entry), GN_OK);
@@ -545,6 +548,8 @@ static void a_secret_is_neither_hashed_nor_served_through_a_symbolic_link(void *
     assert_int_equal(symlink(secret, w->path), 0);
     assert_int_equal(gn_blob_hash_open(&h, w->blobs, alias), GN_E_CHANGED);
     assert_int_equal(gn_blob_open(&b, w->blobs, &entry), GN_E_CHANGED);
+    gn_blob_guard_enable(w->blobs, NULL);
+    gn_blob_guard_free(guard);
 }
 
 int main(void)

@@ -1,0 +1,146 @@
+/* node/system/own_files.c - collects a node's own files from the layout and from the settings. */
+#include "node/system/own_files.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/alloc.h"
+#include "base/os_file.h"
+#include "node/streams/spec.h"
+#include "node/system/layout.h"
+#include "node/system/os_datadir.h"
+
+#define SECRETS_LIST "secrets.path"
+#define SECRETS_LIST_MAX (UINT32_C(1) << 20)
+
+/* A new setting that names a file is secret unless it is listed here. */
+static bool is_public_setting(enum gn_config_key key)
+{
+    return key == GN_CONF_API_CERT || key == GN_CONF_LOG_FILE;
+}
+
+/* Stores the absolute path of the file that a setting names, and returns false if it names none. Symbolic links stay
+ * unresolved, because tools renew a key by redirecting its link. */
+static bool find_setting_file(char out[PATH_MAX], const struct gn_config *c, enum gn_config_key key, size_t index)
+{
+    char cwd[PATH_MAX];
+    const enum gn_config_type type = gn_config_row(key)->type;
+    const char *path = gn_config_text_at(c, key, index);
+    if (type == GN_CONF_PORT) {
+        path = strstr(path, GN_SPEC_FILE_PREFIX "/");
+        path = path ? path + strlen(GN_SPEC_FILE_PREFIX) : "";
+    } else if (type != GN_CONF_PATH) {
+        return false;
+    }
+    if (*path == '/')
+        return gn_datadir_join(out, "", path + 1) == GN_OK;
+    return *path && getcwd(cwd, sizeof cwd) && gn_datadir_join(out, cwd, path) == GN_OK;
+}
+
+static enum gn_err add_layout_secrets(struct gn_blob_guard *g, const char *data_folder)
+{
+    char path[PATH_MAX];
+    const struct gn_layout_entry *e;
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; !err && (e = gn_layout_at(i)); i++) {
+        if (!e->is_secret || e->name[0] == '*')
+            continue;
+        err = gn_datadir_join(path, data_folder, e->name);
+        if (!err)
+            err = gn_blob_guard_add(g, path, true);
+    }
+    return err;
+}
+
+enum gn_err gn_own_files_guard(struct gn_blob_guard **out, const char *data_folder)
+{
+    const struct gn_layout_entry *e;
+    enum gn_err err = gn_blob_guard_new(out, data_folder);
+    if (err)
+        return err;
+    for (size_t i = 0; (e = gn_layout_at(i)); i++)
+        gn_blob_guard_reserve(*out, e->name,
+                              e->kind == GN_LAYOUT_FILE    ? GN_BLOB_ZONE_TOP
+                              : e->kind == GN_LAYOUT_BLOBS ? GN_BLOB_ZONE_BLOBS
+                                                           : GN_BLOB_ZONE_NODE);
+    err = add_layout_secrets(*out, data_folder);
+    if (err) {
+        gn_blob_guard_free(*out);
+        *out = NULL;
+    }
+    return err;
+}
+
+enum gn_err gn_own_files_add_settings(struct gn_blob_guard *g, const struct gn_config *config)
+{
+    char path[PATH_MAX];
+    enum gn_err err = config->file && realpath(config->file, path) ? gn_blob_guard_add(g, path, false) : GN_OK;
+    for (enum gn_config_key key = 0; key < GN_CONF_KEYS; key++)
+        for (size_t i = 0; !err && i < gn_config_len(config, key); i++)
+            if (find_setting_file(path, config, key, i))
+                err = gn_blob_guard_add(g, path, !is_public_setting(key));
+    return err;
+}
+
+static enum gn_err add_recorded_secret(void *guard, const char *path)
+{
+    return gn_blob_guard_add(guard, path, true);
+}
+
+enum gn_err gn_own_files_add_node(struct gn_blob_guard *g, const char *data_folder)
+{
+    const enum gn_err err = add_layout_secrets(g, data_folder);
+    return err ? err : gn_own_files_each_recorded(data_folder, add_recorded_secret, g);
+}
+
+/* Leaves an unchanged list alone, so that a node can start on a full disk. */
+static enum gn_err replace_secrets_list(const char *path, const char *list, size_t len)
+{
+    uint8_t *old = NULL;
+    size_t old_len = 0;
+    if (len == 0)
+        return unlink(path) == 0 || errno == ENOENT ? GN_OK : gn_err_from_errno(errno);
+    const bool is_same = gn_os_file_read(gn_alloc_default(), &old, &old_len, path, SECRETS_LIST_MAX) == GN_OK &&
+                         old_len == len && memcmp(old, list, len) == 0;
+    gn_alloc_free(gn_alloc_default(), old);
+    /* Members of the API's group need the list, and can read the same paths through the API. */
+    return is_same ? GN_OK : gn_os_file_write(path, list, len, 0644);
+}
+
+enum gn_err gn_own_files_record(const char *data_folder, const struct gn_config *config)
+{
+    char path[PATH_MAX], *list = NULL;
+    size_t len = 0;
+    FILE *out = open_memstream(&list, &len);
+    if (!out)
+        return GN_E_NO_MEMORY;
+    bool is_complete = true;
+    for (enum gn_config_key key = 0; key < GN_CONF_KEYS; key++)
+        for (size_t i = 0; i < gn_config_len(config, key); i++)
+            if (!is_public_setting(key) && find_setting_file(path, config, key, i))
+                is_complete = fwrite(path, strlen(path) + 1U, 1, out) == 1 && is_complete;
+    enum gn_err err =
+        fclose(out) == 0 && is_complete ? gn_datadir_join(path, data_folder, SECRETS_LIST) : GN_E_NO_MEMORY;
+    if (!err)
+        err = replace_secrets_list(path, list, len);
+    free(list);
+    return err;
+}
+
+enum gn_err gn_own_files_each_recorded(const char *data_folder, enum gn_err (*fn)(void *data, const char *path),
+                                       void *data)
+{
+    char path[PATH_MAX];
+    uint8_t *list = NULL;
+    size_t len = 0;
+    enum gn_err err = GN_OK;
+    if (gn_datadir_join(path, data_folder, SECRETS_LIST) ||
+        gn_os_file_read(gn_alloc_default(), &list, &len, path, SECRETS_LIST_MAX))
+        return GN_OK;
+    for (size_t at = 0; !err && at < len && memchr(list + at, '\0', len - at); at += strlen((char *)list + at) + 1U)
+        err = fn(data, (char *)list + at);
+    gn_alloc_free(gn_alloc_default(), list);
+    return err;
+}

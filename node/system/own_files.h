@@ -1,0 +1,26 @@
+/* node/system/own_files.h - tells a guard (storage/blob/os_blob_guard.h) which files belong to a node.
+ *
+ * A node also lists the secret files that its settings name in the file secrets.path of its data folder. Other
+ * processes, such as `ghostnet send`, can then guard a key that was given only on the node's command line.
+ */
+#ifndef GN_NODE_SYSTEM_OWN_FILES_H
+#define GN_NODE_SYSTEM_OWN_FILES_H
+
+#include "node/config/config.h"
+#include "storage/blob/os_blob_guard.h"
+
+/* Creates a guard that reserves the entries of node/system/layout.h in the absolute `data_folder`. Returns
+ * GN_E_NO_MEMORY or GN_E_LIMIT on failure, as do the two functions that add files. */
+GN_MUST_CHECK enum gn_err gn_own_files_guard(struct gn_blob_guard **out, const char *data_folder);
+/* Adds every file that the settings name. */
+GN_MUST_CHECK enum gn_err gn_own_files_add_settings(struct gn_blob_guard *g, const struct gn_config *config);
+/* Adds the secret files of the node in `data_folder`, including those in its secrets.path. */
+GN_MUST_CHECK enum gn_err gn_own_files_add_node(struct gn_blob_guard *g, const char *data_folder);
+
+/* Updates secrets.path, which holds absolute paths that each end with a NUL. Returns the error of the write. */
+GN_MUST_CHECK enum gn_err gn_own_files_record(const char *data_folder, const struct gn_config *config);
+/* Calls `fn` for each path in secrets.path, and returns its first error. An unreadable list counts as empty. */
+GN_MUST_CHECK enum gn_err gn_own_files_each_recorded(const char *data_folder,
+                                                     enum gn_err (*fn)(void *data, const char *path), void *data);
+
+#endif
