@@ -14,7 +14,8 @@
 
 static struct {
     const struct users *const *users;
-    gn_time_us latest, path_changed_at[MACHINES_MAX];
+    gn_time_us stopped_at, latest; /* The times of the latest stop, and of the latest other fault. */
+    gn_time_us path_changed_at[MACHINES_MAX];
     bool site_in_use[SITES_MAX];
     gn_time_us backup_requested_at[MACHINES_MAX], backup_at[MACHINES_MAX];
     bool has_backup[MACHINES_MAX];
@@ -22,7 +23,7 @@ static struct {
 
 gn_time_us faults_latest(void)
 {
-    return faults.latest;
+    return gn_time_max(faults.latest, faults.stopped_at);
 }
 
 gn_time_us faults_path_changed_at(unsigned node)
@@ -126,11 +127,17 @@ static void run_start(struct action *a)
     start(a->args[0]);
 }
 
+void faults_stop(unsigned node)
+{
+    faults.stopped_at = scheduler_now();
+    nodes_stop(node);
+}
+
 static void run_stop(struct action *a)
 {
     enum { SIGNAL, CRASH, SUSPEND };
     const unsigned node = a->args[0];
-    faults.latest = scheduler_now();
+    faults.stopped_at = scheduler_now();
     if (a->args[1] == SIGNAL)
         nodes_stop(node);
     else if (a->args[1] == CRASH)
@@ -234,6 +241,12 @@ static void run_uplink(struct action *a)
     u->down_hits = u->down ? begin_packet_fault(a) : NULL;
 }
 
+static void run_split(struct action *a)
+{
+    faults.latest = scheduler_now();
+    network_split(a->args[0], a->args[0] > 0 ? begin_packet_fault(a) : NULL);
+}
+
 static void run_mtu(struct action *a)
 {
     struct uplink *u = network_uplink(a->args[0]);
@@ -254,13 +267,22 @@ static void run_loss(struct action *a)
 
 static bool is_clean(const struct uplink *u)
 {
-    return !u->down && u->loss_ppm == 0;
+    return !u->down && u->loss_ppm == 0 && !network_is_split();
 }
 
 bool faults_spare(unsigned node)
 {
     return nodes_is_up(node) && nodes_is_up(SEED_NODE) && is_clean(network_uplink(0)) &&
            is_clean(network_uplink(network_site_of(machine_at(node)))) && nodes_knows_seed(node);
+}
+
+bool faults_await_calm(gn_time_us duration)
+{
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        if ((node == SEED_NODE || nodes_is_up(node)) && !faults_spare(node))
+            return false;
+    scheduler_run_until(faults.latest + duration);
+    return true;
 }
 
 void faults_heal(void)
@@ -271,6 +293,7 @@ void faults_heal(void)
         network_uplink(site)->down = false;
         network_uplink(site)->loss_ppm = 0;
     }
+    network_split(0, NULL);
     network_publish_name(machine_at(SEED_NODE));
     for (unsigned node = 0; node < MACHINES_MAX; node++)
         if (node == SEED_NODE || nodes_was_started(node))
@@ -315,6 +338,7 @@ const struct verb fault_verbs[] = {
     {"renumber", run_renumber, {SITE_PARAMETER}},
     {"dns", run_dns, {{.name = NULL}}},
     {"uplink", run_uplink, {SITE_PARAMETER, {"state", 0, "up|down"}}},
+    {"split", run_split, {{"before-site", SITES_MAX - 1, NULL}}},
     {"mtu", run_mtu, {SITE_PARAMETER, {"bytes", NETWORK_LAN_MTU, NULL}}},
     {"loss", run_loss, {SITE_PARAMETER, {"percent", 100, NULL}}},
     {.name = NULL},

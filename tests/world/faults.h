@@ -8,9 +8,14 @@ extern const struct verb fault_verbs[];
 
 /* Borrows `users`, a list that ends with NULL. The users are notified of starts and restores. */
 void faults_init(const struct users *const *users);
-/* Ends the outages and the packet loss, starts every node that has ever run, and corrects bootstrap settings that
+/* Ends the outages, the split and the packet loss, starts every node that has ever run, and corrects bootstrap settings that
  * lead nowhere. Addresses, address families and MTUs stay as they are. */
 void faults_heal(void);
+/* Starts an orderly shutdown of the node, which counts as a fault. */
+void faults_stop(unsigned node);
+/* Returns false if the seed node is down, or if a fault obstructs a running node. Otherwise runs the world until
+ * `duration` has passed since the last fault. The stop of a node does not count as a fault here. */
+bool faults_await_calm(gn_time_us duration);
 /* Returns the time of the most recent action of this module. */
 gn_time_us faults_latest(void);
 /* Returns the time at which the node's addresses, its router's address or its MTU last changed. */

@@ -24,7 +24,7 @@
 /* The checks run in this order. Those that only observe are first, because a check that makes a node connect to a
  * peer could repair the fault that an earlier check would have found. */
 static const struct users *const users[] = {&stream_users, &file_users,    &space_users,
-                                            &topic_users,  &network_users, NULL};
+                                            &topic_users, &record_users, &network_users, NULL};
 
 const struct verb *const *run_verbs(void)
 {
@@ -76,7 +76,7 @@ static void await_promises(void)
     struct problem problem;
     advance_to(scheduler_now() + RELAY_TIME);
     for (const struct users *const *u = users; *u; u++) {
-        while (!(*u)->check(&problem)) {
+        while ((*u)->check && !(*u)->check(&problem)) {
             world_trace("== not yet: %s", problem.detail);
             if (scheduler_now() >= deadline)
                 world_fail(problem.invariant, "%s", problem.detail);

@@ -50,6 +50,8 @@ static struct {
     } retired[RETIRED_MAX];
     size_t retired_len;
     struct gn_addr named[2];
+    unsigned split_at;
+    uint64_t *split_hits;
 } network;
 
 void network_init(uint64_t seed, void (*deliver)(struct machine *m, struct packet *p))
@@ -65,6 +67,17 @@ struct uplink *network_uplink(unsigned site)
 {
     GN_CHECK(site < SITES_MAX);
     return &network.sites[site].uplink;
+}
+
+void network_split(unsigned site, uint64_t *hits)
+{
+    network.split_at = site;
+    network.split_hits = hits;
+}
+
+bool network_is_split(void)
+{
+    return network.split_at > 0;
 }
 
 /* ---- Addresses ---- */
@@ -326,7 +339,9 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
     /* As with most home routers, a packet for the router's own public address does not return to the LAN. */
     p->site = site_of_addr(to);
     const bool leaves = p->site != SITES_MAX && p->site != site && translate_outbound(site, p);
-    const gn_time_us at = leaves ? cross_uplink(site, p, true) : GN_TIME_NEVER;
+    gn_time_us at = leaves ? cross_uplink(site, p, true) : GN_TIME_NEVER;
+    if (leaves && (site < network.split_at) != (p->site < network.split_at))
+        at = drop(network.split_hits);
     forward(p, on_internet, ttl > 0 && ttl < INTERNET_HOPS ? GN_TIME_NEVER : at);
 }
 

@@ -42,6 +42,9 @@ struct uplink {
 void network_init(uint64_t seed, void (*deliver)(struct machine *m, struct packet *p));
 void network_trace_packets(bool on);
 struct uplink *network_uplink(unsigned site) __attribute__((returns_nonnull));
+/* Drops all packets between the sites below `site` and the other sites, and counts them in `hits`. 0 ends the split. */
+void network_split(unsigned site, uint64_t *hits);
+bool network_is_split(void);
 /* Connects the machine to a site. It keeps its addresses if only `families` changes. Packets for an address that it
  * loses are counted in `hits`, which may be NULL. */
 void network_attach(struct machine *m, unsigned site, enum families families, uint64_t *hits);

@@ -34,7 +34,7 @@ static void begin_disturbance(struct disturbances *d)
 void disturbances_update(struct disturbances *d)
 {
     const gn_time_us now = scheduler_now(), counted = d->changed_at;
-    bool is_out = false, is_lossy = false;
+    bool is_out = network_is_split(), is_lossy = false;
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
         if (!is_involved(d, node))
             continue;

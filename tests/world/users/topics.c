@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "tests/world/users/users.h"
+#include "tests/world/faults.h"
 
 #define MESSAGES_MAX 8192U /* Further messages are not published. */
 #define BURST_MAX 100U
 #define DELIVERY_TIME GN_SECONDS(5)
+#define SETTLE_TIME GN_SECONDS(30)
+#define REPORT_TIME GN_SECONDS(90)
 
 struct subscriber {
     struct topic *topic;
@@ -23,7 +25,9 @@ struct subscriber {
 struct topic {
     struct subscriber subscribers[MACHINES_MAX];
     uint8_t publishers[MESSAGES_MAX]; /* The text of a message is its index in this array. */
+    bool accepted[MESSAGES_MAX];
     unsigned messages;
+    gn_time_us subscribed_at; /* The time of the latest subscription. */
 };
 
 static struct topic topics[TOPICS_MAX];
@@ -68,8 +72,14 @@ static void subscribe(unsigned topic, unsigned node)
     if (s->connected)
         return;
     *s = (struct subscriber){.topic = &topics[topic], .node = node, .subscribed = true, .connected = true};
+    topics[topic].subscribed_at = scheduler_now();
     client_send(&(struct call){.node = node, .on_line = on_event, .on_done = on_disconnected, .context = s},
                 "GET /v1/topics/topic-%u", topic);
+}
+
+static void on_published(void *context, const struct response *r)
+{
+    *(bool *)context = r->status == 200;
 }
 
 static void publish(unsigned topic, unsigned node)
@@ -79,8 +89,9 @@ static void publish(unsigned topic, unsigned node)
     if (t->messages == MESSAGES_MAX)
         return;
     snprintf(text, sizeof text, "%u", t->messages);
+    bool *accepted = &t->accepted[t->messages];
     t->publishers[t->messages++] = (uint8_t)node;
-    client_send(&(struct call){.node = node, .bytes = gn_slice_str(text)}, "POST /v1/topics/topic-%u", topic);
+    client_send(&(struct call){.node = node, .bytes = gn_slice_str(text), .on_done = on_published, .context = accepted}, "POST /v1/topics/topic-%u", topic);
 }
 
 static void run_subscribe(struct action *a)
@@ -93,6 +104,42 @@ static void run_publish(struct action *a)
 {
     for (unsigned i = 0; i < a->args[2] && nodes_is_up(a->args[0]); i++)
         publish(a->args[1], a->args[0]);
+}
+
+/* Counts the messages from `first` on that a running subscriber lacks. Sets *node to such a subscriber. */
+static unsigned count_missing(const struct topic *t, unsigned first, bool accepted_only, unsigned *node)
+{
+    for (*node = 0; *node < MACHINES_MAX; ++*node) {
+        const struct subscriber *s = &t->subscribers[*node];
+        unsigned missing = 0;
+        for (unsigned i = first; s->connected && nodes_is_up(*node) && i < t->messages; i++)
+            missing += (t->accepted[i] || !accepted_only) && !has_received(s, i);
+        if (missing > 0)
+            return missing;
+    }
+    return 0;
+}
+
+/* All nodes without a subscription publish at the same moment, as a fleet reports to a collector. The action runs the
+ * world until the messages have arrived. */
+static void run_report(struct action *a)
+{
+    const struct topic *t = &topics[a->args[0]];
+    const unsigned first = t->messages;
+    unsigned node = 0;
+    if (t->subscribed_at == 0 || !faults_await_calm(SETTLE_TIME))
+        return;
+    scheduler_run_until(gn_time_max(faults_latest() + SETTLE_TIME, t->subscribed_at + DELIVERY_TIME));
+    for (node = 0; node < MACHINES_MAX; node++)
+        for (unsigned i = 0; i < a->args[1] && nodes_is_up(node) && !t->subscribers[node].subscribed; i++)
+            publish(a->args[0], node);
+    const gn_time_us deadline = scheduler_now() + REPORT_TIME;
+    while (scheduler_now() < deadline && count_missing(t, first, false, &node) > 0)
+        scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+    const unsigned missing = count_missing(t, first, true, &node);
+    if (missing > 0)
+        world_fail("report", "%u of %u simultaneous messages were accepted, but never reached node %u", missing,
+                   t->messages - first, node);
 }
 
 /* The first subscriber publishes a message, which every subscriber must receive. */
@@ -137,6 +184,7 @@ static void resubscribe(unsigned node)
 static const struct verb verbs[] = {
     {"subscribe", run_subscribe, {NODE_PARAMETER, {"topic", TOPICS_MAX - 1, NULL}}},
     {"publish", run_publish, {NODE_PARAMETER, {"topic", TOPICS_MAX - 1, NULL}, {"messages", BURST_MAX, NULL}}},
+    {"report", run_report, {{"topic", TOPICS_MAX - 1, NULL}, {"messages", BURST_MAX, NULL}}},
     {.name = NULL},
 };
 
