@@ -6,9 +6,11 @@
 
 #include "base/check.h"
 #include "tests/world/system/interfaces.h"
+#include "tests/world/system/volume.h"
 #include "transport/nat/relay/relay.h"
 
 #define CLOCK_ERROR_MAX_S 120U
+#define CLOCK_BEHIND_MAX_S (400U * 86400U)
 #define MTU_MIN 1280U
 #define KBIT_MIN 1000U
 
@@ -135,15 +137,24 @@ void faults_stop(unsigned node)
 
 static void run_stop(struct action *a)
 {
-    enum { SIGNAL, CRASH, SUSPEND };
+    enum { SIGNAL, CRASH, SUSPEND, POWER };
     const unsigned node = a->args[0];
     faults.stopped_at = scheduler_now();
     if (a->args[1] == SIGNAL)
         nodes_stop(node);
-    else if (a->args[1] == CRASH)
+    else if (a->args[1] != SUSPEND)
         nodes_crash(node);
     else if (nodes_is_up(node))
         machine_set_suspended(machine_at(node), true);
+    for (const struct users *const *u = faults.users; a->args[1] == POWER && *u; u++)
+        if ((*u)->power_lost)
+            (*u)->power_lost(node);
+}
+
+static void run_clock(struct action *a)
+{
+    faults.latest = scheduler_now();
+    machine_at(a->args[0])->wall_offset_s = (int64_t)a->args[1] - a->args[2];
 }
 
 /* Copies the files that `ghostnet backup` saves. Its encryption is skipped, because it needs a second of CPU time. */
@@ -293,6 +304,11 @@ void faults_heal(void)
         network_uplink(site)->down = false;
         network_uplink(site)->loss_ppm = 0;
     }
+    for (unsigned node = 0; node < MACHINES_MAX; node++) {
+        struct machine *m = machine_at(node);
+        *volume_faults(m) = (struct volume_faults){0};
+        m->wall_offset_s = m->wall_offset_s < 0 ? 0 : m->wall_offset_s;
+    }
     network_split(0, NULL);
     network_publish_name(machine_at(SEED_NODE));
     for (unsigned node = 0; node < MACHINES_MAX; node++)
@@ -330,7 +346,10 @@ const struct verb fault_verbs[] = {
       {"bootstrap", 0, "name|address|none"},
       {"clock-ahead-s", CLOCK_ERROR_MAX_S, NULL}}},
     {"start", run_start, {NODE_PARAMETER}},
-    {"stop", run_stop, {NODE_PARAMETER, {"by", 0, "signal|crash|suspend"}}},
+    {"stop", run_stop, {NODE_PARAMETER, {"by", 0, "signal|crash|suspend|power"}}},
+    {"clock",
+     run_clock,
+     {NODE_PARAMETER, {"ahead-s", CLOCK_ERROR_MAX_S, NULL}, {"behind-s", CLOCK_BEHIND_MAX_S, NULL}}},
     {"backup", run_backup, {NODE_PARAMETER}},
     {"restore", run_restore, {NODE_PARAMETER}},
     {"move", run_move, {NODE_PARAMETER, SITE_PARAMETER}},

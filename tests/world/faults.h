@@ -8,8 +8,9 @@ extern const struct verb fault_verbs[];
 
 /* Borrows `users`, a list that ends with NULL. The users are notified of starts and restores. */
 void faults_init(const struct users *const *users);
-/* Ends the outages, the split and the packet loss, starts every node that has ever run, and corrects bootstrap settings that
- * lead nowhere. Addresses, address families and MTUs stay as they are. */
+/* Ends the outages, the split, the packet loss and the faults of disks, corrects slow clocks, starts every node that
+ * has ever run, and corrects bootstrap settings that lead nowhere. Addresses, address families and MTUs stay as they
+ * are. */
 void faults_heal(void);
 /* Starts an orderly shutdown of the node, which counts as a fault. */
 void faults_stop(unsigned node);

@@ -10,6 +10,7 @@
 #include "rpc/server/server.h"
 #include "tests/world/system/loop.h"
 #include "tests/world/system/streams.h"
+#include "tests/world/system/threads.h"
 
 #define API_DRAIN_TIMEOUT GN_SECONDS(2)
 #define SHUTDOWN_TIMEOUT GN_MS(4750)
@@ -143,6 +144,7 @@ void nodes_crash(unsigned node)
         return;
     scheduler_cancel(&n->shutdown);
     streams_kill(machine_at(node));
+    threads_kill(machine_at(node));
     loop_kill(machine_at(node));
     machine_set_suspended(machine_at(node), false);
     nodes_path(folder, node, "");
@@ -192,6 +194,11 @@ void nodes_stop(unsigned node)
 bool nodes_was_started(unsigned node)
 {
     return nodes.instances[node].id[0] != '\0';
+}
+
+bool nodes_is_running(unsigned node)
+{
+    return nodes.instances[node].node != NULL;
 }
 
 bool nodes_is_up(unsigned node)

@@ -27,6 +27,8 @@ bool nodes_start(unsigned node);
 void nodes_stop(unsigned node);
 void nodes_crash(unsigned node);
 bool nodes_was_started(unsigned node);
+/* Returns true if the node's process exists. */
+bool nodes_is_running(unsigned node);
 /* Returns true if the node has started and is neither stopping nor suspended. */
 bool nodes_is_up(unsigned node);
 /* Returns the node's id as text, which is empty before its first start. */

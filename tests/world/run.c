@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,6 +15,7 @@
 #include "base/check.h"
 #include "tests/world/faults.h"
 #include "tests/world/system/sockets.h"
+#include "tests/world/users/trees.h"
 
 #define RECOVERY_TIME GN_MINUTES(5) /* All promises must be fulfilled this long after the faults have ended. */
 #define CHECK_INTERVAL GN_SECONDS(5)
@@ -23,8 +25,8 @@
 
 /* The checks run in this order. Those that only observe are first, because a check that makes a node connect to a
  * peer could repair the fault that an earlier check would have found. */
-static const struct users *const users[] = {&stream_users, &file_users,    &space_users,
-                                            &topic_users, &record_users, &network_users, NULL};
+static const struct users *const users[] = {&stream_users, &file_users,   &space_users,   &tree_users, &folder_users,
+                                            &topic_users,  &record_users, &network_users, NULL};
 
 const struct verb *const *run_verbs(void)
 {
@@ -93,6 +95,7 @@ static void prepare_process(enum verbosity verbosity)
     getrlimit(RLIMIT_NOFILE, &files);
     files.rlim_cur = files.rlim_max;
     setrlimit(RLIMIT_NOFILE, &files);
+    umask(022);
     setvbuf(stdout, NULL, _IOLBF, 0);
     if (verbosity == SILENT)
         dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDERR_FILENO);

@@ -60,6 +60,7 @@ double shrink_plan(struct plan *plan, const char *invariant)
 {
     struct shrinker s = {.best = plan, .invariant = invariant};
     attempt_without(&s, "file", -1);
+    attempt_without(&s, "path", -1);
     attempt_without(&s, "topic", -1);
     attempt_without(&s, "space", -1);
     for (int node = MACHINES_MAX - 1; node > 0; node--)

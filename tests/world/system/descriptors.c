@@ -7,6 +7,7 @@
 #include <sys/timerfd.h>
 
 #include "base/check.h"
+#include "tests/world/system/volume.h"
 
 #define FIRST_FD 0x40000000
 #define DESCRIPTORS_MAX 8192
@@ -93,8 +94,10 @@ gn_time_us descriptor_readable_at(const struct descriptor *d)
 WRAP(int, close, (int fd))
 {
     struct descriptor *d = descriptor_find(fd);
-    if (!d)
+    if (!d) {
+        volume_note_close(fd);
         return real_close(fd);
+    }
     descriptor_close(d);
     return 0;
 }
@@ -126,7 +129,7 @@ WRAP(ssize_t, read, (int fd, void *out, size_t cap))
 {
     struct descriptor *d = descriptor_find(fd);
     if (!d)
-        return real_read(fd, out, cap);
+        return volume_read(fd, out, cap);
     GN_CHECK(d->kind == DESCRIPTOR_TIMER && cap >= sizeof(uint64_t));
     if (d->expires_at > scheduler_now()) {
         errno = EAGAIN;

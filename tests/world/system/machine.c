@@ -8,7 +8,6 @@
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/check.h"
 
@@ -16,6 +15,9 @@
 /* Runs start in the year 2096. The modification times of real files are then always in a node's past. */
 #define EPOCH_S INT64_C(4000000000)
 #define WAKE_LATENCY 20U
+#define WORK_DELAY_MAX GN_MS(3)
+#define SLOW_WORK_DELAY_MAX GN_MS(300) /* One job in SLOW_WORK_ONE_IN waits for a busy disk. */
+#define SLOW_WORK_ONE_IN 32U
 #define OPEN_FILES_MAX 4096U
 
 static struct machine machines[MACHINES_MAX];
@@ -77,6 +79,23 @@ gn_time_us machine_monotonic(const struct machine *m)
     return UPTIME + scheduler_now() - m->slept;
 }
 
+static struct timespec timespec_of(gn_time_us us, int64_t offset_s)
+{
+    return (struct timespec){.tv_sec = (time_t)((int64_t)(us / 1000000U) + offset_s),
+                             .tv_nsec = (long)(us % 1000000U) * 1000};
+}
+
+struct timespec machine_wall_clock(const struct machine *m)
+{
+    return timespec_of(UPTIME + scheduler_now(), EPOCH_S + (m ? m->wall_offset_s : 0));
+}
+
+gn_time_us machine_work_delay(struct machine *m)
+{
+    const gn_time_us longest = gn_rng_below(&m->timing, SLOW_WORK_ONE_IN) == 0 ? SLOW_WORK_DELAY_MAX : WORK_DELAY_MAX;
+    return gn_rng_below(&m->timing, longest);
+}
+
 const struct gn_addr *machine_addr(const struct machine *m, uint8_t family)
 {
     const struct gn_addr *addr = &m->addrs[family == GN_ADDR_V6];
@@ -94,14 +113,11 @@ bool machine_is_on_link(const struct machine *m, const struct gn_addr *addr)
 
 int clock_gettime(clockid_t clock, struct timespec *out)
 {
-    gn_time_us us = UPTIME + scheduler_now();
-    int64_t offset_s = 0;
     if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)
-        offset_s = EPOCH_S + (current ? current->wall_offset_s : 0);
-    else if (current && clock != CLOCK_BOOTTIME)
-        us = machine_monotonic(current);
-    out->tv_sec = (time_t)((int64_t)(us / 1000000U) + offset_s);
-    out->tv_nsec = (long)(us % 1000000U) * 1000;
+        *out = machine_wall_clock(current);
+    else
+        *out =
+            timespec_of(current && clock != CLOCK_BOOTTIME ? machine_monotonic(current) : UPTIME + scheduler_now(), 0);
     return 0;
 }
 
@@ -124,23 +140,6 @@ ssize_t getrandom(void *out, size_t len, unsigned flags)
     for (size_t i = 0; !current && i < len; i++)
         ((uint8_t *)out)[i] = ++counter;
     return (ssize_t)len;
-}
-
-/* A simulated crash never loses written data, so waiting for a real disk would gain nothing. */
-int fsync(int fd)
-{
-    (void)fd;
-    return 0;
-}
-
-int fdatasync(int fd)
-{
-    return fsync(fd);
-}
-
-int syncfs(int fd)
-{
-    return fsync(fd);
 }
 
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */

@@ -2,6 +2,8 @@
 #ifndef GN_TESTS_WORLD_SYSTEM_MACHINE_H
 #define GN_TESTS_WORLD_SYSTEM_MACHINE_H
 
+#include <time.h>
+
 #include "base/addr.h"
 #include "base/rng.h"
 #include "tests/world/system/scheduler.h"
@@ -9,9 +11,11 @@
 #define MACHINES_MAX 50U
 #define MACHINE_INTERFACE 2U /* The index of eth0. */
 
+/* Declares the original of a function that the linker's --wrap option replaces. */
+#define REAL(type, name, parameters) type real_##name parameters __asm__("__real_" #name)
 /* Declares a replacement that the linker's --wrap option substitutes for `name`, and the original function. */
 #define WRAP(type, name, parameters) \
-    type real_##name parameters __asm__("__real_" #name); \
+    REAL(type, name, parameters); \
     type wrap_##name parameters __asm__("__wrap_" #name); \
     type wrap_##name parameters
 
@@ -41,6 +45,9 @@ void machine_wake(struct machine *m);
 /* A suspended machine runs no code and receives no packets, and its monotonic clock stands still. */
 void machine_set_suspended(struct machine *m, bool suspended);
 gn_time_us machine_monotonic(const struct machine *m);
+struct timespec machine_wall_clock(const struct machine *m);
+/* Returns a random time for which a job or a thread waits before it runs. */
+gn_time_us machine_work_delay(struct machine *m);
 /* Returns the machine's address of the family, or NULL if it has none. */
 const struct gn_addr *machine_addr(const struct machine *m, uint8_t family);
 bool machine_is_on_link(const struct machine *m, const struct gn_addr *addr);

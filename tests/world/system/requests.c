@@ -6,9 +6,6 @@
 #include "tests/world/system/loop.h"
 #include "transport/udp/os_sockaddr.h"
 
-#define WORK_DELAY_MAX GN_MS(3)
-#define SLOW_WORK_DELAY_MAX GN_MS(300) /* One job in SLOW_WORK_ONE_IN waits for a busy disk. */
-#define SLOW_WORK_ONE_IN 32U
 #define RESOLVER_TIMEOUT GN_SECONDS(5)
 
 /* A job runs as a whole on the loop's thread. Jobs have random delays, so they finish in any order. */
@@ -23,12 +20,10 @@ static void complete_work(struct completion *c)
 
 int uv_queue_work(uv_loop_t *loop, uv_work_t *req, uv_work_cb work_cb, uv_after_work_cb after_work_cb)
 {
-    struct gn_rng *rng = &machine_caller()->timing;
-    const gn_time_us longest = gn_rng_below(rng, SLOW_WORK_ONE_IN) == 0 ? SLOW_WORK_DELAY_MAX : WORK_DELAY_MAX;
     req->loop = loop;
     req->work_cb = work_cb;
     req->after_work_cb = after_work_cb;
-    loop_add_completion(req, gn_rng_below(rng, longest), complete_work);
+    loop_add_completion(req, machine_work_delay(machine_caller()), complete_work);
     return 0;
 }
 

@@ -7,7 +7,7 @@
 #include "tests/world/faults.h"
 
 #define BATCH_MAX 2000U
-#define PARALLEL_MAX 200U
+#define PARALLEL_MAX 120U /* Twice this number of connections must fit into the API server. */
 #define OWN_KEYS_MAX 200U
 #define RECORD_KEY_MAX 64U
 #define SETTLE_TIME GN_SECONDS(30)

@@ -91,7 +91,8 @@ static void publish(unsigned topic, unsigned node)
     snprintf(text, sizeof text, "%u", t->messages);
     bool *accepted = &t->accepted[t->messages];
     t->publishers[t->messages++] = (uint8_t)node;
-    client_send(&(struct call){.node = node, .bytes = gn_slice_str(text), .on_done = on_published, .context = accepted}, "POST /v1/topics/topic-%u", topic);
+    client_send(&(struct call){.node = node, .bytes = gn_slice_str(text), .on_done = on_published, .context = accepted},
+                "POST /v1/topics/topic-%u", topic);
 }
 
 static void run_subscribe(struct action *a)

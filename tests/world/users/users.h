@@ -21,14 +21,15 @@ struct problem {
 
 struct users {
     const struct verb *verbs;
-    /* These two functions may be NULL. `backup_at` is the time at which the restored backup was requested. */
+    /* These three functions may be NULL. `backup_at` is the time at which the restored backup was requested. */
     void (*node_started)(unsigned node);
     void (*node_restored)(unsigned node, gn_time_us backup_at);
+    void (*power_lost)(unsigned node);
     /* Called repeatedly after the last fault has ended, until it returns true or the time is up. May be NULL. */
     bool (*check)(struct problem *out);
 };
 
-extern const struct users space_users, file_users, topic_users, stream_users, record_users, network_users;
+extern const struct users space_users, file_users, folder_users, topic_users, stream_users, record_users, network_users;
 
 /* Fills `out` and returns false. */
 bool unfulfilled(struct problem *out, const char *invariant, const char *format, ...) WORLD_PRINTF(3, 4);

@@ -1,0 +1,225 @@
+/* tests/world/users/folders.c - users who add, join, pause and wait for the synced folder. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/check.h"
+#include "tests/world/users/trees.h"
+
+#define ID_MAX 64U
+#define WAIT_TIME GN_SECONDS(20)
+#define POLL_INTERVAL GN_MS(500)
+
+struct member {
+    unsigned node;
+    char *ticket;
+    bool invited, is_reader;
+    /* The state of `folder status --wait`. */
+    struct event poll;
+    gn_time_us wait_until;
+    bool is_polling;
+    uint64_t digests[MACHINES_MAX]; /* The digests of all trees when the request was sent. */
+};
+
+static struct {
+    char id[ID_MAX]; /* Empty until the folder has been added. */
+    bool requested, was_restored;
+    unsigned owner;
+    struct member members[MACHINES_MAX];
+} folder;
+
+/* ---- Membership ---- */
+
+static void on_added(void *context, const struct response *r)
+{
+    (void)context;
+    if (r->status == 201)
+        snprintf(folder.id, ID_MAX, "%s", text_field(r->json, "id"));
+}
+
+static void add(const struct member *m)
+{
+    char root[DISK_PATH_MAX];
+    if (!trees_root(root, m->node))
+        return;
+    if (!m->ticket)
+        mkdir(root, 0755);
+    json_t *body = json_pack("{ssss*}", "path", root, "ticket", m->ticket);
+    client_send(&(struct call){.node = m->node, .json = body, .on_done = on_added}, "POST /v1/folders");
+}
+
+static void on_ticket(void *context, const struct response *r)
+{
+    struct member *m = context;
+    m->invited = r->status == 201;
+    if (!m->invited)
+        return;
+    m->ticket = strdup(text_field(r->json, "ticket"));
+    add(m);
+}
+
+/* The first node adds the folder. Each other node joins with a ticket from that node. */
+static void run_sync(struct action *a)
+{
+    struct member *m = &folder.members[a->args[0]];
+    if (m->invited || !nodes_is_up(a->args[0]) || (folder.requested && !folder.id[0]))
+        return;
+    m->node = a->args[0];
+    m->invited = true;
+    if (!folder.requested) {
+        folder.requested = true;
+        folder.owner = m->node;
+        add(m);
+        return;
+    }
+    m->is_reader = a->args[1] == 1;
+    json_t *body = json_pack("{sb}", "write", !m->is_reader);
+    client_send(&(struct call){.node = folder.owner, .json = body, .on_done = on_ticket, .context = m},
+                "POST /v1/folders/%s/tickets", folder.id);
+}
+
+static void run_folder(struct action *a)
+{
+    static const char *const tasks[] = {"pause", "resume"};
+    if (folder.id[0])
+        client_send(&(struct call){.node = a->args[0]}, "POST /v1/folders/%s/%s", folder.id, tasks[a->args[1]]);
+}
+
+/* ---- Waiting for the state `synced` ---- */
+
+static bool is_reached(const json_t *status, unsigned node)
+{
+    const json_t *members = json_object_get(status, "members");
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (strcmp(text_field(json_array_get(members, i), "id"), nodes_id(node)) == 0)
+            return json_is_true(json_object_get(json_array_get(members, i), "reached"));
+    return false;
+}
+
+static void note_digests(struct member *m)
+{
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        m->digests[node] = trees_digest(node);
+}
+
+/* Returns true if the response says `synced`. A tree that has changed during the request proves nothing. */
+static bool accept_status(const struct member *m, const struct response *r)
+{
+    const uint64_t own = trees_digest(m->node);
+    if (r->status != 200 || strcmp(text_field(r->json, "state"), "synced") != 0)
+        return false;
+    if (own != m->digests[m->node])
+        return true;
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        if (is_reached(r->json, node) && trees_digest(node) == m->digests[node] && m->digests[node] != own)
+            world_fail("synced", "node %u reports that the folder is synced, but %s", m->node,
+                       trees_difference(m->node, node));
+    trees_note_synced(m->node);
+    return true;
+}
+
+static void on_status(void *context, const struct response *r)
+{
+    struct member *m = context;
+    m->is_polling = !accept_status(m, r) && r->status == 200 && scheduler_now() < m->wait_until;
+    if (m->is_polling)
+        scheduler_add(&m->poll, scheduler_now() + POLL_INTERVAL);
+}
+
+static void poll_status(struct event *e)
+{
+    struct member *m = GN_CONTAINER_OF(e, struct member, poll);
+    note_digests(m);
+    client_send(&(struct call){.node = m->node, .on_done = on_status, .context = m}, "GET /v1/folders/%s", folder.id);
+}
+
+static void run_await(struct action *a)
+{
+    struct member *m = &folder.members[a->args[0]];
+    m->wait_until = scheduler_now() + WAIT_TIME;
+    if (!folder.id[0] || !m->invited || m->is_polling)
+        return;
+    m->is_polling = true;
+    m->poll.run = poll_status;
+    poll_status(&m->poll);
+}
+
+/* ---- Checks ---- */
+
+/* The edits of a read-only member stay on its machine. */
+static bool has_local_edits(const struct member *m)
+{
+    return m->is_reader && trees_was_edited(m->node);
+}
+
+/* After a restore, a version whose only copy has been replaced can stay unavailable, which blocks the folder. */
+static bool can_be_synced(void)
+{
+    unsigned members = 0;
+    for (const struct member *m = folder.members; m < folder.members + MACHINES_MAX; m++) {
+        if (m->invited && has_local_edits(m))
+            return false;
+        members += m->invited;
+    }
+    return members > 1 && !folder.was_restored;
+}
+
+/* Does what the guide tells a user to do in each state. Returns false if the member is not ready yet. */
+static bool attend(struct member *m, struct problem *out)
+{
+    struct member observer = {.node = m->node};
+    note_digests(&observer);
+    const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
+    const char *state = text_field(r->json, "state");
+    const bool is_paused = strcmp(state, "paused") == 0, is_missing = strcmp(state, "missing") == 0;
+    if (accept_status(&observer, r))
+        return true;
+    if (r->status == 404 && m->ticket)
+        add(m);
+    else if (r->status == 404 && folder.was_restored) /* The owner's backup is older than the folder. */
+        m->invited = false;
+    else if (is_paused || (is_missing && folder.was_restored))
+        client_send(&(struct call){.node = m->node}, "POST /v1/folders/%s/%s", folder.id,
+                    is_paused ? "resume" : "confirm");
+    else if (r->status == 200 && !is_missing && !can_be_synced())
+        return true;
+    const json_t *problem = json_array_get(json_object_get(r->json, "problems"), 0);
+    return unfulfilled(out, "folder-state", "the folder on node %u has the state '%s': %s %s %s", m->node, state,
+                       text_field(r->json, "detail"), text_field(problem, "path"), text_field(problem, "reason"));
+}
+
+static bool check_pair(struct problem *out, const struct member *a, const struct member *b)
+{
+    if (!has_local_edits(a) && !has_local_edits(b) && trees_digest(a->node) != trees_digest(b->node))
+        return unfulfilled(out, "equal-trees", "the trees of nodes %u and %u differ: %s", a->node, b->node,
+                           trees_difference(a->node, b->node));
+    return (a != b && (a->is_reader || has_local_edits(b))) || trees_check_versions(out, a->node, b->node);
+}
+
+static bool check_folder(struct problem *out)
+{
+    const struct member *const end = folder.members + MACHINES_MAX;
+    bool is_ready = true;
+    for (struct member *m = folder.members; folder.id[0] && m < end; m++)
+        is_ready = (!m->invited || attend(m, out)) && is_ready;
+    for (const struct member *a = folder.members; folder.id[0] && is_ready && a < end; a++)
+        for (const struct member *b = folder.members; a->invited && b < end; b++)
+            if (b->invited && !check_pair(out, a, b))
+                return false;
+    return is_ready;
+}
+
+static void note_restore(unsigned node, gn_time_us backup_at)
+{
+    (void)backup_at;
+    folder.was_restored = folder.was_restored || folder.members[node].invited;
+}
+
+static const struct verb verbs[] = {
+    {"sync", run_sync, {NODE_PARAMETER, {"right", 0, "write|read"}}},
+    {"folder", run_folder, {NODE_PARAMETER, {"task", 0, "pause|resume"}}},
+    {"await", run_await, {NODE_PARAMETER}},
+    {.name = NULL},
+};
+
+const struct users folder_users = {.verbs = verbs, .node_restored = note_restore, .check = check_folder};

@@ -1,0 +1,29 @@
+/* tests/world/users/trees.h - the users' files in the synced folder, and the promises about those files.
+ *
+ * Every content that a user writes is a new version, and starts with its number. The module observes all trees once a
+ * second and before each action, and ends the run if a file breaks a promise.
+ */
+#ifndef GN_TESTS_WORLD_USERS_TREES_H
+#define GN_TESTS_WORLD_USERS_TREES_H
+
+#include "tests/world/users/users.h"
+
+#define TREE_FILES 6U /* The users edit files with this many different names. */
+
+extern const struct users tree_users;
+
+/* Fills `out` with the path of the node's tree, and creates its volume. Returns false if there are no volumes. */
+bool trees_root(char out[DISK_PATH_MAX], unsigned node);
+/* Returns a digest of the names and versions in the node's tree, without its ignored files. */
+uint64_t trees_digest(unsigned node);
+/* Describes a difference between two trees. The result is valid until the next call. */
+const char *trees_difference(unsigned a, unsigned b);
+/* Returns true if a user has changed the node's tree. */
+bool trees_was_edited(unsigned node);
+/* Records that the node has reported the state `synced`, so that its index describes its files. */
+void trees_note_synced(unsigned node);
+/* Returns false unless the tree of `holder` has an intact copy of each version that a user wrote on `author`, and that
+ * no user has replaced or removed. */
+bool trees_check_versions(struct problem *out, unsigned author, unsigned holder);
+
+#endif
