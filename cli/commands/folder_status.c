@@ -11,6 +11,7 @@
 
 #define REQUEST_TIMEOUT GN_SECONDS(30)
 #define POLL_US 200000U
+#define MEMBER_GRACE GN_SECONDS(5) /* A member is often blocked only until its next attempt. */
 #define TEXT_MAX 1024U
 
 static void list_folder(struct gn_listing *listing, const json_t *folder, bool on_terminal)
@@ -104,8 +105,10 @@ static void print_status(const json_t *folder)
         (void)printf("trash     %.0f (%s)\n", gn_cli_number(folder, "trash_files"), size);
     json_array_foreach(json_object_get(folder, "members"), i, member)
     {
-        (void)printf("%-9s %s  %s\n", i == 0 ? "members" : "", gn_cli_text(member, "id"),
-                     json_is_true(json_object_get(member, "reached")) ? gn_cli_text(member, "state") : "not reached");
+        const char *reason = gn_cli_text(member, "reason");
+        (void)printf("%-9s %s  %s%s%s\n", i == 0 ? "members" : "", gn_cli_text(member, "id"),
+                     json_is_true(json_object_get(member, "reached")) ? gn_cli_text(member, "state") : "not reached",
+                     *reason ? ": " : "", reason);
     }
     print_problems(folder);
 }
@@ -117,6 +120,28 @@ static bool is_progressing(const json_t *folder)
     return strcmp(state, "scanning") == 0 || strcmp(state, "syncing") == 0 || strcmp(state, "alone") == 0;
 }
 
+/* Makes the members scan the directories that they cannot watch. A node of an earlier release lacks this route. */
+static int request_scan(struct gn_cli *cli, const struct gn_cli_folder *folder)
+{
+    char target[GN_ID_TEXT_LEN + 32];
+    (void)snprintf(target, sizeof target, "/v1/folders/%s/scan", folder->id);
+    struct gn_rpc_request request = {.method = "POST", .target = target};
+    cli->allow_not_found = true;
+    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, NULL);
+    cli->allow_not_found = false;
+    return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+}
+
+/* `*blocked_since` is the time since which another member has blocked the folder, or 0. */
+static bool is_worth_waiting(const json_t *folder, gn_time_us *blocked_since)
+{
+    if (!*gn_cli_text(folder, "blocked_by"))
+        return is_progressing(folder);
+    if (*blocked_since == 0)
+        *blocked_since = gn_os_clock_now();
+    return gn_os_clock_now() - *blocked_since < MEMBER_GRACE;
+}
+
 static int cmd_folder_status(struct gn_cli *cli)
 {
     struct gn_cli_folder folder;
@@ -126,15 +151,17 @@ static int cmd_folder_status(struct gn_cli *cli)
     const bool waits = gn_cli_value(cli, "wait") != NULL;
     const gn_time_us deadline = cli->timeout_us ? gn_os_clock_now() + cli->timeout_us : GN_TIME_NEVER;
     int code = gn_cli_folder_find(cli, &folder, cli->args_len > 0 ? cli->args[0] : ".");
+    if (!code && waits)
+        code = request_scan(cli, &folder);
     if (code)
         return code;
     (void)snprintf(target, sizeof target, "/v1/folders/%s", folder.id);
     gn_progress_init(&bar, waits && !cli->quiet && !cli->json && isatty(STDERR_FILENO));
     cli->bar = &bar;
-    for (;;) {
+    for (gn_time_us blocked_since = 0;;) {
         struct gn_rpc_request request = {.method = "GET", .target = target};
         code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &answer);
-        if (code || !waits || !is_progressing(answer) || gn_os_clock_now() >= deadline)
+        if (code || !waits || !is_worth_waiting(answer, &blocked_since) || gn_os_clock_now() >= deadline)
             break;
         gn_cli_sanitize(text, sizeof text, gn_cli_text(answer, *gn_cli_text(answer, "detail") ? "detail" : "state"));
         gn_progress_wait(&bar, text);
@@ -148,9 +175,11 @@ static int cmd_folder_status(struct gn_cli *cli)
         gn_cli_print_json(answer);
     else if (!code)
         print_status(answer);
+    gn_cli_sanitize(text, sizeof text, gn_cli_text(answer, "detail"));
     if (!code && waits && strcmp(gn_cli_text(answer, "state"), "synced") != 0)
         code = gn_cli_fail(is_progressing(answer) ? GN_EXIT_TIMEOUT : GN_EXIT_FAILED,
-                           "the folder is not synced: its state is '%s'", gn_cli_text(answer, "state"));
+                           "the folder is not synced: its state is '%s'%s%s", gn_cli_text(answer, "state"),
+                           *text ? ": " : "", text);
     json_decref(answer);
     return code;
 }
@@ -170,7 +199,7 @@ const struct gn_cli_command gn_cli_cmd_folder_status = {
             "  syncing   changes are being sent or received\n"
             "  alone     no other member is reachable\n"
             "  held      most files were deleted, and the deletions wait for 'folder confirm' or 'folder restore'\n"
-            "  blocked   some paths cannot be synced, and are listed with the reasons\n"
+            "  blocked   some paths cannot be synced, or a reachable member is stuck; the reasons are listed\n"
             "  paused    'folder pause' has stopped the sync\n"
             "  missing   the directory is gone or was replaced, for example because its disk is not mounted\n\n"
             "FOLDER is the folder's id, the first characters of the id, or a path inside the folder. The default\n"

@@ -169,10 +169,13 @@ static void print_folders(struct gn_cli *cli)
         (void)printf("folders      %zu\n", json_array_size(folders));
     json_array_foreach(folders, i, folder)
     {
-        char path[PATH_MAX];
+        char path[PATH_MAX], detail[512];
         gn_cli_sanitize(path, sizeof path, gn_cli_text(folder, "path"));
+        gn_cli_sanitize(detail, sizeof detail, gn_cli_text(folder, "detail"));
         if (strcmp(gn_cli_text(folder, "state"), "synced") != 0)
             (void)printf("             %s: %s\n", gn_cli_text(folder, "state"), path);
+        if (*gn_cli_text(folder, "blocked_by"))
+            (void)printf("             -> %s\n", detail);
     }
     json_decref(answer);
 }

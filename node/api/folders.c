@@ -120,9 +120,14 @@ static void check_folder(void *data, const struct gn_api_folder *folder, enum gn
     const bool warns = state == GN_FOLDERS_PAUSED || (state == GN_FOLDERS_ALONE && folder->members_len > 0);
     c->folders++;
     gn_id_print(id, &folder->id);
-    if ((fails || warns) && c->reported++ < CHECKS_MAX)
+    if (!(fails || warns) || c->reported++ >= CHECKS_MAX)
+        return;
+    if (gn_id_is_zero(&folder->blocked_by))
         gn_machine_say(c->report, "folders", fails ? "fail" : "warn", "run 'ghostnet folder status' with this id",
                        "the synced folder %.8s is %s", id, folder->state);
+    else
+        gn_machine_say(c->report, "folders", "warn", "run 'ghostnet folder status' with this id on that member",
+                       "the synced folder %.8s is blocked: %s", id, folder->detail);
 }
 
 void gn_api_folders_check(struct gn_node *n, struct gn_machine_report *r)

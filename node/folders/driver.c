@@ -13,7 +13,10 @@
 
 #define RETRY GN_SECONDS(2)      /* Pause before a batch that the engine could not store is offered again. */
 #define ROOT_CHECK GN_SECONDS(5) /* Mounting over the root, or renaming one of its parents, causes no event. */
-#define SCAN_VALID GN_SECONDS(5) /* Without events, a request for the status starts a scan if the last is older. */
+/* Without events, each request for the status starts a scan. If a scan takes longer than SCAN_SHORT, its result stays
+ * valid for SCAN_VALID, because a client that polls would otherwise never see the end of a scan. */
+#define SCAN_SHORT GN_SECONDS(2)
+#define SCAN_VALID GN_SECONDS(5)
 #define TRIM_AFTER GN_SECONDS(3) /* Time after a step at which the mapped pages of the database are released. */
 
 struct gn_folders_driver {
@@ -28,7 +31,9 @@ struct gn_folders_driver {
     bool has_newer_batch;    /* True if a batch was skipped because of its format. */
     bool loaded;
     struct gn_buffer keys; /* Keys of the batches that were received before GN_FOLDERS_LOADED. */
-    gn_time_us retry_at, root_check_at, scanning_at, trim_at;
+    gn_time_us retry_at, root_check_at, trim_at;
+    gn_time_us scan_started_at, scanning_at; /* The start and the latest step of the last scan. */
+    bool was_scanning;
     struct gn_folders_disk disk;
 };
 
@@ -131,10 +136,21 @@ static const char *keep_text(char *buffer, size_t *used, size_t cap, const char 
     return memcpy(buffer + *used - size, text, size);
 }
 
+static enum gn_folders_cause cause_of(const struct gn_folder_problem *problem)
+{
+    return problem->error == GN_E_NO_SPACE             ? GN_FOLDERS_CAUSE_DISK_FULL
+           : problem->reason == GN_FOLDER_LOCAL_CHANGE ? GN_FOLDERS_CAUSE_LOCAL_CHANGES
+           : problem->reason == GN_FOLDER_UNAVAILABLE  ? GN_FOLDERS_CAUSE_UNAVAILABLE
+           : problem->reason == GN_FOLDER_BUSY         ? GN_FOLDERS_CAUSE_BUSY
+                                                       : GN_FOLDERS_CAUSE_PATHS;
+}
+
 static void list_problem(void *data, const struct gn_folder_problem *problem)
 {
     struct gn_folders_problem_list *l = data;
     char reason[256], author[GN_ID_TEXT_LEN + 1];
+    if (l->len == 0 || problem->error == GN_E_NO_SPACE)
+        l->cause = cause_of(problem);
     gn_id_print(author, &problem->author);
     if (problem->reason == GN_FOLDER_UNAVAILABLE)
         (void)snprintf(reason, sizeof reason, "%s (written by the member %.8s)", gn_folder_reason_text(problem->reason),
@@ -202,11 +218,13 @@ static void check_root(struct gn_folders_driver *d, gn_time_us now)
         gn_folder_engine_rescan(d->engine);
 }
 
-static void check_unwatched(struct gn_folders_driver *d, gn_time_us now)
+static void check_unwatched(struct gn_folders_driver *d, gn_time_us now, bool forced)
 {
     struct gn_folder_status status;
     gn_folder_engine_status(d->engine, &status);
-    if (status.polling && now - d->scanning_at > SCAN_VALID)
+    const bool is_due = status.state != GN_FOLDER_SCANNING &&
+                        (d->scanning_at - d->scan_started_at < SCAN_SHORT || now - d->scanning_at > SCAN_VALID);
+    if (status.polling && (forced || is_due))
         gn_folder_engine_rescan(d->engine);
     check_root(d, now);
 }
@@ -240,7 +258,7 @@ static void handle_message(struct gn_folders_driver *d, struct gn_folders_messag
     if (m->type == GN_FOLDERS_CHANGED)
         gn_folder_engine_dirty(d->engine, now, m->data, true);
     else if (m->type == GN_FOLDERS_CHECK)
-        check_unwatched(d, now);
+        check_unwatched(d, now, m->number == 1U);
     else if (m->type == GN_FOLDERS_PUBLISH)
         gn_folder_engine_published(d->engine, &m->key);
     else if (m->type == GN_FOLDERS_RETRACT)
@@ -265,6 +283,8 @@ enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *i
         check_root(d, now);
     now = gn_os_clock_now();
     gn_folder_engine_status(d->engine, &status);
+    if (status.state == GN_FOLDER_SCANNING && !d->was_scanning)
+        d->scan_started_at = now;
     if (d->loaded && gn_folder_engine_deadline(d->engine) <= now) {
         gn_folder_engine_step(d->engine, now);
         now = gn_os_clock_now();
@@ -275,6 +295,8 @@ enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *i
     }
     if (status.state == GN_FOLDER_SCANNING)
         d->scanning_at = now;
+    gn_folder_engine_status(d->engine, &status);
+    d->was_scanning = status.state == GN_FOLDER_SCANNING;
     gn_os_tree_detach(&d->disk.tree);
     return d->lost_message ? GN_E_NO_MEMORY : GN_OK;
 }

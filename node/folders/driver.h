@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 
 #include "node/folders/message.h"
+#include "node/folders/state.h"
 #include "node/folders/watch.h"
 #include "overlay/folder/engine.h"
 #include "rpc/api/folders.h"
@@ -25,6 +26,7 @@ struct gn_folders_trash_list {
 
 struct gn_folders_problem_list {
     struct gn_api_folder_problem items[GN_API_FOLDER_PROBLEMS_MAX];
+    enum gn_folders_cause cause; /* Summarizes the problems for other members. */
     size_t len, text_len;
     char text[GN_FOLDERS_TEXT_BYTES / 4U];
 };

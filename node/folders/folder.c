@@ -135,25 +135,37 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
     }
 }
 
+static struct gn_probe_report make_report(const struct local *l, enum gn_folders_state state)
+{
+    struct gn_probe_report report = {.mark = l->space.mark, .state = state};
+    if (state == GN_FOLDERS_BLOCKED && l->worker.status.error == GN_E_NO_SPACE)
+        report.cause = GN_FOLDERS_CAUSE_DISK_FULL;
+    else if (state == GN_FOLDERS_BLOCKED && !l->reason && l->worker.problems)
+        report.cause = l->worker.problems->cause;
+    return report;
+}
+
 static void report_own_state(void *data, struct gn_probe_report *out)
 {
     struct local l;
     examine_folder(data, &l);
-    *out = (struct gn_probe_report){.mark = l.space.mark, .state = l.is_settling ? GN_FOLDERS_SYNCING : l.state};
+    *out = make_report(&l, l.is_settling ? GN_FOLDERS_SYNCING : l.state);
 }
 
 /* Combines the local state with the members' reports, and explains the result in `detail`. */
 static enum gn_folders_state decide_state(const struct gn_synced_folder *f, const struct local *l, gn_time_us since,
-                                          struct gn_synced_folder_texts *texts)
+                                          struct gn_synced_folder_texts *texts, struct gn_id *blocked_by)
 {
     struct gn_probe_summary members;
     char member[GN_ID_TEXT_LEN + 1], *detail = texts->detail;
     const size_t cap = sizeof texts->detail;
     gn_probes_summarize(f->probes, &members, l->space.mark, since);
-    gn_id_print(member, &members.waiting_for);
+    gn_id_print(member, members.waiting ? &members.waiting_for : &members.stuck);
     const bool is_idle = l->state == GN_FOLDERS_SYNCED;
     const bool is_alone = (is_idle || (l->state == GN_FOLDERS_SYNCING && !l->is_settling && f->last.pending == 0)) &&
                           members.reached == 0 && !members.waiting;
+    const bool is_held_up = is_idle && !members.waiting && members.stuck_reason;
+    *blocked_by = is_held_up ? members.stuck : (struct gn_id){{0}};
     detail[0] = '\0';
     if (l->reason)
         (void)snprintf(detail, cap, "%s%s%s", l->reason, l->cause ? ": " : "", l->cause ? l->cause : "");
@@ -163,7 +175,12 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
                        "restore' to get the files back",
                        (unsigned long long)f->last.held);
     else if (l->state == GN_FOLDERS_BLOCKED)
-        (void)snprintf(detail, cap, "some paths cannot be synced");
+        (void)snprintf(detail, cap, "%s",
+                       make_report(l, l->state).cause == GN_FOLDERS_CAUSE_LOCAL_CHANGES
+                           ? "this member is read-only, so its local changes are not sent"
+                           : "some paths cannot be synced");
+    else if (is_held_up)
+        (void)snprintf(detail, cap, "the member %.8s is not in sync, because %s", member, members.stuck_reason);
     else if (is_alone)
         (void)snprintf(detail, cap, "%s",
                        members.known > 0   ? "no other member is reachable"
@@ -173,6 +190,8 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
         (void)snprintf(detail, cap, "waiting for the member %.8s", member);
     else if (f->last.polling)
         (void)snprintf(detail, cap, "some directories cannot be watched, so the folder is scanned once a minute");
+    if (is_held_up)
+        return GN_FOLDERS_BLOCKED;
     return is_alone ? GN_FOLDERS_ALONE : is_idle && members.waiting ? GN_FOLDERS_SYNCING : l->state;
 }
 
@@ -181,7 +200,8 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
 {
     struct local l;
     examine_folder(f, &l);
-    const enum gn_folders_state state = decide_state(f, &l, since, texts);
+    struct gn_id blocked_by;
+    const enum gn_folders_state state = decide_state(f, &l, since, texts, &blocked_by);
     *out = (struct gn_api_folder){.id = f->id,
                                   .path = f->settings.root,
                                   .role = l.space.is_owner    ? "owner"
@@ -189,6 +209,7 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
                                                               : "reader",
                                   .state = gn_folders_state_name(state),
                                   .detail = texts->detail,
+                                  .blocked_by = blocked_by,
                                   .files = f->last.files,
                                   .bytes = f->last.bytes,
                                   .pending = l.worker.status.pending,
@@ -216,7 +237,8 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
 static void log_state(struct gn_synced_folder *f, const struct local *l)
 {
     struct gn_synced_folder_texts texts;
-    const enum gn_folders_state state = decide_state(f, l, 0, &texts);
+    struct gn_id blocked_by;
+    const enum gn_folders_state state = decide_state(f, l, 0, &texts, &blocked_by);
     if (state == f->logged || state == GN_FOLDERS_SCANNING || state == GN_FOLDERS_SYNCING)
         return;
     f->logged = state;
@@ -243,7 +265,8 @@ static bool must_wait(const struct gn_synced_folder *f, const struct local *l, c
         return f->worker && !f->index;
     const bool is_busy = l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING;
     return gn_os_clock_now() - w->since < STATUS_WAIT &&
-           (l->is_settling || (!is_busy && gn_probes_are_pending(f->probes, w->since)));
+           (l->is_settling || (l->state == GN_FOLDERS_SCANNING && f->last.polling) ||
+            (!is_busy && gn_probes_are_pending(f->probes, w->since)));
 }
 
 static void finish_waiters(struct gn_synced_folder *f, const struct local *l)
@@ -262,15 +285,34 @@ static void finish_waiters(struct gn_synced_folder *f, const struct local *l)
     }
 }
 
-void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call)
+/* Returns false if there is no memory. */
+static bool request_check(struct gn_synced_folder *f, bool forced)
+{
+    if (!f->index)
+        return true;
+    struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, GN_FOLDERS_CHECK, gn_slice_str(""));
+    if (!m)
+        return false;
+    m->number = forced ? 1U : 0U;
+    gn_folders_worker_send(f->worker, m);
+    return true;
+}
+
+static void scan_for_member(void *data)
+{
+    struct gn_synced_folder *f = data;
+    if (f->last.polling)
+        (void)request_check(f, true);
+}
+
+void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan)
 {
     const gn_time_us since = gn_os_clock_now();
-    gn_probes_refresh(f->probes);
-    struct gn_folders_message *m =
-        f->index ? gn_folders_message_new(f->env->alloc, GN_FOLDERS_CHECK, gn_slice_str("")) : NULL;
-    if (m)
-        gn_folders_worker_send(f->worker, m);
-    add_waiter(f, call, since);
+    gn_probes_refresh(f->probes, scan);
+    if (request_check(f, scan))
+        add_waiter(f, call, since);
+    else
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
 }
 
 /* ---- Commands ---- */
@@ -468,7 +510,8 @@ static void update_folder(struct gn_synced_folder *f)
     struct local l;
     manage_worker(f);
     examine_folder(f, &l);
-    const bool soon = gn_probes_tick(f->probes, &(struct gn_probe_report){.mark = l.space.mark, .state = l.state});
+    const struct gn_probe_report own = make_report(&l, l.state);
+    const bool soon = gn_probes_tick(f->probes, &own);
     log_state(f, &l);
     finish_waiters(f, &l);
     if (f->closed && !f->worker)
@@ -497,7 +540,8 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
     if (f->space)
         f->probes =
             gn_probes_new(env->probes, gn_attachment_members(f->space), gn_attachment_ticket(f->space)->seal_key,
-                          &(struct gn_probe_owner){.report = report_own_state, .changed = update_soon, .data = f});
+                          &(struct gn_probe_owner){
+                              .report = report_own_state, .changed = update_soon, .scan = scan_for_member, .data = f});
     if (!f->probes) {
         free_folder(f);
         return NULL;

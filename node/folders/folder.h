@@ -47,8 +47,9 @@ struct gn_synced_folder_texts {
 /* Describes the folder from the members' last reports, and returns its state. `out` is valid until the next call. */
 enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, struct gn_api_folder *out,
                                                 struct gn_synced_folder_texts *texts);
-/* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. */
-void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call);
+/* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
+ * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
+void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);
 /* Runs one of the user's requests of message.h, and finishes `call` with the result of the matching API operation. */
 void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, enum gn_folders_message_type type,
                               const char *path);

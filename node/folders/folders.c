@@ -223,7 +223,7 @@ void gn_folders_status(struct gn_folders *all, struct gn_api_call *call, const s
 {
     struct gn_synced_folder *folder = need_folder(all, call, id);
     if (folder)
-        gn_synced_folder_status(folder, call);
+        gn_synced_folder_status(folder, call, false);
 }
 
 void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req)
@@ -232,6 +232,10 @@ void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const 
     struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
     if (!folder)
         return;
+    if (req->action == GN_API_FOLDER_SCAN) {
+        gn_synced_folder_status(folder, call, true);
+        return;
+    }
     if (req->action == GN_API_FOLDER_CONFIRM) {
         gn_synced_folder_command(folder, call, GN_FOLDERS_CONFIRM, NULL);
         return;

@@ -23,7 +23,7 @@ enum gn_folders_message_type {
     GN_FOLDERS_MET,     /* A sync with a member has finished, and its batches have been sent. */
     /* Other inputs of the worker. */
     GN_FOLDERS_CHANGED, /* The file at the path `data` does not have the expected content. */
-    GN_FOLDERS_CHECK,   /* Look for changes that cause no event. */
+    GN_FOLDERS_CHECK,   /* Look for changes that cause no event. Unless `number` is 1, a recent scan may suffice. */
     /* Requests of the worker. */
     GN_FOLDERS_PUBLISH, /* Store the batch `data` under `key`. */
     GN_FOLDERS_RETRACT, /* Delete the batch `key`. */

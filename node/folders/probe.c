@@ -36,8 +36,11 @@ struct member {
     gn_time_us reported_at; /* When the last probe that got a response began, or 0. */
     gn_time_us failed_at;   /* When the member was found to be unreachable, or 0 if it has responded since. */
     gn_time_us interval;
-    bool ask_again; /* True if the probe in flight is too old for a caller that wants a new report. */
+    bool ask_again;  /* True if the probe in flight is too old for a caller that wants a new report. */
+    bool wants_scan; /* True until the member has responded to a probe that requests a scan. */
     struct gn_probe_report report;
+    struct gn_probe_report sent; /* The last report that this node has sent to the member. */
+    bool sent_scan;              /* True if the probe in flight requests a scan. */
 };
 
 struct gn_probes {
@@ -122,6 +125,13 @@ static bool has_work(const struct gn_probe_report *report)
     return report->state == GN_FOLDERS_SCANNING || report->state == GN_FOLDERS_SYNCING;
 }
 
+/* Returns true if the member must be notified that this node has become stuck or has recovered. */
+static bool is_news(const struct member *m, const struct gn_probe_report *own)
+{
+    return !has_work(own) && (gn_folders_state_is_stuck(own->state) || gn_folders_state_is_stuck(m->sent.state)) &&
+           (own->state != m->sent.state || own->cause != m->sent.cause);
+}
+
 /* ---- Asking ---- */
 
 static void on_response_data(void *user, struct gn_slice data, bool fin)
@@ -139,6 +149,7 @@ static void on_response_data(void *user, struct gn_slice data, bool fin)
         m->interval = same ? gn_time_min(m->interval + m->interval / 4U, INTERVAL_MAX) : INTERVAL_MIN;
         m->report = report;
         m->reported_at = m->asked_at;
+        m->wants_scan &= !m->sent_scan;
         p->owner.report(p->owner.data, &own);
         if (own.mark != report.mark && (same || !has_work(&report))) /* Gossip has probably lost an entry. */
             gn_members_want(p->table, &m->id, false);
@@ -163,9 +174,11 @@ static void ask_member(struct member *m, const struct gn_member *entry, const st
     m->asked_at = gn_os_clock_now();
     m->ask_again = false;
     m->response.len = 0;
+    m->sent = *own;
+    m->sent.wants_scan = m->sent_scan = m->wants_scan;
     if (gn_links_open(gn_host_links(m->probes->server->host), &m->stream, &peer, LINK_FOLDER_STATE, &ops, m)) {
         m->stream = NULL;
-    } else if (send_report(m->probes, m->stream, &m->id, own)) {
+    } else if (send_report(m->probes, m->stream, &m->id, &m->sent)) {
         gn_link_drop(m->stream, GN_LINK_INTERNAL);
         m->stream = NULL;
     }
@@ -173,13 +186,15 @@ static void ask_member(struct member *m, const struct gn_member *entry, const st
         m->failed_at = m->asked_at;
 }
 
-void gn_probes_refresh(struct gn_probes *p)
+void gn_probes_refresh(struct gn_probes *p, bool scan)
 {
     struct gn_probe_report own;
     p->owner.report(p->owner.data, &own);
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         struct member *m = entry->candidate ? NULL : claim_member(p, &entry->id);
+        if (m)
+            m->wants_scan |= scan;
         if (m && m->stream)
             m->ask_again = true;
         else if (m)
@@ -214,9 +229,9 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
             continue;
         const bool unknown = !m->reported_at || m->failed_at || (entry->failures > 0 && entry->lost_at > m->asked_at);
         const bool differs = !has_work(own) && (has_work(&m->report) || m->report.mark != own->mark);
-        if (unknown || m->ask_again || (differs && now - m->asked_at >= m->interval))
+        if (unknown || m->ask_again || ((differs || is_news(m, own)) && now - m->asked_at >= m->interval))
             ask_member(m, entry, own);
-        soon |= differs;
+        soon |= differs || is_news(m, own);
     }
     return soon;
 }
@@ -225,7 +240,7 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
 
 static bool is_fresh(const struct member *m, gn_time_us since)
 {
-    return m && m->reported_at && !m->failed_at && m->reported_at >= since;
+    return m && m->reported_at && !m->failed_at && !m->wants_scan && m->reported_at >= since;
 }
 
 bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
@@ -249,7 +264,12 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
             continue;
         out->known++;
         out->reached += is_fresh(m, 0);
-        if (seems_reachable(m, entry) && (!is_fresh(m, since) || m->report.mark != mark || has_work(&m->report))) {
+        if (!seems_reachable(m, entry))
+            continue;
+        if (is_fresh(m, since) && gn_folders_state_is_stuck(m->report.state)) {
+            out->stuck_reason = gn_folders_state_reason(m->report.state, m->report.cause);
+            out->stuck = entry->id;
+        } else if (!is_fresh(m, since) || m->report.mark != mark || has_work(&m->report)) {
             out->waiting = true;
             out->waiting_for = entry->id;
         }
@@ -262,11 +282,14 @@ size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         const struct member *m = find_member(p, &entry->id);
-        if (!entry->candidate)
-            out[len++] =
-                (struct gn_api_folder_member){.id = entry->id,
-                                              .reached = is_fresh(m, 0),
-                                              .state = is_fresh(m, 0) ? gn_folders_state_name(m->report.state) : NULL};
+        if (entry->candidate)
+            continue;
+        struct gn_api_folder_member *member = &out[len++];
+        *member = (struct gn_api_folder_member){.id = entry->id, .reached = is_fresh(m, 0)};
+        if (member->reached) {
+            member->state = gn_folders_state_name(m->report.state);
+            member->reason = gn_folders_state_reason(m->report.state, m->report.cause);
+        }
     }
     return len;
 }
@@ -290,6 +313,8 @@ static void respond_to_member(struct gn_probes *p, struct inbound *in, const str
 {
     const struct gn_contact peer = *gn_link_peer(in->stream);
     struct gn_probe_report own;
+    if (theirs->wants_scan)
+        p->owner.scan(p->owner.data);
     p->owner.report(p->owner.data, &own);
     if (send_report(p, in->stream, &peer.id, &own))
         drop_inbound(in, GN_LINK_INTERNAL);
@@ -306,6 +331,8 @@ static void respond_to_member(struct gn_probes *p, struct inbound *in, const str
         gn_members_want(p->table, &peer.id, true);
     }
     m->report = *theirs;
+    if (!has_work(&own))
+        m->sent = own;
     p->owner.changed(p->owner.data);
 }
 

@@ -1,8 +1,8 @@
 /* node/folders/probe.h - asks the members of a folder for their index fingerprint and their state.
  *
  * Equal indexes do not prove equal trees, because a member may have unpublished changes or unfinished downloads. A
- * folder is therefore synced only if every reachable member also reports that it has no work. An idle folder sends no
- * probes. All functions must be called on the event loop's thread.
+ * folder is therefore synced only if every reachable member also reports that it is synced. An idle folder sends
+ * probes only when it becomes stuck or recovers. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_FOLDERS_PROBE_H
 #define GN_NODE_FOLDERS_PROBE_H
@@ -18,6 +18,7 @@ struct gn_probes; /* The reports of one folder's members. */
 struct gn_probe_owner {
     void (*report)(void *data, struct gn_probe_report *out); /* Gets this node's current state. */
     void (*changed)(void *data);                             /* Reports that a probe has ended. */
+    void (*scan)(void *data); /* Starts a scan of the directories that are not watched. */
     void *data;
 };
 
@@ -31,8 +32,9 @@ struct gn_probes *gn_probes_new(struct gn_probe_server *server, struct gn_member
                                 const struct gn_probe_owner *owner);
 void gn_probes_free(struct gn_probes *p); /* `p` may be NULL. */
 
-/* Asks every member now, and distrusts all earlier reports. */
-void gn_probes_refresh(struct gn_probes *p);
+/* Asks every member now, and distrusts all earlier reports. With `scan`, each member first scans the directories that
+ * it cannot watch. */
+void gn_probes_refresh(struct gn_probes *p, bool scan);
 /* Ends probes that have timed out, and asks the members whose last report differs from `own`. Returns true if the
  * caller should call again within a fraction of a second. */
 bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own);
@@ -43,6 +45,8 @@ struct gn_probe_summary {
     size_t known, reached;
     bool waiting; /* True if a member that is believed to be reachable has work, another index, or has not responded. */
     struct gn_id waiting_for;
+    const char *stuck_reason; /* Why the reachable member `stuck` cannot sync, or NULL if no member is stuck. */
+    struct gn_id stuck;
 };
 /* Compares the members' reports with this node's `mark`. Reports that were requested before `since` do not count. */
 void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark, gn_time_us since);

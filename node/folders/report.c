@@ -5,6 +5,7 @@
 #include "base/hash.h"
 
 #define SEAL_KEY_BYTES 32U
+#define FLAG_SCAN 1U
 
 static void make_proof(uint8_t out[GN_PROBE_PROOF_BYTES], const struct gn_probe_parties *parties)
 {
@@ -20,16 +21,23 @@ void gn_probe_report_encode(uint8_t out[GN_PROBE_REPORT_BYTES], const struct gn_
     make_proof(out, parties);
     gn_store_u64(out + GN_PROBE_PROOF_BYTES, report->mark);
     out[GN_PROBE_PROOF_BYTES + 8U] = (uint8_t)report->state;
+    out[GN_PROBE_REPORT_MIN] = (uint8_t)report->cause;
+    out[GN_PROBE_REPORT_MIN + 1U] = report->wants_scan ? FLAG_SCAN : 0;
 }
 
 bool gn_probe_report_decode(struct gn_probe_report *out, const struct gn_probe_parties *parties, struct gn_slice bytes)
 {
     uint8_t proof[GN_PROBE_PROOF_BYTES];
-    if (bytes.len != GN_PROBE_REPORT_BYTES)
+    if (bytes.len < GN_PROBE_REPORT_MIN || bytes.len > GN_PROBE_REPORT_BYTES)
         return false;
     const uint8_t state = bytes.data[GN_PROBE_PROOF_BYTES + 8U];
     make_proof(proof, parties);
     *out = (struct gn_probe_report){.mark = gn_load_u64(bytes.data + GN_PROBE_PROOF_BYTES),
                                     .state = state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING};
+    if (bytes.len == GN_PROBE_REPORT_BYTES) {
+        const uint8_t cause = bytes.data[GN_PROBE_REPORT_MIN];
+        out->cause = cause < GN_FOLDERS_CAUSES ? cause : GN_FOLDERS_CAUSE_UNKNOWN;
+        out->wants_scan = (bytes.data[GN_PROBE_REPORT_MIN + 1U] & FLAG_SCAN) != 0;
+    }
     return gn_hash_equal(proof, bytes.data, sizeof proof);
 }

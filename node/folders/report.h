@@ -13,12 +13,15 @@
 #include "node/folders/state.h"
 
 #define GN_PROBE_PROOF_BYTES 32U
-#define GN_PROBE_REPORT_BYTES (GN_PROBE_PROOF_BYTES + 8U + 1U) /* The proof, the mark and the state. */
+#define GN_PROBE_REPORT_MIN (GN_PROBE_PROOF_BYTES + 8U + 1U) /* The proof, the mark and the state. */
+#define GN_PROBE_REPORT_BYTES (GN_PROBE_REPORT_MIN + 2U)     /* Earlier releases omit the cause and the flags. */
 
 /* A member's own state, which does not depend on the other members. */
 struct gn_probe_report {
     uint64_t mark;
     enum gn_folders_state state;
+    enum gn_folders_cause cause;
+    bool wants_scan; /* In a request, asks the receiver to scan the directories that it cannot watch. */
 };
 
 struct gn_probe_parties {

@@ -144,7 +144,7 @@ void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *r
         send_parents(a, row->path);
     }
     if (row->base.unpublished) {
-        gn_folder_problems_set(x->store, GN_FOLDER_T_SKIPPED,
+        gn_folder_problems_set(x->store, GN_FOLDER_T_LOCAL,
                                (struct gn_folder_problem){.path = row->path, .reason = GN_FOLDER_LOCAL_CHANGE});
     }
 }

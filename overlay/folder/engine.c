@@ -488,9 +488,15 @@ enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now,
 
 /* ---- Status ---- */
 
+/* Returns the number of problems that prevent the state GN_FOLDER_SYNCED. */
+static uint64_t count_blocked(const struct gn_folder_engine *e)
+{
+    return count_of(e, GN_FOLDER_T_FAILED) + count_of(e, GN_FOLDER_T_UNREADABLE) + count_of(e, GN_FOLDER_T_LOCAL) +
+           e->dirty.busy;
+}
+
 static enum gn_folder_state working_state(const struct gn_folder_engine *e)
 {
-    const uint64_t blocked = count_of(e, GN_FOLDER_T_FAILED) + count_of(e, GN_FOLDER_T_UNREADABLE) + e->dirty.busy;
     const bool sending = count_of(e, GN_FOLDER_T_UNSENT) + count_of(e, GN_FOLDER_T_OUTBOX) > 0 && e->config.writable;
     if (e->rules.state == GN_FOLDER_RULES_EXPECTED)
         return GN_FOLDER_SYNCING;
@@ -502,7 +508,7 @@ static enum gn_folder_state working_state(const struct gn_folder_engine *e)
         return GN_FOLDER_SYNCING;
     if (e->store.meta.held > 0)
         return GN_FOLDER_HELD;
-    if (blocked > 0)
+    if (count_blocked(e) > 0)
         return GN_FOLDER_BLOCKED;
     return count_of(e, GN_FOLDER_T_MISSING) + count_of(e, GN_FOLDER_T_WAITING) > 0 ? GN_FOLDER_SYNCING
                                                                                    : GN_FOLDER_SYNCED;
@@ -528,8 +534,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .fetch_bytes = e->wants.open_bytes,
         .held = meta->held,
         .conflicts = meta->conflicts,
-        .problems = count_of(e, GN_FOLDER_T_FAILED) + count_of(e, GN_FOLDER_T_UNREADABLE) +
-                    count_of(e, GN_FOLDER_T_SKIPPED) + e->dirty.busy + (meta->held > 0 ? missing : 0),
+        .problems = count_blocked(e) + count_of(e, GN_FOLDER_T_SKIPPED) + (meta->held > 0 ? missing : 0),
         .trash_files = count_of(e, GN_FOLDER_T_TRASH),
         .trash_bytes = meta->trash_bytes,
         .polling = e->tree.polling,
@@ -550,8 +555,8 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
 
 void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder_problem_fn fn, void *data)
 {
-    static const enum gn_folder_table tables[] = {GN_FOLDER_T_FAILED, GN_FOLDER_T_UNREADABLE, GN_FOLDER_T_MISSING,
-                                                  GN_FOLDER_T_SKIPPED};
+    static const enum gn_folder_table tables[] = {GN_FOLDER_T_FAILED, GN_FOLDER_T_UNREADABLE, GN_FOLDER_T_LOCAL,
+                                                  GN_FOLDER_T_MISSING, GN_FOLDER_T_SKIPPED};
     struct gn_folder_store *s = &e->store;
     size_t count = gn_folder_dirty_list_busy(&e->dirty, max, fn, data);
     gn_folder_store_begin(s);

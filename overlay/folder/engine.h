@@ -171,6 +171,7 @@ struct gn_folder_status {
     bool polling; /* True if some directories cannot be watched, so that the folder is scanned every minute. */
 };
 
+/* The numbers are part of the stored format. */
 enum gn_folder_reason {
     GN_FOLDER_UNREADABLE = 1, /* The path cannot be read or listed. */
     GN_FOLDER_BUSY,           /* The file is still being written. */
@@ -179,8 +180,7 @@ enum gn_folder_reason {
     GN_FOLDER_COLLISION,      /* This disk does not distinguish the name from that of another entry. */
     GN_FOLDER_OVER_LIMIT,     /* The path is too long or reserved, or the folder has too many entries. */
     GN_FOLDER_DELETION_HELD,
-    /* The remaining reasons do not prevent the state GN_FOLDER_SYNCED. */
-    GN_FOLDER_SKIPPED,      /* The path is a special file or another mount. */
+    GN_FOLDER_SKIPPED,      /* The path is a special file or another mount. This does not prevent GN_FOLDER_SYNCED. */
     GN_FOLDER_LOCAL_CHANGE, /* A read-only member changed the path, and cannot publish the change. */
 };
 

@@ -250,7 +250,7 @@ static void update_derived(struct gn_folder_store *s, const struct gn_folder_row
     if (gn_folder_base_is_dir(old) && !gn_folder_base_is_dir(base))
         gn_folder_problems_clear_children(s, row->path);
     if (old->unpublished && !base->unpublished)
-        gn_folder_problems_clear(s, GN_FOLDER_T_SKIPPED, row->path);
+        gn_folder_problems_clear(s, GN_FOLDER_T_LOCAL, row->path);
 }
 
 /* Counts `path` in or out of its parent's live children, and continues upward while that changes a parent's state. */

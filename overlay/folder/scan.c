@@ -26,7 +26,10 @@ void gn_folder_scan_reset(struct gn_folder_scan *s)
 
 static void report(struct gn_folder_scan *s, const char *path, enum gn_folder_reason reason, enum gn_err err)
 {
-    gn_folder_problems_set(s->local.store, reason >= GN_FOLDER_SKIPPED ? GN_FOLDER_T_SKIPPED : GN_FOLDER_T_UNREADABLE,
+    const enum gn_folder_table table = reason == GN_FOLDER_LOCAL_CHANGE ? GN_FOLDER_T_LOCAL
+                                       : reason >= GN_FOLDER_SKIPPED    ? GN_FOLDER_T_SKIPPED
+                                                                        : GN_FOLDER_T_UNREADABLE;
+    gn_folder_problems_set(s->local.store, table,
                            (struct gn_folder_problem){.path = path, .reason = reason, .error = err});
 }
 
@@ -207,7 +210,7 @@ static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, c
         if (!gn_folder_index_has_parent(s->local.index, row->path) || !update_base(s, row, st))
             return;
     }
-    if (base->unpublished)
+    if (base->unpublished && !gn_folder_problems_has(s->local.store, GN_FOLDER_T_LOCAL, row->path))
         report(s, row->path, GN_FOLDER_LOCAL_CHANGE, GN_OK);
     if (st->kind == GN_FOLDER_DIR)
         enter_dir(s, row->path);

@@ -40,10 +40,12 @@ enum gn_folder_table {
     GN_FOLDER_T_DEFERRED,   /* Maps an unknown actor to the groups that mention it. */
     GN_FOLDER_T_BROKEN,     /* Merged groups of which a batch has left the space. */
     GN_FOLDER_T_RETIRED,    /* Own groups that a compaction has replaced. */
-    GN_FOLDER_TABLES,
+    GN_FOLDER_T_LOCAL,      /* Paths that a read-only member has changed. */
+    GN_FOLDER_TABLES = 32,  /* The number of counters that the stored format has for tables. */
 };
 
-/* The durable counters and flags. Every field is a uint64_t, and the order is part of the stored format. */
+/* The durable counters and flags. Every field is a uint64_t, and the order is part of the stored format. Format 1 ends
+ * after the counter of GN_FOLDER_T_RETIRED, and the later fields are then 0. */
 struct gn_folder_meta {
     uint64_t format;
     uint64_t epoch;      /* Random number that the marker repeats. It is 0 until the marker has been created. */

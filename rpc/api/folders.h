@@ -22,16 +22,18 @@ struct gn_api_folder_problem {
 struct gn_api_folder_member {
     struct gn_id id;
     bool reached;
-    const char *state; /* The state that the member last reported, or NULL if the member is not reached. */
+    const char *state;  /* The state that the member last reported, or NULL if the member is not reached. */
+    const char *reason; /* Why the member cannot sync, or NULL. */
 };
 
 struct gn_api_folder {
     struct gn_id id;
     const char *path;
-    const char *role;   /* "owner", "writer" or "reader". A writer whose permission was revoked is a reader. */
-    const char *state;  /* One of GN_API_FOLDER_STATES. */
-    const char *detail; /* A sentence that explains the state, or "". */
-    uint64_t files;     /* Files and symbolic links that are in sync. */
+    const char *role;        /* "owner", "writer" or "reader". A writer whose permission was revoked is a reader. */
+    const char *state;       /* One of GN_API_FOLDER_STATES. */
+    const char *detail;      /* A sentence that explains the state, or "". */
+    struct gn_id blocked_by; /* The member that causes the state "blocked", or zero if this node causes it. */
+    uint64_t files;          /* Files and symbolic links that are in sync. */
     uint64_t bytes;
     uint64_t pending;       /* Paths that wait to be scanned or changed. */
     uint64_t pending_bytes; /* Content that must still be downloaded. */
@@ -54,7 +56,7 @@ struct gn_api_folder_add {
     const char *ticket; /* An unvalidated ticket of the folder to join, or NULL to create a new synced folder. */
 };
 
-enum gn_api_folder_action { GN_API_FOLDER_PAUSE, GN_API_FOLDER_RESUME, GN_API_FOLDER_CONFIRM };
+enum gn_api_folder_action { GN_API_FOLDER_PAUSE, GN_API_FOLDER_RESUME, GN_API_FOLDER_CONFIRM, GN_API_FOLDER_SCAN };
 struct gn_api_folder_control {
     struct gn_id folder;
     enum gn_api_folder_action action;

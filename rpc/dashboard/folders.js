@@ -13,7 +13,7 @@ const STATES = {
   held: ["warn", "Deletions are held"], blocked: ["warn", "Some paths cannot be synced"], missing: ["warn", "The directory is missing"],
 };
 const ROLES = { owner: "Owner", writer: "Read and write", reader: "Read only" };
-const stateOf = (folder) => STATES[folder.state] ?? ["ok", folder.state];
+const stateOf = (folder) => (folder.blocked_by ? ["warn", "A member is not in sync"] : STATES[folder.state] ?? ["ok", folder.state]);
 const nameOf = (folder) => folder.path.split("/").findLast(Boolean) ?? "/";
 
 function inviteForm(folder) {
@@ -68,7 +68,7 @@ function details(folder, refresh) {
   ], (p) => p.path, "cards");
   const members = new Table("Members", [
     { name: "Member", sort: (m) => m.id, stamp: (m) => m.id, cell: (m) => peerName(m.id) },
-    { name: "State", kind: "most", cell: (m) => (m.reached ? m.state ?? "reachable" : "not reachable") },
+    { name: "State", kind: "most wrap", cell: (m) => (m.reached ? [m.state ?? "reachable", m.reason].filter(Boolean).join(": ") : "not reachable") },
   ], (m) => m.id);
   const detail = h("p", { role: "status" }), more = h("p", { class: "note" });
   const problemList = h("div", {}, h("h2", {}, "Paths that need attention"), problems.element, more);

@@ -10,14 +10,15 @@ static GN_JSON_TABLE(problem_json, struct gn_api_folder_problem, NULL, GN_FIELD(
                      GN_FIELD(reason));
 
 static GN_JSON_TABLE(member_json, struct gn_api_folder_member, NULL, GN_FIELD(id), GN_FIELD(reached),
-                     GN_FIELD(state, GN_NULLABLE));
+                     GN_FIELD(state, GN_NULLABLE), GN_FIELD(reason, GN_NULLABLE));
 
 static GN_JSON_TABLE(folder_json, struct gn_api_folder, "Folder", GN_FIELD(id),
                      GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(role, .choices = "owner|writer|reader"),
                      GN_FIELD(state, .choices = GN_API_FOLDER_STATES), GN_FIELD(detail, GN_NULL_IF_ZERO),
-                     GN_FIELD(files), GN_FIELD(bytes), GN_FIELD(pending), GN_FIELD(pending_bytes), GN_FIELD(held),
-                     GN_FIELD(trash_files), GN_FIELD(trash_bytes), GN_FIELD(received_bytes), GN_FIELD(sent_bytes),
-                     GN_FIELD(problems_total), GN_FIELD_LIST("problems", problems, problems_len, problem_json),
+                     GN_FIELD(blocked_by, GN_NULL_IF_ZERO), GN_FIELD(files), GN_FIELD(bytes), GN_FIELD(pending),
+                     GN_FIELD(pending_bytes), GN_FIELD(held), GN_FIELD(trash_files), GN_FIELD(trash_bytes),
+                     GN_FIELD(received_bytes), GN_FIELD(sent_bytes), GN_FIELD(problems_total),
+                     GN_FIELD_LIST("problems", problems, problems_len, problem_json),
                      GN_FIELD_LIST("members", members, members_len, member_json));
 
 static GN_JSON_TABLE(folders_json, struct gn_api_folders, NULL, GN_FIELD_LIST("folders", items, len, folder_json));
@@ -60,6 +61,11 @@ static void begin_resume(struct gn_rpc_task *t, void *request)
 static void begin_confirm(struct gn_rpc_task *t, void *request)
 {
     control_folder(t, request, GN_API_FOLDER_CONFIRM);
+}
+
+static void begin_scan(struct gn_rpc_task *t, void *request)
+{
+    control_folder(t, request, GN_API_FOLDER_SCAN);
 }
 
 static GN_JSON_TABLE(invite_json, struct gn_api_folder_invite, NULL, GN_FIELD(folder, GN_IN_PATH),
@@ -119,6 +125,8 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
      GN_RPC_PLAIN(folder_status, folder_id_json, folder_json)},
     {GN_HTTP_DELETE, "/v1/folders/{folder}", "Stop syncing a folder, and keep its files",
      GN_RPC_PLAIN(folder_leave, folder_id_json, gn_json_none), .status = 204},
+    {GN_HTTP_POST, "/v1/folders/{folder}/scan",
+     "Make all members look for changes that cause no event, and get the state", CONTROL(begin_scan)},
     {GN_HTTP_POST, "/v1/folders/{folder}/pause", "Pause a folder", CONTROL(begin_pause)},
     {GN_HTTP_POST, "/v1/folders/{folder}/resume", "Resume a paused folder", CONTROL(begin_resume)},
     {GN_HTTP_POST, "/v1/folders/{folder}/confirm", "Send the held deletions, or accept a replaced directory",

@@ -278,8 +278,10 @@ static bool attend(struct participant *p, bool last_chance)
     uint64_t confirmed = 0;
     gn_folder_engine_status(m->engine, &status);
     gn_folder_engine_problems(m->engine, 1, keep_first_problem, &first);
-    /* A reader's own files can occupy a name, and a revoked member may know versions that no longer exist. */
-    const bool excused = !m->writable && (p->revoked || first.problem.error == GN_E_EXISTS);
+    /* A reader's own files stay local and can occupy a name, and a revoked member may know versions that no longer
+     * exist. */
+    const bool excused = !m->writable && (p->revoked || first.problem.error == GN_E_EXISTS ||
+                                          first.problem.reason == GN_FOLDER_LOCAL_CHANGE);
     if (status.state == GN_FOLDER_SYNCED || (status.state == GN_FOLDER_BLOCKED && excused))
         return true;
     if (last_chance) {

@@ -15,10 +15,10 @@ static bool check_message(struct gn_slice message)
     uint8_t again[GN_PROBE_REPORT_BYTES];
     if (!gn_probe_report_decode(&report, &parties, message))
         return false;
-    const uint8_t state = message.data[sizeof again - 1U];
+    const uint8_t state = message.data[GN_PROBE_REPORT_MIN - 1U];
     GN_CHECK(report.state == (state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING));
     gn_probe_report_encode(again, &parties, &report);
-    GN_CHECK(message.len == sizeof again && memcmp(again, message.data, sizeof again - 1U) == 0);
+    GN_CHECK(report.cause < GN_FOLDERS_CAUSES && memcmp(again, message.data, GN_PROBE_REPORT_MIN - 1U) == 0);
     /* A message is invalid in another folder, and when it is reflected to its sender. */
     GN_CHECK(!gn_probe_report_decode(&report, &(struct gn_probe_parties){other_key, &sender, &receiver}, message));
     GN_CHECK(!gn_probe_report_decode(&report, &(struct gn_probe_parties){seal_key, &receiver, &sender}, message));
@@ -35,7 +35,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     gn_probe_report_encode(message, &parties, &(struct gn_probe_report){0});
     for (size_t i = 0; i < len; i++)
         message[i] ^= data[i];
-    const bool is_valid = len == GN_PROBE_REPORT_BYTES && memcmp(data, zeros, sizeof zeros) == 0;
+    const bool is_valid =
+        len >= GN_PROBE_REPORT_MIN && len <= GN_PROBE_REPORT_BYTES && memcmp(data, zeros, sizeof zeros) == 0;
     GN_CHECK(check_message(gn_slice_of(message, len)) == is_valid);
     return 0;
 }

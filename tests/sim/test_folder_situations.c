@@ -943,7 +943,7 @@ TEST(a_reader_keeps_its_edits_unpublished_and_lists_them)
     settle();
     EXPECT_TREE(c, "x=4 x~=3 y=2");
     EXPECT_TREE(b, "x=4 y=2");
-    EXPECT_STATE(c, "synced");
+    EXPECT_STATE(c, "blocked");
 }
 
 TEST(records_that_a_revocation_drops_are_published_again)
@@ -976,6 +976,40 @@ TEST(a_group_acts_only_when_it_is_complete)
     expect_equal();
 }
 
+/* Rewrites the counters as format 1 stores them, and deletes the tables that format 1 lacks. */
+static void convert_to_format_1(struct gn_fmember *m)
+{
+    uint8_t meta[(18U + 23U) * 8U], key[GN_FOLDER_DB_KEY_MAX];
+    struct gn_slice found, value;
+    gn_fmember_stop(m);
+    assert_true(gn_fdb_get(&m->db, gn_slice_of("", 1), &value));
+    memcpy(meta, value.data, sizeof meta);
+    gn_store_u64(meta, 1);
+    gn_fdb_put(&m->db, gn_slice_of("", 1), gn_slice_of(meta, sizeof meta));
+    while (gn_fdb_seek(&m->db, gn_slice_of("\x17", 1), &found, &value)) {
+        memcpy(key, found.data, found.len);
+        gn_fdb_del(&m->db, gn_slice_of(key, found.len));
+    }
+    gn_fdb_settle(&m->db, SIZE_MAX);
+    gn_fmember_start(m);
+}
+
+TEST(a_database_of_format_1_opens_and_gets_the_new_tables)
+{
+    c->writable = false;
+    restart(c);
+    put(a, "x", "1");
+    put(c, "mine", "2");
+    settle();
+    const uint64_t published = swarm.published;
+    convert_to_format_1(a);
+    convert_to_format_1(c);
+    settle();
+    assert_int_equal(swarm.published, published);
+    EXPECT_STATE(a, "synced");
+    assert_string_equal(problems(c), "mine:local_change");
+}
+
 TEST(a_database_of_a_newer_format_is_left_alone)
 {
     uint8_t meta[512];
@@ -983,8 +1017,8 @@ TEST(a_database_of_a_newer_format_is_left_alone)
     gn_fmember_stop(a);
     assert_true(gn_fdb_get(&a->db, gn_slice_of("", 1), &value));
     memcpy(meta, value.data, value.len);
-    assert_int_equal(gn_load_u64(meta), 1);
-    gn_store_u64(meta, 2);
+    assert_int_equal(gn_load_u64(meta), 2);
+    gn_store_u64(meta, 3);
     gn_fdb_put(&a->db, gn_slice_of("", 1), gn_slice_of(meta, value.len));
     gn_fdb_settle(&a->db, SIZE_MAX);
     const uint64_t commits = a->db.commits;
@@ -1071,6 +1105,7 @@ int main(void)
         CASE(a_reader_keeps_its_edits_unpublished_and_lists_them),
         CASE(records_that_a_revocation_drops_are_published_again),
         CASE(a_group_acts_only_when_it_is_complete),
+        CASE(a_database_of_format_1_opens_and_gets_the_new_tables),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };

@@ -1,0 +1,41 @@
+"""A synced folder can hold the only copy of a file, so it reports no false success and spreads no change that no user made."""
+import concurrent.futures
+import functools
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+from disks import enter_namespace
+from folders import settle, start
+from libswarm import Swarm, check, main, wait_for
+
+
+def wait_fails_and_names_a_member_that_is_stuck():
+    with Swarm() as swarm:
+        a, reader = start(swarm, "read")
+        (a.root / "x").write_text("1")
+        reader.reach("synced")
+        reader.folder("pause")
+        wait_for("the notification", lambda: "paused there" in a.node.cli("doctor").stdout.decode())
+        error = a.folder("status", "--wait", "--timeout", "2s", code=1)
+        check(reader.node.id[:8] in error and "paused" in error, error)
+        reader.folder("resume")
+        (reader.root / "thesis").write_text("the only copy")
+        check("read-only" in reader.folder("status", "--wait", code=1), "the reader's own state")
+        wait_for("the reason", lambda: "local changes" in (a.status()["members"][0]["reason"] or ""))
+        check(a.reach("blocked")["blocked_by"] == reader.node.id, f"{a.status()}")
+        (reader.root / "thesis").unlink()
+        settle(a, reader)
+        swarm.drain()
+
+
+if __name__ == "__main__":
+    enter_namespace()
+    tests = [test for test in (
+        wait_fails_and_names_a_member_that_is_stuck,
+    ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
+        main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])
