@@ -1,4 +1,4 @@
-/* cli/commands/folder_status.c - the commands `folder list` and `folder status`. */
+/* cli/commands/folder_status.c - the commands `folder list`, `folder status` and `folder check`. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,6 +10,7 @@
 #include "cli/term/table.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(30)
+#define START_TIMEOUT GN_MINUTES(5) /* The node may be hashing a large file. */
 #define POLL_US 200000U
 #define MEMBER_GRACE GN_SECONDS(5) /* A member is often blocked only until its next attempt. */
 #define TEXT_MAX 1024U
@@ -207,4 +208,86 @@ const struct gn_cli_command gn_cli_cmd_folder_status = {
     .options = folder_status_options,
     .args_max = 1,
     .run = cmd_folder_status,
+};
+
+/* ---- check ---- */
+
+static bool is_checking(const json_t *folder)
+{
+    const char *state = gn_cli_text(folder, "state"), *check = gn_cli_text(json_object_get(folder, "check"), "state");
+    const bool works = strcmp(state, "scanning") == 0 || strcmp(state, "syncing") == 0;
+    return works && (strcmp(check, "running") == 0 || gn_cli_number(folder, "damaged") > 0);
+}
+
+static int report_check(struct gn_cli *cli, const json_t *folder)
+{
+    const json_t *check = json_object_get(folder, "check");
+    const double files = gn_cli_number(check, "files"), left = gn_cli_number(folder, "damaged");
+    const double unreadable = gn_cli_number(check, "unreadable");
+    char size[GN_UNITS_TEXT_MAX];
+    gn_units_show_size(size, (uint64_t)gn_cli_number(check, "bytes"));
+    if (cli->json) {
+        gn_cli_print_json(folder);
+    } else {
+        (void)printf("checked   %.0f file%s (%s)\ndamaged   %.0f\n", files, gn_cli_plural(files), size,
+                     gn_cli_number(check, "damaged"));
+        print_problems(folder);
+    }
+    if (is_checking(folder))
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "the check has not finished, and continues in the background");
+    if (strcmp(gn_cli_text(check, "state"), "done") != 0)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "the check has not finished, because the folder was stopped or restarted. Its state is '%s'",
+                           gn_cli_text(folder, "state"));
+    if (left > 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot repair %.0f damaged file%s now. The node keeps trying", left,
+                           gn_cli_plural(left));
+    if (unreadable > 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot read %.0f path%s", unreadable, gn_cli_plural(unreadable));
+    return GN_EXIT_DONE;
+}
+
+static int cmd_folder_check(struct gn_cli *cli)
+{
+    struct gn_cli_folder folder;
+    struct gn_progress bar;
+    char target[GN_ID_TEXT_LEN + 32], text[TEXT_MAX];
+    json_t *answer = NULL;
+    const gn_time_us deadline = cli->timeout_us ? gn_os_clock_now() + cli->timeout_us : GN_TIME_NEVER;
+    int code = gn_cli_folder_find(cli, &folder, cli->args_len > 0 ? cli->args[0] : ".");
+    if (code)
+        return code;
+    (void)snprintf(target, sizeof target, "/v1/folders/%s/check", folder.id);
+    code =
+        gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = target}, START_TIMEOUT, NULL, &answer);
+    (void)snprintf(target, sizeof target, "/v1/folders/%s", folder.id);
+    gn_progress_init(&bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    cli->bar = &bar;
+    while (!code && is_checking(answer) && gn_os_clock_now() < deadline) {
+        (void)snprintf(text, sizeof text, "checked %.0f of %.0f files",
+                       gn_cli_number(json_object_get(answer, "check"), "files"), gn_cli_number(answer, "files"));
+        gn_progress_wait(&bar, text);
+        json_decref(answer);
+        answer = NULL;
+        (void)usleep(POLL_US);
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target}, REQUEST_TIMEOUT, NULL,
+                              &answer);
+    }
+    cli->bar = NULL;
+    gn_progress_end(&bar);
+    if (!code)
+        code = report_check(cli, answer);
+    json_decref(answer);
+    return code;
+}
+
+const struct gn_cli_command gn_cli_cmd_folder_check = {
+    .name = "folder check",
+    .args = "[FOLDER]",
+    .summary = "read all files of a folder, and repair damaged ones",
+    .help = "Reads every synced file from the disk. A file whose bytes have changed although nobody wrote to it is\n"
+            "damaged. The node replaces it with a good copy from another member, and moves the damaged bytes to\n"
+            "the trash. The command fails if a file cannot be read or repaired. The folder syncs meanwhile.",
+    .args_max = 1,
+    .run = cmd_folder_check,
 };

@@ -43,6 +43,7 @@
     X(folder_join) \
     X(folder_list) \
     X(folder_status) \
+    X(folder_check) \
     X(folder_pause) \
     X(folder_resume) \
     X(folder_confirm) \

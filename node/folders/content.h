@@ -43,7 +43,7 @@ struct gn_folder_copies {
      * false if there are no more such files. */
     bool (*locate)(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
                    uint64_t length, unsigned nth);
-    /* Reports that a file from `locate` is missing or appears to have other content. The owner should hash the file
+    /* Reports that a file from `locate` is missing, unreadable or has other content. The owner should hash the file
      * again, whatever its fingerprint is. */
     void (*changed)(void *data, const char *path);
 };

@@ -190,6 +190,18 @@ static enum gn_err disk_hash(void *ctx, const char *path, struct gn_folder_root 
     return err;
 }
 
+static void disk_uncache(void *ctx, const char *path)
+{
+    struct stat st;
+    int fd = -1;
+    if (open_regular(ctx, &fd, &st, path, O_RDONLY))
+        return;
+#if GN_LINUX
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+#endif
+    (void)close(fd);
+}
+
 static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len)
 {
     struct stat st;
@@ -402,6 +414,7 @@ struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char
                                    .list = disk_list,
                                    .watch = disk_watch,
                                    .hash = disk_hash,
+                                   .uncache = disk_uncache,
                                    .read = disk_read,
                                    .read_link = disk_read_link,
                                    .write = disk_write,

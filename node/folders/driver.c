@@ -140,9 +140,10 @@ static enum gn_folders_cause cause_of(const struct gn_folder_problem *problem)
 {
     return problem->error == GN_E_NO_SPACE             ? GN_FOLDERS_CAUSE_DISK_FULL
            : problem->reason == GN_FOLDER_LOCAL_CHANGE ? GN_FOLDERS_CAUSE_LOCAL_CHANGES
-           : problem->reason == GN_FOLDER_UNAVAILABLE  ? GN_FOLDERS_CAUSE_UNAVAILABLE
-           : problem->reason == GN_FOLDER_BUSY         ? GN_FOLDERS_CAUSE_BUSY
-                                                       : GN_FOLDERS_CAUSE_PATHS;
+           : problem->reason == GN_FOLDER_UNAVAILABLE || problem->reason == GN_FOLDER_DAMAGED
+               ? GN_FOLDERS_CAUSE_UNAVAILABLE
+           : problem->reason == GN_FOLDER_BUSY ? GN_FOLDERS_CAUSE_BUSY
+                                               : GN_FOLDERS_CAUSE_PATHS;
 }
 
 static void list_problem(void *data, const struct gn_folder_problem *problem)
@@ -235,6 +236,8 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
         m->err = GN_E_AGAIN;
     else if (m->type == GN_FOLDERS_CONFIRM)
         m->err = gn_folder_engine_confirm(d->engine, now, &m->number);
+    else if (m->type == GN_FOLDERS_VERIFY)
+        gn_folder_engine_check(d->engine);
     else if (m->type == GN_FOLDERS_TRASH)
         list_trash(d, m->data);
     else
@@ -256,7 +259,7 @@ static void handle_message(struct gn_folders_driver *d, struct gn_folders_messag
     }
     memcpy(root.b, m->key.b, sizeof root.b);
     if (m->type == GN_FOLDERS_CHANGED)
-        gn_folder_engine_dirty(d->engine, now, m->data, true);
+        gn_folder_engine_suspect(d->engine, now, m->data);
     else if (m->type == GN_FOLDERS_CHECK)
         check_unwatched(d, now, m->number == 1U);
     else if (m->type == GN_FOLDERS_PUBLISH)

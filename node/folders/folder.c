@@ -47,6 +47,7 @@ struct gn_synced_folder {
     struct gn_folder_status last; /* The last status of a worker. */
     uint64_t received, sent;      /* Bytes that earlier workers have transferred. */
     enum gn_folders_state logged; /* The last lasting state that was written to the log. */
+    uint64_t logged_damage;       /* The value of `damage_found` that was last written to the log. */
     struct waiter waiters[WAITERS_MAX];
     size_t waiters_len;
 
@@ -195,6 +196,17 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
     return is_alone ? GN_FOLDERS_ALONE : is_idle && members.waiting ? GN_FOLDERS_SYNCING : l->state;
 }
 
+static struct gn_api_folder_check describe_check(const struct gn_folder_check *check)
+{
+    static const char *const states[] = {
+        [GN_FOLDER_CHECK_NONE] = "none", [GN_FOLDER_CHECK_RUNNING] = "running", [GN_FOLDER_CHECK_DONE] = "done"};
+    return (struct gn_api_folder_check){.state = states[check->state],
+                                        .files = check->files,
+                                        .bytes = check->bytes,
+                                        .damaged = check->damaged,
+                                        .unreadable = check->unreadable};
+}
+
 static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct gn_api_folder *out,
                                              struct gn_synced_folder_texts *texts, gn_time_us since)
 {
@@ -215,6 +227,8 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
                                   .pending = l.worker.status.pending,
                                   .pending_bytes = l.worker.status.fetch_bytes,
                                   .held = l.worker.status.held,
+                                  .damaged = f->last.damaged,
+                                  .check = describe_check(&l.worker.status.check),
                                   .trash_files = f->last.trash_files,
                                   .trash_bytes = f->last.trash_bytes,
                                   .received_bytes = f->received,
@@ -245,6 +259,14 @@ static void log_state(struct gn_synced_folder *f, const struct local *l)
     const bool needs_user = state == GN_FOLDERS_HELD || state == GN_FOLDERS_BLOCKED || state == GN_FOLDERS_MISSING;
     GN_LOG(f->env->log, needs_user ? GN_LOG_WARN : GN_LOG_INFO, "folder.state", GN_F_ID("folder", &f->id),
            GN_F_STR("state", gn_folders_state_name(state)), GN_F_STR("detail", texts.detail));
+}
+
+static void log_findings(struct gn_synced_folder *f)
+{
+    if (f->last.damage_found > f->logged_damage)
+        GN_LOG(f->env->log, GN_LOG_WARN, "folder.damage", GN_F_ID("folder", &f->id),
+               GN_F_U64("files", f->last.damage_found - f->logged_damage));
+    f->logged_damage = f->last.damage_found;
 }
 
 /* ---- Calls that wait ---- */
@@ -337,7 +359,7 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
     const struct gn_folders_trash_list *trash = (const void *)m->data;
     if (m->err)
         gn_api_fail(m->call, m->err, why_command_failed(m));
-    else if (m->type == GN_FOLDERS_CONFIRM)
+    else if (m->type == GN_FOLDERS_CONFIRM || m->type == GN_FOLDERS_VERIFY)
         add_waiter(f, m->call, 0);
     else if (m->type == GN_FOLDERS_TRASH)
         gn_api_done(m->call,
@@ -513,6 +535,7 @@ static void update_folder(struct gn_synced_folder *f)
     const struct gn_probe_report own = make_report(&l, l.state);
     const bool soon = gn_probes_tick(f->probes, &own);
     log_state(f, &l);
+    log_findings(f);
     finish_waiters(f, &l);
     if (f->closed && !f->worker)
         uv_close((uv_handle_t *)&f->timer, on_timer_closed);

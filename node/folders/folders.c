@@ -236,8 +236,9 @@ void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const 
         gn_synced_folder_status(folder, call, true);
         return;
     }
-    if (req->action == GN_API_FOLDER_CONFIRM) {
-        gn_synced_folder_command(folder, call, GN_FOLDERS_CONFIRM, NULL);
+    if (req->action == GN_API_FOLDER_CONFIRM || req->action == GN_API_FOLDER_CHECK) {
+        gn_synced_folder_command(folder, call,
+                                 req->action == GN_API_FOLDER_CHECK ? GN_FOLDERS_VERIFY : GN_FOLDERS_CONFIRM, NULL);
         return;
     }
     struct gn_folders_settings settings = *gn_synced_folder_settings(folder);

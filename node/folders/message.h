@@ -33,6 +33,7 @@ enum gn_folders_message_type {
     GN_FOLDERS_CANCEL, /* End the download of the root `key`. This request has no response. */
     /* Requests of the user. The worker sets `err`, and sets `number` to the number of files. */
     GN_FOLDERS_CONFIRM,
+    GN_FOLDERS_VERIFY,   /* Start to read all files. */
     GN_FOLDERS_UNDELETE, /* Cancel the held deletions. */
     GN_FOLDERS_RESTORE,  /* Restore the path `data` from the trash. */
     GN_FOLDERS_TRASH,    /* Fill `data` with a struct gn_folders_trash_list. */

@@ -260,7 +260,7 @@ static void skip_failed_copy(struct stream *s)
         path += strlen(path) + 1U;
     q->copy++;
     q->status = q->err == GN_E_CHANGED ? GN_FOLDER_WIRE_CHANGED : GN_FOLDER_WIRE_FAILED;
-    if (q->err == GN_E_CHANGED)
+    if (q->err == GN_E_CHANGED || q->err == GN_E_IO)
         s->folder->copies.changed(s->folder->copies.data, path);
 }
 

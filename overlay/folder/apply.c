@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "overlay/folder/damage.h"
 #include "overlay/folder/move.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
@@ -27,6 +28,13 @@ static enum gn_err postpone(struct round *r, const char *path)
 {
     gn_folder_store_push(r->local.store, &r->postponed, path, 0);
     return WAITING;
+}
+
+/* Returns true if the row's file turns out to be damaged, which queues the path again. A rename or new attributes
+ * change the ctime, after which the scanner would take the damage for an edit. */
+static bool finds_damage(struct round *r, struct gn_folder_row *row)
+{
+    return !row->base.damaged && gn_folder_damage_verify(&r->local, row) == GN_E_CORRUPT;
 }
 
 /* ---- Finding content ---- */
@@ -63,6 +71,8 @@ static enum gn_err copy_local(struct round *r, struct gn_folder_intent *intent)
             return GN_OK;
         }
         (void)tree->disk.remove_file(tree->disk.ctx, copy);
+        if ((err == GN_OK || err == GN_E_IO) && !gn_folder_path_within((const char *)c.value.data, GN_FOLDER_OWN_DIR))
+            gn_folder_dirty_suspect(r->local.dirty, (const char *)c.value.data, tree->now);
         if (err == GN_E_NO_SPACE || err == GN_E_CANCELLED)
             return err;
     }
@@ -203,7 +213,7 @@ static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const 
     target[0] = '\0';
     enum gn_err err =
         row->base.content.kind == GN_FOLDER_SYMLINK ? tree->disk.read_link(tree->disk.ctx, row->path, target) : GN_OK;
-    if (err != GN_OK || !gn_folder_intents_check_disk(r->intents, row))
+    if (err != GN_OK || !gn_folder_intents_check_disk(r->intents, row) || finds_damage(r, row))
         return err != GN_OK ? err : WAITING;
     err = rename_to_copy(r, &copy, row, loser);
     if (err != GN_OK)
@@ -214,6 +224,7 @@ static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const 
     if (!gn_folder_rules_ignore(r->local.rules, copy.path, row->base.content.kind)) {
         copy.base.stat = row->base.stat;
         copy.base.stat.ctime_ns = GN_FOLDER_UNVERIFIED;
+        copy.base.damaged = row->base.damaged;
         gn_folder_author_change(r->local.author, &copy, &row->base.content, gn_slice_str(target));
     }
     gn_folder_index_load(r->local.index, row, row->path);
@@ -294,7 +305,7 @@ static void plan_path(struct round *r, const char *path)
         row.base.vector = gn_folder_plan_vector(&x->actors, &row, &row.base.content);
         row.base.unpublished = false;
         gn_folder_index_save(x, &row);
-    } else {
+    } else if (plan.action != GN_FOLDER_DO_SET_ATTRIBUTES || !finds_damage(r, &row)) {
         plan_change(r, &row, &plan);
     }
 }

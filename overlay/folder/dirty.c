@@ -57,6 +57,13 @@ void gn_folder_dirty_add(struct gn_folder_dirty *d, const char *path, gn_time_us
     (void)ensure(d, path, due);
 }
 
+void gn_folder_dirty_suspect(struct gn_folder_dirty *d, const char *path, gn_time_us now)
+{
+    struct gn_folder_dirty_path *p = ensure(d, path, now + GN_FOLDER_QUIET); /* A write event may still arrive. */
+    if (p)
+        p->suspect = true;
+}
+
 const struct gn_folder_dirty_path *gn_folder_dirty_find(const struct gn_folder_dirty *d, const char *path)
 {
     if (gn_map_len(&d->paths) == 0)

@@ -13,6 +13,7 @@ struct gn_folder_dirty_path {
     char *path;
     gn_time_us since, due;
     bool written;
+    bool suspect; /* The file is hashed even if its fingerprint is unchanged, to look for damage. */
 };
 
 struct gn_folder_dirty {
@@ -29,6 +30,8 @@ void gn_folder_dirty_fini(struct gn_folder_dirty *d);
 void gn_folder_dirty_event(struct gn_folder_dirty *d, const char *path, gn_time_us now, bool written);
 /* Requests a scan of `path` at the time `due`, unless the path is dirty already. */
 void gn_folder_dirty_add(struct gn_folder_dirty *d, const char *path, gn_time_us due);
+/* Requests a scan that reads the file, because its bytes did not match its root. */
+void gn_folder_dirty_suspect(struct gn_folder_dirty *d, const char *path, gn_time_us now);
 /* Returns NULL if the path is not dirty. */
 const struct gn_folder_dirty_path *gn_folder_dirty_find(const struct gn_folder_dirty *d, const char *path);
 /* Returns true if `dir` or a path below it may have changed. */

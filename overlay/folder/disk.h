@@ -91,6 +91,8 @@ struct gn_folder_disk {
     /* Hashes a regular file, and fills `st` from the open descriptor. Returns GN_E_CHANGED if the path is not a regular
      * file, or if its size, mtime or ctime changed during the call. Must not block on a FIFO. */
     enum gn_err (*hash)(void *ctx, const char *path, struct gn_folder_root *root, struct gn_folder_stat *st);
+    /* Makes the next `hash` of a file read from the disk instead of the cache, if the system can do that. */
+    void (*uncache)(void *ctx, const char *path);
     /* Reads a whole regular file. Returns GN_E_LIMIT if it has more than `cap` bytes, and GN_E_INVALID if the path is
      * not a regular file. */
     enum gn_err (*read)(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len);

@@ -364,6 +364,20 @@ void gn_folder_engine_rescan(struct gn_folder_engine *e)
     e->tree_due = 0;
 }
 
+void gn_folder_engine_suspect(struct gn_folder_engine *e, gn_time_us now, const char *path)
+{
+    if (gn_folder_path_ok(gn_slice_str(path)))
+        gn_folder_dirty_suspect(&e->dirty, path, now);
+}
+
+void gn_folder_engine_check(struct gn_folder_engine *e)
+{
+    if (e->scan.check.state == GN_FOLDER_CHECK_RUNNING)
+        return;
+    e->scan.check = (struct gn_folder_check){.state = GN_FOLDER_CHECK_RUNNING};
+    gn_folder_engine_rescan(e);
+}
+
 /* Makes room in a full inbox. */
 static enum gn_err store_inbox(struct gn_folder_engine *e)
 {
@@ -492,7 +506,7 @@ enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now,
 static uint64_t count_blocked(const struct gn_folder_engine *e)
 {
     return count_of(e, GN_FOLDER_T_FAILED) + count_of(e, GN_FOLDER_T_UNREADABLE) + count_of(e, GN_FOLDER_T_LOCAL) +
-           e->dirty.busy;
+           count_of(e, GN_FOLDER_T_DAMAGED) + e->dirty.busy;
 }
 
 static enum gn_folder_state working_state(const struct gn_folder_engine *e)
@@ -534,9 +548,13 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .fetch_bytes = e->wants.open_bytes,
         .held = meta->held,
         .conflicts = meta->conflicts,
-        .problems = count_blocked(e) + count_of(e, GN_FOLDER_T_SKIPPED) + (meta->held > 0 ? missing : 0),
+        .problems = count_blocked(e) + count_of(e, GN_FOLDER_T_SKIPPED) + count_of(e, GN_FOLDER_T_REPAIRED) +
+                    (meta->held > 0 ? missing : 0),
         .trash_files = count_of(e, GN_FOLDER_T_TRASH),
         .trash_bytes = meta->trash_bytes,
+        .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
+        .damage_found = e->tree.damage_found,
+        .check = e->scan.check,
         .polling = e->tree.polling,
     };
     if (e->tree.missing)
@@ -555,8 +573,9 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
 
 void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder_problem_fn fn, void *data)
 {
-    static const enum gn_folder_table tables[] = {GN_FOLDER_T_FAILED, GN_FOLDER_T_UNREADABLE, GN_FOLDER_T_LOCAL,
-                                                  GN_FOLDER_T_MISSING, GN_FOLDER_T_SKIPPED};
+    static const enum gn_folder_table tables[] = {GN_FOLDER_T_DAMAGED, GN_FOLDER_T_FAILED,  GN_FOLDER_T_UNREADABLE,
+                                                  GN_FOLDER_T_LOCAL,   GN_FOLDER_T_MISSING, GN_FOLDER_T_REPAIRED,
+                                                  GN_FOLDER_T_SKIPPED};
     struct gn_folder_store *s = &e->store;
     size_t count = gn_folder_dirty_list_busy(&e->dirty, max, fn, data);
     gn_folder_store_begin(s);

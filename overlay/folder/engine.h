@@ -94,11 +94,16 @@ gn_time_us gn_folder_engine_deadline(const struct gn_folder_engine *e);
 
 /* Reports an event for `path`, which the engine examines after 300 ms without further events. Report the entry that
  * changed and not its parent, because a directory is scanned with everything below it. Report both paths of a rename.
- * `written` forces hashing. Set it for IN_MODIFY and IN_CLOSE_WRITE, and if served bytes fail verification. Paths in
+ * `written` forces hashing. Set it for IN_MODIFY and IN_CLOSE_WRITE, because it marks new bytes as an edit. Paths in
  * GN_FOLDER_OWN_DIR may be reported too. If too many paths are waiting, the engine scans the whole folder. */
 void gn_folder_engine_dirty(struct gn_folder_engine *e, gn_time_us now, const char *path, bool written);
 /* Requests a scan of the whole folder, for example after lost events. The engine also scans at start and hourly. */
 void gn_folder_engine_rescan(struct gn_folder_engine *e);
+/* Reports that the bytes of a file could not be read or did not match their root. The engine hashes the file, and
+ * publishes an edit or repairs the damage. */
+void gn_folder_engine_suspect(struct gn_folder_engine *e, gn_time_us now, const char *path);
+/* Starts to read all files and to repair the damaged ones, unless a check is running. The status shows the progress. */
+void gn_folder_engine_check(struct gn_folder_engine *e);
 
 /* ---- Inputs from the space ---- */
 
@@ -157,6 +162,14 @@ enum gn_folder_state {
     GN_FOLDER_MISSING, /* The root or its marker is missing, or the marker is older than the database. */
 };
 
+enum gn_folder_check_state { GN_FOLDER_CHECK_NONE, GN_FOLDER_CHECK_RUNNING, GN_FOLDER_CHECK_DONE };
+
+/* The progress or result of the latest gn_folder_engine_check. */
+struct gn_folder_check {
+    enum gn_folder_check_state state;
+    uint64_t files, bytes, damaged, unreadable;
+};
+
 struct gn_folder_status {
     enum gn_folder_state state;
     const char *reason;          /* A static sentence about a problem of the whole folder, or NULL. */
@@ -168,6 +181,9 @@ struct gn_folder_status {
     uint64_t conflicts;          /* Files on this disk that have a conflict name. */
     uint64_t problems;           /* Number of entries that gn_folder_engine_problems can list. */
     uint64_t trash_files, trash_bytes;
+    uint64_t damaged;      /* Files that are damaged and not repaired yet. */
+    uint64_t damage_found; /* Files that were found to be damaged since the engine started. */
+    struct gn_folder_check check;
     bool polling; /* True if some directories cannot be watched, so that the folder is scanned every minute. */
 };
 
@@ -182,6 +198,8 @@ enum gn_folder_reason {
     GN_FOLDER_DELETION_HELD,
     GN_FOLDER_SKIPPED,      /* The path is a special file or another mount. This does not prevent GN_FOLDER_SYNCED. */
     GN_FOLDER_LOCAL_CHANGE, /* A read-only member changed the path, and cannot publish the change. */
+    GN_FOLDER_DAMAGED,      /* The bytes have changed without a write, and no good copy has arrived yet. */
+    GN_FOLDER_REPAIRED,     /* The damaged bytes are in the trash. This does not prevent GN_FOLDER_SYNCED. */
 };
 
 struct gn_folder_problem {

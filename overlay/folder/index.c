@@ -7,7 +7,7 @@
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
 
-enum { HAS_BASE = 1, IS_MISSING = 2, IS_UNPUBLISHED = 4, HAD_PRIVATE_DIR = 8 };
+enum { HAS_BASE = 1, IS_MISSING = 2, IS_UNPUBLISHED = 4, HAD_PRIVATE_DIR = 8, IS_DAMAGED = 16 };
 
 /* ---- Records ---- */
 
@@ -86,6 +86,7 @@ static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, str
     const uint8_t flags = gn_reader_u8(&r);
     row->base.missing = (flags & IS_MISSING) != 0;
     row->base.unpublished = (flags & IS_UNPUBLISHED) != 0;
+    row->base.damaged = (flags & IS_DAMAGED) != 0;
     row->dir_mode = flags & HAD_PRIVATE_DIR ? GN_FOLDER_MODE_PRIVATE : 0U;
     if (flags & HAS_BASE) {
         gn_folder_content_read(&r, &row->base.content);
@@ -126,7 +127,8 @@ static void store_row(struct gn_folder_index *x, const struct gn_folder_row *row
     const size_t mark = x->store->scratch_used;
     struct gn_writer w = gn_folder_store_writer(x->store, (row->records_len + 1U) * GN_FOLDER_BODY_MAX);
     gn_writer_u8(&w, (uint8_t)((has_base ? HAS_BASE : 0) | (base->missing ? IS_MISSING : 0) |
-                               (base->unpublished ? IS_UNPUBLISHED : 0) | (row->dir_mode ? HAD_PRIVATE_DIR : 0)));
+                               (base->unpublished ? IS_UNPUBLISHED : 0) | (base->damaged ? IS_DAMAGED : 0) |
+                               (row->dir_mode ? HAD_PRIVATE_DIR : 0)));
     if (has_base) {
         gn_folder_content_write(&w, &base->content);
         gn_folder_stat_write(&w, &base->stat);
@@ -220,6 +222,14 @@ static void account(struct gn_folder_store *s, const char *path, const struct gn
     if (base->content.kind != GN_FOLDER_FILE || base->content.length == 0)
         return;
     s->meta.bytes += sign * base->content.length;
+    if (base->damaged) { /* A damaged file is not a source of its content. */
+        if (add)
+            gn_folder_problems_set(s, GN_FOLDER_T_DAMAGED,
+                                   (struct gn_folder_problem){.path = path, .reason = GN_FOLDER_DAMAGED});
+        else
+            gn_folder_problems_clear(s, GN_FOLDER_T_DAMAGED, path);
+        return;
+    }
     const uint8_t place = GN_FOLDER_IN_TREE;
     const struct gn_folder_path_id id = gn_folder_path_id(value);
     key = gn_folder_key_root(GN_FOLDER_T_ROOTS, &base->content.root);
@@ -235,7 +245,8 @@ static void update_derived(struct gn_folder_store *s, const struct gn_folder_row
 {
     const struct gn_folder_base *old = &row->stored_base, *base = &row->base;
     const bool same_content = gn_folder_content_eq(&old->content, &base->content);
-    if (!same_content || (base->content.kind != GN_FOLDER_ABSENT && old->stat.inode != base->stat.inode)) {
+    if (!same_content || old->damaged != base->damaged ||
+        (base->content.kind != GN_FOLDER_ABSENT && old->stat.inode != base->stat.inode)) {
         account(s, row->path, old, false);
         account(s, row->path, base, true);
     }

@@ -108,6 +108,12 @@ static enum gn_folder_action choose_action(const struct gn_folder_plan *plan, co
 struct gn_folder_plan gn_folder_plan_path(const struct gn_folder_actors *actors, const struct gn_folder_row *row)
 {
     struct gn_folder_plan plan = {.held = gn_folder_plan_find(row, &row->base.content)};
+    if (row->base.damaged && !row->base.missing && plan.held) { /* The repair precedes every other change. */
+        plan.action = GN_FOLDER_DO_INSTALL;
+        plan.goal = row->base.content;
+        plan.winner = plan.held;
+        return plan;
+    }
     choose_goal(&plan, row);
     plan.action = choose_action(&plan, actors, row);
     return plan;

@@ -70,6 +70,9 @@ static const struct {
     [GN_FOLDER_DELETION_HELD] = {"held", "was deleted here, and the deletion awaits confirmation"},
     [GN_FOLDER_SKIPPED] = {"skipped", "is a special file or another mount, and is not synced"},
     [GN_FOLDER_LOCAL_CHANGE] = {"local_change", "was changed here, but this member is read-only"},
+    [GN_FOLDER_DAMAGED] = {"damaged", "is damaged on this disk, and waits for a good copy from another member"},
+    [GN_FOLDER_REPAIRED] = {"repaired",
+                            "was damaged on this disk and has been replaced. The damaged bytes are in the trash"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

@@ -1,6 +1,7 @@
 /* overlay/folder/problems.h - the tables of paths that could not be synced, with the reason for each.
  *
- * `table` is GN_FOLDER_T_FAILED, GN_FOLDER_T_UNREADABLE, GN_FOLDER_T_SKIPPED or GN_FOLDER_T_LOCAL.
+ * `table` is GN_FOLDER_T_FAILED, GN_FOLDER_T_UNREADABLE, GN_FOLDER_T_SKIPPED, GN_FOLDER_T_LOCAL, GN_FOLDER_T_DAMAGED
+ * or GN_FOLDER_T_REPAIRED.
  */
 #ifndef GN_OVERLAY_FOLDER_PROBLEMS_H
 #define GN_OVERLAY_FOLDER_PROBLEMS_H

@@ -15,6 +15,7 @@ struct gn_folder_base {
     struct gn_folder_vector vector;   /* All versions that this disk has held. A deletion keeps the vector. */
     bool missing;                     /* The path has left the disk, but its removal is not published yet. */
     bool unpublished;                 /* A read-only member created or changed the content. */
+    bool damaged;                     /* The file has the fingerprint of the content, but other bytes. */
 };
 
 struct gn_folder_row_record {

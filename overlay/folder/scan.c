@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "overlay/folder/damage.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
@@ -15,17 +16,19 @@ enum origin {
     LISTED,   /* The listing of its parent contains it. */
     UNLISTED, /* It has a row, but the listing of its parent lacks it. */
     DIRTY,
+    SUSPECT, /* It is dirty, and may be damaged. */
 };
 
 void gn_folder_scan_reset(struct gn_folder_scan *s)
 {
     gn_buffer_fini(&s->stack, s->local.store->alloc);
     s->stack = (struct gn_buffer){0};
-    s->full = false;
+    s->full = s->check_started = false;
 }
 
 static void report(struct gn_folder_scan *s, const char *path, enum gn_folder_reason reason, enum gn_err err)
 {
+    s->check.unreadable += s->check_started && reason == GN_FOLDER_UNREADABLE ? 1U : 0U;
     const enum gn_folder_table table = reason == GN_FOLDER_LOCAL_CHANGE ? GN_FOLDER_T_LOCAL
                                        : reason >= GN_FOLDER_SKIPPED    ? GN_FOLDER_T_SKIPPED
                                                                         : GN_FOLDER_T_UNREADABLE;
@@ -115,8 +118,9 @@ static struct gn_folder_content attributes_of(const struct gn_folder_stat *st, c
     return c;
 }
 
-/* Finds the content of a file. A file below a moved directory keeps its fingerprint, and is not hashed again. */
-static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content *out, const struct gn_folder_row *row,
+/* Finds the content of a file, and updates the row's `damaged`. A file below a moved directory keeps its fingerprint,
+ * and is not hashed again. */
+static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content *out, struct gn_folder_row *row,
                              const struct gn_folder_stat *st)
 {
     struct gn_folder_row origin;
@@ -127,6 +131,7 @@ static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content 
         const struct gn_folder_dirty_path *dirty = gn_folder_dirty_find(s->local.dirty, origin.path);
         if (!dirty || !dirty->written) {
             *out = origin.base.content;
+            row->base.damaged = origin.base.damaged;
             s->found_moves = true;
             return GN_OK;
         }
@@ -136,6 +141,10 @@ static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content 
     const enum gn_err err = gn_folder_tree_hash(s->local.tree, row->path, &root, &hashed);
     if (err != GN_OK || !gn_folder_stat_eq(&hashed, st))
         return err != GN_OK ? err : GN_E_CHANGED;
+    const struct gn_folder_base *known = moved ? &origin.base : &row->base;
+    row->base.damaged = gn_folder_damage_is_known(known, st, &root);
+    if (row->base.damaged)
+        root = known->content.root;
     moved = moved && memcmp(&origin.base.content.root, &root, sizeof root) == 0;
     s->found_moves = s->found_moves || moved;
     *out = attributes_of(st, moved && row->base.content.kind != GN_FOLDER_FILE ? &origin.base : &row->base);
@@ -173,6 +182,7 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
         return false;
     }
     row->base.stat = *st;
+    row->base.damaged = row->base.damaged && st->kind == GN_FOLDER_FILE;
     if (is_unchanged(&content, &row->base.content) && !(row->base.unpublished && s->local.author->writable)) {
         row->base.missing = false;
         gn_folder_index_save(s->local.index, row);
@@ -193,7 +203,22 @@ static bool mark_missing(struct gn_folder_index *x, struct gn_folder_row *row, v
     return true;
 }
 
-static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st)
+/* Reads a file whose fingerprint matches its base. */
+static void look_for_damage(struct gn_folder_scan *s, struct gn_folder_row *row)
+{
+    s->local.tree->disk.uncache(s->local.tree->disk.ctx, row->path);
+    const enum gn_err err = gn_folder_damage_verify(&s->local, row);
+    if (err != GN_OK && err != GN_E_CORRUPT) {
+        read_failed(s, row->path, err);
+    } else if (s->check_started) {
+        s->check.files++;
+        s->check.bytes += row->base.content.length;
+        s->check.damaged += err == GN_E_CORRUPT ? 1U : 0U;
+    }
+}
+
+static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st,
+                          enum origin origin)
 {
     const struct gn_folder_meta *meta = &s->local.store->meta;
     const struct gn_folder_base *base = &row->base;
@@ -209,6 +234,8 @@ static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, c
         }
         if (!gn_folder_index_has_parent(s->local.index, row->path) || !update_base(s, row, st))
             return;
+    } else if (st->kind == GN_FOLDER_FILE && (origin == SUSPECT || (origin == LISTED && s->check_started))) {
+        look_for_damage(s, row);
     }
     if (base->unpublished && !gn_folder_problems_has(s->local.store, GN_FOLDER_T_LOCAL, row->path))
         report(s, row->path, GN_FOLDER_LOCAL_CHANGE, GN_OK);
@@ -223,7 +250,7 @@ static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum 
     enum gn_err err = GN_OK;
     if (origin == LISTED)
         err = gn_folder_tree_stat(s->local.tree, row->path, &st);
-    else if (origin == DIRTY || had != GN_FOLDER_ABSENT)
+    else if (origin >= DIRTY || had != GN_FOLDER_ABSENT)
         err = gn_folder_tree_stat_exact(s->local.tree, row->path, &st);
     if (gn_folder_rules_ignore(s->local.rules, row->path, st.kind != GN_FOLDER_ABSENT ? st.kind : had)) {
         if (had != GN_FOLDER_ABSENT)
@@ -241,7 +268,7 @@ static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum 
             s->found_missing = true;
         }
     } else {
-        visit_present(s, row, &st);
+        visit_present(s, row, &st, origin);
     }
 }
 
@@ -266,7 +293,7 @@ static void visit(struct gn_folder_scan *s, const char *path, enum origin origin
         enter_dir(s, path);
         return;
     }
-    if (origin == DIRTY) {
+    if (origin >= DIRTY) {
         const char *parent = gn_folder_store_string(store, gn_folder_path_parent(path));
         gn_folder_problems_clear(store, GN_FOLDER_T_UNREADABLE, path);
         gn_folder_problems_clear(store, GN_FOLDER_T_SKIPPED, path);
@@ -295,13 +322,14 @@ static void push_dirty(void *data, const struct gn_folder_dirty_path *p)
 {
     struct gn_folder_scan *s = data;
     const size_t mark = s->local.store->scratch_used;
-    gn_folder_store_push(s->local.store, &s->stack, p->path, DIRTY);
+    gn_folder_store_push(s->local.store, &s->stack, p->path, p->suspect || s->check_started ? SUSPECT : DIRTY);
     /* A long write or a mapped file changes bytes after the timestamps were set. */
     if (p->written) {
         struct gn_folder_row row;
         gn_folder_index_load(s->local.index, &row, p->path);
         if (row.base.content.kind == GN_FOLDER_FILE) {
             row.base.stat.ctime_ns = GN_FOLDER_UNVERIFIED;
+            row.base.damaged = false;
             gn_folder_index_save(s->local.index, &row);
         }
     }
@@ -330,6 +358,9 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
     }
     if (!s->full && tree->now >= next_full_scan(s)) {
         s->full = true;
+        s->check_started = s->check.state == GN_FOLDER_CHECK_RUNNING;
+        if (s->check_started)
+            s->check = (struct gn_folder_check){.state = GN_FOLDER_CHECK_RUNNING};
         s->local.dirty->everything = tree->polling = false;
         (void)tree->disk.watch(tree->disk.ctx, GN_FOLDER_OWN_DIR);
         gn_folder_store_push(store, &s->stack, "", LISTED);
@@ -346,6 +377,8 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
     }
     if (s->stack.len > 0)
         return false;
+    if (s->check_started)
+        s->check.state = GN_FOLDER_CHECK_DONE;
     if (s->full) {
         s->full_at = tree->now;
         store->meta.joining = store->meta.joining && s->local.dirty->everything;

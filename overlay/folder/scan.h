@@ -15,6 +15,8 @@ struct gn_folder_scan {
     bool found_missing;     /* The pass found a path whose base has left the disk. */
     uint64_t files_before;  /* Number of files when the pass started. */
     gn_time_us full_at;     /* The time at which the latest full pass ended. */
+    struct gn_folder_check check; /* While the check runs, the full pass reads every file. */
+    bool check_started;           /* The current full pass belongs to the check. */
 };
 
 /* Ends the current pass, and frees its memory. */

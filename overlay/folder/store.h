@@ -41,6 +41,8 @@ enum gn_folder_table {
     GN_FOLDER_T_BROKEN,     /* Merged groups of which a batch has left the space. */
     GN_FOLDER_T_RETIRED,    /* Own groups that a compaction has replaced. */
     GN_FOLDER_T_LOCAL,      /* Paths that a read-only member has changed. */
+    GN_FOLDER_T_DAMAGED,    /* Paths whose base is damaged. */
+    GN_FOLDER_T_REPAIRED,   /* Paths whose damaged bytes are in the trash. */
     GN_FOLDER_TABLES = 32,  /* The number of counters that the stored format has for tables. */
 };
 

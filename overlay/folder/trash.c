@@ -7,6 +7,7 @@
 
 #include "base/hex.h"
 #include "overlay/folder/path.h"
+#include "overlay/folder/problems.h"
 
 #define DAY_S UINT64_C(86400)
 #define KEEP_S (30U * DAY_S)
@@ -19,10 +20,13 @@
 #define SLOT_NAME_MAX 100U
 #define COPY_NAME_TRIES 100U
 
+enum { WAS_REMOVED = 1, WAS_DAMAGED = 2 };
+
 struct entry {
     uint64_t serial;
     gn_wall_s trashed_at;
     bool removed;                     /* The file was removed, and not replaced. */
+    bool damaged;                     /* The file was damaged in the tree. Its content is unknown. */
     struct gn_folder_content content; /* The kind is GN_FOLDER_ABSENT if the content is unknown. */
     struct gn_folder_stat stat;       /* The fingerprint in the trash at which the content is known to be right. */
     const char *path;
@@ -58,7 +62,9 @@ static bool decode(struct gn_folder_store *s, struct entry *e, struct gn_slice v
     gn_reader_init(&r, value);
     e->serial = gn_reader_u64(&r);
     e->trashed_at = gn_reader_u64(&r);
-    e->removed = gn_reader_u8(&r) != 0;
+    const uint8_t flags = gn_reader_u8(&r);
+    e->removed = (flags & WAS_REMOVED) != 0;
+    e->damaged = (flags & WAS_DAMAGED) != 0;
     gn_folder_content_read(&r, &e->content);
     gn_folder_stat_read(&r, &e->stat);
     e->path = gn_folder_string_read(&r);
@@ -111,7 +117,7 @@ static void save(struct gn_folder_store *s, const struct entry *e)
         s->meta.trash_bytes += e->content.length;
     gn_writer_u64(&w, e->serial);
     gn_writer_u64(&w, e->trashed_at);
-    gn_writer_u8(&w, e->removed ? 1U : 0U);
+    gn_writer_u8(&w, (uint8_t)((e->removed ? WAS_REMOVED : 0) | (e->damaged ? WAS_DAMAGED : 0)));
     gn_folder_content_write(&w, &e->content);
     gn_folder_stat_write(&w, &e->stat);
     gn_folder_string_write(&w, e->path);
@@ -125,6 +131,8 @@ static void drop(struct gn_folder_store *s, const struct entry *e)
     const struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_TRASH, e->serial);
     if (gn_folder_store_del(s, &key))
         s->meta.trash_bytes -= e->content.length;
+    if (e->damaged)
+        gn_folder_problems_clear(s, GN_FOLDER_T_REPAIRED, e->path);
     set_findable(s, e, false);
 }
 
@@ -198,6 +206,8 @@ static bool verify(struct gn_folder_trash *t, struct entry *e, bool thorough)
     } else if (st.kind == GN_FOLDER_SYMLINK && gn_folder_stat_eq_moved(&st, &e->stat)) {
         return true;
     }
+    /* Other bytes under the same fingerprint may be damage, so they must not take the file's own name. */
+    e->removed = e->removed && !gn_folder_stat_eq(&st, &e->stat);
     e->stat.mtime_ns = st.mtime_ns;
     give_back(t, e);
     return false;
@@ -222,8 +232,14 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
     /* A different fingerprint means that the user changed the file just before it was displaced. */
     const bool expected =
         gn_folder_tree_stat(tree, e.slot, &e.stat) == GN_OK && gn_folder_stat_eq_moved(&e.stat, &row->base.stat);
-    if (!expected)
+    if (!expected) {
         e.stat = (struct gn_folder_stat){0};
+    } else if (row->base.damaged) {
+        e.damaged = true;
+        e.content.kind = GN_FOLDER_ABSENT;
+        gn_folder_problems_set(tree->store, GN_FOLDER_T_REPAIRED,
+                               (struct gn_folder_problem){.path = row->path, .reason = GN_FOLDER_REPAIRED});
+    }
     save(tree->store, &e);
     if (!expected)
         (void)verify(t, &e, true);
@@ -231,6 +247,17 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
 }
 
 /* ---- Moves ---- */
+
+/* New attributes make the scanner read a moved file again, and it would take damage for an edit. */
+static bool can_take(struct gn_folder_trash *t, const struct entry *e, const struct gn_folder_content *content)
+{
+    struct gn_folder_root root;
+    struct gn_folder_stat st;
+    if (e->stat.mode == content->mode && e->stat.mtime_ns == content->mtime_ns)
+        return true;
+    return gn_folder_tree_hash(t->local.tree, e->slot, &root, &st) == GN_OK &&
+           memcmp(&root, &content->root, sizeof root) == 0;
+}
 
 const char *gn_folder_trash_take(struct gn_folder_trash *t, uint64_t *serial, struct gn_folder_stat *st,
                                  const struct gn_folder_content *content)
@@ -241,7 +268,8 @@ const char *gn_folder_trash_take(struct gn_folder_trash *t, uint64_t *serial, st
     for (unsigned i = 0; i < TAKE_TRIES && gn_folder_store_next(s, &c); i++) {
         if (load(s, &e, UINT64_MAX - gn_load_u64(c.key.b + c.prefix_len)) && e.removed &&
             age_of(t, &e) < TAKE_WITHIN_S && gn_folder_content_eq(&e.content, content) &&
-            gn_folder_tree_stat(t->local.tree, e.slot, st) == GN_OK && gn_folder_stat_eq(st, &e.stat)) {
+            gn_folder_tree_stat(t->local.tree, e.slot, st) == GN_OK && gn_folder_stat_eq(st, &e.stat) &&
+            can_take(t, &e, content)) {
             set_findable(s, &e, false);
             *serial = e.serial;
             return e.slot;
@@ -351,7 +379,7 @@ enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path,
     struct entry e;
     struct gn_folder_cursor c = entries_from(s, 0);
     while (next_entry(s, &c, &e)) {
-        if (gn_folder_path_within(e.path, path))
+        if (e.damaged ? strcmp(e.path, path) == 0 : gn_folder_path_within(e.path, path))
             gn_folder_store_append(s, &serials, &c.key.b[1], 8);
     }
     enum gn_err failure = GN_E_NOT_FOUND;

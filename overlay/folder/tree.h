@@ -20,8 +20,9 @@ struct gn_folder_tree {
     struct gn_folder_disk disk;
     struct gn_folder_store *store;
     struct gn_id folder;
-    gn_time_us now;      /* The time of the current step. */
-    uint64_t bytes_read; /* Bytes that the current step has hashed. */
+    gn_time_us now;        /* The time of the current step. */
+    uint64_t bytes_read;   /* Bytes that the current step has hashed. */
+    uint64_t damage_found; /* Number of files that were found to be damaged in this run. */
     int64_t granularity_ns;
     const char *missing;       /* The reason why the directory cannot be used, or NULL. */
     enum gn_err missing_error; /* The error behind `missing`. */

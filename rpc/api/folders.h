@@ -26,6 +26,12 @@ struct gn_api_folder_member {
     const char *reason; /* Why the member cannot sync, or NULL. */
 };
 
+/* The progress or result of the latest check since the folder started. */
+struct gn_api_folder_check {
+    const char *state; /* "none", "running" or "done". */
+    uint64_t files, bytes, damaged, unreadable;
+};
+
 struct gn_api_folder {
     struct gn_id id;
     const char *path;
@@ -38,6 +44,8 @@ struct gn_api_folder {
     uint64_t pending;       /* Paths that wait to be scanned or changed. */
     uint64_t pending_bytes; /* Content that must still be downloaded. */
     uint64_t held;          /* Deletions that wait for the user's confirmation. */
+    uint64_t damaged;       /* Files that are damaged and not repaired yet. */
+    struct gn_api_folder_check check;
     uint64_t trash_files, trash_bytes;
     uint64_t received_bytes, sent_bytes; /* Content transferred since the node started. */
     uint64_t problems_total;
@@ -56,7 +64,13 @@ struct gn_api_folder_add {
     const char *ticket; /* An unvalidated ticket of the folder to join, or NULL to create a new synced folder. */
 };
 
-enum gn_api_folder_action { GN_API_FOLDER_PAUSE, GN_API_FOLDER_RESUME, GN_API_FOLDER_CONFIRM, GN_API_FOLDER_SCAN };
+enum gn_api_folder_action {
+    GN_API_FOLDER_PAUSE,
+    GN_API_FOLDER_RESUME,
+    GN_API_FOLDER_CONFIRM,
+    GN_API_FOLDER_SCAN,
+    GN_API_FOLDER_CHECK
+};
 struct gn_api_folder_control {
     struct gn_id folder;
     enum gn_api_folder_action action;

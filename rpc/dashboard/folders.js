@@ -46,6 +46,7 @@ function controls(id, current, refresh) {
     control("Confirm the deletions", (f) => f.state === "held", "POST", "/confirm", (f) => `Delete ${count(f.held, "file")} on all members?`),
     control("Use the current directory", (f) => f.state === "missing", "POST", "/confirm",
       (f) => `Sync the directory that is now at ${f.path}? Its files will be merged with those of the other members.`),
+    control("Check for damage", (f) => !["paused", "missing"].includes(f.state) && f.check.state !== "running", "POST", "/check"),
     control("Pause", (f) => f.state !== "paused", "POST", "/pause"),
     control("Resume", (f) => f.state === "paused", "POST", "/resume"),
     control("Stop syncing", () => true, "DELETE", "", (f) => `Stop syncing ${f.path}? The files stay on the disk.`
@@ -60,6 +61,8 @@ function details(folder, refresh) {
     ["Permission", (f) => ROLES[f.role]],
     ["Waiting", (f) => (f.pending ? `${count(f.pending, "path")}, ${bytes(f.pending_bytes)} to download` : "nothing")],
     ["Trash", (f) => `${count(f.trash_files, "file")}, ${bytes(f.trash_bytes)}`],
+    ["Check for damage", ({ check }) => (check.state === "none" ? "not run since the start"
+      : `${check.state}, ${count(check.files, "file")} read, ${check.damaged} damaged, ${check.unreadable} unreadable`)],
     ["Transferred since the start", (f) => `${bytes(f.received_bytes)} received, ${bytes(f.sent_bytes)} sent`],
   ].map(([name, value]) => ({ name, value, element: h("dd", { class: "long" }) }));
   const problems = new Table("Paths that need attention", [

@@ -12,11 +12,14 @@ static GN_JSON_TABLE(problem_json, struct gn_api_folder_problem, NULL, GN_FIELD(
 static GN_JSON_TABLE(member_json, struct gn_api_folder_member, NULL, GN_FIELD(id), GN_FIELD(reached),
                      GN_FIELD(state, GN_NULLABLE), GN_FIELD(reason, GN_NULLABLE));
 
+static GN_JSON_TABLE(check_json, struct gn_api_folder_check, NULL, GN_FIELD(state, .choices = "none|running|done"),
+                     GN_FIELD(files), GN_FIELD(bytes), GN_FIELD(damaged), GN_FIELD(unreadable));
 static GN_JSON_TABLE(folder_json, struct gn_api_folder, "Folder", GN_FIELD(id),
                      GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(role, .choices = "owner|writer|reader"),
                      GN_FIELD(state, .choices = GN_API_FOLDER_STATES), GN_FIELD(detail, GN_NULL_IF_ZERO),
                      GN_FIELD(blocked_by, GN_NULL_IF_ZERO), GN_FIELD(files), GN_FIELD(bytes), GN_FIELD(pending),
-                     GN_FIELD(pending_bytes), GN_FIELD(held), GN_FIELD(trash_files), GN_FIELD(trash_bytes),
+                     GN_FIELD(pending_bytes), GN_FIELD(held), GN_FIELD(damaged),
+                     GN_FIELD_OBJECT("check", check, check_json), GN_FIELD(trash_files), GN_FIELD(trash_bytes),
                      GN_FIELD(received_bytes), GN_FIELD(sent_bytes), GN_FIELD(problems_total),
                      GN_FIELD_LIST("problems", problems, problems_len, problem_json),
                      GN_FIELD_LIST("members", members, members_len, member_json));
@@ -66,6 +69,11 @@ static void begin_confirm(struct gn_rpc_task *t, void *request)
 static void begin_scan(struct gn_rpc_task *t, void *request)
 {
     control_folder(t, request, GN_API_FOLDER_SCAN);
+}
+
+static void begin_check(struct gn_rpc_task *t, void *request)
+{
+    control_folder(t, request, GN_API_FOLDER_CHECK);
 }
 
 static GN_JSON_TABLE(invite_json, struct gn_api_folder_invite, NULL, GN_FIELD(folder, GN_IN_PATH),
@@ -127,6 +135,8 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
      GN_RPC_PLAIN(folder_leave, folder_id_json, gn_json_none), .status = 204},
     {GN_HTTP_POST, "/v1/folders/{folder}/scan",
      "Make all members look for changes that cause no event, and get the state", CONTROL(begin_scan)},
+    {GN_HTTP_POST, "/v1/folders/{folder}/check", "Start to read all files of a folder, and to repair damaged ones",
+     CONTROL(begin_check)},
     {GN_HTTP_POST, "/v1/folders/{folder}/pause", "Pause a folder", CONTROL(begin_pause)},
     {GN_HTTP_POST, "/v1/folders/{folder}/resume", "Resume a paused folder", CONTROL(begin_resume)},
     {GN_HTTP_POST, "/v1/folders/{folder}/confirm", "Send the held deletions, or accept a replaced directory",

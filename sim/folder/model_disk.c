@@ -240,6 +240,15 @@ void gn_fdisk_write_inode(struct gn_fdisk *d, uint64_t number, const char *text,
     (void)end_operation(d);
 }
 
+void gn_fdisk_damage(struct gn_fdisk *d, const char *path)
+{
+    struct gn_fdisk_inode inode;
+    GN_CHECK(gn_fdisk_find(d, path, &inode) && inode.stat.size > 0);
+    inode.data[0] = '#';
+    save(d, &inode);
+    (void)end_operation(d);
+}
+
 /* ---- Operations ---- */
 
 struct gn_folder_root gn_fdisk_root(const char *text)
@@ -300,6 +309,12 @@ static enum gn_err disk_hash(void *ctx, const char *path, struct gn_folder_root 
     *st = p.inode.stat;
     d->hashes++;
     return GN_OK;
+}
+
+static void disk_uncache(void *ctx, const char *path)
+{
+    (void)ctx; /* The model has no cache. */
+    (void)path;
 }
 
 static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len)
@@ -457,6 +472,7 @@ struct gn_folder_disk gn_fdisk_interface(struct gn_fdisk *d)
                                    .list = disk_list,
                                    .watch = disk_watch,
                                    .hash = disk_hash,
+                                   .uncache = disk_uncache,
                                    .read = disk_read,
                                    .read_link = disk_read_link,
                                    .write = disk_write,

@@ -64,6 +64,8 @@ bool gn_fdisk_inode(const struct gn_fdisk *d, uint64_t number, struct gn_fdisk_i
 void gn_fdisk_walk(const struct gn_fdisk *d, const char *dir, bool with_own, gn_fdisk_walk_fn fn, void *data);
 /* Overwrites a file through an open descriptor, wherever the file is now. `flags` are GN_FDISK_KEEP_* bits. */
 void gn_fdisk_write_inode(struct gn_fdisk *d, uint64_t number, const char *text, unsigned flags);
+/* Replaces a file's first byte with '#', without an event or a change of its fingerprint. */
+void gn_fdisk_damage(struct gn_fdisk *d, const char *path);
 /* Creates a special file or a mount point. */
 enum gn_err gn_fdisk_make_other(struct gn_fdisk *d, const char *path, enum gn_folder_kind kind);
 /* Works like "rm -r". */

@@ -318,6 +318,8 @@ static bool try_candidate(void *data, const char *path)
     if (gn_fdisk_find(&search->holder->disk, path, &search->file) && search->file.stat.kind == GN_FOLDER_FILE) {
         const struct gn_folder_root root = gn_fdisk_root(search->file.data);
         search->found = memcmp(&root, search->root, sizeof root) == 0;
+        if (!search->found)
+            gn_folder_engine_suspect(search->holder->engine, search->holder->swarm->now, path);
     }
     return !search->found;
 }

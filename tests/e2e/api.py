@@ -184,6 +184,7 @@ def ask_about_folders(api):
     folder = api.ask("POST", "/v1/folders", {"path": root})["id"]
     wait_for("the first scan", lambda: api.ask("GET", "/v1/folders/{folder}", folder=folder)["state"] == "alone")
     api.ask("POST", "/v1/folders/{folder}/scan", folder=folder)
+    api.ask("POST", "/v1/folders/{folder}/check", folder=folder)
     api.ask("POST", "/v1/folders/{folder}/tickets", {"write": True, "name": "laptop"}, folder=folder)
     check(api.ask("GET", "/v1/folders/{folder}/writers", folder=folder)["writers"], "the writer is not listed")
     api.ask("DELETE", "/v1/folders/{folder}/writers/{writer}", query="?force=1", folder=folder, writer="laptop")

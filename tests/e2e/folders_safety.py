@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from disks import enter_namespace
-from folders import settle, start
+from folders import Member, say, settle, start
 from libswarm import Swarm, check, main, wait_for
 
 
@@ -32,10 +32,39 @@ def wait_fails_and_names_a_member_that_is_stuck():
         swarm.drain()
 
 
+def check_repairs_a_bad_sector():
+    if "GN_DISKS_WRAPPED" not in os.environ or not shutil.which("mkfs.ext4"):
+        return "SKIPPED: needs root and mkfs.ext4"
+    with Swarm() as swarm:
+        image, mount, good = pathlib.Path(swarm.dir, "image"), pathlib.Path(swarm.dir, "disk"), os.urandom(100_000)
+        mount.mkdir()
+        subprocess.run(["mkfs.ext4", "-q", image, "8M"], check=True, capture_output=True)
+        if subprocess.run(["mount", "-o", "loop", image, mount], capture_output=True, check=False).returncode:
+            return "SKIPPED: no loop device"
+        try:
+            a, = start(swarm)
+            b = Member(swarm.start(1)[0], mount / "files")
+            (a.root / "photo").write_bytes(good)
+            say(b.node, "folder", "join", a.folder("invite", "--write"), b.root)
+            b.reach("synced")
+            check("damaged   0" in b.folder("check"), "an intact folder")
+            with open(image, "r+b") as file:
+                file.seek(file.read().index(good[8192:8224]))
+                file.write(bytes(512))
+            a.folder("pause")
+            check("cannot repair 1" in b.folder("check", code=1), "a check without a good copy")
+            a.folder("resume")
+            check(settle(b, a)["photo"][0] == good and "damaged bytes" in b.folder("status"), "the repair")
+            swarm.drain()
+        finally:
+            subprocess.run(["umount", "--lazy", mount], check=False)
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
         wait_fails_and_names_a_member_that_is_stuck,
+        check_repairs_a_bad_sector,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])

@@ -709,6 +709,63 @@ TEST(without_watches_the_folder_is_scanned_every_minute)
     EXPECT_EVERYWHERE("x=1");
 }
 
+/* ---- Damage ---- */
+
+TEST(damage_that_a_transfer_reveals_is_repaired_and_never_published)
+{
+    gn_fmember_stop(c);
+    put(a, "x", "good");
+    settle();
+    const uint64_t published = swarm.published;
+    gn_fdisk_damage(&a->disk, "x");
+    gn_fmember_start(c);
+    settle();
+    EXPECT_EVERYWHERE("x=good");
+    assert_string_equal(problems(a), "x:repaired");
+    assert_int_equal(status(a).trash_files, 1);
+    swarm.now += GN_MINUTES(31U * 24U * 60U);
+    settle();
+    assert_int_equal(swarm.published, published);
+    assert_string_equal(problems(a), "");
+}
+
+TEST(a_damaged_file_stays_until_a_good_copy_is_reachable_even_if_it_is_renamed)
+{
+    put(a, "x", "good");
+    put(a, "y", "fine");
+    settle();
+    a->partition = 1;
+    gn_fdisk_damage(&a->disk, "x");
+    gn_folder_engine_check(a->engine);
+    settle();
+    assert_true(status(a).check.state == GN_FOLDER_CHECK_DONE && status(a).check.files == 2 &&
+                status(a).check.damaged == 1);
+    assert_string_equal(problems(a), "x:damaged x:unavailable@a");
+    set_attributes(a, "x", GN_FOLDER_MODE_PRIVATE, inode_at(a, "x").stat.mtime_ns);
+    restart(a);
+    settle();
+    mv(a, "x", "z");
+    settle();
+    EXPECT_TREE(a, "y=fine z=#ood");
+    a->partition = 0;
+    run(GN_MINUTES(2));
+    EXPECT_EVERYWHERE("y=fine z=good");
+}
+
+TEST(changes_of_other_members_do_not_turn_damage_into_an_edit)
+{
+    put(a, "chmod", "one");
+    put(a, "moved", "two");
+    settle();
+    gn_fdisk_damage(&b->disk, "chmod");
+    gn_fdisk_damage(&b->disk, "moved");
+    set_attributes(a, "chmod", GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    mv(a, "moved", "new");
+    set_attributes(a, "new", GN_FOLDER_MODE_EXEC, DAY_NS);
+    settle();
+    EXPECT_EVERYWHERE("chmod=one new=two");
+}
+
 /* ---- Moves and costs ---- */
 
 TEST(a_moved_tree_is_neither_hashed_nor_copied_nor_sent)
@@ -1106,6 +1163,9 @@ int main(void)
         CASE(records_that_a_revocation_drops_are_published_again),
         CASE(a_group_acts_only_when_it_is_complete),
         CASE(a_database_of_format_1_opens_and_gets_the_new_tables),
+        CASE(damage_that_a_transfer_reveals_is_repaired_and_never_published),
+        CASE(a_damaged_file_stays_until_a_good_copy_is_reachable_even_if_it_is_renamed),
+        CASE(changes_of_other_members_do_not_turn_damage_into_an_edit),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };

@@ -1,0 +1,20 @@
+/* overlay/folder/damage.h - detects files whose bytes have changed although nobody wrote to them.
+ *
+ * Bytes are damage, and not an edit, if the size, mtime, ctime and inode are unchanged and no write event occurred. A
+ * damaged file is never published or served. It stays in place until the planner has the good content, and then moves
+ * to the trash.
+ */
+#ifndef GN_OVERLAY_FOLDER_DAMAGE_H
+#define GN_OVERLAY_FOLDER_DAMAGE_H
+
+#include "overlay/folder/local.h"
+
+/* Reads the row's file from the disk, and saves the row if the file has become damaged or intact. Returns GN_OK if the
+ * file is intact, GN_E_CORRUPT if it is damaged, GN_E_CHANGED if it may have been edited, or the error of the disk. */
+enum gn_err gn_folder_damage_verify(const struct gn_folder_local *local, struct gn_folder_row *row);
+/* Returns true if a file with the fingerprint `st` and the hash `root` is the damaged file of `base`, after a
+ * rename or a change of its permissions. */
+bool gn_folder_damage_is_known(const struct gn_folder_base *base, const struct gn_folder_stat *st,
+                               const struct gn_folder_root *root);
+
+#endif
