@@ -63,7 +63,8 @@ struct gn_node {
     struct gn_traversal_nat *nat;      /* LAN discovery, port mapping and STUN. NULL once the shutdown has started. */
     struct gn_mutable_writing *writes; /* Signed writes that are running or queued behind a write to the same key. */
     struct gn_list activities;
-    size_t holds_len; /* Number of keys that kv_hold calls are currently renewing. */
+    size_t holds_len;     /* Number of keys that kv_hold calls are currently renewing. */
+    size_t delayed_bytes; /* Memory of the requests that wait for the first sync of a space. */
     uint8_t net_id[16];
     struct gn_crypto crypto; /* Signs records with the node's identity key. */
     struct gn_sodium_identity identity;

@@ -15,6 +15,7 @@ struct export
     struct gn_rpc_target listing;
     bool as_pairs;
     size_t printed;
+    bool is_incomplete, is_offline; /* The state of the replica when the first page was read. */
 };
 
 static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
@@ -87,6 +88,19 @@ static int next_page(const struct export *ex, json_t **page, const char *prefix)
                           GN_CLI_LOOKUP_TIMEOUT, NULL, page);
 }
 
+static int report_export(const struct export *ex)
+{
+    if (ex->is_incomplete && !ex->is_offline)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "kv export: this replica is incomplete, because it has never synced. The output has only "
+                           "%zu key%s. Wait for the others with 'ghostnet kv space wait'",
+                           ex->printed, gn_cli_plural((double)ex->printed));
+    if (ex->is_incomplete)
+        gn_cli_say(ex->cli, "warning: this replica is incomplete, because it has never synced. Keys may be missing");
+    gn_cli_say(ex->cli, "%zu key%s exported", ex->printed, gn_cli_plural((double)ex->printed));
+    return GN_EXIT_DONE;
+}
+
 int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn target_of)
 {
     const char *format = gn_cli_value(cli, "format");
@@ -103,7 +117,12 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
     gn_rpc_target_raw(&ex.listing, space);
     gn_rpc_target_raw(&ex.listing, is_own ? "" : "/entries");
     for (bool more = true; more && !code; more = json_is_true(json_object_get(page, "more"))) {
+        const bool is_first = !page;
         code = next_page(&ex, &page, prefix);
+        if (is_first) {
+            ex.is_incomplete = json_is_true(json_object_get(page, "incomplete"));
+            ex.is_offline = json_is_true(json_object_get(page, "offline"));
+        }
         const json_t *entries = json_object_get(page, "entries");
         for (size_t i = 0; i < json_array_size(entries) && !code; i++)
             code = (is_own ? export_own_key : export_listed_value)(&ex, json_array_get(entries, i));
@@ -113,7 +132,5 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
         }
     }
     json_decref(page);
-    if (!code)
-        gn_cli_say(cli, "%zu key%s exported", ex.printed, gn_cli_plural((double)ex.printed));
-    return code;
+    return code ? code : report_export(&ex);
 }

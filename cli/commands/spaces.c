@@ -10,6 +10,7 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/names.h"
+#include "cli/commands/replicas.h"
 #include "cli/commands/ticket.h"
 #include "cli/term/progress.h"
 #include "cli/term/table.h"
@@ -369,6 +370,8 @@ static const struct action {
     {"new", "", 0, 0, "public sealed name", space_new},
     {"join", " TICKET|-", 1, 0, "name", space_join},
     {"list", "", 0, 0, "", space_list},
+    {"wait", " ID", 1, 1, "", gn_cli_replica_wait},
+    {"offline", " ID", 1, 1, "", gn_cli_replica_offline},
     {"export", " ID", 1, 1, "write owner keep name", space_export},
     {"writers", " ID", 1, 1, "", space_writers},
     {"revoke", " ID WRITER", 2, 1, "erase force", space_revoke},
@@ -463,6 +466,8 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "  new                create a space and print its id\n"
             "  join TICKET        join a space and print its id; '-' reads the ticket from stdin\n"
             "  list               list this node's spaces and their sync state\n"
+            "  wait ID            wait for the first sync after a join, for up to 60s or --timeout\n"
+            "  offline ID         allow conditional writes and reads of missing keys before the first sync\n"
             "  export ID          print a ticket that lets another node join; read-only unless you pass --write\n"
             "  writers ID         list the writers of a space\n"
             "  revoke ID WRITER   remove a writer's permission to write; WRITER is an id or a name\n"

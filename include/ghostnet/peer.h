@@ -175,6 +175,17 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_create(struct gn_peer *peer, c
  * the function has returned. Returns GN_E_INVALID if the ticket is malformed. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                        char id[GN_PEER_KEY_MAX], const char *ticket);
+/* Waits until a joined space has completed its first sync. Returns GN_E_TIMEOUT after `timeout_s` seconds, where 0
+ * selects 10.
+ *
+ * Before that sync, the replica is incomplete, and a missing key proves nothing. A conditional write, a listing, and
+ * the read or deletion of a missing key therefore wait for up to 10 seconds, and then fail with GN_E_UNREACHABLE. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_wait(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                       const char *space, unsigned timeout_s);
+/* Lets all calls use the replica of `space` as it is, even before its first sync. A conditional write can then replace
+ * a value that has not arrived yet. The data folder remembers this choice. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_work_offline(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                               const char *space);
 /* Creates a ticket with which another node can join `space`. The ticket is a secret, and the caller frees it. `name`
  * labels a new writer and may be NULL. Returns GN_E_REFUSED if the peer cannot grant `right`. Only an owner can grant
  * GN_PEER_WRITE and GN_PEER_OWN. */
@@ -220,7 +231,7 @@ struct gn_peer_entry {
     uint64_t expires; /* Expiry time in seconds since 1970, or 0 if the key never expires. */
     bool deleted;     /* True if a watch reports that the key was deleted or has expired. */
     /* Position of this change in the sequence of changes. Pass it to gn_peer_kv_watch to resume watching after this
-     * change. */
+     * change. In the result of gn_peer_kv_list, it is the position at which the listing was made. */
     uint64_t cursor;
     /* Number of changes that were dropped just before this change because the reader was too slow. Changes are
      * dropped only when watching the node's own keys, not a space. */

@@ -8,6 +8,7 @@
 
 #include "base/os_clock.h"
 #include "node/api/api.h"
+#include "node/api/first_sync.h"
 
 #define HOLDS_MAX 1024U
 /* Number of renewals within one time to live, chosen so that the key survives one failed renewal. */
@@ -176,6 +177,8 @@ static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv
                     n->closing ? NULL : "this node already holds 1024 keys, which is the limit");
         return;
     }
+    if (gn_api_delay_write(n, call, req, false, kv_hold))
+        return;
     struct hold *h = calloc(1, sizeof *h + req->key.len + req->value.len);
     if (!h) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);

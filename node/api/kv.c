@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/api/api.h"
+#include "node/api/first_sync.h"
 #include "node/api/op.h"
 #include "node/api/signed_write.h"
 #include "node/spaces/reader.h"
@@ -36,7 +37,8 @@ static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_
     uint8_t salt[GN_RECORD_SALT_MAX];
     struct gn_record r = {.kind = GN_RECORD_MUTABLE};
     if (gn_spaces_has(n->spaces, &req->space)) {
-        gn_spaces_get(n->spaces, call, req);
+        if (!gn_api_delay_get(n, call, req, kv_get))
+            gn_spaces_get(n->spaces, call, req);
         return;
     }
     r.owner = is_own(n, &req->space) ? *gn_host_id(n->host) : req->space;
@@ -106,17 +108,19 @@ static void write_key(struct gn_node *n, struct gn_api_call *call, const struct 
 
 static void kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
-    write_key(node, call, req, false, false);
+    if (!gn_api_delay_write(node, call, req, false, kv_put))
+        write_key(node, call, req, false, false);
 }
 
 static void kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
-    write_key(node, call, req, true, false);
+    if (!gn_api_delay_write(node, call, req, true, kv_del))
+        write_key(node, call, req, true, false);
 }
 
 void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone)
 {
-    write_key(n, call, req, tombstone, false);
+    (tombstone ? kv_del : kv_put)(n, call, req);
 }
 
 void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
@@ -187,13 +191,19 @@ static bool list_one(void *data, const struct gn_store_record *stored)
     return true;
 }
 
+static void list_replica(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    gn_spaces_list(((struct gn_node *)node)->spaces, call, req);
+}
+
 void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
 {
     struct listing l = {.node = node, .req = req};
     struct gn_store_scan scan;
     enum gn_err err = GN_OK;
     if (gn_spaces_has(l.node->spaces, &req->space)) {
-        gn_spaces_list(l.node->spaces, call, req);
+        if (!gn_api_delay_list(node, call, req, list_replica))
+            list_replica(node, call, req);
         return;
     }
     if (!is_own(l.node, &req->space)) {

@@ -1,6 +1,7 @@
 /* node/api/kv_batch.c - dispatches batch writes and paged reads of keys to the replicated space that the request
  * names. */
 #include "node/api/api.h"
+#include "node/api/first_sync.h"
 
 static void kv_batch(void *node, struct gn_api_call *call, const struct gn_api_kv_batch *req)
 {
@@ -9,13 +10,19 @@ static void kv_batch(void *node, struct gn_api_call *call, const struct gn_api_k
         gn_api_fail(call, GN_E_INVALID,
                     "a batch needs a replicated space, because this node's own keys are separate DHT records. Create a "
                     "space with 'kv space new'");
-    else
+    else if (!gn_api_delay_batch(n, call, req, kv_batch))
         gn_spaces_write_batch(n->spaces, call, req);
+}
+
+static void read_page(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    gn_spaces_read_page(((struct gn_node *)node)->spaces, call, req);
 }
 
 static void kv_page(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
 {
-    gn_spaces_read_page(((struct gn_node *)node)->spaces, call, req);
+    if (!gn_api_delay_list(node, call, req, read_page))
+        read_page(node, call, req);
 }
 
 const struct gn_api_ops gn_api_kv_batch_ops = {.kv_batch = kv_batch, .kv_page = kv_page};

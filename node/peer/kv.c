@@ -4,8 +4,10 @@
 
 #include "base/utf8.h"
 #include "node/api/api.h"
+#include "node/api/first_sync.h"
 #include "node/peer/entry.h"
 #include "node/peer/spaces.h"
+#include "node/spaces/service.h"
 
 #define LIST_MAX 1000U
 
@@ -213,13 +215,27 @@ enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], co
 
 /* ---- Listing ---- */
 
+/* Lists the keys of a complete replica. The result has no field that could say that keys are missing. */
+static void list_if_complete(void *node, struct gn_api_call *call, const struct gn_api_kv_list *request)
+{
+    if (gn_api_awaits_first_sync(node, &request->space))
+        gn_api_fail_incomplete(call);
+    else
+        gn_api_kv_list(node, call, request);
+}
+
 static void begin_list(struct gn_peer_op *op)
 {
     struct gn_api_kv_list request = {
         .prefix = optional_text(op->args.subject), .after = optional_text(op->args.text), .limit = LIST_MAX};
-    if (request.prefix.len > GN_API_KV_KEY_MAX || request.after.len > GN_API_KV_KEY_MAX)
+    if (request.prefix.len > GN_API_KV_KEY_MAX || request.after.len > GN_API_KV_KEY_MAX) {
         gn_api_fail(&op->call, GN_E_LIMIT, "the prefix or the starting key is longer than any key");
-    else if (gn_peer_resolve_space(op, &request.space))
+        return;
+    }
+    if (!gn_peer_resolve_space(op, &request.space))
+        return;
+    *(struct gn_id *)op->state = request.space;
+    if (!gn_api_delay_list(op->peer->node, &op->call, &request, list_if_complete))
         gn_api_kv_list(op->peer->node, &op->call, &request);
 }
 
@@ -228,8 +244,8 @@ static void begin_list(struct gn_peer_op *op)
 static void *copy_listing(struct gn_peer_op *op, const void *result)
 {
     const struct gn_api_kv_entries *from = result;
+    const uint64_t cursor = gn_spaces_state(op->peer->node->spaces, op->state).cursor;
     size_t size = sizeof(void *);
-    (void)op;
     for (size_t i = 0; i < from->len; i++)
         size += sizeof(void *) + sizeof(struct gn_peer_entry) + from->items[i].key.len + 1U;
     struct gn_peer_entry **list = calloc(1, size);
@@ -242,7 +258,8 @@ static void *copy_listing(struct gn_peer_op *op, const void *result)
         entries[i] = (struct gn_peer_entry){.key = gn_peer_append_text(&keys, e->key),
                                             .len = (size_t)e->size,
                                             .version = e->version,
-                                            .expires = e->expires};
+                                            .expires = e->expires,
+                                            .cursor = cursor};
         list[i] = &entries[i];
     }
     return list;
@@ -251,8 +268,10 @@ static void *copy_listing(struct gn_peer_op *op, const void *result)
 enum gn_err gn_peer_kv_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_entry ***entries,
                             const char *space, const char *prefix, const char *after)
 {
-    static const struct gn_peer_op_type type = {
-        .failure = "cannot list the keys", .begin = begin_list, .copy_result = copy_listing};
+    static const struct gn_peer_op_type type = {.failure = "cannot list the keys",
+                                                .begin = begin_list,
+                                                .copy_result = copy_listing,
+                                                .state_size = sizeof(struct gn_id)};
     const struct gn_peer_args args = {.subject = prefix, .space = space, .text = after};
     void *result = NULL;
     const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &args);

@@ -6,8 +6,9 @@
 #include <string.h>
 
 #include "node/api/api.h"
+#include "rpc/api/replicas.h"
 
-extern const struct gn_api_ops gn_api_spaces_ops, gn_api_names_ops;
+extern const struct gn_api_ops gn_api_spaces_ops, gn_api_names_ops, gn_api_replicas_ops;
 
 _Static_assert((int)GN_PEER_READ == GN_API_SPACE_READ && (int)GN_PEER_WRITE == GN_API_SPACE_WRITE &&
                    (int)GN_PEER_OWN == GN_API_SPACE_OWN && (int)GN_PEER_KEEP == GN_API_SPACE_KEEP,
@@ -88,6 +89,33 @@ enum gn_err gn_peer_space_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], 
     static const struct gn_peer_op_type type = {
         .failure = "cannot join the space", .begin = begin_join, .copy_result = copy_space_id};
     return gn_peer_op_run_text(peer, why, id, GN_PEER_KEY_MAX, &type, &(struct gn_peer_args){.text = ticket});
+}
+
+static void begin_wait(struct gn_peer_op *op)
+{
+    struct gn_api_space_wait request = {.timeout_s = op->args.number};
+    if (gn_peer_resolve_space(op, &request.space))
+        gn_api_replicas_ops.space_wait(op->peer->node, &op->call, &request);
+}
+
+enum gn_err gn_peer_space_wait(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space, unsigned timeout_s)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot wait for the space", .begin = begin_wait};
+    return gn_peer_op_run(peer, why, NULL, &type,
+                          &(struct gn_peer_args){.subject = space, .space = space, .number = timeout_s});
+}
+
+static void begin_offline(struct gn_peer_op *op)
+{
+    struct gn_id space;
+    if (gn_peer_resolve_space(op, &space))
+        gn_api_replicas_ops.space_offline(op->peer->node, &op->call, &space);
+}
+
+enum gn_err gn_peer_space_work_offline(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot work offline in", .begin = begin_offline};
+    return gn_peer_op_run(peer, why, NULL, &type, &(struct gn_peer_args){.subject = space, .space = space});
 }
 
 static void begin_ticket(struct gn_peer_op *op)

@@ -35,6 +35,7 @@ struct gn_members {
     struct gn_member items[GN_MEMBERS_MAX];
     size_t len;
     bool unsaved, writers_unsaved;
+    bool is_incomplete, has_completed;
 };
 
 struct gn_members *gn_members_new(const struct gn_spaces_env *env, const struct gn_kv_writers *writers)
@@ -366,6 +367,10 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_member *m = find_member(ms, id);
+    if (!ms->has_completed && !sync->cut && !sync->is_incomplete && sync->refused_here == GN_KV_REFUSALS) {
+        ms->has_completed = true;
+        gn_alarm_within(ms->env->tick, 0); /* Requests may be waiting for the first sync. */
+    }
     if (!m)
         return;
     const bool was_settled = m->synced_at && m->failures == 0;
@@ -426,6 +431,26 @@ void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t
         return;
     m->has = change;
     gn_alarm_within(ms->env->tick, 0); /* A write may be waiting for this acknowledgement. */
+}
+
+/* ---- The first sync ---- */
+
+void gn_members_set_incomplete(struct gn_members *ms, bool incomplete)
+{
+    ms->is_incomplete = incomplete;
+    for (size_t i = 0; i < ms->len && !incomplete; i++)
+        if (ms->items[i].last.is_incomplete)
+            gn_members_want(ms, &ms->items[i].id, false);
+}
+
+bool gn_members_is_incomplete(const struct gn_members *ms)
+{
+    return ms->is_incomplete;
+}
+
+bool gn_members_have_completed(const struct gn_members *ms)
+{
+    return ms->has_completed;
 }
 
 /* ---- Unreachable members ---- */

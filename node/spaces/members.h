@@ -35,6 +35,7 @@ struct gn_member_sync {
     bool initiated;                  /* True if this node opened the stream. */
     bool cut;                        /* True if the session reached a limit, so that another session is needed. */
     bool refused_there;              /* True if the member refused entries from this node. */
+    bool is_incomplete;              /* True if the member has not had its own first sync. */
     enum gn_kv_refusal refused_here; /* Why this node refused entries, or GN_KV_REFUSALS if it refused none. */
     uint64_t adopted; /* Number of entries that this node accepted from writers whose revocation is in progress. */
 };
@@ -153,6 +154,15 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
 enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms);
 /* Records that the member has stored all of this node's writes up to `change`. */
 void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t change);
+
+/* ---- The first sync ---- */
+
+/* Sets whether sessions tell the members that this replica has not had its first sync. When the flag is cleared, the
+ * members that still wait for their own first sync are synced again. */
+void gn_members_set_incomplete(struct gn_members *ms, bool incomplete);
+bool gn_members_is_incomplete(const struct gn_members *ms);
+/* Returns true if a session since the node's start has delivered all entries of a complete replica. */
+bool gn_members_have_completed(const struct gn_members *ms);
 
 /* ---- Unreachable members ---- */
 

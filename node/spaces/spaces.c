@@ -18,11 +18,13 @@
 #include "node/spaces/announce.h"
 #include "node/spaces/batch.h"
 #include "node/spaces/cipher.h"
+#include "node/spaces/first_sync.h"
 #include "node/spaces/members.h"
 #include "node/spaces/page.h"
 #include "node/spaces/push.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/revoke.h"
+#include "node/spaces/service.h"
 #include "node/spaces/store.h"
 #include "node/spaces/sync.h"
 #include "overlay/sodium_crypto.h"
@@ -42,6 +44,7 @@ struct space {
     struct gn_spaces *spaces;
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_first_sync *first_sync;
     struct gn_revocations *revocations;
     struct gn_pushes *pushes;
     struct gn_sync_space *sync;
@@ -139,6 +142,34 @@ static void fail_call(const struct gn_spaces *s, struct gn_api_call *call, enum 
 {
     const char *why = gn_spaces_store_error(s->store);
     gn_api_fail(call, err, *why ? why : NULL);
+}
+
+/* ---- The first sync ---- */
+
+struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const struct gn_id *space)
+{
+    const struct space *sp = find_space(s, space);
+    return sp && !sp->reserved ? gn_first_sync_state(sp->first_sync) : (struct gn_api_replica_state){0};
+}
+
+void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req,
+                                bool gives_up)
+{
+    const struct space *sp = need_space(s, call, &req->space);
+    if (sp)
+        gn_first_sync_wait(sp->first_sync, call, req->timeout_s, gives_up);
+}
+
+void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)
+{
+    const struct space *sp = need_space(s, call, space);
+    if (!sp)
+        return;
+    const enum gn_err err = gn_first_sync_allow_offline(sp->first_sync);
+    if (err)
+        fail_call(s, call, err);
+    else
+        gn_api_done(call, NULL);
 }
 
 /* ---- Reading ---- */
@@ -624,7 +655,9 @@ static const char *why_unreached(struct space *sp)
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
         if (m->synced_at && m->failures == 0)
-            return "";
+            return m->last.is_incomplete && gn_members_is_incomplete(sp->members)
+                       ? "only members that are also waiting for their first sync were reached"
+                       : "";
         if (m->candidate)
             continue;
         len++;
@@ -693,7 +726,8 @@ static struct gn_api_space describe_space(struct space *sp)
         if (m->equal_at && !m->failures)
             out.equal_ago_us = gn_time_min(out.equal_ago_us, now - m->equal_at);
     }
-    if (gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE)
+    if (gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE ||
+        (!sp->reserved && gn_members_is_incomplete(sp->members)))
         out.equal_ago_us = GN_TIME_NEVER;
     return out;
 }
@@ -757,6 +791,7 @@ static void free_space(struct space *sp)
         gn_sync_remove(sp->sync);
     gn_pushes_free(sp->pushes);
     gn_revocations_free(sp->revocations);
+    gn_first_sync_free(sp->first_sync);
     gn_members_free(sp->members);
     gn_replica_free(sp->replica);
     gn_list_remove(&sp->node);
@@ -778,7 +813,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->opened_at = gn_os_clock_now();
     gn_list_push_back(&s->spaces, &sp->node);
     sp->members = gn_members_new(&s->env, gn_replica_writers(replica));
-    sp->pushes = sp->members ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
+    sp->first_sync = sp->members ? gn_first_sync_new(&s->env, s->store, replica, sp->members) : NULL;
+    sp->pushes = sp->first_sync ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
     sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->sync = sp->revocations ? gn_sync_add(s->sync, replica, sp->members, sp->revocations) : NULL;
     sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members) : NULL;
@@ -813,9 +849,10 @@ static enum gn_err load_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY_M
     return err;
 }
 
-/* Creates a space from `ticket` and commits it to disk. On an error, fails the call and returns NULL. */
+/* Creates a space from `ticket` and commits it to disk. `created` is NULL if the space exists already and this node
+ * joins it. On an error, fails the call and returns NULL. */
 static struct space *install_space(struct gn_spaces *s, struct gn_api_call *call, const struct gn_kv_ticket *ticket,
-                                   bool is_public)
+                                   const struct gn_api_space_new *created)
 {
     char why[GN_LMDB_STORE_WHY_MAX];
     struct gn_replica *replica = NULL;
@@ -834,10 +871,10 @@ static struct space *install_space(struct gn_spaces *s, struct gn_api_call *call
         err = add_space(s, &sp, replica);
     if (!err)
         err = gn_replica_save_new(replica);
-    if (!err && is_public)
+    if (!err && created && created->is_public)
         err = gn_announce_make_public(sp->announce);
     if (!err)
-        err = gn_spaces_store_commit(s->store);
+        err = created ? gn_spaces_store_commit(s->store) : gn_first_sync_require(sp->first_sync);
     if (!err)
         return sp;
     fail_call(s, call, err);
@@ -861,7 +898,7 @@ void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct 
     }
     gn_sodium_crypto_identity(&owner, ticket.owner_seed);
     ticket.space = owner.id;
-    struct space *sp = install_space(s, call, &ticket, req->is_public);
+    struct space *sp = install_space(s, call, &ticket, req);
     gn_kv_ticket_wipe(&ticket);
     gn_sodium_crypto_wipe(&owner);
     if (sp) {
@@ -898,7 +935,7 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
 {
     struct space *sp = find_space(s, &t->space);
     if (!sp)
-        return install_space(s, call, t, false);
+        return install_space(s, call, t, NULL);
     if (refuse_reserved(sp, call))
         return NULL;
     /* This node may already have written unencrypted entries, so its replica cannot be converted to an encrypted
@@ -1073,6 +1110,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     gn_announce_leave(sp->announce);
     finish_committed_writes(s); /* Finish all writes now, because they point to the space that is about to be freed. */
     check_awaiting(s, sp);
+    gn_first_sync_close(sp->first_sync);
     gn_revocations_close(sp->revocations);
     gn_pushes_close(sp->pushes);
     gn_sync_leave(sp->sync);
@@ -1162,6 +1200,7 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
     if (has_news || clock_was_set || may_lack)
         gn_members_changed(sp->members, NULL);
     save_members(sp);
+    gn_first_sync_tick(sp->first_sync);
 }
 
 static void on_tick_alarm(void *owner)
@@ -1292,6 +1331,7 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
         struct gn_api_call *call = sp->leave_call;
+        gn_first_sync_close(sp->first_sync);
         gn_revocations_close(sp->revocations);
         gn_pushes_close(sp->pushes);
         if (call)

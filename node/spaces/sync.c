@@ -381,6 +381,7 @@ static void note_completed(struct exchange *m)
                                         .initiated = m->begins,
                                         .cut = gn_kv_session_was_cut(m->session),
                                         .refused_there = m->refused,
+                                        .is_incomplete = gn_kv_session_is_peer_incomplete(m->session),
                                         .refused_here = why_refused_here(m),
                                         .adopted = m->adopted};
     gn_members_synced(m->space->members, &m->peer.id, &sync);
@@ -440,6 +441,7 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
                                      .writer =
                                          ticket->is_owner || ticket->can_write ? gn_replica_writer(sp->replica) : NULL,
                                      .proves_writer = true,
+                                     .is_incomplete = gn_members_is_incomplete(sp->members),
                                      .begins = begins,
                                      .wall_ms = gn_os_clock_wall_ms()};
     memcpy(c.read_key, ticket->read_key, sizeof c.read_key);

@@ -32,6 +32,7 @@ struct gn_kv_session {
     bool hello_received, clock_received, given_received, result_received;
     bool cut;
     bool is_push;
+    bool is_peer_incomplete;
     uint64_t peer_writers_mark, peer_wall_ms;
     uint8_t peer_nonce[GN_KV_NONCE];
     uint32_t unanswered; /* Number of RANGES frames that the initiator has sent and the peer has not answered yet. */
@@ -136,6 +137,8 @@ static void write_members(struct gn_kv_session *s, struct gn_writer *w)
 {
     const size_t len = s->config.members_len < GN_KV_MEMBERS_MAX ? s->config.members_len : GN_KV_MEMBERS_MAX;
     s->members_sent = true;
+    if (s->config.is_incomplete)
+        write_empty(w, GN_KV_MEMBERS_FRAME);
     if (len == 0)
         return;
     const size_t at = begin_kv_frame(w, GN_KV_MEMBERS_FRAME);
@@ -411,6 +414,11 @@ bool gn_kv_session_is_over(const struct gn_kv_session *s)
     return s->result_sent && (s->result_received || s->is_push);
 }
 
+bool gn_kv_session_is_peer_incomplete(const struct gn_kv_session *s)
+{
+    return s->is_peer_incomplete;
+}
+
 bool gn_kv_session_was_cut(const struct gn_kv_session *s)
 {
     return s->cut;
@@ -552,6 +560,7 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
     case GN_KV_WRITERS_FRAME:
     case GN_KV_MEMBERS_FRAME:
     case GN_KV_ENTRIES_FRAME:
+        s->is_peer_incomplete |= type == GN_KV_MEMBERS_FRAME && gn_reader_left(&body) == 0;
         s->items = body;
         s->items_type = type;
         return GN_OK;

@@ -9,7 +9,8 @@
  *   PUSH    11  same body as HELLO; ENTRIES and GIVEN follow immediately, and the only reply is RESULT
  *   WRITERS  2  concatenated grants (writers.h); sent first, if the fingerprints in the two HELLOs differ
  *   CLOCK   10  writer 32 | sig 64; proves which writer the sender is, and signs the time in its HELLO
- *   MEMBERS  9  repeated: id 32 | length u8 | address; lists other members that the receiver can sync with
+ *   MEMBERS  9  repeated: id 32 | length u8 | address; lists other members that the receiver can sync with.
+ *               An empty MEMBERS frame says that the sender's replica is incomplete.
  *   RANGES   3  reconciliation records (overlay/sync/ranges.h)
  *   ANSWERED 4  one RANGES frame from the initiator has been answered completely
  *   ENTRIES  5  repeated: length u24 | entry (entry.h)
@@ -78,7 +79,8 @@ struct gn_kv_session_config {
     const struct gn_id *writer; /* Public key that `crypto` signs with (borrowed), or NULL if this node is read-only. */
     /* If true, this node sends a CLOCK frame to prove which writer it is, even when the two clocks agree. */
     bool proves_writer;
-    bool begins;                /* True if this node opened the stream. */
+    bool is_incomplete; /* True if this node has joined the space, and has never synced with a complete replica. */
+    bool begins;        /* True if this node opened the stream. */
     uint8_t nonce[GN_KV_NONCE]; /* Random bytes, chosen for each session. */
     uint64_t wall_ms;
     /* Members to list in the MEMBERS frame. The array is borrowed until the first gn_kv_session_write after the
@@ -168,6 +170,7 @@ bool gn_kv_session_is_ending(const struct gn_kv_session *s);
 /* Returns true if both sides have sent their last frame. */
 bool gn_kv_session_is_over(const struct gn_kv_session *s);
 bool gn_kv_session_was_cut(const struct gn_kv_session *s);
+bool gn_kv_session_is_peer_incomplete(const struct gn_kv_session *s);
 /* Returns how many of the entries received so far were accepted and refused. */
 const struct gn_kv_result *gn_kv_session_result(const struct gn_kv_session *s);
 /* Returns the number of entries sent so far. */

@@ -157,7 +157,12 @@
     /* Reports a struct gn_api_crawl_progress twice a second. Fails with GN_E_IN_USE if a crawl is running. */ \
     REQUEST(dht_crawl, struct gn_api_crawl, struct gn_api_crawled) \
     /* Works like `limit_set`, and also saves the limit in the configuration file. */ \
-    REQUEST(limit_save, struct gn_api_limit_set, struct gn_api_limit_saved)
+    REQUEST(limit_save, struct gn_api_limit_set, struct gn_api_limit_saved) \
+    /* Finishes when the space's replica has completed its first sync. Can fail with GN_E_TIMEOUT. */ \
+    REQUEST(space_wait, struct gn_api_space_wait, void) \
+    REQUEST(space_offline, struct gn_id, void) \
+    /* Returns the state of a replica. All fields are zero if this node is not a member of the space. */ \
+    DIRECT(replica_state, struct gn_api_replica_state, (void *self, const struct gn_id *space))
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -3,6 +3,7 @@
 #define GN_RPC_ROUTES_COMMON_H
 
 #include "rpc/api/api.h"
+#include "rpc/api/replicas.h"
 #include "rpc/json/json.h"
 #include "rpc/server/request.h"
 
@@ -37,6 +38,12 @@ GN_JSON_DECLARE(gn_rpc_kv_event_json, char);
 void gn_rpc_name_add(const struct gn_rpc_task *t, json_t *object);
 /* Works like gn_rpc_respond, and adds the local names to the result or, if it is a list, to its elements. */
 void gn_rpc_name_respond(struct gn_rpc_task *t, const void *result);
+
+/* Returns the state of the replica that the path's {space} names. Listings include it with GN_RPC_REPLICA_FIELDS. */
+struct gn_api_replica_state gn_rpc_replica_state(const struct gn_rpc_task *t);
+#define GN_RPC_REPLICA_FIELDS(member) \
+    GN_FIELD_AS("cursor", member.cursor), GN_FIELD_AS("incomplete", member.incomplete), \
+        GN_FIELD_AS("offline", member.offline)
 
 /* Streams the changes of a space. GET /v1/kv/{space}/{key} calls this function for the key "watch". */
 void gn_rpc_watch_begin(struct gn_rpc_task *t);

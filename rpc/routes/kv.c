@@ -62,16 +62,18 @@ static GN_JSON_TABLE(entry_json, struct gn_api_kv_entry, NULL, GN_FIELD(key), GN
 struct listing {
     struct gn_slice space;
     struct gn_api_kv_entries entries;
+    struct gn_api_replica_state state;
 };
 
 static GN_JSON_TABLE(listing_json, struct listing, NULL, GN_FIELD(space),
                      GN_FIELD_LIST("entries", entries.items, entries.len, entry_json),
-                     GN_FIELD_AS("more", entries.more));
+                     GN_FIELD_AS("more", entries.more), GN_RPC_REPLICA_FIELDS(state));
 
 static void on_listed(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_kv_entries *entries = result;
-    gn_rpc_respond(t, &(struct listing){.space = t->match.params[0], .entries = *entries});
+    gn_rpc_respond(
+        t, &(struct listing){.space = t->match.params[0], .entries = *entries, .state = gn_rpc_replica_state(t)});
 }
 
 /* The ETag and X-Ghost-Expires response headers of a value, with storage for their text. */

@@ -107,14 +107,26 @@ static GN_JSON_TABLE(page_request_json, struct gn_api_kv_list, NULL, GN_FIELD(sp
 static GN_JSON_TABLE(pair_json, struct gn_api_kv_pair, NULL, GN_FIELD(key),
                      GN_FIELD_AS("value_base64", value, .write = write_base64), GN_FIELD(version), GN_FIELD(expires));
 
-static GN_JSON_TABLE(page_json, struct gn_api_kv_page, NULL, GN_FIELD_LIST("entries", items, len, pair_json),
-                     GN_FIELD(more));
+struct listing {
+    struct gn_api_kv_page page;
+    struct gn_api_replica_state state;
+};
+
+static GN_JSON_TABLE(listing_json, struct listing, NULL, GN_FIELD_LIST("entries", page.items, page.len, pair_json),
+                     GN_FIELD_AS("more", page.more), GN_RPC_REPLICA_FIELDS(state));
+
+static void on_page(struct gn_rpc_task *t, const void *result)
+{
+    const struct gn_api_kv_page *page = result;
+    gn_rpc_respond(t, &(struct listing){.page = *page, .state = gn_rpc_replica_state(t)});
+}
 
 const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
     {GN_HTTP_POST, "/v1/kv/{space}", "Write and delete several keys in one commit, all or nothing",
      .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_batch), .request = batch_json,
      .json_max = GN_API_KV_BATCH_BYTES, .response = batch_result_json, .begin = begin_batch},
     {GN_HTTP_GET, "/v1/spaces/{space}/entries", "List the keys of a replicated space with their values",
-     .right = GN_RPC_RIGHT_SPACE_READ, GN_RPC_PLAIN(kv_page, page_request_json, page_json)},
+     .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_page), .request = page_request_json, .response = listing_json,
+     .on_result = on_page},
     {.pattern = NULL},
 };

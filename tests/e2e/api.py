@@ -114,6 +114,8 @@ def ask_about_spaces(api):
     check(space in [x["id"] for x in api.ask("GET", "/v1/spaces")["spaces"]], "it is not listed")
     check(len(api.ask("POST", "/v1/kv/{space}", {"operations": [{"key": "a", "value": "1"}]}, space=space)["versions"]) == 1, "one version")
     check(api.ask("GET", "/v1/spaces/{space}/entries", space=space)["entries"][0]["value_base64"] == "MQ==", "another value")
+    api.ask("GET", "/v1/spaces/{space}/synced", space=space)
+    api.ask("POST", "/v1/spaces/{space}/offline", space=space)
     ticket = api.ask("POST", "/v1/spaces/{space}/tickets", {"right": "write", "name": "a friend"}, space=space)
     check(ticket["writer"] in [w["id"] for w in api.ask("GET", "/v1/spaces/{space}/writers", space=space)["writers"]],
           "the friend may not write")

@@ -111,6 +111,8 @@ class Space:
     keys = _blocking(aio.Space.keys)
     entries = _blocking(aio.Space.entries)
     watch = _wrapping(aio.Space.watch, Stream[Change])
+    wait_synced = _blocking(aio.Space.wait_synced)
+    work_offline = _blocking(aio.Space.work_offline)
     ticket = _blocking(aio.Space.ticket)
     writers = _blocking(aio.Space.writers)
     revoke = _blocking(aio.Space.revoke)

@@ -188,6 +188,9 @@ class Space:
     - `ttl` is the number of seconds until the key expires.
     - `if_version` raises Conflict unless the local replica has that version of the key. 0 requires a missing key.
     - `wait` raises Timeout unless that many replicas store the write within `timeout` seconds. The write is not undone.
+
+    Until a joined space has synced once, a conditional write, a listing and the read of a missing key wait for that sync.
+    They raise Incomplete if it does not finish soon. See `wait_synced` and `work_offline`.
     """
 
     def __init__(self, client: Client, id: str) -> None:
@@ -259,6 +262,9 @@ class Space:
             query = {"prefix": prefix or None, "after": found[-1]["key"] if found else after or None,
                      "limit": None if limit is None else min(limit - len(found), 1000)}
             page = await self._http.call(Request("GET", route, self.id, query=query))
+            if page.get("incomplete") and not page["offline"]:
+                raise errors.Incomplete(f"{errors.INCOMPLETE}, because it has never synced. Call wait_synced or work_offline",
+                                        "UNREACHABLE")
             found += page["entries"]
             more = page["more"]
         return found
@@ -280,6 +286,14 @@ class Space:
         """
         request = Request("GET", "/v1/kv/{space}/{key}", self.id, "watch", query={"prefix": prefix or None, "after": after})
         return _Watch(await self._http.stream(request), self)
+
+    async def wait_synced(self, timeout: float = 60) -> None:
+        """Waits until a joined space has completed its first sync. Raises Timeout after `timeout` seconds."""
+        await self._http.call(Request("GET", "/v1/spaces/{space}/synced", self.id, query={"timeout": max(timeout, 1)}))
+
+    async def work_offline(self) -> None:
+        """Uses the replica as it is before its first sync. A conditional write can then replace a value that has not arrived."""
+        await self._http.call(Request("POST", "/v1/spaces/{space}/offline", self.id))
 
     async def ticket(self, right: Literal["read", "write", "owner", "keep"] = "read", *, name: str | None = None) -> str:
         """Returns a secret with which another node can join the space. `name` labels a new writer."""

@@ -42,6 +42,11 @@ class Unavailable(Error):
     """The node is not running, has closed the connection, or cannot reach a peer."""
 
 
+class Incomplete(Unavailable):
+    """A joined space has never synced, so its replica cannot tell which keys exist. Nothing was written."""
+
+
+INCOMPLETE = "this replica is incomplete"  # The node's message for Incomplete starts with this text.
 _CLASSES: dict[str, type[Error]] = {
     "INVALID": Invalid, "MALFORMED": Invalid, "LIMIT": Invalid,
     "NOT_FOUND": NotFound,
@@ -58,6 +63,8 @@ _CODES_BY_STATUS = {400: "INVALID", 408: "TIMEOUT", 413: "LIMIT", 414: "LIMIT", 
 
 def from_code(code: str, detail: str) -> Error:
     """Returns the exception for one of the node's error codes."""
+    if code == "UNREACHABLE" and detail.startswith(INCOMPLETE):
+        return Incomplete(detail, code)
     return _CLASSES.get(code, Error)(detail, code)
 
 

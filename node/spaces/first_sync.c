@@ -1,0 +1,178 @@
+/* node/spaces/first_sync.c - the state of a replica's first sync. */
+#include "node/spaces/first_sync.h"
+
+#include "base/check.h"
+#include "base/os_clock.h"
+
+#define NOTE "first-sync" /* The note has one byte, an enum phase. A replica without the note is complete. */
+#define SILENCE GN_SECONDS(4)
+#define WAIT_MAX_S 86400U
+
+enum phase { COMPLETE, AWAITED, OFFLINE };
+
+struct gn_first_sync {
+    const struct gn_spaces_env *env;
+    struct gn_spaces_store *store;
+    struct gn_replica *replica;
+    struct gn_members *members;
+    enum phase phase;
+    gn_time_us opened_at;
+    struct gn_list waiters;
+    size_t waiters_len;
+};
+
+struct waiter {
+    struct gn_list_node node;
+    struct gn_first_sync *first_sync;
+    struct gn_api_call *call;
+    gn_time_us until;
+    bool gives_up;
+};
+
+/* An owner that works offline vouches for its replica, so that a space whose other replicas are lost can be used
+ * again. */
+static void enter_phase(struct gn_first_sync *f, enum phase phase)
+{
+    f->phase = phase;
+    gn_members_set_incomplete(f->members,
+                              phase == AWAITED || (phase == OFFLINE && !gn_replica_ticket(f->replica)->is_owner));
+}
+
+static enum gn_err save_phase(struct gn_first_sync *f, enum phase phase)
+{
+    const uint8_t byte = (uint8_t)phase;
+    enum gn_err err = gn_replica_set_urgent_note(f->replica, NOTE, gn_slice_of(&byte, 1));
+    if (!err)
+        err = gn_spaces_store_commit(f->store);
+    if (!err)
+        enter_phase(f, phase);
+    return err;
+}
+
+struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store,
+                                        struct gn_replica *replica, struct gn_members *members)
+{
+    struct gn_slice note;
+    struct gn_first_sync *f = gn_alloc_zeroed(env->alloc, 1, sizeof *f);
+    if (!f)
+        return NULL;
+    *f = (struct gn_first_sync){
+        .env = env, .store = store, .replica = replica, .members = members, .opened_at = gn_os_clock_now()};
+    gn_list_init(&f->waiters);
+    if (gn_replica_note(replica, &note, NOTE) == GN_OK && note.len == 1)
+        enter_phase(f, note.data[0] <= OFFLINE ? (enum phase)note.data[0] : AWAITED);
+    return f;
+}
+
+void gn_first_sync_free(struct gn_first_sync *f)
+{
+    if (!f)
+        return;
+    GN_CHECK(f->waiters_len == 0);
+    gn_alloc_free(f->env->alloc, f);
+}
+
+enum gn_err gn_first_sync_require(struct gn_first_sync *f)
+{
+    return save_phase(f, AWAITED);
+}
+
+enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f)
+{
+    return f->phase == AWAITED ? save_phase(f, OFFLINE) : GN_OK;
+}
+
+struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
+{
+    return (struct gn_api_replica_state){.incomplete = f->phase != COMPLETE,
+                                         .offline = f->phase == OFFLINE,
+                                         .cursor = gn_spaces_store_last_durable(f->store)};
+}
+
+/* ---- Waiting calls ---- */
+
+static void end_wait(struct waiter *w, enum gn_err err)
+{
+    struct gn_api_call *call = w->call;
+    gn_list_remove(&w->node);
+    w->first_sync->waiters_len--;
+    gn_alloc_free(w->first_sync->env->alloc, w);
+    call->cancel = NULL;
+    if (err)
+        gn_api_fail(call, err,
+                    err == GN_E_TIMEOUT ? GN_API_SPACE_INCOMPLETE ", because its first sync has not finished" : NULL);
+    else
+        gn_api_done(call, NULL);
+}
+
+static void on_wait_cancel(struct gn_api_call *call)
+{
+    end_wait(call->work, GN_E_CANCELLED);
+}
+
+static bool are_members_silent(const struct gn_first_sync *f)
+{
+    gn_time_us heard_at = f->opened_at;
+    for (size_t i = 0; i < gn_members_len(f->members); i++) {
+        const struct gn_member *m = gn_members_at(f->members, i);
+        heard_at = m->meeting ? gn_time_max(heard_at, m->heard_at) : heard_at;
+    }
+    return gn_os_clock_now() - heard_at > SILENCE;
+}
+
+/* Ends the wait if its outcome is known. */
+static void check_waiter(struct waiter *w)
+{
+    const struct gn_first_sync *f = w->first_sync;
+    if (f->phase == COMPLETE)
+        end_wait(w, GN_OK);
+    else if (gn_os_clock_now() >= w->until || (w->gives_up && (f->phase == OFFLINE || are_members_silent(f))))
+        end_wait(w, GN_E_TIMEOUT);
+}
+
+void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool gives_up)
+{
+    if (f->waiters_len == GN_FIRST_SYNC_WAITERS_MAX) {
+        gn_api_fail(call, GN_E_FULL,
+                    "4096 requests are already waiting for the space's first sync, which is the limit");
+        return;
+    }
+    struct waiter *w = gn_alloc_zeroed(f->env->alloc, 1, sizeof *w);
+    if (!w) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    const uint64_t seconds = timeout_s == 0 ? GN_API_FIRST_SYNC_S : timeout_s < WAIT_MAX_S ? timeout_s : WAIT_MAX_S;
+    *w = (struct waiter){
+        .first_sync = f, .call = call, .until = gn_os_clock_now() + GN_SECONDS(seconds), .gives_up = gives_up};
+    gn_list_push_back(&f->waiters, &w->node);
+    f->waiters_len++;
+    call->work = w;
+    call->cancel = on_wait_cancel;
+    check_waiter(w);
+}
+
+void gn_first_sync_tick(struct gn_first_sync *f)
+{
+    struct gn_list due;
+    /* After a failure to save the state, the next tick tries again. */
+    if (f->phase != COMPLETE && gn_members_have_completed(f->members))
+        (void)!save_phase(f, COMPLETE);
+    /* The callback of a finished call can cancel other calls, so the list is not iterated in place. */
+    gn_list_init(&due);
+    for (struct gn_list_node *n; (n = gn_list_first(&f->waiters));) {
+        gn_list_remove(n);
+        gn_list_push_back(&due, n);
+    }
+    for (struct gn_list_node *n; (n = gn_list_first(&due));) {
+        gn_list_remove(n);
+        gn_list_push_back(&f->waiters, n);
+        check_waiter(GN_CONTAINER_OF(n, struct waiter, node));
+    }
+}
+
+void gn_first_sync_close(struct gn_first_sync *f)
+{
+    for (struct gn_list_node *n; (n = gn_list_first(&f->waiters));)
+        end_wait(GN_CONTAINER_OF(n, struct waiter, node), GN_E_CLOSED);
+}

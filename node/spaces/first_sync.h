@@ -1,0 +1,38 @@
+/* node/spaces/first_sync.h - tracks whether a joined replica has ever synced, and the calls that wait for that sync.
+ *
+ * A replica that was joined is incomplete until one sync with a complete replica has delivered every entry. Until
+ * then, a missing key proves nothing. The state is stored with the replica. All functions must be called on the event
+ * loop's thread.
+ */
+#ifndef GN_NODE_SPACES_FIRST_SYNC_H
+#define GN_NODE_SPACES_FIRST_SYNC_H
+
+#include "node/spaces/members.h"
+#include "node/spaces/store.h"
+#include "rpc/api/replicas.h"
+
+#define GN_FIRST_SYNC_WAITERS_MAX 4096U /* Maximum number of waiting calls for one space. */
+
+struct gn_first_sync;
+
+/* Loads the state of `replica`. Borrows all arguments. Returns NULL if there is no memory. */
+struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store,
+                                        struct gn_replica *replica, struct gn_members *members);
+void gn_first_sync_free(struct gn_first_sync *f); /* `f` may be NULL. No call may be waiting. */
+
+/* Marks a new replica as incomplete, and commits that state together with the open batch. */
+GN_MUST_CHECK enum gn_err gn_first_sync_require(struct gn_first_sync *f);
+/* Records on disk that an incomplete replica may be used as it is. Does nothing if the replica is complete. */
+GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
+struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
+
+/* Finishes `call` without a result when the replica is complete, or with GN_E_TIMEOUT after `timeout_s` seconds. If
+ * `gives_up` is true, the call also fails when no member has been sending for a few seconds. Fails with GN_E_FULL if
+ * too many calls are waiting. */
+void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool gives_up);
+/* Notices a completed first sync, and finishes the calls that need not wait any longer. */
+void gn_first_sync_tick(struct gn_first_sync *f);
+/* Fails all waiting calls with GN_E_CLOSED. */
+void gn_first_sync_close(struct gn_first_sync *f);
+
+#endif

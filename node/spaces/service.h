@@ -1,0 +1,19 @@
+/* node/spaces/service.h - the functions of spaces.c that are not part of the installed header spaces.h.
+ *
+ * The rules at the top of spaces.h apply to these functions too.
+ */
+#ifndef GN_NODE_SPACES_SERVICE_H
+#define GN_NODE_SPACES_SERVICE_H
+
+#include "node/spaces/spaces.h"
+#include "rpc/api/replicas.h"
+
+/* Returns the state of the replica, without touching the store. All fields are zero if this node is not a member. */
+struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const struct gn_id *space);
+/* Waits for the replica's first sync, as gn_first_sync_wait does. */
+void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req,
+                                bool gives_up);
+/* Allows an incomplete replica to be used as it is, and finishes `call` without a result. */
+void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
+
+#endif
