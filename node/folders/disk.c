@@ -60,6 +60,7 @@ static enum gn_err disk_attach(void *ctx, int64_t *granularity_ns)
     struct gn_folders_disk *d = ctx;
     struct statfs fs;
     const enum gn_err err = gn_os_tree_attach(&d->tree);
+    d->has_like_dir = false;
     const bool is_fat = !err && fstatfs(d->tree.fd, &fs) == 0 && (fs.f_type == FAT_MAGIC || fs.f_type == EXFAT_MAGIC);
     *granularity_ns = is_fat || d->tree.attached.st_ctim.tv_nsec == 0 ? COARSE_STEP_NS : FINE_STEP_NS;
     return err;
@@ -307,45 +308,71 @@ static enum gn_err disk_make_link(void *ctx, const char *path, const char *targe
     return err ? err : finish_call(symlinkat(target, parent, name), parent);
 }
 
-static mode_t permissions_of(const struct gn_folders_disk *d, uint8_t mode, bool is_dir)
-{
-    const mode_t all = is_dir || (mode & GN_FOLDER_MODE_EXEC) ? 0777 : 0666;
-    return all & ~(mode & GN_FOLDER_MODE_PRIVATE ? (mode_t)077 : d->umask & 077);
-}
-
 static enum gn_err disk_make_dir(void *ctx, const char *path, uint8_t mode)
 {
     struct gn_folders_disk *d = ctx;
     const char *name = NULL;
     int parent = -1;
     const enum gn_err err = gn_os_tree_parent(&d->tree, &parent, &name, path);
-    return err ? err : finish_call(mkdirat(parent, name, permissions_of(d, mode, true)), parent);
+    return err ? err : finish_call(mkdirat(parent, name, mode & GN_FOLDER_MODE_PRIVATE ? 0700 : 0777), parent);
 }
 
-static bool cannot_store_attributes(int errno_value)
+static struct gn_os_access_bits bits_of(uint8_t mode)
 {
-    return errno_value == EPERM || errno_value == EOPNOTSUPP || errno_value == ENOSYS || errno_value == EINVAL;
+    return (struct gn_os_access_bits){.is_private = (mode & GN_FOLDER_MODE_PRIVATE) != 0,
+                                      .is_executable = (mode & GN_FOLDER_MODE_EXEC) != 0};
+}
+
+/* Sets the mtime of a file, and closes `fd`. `err` is the result of the change of permissions. */
+static enum gn_err finish_attributes(int fd, const struct stat *st, int64_t mtime_ns, enum gn_err err)
+{
+    const int64_t rest = mtime_ns % NS_PER_S;
+    const struct timespec times[] = {
+        {.tv_nsec = UTIME_OMIT},
+        {.tv_sec = (time_t)(mtime_ns / NS_PER_S - (rest < 0)), .tv_nsec = (long)(rest + (rest < 0) * NS_PER_S)}};
+    const bool failed = !S_ISDIR(st->st_mode) && to_ns(st->st_mtim) != mtime_ns && futimens(fd, times) != 0 &&
+                        errno != EOPNOTSUPP && errno != ENOSYS && errno != EINVAL;
+    const enum gn_err time_err = finish_call(failed ? -1 : 0, fd);
+    return err ? err : time_err;
 }
 
 static enum gn_err disk_set_attributes(void *ctx, const char *path, uint8_t mode, int64_t mtime_ns)
 {
     struct gn_folders_disk *d = ctx;
-    const int64_t rest = mtime_ns % NS_PER_S;
-    const struct timespec times[] = {
-        {.tv_nsec = UTIME_OMIT},
-        {.tv_sec = (time_t)(mtime_ns / NS_PER_S - (rest < 0)), .tv_nsec = (long)(rest + (rest < 0) * NS_PER_S)}};
-    struct stat st = {0};
+    struct stat st;
     int fd = -1;
     const enum gn_err err = gn_os_tree_open(&d->tree, &fd, path, O_RDONLY);
+    if (err || fstat(fd, &st) != 0)
+        return err ? err : finish_call(-1, fd);
+    return finish_attributes(fd, &st, mtime_ns, gn_os_access_change(fd, &st, bits_of(mode), d->umask));
+}
+
+static enum gn_err read_like(struct gn_folders_disk *d, const char *like)
+{
+    int fd = -1;
+    if (d->has_like_dir && strcmp(d->like_dir, like) == 0)
+        return GN_OK;
+    d->has_like_dir = false;
+    enum gn_err err = gn_os_tree_open(&d->tree, &fd, like, O_RDONLY);
     if (err)
         return err;
-    int rc = fstat(fd, &st);
-    const bool is_dir = S_ISDIR(st.st_mode);
-    if (rc == 0 && fchmod(fd, permissions_of(d, mode, is_dir) | (is_dir ? st.st_mode & S_ISGID : 0)) != 0)
-        rc = cannot_store_attributes(errno) ? 0 : -1;
-    if (rc == 0 && !is_dir && futimens(fd, times) != 0)
-        rc = cannot_store_attributes(errno) ? 0 : -1;
-    return finish_call(rc, fd);
+    err = gn_os_access_read(&d->like, fd, d->umask);
+    (void)close(fd);
+    d->has_like_dir = !err && d->like.is_default;
+    (void)snprintf(d->like_dir, sizeof d->like_dir, "%s", like);
+    return err;
+}
+
+static enum gn_err disk_inherit_attributes(void *ctx, const char *path, const char *like, uint8_t mode,
+                                           int64_t mtime_ns)
+{
+    struct gn_folders_disk *d = ctx;
+    struct stat st;
+    int fd = -1;
+    enum gn_err err = read_like(d, like);
+    if (!err)
+        err = open_regular(d, &fd, &st, path, O_RDONLY);
+    return err ? err : finish_attributes(fd, &st, mtime_ns, gn_os_access_copy(fd, &st, &d->like, bits_of(mode)));
 }
 
 static enum gn_err disk_rename(void *ctx, const char *from, const char *to)
@@ -422,6 +449,7 @@ struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char
                                    .make_link = disk_make_link,
                                    .make_dir = disk_make_dir,
                                    .set_attributes = disk_set_attributes,
+                                   .inherit_attributes = disk_inherit_attributes,
                                    .rename = disk_rename,
                                    .exchange = disk_exchange,
                                    .remove_dir = disk_remove_dir,

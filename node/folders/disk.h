@@ -6,6 +6,7 @@
 
 #include "node/folders/watch.h"
 #include "overlay/folder/disk.h"
+#include "storage/folder/os_access.h"
 #include "storage/folder/os_tree.h"
 
 #define GN_FOLDERS_DISK_BUFFER 262144U /* A multiple of the size of a Merkle leaf. */
@@ -16,6 +17,10 @@ struct gn_folders_disk {
     const atomic_bool *cancel; /* Another thread sets this flag to interrupt hashing, copying and listing. */
     mode_t umask;
     bool hashes_pairs;
+    /* The access of new files in the directory `like_dir`, which is cached until the next `attach`. */
+    bool has_like_dir;
+    char like_dir[GN_FOLDER_PATH_MAX + 1U];
+    struct gn_os_access like;
     uint8_t buffer[GN_FOLDERS_DISK_BUFFER];
 };
 

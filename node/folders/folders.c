@@ -186,7 +186,7 @@ static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const 
         err = check_overlap(all, a);
     if (err)
         return err;
-    err = gn_os_file_mkdirs(a->settings.root, 0777);
+    err = gn_os_file_mkdirs(a->settings.root, 0700);
     if (err) {
         (void)snprintf(a->why, sizeof a->why, "cannot create %.150s: %s", a->settings.root, gn_err_text(err));
         return err;

@@ -83,8 +83,8 @@ static enum gn_err find_file(struct round *r, struct gn_folder_intent *intent, c
                              const struct gn_folder_record *winner)
 {
     const struct gn_folder_root *root = &intent->goal.root;
-    const char *taken =
-        gn_folder_trash_take(r->intents->trash, &intent->source_serial, &intent->source_stat, &intent->goal);
+    const char *taken = gn_folder_trash_take(r->intents->trash, &intent->source_serial, &intent->source_stat,
+                                             &intent->goal, row->base.content.kind == GN_FOLDER_FILE);
     if (taken) {
         intent->source = taken;
         return GN_OK;
@@ -118,17 +118,30 @@ static void find_moved_dir(struct round *r, struct gn_folder_intent *intent)
         intent->source = from;
 }
 
+/* Returns the path whose permissions the source inherits, or NULL if a moved file keeps its own. A file that another
+ * member has made readable starts again from the defaults of its directory. */
+static const char *find_like(struct round *r, const struct gn_folder_intent *intent, const struct gn_folder_row *row)
+{
+    const struct gn_folder_content *old = &row->base.content;
+    const bool opened =
+        (old->mode & ~intent->goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 && !gn_folder_plan_find(row, old);
+    if (old->kind == GN_FOLDER_FILE && !opened)
+        return row->path;
+    return intent->source_serial != 0 ? NULL : gn_folder_store_string(r->local.store, gn_folder_path_parent(row->path));
+}
+
 /* Gives the source its attributes, and records its fingerprint. */
-static enum gn_err finish_source(struct round *r, struct gn_folder_intent *intent)
+static enum gn_err finish_source(struct round *r, struct gn_folder_intent *intent, const struct gn_folder_row *row)
 {
     struct gn_folder_tree *tree = r->local.tree;
     const struct gn_folder_content *goal = &intent->goal;
     const bool from_trash = intent->source_serial != 0;
-    if (from_trash && intent->source_stat.mode == goal->mode && intent->source_stat.mtime_ns == goal->mtime_ns)
+    const char *like = find_like(r, intent, row);
+    if (!like && intent->source_stat.mode == goal->mode && intent->source_stat.mtime_ns == goal->mtime_ns)
         return GN_OK;
     enum gn_err err = tree->store->error;
     if (err == GN_OK && goal->kind == GN_FOLDER_FILE)
-        err = tree->disk.set_attributes(tree->disk.ctx, intent->source, goal->mode, goal->mtime_ns);
+        err = gn_folder_tree_set_attributes(tree, intent->source, like, goal->mode, goal->mtime_ns);
     if (err == GN_OK)
         err = tree->disk.stat(tree->disk.ctx, intent->source, &intent->source_stat);
     if (from_trash) /* A program may still have the file open, and the new mtime would hide its write. */
@@ -171,7 +184,7 @@ static enum gn_err prepare_source(struct round *r, struct gn_folder_intent *inte
     void *unused;
     if (gn_map_add(&r->roots, &unused, &intent->goal.root) == GN_E_NO_MEMORY)
         gn_folder_store_fail(s, GN_E_NO_MEMORY);
-    err = finish_source(r, intent);
+    err = finish_source(r, intent, row);
     if (err != GN_OK)
         discard_source(r, intent);
     return err;

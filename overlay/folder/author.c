@@ -135,8 +135,11 @@ void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *r
     row->base.content = *content;
     row->base.missing = false;
     row->base.unpublished = !adopts && !a->writable;
-    if (adopts)
+    if (adopts) {
         row->base.vector = gn_folder_plan_vector(&x->actors, row, content);
+        /* A reader cannot publish that a path is private, but the path stays private on its disk. */
+        row->base.content.mode &= gn_folder_plan_find(row, content)->content.mode | GN_FOLDER_MODE_EXEC;
+    }
     if (adopts || !a->writable) {
         gn_folder_index_save(x, row);
     } else {

@@ -106,9 +106,13 @@ struct gn_folder_disk {
     enum gn_err (*make_link)(void *ctx, const char *path, const char *target);
     /* Creates one directory with GN_FOLDER_MODE_* bits. Returns GN_E_EXISTS if the name is taken. */
     enum gn_err (*make_dir)(void *ctx, const char *path, uint8_t mode);
-    /* Sets the permissions of a file or directory from GN_FOLDER_MODE_* bits and the umask. For a file, also sets the
-     * mtime. Returns GN_OK if the file system cannot store these attributes. */
+    /* Changes those permissions of a file or directory that contradict the GN_FOLDER_MODE_* bits. For a file, also sets
+     * the mtime. If the file system cannot store permissions, the result can be GN_OK, GN_E_PERMISSION or
+     * GN_E_UNSUPPORTED, and the mtime is still set. */
     enum gn_err (*set_attributes)(void *ctx, const char *path, uint8_t mode, int64_t mtime_ns);
+    /* Works like `set_attributes` for a file that will be moved into the tree. The file first gets the permissions, the
+     * group and the ACL of the file `like`, or those of a new file in the directory `like`. */
+    enum gn_err (*inherit_attributes)(void *ctx, const char *path, const char *like, uint8_t mode, int64_t mtime_ns);
     /* Renames like RENAME_NOREPLACE. Returns GN_E_EXISTS if `to` exists. */
     enum gn_err (*rename)(void *ctx, const char *from, const char *to);
     /* Swaps two paths like RENAME_EXCHANGE. Returns GN_E_UNSUPPORTED if the file system cannot do that. */

@@ -172,7 +172,7 @@ static enum gn_err settle_in_place(struct gn_folder_intents *in, struct change *
     /* If the disk stores attributes, other values than the goal's are a user's change, which the scanner must see. */
     if (in->local.tree->stores_attributes) {
         const int64_t step = in->local.tree->granularity_ns;
-        st.mode = c->intent.goal.mode;
+        st.mode = gn_folder_plan_local_mode(&c->row.base, c->intent.goal.mode);
         st.mtime_ns = st.mtime_ns / step == c->intent.goal.mtime_ns / step ? st.mtime_ns : c->intent.goal.mtime_ns;
     }
     gn_folder_tree_touch(in->local.tree, gn_slice_str(c->row.path));
@@ -292,7 +292,8 @@ static enum gn_err carry_out(struct gn_folder_intents *in, struct change *c)
     if (moves_dir(&c->intent) && move_dir(in, c))
         return GN_OK;
     if (c->intent.action == GN_FOLDER_DO_SET_ATTRIBUTES)
-        err = disk->set_attributes(disk->ctx, c->row.path, goal->mode, goal->mtime_ns);
+        err = gn_folder_tree_set_attributes(in->local.tree, c->row.path, NULL,
+                                            gn_folder_plan_local_mode(&c->row.base, goal->mode), goal->mtime_ns);
     else if (c->intent.action == GN_FOLDER_DO_INSTALL && goal->kind == GN_FOLDER_DIR)
         err = disk->make_dir(disk->ctx, c->row.path, goal->mode);
     else
@@ -358,7 +359,7 @@ static void recover_attributes(struct gn_folder_intents *in, struct change *c)
     const struct gn_folder_stat *old = &c->row.base.stat;
     struct gn_folder_stat st;
     if (gn_folder_tree_stat(in->local.tree, c->row.path, &st) != GN_OK || st.kind != old->kind ||
-        (st.mode != old->mode && st.mode != c->intent.goal.mode))
+        (st.mode != old->mode && st.mode != gn_folder_plan_local_mode(&c->row.base, c->intent.goal.mode)))
         return;
     if (st.kind == GN_FOLDER_DIR || (st.inode == old->inode && st.size == old->size &&
                                      (st.mtime_ns == old->mtime_ns || st.mtime_ns == c->intent.goal.mtime_ns)))

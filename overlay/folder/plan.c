@@ -118,3 +118,8 @@ struct gn_folder_plan gn_folder_plan_path(const struct gn_folder_actors *actors,
     plan.action = choose_action(&plan, actors, row);
     return plan;
 }
+
+uint8_t gn_folder_plan_local_mode(const struct gn_folder_base *base, uint8_t mode)
+{
+    return (uint8_t)(mode | (base->stat.mode & ~base->content.mode & GN_FOLDER_MODE_PRIVATE));
+}

@@ -34,4 +34,8 @@ const struct gn_folder_record *gn_folder_plan_find(const struct gn_folder_row *r
 struct gn_folder_vector gn_folder_plan_vector(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
                                               const struct gn_folder_content *content);
 
+/* Returns the mode that a path with the synced `mode` gets on this disk. A path that is private only on this machine
+ * stays private. */
+uint8_t gn_folder_plan_local_mode(const struct gn_folder_base *base, uint8_t mode);
+
 #endif

@@ -103,12 +103,13 @@ static void enter_dir(struct gn_folder_scan *s, const char *dir)
 /* ---- Changed paths ---- */
 
 /* Returns the attributes of a path. An attribute that the disk reports as it did for `base` keeps its synced value,
- * because the disk may be unable to store that value. */
-static struct gn_folder_content attributes_of(const struct gn_folder_stat *st, const struct gn_folder_base *base)
+ * because the disk may be unable to store that value. The mode also keeps its value if it comes from mount options. */
+static struct gn_folder_content attributes_of(const struct gn_folder_scan *s, const struct gn_folder_stat *st,
+                                              const struct gn_folder_base *base)
 {
     struct gn_folder_content c = {.kind = st->kind, .mode = st->mode, .mtime_ns = st->mtime_ns};
     if (base->content.kind == st->kind) {
-        const unsigned changed = (unsigned)(st->mode ^ base->stat.mode);
+        const unsigned changed = s->local.tree->stores_modes ? (unsigned)(st->mode ^ base->stat.mode) : 0U;
         c.mode = (uint8_t)((base->content.mode & ~changed) | (st->mode & changed));
         c.mtime_ns = st->mtime_ns == base->stat.mtime_ns ? base->content.mtime_ns : st->mtime_ns;
     }
@@ -116,6 +117,21 @@ static struct gn_folder_content attributes_of(const struct gn_folder_stat *st, c
               : st->kind == GN_FOLDER_DIR ? GN_FOLDER_MODE_PRIVATE
                                           : 0U;
     return c;
+}
+
+/* Returns true if a file with this root is private. On a disk without permissions, a moved or copied file has no other
+ * source for its mode. */
+static bool is_private_elsewhere(struct gn_folder_scan *s, const struct gn_folder_root *root)
+{
+    const uint8_t place = GN_FOLDER_IN_TREE;
+    struct gn_folder_key prefix = gn_folder_key_root(GN_FOLDER_T_ROOTS, root);
+    struct gn_folder_row twin;
+    gn_folder_key_add(&prefix, &place, 1);
+    struct gn_folder_cursor c = gn_folder_store_cursor(s->local.store, prefix);
+    if (!gn_folder_store_next(s->local.store, &c))
+        return false;
+    gn_folder_index_load(s->local.index, &twin, (const char *)c.value.data);
+    return (twin.base.content.mode & GN_FOLDER_MODE_PRIVATE) != 0;
 }
 
 /* Finds the content of a file, and updates the row's `damaged`. A file below a moved directory keeps its fingerprint,
@@ -147,9 +163,11 @@ static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content 
         root = known->content.root;
     moved = moved && memcmp(&origin.base.content.root, &root, sizeof root) == 0;
     s->found_moves = s->found_moves || moved;
-    *out = attributes_of(st, moved && row->base.content.kind != GN_FOLDER_FILE ? &origin.base : &row->base);
+    *out = attributes_of(s, st, moved && row->base.content.kind != GN_FOLDER_FILE ? &origin.base : &row->base);
     out->length = st->size;
     out->root = root;
+    if (!s->local.tree->stores_modes && row->base.content.kind != GN_FOLDER_FILE && is_private_elsewhere(s, &root))
+        out->mode |= GN_FOLDER_MODE_PRIVATE;
     return GN_OK;
 }
 
@@ -163,11 +181,13 @@ static bool is_unchanged(const struct gn_folder_content *a, const struct gn_fold
 static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st)
 {
     struct gn_folder_tree *tree = s->local.tree;
-    struct gn_folder_content content = attributes_of(st, &row->base);
+    struct gn_folder_content content = attributes_of(s, st, &row->base);
     char target[GN_FOLDER_TARGET_MAX + 1U];
     enum gn_err err = GN_OK;
     target[0] = '\0';
-    if (st->kind == GN_FOLDER_FILE) {
+    if (!tree->probed && st->kind == row->base.stat.kind && st->mode != row->base.stat.mode) {
+        err = GN_E_AGAIN; /* It is not known yet whether the mode comes from a user or from mount options. */
+    } else if (st->kind == GN_FOLDER_FILE) {
         err = read_file(s, &content, row, st);
     } else if (st->kind == GN_FOLDER_SYMLINK) {
         err = gn_folder_tree_is_recent(tree, st->ctime_ns, 0) ? GN_E_CHANGED

@@ -249,18 +249,19 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
 /* ---- Moves ---- */
 
 /* New attributes make the scanner read a moved file again, and it would take damage for an edit. */
-static bool can_take(struct gn_folder_trash *t, const struct entry *e, const struct gn_folder_content *content)
+static bool can_take(struct gn_folder_trash *t, const struct entry *e, const struct gn_folder_content *content,
+                     bool replaces)
 {
     struct gn_folder_root root;
     struct gn_folder_stat st;
-    if (e->stat.mode == content->mode && e->stat.mtime_ns == content->mtime_ns)
+    if (!replaces && e->stat.mode == content->mode && e->stat.mtime_ns == content->mtime_ns)
         return true;
     return gn_folder_tree_hash(t->local.tree, e->slot, &root, &st) == GN_OK &&
            memcmp(&root, &content->root, sizeof root) == 0;
 }
 
 const char *gn_folder_trash_take(struct gn_folder_trash *t, uint64_t *serial, struct gn_folder_stat *st,
-                                 const struct gn_folder_content *content)
+                                 const struct gn_folder_content *content, bool replaces)
 {
     struct gn_folder_store *s = t->local.store;
     struct gn_folder_cursor c = gn_folder_store_cursor(s, roots_prefix(content));
@@ -269,7 +270,7 @@ const char *gn_folder_trash_take(struct gn_folder_trash *t, uint64_t *serial, st
         if (load(s, &e, UINT64_MAX - gn_load_u64(c.key.b + c.prefix_len)) && e.removed &&
             age_of(t, &e) < TAKE_WITHIN_S && gn_folder_content_eq(&e.content, content) &&
             gn_folder_tree_stat(t->local.tree, e.slot, st) == GN_OK && gn_folder_stat_eq(st, &e.stat) &&
-            can_take(t, &e, content)) {
+            can_take(t, &e, content, replaces)) {
             set_findable(s, &e, false);
             *serial = e.serial;
             return e.slot;

@@ -24,9 +24,10 @@ const char *gn_folder_trash_slot(struct gn_folder_store *s, uint64_t serial, con
 void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struct gn_folder_row *row, bool removed);
 
 /* Reserves a recently removed file with `content`, so that it can be moved instead of copied. Sets `*serial` and
- * returns the file's slot, or returns NULL. The caller ends the reservation with gn_folder_trash_finish_take. */
+ * returns the file's slot, or returns NULL. The caller ends the reservation with gn_folder_trash_finish_take.
+ * `replaces` means that the file will get the permissions of another file. */
 const char *gn_folder_trash_take(struct gn_folder_trash *t, uint64_t *serial, struct gn_folder_stat *st,
-                                 const struct gn_folder_content *content);
+                                 const struct gn_folder_content *content, bool replaces);
 void gn_folder_trash_finish_take(struct gn_folder_trash *t, uint64_t serial, bool taken);
 
 /* Registers the files in the trash that the database does not know, as after the loss of the database. */

@@ -130,14 +130,21 @@ bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch)
     return true;
 }
 
-/* Clears `stores_attributes` unless the file reports the attributes that it is given. */
+static bool is_refusal(enum gn_err err)
+{
+    return err == GN_E_PERMISSION || err == GN_E_UNSUPPORTED;
+}
+
+/* Clears `stores_attributes` and `stores_modes` unless the file reports the attributes that it is given. */
 static enum gn_err probe_attributes(struct gn_folder_tree *t, const char *path, uint8_t mode)
 {
     const int64_t mtime_ns = INT64_C(1000000000) * 1000000000;
     struct gn_folder_stat st;
     enum gn_err err = t->disk.set_attributes(t->disk.ctx, path, mode, mtime_ns);
-    if (err == GN_OK)
+    if (err == GN_OK || is_refusal(err))
         err = t->disk.stat(t->disk.ctx, path, &st);
+    if (err == GN_OK && (st.mode | (~mode & GN_FOLDER_MODE_PRIVATE)) != (mode | GN_FOLDER_MODE_PRIVATE))
+        t->stores_modes = false; /* The comparison allows for a umask that keeps every file private. */
     if (err == GN_OK && (st.mode != mode || st.mtime_ns != mtime_ns))
         t->stores_attributes = false;
     return err;
@@ -150,7 +157,7 @@ void gn_folder_tree_probe(struct gn_folder_tree *t)
     const struct gn_folder_disk *disk = &t->disk;
     struct gn_folder_stat st;
     t->folds_names = disk->stat(disk->ctx, GN_FOLDER_OWN_DIR "/ID", &st) != GN_E_NOT_FOUND;
-    t->stores_attributes = true;
+    t->stores_attributes = t->stores_modes = true;
     t->lacks_exchange = t->probed = false;
     if (disk->write(disk->ctx, composed, gn_slice_str("")) != GN_OK)
         return;
@@ -288,6 +295,14 @@ enum gn_err gn_folder_tree_hash(struct gn_folder_tree *t, const char *path, stru
         gn_folder_store_fail(t->store, err);
     t->bytes_read += err == GN_OK ? st->size : 0;
     return err;
+}
+
+enum gn_err gn_folder_tree_set_attributes(struct gn_folder_tree *t, const char *path, const char *like, uint8_t mode,
+                                          int64_t mtime_ns)
+{
+    const enum gn_err err = like ? t->disk.inherit_attributes(t->disk.ctx, path, like, mode, mtime_ns)
+                                 : t->disk.set_attributes(t->disk.ctx, path, mode, mtime_ns);
+    return is_refusal(err) && !t->stores_modes ? GN_OK : err;
 }
 
 enum gn_err gn_folder_tree_rename(struct gn_folder_tree *t, const char *from, const char *to)

@@ -29,6 +29,7 @@ struct gn_folder_tree {
     bool newer;                /* The marker was far ahead, so the database was restored from a backup. */
     bool folds_names;          /* The disk treats some different names as equal. */
     bool stores_attributes;    /* The disk reports the modes and times that were set. */
+    bool stores_modes;         /* The disk stores permissions. Otherwise they come from its mount options. */
     bool probed;               /* False if an error interrupted gn_folder_tree_probe. */
     bool lacks_exchange;
     bool polling;             /* A directory could not be watched. */
@@ -63,6 +64,10 @@ enum gn_err gn_folder_tree_stat_exact(struct gn_folder_tree *t, const char *path
 enum gn_err gn_folder_tree_list(struct gn_folder_tree *t, const char *dir, struct gn_buffer *names, size_t *count);
 enum gn_err gn_folder_tree_hash(struct gn_folder_tree *t, const char *path, struct gn_folder_root *root,
                                 struct gn_folder_stat *st);
+/* Calls the disk's `inherit_attributes`, or `set_attributes` if `like` is NULL. A disk that stores no permissions may
+ * refuse them. */
+enum gn_err gn_folder_tree_set_attributes(struct gn_folder_tree *t, const char *path, const char *like, uint8_t mode,
+                                          int64_t mtime_ns);
 /* Renames a path, and touches both parents. Does nothing if the store has failed. */
 enum gn_err gn_folder_tree_rename(struct gn_folder_tree *t, const char *from, const char *to);
 /* Returns true if `time_ns` is so close to the present that a further write might not change the timestamp. The

@@ -249,6 +249,15 @@ void gn_fdisk_damage(struct gn_fdisk *d, const char *path)
     (void)end_operation(d);
 }
 
+void gn_fdisk_show_mode(struct gn_fdisk *d, const char *path, uint8_t mode)
+{
+    struct gn_fdisk_inode inode;
+    GN_CHECK(gn_fdisk_find(d, path, &inode));
+    inode.stat.mode = mode;
+    save(d, &inode);
+    (void)end_operation(d);
+}
+
 /* ---- Operations ---- */
 
 struct gn_folder_root gn_fdisk_root(const char *text)
@@ -390,6 +399,13 @@ static enum gn_err disk_set_attributes(void *ctx, const char *path, uint8_t mode
     return end_operation(d);
 }
 
+static enum gn_err disk_inherit_attributes(void *ctx, const char *path, const char *like, uint8_t mode,
+                                           int64_t mtime_ns)
+{
+    (void)like; /* The model has only the synced permissions. */
+    return disk_set_attributes(ctx, path, mode, mtime_ns);
+}
+
 static bool is_inside(const struct gn_fdisk *d, uint64_t number, uint64_t dir)
 {
     struct gn_fdisk_inode inode;
@@ -480,6 +496,7 @@ struct gn_folder_disk gn_fdisk_interface(struct gn_fdisk *d)
                                    .make_link = disk_make_link,
                                    .make_dir = disk_make_dir,
                                    .set_attributes = disk_set_attributes,
+                                   .inherit_attributes = disk_inherit_attributes,
                                    .rename = disk_rename,
                                    .exchange = disk_exchange,
                                    .remove_dir = disk_remove_dir,

@@ -66,6 +66,8 @@ void gn_fdisk_walk(const struct gn_fdisk *d, const char *dir, bool with_own, gn_
 void gn_fdisk_write_inode(struct gn_fdisk *d, uint64_t number, const char *text, unsigned flags);
 /* Replaces a file's first byte with '#', without an event or a change of its fingerprint. */
 void gn_fdisk_damage(struct gn_fdisk *d, const char *path);
+/* Changes the mode that the disk reports for a path, as other mount options do. */
+void gn_fdisk_show_mode(struct gn_fdisk *d, const char *path, uint8_t mode);
 /* Creates a special file or a mount point. */
 enum gn_err gn_fdisk_make_other(struct gn_fdisk *d, const char *path, enum gn_folder_kind kind);
 /* Works like "rm -r". */

@@ -1,10 +1,12 @@
 """A synced folder can hold the only copy of a file, so it reports no false success and spreads no change that no user made."""
 import concurrent.futures
+import contextlib
 import functools
 import json
 import os
 import pathlib
 import shutil
+import struct
 import subprocess
 import sys
 
@@ -60,11 +62,43 @@ def check_repairs_a_bad_sector():
             subprocess.run(["umount", "--lazy", mount], check=False)
 
 
+def received_files_keep_local_permissions_and_follow_their_directory():
+    def access(path):
+        has_acl = "system.posix_acl_access" in os.listxattr(path)
+        return path.stat().st_mode & 0o7777, path.stat().st_gid, has_acl
+
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        check(b.root.stat().st_mode & 0o777 == 0o700, "join has created a directory that others can read")
+        (a.root / "team").mkdir()
+        (a.root / "pay").write_text("1")
+        b.reach("synced")
+        settle(a, b)
+        group = 47480 if os.geteuid() == 0 else os.getegid()
+        for name, mode in ("team", 0o2770), ("pay", 0o640):
+            os.chown(b.root / name, -1, group)
+            (b.root / name).chmod(mode)
+        entries = (1, 7, -1), (2, 6, 47481), (4, 5, -1), (16, 7, -1), (32, 0, -1)  # The owner, one user, the group, mask, others.
+        with contextlib.suppress(OSError):  # The file system may lack ACLs.
+            os.setxattr(b.root / "team", "system.posix_acl_default", b"\2\0\0\0" + b"".join(struct.pack("<HHi", *e) for e in entries))
+        (b.root / "team/local").write_text("local")
+        (a.root / "team/remote").write_text("remote")
+        (a.root / "pay").write_text("2")
+        settle(a, b)
+        check(access(b.root / "team/remote") == access(b.root / "team/local"), f"{access(b.root / 'team/remote')}")
+        check(access(b.root / "pay") == (0o640, group, False), f"after an edit: {access(b.root / 'pay')}")
+        (a.root / "pay").chmod(0o755)
+        settle(a, b)
+        check(access(b.root / "pay")[0] == 0o750, f"after chmod +x: {access(b.root / 'pay')}")
+        swarm.drain()
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
         wait_fails_and_names_a_member_that_is_stuck,
         check_repairs_a_bad_sector,
+        received_files_keep_local_permissions_and_follow_their_directory,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])

@@ -917,6 +917,40 @@ TEST(a_disk_without_modes_and_times_echoes_no_change)
     assert_int_equal(inode_at(a, "x").stat.mode, GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE);
 }
 
+TEST(the_mount_options_of_a_disk_without_modes_change_no_mode)
+{
+    b->disk.quirks.lacks_attributes = true;
+    restart(b);
+    put(a, "key", "1");
+    set_attributes(a, "key", GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    settle();
+    for (unsigned i = 0; i < 2U; i++) {
+        gn_fdisk_show_mode(&b->disk, "key", i ? GN_FOLDER_MODE_EXEC : GN_FOLDER_MODE_PRIVATE);
+        restart(b);
+        settle();
+    }
+    put(b, "copy", "1");
+    settle();
+    assert_int_equal(inode_at(a, "key").stat.mode, GN_FOLDER_MODE_PRIVATE);
+    assert_int_equal(inode_at(a, "copy").stat.mode, GN_FOLDER_MODE_PRIVATE);
+}
+
+TEST(a_chmod_that_fails_is_reported_and_a_reader_keeps_its_private_files)
+{
+    c->writable = false;
+    restart(c);
+    put(a, "x", "1");
+    put(a, "y", "2");
+    settle();
+    set_trap((struct trap){b, "set_attributes", "x", GN_E_PERMISSION, NULL});
+    set_attributes(a, "x", GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    set_attributes(c, "y", GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    settle();
+    assert_string_equal(problems(b), "x:unwritable");
+    assert_int_equal(inode_at(a, "x").stat.mode, GN_FOLDER_MODE_PRIVATE);
+    assert_int_equal(inode_at(c, "y").stat.mode, GN_FOLDER_MODE_PRIVATE);
+}
+
 /* ---- The trash ---- */
 
 static void pass_days(unsigned days)
@@ -1166,6 +1200,8 @@ int main(void)
         CASE(damage_that_a_transfer_reveals_is_repaired_and_never_published),
         CASE(a_damaged_file_stays_until_a_good_copy_is_reachable_even_if_it_is_renamed),
         CASE(changes_of_other_members_do_not_turn_damage_into_an_edit),
+        CASE(the_mount_options_of_a_disk_without_modes_change_no_mode),
+        CASE(a_chmod_that_fails_is_reported_and_a_reader_keeps_its_private_files),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };
