@@ -17,6 +17,7 @@
 #include "node/config/validate.h"
 #include "node/events/events.h"
 #include "node/folders/folders.h"
+#include "node/host/handover.h"
 #include "node/host/journal.h"
 #include "node/host/network_monitor.h"
 #include "node/limits/limits.h"
@@ -710,6 +711,14 @@ static void on_folders_closed(void *data)
     gn_spaces_close(n->spaces, on_spaces_closed, n);
 }
 
+static void on_handed_over(void *data)
+{
+    struct gn_node *n = data;
+    struct gn_folders *folders = n->folders;
+    n->folders = NULL;
+    gn_folders_close(folders, on_folders_closed, n);
+}
+
 static void stop_joining(struct gn_node *n)
 {
     n->draining = true;
@@ -742,9 +751,7 @@ void gn_node_close(struct gn_node *n)
     n->events = NULL;
     /* If gn_node_new failed, only some services are open. Skip the steps for those that were never opened. */
     if (n->files) {
-        struct gn_folders *folders = n->folders;
-        n->folders = NULL;
-        gn_folders_close(folders, on_folders_closed, n);
+        gn_handover_run(n->host, &n->log, on_handed_over, n);
     } else if (n->host) {
         on_files_closed(n);
     } else {

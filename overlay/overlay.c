@@ -419,8 +419,8 @@ void gn_overlay_free(struct gn_overlay *o)
  * refusals do not count. */
 static bool is_silence(enum gn_err err)
 {
-    return err != GN_E_FULL && err != GN_E_NO_MEMORY && err != GN_E_LIMIT && err != GN_E_DESCRIPTORS &&
-           err != GN_E_CANCELLED && err != GN_E_UNSUPPORTED && err != GN_E_REFUSED;
+    return !gn_rpc_is_shortage(err) && err != GN_E_LIMIT && err != GN_E_CANCELLED && err != GN_E_UNSUPPORTED &&
+           err != GN_E_REFUSED;
 }
 
 /* A timeout counts against a table entry only if the query was sent to the entry's address. The peer may have moved
@@ -783,8 +783,10 @@ static void dispatch_timer(struct gn_overlay *o, struct gn_timer *t)
     case GN_KAD_TIMER_CALL: {
         struct gn_call *call = GN_CONTAINER_OF(t, struct gn_call, timer);
 
-        gn_rpc_advance(k, call);
-        report_call_stage(o, call);
+        if (!gn_rpc_postpone(k, call)) {
+            gn_rpc_advance(k, call);
+            report_call_stage(o, call);
+        }
         return;
     }
     case GN_KAD_TIMER_OP_DEADLINE:

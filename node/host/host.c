@@ -18,6 +18,7 @@
 #include "node/host/replies.h"
 #include "node/host/store.h"
 #include "overlay/kad/recent_sends.h"
+#include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
 #include "overlay/sodium_crypto.h"
 #include "transport/link/link_paths.h"
@@ -33,6 +34,10 @@
 struct gn_host_command_entry {
     struct gn_command command;
     uint8_t *record; /* An owned copy of the record. `command.record` points to this copy. */
+    gn_time_us queued_at;
+    bool offered; /* The command has been passed to the watcher and the overlay at least once. */
+    bool cancelled;
+    enum gn_err err; /* The result of the latest attempt to start the command. */
     struct gn_host_command_entry *next;
 };
 
@@ -82,6 +87,8 @@ struct gn_host {
     gn_op_id next_op;
     const struct gn_host_watcher *watcher; /* The observer of commands and stored records, or NULL. */
     struct gn_host_command_entry *commands, **commands_end;
+    /* If the overlay had no capacity for the first queued command, the time of the next attempt. Otherwise 0. */
+    gn_time_us commands_retry_at;
 
     struct gn_addrs_self addrs;
     /* A second UDP socket, for testing whether peers are reachable (dial-backs) and for some probes. NULL until it
@@ -189,6 +196,9 @@ void gn_host_network_changed(struct gn_host *h)
 
 /* ---- DHT operations ---- */
 
+#define COMMAND_RETRY GN_MS(20)
+#define COMMAND_WAIT_MAX GN_SECONDS(20) /* Longest wait for capacity of a command that has no timeout of its own. */
+
 static void on_idle(uv_idle_t *idle)
 {
     (void)uv_idle_stop(idle);
@@ -215,8 +225,10 @@ static void notify_op(struct gn_host *h, const struct gn_op_event *event)
     if (!op)
         return;
     struct gn_host_op copy = *op;
-    if (event->type == GN_OPEV_DONE)
+    if (event->type == GN_OPEV_DONE) {
         (void)gn_map_remove(&h->ops, &event->op);
+        h->commands_retry_at = 0; /* The overlay may now have capacity for a queued command. */
+    }
     if (h->watcher)
         h->watcher->on_event(h->watcher->data, copy.type, event);
     if (copy.fn && (copy.hops || event->type != GN_OPEV_HOP))
@@ -228,23 +240,52 @@ void gn_host_watch(struct gn_host *h, const struct gn_host_watcher *watcher)
     h->watcher = watcher;
 }
 
-/* Passes the queued commands to the overlay. */
+static bool has_due_commands(const struct gn_host *h)
+{
+    return h->commands && (h->commands_retry_at == 0 || h->commands_retry_at <= gn_os_clock_now());
+}
+
+/* Passes a command to the overlay. The time that the command has waited for capacity counts towards its timeout. */
+static enum gn_err offer_command(struct gn_host *h, struct gn_host_command_entry *e, gn_time_us waited)
+{
+    if (!e->offered && h->watcher && h->watcher->on_command(h->watcher->data, &e->command))
+        e->command.flags |= GN_CMDF_EXPLAIN;
+    struct gn_input in = {.type = GN_IN_COMMAND, .u.command = e->command};
+    if (waited < e->command.timeout_us)
+        in.u.command.timeout_us -= waited;
+    e->offered = true;
+    return host_step(h, &in);
+}
+
+/* Passes the queued commands to the overlay, in order. If the overlay runs too many operations, the remaining commands
+ * stay in the queue until they are cancelled or time out. */
 static void host_run_commands(struct gn_host *h)
 {
-    struct gn_host_command_entry *e = h->commands;
-    h->commands = NULL;
-    h->commands_end = &h->commands;
-    while (e) {
-        struct gn_host_command_entry *next = e->next;
-        struct gn_input in = {.type = GN_IN_COMMAND, .u.command = e->command};
-        if (h->watcher && h->watcher->on_command(h->watcher->data, &e->command))
-            in.u.command.flags |= GN_CMDF_EXPLAIN;
-        gn_op_id op = e->command.op;
-        enum gn_err err = host_step(h, &in);
-        if (err)
-            notify_op(h, &(struct gn_op_event){.op = op, .type = GN_OPEV_DONE, .err = err});
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_host_command_entry *ended = NULL, **ended_end = &ended, **at = &h->commands;
+    bool full = false;
+    while (*at) {
+        struct gn_host_command_entry *e = *at;
+        const gn_time_us waited = gn_time_sub(now, e->queued_at);
+        e->err = e->cancelled ? GN_E_CANCELLED : full ? GN_E_FULL : offer_command(h, e, waited);
+        full = full || e->err == GN_E_FULL;
+        if (e->err == GN_E_FULL && waited < (e->command.timeout_us ? e->command.timeout_us : COMMAND_WAIT_MAX)) {
+            at = &e->next;
+            continue;
+        }
+        *at = e->next;
+        e->next = NULL;
+        *ended_end = e;
+        ended_end = &e->next;
+    }
+    h->commands_end = at;
+    h->commands_retry_at = h->commands ? gn_time_add(now, COMMAND_RETRY) : 0;
+    /* The callbacks run last, because they may queue and cancel commands. */
+    for (struct gn_host_command_entry *e = ended, *next; e; e = next) {
+        next = e->next;
+        if (e->err)
+            notify_op(h, &(struct gn_op_event){.op = e->command.op, .type = GN_OPEV_DONE, .err = e->err});
         host_free_command(h, e);
-        e = next;
     }
 }
 
@@ -255,6 +296,7 @@ static struct gn_host_command_entry *command_new(struct gn_host *h, const struct
     if (!e)
         return NULL;
     e->command = *command;
+    e->queued_at = gn_os_clock_now();
     if (command->record.len == 0)
         return e;
     e->record = gn_alloc_zeroed(h->config.alloc, 1, command->record.len);
@@ -299,7 +341,12 @@ void gn_host_cancel(struct gn_host *h, gn_op_id op)
     struct gn_input in = {.type = GN_IN_CANCEL, .u.cancel = op};
     if (h->closing)
         return;
-    host_run_commands(h); /* The operation to cancel may still be in the queue. */
+    for (struct gn_host_command_entry *e = h->commands; e; e = e->next) {
+        if (e->command.op == op) {
+            e->cancelled = true;
+            h->commands_retry_at = 0;
+        }
+    }
     host_input(h, &in);
     host_run_soon(h);
 }
@@ -880,11 +927,12 @@ static void host_run(struct gn_host *h)
         return;
     h->stepping = true;
     for (unsigned round = 0; round < 64; round++) {
-        if (h->commands)
+        if (has_due_commands(h))
             host_run_commands(h);
         if (gn_outbox_len(h->outbox) > 0)
             run_effects(h);
-        else if (!h->commands && (gn_os_clock_now() < gn_host_store_due(h->store) || !gn_host_store_commit(h->store)))
+        else if (!has_due_commands(h) &&
+                 (gn_os_clock_now() < gn_host_store_due(h->store) || !gn_host_store_commit(h->store)))
             break;
     }
     h->stepping = false;
@@ -912,6 +960,8 @@ static void set_timer(struct gn_host *h)
 {
     gn_time_us due = gn_time_min(gn_overlay_deadline(h->overlay), gn_seal_deadline(h->seal));
     due = gn_time_min(due, gn_host_store_due(h->store));
+    if (h->commands)
+        due = gn_time_min(due, h->commands_retry_at);
     if (due == h->timer_due)
         return;
     h->timer_due = due;
@@ -1019,6 +1069,8 @@ static enum gn_err make_seal(struct gn_host *h)
     struct gn_seal_config config = {.alloc = h->config.alloc,
                                     .log = h->config.log,
                                     .epoch = h->config.epoch,
+                                    /* An unanswered query stays pending here for longer than in the overlay. */
+                                    .pending_max = 4U * GN_RPC_CALLS_MAX,
                                     .clock = true,
                                     .hidden = h->config.hidden};
     memcpy(config.identity_seed, h->config.identity_seed, sizeof config.identity_seed);

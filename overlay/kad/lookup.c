@@ -721,7 +721,23 @@ bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot)
     n->by_stream = true;
     leave_in_flight(l, n);
     n->state = GN_LOOKUP_SLOW; /* The node does not count as in flight if the stream query cannot be sent. */
-    return send_lookup_query(k, l, slot, GN_VIA_STREAM) == GN_OK;
+    enum gn_err err = send_lookup_query(k, l, slot, GN_VIA_STREAM);
+    if (gn_rpc_is_shortage(err)) {
+        gn_lookup_unsent(l, slot);
+        return true;
+    }
+    return err == GN_OK;
+}
+
+void gn_lookup_unsent(struct gn_lookup *l, unsigned slot)
+{
+    struct gn_lookup_node *n = &l->nodes[slot];
+
+    leave_in_flight(l, n);
+    l->written = (uint8_t)(l->written - gn_lookup_end_write(l, slot));
+    n->state = GN_LOOKUP_NEW;
+    n->call = 0;
+    n->by_stream = false;
 }
 
 /* ---- Replies and timeouts ---- */

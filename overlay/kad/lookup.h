@@ -74,7 +74,8 @@ enum gn_lookup_holds {
     GN_LOOKUP_WRITES,      /* The pending lookup query to the node carries the record. */
     GN_LOOKUP_TOKEN_ASKED, /* A request for a write token is pending. */
     GN_LOOKUP_PUT_SENT,
-    GN_LOOKUP_SETTLED, /* The write was acknowledged, was refused or timed out. */
+    GN_LOOKUP_PUT_DEFERRED, /* The write waits until this node has the resources to send it. */
+    GN_LOOKUP_SETTLED,      /* The write was acknowledged, was refused or timed out. */
 };
 
 #define GN_LOOKUP_NO_SLOT 0xffU
@@ -195,10 +196,12 @@ void gn_lookup_without_writes(struct gn_lookup *l, unsigned slot);
  * in the hop event. */
 void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call,
                         const struct gn_msg_reply *reply, bool has_value);
-/* Repeats the query to a node on a stream. Returns false if that was already tried or the query cannot be sent. */
+/* Repeats the query to a node on a stream. Returns false if that was already tried. */
 bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
 /* Handles a lookup query whose reply is overdue or that has timed out. */
 void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call);
+/* Handles a query that this node lacked the resources to send. The node in `slot` counts as not queried yet. */
+void gn_lookup_unsent(struct gn_lookup *l, unsigned slot);
 /* Handles an invalid reply by marking the node as dead. */
 void gn_lookup_invalid_reply(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
 /* Returns true if every path of the lookup has finished. A path has finished when its k closest live nodes and all

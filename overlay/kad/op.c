@@ -37,6 +37,7 @@ struct gn_op_kind {
 };
 
 static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op);
+static void report_copies(struct gn_kad *k, struct gn_op *op, bool finished);
 static struct gn_op *op_get(const struct gn_kad *k, uint32_t handle);
 static void op_emit(struct gn_kad *k, const struct gn_op *op, struct gn_op_event *event);
 static void op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err);
@@ -46,6 +47,7 @@ static void op_begin_lookup(struct gn_kad *k, struct gn_op *op, uint8_t method, 
 static bool op_widen_lookup(struct gn_kad *k, struct gn_op *op);
 static void op_restart_lookup(struct gn_kad *k, struct gn_op *op);
 static void op_advance(struct gn_kad *k, struct gn_op *op);
+static void op_await_capacity(struct gn_kad *k, struct gn_op *op);
 
 /* ---- FIND: the k nodes closest to a target ---- */
 
@@ -257,7 +259,11 @@ static const struct gn_op_kind op_bootstrap_kind = {
 static enum gn_err republish_start(struct gn_kad *k, struct gn_op *op)
 {
     op->state = GN_OP_ROUND;
-    gn_publish_all(k->publish, k->now);
+    if (op->flags & GN_CMDF_HAND_OVER) {
+        gn_publish_hand_over(k->publish, k->now);
+    } else {
+        gn_publish_all(k->publish, k->now);
+    }
     return GN_OK;
 }
 
@@ -281,7 +287,7 @@ void gn_op_settle_round(struct gn_kad *k)
 
 static bool is_put_pending(const struct gn_lookup_node *n)
 {
-    return n->holds == GN_LOOKUP_TOKEN_ASKED || n->holds == GN_LOOKUP_PUT_SENT;
+    return n->holds == GN_LOOKUP_TOKEN_ASKED || n->holds == GN_LOOKUP_PUT_SENT || n->holds == GN_LOOKUP_PUT_DEFERRED;
 }
 
 static void count_stored(struct gn_kad *k, struct gn_op *op, const struct gn_contact *by)
@@ -384,6 +390,7 @@ static void end_if_settled(struct gn_kad *k, struct gn_op *op)
     }
     op->local.counts_as_copy = false;
     if (count_open_puts(op) > 0) {
+        report_copies(k, op, false);
         op_report_done(k, op, GN_OK);
         return;
     }
@@ -412,15 +419,51 @@ static void count_missed_holder(struct gn_op *op, struct gn_lookup_node *n)
     settle_holder(op, n);
 }
 
-/* Returns true if no node stored the record, or if more than half of the nodes that should store it were busy or did
- * not reply. */
-static bool op_store_is_under_replicated(const struct gn_op *op)
+/* Handles a write that could not be sent. After a shortage of this node's own resources, the write stays pending. */
+static void handle_unsent_write(struct gn_kad *k, struct gn_op *op, struct gn_lookup_node *n, enum gn_err err)
 {
-    return (op->write.stored == 0 && op->write.conflicts == 0) ||
-           2U * (op->write.missed + op->write.pending) > op->write.holders;
+    if (gn_rpc_is_shortage(err)) {
+        n->holds = GN_LOOKUP_PUT_DEFERRED;
+        n->call = 0;
+        op_await_capacity(k, op);
+    } else {
+        op->refusal = (uint8_t)err;
+        count_missed_holder(op, n);
+    }
+}
+
+/* Returns true if `copies` is less than half of the number of other nodes that should store a record. That number is
+ * derived from the routing table, because a lookup during an outage finds too few nodes. */
+static bool are_too_few(const struct gn_kad *k, size_t copies)
+{
+    const size_t replicas = k->tuning.replicas ? k->tuning.replicas : GN_KAD_K;
+
+    return copies == 0 || 2U * copies < (k->table.len < replicas ? k->table.len : replicas);
+}
+
+/* Reports to the publisher whether enough nodes store the record. This happens when the caller gets its result,
+ * because the node may be stopped right afterwards, and again when the last write has finished. */
+static void report_copies(struct gn_kad *k, struct gn_op *op, bool finished)
+{
+    const struct gn_op_write *w = &op->write;
+    const bool most_missed = finished && 2U * (w->missed + w->pending) > w->holders;
+    /* A retry does not help if the other nodes are full, or if this node knows no peer. */
+    const bool retries =
+        k->table.len > 0 && (most_missed || w->remote == 0 || are_too_few(k, (size_t)w->remote + w->full));
+
+    gn_publish_note_copies(k->publish, op->kind, &op->target, !most_missed && !are_too_few(k, w->remote));
+    if (w->remote == 0 && op->lookup.answers == 0) {
+        gn_publish_await_peer(k->publish);
+    }
+    if (retries && !w->flagged) {
+        gn_publish_note_under_replicated(k->publish, op->kind, &op->target, k->now);
+        op->write.flagged = true;
+    }
 }
 
 /* ---- Writes to other nodes ---- */
+
+#define RESUMED_WRITES_MAX 2U
 
 static void fill_put(const struct gn_op *op, unsigned slot, struct gn_msg_query *q)
 {
@@ -491,8 +534,30 @@ static void start_write(struct gn_kad *k, struct gn_op *op, unsigned slot)
     n->resent = false;
     enum gn_err err = n->has_token ? send_put(k, op, slot) : request_token(k, op, slot);
     if (err != GN_OK) {
-        op->refusal = (uint8_t)err;
-        count_missed_holder(op, n);
+        handle_unsent_write(k, op, n, err);
+    }
+}
+
+/* Sends a few of the deferred writes. Each reply releases more, so the rate follows the capacity that becomes free. */
+static void resume_writes(struct gn_kad *k, struct gn_op *op)
+{
+    unsigned resumed = 0;
+
+    for (unsigned i = 0; op->write.pending > 0 && i < op->lookup.len; i++) {
+        const unsigned slot = op->lookup.order[i];
+        struct gn_lookup_node *n = &op->lookup.nodes[slot];
+
+        if (n->holds != GN_LOOKUP_PUT_DEFERRED) {
+            continue;
+        }
+        if (resumed++ == RESUMED_WRITES_MAX) {
+            op_await_capacity(k, op);
+            return;
+        }
+        enum gn_err err = n->has_token && !n->by_stream ? send_put(k, op, slot) : request_token(k, op, slot);
+        if (err != GN_OK) {
+            handle_unsent_write(k, op, n, err);
+        }
     }
 }
 
@@ -504,12 +569,15 @@ static void count_put_reply(struct gn_kad *k, struct gn_op *op, unsigned slot, c
         const struct gn_contact *holder = gn_book_get(k->book, n->contact);
 
         op->write.left_lan = op->write.left_lan || !gn_publish_is_on_lan(k->publish, &holder->addr);
+        op->write.remote++;
         count_stored(k, op, holder);
     } else if (reply->status == GN_MSG_STALE || reply->status == GN_MSG_CONFLICT) {
+        op->write.remote++;
         op->write.conflicts++;
     } else {
         op->refusal = (uint8_t)gn_msg_status_err(reply->status);
         op->write.missed = (uint8_t)(op->write.missed + (reply->status == GN_MSG_BUSY));
+        op->write.full = (uint8_t)(op->write.full + (reply->status == GN_MSG_QUOTA));
     }
 }
 
@@ -562,8 +630,9 @@ static void op_store_replied(struct gn_kad *k, struct gn_op *op, unsigned slot, 
         settle_holder(op, n);
     }
     if (err != GN_OK) {
-        op->refusal = (uint8_t)err;
-        count_missed_holder(op, n);
+        handle_unsent_write(k, op, n, err);
+    } else if (op->awaits_capacity) {
+        resume_writes(k, op);
     }
     end_if_settled(k, op);
 }
@@ -588,7 +657,13 @@ static void op_store_stalled(struct gn_kad *k, struct gn_op *op, unsigned slot, 
 
         n->by_stream = n->by_stream || too_long;
         op->lookup.timeouts++;
-        if (!too_long || request_token(k, op, slot) != GN_OK) {
+        if (too_long) {
+            enum gn_err err = request_token(k, op, slot);
+
+            if (err != GN_OK) {
+                handle_unsent_write(k, op, n, err);
+            }
+        } else {
             count_missed_holder(op, n);
         }
         end_if_settled(k, op);
@@ -873,7 +948,8 @@ static bool accept_if_better(struct gn_kad *k, struct gn_op *op, const struct gn
         }
     }
     if (op_set_record(k, op, bytes) != GN_OK) {
-        return false; /* Memory ran out, so the previous record remains the best. */
+        op->refusal = GN_E_NO_MEMORY; /* The record exists, so the result must not be "not found". */
+        return false;
     }
     outdate_nodes(&op->lookup);
     report_record(k, op, bytes);
@@ -1445,11 +1521,12 @@ static void op_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
         /* If many nodes are joining, the record may have been written to the few nodes that were known. */
         (void)gn_growth_check(k);
     }
-    if (is_write(op) && (stored > 0 || op_store_is_under_replicated(op))) {
+    if (is_write(op) && (stored > 0 || op->write.conflicts == 0)) {
         gn_publish_note_spread(k->publish, op->kind, &op->target, op->write.left_lan);
     }
-    if (is_write(op) && op_store_is_under_replicated(op)) {
-        gn_publish_note_under_replicated(k->publish, op->kind, &op->target, k->now);
+    /* A compare-and-set that failed has not replaced the record that the publisher owns. */
+    if (is_write(op) && ((op->flags & GN_CMDF_CAS) == 0 || op->local.cas_kept)) {
+        report_copies(k, op, true);
     }
     free_op(k, op);
     if (ticket != 0) {
@@ -1819,6 +1896,8 @@ static void op_restart_lookup(struct gn_kad *k, struct gn_op *op)
     gn_lookup_end(k, &op->lookup);
     op->write.used_region = false;
     op->write.stored = 0;
+    op->write.remote = 0;
+    op->write.full = 0;
     op_begin_lookup(k, op, GN_MSG_FIND_NODE, true);
     gn_timer_set(&k->timers, &op->wake, k->now);
 }
@@ -1841,6 +1920,21 @@ static bool waits_for_pace(struct gn_kad *k, struct gn_op *op)
         }
     }
     return !allowed;
+}
+
+/* Retries shortly, because this node lacks the resources to send a query. The wait extends a default timeout. */
+static void op_await_capacity(struct gn_kad *k, struct gn_op *op)
+{
+    const gn_time_us deadline = gn_time_add(op->deadline.due_us, WAKE_STARVED_US);
+
+    if (op->awaits_capacity) {
+        return;
+    }
+    op->awaits_capacity = true;
+    gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, WAKE_STARVED_US));
+    if (op->may_extend && deadline <= gn_time_add(op->began, SLOW_OP_MAX_US)) {
+        gn_timer_set(&k->timers, &op->deadline, deadline);
+    }
 }
 
 /* A read that has found nothing waits for late nodes, because one of them may hold the only copy. */
@@ -1876,12 +1970,16 @@ static void op_advance(struct gn_kad *k, struct gn_op *op)
     if (op->lookup.queries == 0 && k->pace.each && waits_for_pace(k, op)) {
         return;
     }
+    if (op->lookup.queries == 0 && !gn_rpc_admits(&k->rpc, gn_time_sub(k->now, op->began))) {
+        op_await_capacity(k, op);
+        return;
+    }
     bool is_side = gn_sybil_lookup_pump(k, &op->sybil, &op->lookup);
     gn_lookup_refill(k, &op->lookup);
     gn_lookup_pump(k, &op->lookup);
     const bool late = awaits_late_holder(k, op);
     if (op->lookup.starved || gn_sybil_lookup_is_starved(&op->sybil)) {
-        gn_timer_set(&k->timers, &op->wake, gn_time_add(k->now, WAKE_STARVED_US));
+        op_await_capacity(k, op);
     } else if (!is_side && !late && gn_lookup_is_finished(&op->lookup)) {
         lookup_ended(k, op);
     }
@@ -1952,12 +2050,28 @@ void gn_op_replied(struct gn_kad *k, const struct gn_call *call, const struct gn
     }
 }
 
+/* Arranges to repeat a query that the transport lacked the resources to send. */
+static void defer_query(struct gn_kad *k, struct gn_op *op, const struct gn_call *call)
+{
+    const unsigned slot = call->purpose.slot;
+
+    if (call->purpose.owner == GN_CALL_STORE) {
+        handle_unsent_write(k, op, &op->lookup.nodes[slot], (enum gn_err)call->err);
+        return;
+    }
+    gn_lookup_unsent(call->purpose.owner == GN_CALL_SIDE ? op->sybil.lookup : &op->lookup, slot);
+    op_await_capacity(k, op);
+}
+
 void gn_op_stalled(struct gn_kad *k, const struct gn_call *call)
 {
     struct gn_op *op = op_get(k, call->purpose.op);
 
     GN_CHECK(op != NULL);
-    if (call->purpose.owner == GN_CALL_LOOKUP) {
+    if (call->stage == GN_CALL_DEAD && gn_rpc_is_shortage((enum gn_err)call->err) &&
+        call->purpose.owner != GN_CALL_PING) {
+        defer_query(k, op, call);
+    } else if (call->purpose.owner == GN_CALL_LOOKUP) {
         gn_lookup_stalled(k, &op->lookup, call->purpose.slot, call);
         if (call->stage == GN_CALL_DEAD) {
             /* A node that has timed out is not counted among the nodes that should store the record. */
@@ -1998,21 +2112,27 @@ void gn_op_deadline(struct gn_kad *k, struct gn_op *op)
     /* Some nodes have already stored the record, so report success now and finish the other writes in the
      * background. */
     if (has_result && is_write(op) && !op->reported && op->write.ticket == 0 && (op->flags & GN_CMDF_CAS) == 0) {
+        report_copies(k, op, false);
         op_report_done(k, op, GN_OK);
         gn_timer_set(&k->timers, &op->deadline, gn_time_add(k->now, 2U * GN_OP_TIMEOUT_US));
         return;
     }
-    op_done(k, op, has_result ? GN_OK : GN_E_TIMEOUT);
+    op_done(k, op, has_result ? GN_OK : op->awaits_capacity ? GN_E_FULL : GN_E_TIMEOUT);
 }
 
 void gn_op_wake(struct gn_kad *k, struct gn_op *op)
 {
+    op->awaits_capacity = false;
     if (op->state == GN_OP_LOCAL) {
         op->req = 0; /* The lookup does not wait for a slow disk, and the store's response will be ignored. */
         handle_local_response(k, op, NULL);
     } else if (op->state == GN_OP_SINGLE) {
         handle_single_reply(k, op, NULL, NULL);
+    } else if (op->state == GN_OP_STORE) {
+        resume_writes(k, op);
+        end_if_settled(k, op);
     } else {
+        resume_writes(k, op);
         op_advance(k, op);
     }
 }

@@ -81,7 +81,10 @@ struct gn_op_write {
     bool fills_region; /* The lookup finds all nodes of the key's region, for the region cache (region.h). */
     /* The nodes to write to were taken from the cache of the key's region (region.h), so no lookup was made. */
     bool used_region;
-    bool left_lan; /* A node outside this node's LAN has stored the record. */
+    bool left_lan;  /* A node outside this node's LAN has stored the record. */
+    uint8_t remote; /* Number of other nodes that have the record, or a newer one. */
+    uint8_t full;   /* Number of nodes that refused the record because of a storage quota. */
+    bool flagged;   /* The record has been reported to the publisher as under-replicated. */
 };
 
 /* State of the write to this node's own store. */
@@ -122,6 +125,7 @@ struct gn_op {
     struct gn_timer wake;
     /* The caller set no timeout, so waiting for peers' rate limits or a slow network may extend the deadline. */
     bool may_extend;
+    bool awaits_capacity; /* `wake` is set because this node lacked the resources to send a query. */
 
     /* State that only some kinds of operation use. */
     struct gn_op_single single;

@@ -45,7 +45,8 @@ struct gn_publish_key {
     struct gn_publish_name name;
     bool busy;     /* A job is publishing this key. */
     bool in_round; /* The current pass over all records (gn_publish_all) is waiting for this key to be published. */
-    bool under_replicated; /* Too few nodes stored the record in the publication that is in progress. */
+    bool under_replicated; /* Too few nodes stored the latest publication. */
+    bool needs_retry;      /* The record must be published again when the running job has finished. */
     bool durable;          /* The local store has this record or an earlier version of it. */
     bool only_on_lan;      /* No node outside the LAN stored the latest publication, and no repeat is scheduled. */
     uint8_t lan_repeats;   /* Number of repeats for that reason since the record last left the LAN. */
@@ -101,6 +102,8 @@ struct gn_publish {
     bool in_round;     /* A pass that republishes all of this node's records (gn_publish_all) is in progress. */
     bool scanned;      /* This field and the next two are described in struct gn_publish_stats. */
     bool has_lan_keys; /* Some key may have `only_on_lan` set. */
+    bool awaits_peer;  /* No node replied to a publication, and none has replied since. */
+    bool handing_over; /* The node is about to stop (gn_publish_hand_over). */
     uint32_t failed;
     uint32_t handed_on;
     uint32_t next_req;
@@ -137,7 +140,10 @@ static enum gn_err publish_job_start(struct gn_publish *p, struct gn_outbox *box
 /* ---- The schedule of owned keys ---- */
 
 #define NAME_BYTES (1U + GN_ID_BYTES)
-#define RETRY_MIN_US GN_MINUTES(1)
+#define RETRY_QUICK_US GN_SECONDS(2)
+#define RETRIES_QUICK 3U
+#define RETRY_SLOW_US GN_MINUTES(1)
+#define INFLIGHT_LIMIT 64U
 #define RETRY_MAX_US GN_MINUTES(30)
 #define JITTER_PERCENT 10U
 /* Looking up all nodes of a region costs as much as three single-key lookups, so it is done only if at least this
@@ -313,14 +319,22 @@ static void publish_keys_set_next(struct gn_publish *p, struct gn_publish_key *k
     publish_keys_set_due(p, key, gn_time_add(now, wait));
 }
 
-/* Schedules a retry after a failure. The delay starts at 1 minute and doubles up to 30 minutes. */
+/* Schedules a retry after a failure. The delay is 2 s, 8 s and 32 s, and then doubles from 1 to 30 minutes. */
 static void publish_keys_set_retry(struct gn_publish *p, struct gn_publish_key *key, gn_time_us now)
 {
-    gn_time_us wait = RETRY_MIN_US << (key->fails < 5U ? key->fails : 5U);
+    gn_time_us wait = key->fails < RETRIES_QUICK ? RETRY_QUICK_US << (2U * key->fails)
+                                                 : RETRY_SLOW_US << gn_time_min(key->fails - RETRIES_QUICK, 5U);
 
     key->fails++;
     wait = gn_rng_jitter(p->env->rng, gn_time_min(wait, RETRY_MAX_US), JITTER_PERCENT);
     publish_keys_set_due(p, key, gn_time_add(now, wait));
+}
+
+/* Schedules a retry after a failure of this node itself, such as a store error, which the quick retries cannot cure. */
+static void publish_keys_set_slow_retry(struct gn_publish *p, struct gn_publish_key *key, gn_time_us now)
+{
+    key->fails = key->fails < RETRIES_QUICK ? RETRIES_QUICK : key->fails;
+    publish_keys_set_retry(p, key, now);
 }
 
 /* Makes other keys in the same region of the key space as `key` due early, if they are in the last quarter of their
@@ -380,11 +394,33 @@ void gn_publish_note_spread(struct gn_publish *p, uint8_t kind, const struct gn_
     }
 }
 
+/* Retries the under-replicated records soon and without their backoff, because this node can reach its peers again. */
+static void retry_under_replicated(struct gn_publish *p, gn_time_us now)
+{
+    struct gn_publish_key *key;
+    uint32_t cursor = 0;
+
+    p->changed = true;
+    p->awaits_peer = false;
+    while ((key = publish_keys_next(p, &cursor)) != NULL) {
+        if (!key->under_replicated) {
+            continue;
+        }
+        key->fails = 0;
+        if (!key->busy) {
+            publish_keys_set_due(p, key, gn_time_min(key->due, gn_time_add(now, RETRY_QUICK_US)));
+        }
+    }
+}
+
 void gn_publish_server_replied(struct gn_publish *p, const struct gn_addr *addr, gn_time_us now)
 {
     struct gn_publish_key *key;
     uint32_t cursor = 0;
 
+    if (p->awaits_peer) {
+        retry_under_replicated(p, now);
+    }
     if (!p->has_lan_keys || now < p->lan_check_at || gn_publish_is_on_lan(p, addr)) {
         return;
     }
@@ -413,7 +449,12 @@ static bool publish_round_add(struct gn_publish *p, struct gn_publish_key *key)
     return p->in_round;
 }
 
-void gn_publish_all(struct gn_publish *p, gn_time_us now)
+static bool is_value_under_replicated(const struct gn_publish_key *key)
+{
+    return key->under_replicated && key->name.kind != GN_RECORD_PROVIDER;
+}
+
+static void begin_round(struct gn_publish *p, bool all, gn_time_us now)
 {
     struct gn_publish_key *key;
     uint32_t cursor = 0;
@@ -422,6 +463,10 @@ void gn_publish_all(struct gn_publish *p, gn_time_us now)
     p->in_round = true;
     p->round = (struct gn_publish_round){0};
     while ((key = publish_keys_next(p, &cursor)) != NULL) {
+        key->in_round = false;
+        if (!all && !is_value_under_replicated(key)) {
+            continue;
+        }
         (void)publish_round_add(p, key);
         if (!key->busy) {
             /* Only idle keys are scheduled. For a key that is being published right now, that publication counts for
@@ -429,6 +474,29 @@ void gn_publish_all(struct gn_publish *p, gn_time_us now)
             publish_keys_set_due(p, key, now);
         }
     }
+}
+
+void gn_publish_all(struct gn_publish *p, gn_time_us now)
+{
+    begin_round(p, true, now);
+}
+
+void gn_publish_hand_over(struct gn_publish *p, gn_time_us now)
+{
+    struct gn_publish_job *jobs =
+        (struct gn_publish_job *)gn_alloc_zeroed(p->env->alloc, INFLIGHT_LIMIT, sizeof(*jobs));
+
+    if (jobs) { /* If memory runs out, the usual number of jobs has to do. */
+        for (uint32_t i = 0; p->jobs && i < p->config.inflight_max; i++) {
+            jobs[i] = p->jobs[i];
+        }
+        gn_alloc_free(p->env->alloc, p->jobs);
+        p->jobs = jobs;
+        p->config.inflight_max = INFLIGHT_LIMIT;
+    }
+    p->handing_over = true;
+    p->full_until = 0;
+    begin_round(p, false, now);
 }
 
 /* Removes a key from the current pass over all records, without counting it as published or failed. */
@@ -478,6 +546,7 @@ const struct gn_publish_round *gn_publish_round(const struct gn_publish *p)
 
 #define ADDRS_UNKNOWN_US GN_MINUTES(10)
 #define OPS_FULL_US GN_SECONDS(1)
+#define OPS_FULL_HAND_OVER_US GN_MS(20)
 
 static enum gn_err publish_load_begin(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_job *job,
                                       struct gn_publish_key *key, gn_time_us now)
@@ -591,13 +660,13 @@ static void after_start(struct gn_publish *p, struct gn_publish_job *job, struct
     if (err == GN_E_FULL) {
         /* Pause the publication of all keys. If only this key were delayed, publish_keys_gather would make it due
          * again. */
-        p->full_until = gn_time_add(now, OPS_FULL_US);
+        p->full_until = gn_time_add(now, p->handing_over ? OPS_FULL_HAND_OVER_US : OPS_FULL_US);
         publish_keys_set_due(p, key, p->full_until);
         return;
     }
     p->failed++;
     publish_round_settle(p, key, 0);
-    publish_keys_set_retry(p, key, now);
+    publish_keys_set_slow_retry(p, key, now);
 }
 
 static struct gn_publish_job *find_job(const struct gn_publish *p, uint32_t req)
@@ -1095,8 +1164,6 @@ static enum gn_err publish_sweep_answer(struct gn_publish *p, struct gn_outbox *
     return can_continue_scan(p) ? scan_next_batch(p, box, now) : GN_OK;
 }
 
-#define INFLIGHT_LIMIT 64U
-
 enum gn_err gn_publish_new(struct gn_publish **out, const struct gn_publish_config *config, const struct gn_env *env,
                            struct gn_overlay_counters *counters, gn_time_us now)
 {
@@ -1223,10 +1290,29 @@ void gn_publish_note_under_replicated(struct gn_publish *p, uint8_t kind, const 
     struct gn_publish_key *key = publish_keys_find(p, kind, target);
 
     p->changed = true;
-    if (key && key->busy) {
-        key->under_replicated = true; /* gn_publish_finished schedules the retry. */
-    } else if (key) {
+    if (!key) {
+        return;
+    }
+    key->under_replicated = true;
+    if (key->busy) {
+        key->needs_retry = true;
+    } else {
         publish_keys_set_retry(p, key, now);
+    }
+}
+
+void gn_publish_await_peer(struct gn_publish *p)
+{
+    p->awaits_peer = true;
+}
+
+void gn_publish_note_copies(struct gn_publish *p, uint8_t kind, const struct gn_id *target, bool enough)
+{
+    struct gn_publish_key *key = publish_keys_find(p, kind, target);
+
+    /* A scheduled retry stays, because this report may be for an earlier version of the record. */
+    if (key) {
+        key->under_replicated = !enough;
     }
 }
 
@@ -1258,14 +1344,16 @@ void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err,
     }
     GN_CHECK_SLOW(key->busy); /* A key stays out of the schedule while a job publishes it. */
     publish_round_settle(p, key, stored);
-    if (stored > 0 && !key->under_replicated) {
+    if (stored > 0 && !key->needs_retry) {
         key->fails = 0;
         publish_keys_set_next(p, key, now);
         return;
     }
-    key->under_replicated = false;
-    GN_LOG(p->env->log, GN_LOG_WARN, "kad.publish.failed", GN_F_ID("target", &key->name.target), GN_F_ERR("err", err),
-           GN_F_U64("stored", stored), GN_F_U64("fails", key->fails + 1U));
+    key->under_replicated = true;
+    key->needs_retry = false;
+    GN_LOG(p->env->log, key->fails < RETRIES_QUICK ? GN_LOG_DEBUG : GN_LOG_WARN, "kad.publish.failed",
+           GN_F_ID("target", &key->name.target), GN_F_ERR("err", err), GN_F_U64("stored", stored),
+           GN_F_U64("fails", key->fails + 1U));
     publish_keys_set_retry(p, key, now);
 }
 
@@ -1346,7 +1434,7 @@ static void end_silent_loads(struct gn_publish *p, gn_time_us now)
         key = publish_keys_get(p, job->key);
         if (key) {
             publish_round_settle(p, key, 0);
-            publish_keys_set_retry(p, key, now);
+            publish_keys_set_slow_retry(p, key, now);
         }
     }
 }
@@ -1366,7 +1454,7 @@ static enum gn_err expire_records(struct gn_publish *p, struct gn_outbox *box, g
  * the result. */
 static bool is_sweeping(const struct gn_publish *p)
 {
-    for (uint32_t i = 0; p->jobs && i < p->config.inflight_max; i++) {
+    for (uint32_t i = 0; p->jobs && !p->handing_over && i < p->config.inflight_max; i++) {
         if (p->jobs[i].state != GN_PUBLISH_JOB_FREE && p->jobs[i].sweep && !p->jobs[i].handoff) {
             return true;
         }
@@ -1395,7 +1483,7 @@ static enum gn_err load_due(struct gn_publish *p, struct gn_outbox *box, gn_time
             publish_keys_remove(p, key);
             continue;
         }
-        bool sweep = publish_keys_gather(p, key, now);
+        bool sweep = !p->handing_over && publish_keys_gather(p, key, now);
         err = publish_load_begin(p, box, job, key, now);
         job->sweep = sweep;
         if (err != GN_OK) {
@@ -1467,5 +1555,7 @@ void gn_publish_stats(const struct gn_publish *p, struct gn_publish_stats *out, 
     };
     while ((key = publish_keys_next(p, &cursor)) != NULL) {
         out->due += !key->busy && key->due <= now ? 1U : 0U;
+        out->under_replicated += key->under_replicated;
+        out->values_under_replicated += is_value_under_replicated(key);
     }
 }

@@ -15,6 +15,9 @@
  * closest nodes, once an hour unless another node has stored it here within that hour (Kademlia, section 2.5). At
  * most 16 provider records per key are handed off, because providers also republish their own records.
  *
+ * An owned record that too few nodes have stored is under-replicated. It is retried after 2 s, 8 s and 32 s, and then
+ * with a backoff of 1 to 30 minutes.
+ *
  * Expired records are deleted every minute. Each owned key takes about 200 bytes of memory.
  */
 #ifndef GN_OVERLAY_KAD_PUBLISH_H
@@ -41,6 +44,9 @@
 #define GN_PUBLISH_EXPIRE_US GN_MINUTES(1)
 #define GN_PUBLISH_PROVIDER_BYTES_MAX 512U /* Maximum length of an encoded provider record. */
 #define GN_PUBLISH_BATCH 64U               /* Records per store request in the scan for this node's own records. */
+
+/* A flag of GN_CMD_REPUBLISH that selects gn_publish_hand_over. It extends enum gn_command_flags, which is frozen. */
+#define GN_CMDF_HAND_OVER (1U << 7)
 
 /* A request to store one record on the nodes closest to `target`. The record is valid only during the callback. */
 struct gn_publish_put {
@@ -93,6 +99,8 @@ struct gn_publish_stats {
     gn_time_us late_us;
     gn_time_us next_due; /* Due time of the next key, or GN_TIME_NEVER if no key is scheduled. */
     size_t inflight;
+    size_t under_replicated;        /* Number of this node's records that too few nodes have stored. */
+    size_t values_under_replicated; /* The same number without provider records. */
     /* Counts since the start: publications that failed, and other nodes' records that were replicated successfully. */
     uint32_t failed, handed_on;
     bool scanned; /* The initial scan of the store has found all of this node's own records. */
@@ -138,6 +146,9 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
 /* Starts a round that republishes all owned records now, including those that the initial scan has yet to find. A
  * running round is restarted. The round ends when each key has been attempted once or has been dropped. */
 void gn_publish_all(struct gn_publish *p, gn_time_us now);
+/* Works like gn_publish_all for a node that is about to stop. The round includes only the under-replicated values,
+ * and the limit on concurrent publications is raised for good. */
+void gn_publish_hand_over(struct gn_publish *p, gn_time_us now);
 /* Returns true exactly once, when the pass that gn_publish_all started has finished. */
 bool gn_publish_round_ends(struct gn_publish *p);
 /* Returns the progress of the pass that gn_publish_all started, or its result if it has finished. */
@@ -156,11 +167,15 @@ void gn_publish_note_spread(struct gn_publish *p, uint8_t kind, const struct gn_
  * node has stored are republished after 2 s. The delay doubles each time that a record still does not leave the LAN. */
 void gn_publish_server_replied(struct gn_publish *p, const struct gn_addr *addr, gn_time_us now);
 
-/* Reports that too few nodes stored the record of a PUT. If it is one of this node's own records, it is republished
- * after a backoff of 1 to 30 minutes. */
+/* Reports that too few nodes stored the record of a PUT. If it is one of this node's own records, it is retried. */
 void gn_publish_note_under_replicated(struct gn_publish *p, uint8_t kind, const struct gn_id *target, gn_time_us now);
+/* Reports that no node replied to a PUT. The under-replicated records are retried 2 s after the next reply from any
+ * DHT server. */
+void gn_publish_await_peer(struct gn_publish *p);
+/* Records whether enough nodes stored the record of a PUT, without changing its schedule. */
+void gn_publish_note_copies(struct gn_publish *p, uint8_t kind, const struct gn_id *target, bool enough);
 /* Reports that the PUT with this ticket has finished with `stored` acknowledgements. If `stored` is 0 and the record
- * is this node's own, it is retried after a backoff of 1 to 30 minutes. */
+ * is this node's own, it is retried. */
 void gn_publish_finished(struct gn_publish *p, uint32_t ticket, enum gn_err err, unsigned stored, gn_time_us now);
 /* Handles the response to a store request whose owner is GN_REQ_PUBLISH. */
 GN_MUST_CHECK enum gn_err gn_publish_store(struct gn_publish *p, struct gn_outbox *box,

@@ -26,6 +26,13 @@
  * round trip without warning. */
 #define EXTENDED_US GN_SECONDS(4)
 #define EXPIRED_MS 30000U
+/* A new operation starts while fewer queries than ADMIT_CALLS are pending. The threshold rises by one for each
+ * ADMIT_STEP_US that the operation has waited, up to ADMIT_CALLS_MAX. */
+#define ADMIT_CALLS (GN_RPC_CALLS_MAX / 2U)
+#define ADMIT_CALLS_MAX (GN_RPC_CALLS_MAX * 3U / 4U)
+#define ADMIT_STEP_US GN_MS(4)
+#define STALL_US GN_MS(500)    /* A timer that fires this late shows that the node was stalled. */
+#define POSTPONE_US GN_MS(100) /* Time for reading the replies that arrived during a stall. */
 
 void gn_rpc_init(struct gn_rpc *rpc, const struct gn_alloc *alloc)
 {
@@ -131,6 +138,16 @@ bool gn_rpc_is_high_churn(const struct gn_rpc *rpc)
 bool gn_rpc_is_lossy(const struct gn_rpc *rpc)
 {
     return rpc->answered >= SAMPLES_MIN && rpc->lost * 100U > rpc->answered * LOSSY_PERCENT;
+}
+
+bool gn_rpc_is_shortage(enum gn_err err)
+{
+    return err == GN_E_FULL || err == GN_E_NO_MEMORY || err == GN_E_DESCRIPTORS;
+}
+
+bool gn_rpc_admits(const struct gn_rpc *rpc, gn_time_us waited)
+{
+    return gn_slab_len(&rpc->calls) < gn_time_min(ADMIT_CALLS + waited / ADMIT_STEP_US, ADMIT_CALLS_MAX);
 }
 
 static bool is_write(const struct gn_msg_query *q)
@@ -312,6 +329,18 @@ static gn_time_us hard_timeout(struct gn_kad *k, const struct gn_call *call, boo
         return k->tuning.timeout_us;
     }
     return call->extended ? gn_time_max(hard, EXTENDED_US) : hard;
+}
+
+bool gn_rpc_postpone(struct gn_kad *k, struct gn_call *call)
+{
+    if (call->postponed || gn_time_sub(k->now, call->timer.due_us) < STALL_US) {
+        return false;
+    }
+    call->postponed = true;
+    call->measured = false; /* The stall is not part of the round-trip time. */
+    call->read = false;
+    gn_timer_set(&k->timers, &call->timer, gn_time_add(k->now, POSTPONE_US));
+    return true;
 }
 
 void gn_rpc_advance(struct gn_kad *k, struct gn_call *call)

@@ -74,7 +74,8 @@ struct gn_call {
     bool read : 1;     /* The query is a read-only datagram, so the peer replies immediately. */
     /* The reply gives a valid round-trip time, because the query was sent once and writes nothing. */
     bool measured : 1;
-    bool first : 1; /* The peer's round-trip time was unknown when the query was sent. */
+    bool first : 1;     /* The peer's round-trip time was unknown when the query was sent. */
+    bool postponed : 1; /* The query's timer has been postponed once, because this node was stalled. */
 };
 
 /* A query that timed out. */
@@ -120,6 +121,15 @@ gn_time_us gn_rpc_sample_of(const struct gn_call *call, gn_time_us now);
 /* Handles a reply to a query that has already timed out. If the query is still remembered, forgets it, fills `owner`
  * and returns the time that the reply took. Otherwise returns 0. */
 gn_time_us gn_rpc_take_expired(struct gn_kad *k, uint8_t *owner, uint64_t txid, const struct gn_id *from);
+/* Returns true if the error means that this node lacks a resource. Such an error says nothing about the peer, so the
+ * query should be sent again later. */
+bool gn_rpc_is_shortage(enum gn_err err);
+/* Returns true if enough queries are free for a new operation to start without starving the running operations.
+ * `waited` is the operation's waiting time so far, which gives older operations priority. */
+bool gn_rpc_admits(const struct gn_rpc *rpc, gn_time_us waited);
+/* Postpones a query's timer briefly, and returns true, if the timer fired so late that this node must have been
+ * stalled. The reply may then be waiting unread in the socket. */
+bool gn_rpc_postpone(struct gn_kad *k, struct gn_call *call);
 /* Frees all pending queries without notifying their owners. */
 void gn_rpc_fini(struct gn_kad *k);
 

@@ -115,6 +115,12 @@ static void send_query(struct step_net *n, struct node *from, const struct gn_ef
 {
     struct node *to = find_by_addr(n, &fx->u.query.to.addr);
 
+    if (from->refused_percent > 0 && gn_rng_below(&n->links, 100) < from->refused_percent) {
+        push(n,
+             (struct event){
+                 .at = n->now, .type = EV_REFUSED, .node = from->index, .life = from->lives, .txid = fx->u.query.txid});
+        return;
+    }
     n->queries++;
     if (!to) {
         n->queries_to_dead++;
@@ -360,6 +366,10 @@ static void deliver(struct step_net *n, struct event *ev)
         in.u.reply.observed = ev->observed;
         in.u.reply.via = ev->via;
         in.u.reply.body = gn_slice_of(ev->body, ev->body_len);
+    } else if (ev->type == EV_REFUSED) {
+        in.type = GN_IN_QUERY_FAILED;
+        in.u.failed.txid = ev->txid;
+        in.u.failed.err = GN_E_FULL;
     } else if (ev->type == EV_STORE) {
         in.type = GN_IN_STORE;
         in.u.store = ev->answer->answer;

@@ -97,6 +97,8 @@ void step_net_set_loss(struct step_net *n, unsigned percent);
 void step_net_slow_down(struct step_net *n, unsigned node, gn_time_us extra_us); /* its answers take longer */
 /* As behind a strict NAT: answers reach it, queries do not. */
 void step_net_block_queries(struct step_net *n, unsigned node, bool block);
+/* The node's transport refuses this share of its queries with GN_E_FULL. */
+void step_net_refuse_queries(struct step_net *n, unsigned node, unsigned percent);
 void step_net_move(struct step_net *n, unsigned node); /* another address, NET_CHANGED */
 void step_net_drop_store(struct step_net *n, unsigned node);
 size_t step_net_stored(const struct step_net *n, unsigned node);

@@ -364,6 +364,11 @@ void step_net_block_queries(struct step_net *n, unsigned node, bool block)
     n->nodes[node].closed = block;
 }
 
+void step_net_refuse_queries(struct step_net *n, unsigned node, unsigned percent)
+{
+    n->nodes[node].refused_percent = percent;
+}
+
 void step_net_lie(struct step_net *n, unsigned node, enum step_net_lie what)
 {
     n->nodes[node].lie = what;

@@ -28,10 +28,11 @@ struct node {
     enum step_net_lie lie;
     unsigned lives; /* generation: events of an earlier life are void */
     unsigned part;  /* of a network that fell apart */
+    unsigned refused_percent;
     bool up, mute, closed;
 };
 
-enum event_type { EV_QUERY, EV_REPLY, EV_STORE, EV_TIMER };
+enum event_type { EV_QUERY, EV_REPLY, EV_STORE, EV_TIMER, EV_REFUSED };
 
 struct event {
     gn_time_us at;

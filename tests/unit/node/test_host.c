@@ -6,6 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "node/host/host.h"
 #include "overlay/msg/record.h"
@@ -155,8 +156,26 @@ static void operations_are_bounded_and_the_close_ends_them_all(void **state)
         if (ops[i].asks_again)
             assert_int_equal(ops[i].again, GN_E_CLOSED); /* a callback that is told of the end cannot begin anew */
     }
-    assert_int_equal(full + cancelled, OPS_MAX);
-    assert_int_equal(cancelled, 256);
+    assert_int_equal(full, 0); /* the others have waited in the queue */
+    assert_int_equal(cancelled, OPS_MAX);
+}
+
+static void commands_beyond_the_limit_wait_and_can_be_cancelled(void **state)
+{
+    static struct heard ops[600];
+    const struct gn_command ping = {.type = GN_CMD_PING, .contact = contact(1)};
+    gn_op_id op = 0;
+    (void)state;
+    memset(ops, 0, sizeof ops);
+    for (size_t i = 0; i < GN_ARRAY_LEN(ops); i++)
+        assert_int_equal(gn_host_command(w.nodes[0].host, &op, &ping, on_event, &ops[i]), GN_OK);
+    gn_host_cancel(w.nodes[0].host, op);
+    for (size_t i = 0; i < GN_ARRAY_LEN(ops); i++) {
+        for (unsigned waits = 0; ops[i].dones == 0 && waits < 2000; waits++)
+            world_run_for(&w, 5);
+        assert_int_equal(ops[i].dones, 1);
+        assert_int_equal(ops[i].err, i + 1 < GN_ARRAY_LEN(ops) ? GN_OK : GN_E_CANCELLED);
+    }
 }
 
 static void a_value_too_long_for_a_datagram_goes_by_stream(void **state)
@@ -451,6 +470,7 @@ int main(void)
         TEST(an_operation_ends_once_and_never_within_the_call),
         TEST(a_cancelled_operation_says_so_once),
         TEST(operations_are_bounded_and_the_close_ends_them_all),
+        TEST(commands_beyond_the_limit_wait_and_can_be_cancelled),
         TEST(a_value_too_long_for_a_datagram_goes_by_stream),
         TEST(a_host_hands_out_addresses_that_can_be_dialled),
         TEST(after_the_network_changed_the_port_is_the_same_and_it_answers),

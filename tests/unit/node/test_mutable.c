@@ -358,11 +358,12 @@ static void what_could_not_begin_is_no_answer_of_the_network(void **state)
     world_node_busy(&w, 0, 1, ops);
     begin_call(&a);
     gn_api_record_get(&node, &a.call, &key);
+    world_run_for(&w, 100);
+    assert_false(a.over); /* it waits for a free operation */
+    gn_host_cancel(w.nodes[0].host, ops[0]);
     assert_true(world_run(&w, &a.over));
-    assert_int_equal(a.err, GN_E_FULL);
-    assert_non_null(strstr(a.detail, "Try again"));
-    assert_int_equal(write_if(&a, "x", GN_API_KV_ALWAYS, 0), GN_E_FULL);
-    assert_non_null(strstr(a.detail, "Try again"));
+    assert_int_equal(a.err, GN_E_NOT_FOUND);
+    assert_int_equal(write_if(&a, "x", GN_API_KV_ALWAYS, 0), GN_OK);
 }
 
 int main(void)

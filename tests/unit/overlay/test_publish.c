@@ -290,22 +290,22 @@ static void a_put_that_no_node_took_is_tried_again_ever_later(void **state)
     world.stored = 0;
     gn_publish_all(world.p, world.now);
     pass(&world, GN_HOURS(3));
-    /* after 1, 2, 4, 8, 16 and then every 30 minutes */
-    assert_true(world.puts_len >= 9 && world.puts_len <= 12);
+    /* after 2, 8 and 32 seconds, after 1, 2, 4, 8, 16 and then every 30 minutes */
+    assert_true(world.puts_len >= 12 && world.puts_len <= 15);
     for (size_t i = 1; i < world.puts_len; i++) {
         gn_time_us gap = world.puts[i].at - world.puts[i - 1].at;
 
-        assert_true(gap >= GN_SECONDS(54) && gap <= GN_MINUTES(33));
+        assert_true(gap >= (i > 3 ? GN_SECONDS(54) : GN_MS(1800)) && gap <= (i > 3 ? GN_MINUTES(33) : GN_SECONDS(36)));
         assert_true(i < 2 || gap > (world.puts[i - 1].at - world.puts[i - 2].at) * 3 / 4);
     }
     assert_int_equal(stats_of(&world).failed, world.puts_len);
     world.stored = 1;
     pass(&world, GN_HOURS(1));
     assert_int_equal(world.counters.republished, 1);
-    world.stored = 0; /* after a success it begins with a minute again */
+    world.stored = 0; /* after a success it begins with two seconds again */
     gn_publish_all(world.p, world.now);
-    pass(&world, GN_SECONDS(70));
-    assert_true(world.puts[world.puts_len - 1].at - world.puts[world.puts_len - 2].at <= GN_SECONDS(66));
+    pass(&world, GN_SECONDS(4));
+    assert_true(world.puts[world.puts_len - 1].at - world.puts[world.puts_len - 2].at <= GN_SECONDS(3));
 }
 
 static void a_put_that_few_took_is_repeated_ever_later(void **state)
