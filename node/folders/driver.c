@@ -156,6 +156,8 @@ static void list_problem(void *data, const struct gn_folder_problem *problem)
     if (problem->reason == GN_FOLDER_UNAVAILABLE)
         (void)snprintf(reason, sizeof reason, "%s (written by the member %.8s)", gn_folder_reason_text(problem->reason),
                        author);
+    else if (problem->reason == GN_FOLDER_BAD_PATTERN)
+        (void)snprintf(reason, sizeof reason, "line %u %s", problem->line, problem->fault);
     else
         (void)snprintf(reason, sizeof reason, "%s%s%s", gn_folder_reason_text(problem->reason),
                        problem->error ? ": " : "", problem->error ? gn_err_text(problem->error) : "");

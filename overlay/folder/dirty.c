@@ -111,6 +111,17 @@ void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
         gn_map_fini(&d->paths);
 }
 
+void gn_folder_dirty_remove(struct gn_folder_dirty *d, const char *path)
+{
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    const struct gn_folder_dirty_path *p = gn_map_get(&d->paths, &id);
+    if (!p)
+        return;
+    gn_alloc_free(d->alloc, p->path);
+    (void)gn_map_remove(&d->paths, &id);
+    d->busy = 0; /* The next gn_folder_dirty_take counts them again. */
+}
+
 size_t gn_folder_dirty_list_busy(const struct gn_folder_dirty *d, size_t max, gn_folder_problem_fn fn, void *data)
 {
     size_t count = 0;

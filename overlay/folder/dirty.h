@@ -39,6 +39,8 @@ bool gn_folder_dirty_has_within(const struct gn_folder_dirty *d, const char *dir
 /* Removes the paths that are due or almost due, and calls `fn` for each. `fn` must not change `d`. */
 void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
                           void (*fn)(void *data, const struct gn_folder_dirty_path *p), void *data);
+/* Removes one path, if it is dirty. */
+void gn_folder_dirty_remove(struct gn_folder_dirty *d, const char *path);
 /* Reports at most `max` busy paths, and returns their number. */
 size_t gn_folder_dirty_list_busy(const struct gn_folder_dirty *d, size_t max, gn_folder_problem_fn fn, void *data);
 

@@ -217,7 +217,7 @@ static bool open_tree(struct gn_folder_engine *e)
         gn_folder_trash_recover(&e->trash);
         gn_folder_scan_reset(&e->scan);
         retry_problems(e, true);
-        e->tree.newer = false;
+        e->tree.newer = e->rules.has_listed = false;
         e->dirty.everything = e->wants.has_litter = e->wants.has_abandoned = e->recovered = true;
         e->deletions.due = e->deletions.since = 0;
     }
@@ -261,6 +261,17 @@ static void seal_records(struct gn_folder_engine *e)
         gn_folder_groups_seal(&e->groups);
 }
 
+/* The expected rules may have arrived or failed in this step, or may need a scan. */
+static void await_rules(struct gn_folder_engine *e)
+{
+    const char *path = e->rules.expected;
+    const bool failed = e->rules.expected_failed && gn_folder_problems_has(&e->store, GN_FOLDER_T_FAILED, path);
+    if (!failed && !gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, path))
+        e->tree_due = e->tree.now + GN_MS(10);
+    else if (e->rules.expected_exists && gn_folder_dirty_find(&e->dirty, path))
+        e->tree_due = gn_time_min(e->tree_due, e->tree.now + GN_FOLDER_QUIET);
+}
+
 static void step_tree(struct gn_folder_engine *e)
 {
     e->stalled = true;
@@ -271,6 +282,8 @@ static void step_tree(struct gn_folder_engine *e)
         retry_problems(e, false);
     if (has_rules(e))
         scan_tree(e);
+    else if (e->rules.expected_exists)
+        e->tree_due = gn_folder_scan_rules(&e->scan, e->rules.expected);
     /* A join first learns which files the disk has, so that none of them is fetched. */
     const bool only_rules = !has_rules(e) || e->store.meta.joining;
     e->stalled = !gn_folder_apply_plan(&e->intents, only_rules ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL,
@@ -283,9 +296,8 @@ static void step_tree(struct gn_folder_engine *e)
         gn_folder_store_fail(&e->store, committed ? GN_OK : err);
         gn_folder_intents_run(&e->intents);
     }
-    /* The expected rules may have arrived or failed in this step. */
-    if (!has_rules(e) && !gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, GN_FOLDER_SHARED_IGNORE))
-        e->tree_due = e->tree.now + GN_MS(10);
+    if (!has_rules(e))
+        await_rules(e);
     if (count_of(e, GN_FOLDER_T_QUEUE) == 0)
         gn_folder_wants_tidy(&e->wants);
     schedule_retry(e);
@@ -549,7 +561,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .held = meta->held,
         .conflicts = meta->conflicts,
         .problems = count_blocked(e) + count_of(e, GN_FOLDER_T_SKIPPED) + count_of(e, GN_FOLDER_T_REPAIRED) +
-                    (meta->held > 0 ? missing : 0),
+                    e->rules.notices + (meta->held > 0 ? missing : 0),
         .trash_files = count_of(e, GN_FOLDER_T_TRASH),
         .trash_bytes = meta->trash_bytes,
         .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
@@ -564,9 +576,10 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
     else if (e->loaded && awaits_first_sync(e))
         set_state(out, GN_FOLDER_SYNCING, "the folder is waiting for its first sync with another member", GN_OK);
     else if (e->rules.state == GN_FOLDER_RULES_UNREADABLE)
-        set_state(out, GN_FOLDER_PAUSED,
-                  GN_FOLDER_SHARED_IGNORE " or " GN_FOLDER_LOCAL_IGNORE " is not a readable file of up to 64 KiB",
-                  e->rules.error);
+        set_state(out, GN_FOLDER_PAUSED, e->rules.refusal, e->rules.error);
+    else if (e->rules.state == GN_FOLDER_RULES_EXPECTED && e->rules.expected_failed)
+        set_state(out, GN_FOLDER_BLOCKED, "nothing is synced until the ignore rules of the other members have arrived",
+                  GN_OK);
     else
         set_state(out, working_state(e), NULL, GN_OK);
 }
@@ -590,6 +603,7 @@ void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder
         }
     }
     (void)gn_folder_store_end(s);
+    (void)gn_folder_rules_list_notices(&e->rules, max - count, fn, data);
 }
 
 void gn_folder_engine_trash(struct gn_folder_engine *e, size_t max, gn_folder_trashed_fn fn, void *data)

@@ -200,6 +200,10 @@ enum gn_folder_reason {
     GN_FOLDER_LOCAL_CHANGE, /* A read-only member changed the path, and cannot publish the change. */
     GN_FOLDER_DAMAGED,      /* The bytes have changed without a write, and no good copy has arrived yet. */
     GN_FOLDER_REPAIRED,     /* The damaged bytes are in the trash. This does not prevent GN_FOLDER_SYNCED. */
+    /* These reasons concern ignore rules, and do not prevent GN_FOLDER_SYNCED either. */
+    GN_FOLDER_NESTED_RULES,
+    GN_FOLDER_BAD_PATTERN,
+    GN_FOLDER_RULES_CONFLICT,
 };
 
 struct gn_folder_problem {
@@ -207,6 +211,8 @@ struct gn_folder_problem {
     enum gn_folder_reason reason;
     enum gn_err error;   /* The error of the failed operation, or GN_OK. */
     struct gn_id author; /* For GN_FOLDER_UNAVAILABLE, the member that published the version. */
+    unsigned line;       /* For GN_FOLDER_BAD_PATTERN, the number of the line. */
+    const char *fault;   /* For GN_FOLDER_BAD_PATTERN, a static clause about that line. */
 };
 typedef void (*gn_folder_problem_fn)(void *data, const struct gn_folder_problem *problem);
 

@@ -1,13 +1,28 @@
-/* overlay/folder/ignore.c - interprets gitignore rules directly from their text. */
+/* overlay/folder/ignore.c - parses and matches gitignore rules. */
 #include "overlay/folder/ignore.h"
 
 #include <string.h>
 
 #include "base/check.h"
+#include "base/plain.h"
+
+struct pattern {
+    struct gn_slice line; /* The line without a leading '!'. */
+    struct gn_slice glob; /* The line without its leading and trailing slash. */
+    uint64_t letters;     /* The set of bytes that the name of every matching path contains. See letter_of. */
+    const char *fault;
+    unsigned number;
+    bool negated, only_dirs, anchored;
+};
 
 static struct gn_slice skip(struct gn_slice s, size_t n)
 {
     return gn_slice_of(s.data + n, s.len - n);
+}
+
+static bool starts_with(struct gn_slice s, const char *prefix)
+{
+    return s.len >= strlen(prefix) && memcmp(s.data, prefix, strlen(prefix)) == 0;
 }
 
 /* Removes the bytes before the first `separator` from `*s`, together with the separator, and returns them. */
@@ -139,35 +154,52 @@ static struct gn_slice trim_line(struct gn_slice line)
     return gn_slice_of(line.data, keep);
 }
 
-static bool match_pattern(struct gn_slice p, struct gn_slice path, struct gn_slice name, bool is_dir)
+/* Consumes lines up to the next pattern, and counts them in `p->number`. Returns false at the end of the text. */
+static bool next_pattern(struct gn_slice *text, struct pattern *p)
 {
-    if (p.len > 0 && p.data[p.len - 1U] == '/') {
-        if (!is_dir)
-            return false;
-        p.len--;
+    while (text->len > 0) {
+        const struct gn_slice line = trim_line(split(text, '\n'));
+        p->number++;
+        if (line.len == 0 || (line.data[0] == '#' && !starts_with(line, "#include ")))
+            continue;
+        p->negated = line.data[0] == '!';
+        p->glob = p->line = skip(line, p->negated ? 1U : 0U);
+        p->only_dirs = p->glob.len > 0 && p->glob.data[p->glob.len - 1U] == '/';
+        p->glob.len -= p->only_dirs ? 1U : 0U;
+        p->anchored = memchr(p->glob.data, '/', p->glob.len) != NULL;
+        p->glob = skip(p->glob, p->anchored && p->glob.data[0] == '/' ? 1U : 0U);
+        if (line.data[0] == '#') /* The comment is kept only so that it can be reported. */
+            *p = (struct pattern){.line = line, .glob = gn_slice_of(line.data, 0), .number = p->number};
+        return true;
     }
-    if (!memchr(p.data, '/', p.len))
-        return match_name(p, name);
-    return match_components(p.data[0] == '/' ? skip(p, 1) : p, path);
+    return false;
 }
 
-bool gn_folder_ignore_match_entry(struct gn_slice rules, struct gn_slice path, bool is_dir)
+static struct gn_slice last_component(struct gn_slice path)
 {
-    if (rules.len == 0 || path.len == 0)
-        return false;
     size_t start = path.len;
     while (start > 0 && path.data[start - 1U] != '/')
         start--;
-    if (rules.len >= 3U && memcmp(rules.data, "\xef\xbb\xbf", 3) == 0) /* A byte order mark. */
-        rules = skip(rules, 3);
+    return skip(path, start);
+}
+
+static bool match_pattern(const struct pattern *p, struct gn_slice path, struct gn_slice name, bool is_dir)
+{
+    if (p->only_dirs && !is_dir)
+        return false;
+    return p->anchored ? match_components(p->glob, path) : match_name(p->glob, name);
+}
+
+static bool match_entry(struct gn_slice rules, struct gn_slice path, bool is_dir)
+{
+    const struct gn_slice name = last_component(path);
+    struct pattern p = {.number = 0};
     bool ignored = false;
-    while (rules.len > 0) {
-        const struct gn_slice line = trim_line(split(&rules, '\n'));
-        if (line.len == 0 || line.data[0] == '#')
-            continue;
-        const bool negated = line.data[0] == '!';
-        if (negated == ignored && match_pattern(skip(line, negated ? 1U : 0U), path, skip(path, start), is_dir))
-            ignored = !negated;
+    if (starts_with(rules, "\xef\xbb\xbf")) /* A byte order mark. */
+        rules = skip(rules, 3);
+    while (name.len > 0 && next_pattern(&rules, &p)) {
+        if (p.negated == ignored && match_pattern(&p, path, name, is_dir))
+            ignored = !p.negated;
     }
     return ignored;
 }
@@ -175,8 +207,157 @@ bool gn_folder_ignore_match_entry(struct gn_slice rules, struct gn_slice path, b
 bool gn_folder_ignore_match(struct gn_slice rules, struct gn_slice path, bool is_dir)
 {
     for (size_t i = 0; i < path.len; i++) {
-        if (path.data[i] == '/' && gn_folder_ignore_match_entry(rules, gn_slice_of(path.data, i), true))
+        if (path.data[i] == '/' && match_entry(rules, gn_slice_of(path.data, i), true))
             return true;
     }
-    return gn_folder_ignore_match_entry(rules, path, is_dir);
+    return match_entry(rules, path, is_dir);
+}
+
+/* ---- Parsed rules ---- */
+
+static size_t count_patterns(const struct gn_folder_ignore *rules)
+{
+    GN_CHECK(rules->patterns.len % sizeof(struct pattern) == 0);
+    return rules->patterns.len / sizeof(struct pattern);
+}
+
+static const struct pattern *patterns_of(const struct gn_folder_ignore *rules)
+{
+    return (const struct pattern *)(const void *)rules->patterns.data;
+}
+
+/* Maps a byte to one of 64 bits. Comparing such sets rejects most patterns without running the matcher. */
+static uint64_t letter_of(uint8_t c)
+{
+    return UINT64_C(1) << ((unsigned)(c >= 'a' ? c - 'a' : c >= 'A' ? c - 'A' + 26 : c + 4) & 63U);
+}
+
+/* Returns the literal bytes of a name's pattern. The bytes of bracket expressions and between them are skipped. */
+static uint64_t required_letters(struct gn_slice name)
+{
+    uint64_t letters = 0;
+    size_t bracket_end = name.len;
+    while (bracket_end > 0 && name.data[bracket_end - 1U] != ']')
+        bracket_end--;
+    for (size_t at = 0; at < name.len; at++) {
+        const uint8_t c = name.data[at];
+        if (c == '[' && at < bracket_end)
+            at = bracket_end - 1U;
+        else if (c != '*' && c != '?' && c != '\\')
+            letters |= letter_of(c);
+    }
+    return letters;
+}
+
+static bool contains(struct gn_slice s, const char *part)
+{
+    while (s.len > 0 && !starts_with(s, part))
+        s = skip(s, 1);
+    return s.len > 0;
+}
+
+static bool has_bad_escape(struct gn_slice s)
+{
+    for (size_t at = 0; at < s.len; at++) {
+        if (s.data[at] != '\\')
+            continue;
+        const unsigned next = ++at < s.len ? s.data[at] | 0x20U : 'a';
+        if (next >= 'a' && next <= 'z')
+            return true;
+    }
+    return false;
+}
+
+static const char *find_fault(const struct pattern *p)
+{
+    const struct gn_slice s = p->line;
+    if (starts_with(s, "(?") || starts_with(s, "#include "))
+        return "uses syntax of Syncthing, such as (?d), (?i) or #include, which is not supported";
+    if (p->glob.len == 0 || contains(s, "//") || starts_with(s, "./") || starts_with(s, "../") || contains(s, "/./") ||
+        contains(s, "/../"))
+        return "matches nothing, because it has an empty, '.' or '..' component";
+    if (contains(s, "[") && !contains(s, "]") && !contains(s, "\\["))
+        return "matches nothing, because it has a '[' without a ']'";
+    if (has_bad_escape(s))
+        return "has a backslash, which is an escape. Separate directories with '/'";
+    if (contains(s, "{") && contains(s, ",") && contains(s, "}"))
+        return "has braces, which match only themselves. Write one line for each alternative";
+    if (contains(s, " #") || contains(s, "\t#"))
+        return "has a comment after the pattern, which counts as part of the pattern";
+    if (s.data[0] == ' ' || s.data[0] == '\t' || s.data[s.len - 1U] == '\t')
+        return "starts with a space or has a tab, which counts as part of the pattern";
+    return NULL;
+}
+
+enum gn_err gn_folder_ignore_parse(struct gn_folder_ignore *out, const struct gn_alloc *alloc, struct gn_slice file)
+{
+    size_t len = file.len;
+    GN_CHECK(!out->text && out->patterns.len == 0);
+    if (len == 0)
+        return GN_OK;
+    out->text = gn_alloc_zeroed(alloc, len + 1U, 1);
+    if (!out->text)
+        return GN_E_NO_MEMORY;
+    memcpy(out->text, file.data, len);
+    const enum gn_err err = gn_plain_lines(alloc, &out->text, &len);
+    if (err != GN_OK || memchr(out->text, 0, len))
+        return err == GN_E_NO_MEMORY ? err : GN_E_MALFORMED;
+    struct gn_slice text = gn_slice_of(out->text, len);
+    for (struct pattern p = {.number = 0}; next_pattern(&text, &p);) {
+        p.letters = required_letters(last_component(p.glob));
+        p.fault = find_fault(&p);
+        if (!gn_buffer_append(&out->patterns, alloc, &p, sizeof p))
+            return GN_E_NO_MEMORY;
+    }
+    return GN_OK;
+}
+
+void gn_folder_ignore_fini(struct gn_folder_ignore *rules, const struct gn_alloc *alloc)
+{
+    gn_alloc_free(alloc, rules->text);
+    gn_buffer_fini(&rules->patterns, alloc);
+    *rules = (struct gn_folder_ignore){0};
+}
+
+enum gn_folder_verdict gn_folder_ignore_judge(const struct gn_folder_ignore *rules, struct gn_slice path, bool is_dir)
+{
+    const struct gn_slice name = last_component(path);
+    const struct pattern *patterns = patterns_of(rules);
+    uint64_t letters = 0;
+    for (size_t i = 0; i < name.len; i++)
+        letters |= letter_of(name.data[i]);
+    for (size_t i = name.len > 0 ? count_patterns(rules) : 0; i > 0; i--) {
+        const struct pattern *p = &patterns[i - 1U];
+        if ((p->letters & ~letters) == 0 && match_pattern(p, path, name, is_dir))
+            return p->negated ? GN_FOLDER_INCLUDED : GN_FOLDER_IGNORED;
+    }
+    return GN_FOLDER_UNMATCHED;
+}
+
+bool gn_folder_ignore_is_anchored_in(const struct gn_folder_ignore *rules, struct gn_slice dir)
+{
+    const struct gn_slice top = split(&dir, '/');
+    for (size_t i = 0; i < count_patterns(rules); i++) {
+        struct gn_slice rest = patterns_of(rules)[i].glob;
+        if (!patterns_of(rules)[i].anchored)
+            continue;
+        const struct gn_slice first = split(&rest, '/');
+        const bool is_any_name = gn_slice_eq(first, gn_slice_str("**")) && rest.len > 0 && !contains(rest, "/");
+        if (!is_any_name && match_name(first, top))
+            return true;
+    }
+    return false;
+}
+
+size_t gn_folder_ignore_faults(const struct gn_folder_ignore *rules, size_t max, gn_folder_ignore_fault_fn fn,
+                               void *data)
+{
+    size_t count = 0;
+    for (size_t i = 0; count < max && i < count_patterns(rules); i++) {
+        const struct pattern *p = &patterns_of(rules)[i];
+        count += p->fault ? 1U : 0U;
+        if (p->fault && fn)
+            fn(data, p->number, p->fault);
+    }
+    return count;
 }

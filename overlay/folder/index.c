@@ -152,7 +152,7 @@ void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum g
     uint16_t depth = 0;
     for (const char *p = path; *p; p++)
         depth = (uint16_t)(depth + (*p == '/'));
-    uint8_t order[3] = {(uint8_t)(strcmp(path, GN_FOLDER_SHARED_IGNORE) == 0 ? GN_FOLDER_PRIORITY_RULES : priority)};
+    uint8_t order[3] = {(uint8_t)(gn_folder_path_is_rules(path) ? GN_FOLDER_PRIORITY_RULES : priority)};
     gn_store_u16(order + 1,
                  priority == GN_FOLDER_PRIORITY_REMOVAL && order[0] == priority ? UINT16_MAX - depth : depth);
     gn_folder_key_add(&key, order, sizeof order);

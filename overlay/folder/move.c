@@ -44,7 +44,8 @@ static bool can_move(const struct gn_folder_local *local, const char *from, cons
     gn_folder_index_load(local->index, &row, from);
     /* A change that is not scanned yet must stay at its path. */
     if (!gn_folder_base_is_dir(&row.base) || row.live_children > 0 || gn_folder_plan_find(&row, NULL) ||
-        gn_folder_dirty_has_within(local->dirty, from) || gn_folder_rules_ignore(local->rules, from, GN_FOLDER_DIR))
+        gn_folder_rules_depend_on(local->rules, from) || gn_folder_rules_ignore(local->rules, from, GN_FOLDER_DIR) ||
+        gn_folder_dirty_has_within(local->dirty, from))
         return false;
     gn_folder_index_walk(local->index, from, check_counterpart, &m);
     return m.matches;
@@ -74,8 +75,7 @@ const char *gn_folder_move_find_source(const struct gn_folder_local *local, cons
 {
     struct gn_folder_root root;
     /* Ignored files move with their directory, and must still be ignored afterwards. */
-    const char *sample =
-        gn_folder_rules_depend_on_parents(local->rules) ? NULL : find_sample(local->index, &root, path);
+    const char *sample = gn_folder_rules_depend_on(local->rules, path) ? NULL : find_sample(local->index, &root, path);
     if (!sample)
         return NULL;
     const char *rest = sample + strlen(path);

@@ -144,3 +144,9 @@ bool gn_folder_path_is_conflict(const char *path)
 {
     return strstr(gn_folder_path_name(path), CONFLICT_TAG) != NULL;
 }
+
+bool gn_folder_path_is_rules(const char *path)
+{
+    return strcmp(path, GN_FOLDER_SHARED_IGNORE) == 0 ||
+           (strncmp(path, GN_FOLDER_RULES_COPY, strlen(GN_FOLDER_RULES_COPY)) == 0 && !strchr(path, '/'));
+}

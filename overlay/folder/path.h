@@ -5,6 +5,8 @@
 #include "base/id.h"
 #include "overlay/folder/disk.h"
 
+#define GN_FOLDER_RULES_COPY GN_FOLDER_SHARED_IGNORE ".conflict-" /* The start of the name of a conflict copy. */
+
 /* A 128-bit hash that identifies a path in keys and maps. */
 struct gn_folder_path_id {
     uint8_t b[16];
@@ -33,6 +35,8 @@ struct gn_folder_path_id gn_folder_path_id(struct gn_slice path);
 bool gn_folder_path_conflict(char out[GN_FOLDER_PATH_MAX + 1U], const char *path, const struct gn_folder_conflict *c,
                              unsigned attempt);
 bool gn_folder_path_is_conflict(const char *path);
+/* Returns true for the shared ignore rules and for their conflict copies. */
+bool gn_folder_path_is_rules(const char *path);
 /* Returns the largest length up to `max` at which `name` can be cut without splitting a UTF-8 character. */
 size_t gn_folder_path_cut(struct gn_slice name, size_t max);
 

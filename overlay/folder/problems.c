@@ -18,7 +18,7 @@ void gn_folder_problems_set(struct gn_folder_store *s, enum gn_folder_table tabl
 
 struct gn_folder_problem gn_folder_problems_decode(struct gn_folder_store *s, struct gn_slice value)
 {
-    struct gn_folder_problem problem;
+    struct gn_folder_problem problem = {.line = 0};
     struct gn_reader r;
     gn_reader_init(&r, value);
     problem.reason = (enum gn_folder_reason)gn_reader_u8(&r);
@@ -73,6 +73,11 @@ static const struct {
     [GN_FOLDER_DAMAGED] = {"damaged", "is damaged on this disk, and waits for a good copy from another member"},
     [GN_FOLDER_REPAIRED] = {"repaired",
                             "was damaged on this disk and has been replaced. The damaged bytes are in the trash"},
+    [GN_FOLDER_NESTED_RULES] = {"nested_rules",
+                                "has no effect, because ignore rules are read only from the folder's root"},
+    [GN_FOLDER_BAD_PATTERN] = {"bad_pattern", "has a pattern without effect"},
+    [GN_FOLDER_RULES_CONFLICT] = {"rules_conflict", "is another version of the ignore rules, and applies until it is "
+                                                    "deleted. Merge it into " GN_FOLDER_SHARED_IGNORE " first"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

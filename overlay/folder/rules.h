@@ -1,35 +1,61 @@
-/* overlay/folder/rules.h - keeps the ignore rules of a folder up to date with the two files that contain them. */
+/* overlay/folder/rules.h - keeps the ignore rules of a folder up to date with the files that contain them.
+ *
+ * The shared rules can have conflict copies. A path is ignored if any of these versions ignores it, unless the local
+ * rules decide otherwise.
+ */
 #ifndef GN_OVERLAY_FOLDER_RULES_H
 #define GN_OVERLAY_FOLDER_RULES_H
 
+#include "overlay/folder/engine.h"
+#include "overlay/folder/ignore.h"
 #include "overlay/folder/index.h"
 #include "overlay/folder/tree.h"
+
+#define GN_FOLDER_RULE_FILES_MAX 18U /* The shared rules, the local rules and 16 conflict copies. */
 
 enum gn_folder_rules_state {
     GN_FOLDER_RULES_READY,
     GN_FOLDER_RULES_CHANGED,    /* New rules are in force, so the whole folder must be scanned. */
     GN_FOLDER_RULES_SETTLING,   /* A file is being edited, and may be incomplete. Nothing may be scanned yet. */
-    GN_FOLDER_RULES_EXPECTED,   /* Another member's rules are not on the disk yet. Only they may be planned. */
+    GN_FOLDER_RULES_EXPECTED,   /* Another member's rules are not on the disk yet. Only they may be scanned and planned.
+                                 */
     GN_FOLDER_RULES_UNREADABLE, /* Nothing may be scanned or planned. */
+};
+
+struct gn_folder_rule_file {
+    char path[GN_FOLDER_NAME_MAX + 1U];
+    struct gn_folder_ignore rules;
 };
 
 struct gn_folder_rules {
     struct gn_folder_index *index;
     struct gn_folder_tree *tree;
-    struct gn_buffer text; /* The shared rules, followed by the local rules, which therefore take precedence. */
     enum gn_folder_rules_state state;
+    const char *refusal; /* A static sentence that explains GN_FOLDER_RULES_UNREADABLE. */
     enum gn_err error;
+    char expected[GN_FOLDER_NAME_MAX + 1U]; /* The file that causes GN_FOLDER_RULES_EXPECTED. */
+    bool expected_exists;                   /* The disk has another version of that file. */
+    bool expected_failed;                   /* The last attempt to install that file has failed. */
     uint64_t candidate_hash; /* Hash of changed rules, which take effect if they are unchanged at `settled_at`. */
     gn_time_us settled_at;
+    /* The names of the conflict copies that the root had at the start. After a crash, the index may lack them. The
+     * engine clears `has_listed` whenever it recovers. */
+    struct gn_buffer listed;
+    bool has_listed;
+    struct gn_folder_rule_file files[GN_FOLDER_RULE_FILES_MAX]; /* The rules in force. */
+    size_t files_len, notices;
+    uint64_t parsed_hash;
+    char kept_dir[GN_FOLDER_PATH_MAX + 1U]; /* A directory that is not ignored. Most queries are about its entries. */
 };
 
 void gn_folder_rules_fini(struct gn_folder_rules *r);
-/* Reads both files, and sets `state`. */
+/* Reads all files, and sets `state`. */
 void gn_folder_rules_update(struct gn_folder_rules *r);
 /* Returns true if the path or one of its parents is ignored. The shared rules themselves are never ignored. */
-bool gn_folder_rules_ignore(const struct gn_folder_rules *r, const char *path, enum gn_folder_kind kind);
-/* Returns true if some line has a slash before its end, so that moving a directory may change which files are ignored.
- */
-bool gn_folder_rules_depend_on_parents(const struct gn_folder_rules *r);
+bool gn_folder_rules_ignore(struct gn_folder_rules *r, const char *path, enum gn_folder_kind kind);
+/* Returns true if moving a directory to or from `dir` may change which of its files are ignored. */
+bool gn_folder_rules_depend_on(const struct gn_folder_rules *r, const char *dir);
+/* Reports at most `max` of the `notices` about the rules, and returns their number. `fn` may be NULL. */
+size_t gn_folder_rules_list_notices(const struct gn_folder_rules *r, size_t max, gn_folder_problem_fn fn, void *data);
 
 #endif

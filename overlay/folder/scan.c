@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "overlay/folder/damage.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
@@ -259,6 +260,8 @@ static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, c
     }
     if (base->unpublished && !gn_folder_problems_has(s->local.store, GN_FOLDER_T_LOCAL, row->path))
         report(s, row->path, GN_FOLDER_LOCAL_CHANGE, GN_OK);
+    if (strchr(row->path, '/') && strcmp(gn_folder_path_name(row->path), GN_FOLDER_SHARED_IGNORE) == 0)
+        report(s, row->path, GN_FOLDER_NESTED_RULES, GN_OK);
     if (st->kind == GN_FOLDER_DIR)
         enter_dir(s, row->path);
 }
@@ -338,22 +341,40 @@ static void visit(struct gn_folder_scan *s, const char *path, enum origin origin
 
 /* ---- Passes ---- */
 
+/* A long write or a mapped file changes bytes after the timestamps were set. */
+static void distrust_fingerprint(struct gn_folder_scan *s, const char *path)
+{
+    struct gn_folder_row row;
+    gn_folder_index_load(s->local.index, &row, path);
+    if (row.base.content.kind == GN_FOLDER_FILE) {
+        row.base.stat.ctime_ns = GN_FOLDER_UNVERIFIED;
+        row.base.damaged = false;
+        gn_folder_index_save(s->local.index, &row);
+    }
+}
+
 static void push_dirty(void *data, const struct gn_folder_dirty_path *p)
 {
     struct gn_folder_scan *s = data;
     const size_t mark = s->local.store->scratch_used;
     gn_folder_store_push(s->local.store, &s->stack, p->path, p->suspect || s->check_started ? SUSPECT : DIRTY);
-    /* A long write or a mapped file changes bytes after the timestamps were set. */
-    if (p->written) {
-        struct gn_folder_row row;
-        gn_folder_index_load(s->local.index, &row, p->path);
-        if (row.base.content.kind == GN_FOLDER_FILE) {
-            row.base.stat.ctime_ns = GN_FOLDER_UNVERIFIED;
-            row.base.damaged = false;
-            gn_folder_index_save(s->local.index, &row);
-        }
-    }
+    if (p->written)
+        distrust_fingerprint(s, p->path);
     gn_folder_store_release(s->local.store, mark);
+}
+
+gn_time_us gn_folder_scan_rules(struct gn_folder_scan *s, const char *path)
+{
+    const struct gn_folder_dirty_path *dirty = gn_folder_dirty_find(s->local.dirty, path);
+    GN_CHECK(gn_folder_path_is_rules(path));
+    if (dirty && dirty->due > s->local.tree->now)
+        return dirty->due;
+    if (dirty && dirty->written)
+        distrust_fingerprint(s, path);
+    gn_folder_dirty_remove(s->local.dirty, path);
+    visit(s, path, DIRTY);
+    dirty = gn_folder_dirty_find(s->local.dirty, path);
+    return dirty ? dirty->due : GN_TIME_NEVER;
 }
 
 static gn_time_us next_full_scan(const struct gn_folder_scan *s)

@@ -23,6 +23,9 @@ struct gn_folder_scan {
 void gn_folder_scan_reset(struct gn_folder_scan *s);
 /* Examines some of the dirty paths. Returns true if that has finished a pass. */
 bool gn_folder_scan_step(struct gn_folder_scan *s);
+/* Examines only the file `path`, while the rules for the other paths are unknown. Returns the time at which the call
+ * must be repeated because the file is dirty, or GN_TIME_NEVER. */
+gn_time_us gn_folder_scan_rules(struct gn_folder_scan *s, const char *path);
 /* Returns the time at which the scanner has work. */
 gn_time_us gn_folder_scan_deadline(const struct gn_folder_scan *s);
 

@@ -93,12 +93,25 @@ def received_files_keep_local_permissions_and_follow_their_directory():
         swarm.drain()
 
 
+def the_refusal_of_an_ignore_file_names_the_file_and_the_limit():
+    with Swarm() as swarm:
+        a, = start(swarm)
+        a.reach("alone")
+        (a.root / ".ghostnet/ignore").write_text("x\n" * 40000)
+        check(a.reach("paused")["detail"] == ".ghostnet/ignore is larger than the limit of 64 KiB", f"{a.status()}")
+        (a.root / ".ghostnet/ignore").write_text("key\r\n(?d)junk\r\n", encoding="utf-16")
+        (a.root / "key").write_text("secret")
+        check(a.reach("alone")["files"] == 0 and "line 2 uses syntax of Syncthing" in a.folder("status"), f"{a.status()}")
+        swarm.drain()
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
         wait_fails_and_names_a_member_that_is_stuck,
         check_repairs_a_bad_sector,
         received_files_keep_local_permissions_and_follow_their_directory,
+        the_refusal_of_an_ignore_file_names_the_file_and_the_limit,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])

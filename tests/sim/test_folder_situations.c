@@ -551,6 +551,100 @@ TEST(a_joining_member_gets_the_shared_rules_before_it_scans)
     EXPECT_STATE(b, "synced");
 }
 
+static bool has(const struct gn_fmember *m, const char *path)
+{
+    struct gn_fdisk_inode unused;
+    return gn_fdisk_find(&m->disk, path, &unused);
+}
+
+TEST(a_join_with_other_rules_applies_both_until_the_copy_is_deleted)
+{
+    char copy[GN_FOLDER_PATH_MAX] = "";
+    wipe(b);
+    put(a, ".ghostnetignore", "theirs");
+    put(b, ".ghostnetignore", "mine\n.*");
+    put(b, "mine", "1");
+    put(b, "theirs", "2");
+    put(b, "x", "3");
+    settle();
+    gn_fmember_start(b);
+    settle();
+    restart(b);
+    settle();
+    EXPECT_TREE(a, ".ghostnetignore=theirs .ghostnetignore~=mine\n.* x=3");
+    EXPECT_STATE(b, "synced");
+    assert_non_null(strstr(problems(b), ":rules_conflict"));
+    gn_fdisk_walk(&a->disk, "", false, find_conflict, copy);
+    rm(a, copy);
+    settle();
+    EXPECT_TREE(a, ".ghostnetignore=theirs mine=1 x=3");
+}
+
+static enum gn_err kill_at_count(void *data, const char *operation, const char *path)
+{
+    unsigned *left = data;
+    (void)operation;
+    (void)path;
+    b->killed = --*left == 0;
+    return GN_OK;
+}
+
+TEST(concurrent_rules_leak_nothing_whenever_a_member_crashes)
+{
+    for (unsigned seed = 1; seed <= 120U; seed++) {
+        unsigned left = seed;
+        gn_fswarm_fini(&swarm);
+        gn_fswarm_init(&swarm, 3, seed);
+        for (unsigned i = 0; i < swarm.len; i++)
+            gn_fmember_start(&swarm.members[i]);
+        settle();
+        a->partition = 1;
+        put(a, ".ghostnetignore", "one");
+        put(b, ".ghostnetignore", "two");
+        settle();
+        put(a, "one", "1");
+        put(b, "two", "2");
+        put(c, "two", "3");
+        c->partition = 2;
+        a->partition = 0;
+        b->hook = (struct gn_fmodel_hook){kill_at_count, &left};
+        settle();
+        b->hook.fn = NULL;
+        gn_fmember_start(b);
+        c->partition = 0;
+        gn_fswarm_run(&swarm, GN_SECONDS(5), 30);
+        settle();
+        assert_false(has(a, "two") || has(b, "one") || has(c, "one"));
+        EXPECT_STATE(c, "synced");
+    }
+}
+
+TEST(a_join_waits_for_rules_that_no_member_can_deliver_yet)
+{
+    wipe(b);
+    gn_fmember_stop(c);
+    put(a, ".ghostnetignore", "secret");
+    put(b, "secret", "1");
+    settle();
+    set_trap((struct trap){b, "write", ".ghostnet/tmp", GN_E_NO_SPACE, NULL});
+    gn_fmember_start(b);
+    run(GN_MINUTES(1));
+    assert_true(b->steps < 200U && status(b).state != GN_FOLDER_SYNCED);
+    b->hook.fn = NULL;
+    run(GN_MINUTES(2));
+    EXPECT_TREE(a, ".ghostnetignore=secret");
+    EXPECT_STATE(b, "synced");
+}
+
+TEST(patterns_and_rule_files_without_effect_are_listed)
+{
+    put(a, ".ghostnet/ignore", "(?d)x");
+    put(a, "d/.ghostnetignore", "y");
+    settle();
+    assert_string_equal(problems(a), "d/.ghostnetignore:nested_rules .ghostnet/ignore:bad_pattern");
+    EXPECT_STATE(a, "synced");
+}
+
 TEST(rules_that_are_being_rewritten_or_unreadable_publish_nothing)
 {
     put(a, ".ghostnetignore", "secret");
@@ -1202,6 +1296,10 @@ int main(void)
         CASE(changes_of_other_members_do_not_turn_damage_into_an_edit),
         CASE(the_mount_options_of_a_disk_without_modes_change_no_mode),
         CASE(a_chmod_that_fails_is_reported_and_a_reader_keeps_its_private_files),
+        CASE(a_join_with_other_rules_applies_both_until_the_copy_is_deleted),
+        CASE(concurrent_rules_leak_nothing_whenever_a_member_crashes),
+        CASE(a_join_waits_for_rules_that_no_member_can_deliver_yet),
+        CASE(patterns_and_rule_files_without_effect_are_listed),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };

@@ -9,7 +9,15 @@
 static bool ignores(const char *rules, const char *path)
 {
     const bool is_dir = path[strlen(path) - 1U] == '/';
-    return gn_folder_ignore_match(gn_slice_str(rules), gn_slice_of(path, strlen(path) - (is_dir ? 1U : 0U)), is_dir);
+    const struct gn_slice name = gn_slice_of(path, strlen(path) - (is_dir ? 1U : 0U));
+    struct gn_folder_ignore parsed = {0};
+    assert_int_equal(gn_folder_ignore_parse(&parsed, NULL, gn_slice_str(rules)), GN_OK);
+    bool ignored = gn_folder_ignore_judge(&parsed, name, is_dir) == GN_FOLDER_IGNORED;
+    for (size_t i = 0; i < name.len; i++)
+        ignored |= path[i] == '/' && gn_folder_ignore_judge(&parsed, gn_slice_of(path, i), true) == GN_FOLDER_IGNORED;
+    gn_folder_ignore_fini(&parsed, NULL);
+    assert_int_equal(gn_folder_ignore_match(gn_slice_str(rules), name, is_dir), ignored);
+    return ignored;
 }
 
 static void each_kind_of_pattern_matches_one_path_and_not_another(void **state)
@@ -69,11 +77,40 @@ static void many_wildcards_do_not_cause_backtracking(void **state)
     assert_false(ignores(rules, path));
 }
 
+static void utf16_is_read_and_other_binary_data_is_refused(void **state)
+{
+    static const char little[] = "\xff\xfek\0\r\0\n\0", big[] = "\xfe\xff\0k", mixed[] = "abcd\nk\0\n\0";
+    const struct gn_slice files[] = {gn_slice_of(little, sizeof little - 1U), gn_slice_of(big, sizeof big - 1U),
+                                     gn_slice_of(mixed, sizeof mixed - 1U)};
+    (void)state;
+    for (size_t i = 0; i < 3U; i++) {
+        struct gn_folder_ignore parsed = {0};
+        assert_int_equal(gn_folder_ignore_parse(&parsed, NULL, files[i]), i < 2U ? GN_OK : GN_E_MALFORMED);
+        assert_true(i == 2U || gn_folder_ignore_judge(&parsed, gn_slice_str("k"), false) == GN_FOLDER_IGNORED);
+        gn_folder_ignore_fini(&parsed, NULL);
+    }
+}
+
+static void patterns_without_the_intended_effect_are_counted(void **state)
+{
+    static const char *const files[] = {"(?d)a\n!(?i)a\n#include x\n./a\na//b\n[a\nd\\key\n*.{a,b}\na # b\n a\n/",
+                                        "# a\n\\#a\n[Bb]in/\n!/a/**/b\na\\ b\n\\[a\n.a\n{x}"};
+    (void)state;
+    for (size_t i = 0; i < 2U; i++) {
+        struct gn_folder_ignore parsed = {0};
+        assert_int_equal(gn_folder_ignore_parse(&parsed, NULL, gn_slice_str(files[i])), GN_OK);
+        assert_int_equal(gn_folder_ignore_faults(&parsed, 100, NULL, NULL), i ? 0 : 11);
+        gn_folder_ignore_fini(&parsed, NULL);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_of_pattern_matches_one_path_and_not_another),
         cmocka_unit_test(many_wildcards_do_not_cause_backtracking),
+        cmocka_unit_test(utf16_is_read_and_other_binary_data_is_refused),
+        cmocka_unit_test(patterns_without_the_intended_effect_are_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
