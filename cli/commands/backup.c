@@ -89,18 +89,21 @@ static int read_passphrase(const struct gn_cli *cli, char out[PASSPHRASE_MAX], b
 
 /* ---- backup ------------------------------------------------------------------------------------------------------ */
 
-static int report_saved(const struct gn_cli *cli, enum gn_err err, const char *why)
+static void print_notice(void *cli, const char *text)
 {
-    if (err)
-        return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
-    if (*why)
-        gn_cli_say(cli, "%s", why);
-    return GN_EXIT_DONE;
+    char shown[1024];
+    gn_cli_sanitize(shown, sizeof shown, text);
+    gn_cli_say(cli, "%s", shown);
 }
 
-static int save_running(struct gn_cli *cli, const char *file, struct gn_slice passphrase)
+static int report_saved(enum gn_err err, const char *why)
 {
-    char why[GN_BACKUP_WHY_MAX] = "", copies[PATH_MAX];
+    return err ? gn_cli_fail(gn_cli_exit_of(err), "%s", why) : GN_EXIT_DONE;
+}
+
+static int save_running(struct gn_cli *cli, const struct gn_backup_job *job)
+{
+    char why[GN_BACKUP_WHY_MAX] = "";
     struct gn_rpc_request request = {.method = "POST", .target = "/v1/backup"};
     /* Lock the data folder, because a concurrent backup would overwrite the temporary database copies. */
     const int folder = open(cli->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -112,11 +115,9 @@ static int save_running(struct gn_cli *cli, const char *file, struct gn_slice pa
     }
     int code = gn_cli_request(cli, &request, GN_SECONDS(120), NULL, NULL);
     if (!code) {
-        enum gn_err err = gn_datadir_join(copies, cli->data_dir, GN_BACKUP_COPIES);
-        if (!err)
-            err = gn_backup_save(why, file, cli->data_dir, copies, passphrase);
+        const enum gn_err err = gn_backup_save(why, job);
         gn_backup_remove_copies(cli->data_dir);
-        code = report_saved(cli, err, why);
+        code = report_saved(err, why);
     }
     (void)close(folder);
     return code;
@@ -152,23 +153,24 @@ static int check_destination(const char *file)
 }
 
 /* Backs up a stopped node. Holding the lock of the data folder prevents a node from starting during the backup. */
-static int save_stopped(const struct gn_cli *cli, const char *file, struct gn_slice passphrase, bool move)
+static int save_stopped(const struct gn_cli *cli, struct gn_backup_job job, bool move)
 {
     char why[GN_BACKUP_WHY_MAX];
     struct gn_datadir dir;
     enum gn_err err = gn_datadir_open(&dir, why, cli->data_dir);
     if (err)
         return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
-    err = gn_backup_save(why, file, dir.path, dir.path, passphrase);
+    job.folder = dir.path;
+    err = gn_backup_save(why, &job);
     if (!err && move) {
         err = gn_datadir_mark_moved(&dir);
         if (err)
             (void)snprintf(why, sizeof why,
                            "created %s, but could not mark the node as moved: %s. Do not start the node here again",
-                           file, gn_err_text(err));
+                           job.file, gn_err_text(err));
     }
     gn_datadir_close(&dir);
-    return report_saved(cli, err, why);
+    return report_saved(err, why);
 }
 
 static int cmd_backup(struct gn_cli *cli)
@@ -184,12 +186,17 @@ static int cmd_backup(struct gn_cli *cli)
     if (!code)
         code = read_passphrase(cli, passphrase, true);
     const bool running = !code && gn_cli_has_node(cli);
-    const struct gn_slice secret = gn_slice_str(passphrase);
+    const struct gn_backup_job job = {.folder = cli->data_dir,
+                                      .file = file,
+                                      .passphrase = gn_slice_str(passphrase),
+                                      .notices = &(struct gn_backup_notices){.say = print_notice, .data = cli},
+                                      .is_running = running && !move,
+                                      .no_content = gn_cli_value(cli, "no-content") != NULL};
     if (!code && running && move)
         code = gn_cli_cmd_stop.run(cli);
     const bool stopped = !code && running && move;
     if (!code)
-        code = running && !move ? save_running(cli, file, secret) : save_stopped(cli, file, secret, move);
+        code = job.is_running ? save_running(cli, &job) : save_stopped(cli, job, move);
     sodium_memzero(passphrase, sizeof passphrase);
     if (code && stopped && access(file, F_OK) != 0)
         gn_cli_say(cli, "the node was stopped, but the backup failed. Start the node again with 'ghostnet run'");
@@ -203,6 +210,7 @@ static int cmd_backup(struct gn_cli *cli)
 static const struct gn_cli_option backup_options[] = {
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {"move", 0, NULL, "stop the node and prevent it from starting in this data folder again"},
+    {"no-content", 0, NULL, "leave out the uploads and downloads that are stored in the data folder"},
     {0},
 };
 
@@ -210,8 +218,9 @@ const struct gn_cli_command gn_cli_cmd_backup = {
     .name = "backup",
     .args = "FILE",
     .summary = "write an encrypted backup of the node",
-    .help = "Writes the node's identity, settings, records and spaces to FILE, encrypted with a passphrase.\n"
-            "The node can keep running. Shared files, downloads and the network key are not included.\n\n"
+    .help = "Writes the node's data folder to FILE, encrypted with a passphrase. The node can keep running.\n"
+            "Files outside the data folder are not included, such as shared files, the files of synced folders\n"
+            "and a network key.\n\n"
             "Never run two nodes with the same identity. To move a node, run 'ghostnet backup FILE --move' on\n"
             "the old machine and 'ghostnet restore FILE' on the new machine.",
     .options = backup_options,
@@ -230,10 +239,15 @@ static int cmd_restore(struct gn_cli *cli)
     int code = read_passphrase(cli, passphrase, false);
     if (code)
         return code;
-    const enum gn_err err = gn_backup_restore(why, cli->data_dir, cli->args[0], gn_slice_str(passphrase));
+    const struct gn_backup_job job = {.folder = cli->data_dir,
+                                      .file = cli->args[0],
+                                      .passphrase = gn_slice_str(passphrase),
+                                      .notices = &(struct gn_backup_notices){.say = print_notice, .data = cli}};
+    const enum gn_err err = gn_backup_restore(why, &job);
     sodium_memzero(passphrase, sizeof passphrase);
     if (err)
         return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
+    gn_cli_say(cli, "any access that you revoked after making the backup must be revoked again");
     gn_cli_say(cli, "restored the node into %s. Start it with 'ghostnet run', and do not start the original node again",
                cli->data_dir);
     return GN_EXIT_DONE;
@@ -249,7 +263,9 @@ const struct gn_cli_command gn_cli_cmd_restore = {
     .args = "FILE",
     .summary = "restore a node from a backup",
     .help = "Restores a backup into the data folder, which must not already contain a node. Then start the\n"
-            "node with 'ghostnet run'. Its spaces receive any newer changes from the other members.",
+            "node with 'ghostnet run'. Its spaces receive any newer changes from the other members.\n"
+            "The command names anything that it could not bring back. Synced folders are paused until you run\n"
+            "'ghostnet folder resume'.",
     .options = restore_options,
     .args_min = 1,
     .args_max = 1,

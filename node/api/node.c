@@ -6,6 +6,7 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/backup/backup.h"
+#include "node/folders/folders.h"
 #include "node/traversal/traversal.h"
 
 static bool is_ready(void *node)
@@ -51,8 +52,10 @@ static void copy_databases(void *node, struct gn_api_call *call)
     char path[PATH_MAX];
     const gn_time_us began = gn_os_clock_now();
     enum gn_err err = gn_datadir_join(path, n->dir.path, GN_BACKUP_COPIES);
+    gn_folders_freeze(n->folders, true);
     if (!err)
         err = gn_backup_copy_databases(n->dir.path);
+    gn_folders_freeze(n->folders, false);
     GN_LOG(&n->log, err ? GN_LOG_WARN : GN_LOG_INFO, "backup.copied", GN_F_ERR("err", err),
            GN_F_U64("took_us", gn_os_clock_now() - began));
     if (err)

@@ -13,11 +13,19 @@
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "node/backup/entries.h"
+#include "node/backup/os_saved.h"
 #include "node/backup/os_sealed.h"
+#include "node/backup/settle.h"
 #include "node/system/os_datadir.h"
 #include "node/system/os_notify.h"
+#include "overlay/files/manifest.h"
 
 #define RESTORING "restore.part" /* The subfolder of the data folder into which a backup is unpacked first. */
+#define IDENTITY_FILE "identity.key"
+#define SETTINGS_FILE "config.ini"
+#define STORE_FILE "store/data.mdb"
+#define OMITTED_MAX 32U /* Maximum number of foreign files in the data folder that a backup names. */
+#define NS_PER_SECOND INT64_C(1000000000)
 #define WATCHDOG_EVERY_BYTES (UINT64_C(64) << 20)
 
 static enum gn_err fail_backup(char why[GN_BACKUP_WHY_MAX], enum gn_err err, const char *what, const char *path,
@@ -49,6 +57,20 @@ static enum gn_err write_whole(int fd, const uint8_t *data, size_t len)
         len -= n > 0 ? (size_t)n : 0;
     }
     return GN_OK;
+}
+
+static enum gn_err make_parent_folders(char *path)
+{
+    char *slash = strrchr(path, '/');
+    *slash = '\0';
+    const enum gn_err err = gn_os_file_mkdirs(path, 0700);
+    *slash = '/';
+    return err;
+}
+
+static bool is_database(const struct gn_layout_entry *entry)
+{
+    return entry && (entry->kind == GN_LAYOUT_DATABASE || entry->kind == GN_LAYOUT_DATABASES);
 }
 
 /* ---- Copying the databases of a running node ---- */
@@ -91,27 +113,31 @@ static enum gn_err copy_bytes(int to, int from)
     return err;
 }
 
-static enum gn_err copy_database(const char *folder, enum gn_entry entry)
+/* A subfolder of the data folder that has the same layout as the data folder. */
+struct scratch {
+    const char *folder;
+    char top[PATH_MAX];
+    bool only_databases;
+};
+
+static enum gn_err copy_database(void *data, const char *path, const struct gn_layout_entry *entry)
 {
-    char from[PATH_MAX], to[PATH_MAX], below[PATH_MAX];
-    enum gn_err err = gn_datadir_join(from, folder, gn_entry_path(entry));
+    const struct scratch *s = data;
+    char from[PATH_MAX], to[PATH_MAX];
+    if (!is_database(entry))
+        return GN_OK;
+    enum gn_err err = gn_datadir_join(from, s->folder, path);
     if (!err)
-        err = gn_datadir_join(below, folder, GN_BACKUP_COPIES);
+        err = gn_datadir_join(to, s->top, path);
     if (!err)
-        err = gn_datadir_join(to, below, gn_entry_path(entry));
+        err = make_parent_folders(to);
     if (err)
         return err;
     const int in = open(from, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (in < 0)
-        /* A missing file is not an error, because a node that has never joined a key-value space has no spaces
-         * database. */
-        return errno == ENOENT ? GN_OK : gn_err_from_errno(errno);
-    *strrchr(to, '/') = '\0';
-    err = gn_os_file_mkdirs(to, 0700);
-    to[strlen(to)] = '/';
-    const int out = err ? -1 : open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (!err)
-        err = out < 0 ? gn_err_from_errno(errno) : copy_bytes(out, in);
+        return gn_err_from_errno(errno);
+    const int out = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    err = out < 0 ? gn_err_from_errno(errno) : copy_bytes(out, in);
     (void)close(in);
     if (out >= 0 && close(out) != 0 && !err)
         err = gn_err_from_errno(errno);
@@ -120,33 +146,47 @@ static enum gn_err copy_database(const char *folder, enum gn_entry entry)
 
 enum gn_err gn_backup_copy_databases(const char *folder)
 {
+    struct scratch s = {.folder = folder};
     gn_backup_remove_copies(folder);
-    enum gn_err err = copy_database(folder, GN_ENTRY_STORE);
+    enum gn_err err = gn_datadir_join(s.top, folder, GN_BACKUP_COPIES);
     if (!err)
-        err = copy_database(folder, GN_ENTRY_SPACES);
+        err = gn_saved_each(folder, copy_database, &s);
     if (err)
         gn_backup_remove_copies(folder);
     return err;
 }
 
-/* Removes the known backup files from the subfolder `name`, and then the subfolder if it is empty. */
-static void remove_tree(const char *folder, const char *name)
+/* Removes the parents of `path` that are empty, except for the first `kept` bytes. Modifies `path`. */
+static void remove_empty_parents(char *path, size_t kept)
 {
-    char top[PATH_MAX], path[PATH_MAX];
-    if (gn_datadir_join(top, folder, name))
-        return;
-    for (unsigned i = GN_ENTRY_IDENTITY; i < GN_ENTRY_COUNT; i++)
-        if (gn_datadir_join(path, top, gn_entry_path((enum gn_entry)i)) == GN_OK) {
-            (void)unlink(path);
-            *strrchr(path, '/') = '\0';
-            (void)rmdir(path);
-        }
-    (void)rmdir(top);
+    for (char *slash; (slash = strrchr(path + kept, '/')) && slash > path + kept;) {
+        *slash = '\0';
+        (void)rmdir(path);
+    }
+}
+
+static enum gn_err remove_scratch_file(void *data, const char *path, const struct gn_layout_entry *entry)
+{
+    const struct scratch *s = data;
+    char full[PATH_MAX];
+    if (entry && (!s->only_databases || is_database(entry)) && gn_datadir_join(full, s->top, path) == GN_OK) {
+        (void)unlink(full);
+        remove_empty_parents(full, strlen(s->top));
+    }
+    return GN_OK;
+}
+
+/* Removes the known backup files from the subfolder `name`, and then the subfolder if it is empty. */
+static void remove_tree(const char *folder, const char *name, bool only_databases)
+{
+    struct scratch s = {.only_databases = only_databases};
+    if (gn_datadir_join(s.top, folder, name) == GN_OK && gn_saved_each(s.top, remove_scratch_file, &s) == GN_OK)
+        (void)rmdir(s.top);
 }
 
 void gn_backup_remove_copies(const char *folder)
 {
-    remove_tree(folder, GN_BACKUP_COPIES);
+    remove_tree(folder, GN_BACKUP_COPIES, true);
 }
 
 /* ---- Saving ------------------------------------------------------------------------------------------------------ */
@@ -169,79 +209,143 @@ static enum gn_err seal_content(struct gn_sealed *out, int fd, uint64_t size)
     return err;
 }
 
-static enum gn_err seal_entry(struct gn_sealed *out, char path[PATH_MAX], const char *folder, enum gn_entry entry,
-                              bool required)
+struct saving {
+    const struct gn_backup_job *job;
+    struct gn_sealed *out;
+    char copies[PATH_MAX];
+    char path[PATH_MAX]; /* The file that is being read. */
+    unsigned omitted;
+};
+
+static bool is_user_content(const char *path, int fd)
 {
-    uint8_t head[GN_ENTRY_HEAD];
+    uint8_t start[16];
+    const char *suffix = strrchr(path, '.');
+    const ssize_t len = pread(fd, start, sizeof start, 0);
+    return suffix && strcmp(suffix, ".data") == 0 &&
+           !gn_manifest_is_claimed(gn_slice_of(start, len > 0 ? (size_t)len : 0));
+}
+
+/* Stores the file at s->path under `name`. Returns GN_E_NOT_FOUND, and writes nothing, if there is no such file. */
+static enum gn_err seal_file(struct saving *s, const char *name)
+{
+    uint8_t head[GN_ENTRY_HEAD_MAX];
     struct stat st;
-    enum gn_err err = entry == GN_ENTRY_CONFIG ? gn_datadir_settings(path, folder)
-                                               : gn_datadir_join(path, folder, gn_entry_path(entry));
-    const int fd = err ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+    const int fd = open(s->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
-        return err ? err : errno == ENOENT && !required ? GN_OK : gn_err_from_errno(errno);
-    err = fstat(fd, &st) == 0 ? GN_OK : gn_err_from_errno(errno);
-    if (!err) {
-        gn_entry_write_head(head, entry, (uint64_t)st.st_size);
-        err = gn_sealed_write(out, gn_slice_of(head, sizeof head));
+        return gn_err_from_errno(errno);
+    enum gn_err err = fstat(fd, &st) != 0 ? gn_err_from_errno(errno) : S_ISREG(st.st_mode) ? GN_OK : GN_E_NOT_FOUND;
+    if (!err && !(s->job->no_content && is_user_content(name, fd))) {
+        const int64_t mtime_ns = (int64_t)((uint64_t)st.st_mtim.tv_sec * NS_PER_SECOND + (uint64_t)st.st_mtim.tv_nsec);
+        const size_t len = gn_entry_write_named(head, GN_ENTRY_FILE, (uint64_t)st.st_size, mtime_ns, name);
+        err = gn_sealed_write(s->out, gn_slice_of(head, len));
+        if (!err)
+            err = seal_content(s->out, fd, (uint64_t)st.st_size);
     }
-    if (!err)
-        err = seal_content(out, fd, (uint64_t)st.st_size);
     (void)close(fd);
     return err;
 }
 
-static enum gn_err seal_all(struct gn_sealed *out, char path[PATH_MAX], const char *folder, const char *databases,
-                            enum gn_sealed_format format)
+/* Records a name that the backup lacks, so that the restore can repeat it. */
+static enum gn_err seal_omission(struct saving *s, const char *name)
 {
-    uint8_t end[GN_ENTRY_HEAD];
-    enum gn_err err = GN_OK;
-    for (unsigned i = GN_ENTRY_IDENTITY; !err && i < GN_ENTRY_COUNT; i++) {
-        if (i == GN_ENTRY_LIMITS && format == GN_SEALED_FORMAT_1)
-            continue;
-        const bool database = i == GN_ENTRY_STORE || i == GN_ENTRY_SPACES;
-        /* A backup of a running node always includes a copy of its record store. If that copy is missing, it was
-         * deleted during the backup. */
-        const bool required = i == GN_ENTRY_IDENTITY || (i == GN_ENTRY_STORE && strcmp(databases, folder) != 0);
-        err = seal_entry(out, path, database ? databases : folder, (enum gn_entry)i, required);
-    }
-    gn_entry_write_head(end, GN_ENTRY_END, 0);
+    uint8_t head[GN_ENTRY_HEAD_MAX];
+    return gn_sealed_write(s->out, gn_slice_of(head, gn_entry_write_named(head, GN_ENTRY_OMITTED, 0, 0, name)));
+}
+
+static enum gn_err omit_foreign_file(struct saving *s, const char *name)
+{
+    if (strcmp(name, "lost+found") == 0 || s->omitted++ > OMITTED_MAX)
+        return GN_OK;
+    if (s->omitted > OMITTED_MAX)
+        name = "further files";
+    gn_backup_notice(s->job->notices,
+                     "the backup omits %s in the data folder, because the node did not create it for itself", name);
+    return seal_omission(s, name);
+}
+
+/* Stores a file of the data folder. A running node may delete a file at any time, which is not an error. */
+static enum gn_err seal_live_file(void *data, const char *path, const struct gn_layout_entry *entry)
+{
+    struct saving *s = data;
+    if (!entry)
+        return omit_foreign_file(s, path);
+    if (strcmp(path, IDENTITY_FILE) == 0 || strcmp(path, SETTINGS_FILE) == 0 ||
+        (s->job->is_running && is_database(entry)))
+        return GN_OK;
+    enum gn_err err = gn_datadir_join(s->path, s->job->folder, path);
     if (!err)
-        err = gn_sealed_write(out, gn_slice_of(end, sizeof end));
-    return err ? err : gn_sealed_finish(out);
+        err = seal_file(s, path);
+    return err == GN_E_NOT_FOUND ? GN_OK : err;
 }
 
-static enum gn_sealed_format choose_format(const char *folder)
+static enum gn_err seal_copy(void *data, const char *path, const struct gn_layout_entry *entry)
 {
-    char path[PATH_MAX];
-    const bool has_limits =
-        gn_datadir_join(path, folder, gn_entry_path(GN_ENTRY_LIMITS)) == GN_OK && access(path, F_OK) == 0;
-    return has_limits ? GN_SEALED_FORMAT_2 : GN_SEALED_FORMAT_1;
+    struct saving *s = data;
+    if (!is_database(entry))
+        return GN_OK;
+    const enum gn_err err = gn_datadir_join(s->path, s->copies, path);
+    return err ? err : seal_file(s, path);
 }
 
-/* Returns true if the node was started with a configuration file that no longer exists. */
-static bool has_lost_settings(char path[PATH_MAX], const char *folder)
+/* A node that restarts deletes its copies. The record store always has a copy, so its absence reveals that. */
+static enum gn_err seal_copies(struct saving *s)
+{
+    enum gn_err err = gn_datadir_join(s->copies, s->job->folder, GN_BACKUP_COPIES);
+    if (!err)
+        err = gn_saved_each(s->copies, seal_copy, s);
+    if (!err)
+        err = gn_datadir_join(s->path, s->copies, STORE_FILE);
+    return err || access(s->path, F_OK) == 0 ? err : gn_err_from_errno(errno);
+}
+
+static enum gn_err seal_settings(struct saving *s)
 {
     char own[PATH_MAX];
-    return gn_datadir_settings(path, folder) == GN_OK && access(path, F_OK) != 0 &&
-           gn_datadir_join(own, folder, "config.ini") == GN_OK && strcmp(path, own) != 0;
+    enum gn_err err = gn_datadir_settings(s->path, s->job->folder);
+    if (!err)
+        err = seal_file(s, SETTINGS_FILE);
+    if (err != GN_E_NOT_FOUND)
+        return err;
+    if (gn_datadir_join(own, s->job->folder, SETTINGS_FILE) || strcmp(s->path, own) == 0)
+        return GN_OK;
+    gn_backup_notice(s->job->notices,
+                     "the backup does not include the settings, because the file %.300s no longer exists", s->path);
+    return seal_omission(s, s->path);
 }
 
-enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const char *folder, const char *databases,
-                           struct gn_slice passphrase)
+static enum gn_err seal_all(struct saving *s)
 {
-    char path[PATH_MAX];
-    struct gn_sealed *sealed = NULL;
+    uint8_t end[GN_ENTRY_HEAD];
+    enum gn_err err = gn_datadir_join(s->path, s->job->folder, IDENTITY_FILE);
+    if (!err)
+        err = seal_file(s, IDENTITY_FILE);
+    if (!err)
+        err = seal_settings(s);
+    if (!err && s->job->is_running)
+        err = seal_copies(s);
+    if (!err)
+        err = gn_saved_each(s->job->folder, seal_live_file, s);
+    gn_entry_write_head(end, GN_ENTRY_END, 0);
+    if (!err)
+        err = gn_sealed_write(s->out, gn_slice_of(end, sizeof end));
+    return err ? err : gn_sealed_finish(s->out);
+}
+
+enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job)
+{
+    const char *file = job->file;
+    struct saving s = {.job = job};
     why[0] = '\0';
-    (void)snprintf(path, sizeof path, "%s", file);
+    (void)snprintf(s.path, sizeof s.path, "%s", file);
     const int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return fail_backup(why, gn_err_from_errno(errno), "cannot create", file,
                            errno == EEXIST ? "an existing backup is never overwritten. Choose another file name" : "");
-    const enum gn_sealed_format format = choose_format(folder);
-    enum gn_err err = gn_sealed_create(&sealed, fd, format, passphrase);
+    enum gn_err err = gn_sealed_create(&s.out, fd, GN_SEALED_FORMAT_3, job->passphrase);
     if (!err)
-        err = seal_all(sealed, path, folder, databases, format);
-    gn_sealed_close(sealed);
+        err = seal_all(&s);
+    gn_sealed_close(s.out);
     if (!err && fsync(fd) != 0)
         err = gn_err_from_errno(errno);
     if (close(fd) != 0 && !err)
@@ -252,43 +356,55 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const char *file, const 
         err = sync_folder_of(file);
     if (err) {
         (void)unlink(file);
-        return fail_backup(why, err, "cannot back up", path,
+        if (err == GN_E_NO_SPACE)
+            return fail_backup(why, err, "cannot write", file, "choose a larger disk, or use --no-content");
+        return fail_backup(why, err, "cannot back up", s.path,
                            err == GN_E_NO_MEMORY ? "encrypting a backup needs 64 MiB of free memory" : "");
     }
-    if (has_lost_settings(path, folder))
-        (void)snprintf(why, GN_BACKUP_WHY_MAX,
-                       "the backup does not include the settings, because the file %.300s no longer exists", path);
     return GN_OK;
 }
 
 /* ---- Restoring --------------------------------------------------------------------------------------------------- */
 
 struct restoring {
-    const char *file; /* The path of the backup file. */
+    const struct gn_backup_job *job;
+    const char *folder; /* The absolute path of the data folder. */
     struct gn_entries_reader reader;
     char top[PATH_MAX]; /* The temporary folder that holds the files until all of them are unpacked. */
     char path[PATH_MAX];
     int fd;
+    bool has_identity, has_blobs;
 };
 
-static enum gn_err begin_file(struct restoring *r, enum gn_entry entry)
+static bool is_blob_file(const char *path)
 {
-    enum gn_err err = gn_datadir_join(r->path, r->top, gn_entry_path(entry));
+    return gn_layout_saved(path)->kind == GN_LAYOUT_BLOBS;
+}
+
+static enum gn_err begin_file(struct restoring *r)
+{
+    enum gn_err err = gn_datadir_join(r->path, r->top, r->reader.path);
+    if (!err)
+        err = make_parent_folders(r->path);
     if (err)
         return err;
-    char *slash = strrchr(r->path, '/');
-    *slash = '\0';
-    err = gn_os_file_mkdirs(r->path, 0700);
-    *slash = '/';
-    if (err)
-        return err;
+    r->has_identity = r->has_identity || strcmp(r->reader.path, IDENTITY_FILE) == 0;
+    r->has_blobs = r->has_blobs || is_blob_file(r->reader.path);
     r->fd = open(r->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     return r->fd < 0 ? gn_err_from_errno(errno) : GN_OK;
 }
 
+/* Blobs are synced together later, because there can be a million. They keep their time, which the index records. */
 static enum gn_err end_file(struct restoring *r)
 {
-    enum gn_err err = fsync(r->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+    const int64_t ns = r->reader.mtime_ns > 0 ? r->reader.mtime_ns : 0;
+    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT},
+                                     {.tv_sec = (time_t)(ns / NS_PER_SECOND), .tv_nsec = (long)(ns % NS_PER_SECOND)}};
+    enum gn_err err = GN_OK;
+    if (is_blob_file(r->reader.path))
+        (void)futimens(r->fd, times); /* A file with a different time is merely hashed again. */
+    else if (fsync(r->fd) != 0)
+        err = gn_err_from_errno(errno);
     if (close(r->fd) != 0 && !err)
         err = gn_err_from_errno(errno);
     r->fd = -1;
@@ -297,7 +413,12 @@ static enum gn_err end_file(struct restoring *r)
 
 static enum gn_err write_part(struct restoring *r, const struct gn_entries_part *part)
 {
-    enum gn_err err = part->begins ? begin_file(r, part->entry) : GN_OK;
+    if (part->entry == GN_ENTRY_OMITTED) {
+        gn_backup_notice(r->job->notices, "the backup does not include %s%s", r->reader.path,
+                         r->reader.path[0] == '/' ? "" : " of the original data folder");
+        return GN_OK;
+    }
+    enum gn_err err = part->begins ? begin_file(r) : GN_OK;
     if (!err)
         err = write_whole(r->fd, part->bytes.data, part->bytes.len);
     return !err && part->ends ? end_file(r) : err;
@@ -316,38 +437,67 @@ static enum gn_err unpack(struct restoring *r, struct gn_sealed *in)
                 err = write_part(r, &part);
         }
     }
-    if (!err && (!r->reader.ended || !(r->reader.seen & 1U << GN_ENTRY_IDENTITY)))
+    if (!err && (!r->reader.ended || !r->has_identity))
         err = GN_E_MALFORMED;
     return err;
 }
 
-/* Moves the unpacked files into the data folder. The identity is moved and synced last, so an interrupted restore
- * never leaves a usable but incomplete node. An existing config.ini or limits.ini is kept. */
-static enum gn_err move_into_place(struct restoring *r, const char *folder)
+/* Moves one unpacked file into the data folder. An existing config.ini or limits.ini is kept. */
+static enum gn_err place_file(struct restoring *r, const char *path)
 {
-    static const enum gn_entry order[] = {GN_ENTRY_CONFIG, GN_ENTRY_LIMITS, GN_ENTRY_STORE, GN_ENTRY_SPACES,
-                                          GN_ENTRY_IDENTITY};
-    enum gn_err err = GN_OK;
-    for (size_t i = 0; !err && i < sizeof order / sizeof *order; i++) {
-        char to[PATH_MAX];
-        err = gn_datadir_join(r->path, r->top, gn_entry_path(order[i]));
-        if (!err)
-            err = gn_datadir_join(to, folder, gn_entry_path(order[i]));
-        const bool is_settings = order[i] == GN_ENTRY_CONFIG || order[i] == GN_ENTRY_LIMITS;
-        if (err || access(r->path, F_OK) != 0 || (is_settings && access(to, F_OK) == 0))
-            continue;
-        char *slash = strrchr(to, '/');
+    char to[PATH_MAX];
+    enum gn_err err = gn_datadir_join(r->path, r->top, path);
+    if (!err)
+        err = gn_datadir_join(to, r->folder, path);
+    if (!err && (strcmp(path, SETTINGS_FILE) == 0 || strcmp(path, "limits.ini") == 0) && access(to, F_OK) == 0) {
+        gn_backup_notice(r->job->notices, "kept the existing %.300s instead of the one in the backup", to);
+        return GN_OK;
+    }
+    if (!err)
+        err = make_parent_folders(to);
+    if (!err && rename(r->path, to) != 0)
+        err = gn_err_from_errno(errno);
+    if (err)
+        return err;
+    remove_empty_parents(r->path, strlen(r->top));
+    for (char *slash; !err && !is_blob_file(path) && (slash = strrchr(to + strlen(r->folder), '/'));) {
         *slash = '\0';
-        err = gn_os_file_mkdirs(to, 0700);
-        *slash = '/';
-        if (!err && rename(r->path, to) != 0)
-            err = gn_err_from_errno(errno);
-        if (!err)
-            err = sync_folder_of(to);
-        if (!err)
-            err = gn_os_file_sync_dir(folder);
+        err = gn_os_file_sync_dir(to);
     }
     return err;
+}
+
+static enum gn_err place_unless_identity(void *data, const char *path, const struct gn_layout_entry *entry)
+{
+    return entry && strcmp(path, IDENTITY_FILE) != 0 ? place_file(data, path) : GN_OK;
+}
+
+static enum gn_err sync_file_system(const char *folder)
+{
+    const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const enum gn_err err = fd >= 0 && syncfs(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+    if (fd >= 0)
+        (void)close(fd);
+    return err;
+}
+
+/* Moves the unpacked files into the data folder. The identity is moved and synced last, so an interrupted restore
+ * never leaves a usable but incomplete node. */
+static enum gn_err move_into_place(struct restoring *r)
+{
+    enum gn_err err = gn_saved_each(r->top, place_unless_identity, r);
+    if (err)
+        return err;
+    (void)snprintf(r->path, sizeof r->path, "%s", r->folder);
+    if (r->has_blobs)
+        err = sync_file_system(r->folder);
+    if (!err)
+        err = gn_backup_settle(r->folder, r->job->notices);
+    if (!err && !(r->reader.seen & 1U << GN_ENTRY_FILE))
+        gn_backup_notice(r->job->notices,
+                         "a backup of an earlier release has no API tokens and no generated certificates. "
+                         "Create limited tokens again with 'ghostnet token new'");
+    return err ? err : place_file(r, IDENTITY_FILE);
 }
 
 /* Locks the data folder and checks that it does not hold a node. Existing databases are accepted only if the folder
@@ -356,15 +506,15 @@ static enum gn_err lock_target(struct gn_datadir *lock, char why[GN_BACKUP_WHY_M
                                const char *restoring)
 {
     char path[PATH_MAX];
-    static const enum gn_entry taken[] = {GN_ENTRY_IDENTITY, GN_ENTRY_STORE, GN_ENTRY_SPACES};
+    static const char *const taken[] = {IDENTITY_FILE, STORE_FILE, "spaces/data.mdb"};
     enum gn_err err = gn_datadir_lock(lock, why, folder);
     if (err == GN_E_LOCKED)
         return fail_backup(why, err, "a node is running on", folder, "stop the node, or choose another --data-dir");
     if (err)
         return err;
     for (size_t i = 0; i < sizeof taken / sizeof *taken; i++)
-        if (gn_datadir_join(path, folder, gn_entry_path(taken[i])) == GN_OK && access(path, F_OK) == 0 &&
-            (taken[i] == GN_ENTRY_IDENTITY || access(restoring, F_OK) != 0)) {
+        if (gn_datadir_join(path, folder, taken[i]) == GN_OK && access(path, F_OK) == 0 &&
+            (i == 0 || access(restoring, F_OK) != 0)) {
             err = fail_backup(why, GN_E_EXISTS, "refusing to overwrite", path,
                               "choose another --data-dir, or move this folder away");
             gn_datadir_close(lock);
@@ -391,12 +541,11 @@ static const char *advice_for(enum gn_err err)
     }
 }
 
-static enum gn_err fill_target(struct restoring *r, char why[GN_BACKUP_WHY_MAX], const char *folder, int fd,
-                               struct gn_slice passphrase)
+static enum gn_err fill_target(struct restoring *r, char why[GN_BACKUP_WHY_MAX], int fd)
 {
     struct gn_sealed *sealed = NULL;
-    remove_tree(folder, RESTORING);
-    enum gn_err err = gn_sealed_open(&sealed, fd, passphrase);
+    remove_tree(r->folder, RESTORING, false);
+    enum gn_err err = gn_sealed_open(&sealed, fd, r->job->passphrase);
     if (!err)
         err = unpack(r, sealed);
     gn_sealed_close(sealed);
@@ -404,19 +553,19 @@ static enum gn_err fill_target(struct restoring *r, char why[GN_BACKUP_WHY_MAX],
         (void)close(r->fd);
     const bool unpacked = !err;
     if (unpacked)
-        err = move_into_place(r, folder);
+        err = move_into_place(r);
     if (err)
         (void)fail_backup(why, err, *advice_for(err) ? "cannot restore" : "cannot write",
-                          *advice_for(err) ? r->file : r->path, advice_for(err));
+                          *advice_for(err) ? r->job->file : r->path, advice_for(err));
     if (!err || !unpacked) /* After a failed move, the temporary folder stays as a marker that allows a retry. */
-        remove_tree(folder, RESTORING);
+        remove_tree(r->folder, RESTORING, false);
     return err;
 }
 
-enum gn_err gn_backup_restore(char why[GN_BACKUP_WHY_MAX], const char *folder, const char *file,
-                              struct gn_slice passphrase)
+enum gn_err gn_backup_restore(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job)
 {
-    struct restoring r = {.file = file, .fd = -1};
+    const char *folder = job->folder, *file = job->file;
+    struct restoring r = {.job = job, .fd = -1};
     struct gn_datadir lock;
     enum gn_err err = gn_datadir_join(r.top, folder, RESTORING);
     if (err)
@@ -426,7 +575,8 @@ enum gn_err gn_backup_restore(char why[GN_BACKUP_WHY_MAX], const char *folder, c
         return fail_backup(why, gn_err_from_errno(errno), "cannot read", file, "");
     err = lock_target(&lock, why, folder, r.top);
     if (!err) {
-        err = fill_target(&r, why, folder, fd, passphrase);
+        r.folder = lock.path;
+        err = fill_target(&r, why, fd);
         gn_datadir_close(&lock);
     }
     (void)close(fd);

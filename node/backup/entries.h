@@ -1,7 +1,8 @@
 /* node/backup/entries.h - the archive format inside a backup.
  *
  * Each file is stored as its entry number (1 byte), its length (8 bytes) and its content. Entry number 0 ends the
- * archive.
+ * archive. In format 3, the length is followed by the modification time in nanoseconds (8 bytes), the length of the
+ * path (1 byte) and the path. Formats 1 and 2 have only the five numbers that stand for fixed paths.
  */
 #ifndef GN_NODE_BACKUP_ENTRIES_H
 #define GN_NODE_BACKUP_ENTRIES_H
@@ -13,7 +14,6 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-/* Files are identified by number instead of by name, so a malicious backup cannot write to other paths. */
 enum gn_entry {
     GN_ENTRY_END,
     GN_ENTRY_IDENTITY,
@@ -21,16 +21,24 @@ enum gn_entry {
     GN_ENTRY_STORE,
     GN_ENTRY_SPACES,
     GN_ENTRY_LIMITS,
+    GN_ENTRY_FILE,    /* A file whose path gn_layout_saved accepts, so a malicious backup cannot write elsewhere. */
+    GN_ENTRY_OMITTED, /* The name of something that the backup lacks. The entry has no content. */
     GN_ENTRY_COUNT
 };
 #define GN_ENTRY_HEAD 9U
+#define GN_ENTRY_PATH_MAX 255U
+#define GN_ENTRY_NAMED_HEAD (GN_ENTRY_HEAD + 9U) /* The size of a header of format 3, without its path. */
+#define GN_ENTRY_HEAD_MAX (GN_ENTRY_NAMED_HEAD + GN_ENTRY_PATH_MAX)
 
-/* Returns the path of an entry relative to the data folder, such as "store/data.mdb". */
-const char *gn_entry_path(enum gn_entry entry);
 void gn_entry_write_head(uint8_t out[GN_ENTRY_HEAD], enum gn_entry entry, uint64_t size);
+/* Writes the header of a GN_ENTRY_FILE or GN_ENTRY_OMITTED, and returns its length. A longer path is truncated. */
+size_t gn_entry_write_named(uint8_t out[GN_ENTRY_HEAD_MAX], enum gn_entry entry, uint64_t size, int64_t mtime_ns,
+                            const char *path);
 
 struct gn_entries_reader {
-    uint8_t head[GN_ENTRY_HEAD];
+    uint8_t head[GN_ENTRY_HEAD_MAX];
+    char path[GN_ENTRY_PATH_MAX + 1U]; /* The current entry's path, relative to the data folder. */
+    int64_t mtime_ns;                  /* The current entry's modification time, or 0 if the backup has none. */
     size_t head_len;
     enum gn_entry entry; /* The entry whose content is being read, or GN_ENTRY_END between entries. */
     uint64_t left;       /* The bytes of the current entry that have not been read yet. */
@@ -46,7 +54,7 @@ struct gn_entries_part {
 
 /* Consumes the next part of a file from the start of `in`. If `part->entry` is GN_ENTRY_END, either more input is
  * needed or the archive has ended, which `r->ended` indicates. Returns GN_E_MALFORMED for an unknown or repeated
- * entry number, or for bytes after the end. */
+ * entry number, for a path that does not belong in a backup, or for bytes after the end. */
 GN_MUST_CHECK enum gn_err gn_entries_next(struct gn_entries_reader *r, struct gn_entries_part *part,
                                           struct gn_slice *in);
 

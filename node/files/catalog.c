@@ -273,14 +273,37 @@ static enum gn_err read_audience(struct gn_files_catalog *c, const struct gn_fil
     return r->failed ? GN_OK : gn_files_item_admit(c, &item->id, peers, len);
 }
 
+static bool read_meta_head(struct gn_reader *r, uint64_t *total, char name[GN_NAME_COMPONENT_MAX + 1U],
+                           char path[GN_BLOB_PATH_MAX + 1U])
+{
+    const uint8_t version = gn_reader_u8(r);
+    *total = gn_reader_u64(r);
+    return version == META_VERSION && read_meta_text(r, name, GN_NAME_COMPONENT_MAX + 1U) &&
+           read_meta_text(r, path, GN_BLOB_PATH_MAX + 1U);
+}
+
+void gn_files_listing_read(struct gn_store *store, char name[GN_NAME_COMPONENT_MAX + 1U],
+                           char path[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_entry *entry)
+{
+    char key[META_NAME_MAX];
+    struct gn_slice bytes;
+    struct gn_reader r;
+    uint64_t total = 0;
+    name[0] = path[0] = '\0';
+    meta_name(key, &entry->id);
+    if (gn_store_meta_get(store, &bytes, key))
+        return;
+    gn_reader_init(&r, bytes);
+    (void)read_meta_head(&r, &total, name, path);
+}
+
 static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_slice bytes)
 {
     struct gn_reader r;
     char name[GN_NAME_COMPONENT_MAX + 1U], path[GN_BLOB_PATH_MAX + 1U], private_files[GN_PRIVATE_MAX + 1U];
+    uint64_t total = 0;
     gn_reader_init(&r, bytes);
-    uint8_t version = gn_reader_u8(&r);
-    uint64_t total = gn_reader_u64(&r);
-    if (version != META_VERSION || !read_meta_text(&r, name, sizeof name) || !read_meta_text(&r, path, sizeof path))
+    if (!read_meta_head(&r, &total, name, path))
         return GN_E_CORRUPT;
     enum gn_err err = item_list(c, item, name, path[0] ? path : NULL, total);
     if (!err)

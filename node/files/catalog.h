@@ -83,6 +83,10 @@ void gn_files_catalog_free(struct gn_files_catalog *c);
 /* Writes pending entries, deletes some unused files and starts announcements. Returns true if work remains. */
 bool gn_files_catalog_tick(struct gn_files_catalog *c);
 
+/* Reads the name and the path of a listed entry from a store that no catalog is using. Either may be empty. */
+void gn_files_listing_read(struct gn_store *store, char name[GN_NAME_COMPONENT_MAX + 1U],
+                           char path[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_entry *entry);
+
 /* ---- reading items ---- */
 
 size_t gn_files_catalog_len(const struct gn_files_catalog *c);

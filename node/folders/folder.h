@@ -34,6 +34,7 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
 void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*closed)(void *data), void *data);
 
 const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f);
+void gn_synced_folder_freeze(struct gn_synced_folder *f, bool freeze); /* See gn_folders_freeze. */
 struct gn_attachment *gn_synced_folder_space(const struct gn_synced_folder *f);
 /* Applies new settings, and finishes `call` with a struct gn_api_folder when the old worker has ended. */
 void gn_synced_folder_configure(struct gn_synced_folder *f, struct gn_api_call *call,

@@ -33,6 +33,10 @@ GN_MUST_CHECK enum gn_err gn_folders_new(struct gn_folders **out, const struct g
  * NULL. The spaces must stay open until then. */
 void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *data);
 
+/* Keeps the folders' databases consistent on disk, so that they can be copied. The caller must repeat the call with
+ * `freeze` false before it calls another function or returns to the event loop. `all` may be NULL. */
+void gn_folders_freeze(struct gn_folders *all, bool freeze);
+
 /* Calls `visit` for each folder, without contacting the members. `all` may be NULL. */
 void gn_folders_visit(struct gn_folders *all,
                       void (*visit)(void *data, const struct gn_api_folder *folder, enum gn_folders_state state),

@@ -37,8 +37,6 @@
 #define REMOVED_MAX 125U   /* Maximum number of revoked entries that are removed in one tick. */
 #define CLOCK_SET_MS 10000 /* A wall-clock jump of this size between two ticks means that the clock was set. */
 
-#define NOTE_RESERVED "reserved" /* Name of the metadata value that holds the settings of a reserved space. */
-
 struct space {
     struct gn_list_node node;
     struct gn_spaces *spaces;
@@ -757,7 +755,7 @@ bool gn_spaces_describe(struct gn_spaces *s, struct gn_api_space *out, const str
 enum gn_err gn_spaces_reserve(struct gn_spaces *s, const struct gn_id *space, struct gn_slice settings)
 {
     struct space *sp = find_space(s, space);
-    enum gn_err err = sp ? gn_replica_set_urgent_note(sp->replica, NOTE_RESERVED, settings) : GN_E_NOT_FOUND;
+    enum gn_err err = sp ? gn_replica_set_urgent_note(sp->replica, GN_SPACES_NOTE_RESERVED, settings) : GN_E_NOT_FOUND;
     if (!err)
         err = gn_spaces_store_commit(s->store);
     if (!err)
@@ -772,7 +770,7 @@ bool gn_spaces_reserved_at(struct gn_spaces *s, struct gn_id *space, struct gn_s
         if (!sp->reserved || sp->leave_call || index-- > 0)
             continue;
         *space = gn_replica_ticket(sp->replica)->space;
-        if (gn_replica_note(sp->replica, settings, NOTE_RESERVED))
+        if (gn_replica_note(sp->replica, settings, GN_SPACES_NOTE_RESERVED))
             *settings = gn_slice_of(NULL, 0);
         return true;
     }
@@ -822,7 +820,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
         free_space(sp);
         return GN_E_NO_MEMORY;
     }
-    sp->reserved = gn_replica_note(replica, &members, NOTE_RESERVED) == GN_OK;
+    sp->reserved = gn_replica_note(replica, &members, GN_SPACES_NOTE_RESERVED) == GN_OK;
     if (gn_replica_note(replica, &members, "members") == GN_OK)
         gn_members_load(sp->members, members);
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)

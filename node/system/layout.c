@@ -1,7 +1,12 @@
 /* node/system/layout.c - the table of the data folder's entries. */
 #include "node/system/layout.h"
 
+#include <string.h>
+
 #include "base/check.h"
+#include "base/id.h"
+
+#define DATABASE_FILE "data.mdb"
 
 static const struct gn_layout_entry layout[] = {
     {"identity.key", GN_LAYOUT_FILE, .is_secret = true},
@@ -32,4 +37,49 @@ static const struct gn_layout_entry layout[] = {
 const struct gn_layout_entry *gn_layout_at(size_t index)
 {
     return index < GN_ARRAY_LEN(layout) ? &layout[index] : NULL;
+}
+
+static const struct gn_layout_entry *find_layout_entry(const char *name, size_t len)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(layout); i++) {
+        const bool is_suffix = layout[i].name[0] == '*';
+        const char *wanted = layout[i].name + is_suffix;
+        const size_t wanted_len = strlen(wanted);
+        if ((is_suffix ? len >= wanted_len : len == wanted_len) &&
+            memcmp(name + len - wanted_len, wanted, wanted_len) == 0)
+            return &layout[i];
+    }
+    return NULL;
+}
+
+const struct gn_layout_entry *gn_layout_find(const char *name)
+{
+    return find_layout_entry(name, strlen(name));
+}
+
+static bool is_id_with_suffix(const char *text, const char *suffix)
+{
+    struct gn_id id;
+    return strlen(text) > GN_ID_TEXT_LEN && gn_id_parse(&id, text, GN_ID_TEXT_LEN) == GN_OK &&
+           strcmp(text + GN_ID_TEXT_LEN, suffix) == 0;
+}
+
+/* The files of unfinished downloads are disposable. Their state vouches for data that may lie outside the data folder,
+ * and would be wrong for an older copy of that data. */
+static bool is_saved_inside(enum gn_layout_kind kind, const char *path)
+{
+    if (kind == GN_LAYOUT_BLOBS)
+        return is_id_with_suffix(path, ".data") || is_id_with_suffix(path, ".tree");
+    if (kind == GN_LAYOUT_DATABASES)
+        return is_id_with_suffix(path, "/" DATABASE_FILE);
+    return kind == GN_LAYOUT_DATABASE && strcmp(path, DATABASE_FILE) == 0;
+}
+
+const struct gn_layout_entry *gn_layout_saved(const char *path)
+{
+    const size_t len = strcspn(path, "/");
+    const struct gn_layout_entry *e = find_layout_entry(path, len);
+    if (!e || e->is_disposable)
+        return NULL;
+    return (path[len] ? is_saved_inside(e->kind, path + len + 1U) : e->kind == GN_LAYOUT_FILE) ? e : NULL;
 }

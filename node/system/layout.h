@@ -26,5 +26,10 @@ struct gn_layout_entry {
 
 /* Returns the entry at `index`, or NULL after the last entry. */
 const struct gn_layout_entry *gn_layout_at(size_t index);
+/* Returns the entry that matches a top-level `name` of the data folder, or NULL. */
+const struct gn_layout_entry *gn_layout_find(const char *name);
+/* Returns the entry that contains the file at the relative `path`, or NULL if a backup must not contain that file. The
+ * path may be untrusted, and an accepted path never leaves the data folder. */
+const struct gn_layout_entry *gn_layout_saved(const char *path);
 
 #endif

@@ -1,4 +1,6 @@
 /* tests/fuzz/fuzz_backup.c - the files in a backup, in pieces as they come: never beyond what a head promised. */
+#include <string.h>
+
 #include "base/check.h"
 #include "node/backup/entries.h"
 #include "tests/support/fuzz.h"
@@ -16,7 +18,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             if (gn_entries_next(&r, &part, &piece))
                 return 0;
             GN_CHECK(piece.len < before); /* it always goes on */
-            GN_CHECK(part.entry == GN_ENTRY_END ? part.bytes.len == 0 : gn_entry_path(part.entry) != NULL);
+            GN_CHECK(part.entry == GN_ENTRY_END
+                         ? part.bytes.len == 0
+                         : part.entry == GN_ENTRY_OMITTED || (r.path[0] != '/' && !strstr(r.path, "../")));
             bytes += part.bytes.len;
         }
     }

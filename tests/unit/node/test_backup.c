@@ -26,6 +26,18 @@ struct fixture {
     uint8_t store[STORE_LEN];
 };
 
+static enum gn_err save_backup(char why[GN_BACKUP_WHY_MAX], const char *file, const char *folder, bool is_running)
+{
+    return gn_backup_save(
+        why, &(struct gn_backup_job){.folder = folder, .file = file, .passphrase = secret, .is_running = is_running});
+}
+
+static enum gn_err restore_backup(char why[GN_BACKUP_WHY_MAX], const char *folder, const char *file,
+                                  struct gn_slice passphrase)
+{
+    return gn_backup_restore(why, &(struct gn_backup_job){.folder = folder, .file = file, .passphrase = passphrase});
+}
+
 static void write_file(const char *folder, const char *name, const void *data, size_t len)
 {
     char path[PATH_MAX];
@@ -73,7 +85,7 @@ static int save_folder(void **state)
         f->store[i] = (uint8_t)(i * 2654435761U >> 13);
     write_file(f->from, "identity.key", "the key\n", 8);
     write_file(f->from, "store/data.mdb", f->store, STORE_LEN);
-    write_file(f->from, "api.token", "stays here\n", 11);
+    write_file(f->from, "api.token", "the token\n", 10);
     write_file(f->dir, "settings.ini", "[dht]\n", 6);
     struct gn_datadir d;
     char settings[PATH_MAX];
@@ -81,7 +93,7 @@ static int save_folder(void **state)
     assert_int_equal(gn_datadir_join(settings, f->dir, "settings.ini"), GN_OK);
     assert_int_equal(gn_datadir_note_settings(&d, settings), GN_OK);
     gn_datadir_close(&d);
-    assert_int_equal(gn_backup_save(why, f->file, f->from, f->from, secret), GN_OK);
+    assert_int_equal(save_backup(why, f->file, f->from, false), GN_OK);
     *state = f;
     return 0;
 }
@@ -101,16 +113,16 @@ static void restored_folder_has_the_same_bytes(void **state)
     const struct fixture *f = *state;
     char why[GN_BACKUP_WHY_MAX], folder[PATH_MAX];
     assert_int_equal(gn_datadir_join(folder, f->dir, "restored"), GN_OK);
-    assert_int_equal(gn_backup_restore(why, folder, f->file, secret), GN_OK);
+    assert_int_equal(restore_backup(why, folder, f->file, secret), GN_OK);
     assert_file(folder, "identity.key", "the key\n", 8);
     assert_file(folder, "store/data.mdb", f->store, STORE_LEN);
     assert_file(folder, "config.ini", "[dht]\n", 6);
     assert_false(exists(folder, "config.path"));
     assert_false(exists(folder, "spaces"));
-    assert_false(exists(folder, "api.token"));
+    assert_file(folder, "api.token", "the token\n", 10);
     assert_false(exists(folder, "restore.part"));
     /* and it is a node's now */
-    assert_int_equal(gn_backup_restore(why, folder, f->file, secret), GN_E_EXISTS);
+    assert_int_equal(restore_backup(why, folder, f->file, secret), GN_E_EXISTS);
     assert_non_null(strstr(why, "identity.key"));
 }
 
@@ -121,7 +133,7 @@ static void nothing_of_the_content_can_be_read_in_the_file(void **state)
     size_t len = 0;
     struct stat st;
     assert_int_equal(gn_os_file_read(gn_alloc_default(), &data, &len, f->file, 1U << 20), GN_OK);
-    assert_memory_equal(data, "ghostnet backup\n\0\0\0\1", 20); /* Without limits.ini, the format is 1. */
+    assert_memory_equal(data, "ghostnet backup\n\0\0\0\3", 20);
     assert_null(memmem(data, len, "the key", 7));
     assert_null(memmem(data, len, f->store + 100, 16));
     gn_alloc_free(gn_alloc_default(), data);
@@ -133,7 +145,7 @@ static void another_passphrase_restores_nothing(void **state)
 {
     const struct fixture *f = *state;
     char why[GN_BACKUP_WHY_MAX];
-    assert_int_equal(gn_backup_restore(why, f->to, f->file, gn_slice_str("correct h0rse")), GN_E_AUTH);
+    assert_int_equal(restore_backup(why, f->to, f->file, gn_slice_str("correct h0rse")), GN_E_AUTH);
     assert_non_null(strstr(why, "passphrase is wrong"));
     assert_false(exists(f->to, "identity.key"));
     assert_false(exists(f->to, "store"));
@@ -150,7 +162,7 @@ static void expect_refusal(const struct fixture *f, off_t at, bool cut, enum gn_
         at += (off_t)len;
     data[at] ^= 1U;
     assert_int_equal(gn_os_file_write(f->file, data, cut ? (size_t)at : len, 0600), GN_OK);
-    assert_int_equal(gn_backup_restore(why, f->to, f->file, secret), expected);
+    assert_int_equal(restore_backup(why, f->to, f->file, secret), expected);
     assert_false(exists(f->to, "identity.key"));
     data[at] ^= 1U;
     assert_int_equal(gn_os_file_write(f->file, data, len, 0600), GN_OK);
@@ -161,7 +173,7 @@ static void a_changed_or_cut_file_restores_nothing(void **state)
 {
     const struct fixture *f = *state;
     expect_refusal(f, 3, false, GN_E_MALFORMED);      /* its name */
-    expect_refusal(f, 19, false, GN_E_VERSION);       /* its format */
+    expect_refusal(f, 18, false, GN_E_VERSION);       /* its format */
     expect_refusal(f, 50, false, GN_E_AUTH);          /* the head */
     expect_refusal(f, -1, false, GN_E_AUTH);          /* the last byte */
     expect_refusal(f, 40, true, GN_E_MALFORMED);      /* in its head */
@@ -172,7 +184,7 @@ static void a_backup_never_replaces_a_file(void **state)
 {
     const struct fixture *f = *state;
     char why[GN_BACKUP_WHY_MAX];
-    assert_int_equal(gn_backup_save(why, f->file, f->from, f->from, secret), GN_E_EXISTS);
+    assert_int_equal(save_backup(why, f->file, f->from, false), GN_E_EXISTS);
     assert_true(exists(f->dir, "node.backup"));
 }
 
@@ -180,10 +192,9 @@ static void a_backup_never_replaces_a_file(void **state)
 static void copies_that_have_gone_make_no_backup(void **state)
 {
     const struct fixture *f = *state;
-    char why[GN_BACKUP_WHY_MAX], file[PATH_MAX], copies[PATH_MAX];
+    char why[GN_BACKUP_WHY_MAX], file[PATH_MAX];
     assert_int_equal(gn_datadir_join(file, f->dir, "half.backup"), GN_OK);
-    assert_int_equal(gn_datadir_join(copies, f->from, GN_BACKUP_COPIES), GN_OK);
-    assert_int_equal(gn_backup_save(why, file, f->from, copies, secret), GN_E_NOT_FOUND);
+    assert_int_equal(save_backup(why, file, f->from, true), GN_E_NOT_FOUND);
     assert_non_null(strstr(why, "store/data.mdb"));
     assert_false(exists(f->dir, "half.backup"));
 }
@@ -255,6 +266,58 @@ static void entries_are_the_same_in_pieces_of_any_size(void **state)
     (void)state;
 }
 
+static void a_backup_cannot_name_a_path_outside_the_layout(void **state)
+{
+    static const char *const paths[] = {"../identity.key", "/x.key", "store/../../x", "blobs/x.data", "moved",
+                                        "store",           ""};
+    uint8_t head[GN_ENTRY_HEAD_MAX];
+    struct gn_entries_part part;
+    for (size_t i = 0; i <= sizeof paths / sizeof *paths; i++) {
+        const bool is_valid = i == sizeof paths / sizeof *paths;
+        struct gn_entries_reader r = {.head_len = 0};
+        struct gn_slice in =
+            gn_slice_of(head, gn_entry_write_named(head, GN_ENTRY_FILE, 0, 0, is_valid ? "network-2.key" : paths[i]));
+        assert_int_equal(gn_entries_next(&r, &part, &in), is_valid ? GN_OK : GN_E_MALFORMED);
+    }
+    (void)state;
+}
+
+static void remember_notice(void *data, const char *text)
+{
+    (void)snprintf(data, 200, "%s", text);
+}
+
+static void backups_of_formats_1_and_2_are_restored(void **state)
+{
+    const struct fixture *f = *state;
+    char why[GN_BACKUP_WHY_MAX], file[PATH_MAX], folder[PATH_MAX], notice[200] = "";
+    for (enum gn_sealed_format format = GN_SEALED_FORMAT_1; format <= GN_SEALED_FORMAT_2; format++) {
+        static const uint8_t first[] = {1, 0, 0, 0, 0, 0, 0, 0, 1, 'k'}, limits[] = {5, 0, 0, 0, 0, 0, 0, 0, 1, 'l'},
+                             end[9];
+        struct gn_sealed *out = NULL;
+        (void)snprintf(file, sizeof file, "%s/%d.backup", f->dir, (int)format);
+        (void)snprintf(folder, sizeof folder, "%s/%d", f->dir, (int)format);
+        const int fd = open(file, O_WRONLY | O_CREAT, 0600);
+        assert_int_equal(gn_sealed_create(&out, fd, format, secret), GN_OK);
+        assert_int_equal(gn_sealed_write(out, gn_slice_of(first, sizeof first)), GN_OK);
+        assert_int_equal(gn_sealed_write(out, gn_slice_of(limits, format == GN_SEALED_FORMAT_2 ? sizeof limits : 0)),
+                         GN_OK);
+        assert_int_equal(gn_sealed_write(out, gn_slice_of(end, sizeof end)), GN_OK);
+        assert_int_equal(gn_sealed_finish(out), GN_OK);
+        gn_sealed_close(out);
+        (void)close(fd);
+        const struct gn_backup_notices notices = {.say = remember_notice, .data = notice};
+        assert_int_equal(
+            gn_backup_restore(
+                why,
+                &(struct gn_backup_job){.folder = folder, .file = file, .passphrase = secret, .notices = &notices}),
+            GN_OK);
+        assert_file(folder, "identity.key", "k", 1);
+        assert_int_equal(exists(folder, "limits.ini"), format == GN_SEALED_FORMAT_2);
+        assert_non_null(strstr(notice, "no API tokens"));
+    }
+}
+
 /* Every key takes a second: all tests share one backup. */
 int main(void)
 {
@@ -268,6 +331,8 @@ int main(void)
         cmocka_unit_test(a_moved_node_does_not_start),
         cmocka_unit_test(a_long_copy_is_not_taken_for_a_hanging_node),
         cmocka_unit_test(entries_are_the_same_in_pieces_of_any_size),
+        cmocka_unit_test(a_backup_cannot_name_a_path_outside_the_layout),
+        cmocka_unit_test(backups_of_formats_1_and_2_are_restored),
     };
     return cmocka_run_group_tests(tests, save_folder, remove_folder);
 }

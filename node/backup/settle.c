@@ -1,0 +1,307 @@
+/* node/backup/settle.c - examines the databases and settings of a restored node, before the node first starts. */
+#include "node/backup/settle.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/config/validate.h"
+#include "node/files/catalog.h"
+#include "node/files/resume.h"
+#include "node/folders/settings.h"
+#include "node/spaces/reserve.h"
+#include "node/system/os_datadir.h"
+#include "node/system/own_files.h"
+#include "overlay/folder/disk.h"
+#include "storage/blob/os_blob_folder.h"
+#include "storage/spaces/lmdb_space.h"
+#include "storage/store/lmdb_store.h"
+
+#define ENTRIES_AT_ONCE 128U
+
+/* A number of files that share a problem, with the path of the first file. */
+struct tally {
+    uint64_t count;
+    char first[304];
+};
+
+struct settling {
+    const char *folder;
+    const struct gn_backup_notices *notices;
+    struct gn_files_env env; /* Only the store, the blob folder's path, the allocator and the log are set. */
+    struct gn_blob_entry entries[ENTRIES_AT_ONCE];
+    size_t len;
+    struct tally missing, touched;
+    uint64_t lost_members; /* Files of folders that were stored in the data folder. */
+};
+
+/* ---- Shared and fetched files ---- */
+
+static void add_to_tally(struct tally *t, const char *path)
+{
+    if (t->count++ == 0)
+        (void)snprintf(t->first, sizeof t->first, "%.300s", path);
+}
+
+static bool has_entry_time(const struct stat *st, const struct gn_blob_entry *e)
+{
+    return (int64_t)st->st_mtim.tv_sec * 1000000000 + st->st_mtim.tv_nsec == e->mtime_ns;
+}
+
+/* Names a listed file or folder that the node cannot serve. */
+static void check_listed(const struct settling *s, const struct gn_blob_entry *e, bool is_present)
+{
+    char name[GN_NAME_COMPONENT_MAX + 1U], path[GN_BLOB_PATH_MAX + 1U];
+    const char *kind = e->flags & GN_BLOB_MANIFEST ? "folder" : "file";
+    const bool is_fetched = (e->flags & GN_BLOB_FETCHED) != 0;
+    gn_files_listing_read(s->env.store, name, path, e);
+    if (!is_present && (e->flags & GN_BLOB_OWN_FILE))
+        gn_backup_notice(s->notices, "the backup lacks the %s of the %s %.300s. %s it again",
+                         e->flags & GN_BLOB_MANIFEST ? "index" : "content", kind, *path ? path : name,
+                         is_fetched ? "Fetch" : "Share");
+    else if (!is_present || (*path && access(path, F_OK) != 0))
+        gn_backup_notice(
+            s->notices, "the %s %s %.300s is missing or differs on this machine. Copy it there, or %s it again",
+            is_fetched ? "fetched" : "shared", kind, *path ? path : e->path, is_fetched ? "fetch" : "share");
+}
+
+/* The entry of a file in the data folder gets the new path and inode. Its time stays, so damage is still detected. */
+static enum gn_err settle_entry(struct settling *s, struct gn_blob_entry *e)
+{
+    struct stat st;
+    const bool is_own = (e->flags & GN_BLOB_OWN_FILE) != 0;
+    const enum gn_err err = is_own ? gn_files_own_path(&s->env, e->path, &e->id) : GN_OK;
+    if (err)
+        return err;
+    const bool is_present = stat(e->path, &st) == 0 && S_ISREG(st.st_mode) && (uint64_t)st.st_size == e->length;
+    if (!(e->flags & GN_BLOB_MEMBER))
+        check_listed(s, e, is_present);
+    else if (!is_present && is_own)
+        s->lost_members++;
+    else if (!is_present)
+        add_to_tally(&s->missing, e->path);
+    if (is_present && !is_own && !has_entry_time(&st, e))
+        add_to_tally(&s->touched, e->path);
+    if (is_present && is_own) {
+        e->inode = (uint64_t)st.st_ino;
+        e->dev = (uint64_t)st.st_dev;
+    }
+    return is_own ? gn_blob_entry_put(s->env.store, e) : GN_OK;
+}
+
+static bool collect_restored_entry(void *data, const struct gn_blob_entry *e)
+{
+    struct settling *s = data;
+    s->entries[s->len++] = *e;
+    return true;
+}
+
+static enum gn_err settle_entries(struct settling *s)
+{
+    struct gn_id after;
+    for (const struct gn_id *from = NULL;; from = &after) {
+        s->len = 0;
+        enum gn_err err = gn_blob_entry_list(s->env.store, NULL, from, ENTRIES_AT_ONCE, collect_restored_entry, s);
+        if (!err && s->len > 0)
+            err = gn_store_begin(s->env.store);
+        if (err || s->len == 0)
+            return err;
+        for (size_t i = 0; !err && i < s->len; i++)
+            err = settle_entry(s, &s->entries[i]);
+        if (err)
+            gn_store_rollback(s->env.store);
+        else
+            err = gn_store_commit(s->env.store);
+        if (err)
+            return err;
+        after = s->entries[s->len - 1U].id;
+    }
+}
+
+static enum gn_err report_transfer(void *data, const struct gn_files_saved *saved)
+{
+    const struct settling *s = data;
+    struct gn_file_link link;
+    if (saved->path && saved->folder_ino != 0 && access(saved->path, F_OK) != 0)
+        gn_backup_notice(s->notices,
+                         "the unfinished download to %.300s starts again if its directory is on this machine. "
+                         "Otherwise, cancel it and fetch it again",
+                         saved->path);
+    else
+        gn_backup_notice(s->notices, "the unfinished download %.300s continues, but its incomplete files start again",
+                         saved->path ? saved->path
+                         : gn_file_link_parse(&link, saved->link, strlen(saved->link)) == GN_OK && *link.name
+                             ? link.name
+                             : saved->link);
+    return GN_OK;
+}
+
+static enum gn_err settle_files(struct settling *s, char why[GN_LMDB_STORE_WHY_MAX],
+                                const struct gn_lmdb_store_options *options)
+{
+    char blobs[PATH_MAX], real[PATH_MAX];
+    const struct gn_log silent = {.level = GN_LOG_OFF};
+    enum gn_err err = gn_datadir_join(blobs, s->folder, "blobs");
+    s->env = (struct gn_files_env){
+        .path = !err && realpath(blobs, real) ? real : blobs, .alloc = gn_alloc_default(), .log = &silent};
+    if (!err)
+        err = gn_lmdb_store_open(&s->env.store, why, gn_alloc_default(), options);
+    if (!err)
+        err = settle_entries(s);
+    if (!err)
+        gn_files_resume_load(&s->env, report_transfer, s);
+    if (s->env.store)
+        gn_store_close(s->env.store);
+    s->env = (struct gn_files_env){.store = NULL};
+    if (s->missing.count > 0)
+        gn_backup_notice(s->notices,
+                         "files of shared or fetched folders are missing or differ (%" PRIu64 "), such as %s",
+                         s->missing.count, s->missing.first);
+    if (s->touched.count > 0)
+        gn_backup_notice(s->notices,
+                         "shared files have a different modification time (%" PRIu64 "), such as %s. The node verifies "
+                         "them when it starts, and 'ghostnet files' shows the result",
+                         s->touched.count, s->touched.first);
+    if (s->lost_members > 0)
+        gn_backup_notice(
+            s->notices,
+            "the backup lacks files of folders that were uploaded or fetched into the data folder (%" PRIu64
+            "). 'ghostnet files' shows these folders as changed. Share or fetch them again",
+            s->lost_members);
+    return err;
+}
+
+/* ---- Synced folders ---- */
+
+static void report_folder(const struct settling *s, const char *root)
+{
+    char path[PATH_MAX];
+    if (gn_datadir_join(path, root, GN_FOLDER_MARKER) || access(path, F_OK) != 0)
+        gn_backup_notice(
+            s->notices,
+            "the synced folder %.300s is paused, and its files and trash are not on this machine. Copy the "
+            "directory there with its .ghostnet, and run 'ghostnet folder resume'. To download the files "
+            "instead, create the directory, resume the folder, and run 'ghostnet folder confirm'",
+            root);
+    else if (gn_datadir_join(path, s->folder, "folders") || access(path, F_OK) != 0)
+        gn_backup_notice(s->notices,
+                         "the synced folder %.300s is paused, and the backup lacks the state of its files and its "
+                         "trash. After 'ghostnet folder resume', files that other members have deleted or renamed "
+                         "return, unless you first remove them from this directory",
+                         root);
+    else
+        gn_backup_notice(s->notices, "the synced folder %.300s is paused. Run 'ghostnet folder resume' to continue",
+                         root);
+}
+
+/* A folder must not start by itself, because the original node may still be syncing the same directory. */
+static enum gn_err pause_folder(const struct settling *s, struct gn_space_store *db, uint32_t space)
+{
+    uint8_t bytes[GN_FOLDERS_SETTINGS_MAX];
+    struct gn_folders_settings settings;
+    struct gn_slice stored;
+    enum gn_err err = gn_lmdb_space_info(db, &stored, space, GN_SPACES_NOTE_RESERVED);
+    if (err || !gn_folders_settings_decode(&settings, stored))
+        return err == GN_E_NOT_FOUND ? GN_OK : err;
+    report_folder(s, settings.root);
+    settings.paused = true;
+    err = gn_lmdb_space_begin(db, false);
+    if (err)
+        return err;
+    err = gn_lmdb_space_set_info(db, space, GN_SPACES_NOTE_RESERVED, gn_folders_settings_encode(bytes, &settings));
+    if (err)
+        gn_lmdb_space_rollback(db);
+    return err ? err : gn_lmdb_space_commit(db);
+}
+
+static enum gn_err settle_folders(struct settling *s, char why[GN_LMDB_STORE_WHY_MAX],
+                                  const struct gn_lmdb_store_options *options)
+{
+    struct gn_space_store *db = NULL;
+    enum gn_err err = gn_lmdb_space_open(&db, why, gn_alloc_default(), options);
+    if (err)
+        return err;
+    for (uint32_t space = 0; !err;) {
+        err = gn_lmdb_space_number(db, &space, space);
+        if (!err)
+            err = pause_folder(s, db, space);
+    }
+    gn_lmdb_space_close(db);
+    return err == GN_E_NOT_FOUND ? GN_OK : err;
+}
+
+static enum gn_err settle_database(struct settling *s, const char *name,
+                                   enum gn_err (*settle)(struct settling *s, char why[GN_LMDB_STORE_WHY_MAX],
+                                                         const struct gn_lmdb_store_options *options))
+{
+    char path[PATH_MAX], file[PATH_MAX], why[GN_LMDB_STORE_WHY_MAX] = "";
+    struct stat st;
+    if (gn_datadir_join(path, s->folder, name) || gn_datadir_join(file, path, "data.mdb") || stat(file, &st) != 0)
+        return GN_OK;
+    const struct gn_lmdb_store_options options = {.path = path,
+                                                  .limit_bytes = (uint64_t)st.st_size + GN_LMDB_STORE_LIMIT};
+    const enum gn_err err = settle(s, why, &options);
+    if (err != GN_E_CORRUPT && err != GN_E_VERSION)
+        return err;
+    gn_backup_notice(s->notices, "the restored database %s/ cannot be read: %s", name, *why ? why : gn_err_text(err));
+    return GN_OK;
+}
+
+/* ---- Files that the settings name ---- */
+
+static enum gn_err check_secret_file(void *data, const char *path)
+{
+    const struct settling *s = data;
+    char copy[PATH_MAX];
+    if (access(path, F_OK) == 0)
+        return GN_OK;
+    if (gn_datadir_join(copy, s->folder, gn_blob_folder_name(path)) == GN_OK && access(copy, F_OK) == 0)
+        gn_backup_notice(s->notices, "the node used the secret file %.300s, which is now %.300s. Correct the setting",
+                         path, copy);
+    else
+        gn_backup_notice(s->notices,
+                         "the node used the secret file %.300s, which is not in the backup. Copy it to this machine",
+                         path);
+    return GN_OK;
+}
+
+/* Finds the paths in config.ini that are wrong here, such as a relative path of a file that was passed to --config. */
+static void check_setting_files(const struct settling *s)
+{
+    char path[PATH_MAX], why[GN_WHY_MAX], *errors = NULL;
+    size_t len = 0;
+    struct gn_config config;
+    FILE *out = open_memstream(&errors, &len);
+    if (out && gn_config_init(&config) == GN_OK) {
+        const bool is_read =
+            gn_datadir_join(path, s->folder, "config.ini") == GN_OK && gn_config_read_file(&config, path, out) == GN_OK;
+        for (enum gn_config_key key = 0; is_read && key < GN_CONF_KEYS; key++)
+            if (gn_config_row(key)->type == GN_CONF_PATH && gn_settings_check(why, &config, key))
+                gn_backup_notice(s->notices, "the restored config.ini does not fit this machine: %s", why);
+        gn_config_fini(&config);
+    }
+    if (out)
+        (void)fclose(out);
+    free(errors);
+}
+
+enum gn_err gn_backup_settle(const char *data_folder, const struct gn_backup_notices *notices)
+{
+    struct settling *s = calloc(1, sizeof *s);
+    if (!s)
+        return GN_E_NO_MEMORY;
+    s->folder = data_folder;
+    s->notices = notices;
+    enum gn_err err = settle_database(s, "store", settle_files);
+    if (!err)
+        err = settle_database(s, "spaces", settle_folders);
+    if (!err)
+        err = gn_own_files_each_recorded(data_folder, check_secret_file, s);
+    if (!err)
+        check_setting_files(s);
+    free(s);
+    return err;
+}
