@@ -27,6 +27,7 @@
 #include "node/state.h"
 #include "node/streams/streams.h"
 #include "node/system/own_files.h"
+#include "node/system/private_network.h"
 #include "node/topics/topics.h"
 #include "node/traversal/nat.h"
 #include "node/traversal/traversal.h"
@@ -201,6 +202,8 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX])
         err = gn_settings_check_start(why, n->config);
     if (!err)
         err = read_net_id(n, why);
+    if (!err)
+        err = gn_private_network_check(why, n->dir.path, n->store, n->config, &n->log);
     if (err)
         return err;
     config.hidden = gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN);
@@ -548,6 +551,8 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
         err = open_store(n, why, config->is_temporary);
     if (!err)
         err = open_host(n, why);
+    if (!err)
+        err = gn_private_network_remember(why, n->dir.path, n->config);
     if (!err) {
         gn_sodium_crypto_identity(&n->identity, n->dir.seed);
         gn_sodium_crypto_init(&n->crypto, &n->identity);

@@ -8,6 +8,7 @@
 #include "cli/code/join.h"
 #include "cli/code/own_node.h"
 #include "cli/code/temp_node.h"
+#include "node/system/private_network.h"
 
 #define SIGNED_LABEL "ghostnet pair 1"
 #define SIGNED_BYTES (sizeof SIGNED_LABEL + GN_HANDSHAKE_BINDING_BYTES)
@@ -20,8 +21,9 @@ struct pairing {
     struct gn_id peer;                  /* The peer's permanent id. */
     char peer_name[GN_API_NAME_MAX + 1U];
     struct gn_invitation own, received;
-    bool has_switched;  /* The joining side has changed its network. */
-    bool needs_restart; /* The running node stays in its old network because of its command-line options. */
+    bool has_switched;   /* The joining side has changed its network. */
+    bool needs_restart;  /* The running node stays in its old network until the user starts it again. */
+    bool leaves_private; /* The joining side had a network key, and the new network has none. */
 };
 
 static int choose_own_name(struct pairing *p)
@@ -166,6 +168,8 @@ static int update_running_node(struct pairing *p)
     static const enum gn_config_key keys[] = {GN_CONF_NETWORK, GN_CONF_NETWORK_KEY, GN_CONF_NETWORK_HIDDEN,
                                               GN_CONF_BOOTSTRAP};
     struct gn_rpc_request reload = {.method = "POST", .target = "/v1/config/reload"};
+    if (p->leaves_private)
+        return GN_EXIT_DONE;
     if (!p->has_switched)
         return gn_cli_request(p->temp.cli, &reload, GN_SECONDS(10), NULL, NULL);
     for (size_t i = 0; i < GN_ARRAY_LEN(keys); i++)
@@ -185,6 +189,8 @@ static int join_peer(struct pairing *p)
     p->has_switched = !code && !gn_invitation_is_same_network(&p->own, &p->received);
     if (p->has_switched)
         code = confirm_switch(p);
+    p->leaves_private = p->has_switched && p->received.key_len == 0 && gn_private_network_is_remembered(cli->data_dir);
+    p->needs_restart = p->leaves_private && p->temp.user.is_running;
     if (!code)
         code = store_peer_name(p);
     if (!code)
@@ -209,7 +215,12 @@ static void print_paired(const struct pairing *p)
     if (!p->has_switched)
         return;
     gn_cli_sanitize(network, sizeof network, gn_config_text(&p->received.config, GN_CONF_NETWORK));
-    if (p->needs_restart)
+    if (p->leaves_private)
+        gn_cli_say(cli,
+                   "the network '%s' is saved in the settings, but it has no key. To leave the private network and "
+                   "delete its DHT records, %s'ghostnet run --no-network-key' once",
+                   network, p->needs_restart ? "run 'ghostnet stop', and then " : "run ");
+    else if (p->needs_restart)
         gn_cli_say(cli,
                    "the network '%s' is saved in the settings, but the running node is still in its old network. Run "
                    "'ghostnet stop', then 'ghostnet run' without network or bootstrap options",

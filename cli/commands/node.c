@@ -120,6 +120,14 @@ static void print_clock(const json_t *clock)
                      gn_cli_plural(peers));
 }
 
+/* Prints nothing for an older node, which does not report whether it has a key. */
+static void print_network_key(const json_t *has_key)
+{
+    if (has_key)
+        (void)printf("network key  %s\n", json_is_true(has_key) ? "in use; only nodes with the key can connect"
+                                                                : "none; any node can join this network");
+}
+
 /* Prints how peers can reach the node, and advice on improving its reachability. */
 static void print_reachability(const json_t *nat)
 {
@@ -205,9 +213,10 @@ static int cmd_status(struct gn_cli *cli)
     gn_units_show_size(held, (uint64_t)gn_cli_number(info, "record_bytes"));
     gn_units_show_size(in, (uint64_t)gn_cli_number(info, "bytes_in"));
     gn_units_show_size(out, (uint64_t)gn_cli_number(info, "bytes_out"));
-    (void)printf("id           %s\nnetwork      %s, %s, %s\nlistening    ", gn_cli_text(info, "id"),
-                 gn_cli_text(info, "network"), gn_cli_text(info, "mode"),
-                 json_is_true(json_object_get(info, "ready")) ? "ready" : "joining");
+    (void)printf("id           %s\nnetwork      %s, %s, %s\n", gn_cli_text(info, "id"), gn_cli_text(info, "network"),
+                 gn_cli_text(info, "mode"), json_is_true(json_object_get(info, "ready")) ? "ready" : "joining");
+    print_network_key(json_object_get(info, "network_key"));
+    (void)printf("listening    ");
     gn_cli_print_addresses(json_object_get(info, "listen"));
     (void)printf("addresses    ");
     gn_cli_print_addresses(json_object_get(info, "external"));

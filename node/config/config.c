@@ -52,6 +52,13 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
          .type = GN_CONF_BOOL,
          .default_text = "no",
          .help = "hide membership from eavesdroppers; turns off LAN discovery. Set it on all nodes or none"},
+    [GN_CONF_REQUIRE_KEY] = {.section = "node",
+                             .name = "require-key",
+                             .flag = "no-network-key",
+                             .type = GN_CONF_BOOL,
+                             .default_text = "yes",
+                             .help = "insist on a network key if the node last ran with one; leaving a private "
+                                     "network deletes the node's own keys and all other DHT records"},
     [GN_CONF_LISTEN] = {.section = "node",
                         .name = "listen",
                         .flag = "listen",

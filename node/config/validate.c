@@ -136,6 +136,17 @@ static enum gn_err check_secret(char why[GN_WHY_MAX], const char *path)
     return err;
 }
 
+static enum gn_err check_require_key(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    if (gn_config_bool(c, GN_CONF_REQUIRE_KEY) || !*gn_config_text(c, GN_CONF_NETWORK_KEY))
+        return GN_OK;
+    (void)snprintf(why, GN_WHY_MAX,
+                   "--no-network-key (require-key = no) conflicts with the network key %.300s. Remove one of the two "
+                   "from the options or from config.ini",
+                   gn_config_text(c, GN_CONF_NETWORK_KEY));
+    return GN_E_INVALID;
+}
+
 /* ---- Hidden networks ---- */
 
 /* Checks that a hidden network has a network key, and that every bootstrap address includes the node's id. */
@@ -340,6 +351,8 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
 {
     if (key == GN_CONF_NETWORK_KEY)
         return check_secret(why, gn_config_text(c, key));
+    if (key == GN_CONF_REQUIRE_KEY)
+        return check_require_key(why, c);
     if (key == GN_CONF_NETWORK_HIDDEN)
         return check_hidden(why, c);
     if (key == GN_CONF_API_CERT)

@@ -45,6 +45,7 @@ struct gn_api_node {
     const char *tunnel;
     const struct gn_contact *relays;
     size_t relays_len;
+    bool network_key; /* True if the node runs with a network key, so that only holders of the key can connect. */
 };
 
 struct gn_api_setting {

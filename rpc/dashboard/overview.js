@@ -53,7 +53,8 @@ function identity(stop) {
     text(id, n.id);
     text(reach, address());
     const relaying = state.nat?.relaying;
-    const rows = [["Network", n.network || "public"], ["Role", n.mode === "server" ? "DHT server" : "DHT client"],
+    const rows = [["Network", n.network || "public"], ["Network key", n.network_key ? "In use" : "None: any node can join"],
+      ["Role", n.mode === "server" ? "DHT server" : "DHT client"],
       n.relays.length > 0 && ["Reached through", n.relays.map((r) => `${nameOf(r.id)} at ${r.address}`).join(", ")],
       relaying?.reservations > 0 && ["Relaying for", `${count(relaying.reservations, "node")}, ${bytes(relaying.bytes)} so far`],
       ["Peers", `${n.peers.toLocaleString("en")} known, ${n.connections.toLocaleString("en")} connected`],

@@ -10,8 +10,9 @@ static GN_JSON_TABLE(clock_json, struct gn_api_clock, NULL, GN_FIELD(state, .cho
                      GN_FIELD(ahead_s), GN_FIELD(peers));
 
 static GN_JSON_TABLE(node_json, struct gn_api_node, "Node", GN_FIELD(id), GN_FIELD(version), GN_FIELD(network),
-                     GN_FIELD(mode, .choices = "server|client"), GN_FIELD(data_dir), GN_FIELD(api_url, GN_NULLABLE),
-                     GN_FIELD(pid), GN_FIELD_AS("uptime_ms", uptime_us, .write = write_whole_ms), GN_FIELD(ready),
+                     GN_FIELD(network_key), GN_FIELD(mode, .choices = "server|client"), GN_FIELD(data_dir),
+                     GN_FIELD(api_url, GN_NULLABLE), GN_FIELD(pid),
+                     GN_FIELD_AS("uptime_ms", uptime_us, .write = write_whole_ms), GN_FIELD(ready),
                      GN_FIELD_VALUES("listen", listen, listen_len), GN_FIELD_VALUES("external", external, external_len),
                      GN_FIELD(peers), GN_FIELD(network_size), GN_FIELD(connections), GN_FIELD(records),
                      GN_FIELD(record_bytes), GN_FIELD(files), GN_FIELD(bytes_in), GN_FIELD(bytes_out),

@@ -1,0 +1,32 @@
+/* node/system/private_network.h - remembers that a data folder belongs to a network with a key.
+ *
+ * The DHT records of such a folder are private. A node that started without the key would give them to any node of the
+ * open network, so that start is refused unless the user asks to leave the private network.
+ *
+ * The file GN_PRIVATE_NETWORK_FILE has three lines: the format number 1, the network's name, and the path of the key
+ * file. Only the existence of the file decides; its lines serve the advice in the error message.
+ */
+#ifndef GN_NODE_SYSTEM_PRIVATE_NETWORK_H
+#define GN_NODE_SYSTEM_PRIVATE_NETWORK_H
+
+#include <stdbool.h>
+
+#include "base/log.h"
+#include "base/why.h"
+#include "node/config/config.h"
+#include "storage/store/store.h"
+
+#define GN_PRIVATE_NETWORK_FILE "network.id"
+
+/* Returns true if the node of the data folder `dir` last ran with a network key, or if that cannot be ruled out. */
+bool gn_private_network_is_remembered(const char *dir);
+/* Decides whether a node may start from `dir` with `settings`. Call this function before the node uses `store`.
+ * Returns GN_E_REFUSED if the settings omit the key of a remembered network. If they turn `require-key` off instead,
+ * deletes all DHT records from `store` and forgets the network. Can also return a disk or database error. */
+GN_MUST_CHECK enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir, struct gn_store *store,
+                                                   const struct gn_config *settings, const struct gn_log *log);
+/* Records the network durably if `settings` have a network key. Call this function before the node handles packets. */
+GN_MUST_CHECK enum gn_err gn_private_network_remember(char why[GN_WHY_MAX], const char *dir,
+                                                      const struct gn_config *settings);
+
+#endif
