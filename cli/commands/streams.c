@@ -274,6 +274,8 @@ static void print_service(const json_t *service)
         (void)puts("         allows any peer with a valid ticket");
     if (json_is_true(json_object_get(service, "anyone")))
         (void)puts("         allows anyone");
+    else if (i == 0 && !json_is_true(json_object_get(service, "tickets")))
+        (void)puts("         allows nobody");
 }
 
 static void print_issued(const json_t *ticket)

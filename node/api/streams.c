@@ -150,6 +150,8 @@ static void expose(void *node, struct gn_api_call *call, const struct gn_api_exp
     for (size_t i = 0; !err && i < req->allow_len; i++)
         err = parse_allowed(n, &spec, why, req->allow[i]);
     if (!err)
+        err = gn_spec_check_admits(why, &spec);
+    if (!err)
         err = gn_services_add(&n->streams->services, &s->service, why, &spec);
     if (err) {
         free(s);
@@ -415,6 +417,13 @@ static struct gn_api_stream describe_stream(const struct gn_node *n, const struc
                                   .received = b->received};
 }
 
+static void list_ticket(struct gn_api_streams *out, const struct gn_service_ticket *t)
+{
+    if (t->expires > gn_os_clock_wall())
+        out->tickets[out->tickets_len++] =
+            (struct gn_api_service_ticket){.service = t->service, .name = t->name, .expires = t->expires};
+}
+
 static void fill_lists(const struct gn_node *n, struct gn_api_streams *out)
 {
     const struct gn_node_streams *s = n->streams;
@@ -427,13 +436,10 @@ static void fill_lists(const struct gn_node *n, struct gn_api_streams *out)
                                                                      .tickets = service->spec.tickets,
                                                                      .anyone = service->spec.anyone,
                                                                      .permanent = service->permanent};
+        list_ticket(out, &service->single_use);
     }
-    for (size_t i = 0; i < s->services.tickets.len; i++) {
-        const struct gn_service_ticket *t = &s->services.tickets.items[i];
-        if (t->expires > gn_os_clock_wall())
-            out->tickets[out->tickets_len++] =
-                (struct gn_api_service_ticket){.service = t->service, .name = t->name, .expires = t->expires};
-    }
+    for (size_t i = 0; i < s->services.tickets.len; i++)
+        list_ticket(out, &s->services.tickets.items[i]);
     GN_LIST_FOR (at, &s->forwards.list) {
         const struct gn_forward *f = GN_CONTAINER_OF(at, struct gn_forward, node);
         out->forwards[out->forwards_len++] =
@@ -456,7 +462,7 @@ static void list_streams(void *node, struct gn_api_call *call)
     if (!s)
         return;
     struct gn_api_streams out = {.services = calloc(s->services.len + 1U, sizeof *out.services),
-                                 .tickets = calloc(s->services.tickets.len + 1U, sizeof *out.tickets),
+                                 .tickets = calloc(s->services.len + s->services.tickets.len + 1U, sizeof *out.tickets),
                                  .forwards = calloc(s->forwards.len + 1U, sizeof *out.forwards),
                                  .streams = calloc(s->bridges.len + 1U, sizeof *out.streams)};
     if (out.services && out.tickets && out.forwards && out.streams) {

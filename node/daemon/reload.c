@@ -275,9 +275,14 @@ enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn
         n->config = &next->config;
         apply_changes(n, out, *len);
     }
-    if (err)
-        GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err), GN_F_STR("why", why));
-    return err ? err : apply_streams(n, why);
+    if (!err)
+        return apply_streams(n, why);
+    GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err), GN_F_STR("why", why));
+    /* A user who has just removed a peer from the file must learn that the peer still has access. */
+    if (gn_config_len(n->config, GN_CONF_EXPOSE) > 0)
+        (void)snprintf(why + strlen(why), GN_RELOAD_WHY_MAX - strlen(why),
+                       ". Nothing was changed, and the previous access rules of [expose] still apply");
+    return err;
 }
 
 /* Fills `out` with the node's settings, in which `key` has the new `value`. */

@@ -53,6 +53,20 @@ struct gn_bridge *gn_services_find_waiting(const struct gn_services *all, const 
     return NULL;
 }
 
+/* Returns true if the ticket `name` of `service` is the service's single-use ticket. `service` may be NULL. A stored
+ * ticket with that name does not apply to such a service, because it was printed for another purpose. */
+static bool is_single_use(const struct gn_service *service, const char *name)
+{
+    return service && service->once && strcmp(name, GN_SERVICE_DEFAULT_TICKET) == 0;
+}
+
+static bool has_ticket(const struct gn_services *all, const struct gn_service_ticket *ticket, const struct gn_id *peer,
+                       const struct gn_service_request *request)
+{
+    return ticket->expires > gn_os_clock_wall() && strcmp(ticket->service, request->name) == 0 &&
+           gn_link_service_verify(request, ticket->key, peer, &all->bridges->self);
+}
+
 /* Returns the time until which `peer` may use the service, or 0 if the peer has no access. `service` may be NULL. */
 static gn_wall_s access_until(const struct gn_services *all, const struct gn_service *service, const struct gn_id *peer,
                               const struct gn_service_request *request)
@@ -64,11 +78,13 @@ static gn_wall_s access_until(const struct gn_services *all, const struct gn_ser
     for (size_t i = 0; i < service->spec.allow_len; i++)
         if (gn_id_eq(&service->spec.allow[i], peer))
             return UINT64_MAX;
-    const gn_wall_s now = gn_os_clock_wall();
-    for (size_t i = 0; service->spec.tickets && request->has_proof && i < all->tickets.len; i++) {
+    if (!service->spec.tickets || !request->has_proof)
+        return 0;
+    if (has_ticket(all, &service->single_use, peer, request))
+        return service->single_use.expires;
+    for (size_t i = 0; i < all->tickets.len; i++) {
         const struct gn_service_ticket *ticket = &all->tickets.items[i];
-        if (ticket->expires > now && strcmp(ticket->service, service->spec.name) == 0 &&
-            gn_link_service_verify(request, ticket->key, peer, &all->bridges->self))
+        if (!is_single_use(service, ticket->name) && has_ticket(all, ticket, peer, request))
             return ticket->expires;
     }
     return 0;
@@ -287,15 +303,18 @@ void gn_services_remove(struct gn_services *all, struct gn_service *service)
     gn_bridges_abort_owned(all->bridges, &service->observer, "the service was withdrawn");
     gn_list_remove(&service->node);
     all->len--;
+    sodium_memzero(&service->single_use, sizeof service->single_use);
     gn_alloc_free(all->bridges->alloc, service);
 }
 
 enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket *out, char why[GN_SPEC_WHY_MAX],
                               const char *service, const char *name, gn_time_us ttl)
 {
-    const struct gn_service *exposed = gn_services_find(all, service);
+    struct gn_service *exposed = gn_services_find(all, service);
     const gn_wall_s now = gn_os_clock_wall();
     const struct gn_service_ticket *existing = gn_service_tickets_find(&all->tickets, service, name, now);
+    if (is_single_use(exposed, name))
+        existing = exposed->single_use.expires > now ? &exposed->single_use : NULL;
     if (!exposed)
         return fail(why, GN_E_NOT_FOUND, service, "no service with this name is exposed");
     if (!exposed->spec.tickets)
@@ -311,7 +330,11 @@ enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket 
     }
     if (ttl > 0)
         out->expires = now + (ttl - 1U) / GN_SECONDS(1) + 1U;
-    const enum gn_err err = gn_service_tickets_put(&all->tickets, out, now);
+    enum gn_err err = GN_OK;
+    if (is_single_use(exposed, name))
+        exposed->single_use = *out;
+    else
+        err = gn_service_tickets_put(&all->tickets, out, now);
     if (err == GN_E_FULL)
         return fail(why, err, service, "a node can have at most 256 tickets. Revoke an unused ticket");
     if (err)
@@ -323,7 +346,12 @@ enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket 
 enum gn_err gn_services_revoke_ticket(struct gn_services *all, char why[GN_SPEC_WHY_MAX], const char *service,
                                       const char *name)
 {
-    const enum gn_err err = gn_service_tickets_delete(&all->tickets, service, name, gn_os_clock_wall());
+    struct gn_service *exposed = gn_services_find(all, service);
+    enum gn_err err = gn_service_tickets_delete(&all->tickets, service, name, gn_os_clock_wall());
+    if (is_single_use(exposed, name) && exposed->single_use.expires > 0) {
+        sodium_memzero(&exposed->single_use, sizeof exposed->single_use);
+        err = err == GN_E_NOT_FOUND ? GN_OK : err;
+    }
     if (err == GN_E_NOT_FOUND)
         (void)snprintf(why, GN_SPEC_WHY_MAX, "service '%.63s' has no ticket called '%.63s'", service, name);
     else if (err)

@@ -13,6 +13,7 @@
 
 #define GN_SERVICES_MAX 128U
 #define GN_SERVICES_API_LISTENERS 2U
+#define GN_SERVICE_DEFAULT_TICKET "default"
 
 struct gn_service {
     struct gn_list_node node;
@@ -24,6 +25,9 @@ struct gn_service {
     bool once;      /* If true, the service admits only one stream, and later callers are told that it is busy. */
     bool used;      /* True if the service has admitted a stream. */
     bool permanent; /* True if the service is defined in the configuration file. */
+    /* The ticket GN_SERVICE_DEFAULT_TICKET of a service that admits only one stream. This ticket is never stored, and
+     * ends with the service. `expires` is 0 while the ticket does not exist. */
+    struct gn_service_ticket single_use;
 };
 
 /* All services that a node exposes. Set `bridges`, `data_dir` and `tickets` before calling gn_services_init. The
@@ -54,13 +58,13 @@ struct gn_service *gn_services_find(const struct gn_services *all, const char *n
  * otherwise. To accept the stream, attach an endpoint and call gn_bridge_respond. */
 struct gn_bridge *gn_services_find_waiting(const struct gn_services *all, const char *name, uint64_t number);
 /* Exposes a service until gn_services_remove is called. Returns GN_E_EXISTS if the name is in use, or
- * GN_E_PERMISSION if the target is the control API. Returns GN_E_INVALID if the access rules are invalid. Other
+ * GN_E_PERMISSION if the target is the control API. Returns GN_E_INVALID if the access rules conflict. Other
  * errors are GN_E_FULL and GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_services_add(struct gn_services *all, struct gn_service **out, char why[GN_SPEC_WHY_MAX],
                                           const struct gn_service_spec *spec);
 /* Replaces the access rules of a service. `spec` must have the same name and target. */
 void gn_services_update(struct gn_services *all, struct gn_service *service, const struct gn_service_spec *spec);
-/* Aborts the streams of the service, and frees the service. Its access tickets are not deleted. */
+/* Aborts the streams of the service, and frees the service. Its stored tickets are not deleted. */
 void gn_services_remove(struct gn_services *all, struct gn_service *service);
 
 /* Fills `out` with the access ticket `name` of `service`, and creates the ticket if it does not exist. If `ttl` is

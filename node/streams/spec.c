@@ -116,9 +116,14 @@ enum gn_err gn_spec_check_access(char why[GN_SPEC_WHY_MAX], const struct gn_serv
     const bool restricted = spec->allow_len > 0 || spec->tickets;
     if (spec->anyone && restricted)
         return explain(why, "'anyone' lets every peer connect, so it cannot be combined with 'allow' or 'ticket'");
-    if (!spec->anyone && !restricted)
-        return explain(why, "the service admits nobody: expected 'allow' with a peer's id, 'ticket' or 'anyone'");
     return GN_OK;
+}
+
+enum gn_err gn_spec_check_admits(char why[GN_SPEC_WHY_MAX], const struct gn_service_spec *spec)
+{
+    if (spec->anyone || spec->allow_len > 0 || spec->tickets)
+        return GN_OK;
+    return explain(why, "the service admits nobody: expected 'allow' with a peer's id, 'ticket' or 'anyone'");
 }
 
 /* ---- Tickets ---- */

@@ -62,9 +62,10 @@ GN_MUST_CHECK enum gn_err gn_spec_target(struct gn_service_target *out, char why
                                          struct gn_slice text);
 /* Parses `text` as a full peer id, and adds the id to the service's allow list. */
 GN_MUST_CHECK enum gn_err gn_spec_allow(struct gn_service_spec *spec, char why[GN_SPEC_WHY_MAX], struct gn_slice text);
-/* Checks the service's access rules. A service must either be open to anyone, or be restricted by an allow list or
- * tickets, but not both. */
+/* Returns GN_E_INVALID if the service is open to anyone, and is also restricted by an allow list or tickets. */
 GN_MUST_CHECK enum gn_err gn_spec_check_access(char why[GN_SPEC_WHY_MAX], const struct gn_service_spec *spec);
+/* Returns GN_E_INVALID if the service has no access rule, and therefore admits nobody. */
+GN_MUST_CHECK enum gn_err gn_spec_check_admits(char why[GN_SPEC_WHY_MAX], const struct gn_service_spec *spec);
 /* Parses `peer`, which is an id, ID@HOST:PORT or a ticket. With a ticket, `service` may be empty. */
 GN_MUST_CHECK enum gn_err gn_spec_remote(struct gn_service_remote *out, char why[GN_SPEC_WHY_MAX], struct gn_slice peer,
                                          struct gn_slice service);

@@ -61,6 +61,9 @@ static enum gn_err add_service(struct gn_node_streams *s, char why[GN_SPEC_WHY_M
 {
     struct gn_service_spec spec;
     enum gn_err err = gn_spec_service_line(&spec, why, line, &s->names);
+    /* A line without rules is valid, because removing the last `allow=` is the way to revoke the last peer. */
+    if (!err && gn_spec_check_admits(why, &spec))
+        GN_LOG(s->bridges.log, GN_LOG_WARN, "service.admits_nobody", GN_F_STR("service", spec.name));
     struct gn_service *service = err ? NULL : gn_services_find(&s->services, spec.name);
     if (err || (service && service->permanent))
         return err;

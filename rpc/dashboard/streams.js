@@ -26,6 +26,7 @@ export default {
       }),
     }, "Revoke");
     const access = (s) => h("div", {}, s.anyone && h("div", {}, "anyone"), s.tickets && h("div", {}, "ticket holders"),
+      !s.anyone && !s.tickets && s.allow.length === 0 && h("div", {}, "nobody"),
       s.allow.map((id) => h("div", {}, peerName(id), " ", !s.permanent && revokeButton(s.name, "peers", id, `the peer ${nameOf(id)}`))));
 
     const parts = [
