@@ -218,7 +218,7 @@ static int cmd_put(struct gn_cli *cli)
     else
         (void)printf("%s\n", gn_cli_text(answer, "key"));
     if (!cli->json)
-        gn_cli_print_stored(cli, answer);
+        gn_cli_print_stored(cli, answer, "this value");
     json_decref(answer);
     if (cli->args_len)
         gn_cli_warn_if_file_name(cli, cli->args[0], "put");
@@ -236,8 +236,8 @@ const struct gn_cli_command gn_cli_cmd_put = {
     .args = "[VALUE|-]",
     .summary = "store a value and print its key",
     .help = "Stores a value of up to 64 KiB in the DHT and prints its key, which is derived from the value.\n"
-            "Reads the value from stdin if VALUE is '-' or missing. Any node can read it with 'ghostnet get KEY'.\n"
-            "The value expires after 2 hours unless you pass --ttl.",
+            "Reads the value from stdin if VALUE is '-' or missing. Any node of the network can read the value,\n"
+            "and 'ghostnet get KEY' prints it. The value expires after 2 hours unless you pass --ttl.",
     .options = put_options,
     .args_max = 2,
     .run = cmd_put,

@@ -9,6 +9,7 @@
 #include "cli/commands/kv_bulk.h"
 #include "cli/commands/kv_file.h"
 #include "cli/commands/names.h"
+#include "cli/commands/own_keys.h"
 #include "cli/commands/ticket.h"
 #include "cli/commands/value.h"
 #include "cli/term/table.h"
@@ -39,7 +40,7 @@ static int split_space_argument(struct gn_cli *cli, bool is_prefix)
     const bool has_slash = argument[len] == '/', is_id = gn_id_parse(&parsed, argument, len) == GN_OK;
     if (!has_slash && !(is_id && is_prefix))
         return GN_EXIT_DONE;
-    const int code = is_id ? GN_EXIT_DONE : gn_cli_find_name(cli, id, gn_slice_of(argument, len), NULL);
+    const int code = is_id ? GN_EXIT_DONE : gn_cli_find_prefix(cli, id, gn_slice_of(argument, len));
     if (code)
         return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
     argument[len] = '\0';
@@ -115,7 +116,7 @@ static int print_written(struct gn_cli *cli, json_t *answer, bool deleted)
     if (!cli->json && deleted)
         gn_cli_say(cli, "deleted");
     else if (!cli->json)
-        gn_cli_print_stored(cli, answer);
+        gn_cli_print_stored(cli, answer, "this key and its value");
     json_decref(answer);
     return GN_EXIT_DONE;
 }
@@ -137,6 +138,7 @@ static enum gn_err on_held(void *data, struct gn_slice line)
     } else if (held) {
         (void)printf("%.0f\n", gn_cli_number(held, "version"));
         gn_cli_say(cli, "holding the key until this command ends. Press Ctrl-C to delete the key");
+        gn_cli_print_readers(cli, held, "this key and its value");
     }
     json_decref(message);
     return held ? gn_cli_end_line(cli) : GN_E_MALFORMED;
@@ -186,6 +188,8 @@ static int cmd_kv_put(struct gn_cli *cli)
             "kv put: missing argument: expected KEY [VALUE|-] or --from FILE. See 'ghostnet help kv put'");
     int code = split_space_argument(cli, false);
     if (!code)
+        code = gn_cli_confirm_own_key(cli, cli->args[0]);
+    if (!code)
         code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
     if (code || !answer)
         return code;
@@ -205,7 +209,7 @@ static const struct gn_cli_option kv_put_options[] = {
     {"if-version", 0, "V", "write only if the current version is V; 0 means that the key must not exist"},
     {"wait", 0, "N",
      "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
-    {"space", 0, "SPACE", "write to this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "write to this replicated space, or to this node's own keys for 'own'"},
     {"from", 0, "FILE", "read the keys from FILE, or from stdin for '-', as 'kv import' does"},
     {"literal", 0, NULL, "with --from, split each line at its first '=' or tab, and keep quotes, comments and spaces"},
     {0},
@@ -217,9 +221,11 @@ const struct gn_cli_command gn_cli_cmd_kv_put = {
     .summary = "set a key and print its new version",
     .help = "Sets KEY to VALUE, which can be up to 64 KiB. Reads the value from stdin if VALUE is '-' or missing.\n\n"
             "Without --space, the key belongs to this node alone and expires after 2 hours (see --ttl). It can\n"
-            "be up to 63 bytes long. Other nodes can read it with 'ghostnet kv get KEY --space NODE_ID'.\n\n"
+            "be up to 63 bytes long. Any node of the network can read the key and its value.\n\n"
             "With --space, the key is stored in a replicated space (see 'ghostnet help kv space') and never\n"
-            "expires unless you pass --ttl. It can be up to 255 bytes long.\n\n"
+            "expires unless you pass --ttl. It can be up to 255 bytes long. You can also write SPACE/KEY. If\n"
+            "this node has spaces and SPACE is not one of them, the command asks on a terminal, and warns in a\n"
+            "script. Pass --space own for an own key that contains a slash.\n\n"
             "With --hold, the key exists for as long as the command runs. If the node crashes or loses its\n"
             "connection, the other members see the key expire after --ttl. A held key is not a lock: another\n"
             "write can replace it, and the command then exits with 6.",
@@ -524,7 +530,7 @@ static int cmd_kv_import(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_import_options[] = {
-    {"space", 0, "SPACE", "write to this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "write to this replicated space, or to this node's own keys for 'own'"},
     {"ttl", 0, "T", "time until the keys expire, from 1s to 48h, for keys that have no expiry time in the file"},
     {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
     {"literal", 0, NULL, "split each line at its first '=' or tab, and keep quotes, comments and spaces"},
@@ -541,7 +547,10 @@ const struct gn_cli_command gn_cli_cmd_kv_import = {
             "  {\"key\": \"port\", \"value\": \"5432\", \"ttl\": 3600}\n\n"
             "FILE can also be the output of 'etcdctl get \"\" --prefix -w json' or 'consul kv export'.\n\n"
             "The entire file is checked first, and nothing is stored if a line is invalid. The keys are then\n"
-            "written in batches of up to 4,096. Without --space, the keys expire after 2 hours (see --ttl).",
+            "written in batches of up to 4,096.\n\n"
+            "Without --space, the keys become this node's own keys. Any node of the network can read them, and\n"
+            "they expire after 2 hours (see --ttl). The command therefore asks on a terminal, and warns in a\n"
+            "script, unless you pass --space own.",
     .options = kv_import_options,
     .args_max = 1,
     .run = cmd_kv_import,

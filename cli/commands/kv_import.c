@@ -5,6 +5,7 @@
 #include "base/os_clock.h"
 #include "cli/commands/kv_bulk.h"
 #include "cli/commands/kv_file.h"
+#include "cli/commands/own_keys.h"
 #include "cli/commands/value.h"
 #include "node/spaces/cipher.h"
 #include "rpc/api/kv_batch.h"
@@ -71,14 +72,27 @@ static uint64_t ttl_of(const struct import *im, const struct gn_kv_file_item *it
     return item->ttl_s ? item->ttl_s : im->ttl_s;
 }
 
+/* Returns true if the key of `item` has the form ID/KEY, and so selects its own destination. */
+static bool names_space(const struct import *im, const struct gn_kv_file_item *item)
+{
+    struct gn_id space;
+    return !gn_cli_value(im->cli, "space") && item->key.len > GN_ID_TEXT_LEN + 1U &&
+           item->key.data[GN_ID_TEXT_LEN] == '/' &&
+           gn_id_parse(&space, (const char *)item->key.data, GN_ID_TEXT_LEN) == GN_OK;
+}
+
+static bool writes_own_keys(const struct import *im)
+{
+    for (size_t i = 0; !im->is_replicated && i < im->len; i++)
+        if (!names_space(im, &im->items[i]))
+            return true;
+    return false;
+}
+
 /* Returns false and sets f->problem if the node would refuse `item`. */
 static bool check_item(const struct import *im, struct gn_kv_file *f, const struct gn_kv_file_item *item)
 {
-    struct gn_id space;
-    const bool names_space = !gn_cli_value(im->cli, "space") && item->key.len > GN_ID_TEXT_LEN + 1U &&
-                             item->key.data[GN_ID_TEXT_LEN] == '/' &&
-                             gn_id_parse(&space, (const char *)item->key.data, GN_ID_TEXT_LEN) == GN_OK;
-    const size_t key_max = names_space ? GN_ID_TEXT_LEN + 1U + GN_KV_ENTRY_KEY_MAX : im->limits.key;
+    const size_t key_max = names_space(im, item) ? GN_ID_TEXT_LEN + 1U + GN_KV_ENTRY_KEY_MAX : im->limits.key;
     if (item->key.len > key_max)
         (void)snprintf(f->problem, sizeof f->problem, "the key has %zu bytes, and the limit is %zu", item->key.len,
                        key_max);
@@ -267,7 +281,9 @@ static int store_batch(struct import *im)
 
 static int store_all(struct import *im)
 {
-    int code = GN_EXIT_DONE;
+    int code = writes_own_keys(im) ? gn_cli_confirm_own_import(im->cli) : GN_EXIT_DONE;
+    if (code)
+        return code;
     while (!code && im->stored < im->len)
         code = im->is_replicated ? store_batch(im) : store_one(im);
     if (code)
@@ -275,6 +291,8 @@ static int store_all(struct import *im)
             code, "%s:%u: the import stopped at this line, after %zu of %zu keys. You can safely run the import again",
             im->file, im->items[im->stored].line, im->stored, im->len);
     gn_cli_say(im->cli, "%zu key%s stored", im->stored, gn_cli_plural((double)im->stored));
+    if (writes_own_keys(im))
+        gn_cli_say(im->cli, GN_CLI_NETWORK_READS " these keys and their values");
     return GN_EXIT_DONE;
 }
 

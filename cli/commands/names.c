@@ -14,27 +14,64 @@ static bool has_kind(const json_t *entry, const char *kind)
     return !kind || strcmp(gn_cli_text(entry, "kind"), kind) == 0;
 }
 
-int gn_cli_find_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_slice name, const char *kind)
+/* Requests all names. Returns GN_EXIT_NOT_FOUND without an error if `name` cannot be among them. */
+static int request_names(struct gn_cli *cli, json_t **response, struct gn_slice name)
 {
-    json_t *response = NULL, *entry = NULL;
-    size_t i = 0;
     if (!gn_names_is_valid(name))
         return GN_EXIT_NOT_FOUND;
     const bool allowed = cli->allow_not_found;
     cli->allow_not_found = true; /* A node that runs an older version responds to /v1/names with 404. */
-    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/names"}, REQUEST_TIMEOUT,
-                              NULL, &response);
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/names"},
+                                    REQUEST_TIMEOUT, NULL, response);
     cli->allow_not_found = allowed;
-    code = code ? code : GN_EXIT_NOT_FOUND;
-    json_array_foreach(json_object_get(response, "names"), i, entry)
-    {
+    return code;
+}
+
+static bool find_entry(char id[GN_ID_TEXT_LEN + 1], const json_t *list, struct gn_slice name, const char *kind)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *entry = json_array_get(list, i);
         const char *text = gn_cli_text(entry, "name");
         if (strlen(text) != name.len || strncasecmp(text, (const char *)name.data, name.len) != 0 ||
             !has_kind(entry, kind))
             continue;
         (void)snprintf(id, GN_ID_TEXT_LEN + 1, "%s", gn_cli_text(entry, "id"));
-        code = GN_EXIT_DONE;
+        return true;
     }
+    return false;
+}
+
+int gn_cli_find_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_slice name, const char *kind)
+{
+    json_t *response = NULL;
+    int code = request_names(cli, &response, name);
+    if (!code && !find_entry(id, json_object_get(response, "names"), name, kind))
+        code = GN_EXIT_NOT_FOUND;
+    json_decref(response);
+    return code;
+}
+
+/* Returns the name of `id` in the JSON array `list`, or `id` itself. */
+static const char *name_or_id(const json_t *list, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (strcmp(gn_cli_text(json_array_get(list, i), "id"), id) == 0)
+            return gn_cli_text(json_array_get(list, i), "name");
+    return id;
+}
+
+int gn_cli_find_prefix(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_slice prefix)
+{
+    json_t *response = NULL;
+    int code = request_names(cli, &response, prefix);
+    const json_t *names = json_object_get(response, "names");
+    if (!code && !find_entry(id, names, prefix, NULL))
+        code = !find_entry(id, json_object_get(response, "former"), prefix, NULL)
+                   ? GN_EXIT_NOT_FOUND
+                   : gn_cli_fail(GN_EXIT_USAGE,
+                                 "'%.*s' is the former name of the space %s. Use the space's current name or id, or "
+                                 "pass --space own if you mean an own key, which any node of the network can read",
+                                 (int)prefix.len, (const char *)prefix.data, name_or_id(names, id));
     json_decref(response);
     return code;
 }

@@ -12,6 +12,9 @@
  * searched. Returns GN_EXIT_NOT_FOUND without printing an error if there is no such name. */
 int gn_cli_find_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_slice name, const char *kind);
 
+/* Works like gn_cli_find_name for the part of a key before its first slash, and refuses the former name of a space. */
+int gn_cli_find_prefix(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct gn_slice prefix);
+
 int gn_cli_set_name(struct gn_cli *cli, const char *name, const char *id, const char *kind);
 int gn_cli_remove_name(struct gn_cli *cli, const char *name, const char *kind);
 int gn_cli_list_names(struct gn_cli *cli, const char *kind);

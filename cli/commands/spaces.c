@@ -14,6 +14,8 @@
 #include "cli/commands/ticket.h"
 #include "cli/term/progress.h"
 #include "cli/term/table.h"
+#include "node/names/names.h"
+#include "overlay/spaces/ticket.h"
 #include "rpc/api/spaces.h"
 #include "rpc/json/json.h"
 
@@ -120,10 +122,22 @@ static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
     return space;
 }
 
-/* Joins the space of `ticket`, or creates a space if `ticket` is NULL. Prints only the id to stdout, for scripts. */
-static int create_or_join_space(struct gn_cli *cli, const char *ticket)
+static void print_local_name(const struct gn_cli *cli, const json_t *space, const char *suggested)
 {
-    const char *name = gn_cli_value(cli, "name");
+    const char *name = gn_cli_text(space, "name");
+    if (*name)
+        gn_cli_say(cli, "the space has the name '%s' on this node", name);
+    else
+        gn_cli_say(cli,
+                   "warning: the ticket calls this space '%s', but that name has another meaning on this node. Choose "
+                   "a name with 'ghostnet kv space name NAME %s'",
+                   suggested, gn_cli_text(space, "id"));
+}
+
+/* Joins the space of `ticket`, or creates a space if `ticket` is NULL. Prints only the id to stdout, for scripts.
+ * `name` is the local name to assign or NULL, and `suggested` is the name in the ticket or an empty string. */
+static int create_or_join_space(struct gn_cli *cli, const char *ticket, const char *name, const char *suggested)
+{
     json_t *body = json_object(), *answer = NULL;
     if (name)
         (void)json_object_set_new(body, "name", gn_json_text(name));
@@ -143,6 +157,8 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket)
         return code;
     if (!cli->json)
         (void)printf("%s\n", gn_cli_text(answer, "id"));
+    if (*suggested && !name && !(cli->json && *gn_cli_text(answer, "name")))
+        print_local_name(cli, answer, suggested);
     if (ticket && fflush(stdout) == 0)
         answer = wait_for_first_sync(cli, answer);
     if (!answer)
@@ -159,15 +175,41 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket)
 
 static int space_new(struct gn_cli *cli)
 {
-    return create_or_join_space(cli, NULL);
+    return create_or_join_space(cli, NULL, gn_cli_value(cli, "name"), "");
+}
+
+/* Sets *name to NULL and prints a warning if `space` cannot have that name. --name once had no effect on `join`, so
+ * scripts pass texts that are not valid or not unique. */
+static int drop_unusable_name(struct gn_cli *cli, const char **name, const struct gn_id *space)
+{
+    char id[GN_ID_TEXT_LEN + 1], holder[GN_ID_TEXT_LEN + 1];
+    const int code = gn_cli_find_name(cli, holder, gn_slice_str(*name), NULL);
+    if (code && code != GN_EXIT_NOT_FOUND)
+        return code;
+    gn_id_print(id, space);
+    if (!gn_names_is_valid(gn_slice_str(*name)))
+        gn_cli_say(cli, "warning: --name '%.60s' is ignored: a local name has " GN_NAMES_SYNTAX ", and is not 'own'",
+                   *name);
+    else if (!code && strcmp(holder, id) != 0)
+        gn_cli_say(cli, "warning: --name '%s' is ignored: the name belongs to another peer or space", *name);
+    else
+        return GN_EXIT_DONE;
+    *name = NULL;
+    return GN_EXIT_DONE;
 }
 
 static int space_join(struct gn_cli *cli)
 {
     char *ticket = NULL;
+    struct gn_kv_ticket parsed = {.name = ""};
+    const char *name = gn_cli_value(cli, "name");
     int code = gn_cli_read_ticket(&ticket, cli->args[1]);
+    /* The node explains why a ticket is invalid. */
+    if (!code && gn_kv_ticket_parse(&parsed, ticket, strlen(ticket)) == GN_OK && name)
+        code = drop_unusable_name(cli, &name, &parsed.space);
     if (!code)
-        code = create_or_join_space(cli, ticket);
+        code = create_or_join_space(cli, ticket, name, parsed.name);
+    gn_kv_ticket_wipe(&parsed);
     free(ticket);
     return code;
 }
@@ -464,7 +506,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
     .help = "A space is a key-value store that several nodes share. Every member stores all keys on its own\n"
             "disk, and members sync their changes whenever they can reach each other. The actions are:\n"
             "  new                create a space and print its id\n"
-            "  join TICKET        join a space and print its id; '-' reads the ticket from stdin\n"
+            "  join TICKET        join a space, adopt its name and print its id; '-' reads the ticket from stdin\n"
             "  list               list this node's spaces and their sync state\n"
             "  wait ID            wait for the first sync after a join, for up to 60s or --timeout\n"
             "  offline ID         allow conditional writes and reads of missing keys before the first sync\n"

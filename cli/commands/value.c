@@ -8,6 +8,7 @@
 
 #include "base/os_clock.h"
 #include "base/units.h"
+#include "cli/commands/own_keys.h"
 
 #define VALUE_MAX 65536U
 #define TTL_MAX GN_HOURS(48) /* The longest lifetime that the node accepts for a record. */
@@ -88,7 +89,7 @@ int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct 
     return code;
 }
 
-void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer)
+void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer, const char *subject)
 {
     char left[GN_UNITS_TEXT_MAX] = "";
     const gn_wall_s expires = (gn_wall_s)gn_cli_number(answer, "expires"), now = gn_os_clock_wall();
@@ -97,6 +98,7 @@ void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer)
         gn_units_show_duration(left, GN_SECONDS(expires > now ? expires - now : 0));
     gn_cli_say(cli, "stored on %.0f node%s, %s%s", replicas, gn_cli_plural(replicas),
                expires ? "expires in " : "never expires", left);
+    gn_cli_print_readers(cli, answer, subject);
 }
 
 int gn_cli_write_value(struct gn_cli *cli, struct gn_slice bytes)

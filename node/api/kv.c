@@ -76,7 +76,8 @@ static void on_kv_written(struct gn_api_op *op, const struct gn_signed_write_res
                                                                     .version = result->seq,
                                                                     .expires = result->expires,
                                                                     .writer = *gn_host_id(op->node->host)});
-    struct gn_api_kv_value value = {.version = result->seq, .expires = result->expires, .replicas = result->replicas};
+    struct gn_api_kv_value value = {
+        .version = result->seq, .expires = result->expires, .replicas = result->replicas, .readable_by = "network"};
     if (gn_signed_write_waited(op, w->wait, result->replicas))
         gn_api_op_done(op, &value);
 }

@@ -40,15 +40,19 @@ static void fail_change(struct gn_node *n, struct gn_api_call *call, enum gn_err
 static void list_names(void *node, struct gn_api_call *call)
 {
     const struct gn_node *n = node;
-    struct gn_api_name *items = calloc(GN_NAMES_MAX, sizeof *items);
-    struct gn_slice rest = gn_names_entries(n->names);
-    size_t len = 0;
-    while (items && len < GN_NAMES_MAX && gn_names_next(&items[len], &rest))
-        len++;
-    if (items)
-        gn_api_done(call, &(struct gn_api_names){.items = items, .len = len});
-    else
+    struct gn_api_name *items = calloc(2U * (size_t)GN_NAMES_MAX, sizeof *items), other;
+    size_t len = 0, former_len = 0;
+    if (!items) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    for (struct gn_slice rest = gn_names_entries(n->names); len < GN_NAMES_MAX && gn_names_next(&items[len], &rest);)
+        len++;
+    struct gn_api_name *former = items + len;
+    for (struct gn_slice rest = gn_names_former_entries(n->names);
+         former_len < GN_NAMES_MAX && gn_names_next(&former[former_len], &rest);)
+        former_len += !gn_names_find(n->names, &other, former[former_len].name);
+    gn_api_done(call, &(struct gn_api_names){.items = items, .len = len, .former = former, .former_len = former_len});
     free(items);
 }
 

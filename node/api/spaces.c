@@ -16,16 +16,6 @@ void gn_api_space_new(void *node, struct gn_api_call *call, const struct gn_api_
     gn_spaces_make(spaces_of(node), call, req);
 }
 
-void gn_api_space_join(void *node, struct gn_api_call *call, const struct gn_api_space_join *req)
-{
-    gn_spaces_join(spaces_of(node), call, req);
-}
-
-void gn_api_space_export(void *node, struct gn_api_call *call, const struct gn_api_space_export *req)
-{
-    gn_spaces_export(spaces_of(node), call, req);
-}
-
 static void space_writers(void *node, struct gn_api_call *call, const struct gn_id *space)
 {
     gn_spaces_writers(spaces_of(node), call, space);

@@ -1,6 +1,6 @@
-/* node/names/names.c - stores the local names as one value in the node's store.
+/* node/names/names.c - stores the local names, and the former names of spaces, as two values in the node's store.
  *
- * The value is a format number (1 byte), followed by the entries: kind (1), id (32), name length (1) and name.
+ * Each value is a format number (1 byte), followed by the entries: kind (1), id (32), name length (1) and name.
  */
 #include "node/names/names.h"
 
@@ -12,15 +12,20 @@
 #include "node/host/host.h"
 #include "storage/store/store.h"
 
-#define VALUE_NAME "names"
 #define FORMAT 1U
 #define ENTRY_HEAD (2U + sizeof(struct gn_id))
+
+struct list {
+    const char *stored_as; /* The name of the value in the store. */
+    uint8_t *value;        /* The encoded list as it is saved in the store, or NULL if no list has been saved. */
+    size_t len;
+};
 
 struct gn_names {
     struct gn_host *host;
     struct gn_store *store;
-    uint8_t *value; /* The encoded list of names as it is saved in the store, or NULL if no list has been saved. */
-    size_t len;
+    struct list current;
+    struct list former; /* Oldest first. A name stays in this list when it is assigned again. */
 };
 
 static bool is_same_name(struct gn_slice a, struct gn_slice b)
@@ -53,19 +58,39 @@ bool gn_names_next(struct gn_api_name *out, struct gn_slice *entries)
     return true;
 }
 
+static struct gn_slice entries_of(const struct list *list)
+{
+    return list->value ? gn_slice_of(list->value + 1, list->len - 1U) : gn_slice_of(NULL, 0);
+}
+
 struct gn_slice gn_names_entries(const struct gn_names *names)
 {
-    return names->value ? gn_slice_of(names->value + 1, names->len - 1U) : gn_slice_of(NULL, 0);
+    return entries_of(&names->current);
+}
+
+struct gn_slice gn_names_former_entries(const struct gn_names *names)
+{
+    return entries_of(&names->former);
 }
 
 /* ---- Lookups ---- */
 
-bool gn_names_find(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name)
+static bool find_in(const struct list *list, struct gn_api_name *out, struct gn_slice name)
 {
-    for (struct gn_slice rest = gn_names_entries(names); gn_names_next(out, &rest);)
+    for (struct gn_slice rest = entries_of(list); gn_names_next(out, &rest);)
         if (is_same_name(out->name, name))
             return true;
     return false;
+}
+
+bool gn_names_find(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name)
+{
+    return find_in(&names->current, out, name);
+}
+
+bool gn_names_find_former(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name)
+{
+    return !find_in(&names->current, out, name) && find_in(&names->former, out, name);
 }
 
 bool gn_names_find_peer(const struct gn_names *names, struct gn_id *out, struct gn_slice name)
@@ -108,35 +133,71 @@ static void write_entry(struct gn_writer *w, const struct gn_api_name *entry)
     gn_writer_bytes(w, entry->name.data, entry->name.len);
 }
 
-/* Removes the name of `id`, adds the entry `added` unless it is NULL, and saves the list. The list in memory changes
- * only if it was saved successfully. */
-static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id, const struct gn_api_name *added)
+/* Starts a new version of `list`, with space for one more entry. Returns the buffer, or NULL. */
+static uint8_t *begin_list(struct gn_writer *w, const struct list *list)
 {
-    const size_t cap = 1U + names->len + ENTRY_HEAD + GN_API_NAME_MAX;
+    const size_t cap = 1U + list->len + ENTRY_HEAD + GN_API_NAME_MAX;
+    uint8_t *value = malloc(cap);
+    if (value) {
+        gn_writer_init(w, value, cap);
+        gn_writer_u8(w, FORMAT);
+    }
+    return value;
+}
+
+/* Saves `value` and takes its ownership. The list in memory changes only if it was saved successfully. */
+static enum gn_err save_list(struct gn_names *names, struct list *list, uint8_t *value, size_t len)
+{
+    /* Commit the pending database transaction, so that the next write is committed to disk immediately. */
+    if (names->host)
+        gn_host_flush(names->host);
+    const enum gn_err err = gn_store_meta_put(names->store, list->stored_as, gn_slice_of(value, len));
+    if (err) {
+        free(value);
+        return err;
+    }
+    free(list->value);
+    list->value = value;
+    list->len = len;
+    return GN_OK;
+}
+
+/* Appends `retired` to the former names. A full list drops its oldest entry. */
+static enum gn_err add_former(struct gn_names *names, const struct gn_api_name *retired)
+{
     struct gn_api_name entry;
     struct gn_writer w;
-    uint8_t *value = malloc(cap);
+    size_t others = 0;
+    uint8_t *value = begin_list(&w, &names->former);
     if (!value)
         return GN_E_NO_MEMORY;
-    gn_writer_init(&w, value, cap);
-    gn_writer_u8(&w, FORMAT);
+    for (struct gn_slice rest = entries_of(&names->former); gn_names_next(&entry, &rest);)
+        others += !is_same_name(entry.name, retired->name);
+    for (struct gn_slice rest = entries_of(&names->former); gn_names_next(&entry, &rest);)
+        if (!is_same_name(entry.name, retired->name) && others-- < GN_NAMES_MAX)
+            write_entry(&w, &entry);
+    write_entry(&w, retired);
+    return save_list(names, &names->former, value, w.len);
+}
+
+/* Removes the name of `id`, adds the entry `added` unless it is NULL, and saves the list. The previous name of a space
+ * is saved as a former name first, so that no crash can leave that name in neither list. */
+static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id, const struct gn_api_name *added)
+{
+    struct gn_api_name entry;
+    struct gn_writer w;
+    const bool retires = gn_names_find(names, &entry, gn_names_of(names, id)) && entry.kind == GN_API_NAME_SPACE &&
+                         !(added && is_same_name(added->name, entry.name));
+    const enum gn_err err = retires ? add_former(names, &entry) : GN_OK;
+    uint8_t *value = err ? NULL : begin_list(&w, &names->current);
+    if (!value)
+        return err ? err : GN_E_NO_MEMORY;
     for (struct gn_slice rest = gn_names_entries(names); gn_names_next(&entry, &rest);)
         if (!gn_id_eq(&entry.id, id))
             write_entry(&w, &entry);
     if (added)
         write_entry(&w, added);
-    /* Commit the pending database transaction, so that the next write is committed to disk immediately. */
-    if (names->host)
-        gn_host_flush(names->host);
-    const enum gn_err err = gn_store_meta_put(names->store, VALUE_NAME, gn_slice_of(value, w.len));
-    if (err) {
-        free(value);
-        return err;
-    }
-    free(names->value);
-    names->value = value;
-    names->len = w.len;
-    return GN_OK;
+    return save_list(names, &names->current, value, w.len);
 }
 
 enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_name *entry)
@@ -168,21 +229,21 @@ enum gn_err gn_names_remove(struct gn_names *names, const struct gn_id *id)
 
 /* ---- Lifetime ---- */
 
-static enum gn_err load_names(struct gn_names *names)
+static enum gn_err load_list(struct list *list, struct gn_store *store)
 {
     struct gn_slice stored;
     struct gn_api_name entry;
-    const enum gn_err err = gn_store_meta_get(names->store, &stored, VALUE_NAME);
+    const enum gn_err err = gn_store_meta_get(store, &stored, list->stored_as);
     if (err)
         return err == GN_E_NOT_FOUND ? GN_OK : err;
     if (stored.len == 0 || stored.data[0] != FORMAT)
         return stored.len > 0 && stored.data[0] > FORMAT ? GN_E_VERSION : GN_E_CORRUPT;
-    names->value = malloc(stored.len);
-    if (!names->value)
+    list->value = malloc(stored.len);
+    if (!list->value)
         return GN_E_NO_MEMORY;
-    memcpy(names->value, stored.data, stored.len);
-    names->len = stored.len;
-    struct gn_slice rest = gn_names_entries(names);
+    memcpy(list->value, stored.data, stored.len);
+    list->len = stored.len;
+    struct gn_slice rest = entries_of(list);
     while (gn_names_next(&entry, &rest))
         continue;
     return rest.len == 0 ? GN_OK : GN_E_CORRUPT;
@@ -194,9 +255,11 @@ enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_
     *out = NULL;
     if (!names)
         return GN_E_NO_MEMORY;
-    names->host = host;
-    names->store = store;
-    const enum gn_err err = load_names(names);
+    *names = (struct gn_names){
+        .host = host, .store = store, .current.stored_as = "names", .former.stored_as = "names.former"};
+    enum gn_err err = load_list(&names->current, store);
+    if (!err)
+        err = load_list(&names->former, store);
     if (err)
         gn_names_free(names);
     else
@@ -206,7 +269,9 @@ enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_
 
 void gn_names_free(struct gn_names *names)
 {
-    if (names)
-        free(names->value);
+    if (!names)
+        return;
+    free(names->current.value);
+    free(names->former.value);
     free(names);
 }

@@ -1,6 +1,6 @@
 /* node/names/names.h - the local names of peers and spaces.
  *
- * Only the node's user assigns names. They are never sent to peers or learned from peers. Peers and spaces share one
+ * The node's user assigns names, and the ticket of a space can suggest one. Peers and spaces share one
  * set of names, each id has at most one name, and names are compared without regard to case. The names are kept in
  * the node's store, so backups include them. All functions must be called on the event loop's thread.
  */
@@ -22,6 +22,9 @@ struct gn_store;
 bool gn_names_find_peer(const struct gn_names *names, struct gn_id *out, struct gn_slice name);
 /* Looks up the peer or space called `name`. out->name is valid until the names change. */
 bool gn_names_find(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name);
+/* Looks up a name that a space once had, and that is not in use now. The last GN_NAMES_MAX such names are remembered,
+ * so that a script that still uses one does not publish its values as own keys. */
+bool gn_names_find_former(const struct gn_names *names, struct gn_api_name *out, struct gn_slice name);
 /* Returns the name of `id`, or an empty slice. The result is valid until the names change. */
 struct gn_slice gn_names_of(const struct gn_names *names, const struct gn_id *id);
 
@@ -45,6 +48,8 @@ GN_MUST_CHECK enum gn_err gn_names_remove(struct gn_names *names, const struct g
 
 /* Returns all names in encoded form, for iteration with gn_names_next. The slice is valid until the names change. */
 struct gn_slice gn_names_entries(const struct gn_names *names);
+/* Works like gn_names_entries for the former names of spaces. Some of these names may be in use again. */
+struct gn_slice gn_names_former_entries(const struct gn_names *names);
 /* Decodes the first entry of `entries` and advances the slice. Returns false at the end or at an invalid entry. */
 bool gn_names_next(struct gn_api_name *out, struct gn_slice *entries);
 

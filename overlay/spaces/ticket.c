@@ -39,6 +39,16 @@ static enum gn_err read_write(struct gn_kv_ticket *out, struct gn_slice value)
     return gn_kv_grant_decode(&out->grant, &r) || gn_reader_left(&r) > 0 ? GN_E_INVALID : GN_OK;
 }
 
+static void read_name(struct gn_kv_ticket *out, struct gn_slice value)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    memset(out->name, 0, sizeof out->name);
+    if (value.len > 0 && value.len <= GN_KV_TICKET_NAME_MAX)
+        memcpy(out->name, value.data, value.len);
+    if (strspn(out->name, allowed) != value.len)
+        memset(out->name, 0, sizeof out->name);
+}
+
 static enum gn_err read_parameter(struct gn_kv_ticket *out, bool *has_read, struct gn_slice name, struct gn_slice value)
 {
     if (gn_slice_eq(name, gn_slice_str("read"))) {
@@ -55,6 +65,8 @@ static enum gn_err read_parameter(struct gn_kv_ticket *out, bool *has_read, stru
         out->is_owner = true;
         return read_secret(out->owner_seed, value);
     }
+    if (gn_slice_eq(name, gn_slice_str("name")))
+        read_name(out, value);
     if (gn_slice_eq(name, gn_slice_str("peer")) && out->peers_len < GN_KV_TICKET_PEERS_MAX &&
         gn_contact_parse(&out->peers[out->peers_len], (const char *)value.data, value.len) == GN_OK)
         out->peers_len++;
@@ -129,6 +141,10 @@ void gn_kv_ticket_print(char out[GN_KV_TICKET_MAX + 1U], const struct gn_kv_tick
     }
     if (t->is_owner)
         add_base32(&w, ",owner=", t->owner_seed, sizeof t->owner_seed);
+    if (t->name[0]) {
+        add_text(&w, ",name=");
+        add_text(&w, t->name);
+    }
     for (size_t i = 0; i < t->peers_len; i++) {
         gn_contact_print(peer, &t->peers[i]);
         add_text(&w, ",peer=");

@@ -43,7 +43,8 @@ struct gn_api_kv_value {
     struct gn_slice value;
     uint64_t version;
     gn_wall_s expires;
-    uint32_t replicas; /* Number of nodes that stored a put or delete. */
+    uint32_t replicas;       /* Number of nodes that stored a put or delete. */
+    const char *readable_by; /* "network" after a write to the node's own keys, and NULL otherwise. */
 };
 struct gn_api_kv_list {
     struct gn_id space;

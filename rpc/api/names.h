@@ -20,6 +20,8 @@ struct gn_api_name {
 struct gn_api_names {
     const struct gn_api_name *items;
     size_t len;
+    const struct gn_api_name *former; /* The names that spaces once had, and that are not in use now. */
+    size_t former_len;
 };
 
 /* Creates or joins a space, and gives the space a local name. */

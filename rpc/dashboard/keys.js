@@ -42,15 +42,15 @@ class Editor {
     const ttl = this.expires.value ? Math.round((new Date(this.expires.value) - Date.now()) / 1000) : null;
     if (ttl !== null && ttl < 1) throw new Error("the expiry time is in the past. Choose a later time");
     const value = this.value.value === this.old?.shown ? this.old.value : encode(this.value.value.replaceAll("\n", this.old?.lineEnd ?? "\n"));
-    await this.change("PUT", this.key.value, this.old?.version, value, ttl ? `?ttl=${ttl}` : "");
-    toast(`Saved ${this.key.value}.`);
+    const written = await this.change("PUT", this.key.value, this.old?.version, value, ttl ? `?ttl=${ttl}` : "");
+    toast(`Saved ${this.key.value}.${written.readable_by === "network" ? " Any node of the network can read it." : ""}`);
     this.clear();
   }
 
   // Writes or deletes a key. If `version` is set, the request fails unless the key still has that version.
   async change(method, key, version, value, query = "") {
     try {
-      await api.ask(method, this.path + api.part(key) + query, value, version && { "If-Match": version });
+      return await api.ask(method, this.path + api.part(key) + query, value, version && { "If-Match": version });
     } catch (error) {
       throw error.code === "CONFLICT" ? new Error("this key has changed since you opened it. Open the key again") : error;
     } finally {

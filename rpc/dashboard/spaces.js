@@ -16,11 +16,13 @@ function newForms(onNew) {
   const make = h("button", { type: "button" }, "New space");
   const name = h("input", { type: "text", spellcheck: "false", autocomplete: "off" });
   async function add(request) {
-    onNew(await api.ask("POST", "/v1/spaces", { ...request, ...(name.value.trim() && { name: name.value.trim() }) }));
+    const space = await api.ask("POST", "/v1/spaces", { ...request, ...(name.value.trim() && { name: name.value.trim() }) });
+    onNew(space);
     name.value = "";
+    return space;
   }
   const kind = h("select", {}, h("option", { value: "" }, "Members only"), h("option", { value: "public" }, "Anyone can read"),
-    h("option", { value: "sealed" }, "Members only, encrypted on disk"));
+    h("option", { value: "sealed" }, "Members only, hidden from storage-only members"));
   make.addEventListener("click", act(make, async () => {
     await add(kind.value ? { [kind.value]: true } : {});
     toast("Created a space. Create a ticket to invite other nodes.");
@@ -28,9 +30,10 @@ function newForms(onNew) {
   const ticket = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "ghostspace:…" });
   const join = h("button", {}, "Join");
   return h("div", { class: "tools" }, field("Local name (optional)", name), h("form", { class: "line", onsubmit: act(join, async () => {
-    await add({ ticket: ticket.value.trim() });
+    const space = await add({ ticket: ticket.value.trim() }), suggested = /[,&]name=([\w.-]+)/.exec(ticket.value)?.[1];
+    const unnamed = suggested && !space.name ? ` The space has no name here, because “${suggested}” has another meaning on this node.` : "";
     ticket.value = "";
-    toast("Joined the space. Its keys will arrive when a member responds.");
+    toast(`Joined the space. Its keys will arrive when a member responds.${unnamed}`);
   }) }, field("Join with a ticket", ticket), join), h("div", { class: "invite" }, field("Access", kind), make));
 }
 

@@ -14,9 +14,9 @@ function putForm() {
   return h("form", { onsubmit: act(button, async () => {
     const stored = await api.ask("POST", "/v1/records", encode(value.value));
     text(key, stored.key);
-    text(note, `${count(stored.replicas, "node")} stored the value, which expires ${until(stored.expires)}.`);
+    text(note, `${count(stored.replicas, "node")} stored the value, which expires ${until(stored.expires)}. Any node of the network can read it.`);
     result.hidden = false;
-  }) }, h("h3", {}, "Store a value"), field("Value", value, "The key is the hash of the value. Anyone who knows the key can read the value."), button, h("div", { role: "status" }, result));
+  }) }, h("h3", {}, "Store a value"), field("Value", value, "The key is the hash of the value. Any node of the network can read the value."), button, h("div", { role: "status" }, result));
 }
 
 function getForm() {
@@ -38,8 +38,9 @@ export default {
   path: "/values",
   title: "Values",
   show(main) {
-    const own = keys("own", "No keys yet. Values that you set here are signed by this node and stored in the DHT. Anyone who knows the node's id and the key can read them.");
-    main.append(h("h1", {}, "Values"), h("section", { "aria-labelledby": "own" }, h("h2", { id: "own" }, "This node's keys"), own.element), h("section", { "aria-labelledby": "records" },
+    const own = keys("own", "No keys yet. Values that you set here are signed by this node and stored in the DHT.");
+    main.append(h("h1", {}, "Values"), h("section", { "aria-labelledby": "own" }, h("h2", { id: "own" }, "This node's keys"),
+      h("p", { class: "note" }, "Any node of the network can read these keys and their values. Use a space for private data."), own.element), h("section", { "aria-labelledby": "records" },
       h("h2", { id: "records" }, "DHT records"), h("div", { class: "halves" }, putForm(), getForm())));
     return own.end;
   },

@@ -49,7 +49,7 @@ static GN_JSON_TABLE(put_json, struct write_request, NULL, WRITE_FIELDS, GN_RPC_
 static GN_JSON_TABLE(delete_json, struct write_request, NULL, WRITE_FIELDS);
 
 static GN_JSON_TABLE(written_json, struct gn_api_kv_value, "KvWritten", GN_FIELD(version), GN_FIELD(expires),
-                     GN_FIELD(replicas));
+                     GN_FIELD(replicas), GN_FIELD(readable_by, GN_NULLABLE));
 
 static GN_JSON_TABLE(list_json, struct gn_api_kv_list, NULL, SPACE_FIELD,
                      GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
@@ -168,7 +168,9 @@ const struct gn_rpc_route gn_rpc_kv_routes[] = {
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_get), .request = get_json, .media = GN_RPC_BYTES,
      .feed = gn_rpc_kv_event_json, .begin = begin_get},
     {GN_HTTP_PUT, "/v1/kv/{space}/{key}",
-     "Set the value of a key. With hold=1, keep the key alive until the client disconnects",
+     "Set the value of a key. Any node of the network can read the keys of the space \"own\". With hold=1, keep the "
+     "key "
+     "alive until the client disconnects",
      .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_put), .request = put_json, .response = written_json,
      .part_name = "held", .part = written_json, .begin = begin_write, .on_result = on_written},
     {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_del),

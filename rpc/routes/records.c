@@ -12,8 +12,14 @@ static GN_JSON_TABLE(put_json, struct gn_api_record_put, NULL, GN_FIELD_AS("ttl"
                      GN_FIELD(salt, GN_IN_QUERY, .max = SALT_MAX), GN_FIELD(wait, GN_IN_QUERY),
                      GN_RPC_HEADER("If-Match"), GN_RPC_HEADER("If-None-Match"), GN_FIELD(value, GN_IN_BYTES));
 
+static json_t *write_readers(const void *object)
+{
+    (void)object;
+    return json_string("network");
+}
+
 static GN_JSON_TABLE(stored_json, struct gn_api_stored, NULL, GN_FIELD(key), GN_FIELD(seq), GN_FIELD(expires),
-                     GN_FIELD(replicas));
+                     GN_FIELD(replicas), GN_FIELD_COMPUTED("readable_by", GN_TYPE_STRING, .write = write_readers));
 
 static GN_JSON_TABLE(key_json, struct gn_id, NULL, GN_FIELD_SELF("key", GN_IN_PATH));
 
@@ -88,7 +94,8 @@ const struct gn_rpc_route gn_rpc_records_routes[] = {
     {GN_HTTP_POST, "/v1/dht/republish", "Republish all records of this node now",
      GN_RPC_PLAIN(dht_republish, republish_json, republished_json)},
     {GN_HTTP_POST, "/v1/records",
-     "Store a value under its hash or, with a salt, as a mutable record that this node signs",
+     "Store a value under its hash or, with a salt, as a mutable record that this node signs. Any node of the "
+     "network can read the value",
      GN_RPC_PLAIN(record_put, put_json, stored_json), .status = 201, .begin = begin_put, .on_result = on_stored},
     {GN_HTTP_GET, "/v1/records/{key}", "Get the value of a record", .right = GN_RPC_RIGHT_READ,
      .op = GN_RPC_OP(record_get), .request = key_json, .media = GN_RPC_BYTES, .on_result = on_record},

@@ -58,7 +58,7 @@ static void check_settings(struct gn_slice input)
     if (input.len > 0)
         memcpy(line, input.data, input.len);
     if (gn_spec_service_line(&service, why, line, NULL) == GN_OK)
-        GN_CHECK(service.anyone ? strstr(line, "anyone") != NULL : service.tickets || service.allow_len > 0);
+        GN_CHECK(!service.anyone || (strstr(line, "anyone") && !service.tickets && service.allow_len == 0));
     if (gn_spec_forward_line(&forward, why, line, false, NULL) == GN_OK)
         GN_CHECK(!forward.remote.has_key);
     free(line);

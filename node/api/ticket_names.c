@@ -1,0 +1,106 @@
+/* node/api/ticket_names.c - adds a space's local name to its tickets, and adopts that name when joining.
+ *
+ * A command such as `kv put team/password` then means the same on every member. gn_spaces_join, gn_spaces_export and
+ * the listing of own keys complete synchronously, so the call structs that are passed to them can be on the stack.
+ */
+#include <sodium.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "node/api/api.h"
+#include "overlay/spaces/ticket.h"
+
+_Static_assert(GN_KV_TICKET_NAME_MAX == GN_API_NAME_MAX, "a ticket must be able to hold every local name");
+
+struct pending {
+    struct gn_node *node;
+    struct gn_api_call *call;
+    const char *ticket; /* The ticket that is being joined. */
+};
+
+static void on_exported(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
+{
+    const struct pending *p = inner->asker;
+    struct gn_kv_ticket ticket;
+    char text[GN_KV_TICKET_MAX + 1U];
+    if (err) {
+        gn_api_fail(p->call, err, detail);
+        return;
+    }
+    struct gn_api_ticket named = *(const struct gn_api_ticket *)result;
+    err = gn_kv_ticket_parse(&ticket, named.text, strlen(named.text));
+    GN_CHECK(err == GN_OK);
+    const struct gn_slice name = gn_names_of(p->node->names, &ticket.space);
+    if (name.len > 0)
+        memcpy(ticket.name, name.data, name.len);
+    gn_kv_ticket_print(text, &ticket);
+    named.text = text;
+    gn_api_done(p->call, &named);
+    gn_kv_ticket_wipe(&ticket);
+    sodium_memzero(text, sizeof text);
+}
+
+void gn_api_space_export(void *node, struct gn_api_call *call, const struct gn_api_space_export *req)
+{
+    struct pending p = {.node = node, .call = call};
+    gn_spaces_export(p.node->spaces, &(struct gn_api_call){.finish = on_exported, .asker = &p}, req);
+}
+
+struct prefix_search {
+    struct gn_slice name;
+    bool found;
+};
+
+static void on_own_keys(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
+{
+    struct prefix_search *search = inner->asker;
+    const struct gn_api_kv_entries *keys = result;
+    const struct gn_slice name = search->name;
+    (void)detail;
+    search->found = err != GN_OK;
+    for (size_t i = 0; !search->found && i < keys->len; i++) {
+        const struct gn_slice key = keys->items[i].key;
+        search->found = key.len > name.len && key.data[name.len] == '/' &&
+                        strncasecmp((const char *)key.data, (const char *)name.data, name.len) == 0;
+    }
+}
+
+/* Returns true if the user may mean something else by the name. A name that a stranger chose must not redirect the
+ * writes that are meant for the node's own keys, or for a space that had the name before. */
+static bool has_other_meaning(struct gn_node *n, const struct gn_api_name *entry)
+{
+    struct gn_api_name former;
+    struct prefix_search search = {.name = entry->name, .found = true};
+    if (gn_names_find_former(n->names, &former, entry->name) && !gn_id_eq(&former.id, &entry->id))
+        return true;
+    gn_api_kv_list(n, &(struct gn_api_call){.finish = on_own_keys, .asker = &search},
+                   &(struct gn_api_kv_list){.limit = SIZE_MAX});
+    return search.found;
+}
+
+static void on_joined(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
+{
+    const struct pending *p = inner->asker;
+    struct gn_kv_ticket ticket;
+    if (err) {
+        gn_api_fail(p->call, err, detail);
+        return;
+    }
+    if (gn_kv_ticket_parse(&ticket, p->ticket, strlen(p->ticket)) == GN_OK && ticket.name[0]) {
+        const struct gn_api_name entry = {
+            .name = gn_slice_str(ticket.name), .kind = GN_API_NAME_SPACE, .id = ticket.space};
+        /* The join has succeeded even if the name is taken. The response shows whether the space has a name. */
+        if (gn_names_of(p->node->names, &entry.id).len == 0 && !has_other_meaning(p->node, &entry))
+            (void)!gn_names_set(p->node->names, &entry);
+    }
+    gn_kv_ticket_wipe(&ticket);
+    gn_api_done(p->call, result);
+}
+
+void gn_api_space_join(void *node, struct gn_api_call *call, const struct gn_api_space_join *req)
+{
+    struct pending p = {.node = node, .call = call, .ticket = req->ticket};
+    gn_spaces_join(p.node->spaces, &(struct gn_api_call){.finish = on_joined, .asker = &p}, req);
+}
