@@ -40,7 +40,7 @@ static enum gn_err refuse_start(char why[GN_WHY_MAX], const char *path)
     const char *key = name && rest ? strsep(&rest, "\n") : NULL;
     (void)snprintf(why, GN_WHY_MAX,
                    "refusing to start without a network key: this node belongs to a private network, and strangers "
-                   "could read its records. Pass --network '%.64s' --network-key '%.200s', or set both in config.ini. "
+                   "could read its records. Pass --network '%.64s' --network-key '%.170s', or set both in config.ini. "
                    "To leave the private network and delete its DHT records, pass --no-network-key once",
                    key ? name : "NAME", key ? key : "FILE");
     return GN_E_REFUSED;
