@@ -190,6 +190,13 @@ bool gn_addr_is_private(const struct gn_addr *a)
     return false;
 }
 
+bool gn_addr_is_in_scope(const struct gn_addr *offered, const struct gn_addr *source)
+{
+    if (!gn_addr_is_private(offered))
+        return true;
+    return gn_addr_is_loopback(offered) ? gn_addr_is_loopback(source) : gn_addr_is_private(source);
+}
+
 bool gn_addr_is_usable(const struct gn_addr *a)
 {
     static const uint8_t zero[16] = {0};

@@ -41,6 +41,9 @@ uint64_t gn_addr_wide_group(const struct gn_addr *a);
 bool gn_addr_is_loopback(const struct gn_addr *a);
 /* Returns true for an RFC 1918, RFC 6598 (100.64/10), link-local, unique local or loopback address. */
 bool gn_addr_is_private(const struct gn_addr *a);
+/* Returns true if a peer at `source` can know that `offered` is reachable from this machine. Only a peer with a private
+ * address can offer a private address, and only a peer on loopback can offer a loopback address. */
+bool gn_addr_is_in_scope(const struct gn_addr *offered, const struct gn_addr *source);
 /* Returns true if packets may be sent to the address. Returns false for port 0, and for unspecified, multicast,
  * reserved, broadcast and relayed addresses. Link-local IPv6 addresses are also unusable, because they need a zone
  * that struct gn_addr cannot hold. */

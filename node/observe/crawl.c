@@ -76,8 +76,7 @@ static bool is_out_of_scope(const struct gn_crawl *c, const struct gn_addr *addr
 
     if (gn_id_is_zero(via) || !gn_addr_is_private(addr))
         return false;
-    return !peer || !gn_addr_is_private(&peer->node.contact.addr) ||
-           (gn_addr_is_loopback(addr) && !gn_addr_is_loopback(&peer->node.contact.addr));
+    return !peer || !gn_addr_is_in_scope(addr, &peer->node.contact.addr);
 }
 
 static void record_listed(struct gn_crawl *c, const struct gn_contact *contact, const struct gn_id *via)
