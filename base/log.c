@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/name.h"
 #include "base/utf8.h"
 
 struct line {
@@ -108,15 +109,12 @@ static bool has_text(const struct gn_field *f)
            (f->type == GN_FIELD_ADDR && f->v.addr) || f->type == GN_FIELD_ERR;
 }
 
-/* Returns the length of the next UTF-8 character in `s`, or 0 if it is invalid. Sets `*is_control` for C0, DEL and
- * C1 characters, which a terminal would interpret. */
-static size_t next_char(const char *s, size_t left, bool *is_control)
+/* Returns the length of the next UTF-8 character in `s`, or 0 if it is invalid. Sets `*control` to the code point of a
+ * character that could control a terminal or reorder the line, and to 0 otherwise. */
+static size_t next_char(const char *s, size_t left, uint32_t *control)
 {
-    const uint8_t *p = (const uint8_t *)s;
-    size_t n = gn_utf8_char_len(p, left);
-
-    *is_control = (n == 1 && (p[0] < 0x20 || p[0] == 0x7f)) || (n == 2 && p[0] == 0xc2 && p[1] < 0xa0);
-    return n;
+    (void)gn_name_next_char(control, gn_slice_of(s, left));
+    return gn_utf8_char_len((const uint8_t *)s, left);
 }
 
 /* Writes the escape sequence for one byte of a quoted text value. */
@@ -160,10 +158,10 @@ static void text_string(struct line *l, const char *s)
     }
     put_to_line(l, "\"", 1);
     for (size_t i = 0; i < len;) {
-        bool is_control;
-        size_t n = next_char(s + i, len - i, &is_control);
+        uint32_t control;
+        size_t n = next_char(s + i, len - i, &control);
 
-        if (n == 0 || is_control || s[i] == '"' || s[i] == '\\') {
+        if (n == 0 || control || s[i] == '"' || s[i] == '\\') {
             for (size_t k = 0; k < (n ? n : 1U); k++) {
                 text_escape(l, (uint8_t)s[i + k]);
             }
@@ -210,14 +208,14 @@ size_t gn_log_format_text(char out[GN_LOG_LINE_MAX], const char *stamp, enum gn_
 
 /* Writes one character of a JSON string, escaped if necessary. `n` is its length in bytes, or 0 for a byte that is
  * not valid UTF-8. */
-static void json_char(struct line *l, const char *s, size_t n, bool is_control)
+static void json_char(struct line *l, const char *s, size_t n, uint32_t control)
 {
     char escape[8];
 
     if (n == 0) {
         put_str(l, "\\ufffd");
-    } else if (is_control) {
-        (void)snprintf(escape, sizeof escape, "\\u%04x", (unsigned)(uint8_t)s[n - 1U]);
+    } else if (control) {
+        (void)snprintf(escape, sizeof escape, "\\u%04x", (unsigned)(control & 0xffffU));
         put_str(l, escape);
     } else if (s[0] == '"' || s[0] == '\\') {
         escape[0] = '\\';
@@ -242,10 +240,10 @@ static void json_string(struct line *l, const char *s)
     put_to_line(l, "\"", 1);
     l->cap--;
     for (size_t i = 0; i < len && !l->cut;) {
-        bool is_control;
-        size_t n = next_char(s + i, len - i, &is_control);
+        uint32_t control;
+        size_t n = next_char(s + i, len - i, &control);
 
-        json_char(l, s + i, n, is_control);
+        json_char(l, s + i, n, control);
         i += n ? n : 1U;
     }
     l->cap = cap;

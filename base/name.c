@@ -88,6 +88,23 @@ static struct piece next_piece(struct gn_slice s)
     return p;
 }
 
+size_t gn_name_next_char(uint32_t *unsafe, struct gn_slice text)
+{
+    const struct piece p = next_piece(text);
+    *unsafe = p.plain ? 0 : p.code ? p.code : 0xfffdU;
+    return p.len;
+}
+
+void gn_name_mask(char *text, bool keep_layout)
+{
+    for (size_t i = 0, len = strlen(text); i < len;) {
+        const struct piece p = next_piece(gn_slice_of(text + i, len - i));
+        if (!p.plain && !(keep_layout && (p.code == '\n' || p.code == '\t')))
+            memset(text + i, '?', p.len);
+        i += p.len;
+    }
+}
+
 /* Appends one character of a name, percent-encoded if necessary, and a NUL to `out`. Returns false if they do not
  * fit. */
 static bool append_piece(char *out, size_t *used, size_t cap, const uint8_t *data, struct piece p)

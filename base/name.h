@@ -20,6 +20,14 @@ bool gn_name_component_ok(struct gn_slice name);
  * separated by single slashes. */
 bool gn_name_path_ok(struct gn_slice path);
 
+/* Returns the length in bytes of the first character of `text`, or 1 for a byte that is not valid UTF-8. Sets *unsafe
+ * to the code point if the character could control a terminal or reorder the text around it, to U+FFFD for an invalid
+ * byte or NUL, and to 0 otherwise. `text` must not be empty. */
+size_t gn_name_next_char(uint32_t *unsafe, struct gn_slice text);
+/* Replaces each byte of the unsafe characters in the string `text` with '?'. With `keep_layout`, line feeds and tabs
+ * are kept. */
+void gn_name_mask(char *text, bool keep_layout);
+
 /* Percent-encodes `name` for display or for a link, and writes it to `out` with a NUL. The encoded bytes are invalid
  * UTF-8, control characters, bidirectional controls, '%', and also '/' unless `keep_slash` is true. The result is
  * valid UTF-8, and gn_name_unescape restores the original exactly. Returns GN_E_LIMIT and sets `out` to "" if `cap`

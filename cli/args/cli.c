@@ -9,6 +9,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/name.h"
+
+#define MESSAGE_MAX (4U * PATH_MAX) /* A message can quote several paths. A longer message is truncated. */
 
 const struct gn_cli_option gn_cli_globals[] = {
     {"data-dir", 0, "DIR",
@@ -23,13 +26,20 @@ const struct gn_cli_option gn_cli_globals[] = {
     {0},
 };
 
+/* Prints a line to stderr. Messages quote names and errors that come from peers, so unsafe characters are masked. */
+__attribute__((format(printf, 2, 0))) static void print_message(const char *prefix, const char *format, va_list args)
+{
+    char text[MESSAGE_MAX];
+    (void)vsnprintf(text, sizeof text, format, args);
+    gn_name_mask(text, true);
+    (void)fprintf(stderr, "%s%s\n", prefix, text);
+}
+
 int gn_cli_fail(int code, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    (void)fputs("ghostnet: ", stderr);
-    (void)vfprintf(stderr, format, args);
-    (void)fputc('\n', stderr);
+    print_message("ghostnet: ", format, args);
     va_end(args);
     return code;
 }
@@ -40,8 +50,7 @@ void gn_cli_say(const struct gn_cli *cli, const char *format, ...)
     if (cli->quiet)
         return;
     va_start(args, format);
-    (void)vfprintf(stderr, format, args);
-    (void)fputc('\n', stderr);
+    print_message("", format, args);
     va_end(args);
 }
 

@@ -68,7 +68,7 @@ void gn_cli_print_addresses(const json_t *addresses);
 void gn_cli_print_limits(const json_t *answer);
 /* Returns "" if `n` is 1, and the plural suffix "s" otherwise. */
 const char *gn_cli_plural(double n);
-/* Copies untrusted text and replaces control characters with '?', so that the text cannot control the terminal. */
+/* Copies untrusted text and replaces control characters, bidirectional controls and invalid bytes with '?'. */
 void gn_cli_sanitize(char *out, size_t cap, const char *text);
 
 /* ---- short_id.c ---- */

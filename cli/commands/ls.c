@@ -7,12 +7,13 @@
 
 #define PATH_SHOWN (3U * GN_NAME_PATH_MAX + 1U)
 
-/* Writes a manifest's path for a terminal. Control characters and bytes that are not UTF-8 appear like %E9. */
+/* Writes a manifest's path for a terminal. Unsafe characters and bytes that are not UTF-8 appear like %E9. */
 static void show_path(char out[PATH_SHOWN], const char *path)
 {
     char raw[GN_NAME_PATH_MAX + 1U];
     gn_manifest_path_decode(raw, gn_slice_str(path));
-    if (strcmp(raw, path) == 0 || gn_name_escape(out, PATH_SHOWN, gn_slice_str(raw), true))
+    gn_cli_sanitize(out, PATH_SHOWN, raw);
+    if (strcmp(out, path) != 0 && gn_name_escape(out, PATH_SHOWN, gn_slice_str(raw), true))
         gn_cli_sanitize(out, PATH_SHOWN, path);
 }
 

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/name.h"
 #include "base/os_clock.h"
 #include "base/plain.h"
 #include "base/units.h"
@@ -230,9 +231,27 @@ int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request)
                               cli->command->name);
 }
 
+/* Prints a piece of JSON text. Jansson escapes only the C0 controls, so the other unsafe characters are escaped here.
+ * They occur only inside strings, and Jansson does not split a character between two pieces. */
+static int print_json_piece(const char *text, size_t len, void *data)
+{
+    size_t printed = 0;
+    (void)data;
+    for (size_t i = 0, n; i < len; i += n) {
+        uint32_t unsafe = 0;
+        n = (uint8_t)text[i] < 0x7fU ? 1 : gn_name_next_char(&unsafe, gn_slice_of(text + i, len - i));
+        if (!unsafe)
+            continue;
+        (void)fwrite(text + printed, 1, i - printed, stdout);
+        (void)printf("\\u%04X", (unsigned)unsafe);
+        printed = i + n;
+    }
+    return fwrite(text + printed, 1, len - printed, stdout) == len - printed ? 0 : -1;
+}
+
 void gn_cli_print_json(const json_t *value)
 {
-    (void)json_dumpf(value, stdout, GN_JSON_PRINTED);
+    (void)json_dump_callback(value, print_json_piece, NULL, GN_JSON_PRINTED);
     (void)fputc('\n', stdout);
 }
 
@@ -363,18 +382,10 @@ const char *gn_cli_plural(double n)
 
 void gn_cli_sanitize(char *out, size_t cap, const char *text)
 {
-    size_t len = gn_utf8_cut((const uint8_t *)text, strlen(text), cap - 1);
-    for (size_t i = 0; i < len; i++) {
-        unsigned char c = (unsigned char)text[i];
-        /* The C1 control characters U+0080 to U+009F in UTF-8. */
-        bool c1 = c == 0xc2 && i + 1 < len && (unsigned char)text[i + 1] < 0xa0;
-        out[i] = c < ' ' || c == 0x7f ? '?' : text[i];
-        if (c1) {
-            out[i] = '?';
-            out[++i] = '?';
-        }
-    }
+    const size_t len = gn_utf8_cut((const uint8_t *)text, strlen(text), cap - 1);
+    memmove(out, text, len);
     out[len] = '\0';
+    gn_name_mask(out, false);
 }
 
 double gn_cli_number(const json_t *object, const char *name)

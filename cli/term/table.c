@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/name.h"
 
 #define GAP 2U            /* The number of spaces between columns. */
 #define ID_HEAD 8U        /* The length of a shortened id, as in the dashboard. */
@@ -51,8 +52,11 @@ void gn_listing_add(struct gn_listing *l, const char *const *cells)
         l->cap = cap;
     }
     for (size_t i = 0; i < l->columns_len; i++) {
-        l->cells[l->rows * l->columns_len + i] = strdup(cells[i]); /* If strdup fails, the cell is printed as empty. */
-        l->incomplete |= !l->cells[l->rows * l->columns_len + i];
+        char *cell = strdup(cells[i]); /* If strdup fails, the cell is printed as empty. */
+        if (cell)
+            gn_name_mask(cell, false);
+        l->cells[l->rows * l->columns_len + i] = cell;
+        l->incomplete |= !cell;
     }
     l->rows++;
 }

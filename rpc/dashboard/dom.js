@@ -2,14 +2,19 @@
 
 const SVG = "http://www.w3.org/2000/svg";
 
+// Replaces the characters that are invisible, or that can reorder text so that "gpj.exe" is shown as "exe.jpg".
+const UNSAFE = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+export const visible = (value) => String(value).replace(UNSAFE, "\ufffd");
+export const confirm = (question) => window.confirm(visible(question));
+
 function build(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes ?? {})) {
     if (value === null || value === undefined || value === false) continue;
     if (name.startsWith("on")) element.addEventListener(name.slice(2), value);
     else if (name === "value") element.value = value;
-    else element.setAttribute(name, value === true ? "" : value);
+    else element.setAttribute(name, value === true ? "" : visible(value));
   }
-  element.append(...children.flat(9).filter((c) => c !== null && c !== undefined && c !== false));
+  element.append(...children.flat(9).filter((c) => c !== null && c !== undefined && c !== false).map((c) => (c instanceof Node ? c : visible(c))));
   return element;
 }
 
@@ -18,13 +23,14 @@ export const svg = (tag, attributes, ...children) => build(document.createElemen
 
 // Sets the text only if it has changed, which avoids flicker and keeps the user's selection.
 export function text(element, value) {
-  if (element.textContent !== String(value)) element.textContent = value;
+  const shown = visible(value ?? "");
+  if (element.textContent !== shown) element.textContent = shown;
 }
 
 export function attribute(element, name, value) {
   if (typeof value === "boolean" && name.startsWith("aria-")) value = String(value); // ARIA attributes need the strings "true" and "false".
   if (value === null || value === false) element.removeAttribute(name);
-  else if (element.getAttribute(name) !== String(value)) element.setAttribute(name, value === true ? "" : value);
+  else if (element.getAttribute(name) !== visible(value)) element.setAttribute(name, value === true ? "" : visible(value));
 }
 
 // Gives `parent` one child for each of `items`, in order. Existing children are reused, so they keep their focus and selection.

@@ -1,7 +1,7 @@
 // files.js - the Files page, which uploads, fetches, downloads and lists files.
 
 import * as api from "./api.js";
-import { h, text, attribute, keyed, act, copyButton, field, toast, sentence } from "./dom.js";
+import { h, text, attribute, keyed, act, copyButton, field, toast, sentence, confirm } from "./dom.js";
 import { Browser, list, mediaOf, view } from "./browse.js";
 import { bytes, count, short } from "./format.js";
 import { qrButton } from "./qr.js";

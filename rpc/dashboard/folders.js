@@ -1,7 +1,7 @@
 // folders.js - the Folders page, which shows synced folders with their problems and members, and controls them.
 
 import * as api from "./api.js";
-import { h, text, attribute, act, copyButton, field, sentence, toast } from "./dom.js";
+import { h, text, attribute, act, copyButton, field, sentence, toast, confirm } from "./dom.js";
 import { bytes, count } from "./format.js";
 import { peerName } from "./names.js";
 import { qrButton } from "./qr.js";

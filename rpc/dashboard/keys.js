@@ -2,7 +2,7 @@
 
 import * as api from "./api.js";
 import { batch } from "./batch.js";
-import { h, text, attribute, act, field, toast } from "./dom.js";
+import { h, text, attribute, act, field, toast, confirm } from "./dom.js";
 import { bytes, count, until } from "./format.js";
 import { Table } from "./table.js";
 

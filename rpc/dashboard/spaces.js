@@ -2,7 +2,7 @@
 
 import * as api from "./api.js";
 import { Changes } from "./changes.js";
-import { h, text, attribute, act, copyButton, field, toast } from "./dom.js";
+import { h, text, attribute, act, copyButton, field, toast, confirm } from "./dom.js";
 import { ago, short } from "./format.js";
 import { keys } from "./keys.js";
 import { renameButton } from "./names.js";

@@ -1,7 +1,7 @@
 // streams.js - the Streams page, which lists services, tickets, forwards and open streams, and revokes access.
 
 import * as api from "./api.js";
-import { h, act, toast } from "./dom.js";
+import { h, act, toast, confirm } from "./dom.js";
 import { bytes, ms, span, until } from "./format.js";
 import { nameOf, peerName } from "./names.js";
 import { repeat } from "./state.js";

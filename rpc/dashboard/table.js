@@ -1,6 +1,6 @@
 // table.js - a sortable table that reuses its rows when the data changes.
 
-import { h, attribute, keyed } from "./dom.js";
+import { h, text, attribute, keyed } from "./dom.js";
 
 // A column is {name, sort, cell, stamp, kind}. sort(row) returns the sort key, and a column without `sort` is not sortable.
 // cell(row) returns text or an element. An element is replaced only when stamp(row) changes.
@@ -37,7 +37,7 @@ export class Table {
         if (content instanceof Node) {
           if (!cell.firstChild || cell.stamp !== column.stamp?.(row)) cell.replaceChildren(content);
           cell.stamp = column.stamp?.(row);
-        } else if (cell.textContent !== String(content)) cell.textContent = content;
+        } else text(cell, content);
       });
       this.onRow?.(tr, row);
     });

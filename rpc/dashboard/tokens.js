@@ -1,7 +1,7 @@
 // tokens.js - the Tokens page, which creates, lists and revokes API tokens with limited permissions.
 
 import * as api from "./api.js";
-import { h, text, attribute, act, copyButton, field, sentence, toast } from "./dom.js";
+import { h, text, attribute, act, copyButton, field, sentence, toast, confirm } from "./dom.js";
 import { nameOf } from "./names.js";
 import { Table } from "./table.js";
 
