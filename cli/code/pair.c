@@ -274,7 +274,8 @@ const struct gn_cli_command gn_cli_cmd_pair = {
             "new machine. Each side stores the other's id under a name. The joining side also saves the network's\n"
             "name, key and bootstrap nodes in its settings. Pairing gives no access to services or files.\n"
             "The nodes need not be running. The commands find each other in one LAN, or with --via through a\n"
-            "public node of the default network.",
+            "public node of the default network.\n"
+            "Anyone who has the code can join your network, so pass it on privately.",
     .options = pair_options,
     .args_max = 4,
     .run = cmd_pair,

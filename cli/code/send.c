@@ -204,7 +204,8 @@ const struct gn_cli_command gn_cli_cmd_send = {
             "No node has to be running. In one LAN, nothing needs to be set up. Across networks, both sides need\n"
             "the same bootstrap node in their settings, or --via.\n"
             "The code works once, for an hour or until --timeout. The command exits with 0 only after the\n"
-            "receiver has verified all files.",
+            "receiver has verified all files.\n"
+            "Anyone who has the code can fetch the files, so pass it on privately.",
     .options = send_options,
     .args_min = 1,
     .args_max = -1,

@@ -265,7 +265,8 @@ const struct gn_cli_command gn_cli_cmd_fetch = {
             "result. To resume an interrupted download, run the same command again.\n"
             "With '-o -', verified bytes are written as they arrive. For a folder, --only must then match one file.\n"
             "If the node runs as another user, this command writes the files, and the node does not serve them.\n"
-            "Put LINK in quotes, because the shell treats '&' specially.",
+            "Put LINK in quotes, because the shell treats '&' specially.\n"
+            "Unless the link is restricted, anyone who has it can then fetch the content from this node too.",
     .options = fetch_options,
     .args_min = 1,
     .args_max = 2,

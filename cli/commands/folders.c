@@ -92,7 +92,8 @@ const struct gn_cli_command gn_cli_cmd_folder_add = {
     .summary = "keep a directory in sync with other machines",
     .help = "Makes DIR a synced folder that this node owns, and prints the folder's id. Other machines join it\n"
             "with a ticket from 'ghostnet folder invite'. The node keeps its own files for the folder in\n"
-            "DIR/.ghostnet. Paths that match a rule in DIR/.ghostnetignore are not synced.",
+            "DIR/.ghostnet. Paths that match a rule in DIR/.ghostnetignore are not synced.\n"
+            "Anyone who has a ticket of the folder can read all other files in DIR.",
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_add,
@@ -133,7 +134,8 @@ const struct gn_cli_command gn_cli_cmd_folder_join = {
     .summary = "join a synced folder with a ticket",
     .help = "Syncs DIR with the folder of TICKET, and prints the folder's id. DIR is created if necessary. If DIR\n"
             "already has files, they are merged: where a file differs, both versions are kept. The sync continues\n"
-            "in the background. To change this node's permission, join again with a new ticket and the same DIR.",
+            "in the background. To change this node's permission, join again with a new ticket and the same DIR.\n"
+            "Every member of the folder can read the files that a writer has in DIR.",
     .args_min = 2,
     .args_max = 2,
     .run = cmd_folder_join,
@@ -177,7 +179,8 @@ const struct gn_cli_command gn_cli_cmd_folder_invite = {
     .args = "FOLDER",
     .summary = "print a ticket for joining a synced folder",
     .help = "Prints a ticket for 'ghostnet folder join'. Without --write, the new member receives all changes but\n"
-            "sends none. A ticket is a secret, and read access cannot be taken back.\n\n" FOLDER_HELP,
+            "sends none. Anyone who has the ticket can read all files, and that access cannot be taken "
+            "back.\n\n" FOLDER_HELP,
     .options = folder_invite_options,
     .args_min = 1,
     .args_max = 1,

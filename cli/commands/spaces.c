@@ -516,6 +516,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "  leave ID           delete this node's replica; the other members keep their replicas\n"
             "  name NAME ID       give a space a local name, which you can then use in place of its id\n"
             "  unname NAME        remove a name\n"
+            "Only members can read a space, unless it is --public.\n"
             "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.",
     .options = kv_space_options,
     .args_min = 1,

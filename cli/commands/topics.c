@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/commands/cmd.h"
+#include "cli/commands/own_keys.h"
 #include "node/topics/topics.h"
 #include "overlay/gossip/gossip.h"
 
@@ -51,6 +52,8 @@ static int cmd_publish(struct gn_cli *cli)
         gn_cli_say(cli, "published to %.0f neighbour%s", neighbours, gn_cli_plural(neighbours));
     else
         gn_cli_say(cli, "published, but no other node is subscribed to '%.60s'", cli->args[0]);
+    if (!cli->json)
+        gn_cli_say(cli, GN_CLI_NETWORK_READS " this message");
     json_decref(answer);
     return GN_EXIT_DONE;
 }
@@ -61,7 +64,8 @@ const struct gn_cli_command gn_cli_cmd_publish = {
     .summary = "send a message to the subscribers of a topic",
     .help = "Sends a signed message of up to 16 KiB to every current subscriber of TOPIC. Reads the message\n"
             "from stdin if MESSAGE is '-' or missing. This node does not need to be subscribed.\n"
-            "Messages are not stored, so anyone who subscribes later does not receive them.",
+            "Messages are not stored, so anyone who subscribes later does not receive them.\n"
+            "Any node of the network can read the message.",
     .args_min = 1,
     .args_max = 2,
     .run = cmd_publish,

@@ -87,7 +87,9 @@ static inline void gn_peer_config_init(struct gn_peer_config *config)
 
 /* Opens the data folder and the UDP port, and starts the peer's threads. Release `*peer` with gn_peer_close. Returns
  * GN_E_LOCKED if another node uses the folder, GN_E_IN_USE if the port is taken, or GN_E_INVALID if an option is
- * invalid. Disk errors include GN_E_PERMISSION, GN_E_CORRUPT and GN_E_NO_SPACE. */
+ * invalid. Disk errors include GN_E_PERMISSION, GN_E_CORRUPT and GN_E_NO_SPACE. Returns GN_E_REFUSED if the folder last
+ * ran with a network key and the options have none. The option "node.require-key=no" leaves the private network
+ * instead. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_new(struct gn_peer **peer, char why[GN_PEER_WHY_MAX],
                                                 const struct gn_peer_config *config);
 /* Stops the peer, waits for a running message callback, and releases the peer. `peer` may be NULL. Running calls and
@@ -131,7 +133,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get_status(struct gn_peer *peer, cha
 
 /* Stores a value of up to 64 KiB in the DHT for two hours, and writes the hash of the value to `key`. Returns
  * GN_E_LIMIT if the value is too long. Returns GN_E_UNREACHABLE if no node accepted the value. In that case, the
- * local node keeps the value and tries to publish it again later. */
+ * local node keeps the value and tries to publish it again later. Any node of the network can read the value. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                 char key[GN_PEER_KEY_MAX], const void *value, size_t len);
 /* Looks up the value for a key from gn_peer_put. `*value` has `*len` bytes followed by a NUL, and the caller frees it.
@@ -168,11 +170,13 @@ struct gn_peer_space {
 };
 
 /* Creates a space that this peer owns, and writes its id to `id`. `flags` is 0 or a combination of the
- * GN_PEER_SPACE_* flags. Returns GN_E_LIMIT if the peer has too many spaces. */
+ * GN_PEER_SPACE_* flags. Returns GN_E_LIMIT if the peer has too many spaces. Only members can read the space, unless it
+ * is public. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_create(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                          char id[GN_PEER_KEY_MAX], unsigned flags);
 /* Joins the space that `ticket` grants access to, and writes its id to `id`. The keys arrive in the background after
- * the function has returned. Returns GN_E_INVALID if the ticket is malformed. */
+ * the function has returned. Returns GN_E_INVALID if the ticket is malformed. The space gets the name in the ticket,
+ * unless that name has another meaning on this peer. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                        char id[GN_PEER_KEY_MAX], const char *ticket);
 /* Waits until a joined space has completed its first sync. Returns GN_E_TIMEOUT after `timeout_s` seconds, where 0
@@ -188,7 +192,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_work_offline(struct gn_peer *p
                                                                const char *space);
 /* Creates a ticket with which another node can join `space`. The ticket is a secret, and the caller frees it. `name`
  * labels a new writer and may be NULL. Returns GN_E_REFUSED if the peer cannot grant `right`. Only an owner can grant
- * GN_PEER_WRITE and GN_PEER_OWN. */
+ * GN_PEER_WRITE and GN_PEER_OWN. Anyone who has the ticket can read the space, except with GN_PEER_KEEP. The ticket
+ * contains the space's local name. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **ticket,
                                                          const char *space, enum gn_peer_right right, const char *name);
 /* Flags for gn_peer_space_revoke. */
@@ -208,9 +213,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_list(struct gn_peer *peer, cha
                                                        struct gn_peer_space ***spaces);
 
 /* Assigns a local name to the space or node `id`, and removes any previous name of that id. If `id` is NULL, deletes
- * `name`. A name has 1 to 32 letters, digits, '.', '_' or '-', and is never sent to other nodes. Returns GN_E_EXISTS
- * if another id has the name, or GN_E_INVALID if the name or id is malformed. Returns GN_E_NOT_FOUND if the name to
- * delete does not exist. */
+ * `name`. A name has 1 to 32 letters, digits, '.', '_' or '-'. Only the tickets of a space reveal its name. Returns
+ * GN_E_EXISTS if another id has the name, or GN_E_INVALID if the name or id is malformed. Returns GN_E_NOT_FOUND if the
+ * name to delete does not exist. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_set_name(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *name,
                                                      const char *id);
 
@@ -218,7 +223,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_set_name(struct gn_peer *peer, char 
  *
  * A key is 1 to 255 bytes of UTF-8, and a value has at most 64 KiB. A NULL `space` selects the peer's own keys. Those
  * keys are stored in the DHT, are at most 63 bytes long, and expire after two hours by default. Only this peer can
- * write them, and other nodes read them by passing this peer's id as `space`. */
+ * write them, but any node of the network can read them by passing this peer's id as `space`. */
 
 /* A key with its value. Later versions may add fields at the end. */
 struct gn_peer_entry {
@@ -261,7 +266,8 @@ struct gn_peer_write {
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                    struct gn_peer_entry **entry, const char *space, const char *key);
 /* Sets `key` to `len` bytes at `value`, and returns when the write is on the local disk. Returns GN_E_REFUSED if the
- * peer may not write to the space, or GN_E_LIMIT if the key or the value is too long. */
+ * peer may not write to the space, or GN_E_LIMIT if the key or the value is too long. Any node of the network can read
+ * a key that is written with a NULL `space`. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_put(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
                                                    const char *key, const void *value, size_t len);
 /* Deletes `key`. Returns GN_E_NOT_FOUND if `space` is a replicated space that does not contain the key. Other errors
@@ -272,14 +278,15 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char
  * unless `version` is NULL. If `replicas` is above 1, the function waits until that many replicas, including the
  * local one, have stored the write. If that takes more than 10 seconds, it returns GN_E_TIMEOUT, but the write is
  * not undone. Returns GN_E_CONFLICT if the condition does not hold. Other errors are the same as for
- * gn_peer_kv_delete. */
+ * gn_peer_kv_delete. Any node of the network can read a key that is written with a NULL `space`. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_write(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], uint64_t *version,
                                                      const char *space, const struct gn_peer_write *write,
                                                      unsigned replicas);
 /* Applies `len` writes to `space` in one commit. Either all of them take effect on the local replica, or none does.
  * Other members can see a part of the batch for a while. Deleting a missing key is not an error. `replicas` and the
  * errors are those of gn_peer_kv_write. Also returns GN_E_LIMIT if there are more than 4,096 writes, and GN_E_INVALID
- * if a key appears twice. The peer's own keys cannot be written in batches. */
+ * if a key appears twice. The peer's own keys cannot be written in batches. Only members can read the keys, unless the
+ * space is public. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
                                                      const struct gn_peer_write *writes, size_t len, unsigned replicas);
 /* Sets a key that exists only while this program runs, for example to announce a service. The node keeps renewing
@@ -287,8 +294,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char 
  * key expires within `write->ttl_s` seconds. That time must be at least 2 seconds, and 0 selects 15.
  *
  * The key is not a lock. If another write replaces it, gn_peer_op_wait on `*hold` returns GN_E_CONFLICT. This
- * function returns the errors of gn_peer_kv_write, or GN_E_LIMIT if the node is already renewing 1,024 keys.
- */
+ * function returns the errors of gn_peer_kv_write, or GN_E_LIMIT if the node is already renewing 1,024 keys. Any node
+ * of the network can read a key that is written with a NULL `space`. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_hold(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                     struct gn_peer_op **hold, const char *space,
                                                     const struct gn_peer_write *write);
@@ -321,7 +328,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_watch_next(struct gn_peer_op *watch,
 
 /* Shares the file or folder at `path` without copying it, and returns a download link in `*link`, which the caller
  * frees. The link works whenever a node is running with this data folder. Returns GN_E_NOT_FOUND or GN_E_PERMISSION
- * if `path` cannot be read. */
+ * if `path` cannot be read. Anyone who has the link can fetch the content. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_share(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char **link,
                                                   const char *path);
 /* Stops sharing the content that `link` names. `link` may also be a content id. Files outside the data folder are not
@@ -330,14 +337,16 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_unshare(struct gn_peer *peer, char w
 /* Downloads and verifies a file or folder, and stores it at `path`. If `path` is an existing folder, the download is
  * placed inside it. Returns GN_E_EXISTS if different content is at the destination, or GN_E_INVALID if the link is
  * malformed. Returns GN_E_TIMEOUT if no data arrives for `fetch_timeout_s` seconds. The verified data is then kept, and
- * another call with the same link and path continues the download. */
+ * another call with the same link and path continues the download. Anyone who has the link can then fetch the content
+ * from this peer too, unless the link is restricted. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_fetch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *link,
                                                   const char *path);
 
 /* ---- Topics ---- */
 
 /* Sends up to 16 KiB to all subscribers of `topic`. If no subscriber is known yet, the function searches for a few
- * seconds. Returns GN_E_LIMIT if the message is too long, or GN_E_INVALID if the topic name is invalid. */
+ * seconds. Returns GN_E_LIMIT if the message is too long, or GN_E_INVALID if the topic name is invalid. Any node of the
+ * network can read the message. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic,
                                                     const void *data, size_t len);
 
@@ -398,7 +407,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_dial(struct gn_peer *peer, char why[
 /* Offers the service `service`, whose name is 1 to 63 letters, digits, '.', '_' or '-'. `allow` is NULL or a
  * NULL-terminated list of up to 64 ids or local names of the nodes that may connect. Releasing `*listener` with
  * gn_peer_op_free ends the service, and its open streams fail with GN_E_PERMISSION. Returns GN_E_INVALID if neither
- * `allow` nor `flags` admits anybody, or GN_E_EXISTS if the name is in use. */
+ * `allow` nor `flags` admits anybody, or GN_E_EXISTS if the name is in use. Only the nodes that `allow` and `flags`
+ * admit can connect. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_listen(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                    struct gn_peer_op **listener, const char *service,
                                                    const char *const *allow, unsigned flags);
@@ -424,7 +434,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_stream_result(struct gn_peer_op *str
 
 /* Returns the ticket called `name` for a service that was opened with GN_PEER_LISTEN_TICKETS, and creates the ticket if
  * necessary. The ticket is a secret, and the caller frees it. It survives restarts, and expires in `ttl_s` seconds
- * unless `ttl_s` is 0. Returns GN_E_NOT_FOUND if the peer does not offer the service. */
+ * unless `ttl_s` is 0. Returns GN_E_NOT_FOUND if the peer does not offer the service. Anyone who has the ticket can
+ * connect. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_service_ticket(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                            char **ticket, const char *service, const char *name,
                                                            uint32_t ttl_s);

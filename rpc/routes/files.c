@@ -245,10 +245,14 @@ static void on_post_head(struct gn_rpc_task *t)
 }
 
 const struct gn_rpc_route gn_rpc_files_routes[] = {
-    {GN_HTTP_POST, "/v1/files", "Share an uploaded file or, on the Unix socket, a local file or folder",
+    {GN_HTTP_POST, "/v1/files",
+     "Share an uploaded file or, on the Unix socket, a local file or folder. Anyone who has the link can fetch the "
+     "content, unless \"to\" names the peers",
      .op = GN_RPC_OP(share), .request = share_json, .response = gn_rpc_file_json, .status = 201,
      .part_name = "progress", .part = progress_json, .on_head = on_post_head, .begin = begin_share},
-    {GN_HTTP_POST, "/v1/bundles", "Share a copy of a file or folder that is uploaded as one stream of records",
+    {GN_HTTP_POST, "/v1/bundles",
+     "Share a copy of a file or folder that is uploaded as one stream of records. Anyone who has the link can fetch "
+     "the content, unless \"to\" names the peers",
      .op = GN_RPC_OP(upload_open_bundle), .request = bundle_json, .response = gn_rpc_file_json, .status = 201,
      .on_head = on_bundle_head, .begin = begin_bundle},
     {GN_HTTP_GET, "/v1/files", "List the shared and downloaded files", .right = GN_RPC_RIGHT_READ,

@@ -127,7 +127,9 @@ static GN_JSON_TABLE(trash_json, struct gn_api_folder_trash, NULL, GN_FIELD_LIST
 
 const struct gn_rpc_route gn_rpc_folders_routes[] = {
     {GN_HTTP_GET, "/v1/folders", "List the synced folders", GN_RPC_PLAIN(folders, gn_json_none, folders_json)},
-    {GN_HTTP_POST, "/v1/folders", "Start to sync a local directory, or join a synced folder with a ticket",
+    {GN_HTTP_POST, "/v1/folders",
+     "Start to sync a local directory, or join a synced folder with a ticket. Anyone who has a ticket of the folder "
+     "can read its files",
      .op = GN_RPC_OP(folder_add), .request = add_json, .response = folder_json, .status = 201, .begin = begin_add},
     {GN_HTTP_GET, "/v1/folders/{folder}", "Compare a folder with its members, and get its state",
      GN_RPC_PLAIN(folder_status, folder_id_json, folder_json)},
@@ -145,7 +147,8 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
      .op = GN_RPC_OP(folder_restore), .request = restore_json, .response = restored_json, .begin = begin_restore},
     {GN_HTTP_GET, "/v1/folders/{folder}/trash", "List the files in a folder's trash",
      GN_RPC_PLAIN(folder_trash, folder_id_json, trash_json)},
-    {GN_HTTP_POST, "/v1/folders/{folder}/tickets", "Create a ticket that lets another node join a folder",
+    {GN_HTTP_POST, "/v1/folders/{folder}/tickets",
+     "Create a ticket that lets another node join a folder. Anyone who has the ticket can read all files",
      GN_RPC_PLAIN(folder_invite, invite_json, ticket_json), .status = 201},
     {GN_HTTP_GET, "/v1/folders/{folder}/writers", "List the writers of a folder",
      GN_RPC_PLAIN(folder_writers, folder_id_json, writers_json)},

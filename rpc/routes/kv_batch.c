@@ -122,7 +122,9 @@ static void on_page(struct gn_rpc_task *t, const void *result)
 }
 
 const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
-    {GN_HTTP_POST, "/v1/kv/{space}", "Write and delete several keys in one commit, all or nothing",
+    {GN_HTTP_POST, "/v1/kv/{space}",
+     "Write and delete several keys in one commit, all or nothing. Only members can read the keys, unless the space is "
+     "public",
      .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_batch), .request = batch_json,
      .json_max = GN_API_KV_BATCH_BYTES, .response = batch_result_json, .begin = begin_batch},
     {GN_HTTP_GET, "/v1/spaces/{space}/entries", "List the keys of a replicated space with their values",

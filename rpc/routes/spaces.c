@@ -108,11 +108,14 @@ static void begin_revoke(struct gn_rpc_task *t, void *request)
 const struct gn_rpc_route gn_rpc_spaces_routes[] = {
     {GN_HTTP_GET, "/v1/spaces", "List the spaces that this node replicates", .right = GN_RPC_RIGHT_ANY,
      GN_RPC_PLAIN(spaces, gn_json_none, spaces_json), .on_result = on_listed},
-    {GN_HTTP_POST, "/v1/spaces", "Create a replicated space, or join a space with a ticket", .op = GN_RPC_OP(space_new),
-     .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
+    {GN_HTTP_POST, "/v1/spaces",
+     "Create a replicated space, or join a space with a ticket. Only members can read a space, unless it is public",
+     .op = GN_RPC_OP(space_new), .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
     {GN_HTTP_DELETE, "/v1/spaces/{space}", "Leave a space and delete the local replica",
      GN_RPC_PLAIN(space_leave, space_id_json, gn_json_none), .status = 204},
-    {GN_HTTP_POST, "/v1/spaces/{space}/tickets", "Create a ticket that lets another node join a space",
+    {GN_HTTP_POST, "/v1/spaces/{space}/tickets",
+     "Create a ticket that lets another node join a space. Anyone who has the ticket can read the space, unless the "
+     "ticket is storage-only",
      GN_RPC_PLAIN(space_export, export_json, ticket_json), .status = 201},
     {GN_HTTP_GET, "/v1/spaces/{space}/writers", "List the writers of a space", .right = GN_RPC_RIGHT_SPACE_READ,
      GN_RPC_PLAIN(space_writers, space_id_json, writers_json)},

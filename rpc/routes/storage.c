@@ -59,7 +59,7 @@ const struct gn_rpc_route gn_rpc_storage_routes[] = {
     {GN_HTTP_POST, "/v1/files/{root}/pin", "Pin a file so that it is never evicted, or unpin the file",
      GN_RPC_PLAIN(file_pin, pin_json, gn_rpc_file_json)},
     {GN_HTTP_POST, "/v1/files/{root}/public",
-     "Start or stop announcing a file's content id, which lets any node fetch the file",
+     "Start or stop announcing a file's content id. Any node of the network can fetch an announced file",
      GN_RPC_PLAIN(file_set_public, set_public_json, gn_rpc_file_json)},
     {GN_HTTP_POST, "/v1/storage/clean", "Delete the least recently used downloads that other nodes still provide",
      GN_RPC_PLAIN(files_clean, clean_json, cleaned_json)},

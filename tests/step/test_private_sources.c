@@ -151,6 +151,45 @@ static void candidates_that_waited_while_their_bucket_filled_are_not_pinged(void
     script_end(&s);
 }
 
+/* Returns true if a lookup queries the address `offered` after a peer at `source` has returned it. */
+static bool is_queried(const struct gn_addr *offered, const struct gn_addr *source)
+{
+    struct script s;
+    struct gn_msg_reply r = {.status = GN_MSG_OK, .contacts_len = 1};
+    struct gn_command c = {.type = GN_CMD_FIND, .target = script_peer(2).id};
+    bool queried = false;
+
+    script_begin_at(&s, GN_MODE_CLIENT, &home);
+    hear(&s, source, &home);
+    s.done = false;
+    s.sent_len = 0;
+    script_command(&s, &c);
+    r.contacts[0] = (struct gn_contact){.id = c.target, .addr = *offered};
+    script_answer(&s, &s.sent[0], &r);
+    for (size_t i = 0; i < s.sent_len; i++) {
+        queried = queried || gn_addr_eq(&s.sent[i].to.addr, offered);
+    }
+    script_end(&s);
+    return queried;
+}
+
+static void a_lookup_queries_private_addresses_only_from_local_peers(void **state)
+{
+    const struct gn_addr lan = {.family = GN_ADDR_V4, .ip = {192, 168, 1, 6}, .port = 4000};
+    const struct gn_addr router = {.family = GN_ADDR_V4, .ip = {192, 168, 1, 1}, .port = 53};
+    const struct gn_addr local = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}, .port = 4001};
+    const struct gn_addr service = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}, .port = 11211};
+    const struct gn_addr outside = {.family = GN_ADDR_V4, .ip = {99, 8, 7, 6}, .port = 4000};
+
+    (void)state;
+    assert_true(is_queried(&outside, &stranger));
+    assert_false(is_queried(&router, &stranger));
+    assert_false(is_queried(&service, &stranger));
+    assert_true(is_queried(&router, &lan));
+    assert_false(is_queried(&service, &lan));
+    assert_true(is_queried(&service, &local));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -158,6 +197,7 @@ int main(void)
         cmocka_unit_test(a_private_source_has_no_limit_on_a_private_network),
         cmocka_unit_test(a_node_on_loopback_needs_nobody_to_tell),
         cmocka_unit_test(candidates_that_waited_while_their_bucket_filled_are_not_pinged),
+        cmocka_unit_test(a_lookup_queries_private_addresses_only_from_local_peers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

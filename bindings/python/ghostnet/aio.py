@@ -216,7 +216,10 @@ class Space:
 
     async def put(self, key: str, value: bytes | str, *, ttl: int | None = None, if_version: int | None = None,
                   wait: int | None = None, timeout: int | None = None) -> Written:
-        """Sets a key, and returns when the write is on disk."""
+        """Sets a key, and returns when the write is on disk.
+
+        Any node of the network can read the keys of the space "own".
+        """
         request = Request("PUT", "/v1/kv/{space}/{key}", self.id, key, query={"ttl": ttl, "wait": wait, "timeout": timeout},
                           headers=_condition(if_version), body=_to_bytes(value))
         return decode(Written, await self._http.call(request))
@@ -230,7 +233,10 @@ class Space:
 
     async def batch(self, operations: Iterable[Put | Delete], *, wait: int | None = None,
                     timeout: int | None = None) -> list[int]:
-        """Applies up to 4,096 operations to the local replica, either all or none. Returns the new versions."""
+        """Applies up to 4,096 operations to the local replica, either all or none. Returns the new versions.
+
+        Only members can read the keys, unless the space is public.
+        """
         encoded = []
         for operation in operations:
             fields: dict[str, Any] = {"key": operation.key, "if_version": operation.if_version}
@@ -244,7 +250,10 @@ class Space:
         return list((await self._http.call(request))["versions"])
 
     async def hold(self, key: str, value: bytes | str, *, ttl: int | None = None, if_version: int | None = None) -> Hold:
-        """Sets a key that exists until the returned Hold is closed. If the node stops, the key expires after `ttl`."""
+        """Sets a key that exists until the returned Hold is closed. If the node stops, the key expires after `ttl`.
+
+        Any node of the network can read the keys of the space "own".
+        """
         connection = await self._http.stream(Request("PUT", "/v1/kv/{space}/{key}", self.id, key, query={"hold": 1, "ttl": ttl},
                                                      headers=_condition(if_version), body=_to_bytes(value)))
         try:
@@ -296,7 +305,10 @@ class Space:
         await self._http.call(Request("POST", "/v1/spaces/{space}/offline", self.id))
 
     async def ticket(self, right: Literal["read", "write", "owner", "keep"] = "read", *, name: str | None = None) -> str:
-        """Returns a secret with which another node can join the space. `name` labels a new writer."""
+        """Returns a secret with which another node can join the space. `name` labels a new writer.
+
+        Anyone who has the ticket can read the space, unless `right` is "keep".
+        """
         request = Request("POST", "/v1/spaces/{space}/tickets", self.id, body={"right": right, "name": name})
         return str((await self._http.call(request))["ticket"])
 
@@ -337,7 +349,10 @@ class Folder:
         return _folder_info(await self._http.call(Request("GET", "/v1/folders/{folder}", self.id)))
 
     async def ticket(self, *, write: bool = False, name: str | None = None) -> str:
-        """Returns a secret with which another node can join the folder. `name` labels a new writer."""
+        """Returns a secret with which another node can join the folder. `name` labels a new writer.
+
+        Anyone who has the ticket can read all files of the folder.
+        """
         request = Request("POST", "/v1/folders/{folder}/tickets", self.id, body={"write": write, "name": name})
         return str((await self._http.call(request))["ticket"])
 
@@ -420,7 +435,10 @@ class Client:
     # ---- Values ----
 
     async def put(self, value: bytes | str, *, ttl: int | None = None, wait: int | None = None) -> str:
-        """Stores up to 64 KiB in the DHT and returns the key, which is the hash of the value."""
+        """Stores up to 64 KiB in the DHT and returns the key, which is the hash of the value.
+
+        Any node of the network can read the value.
+        """
         request = Request("POST", "/v1/records", query={"ttl": ttl, "wait": wait}, body=_to_bytes(value))
         return str((await self._http.call(request))["key"])
 
@@ -438,7 +456,10 @@ class Client:
         return Space(self, id)
 
     async def create_space(self, name: str | None = None, *, public: bool = False, sealed: bool = False) -> Space:
-        """Creates a replicated space. `public` also publishes its keys in the DHT, and `sealed` encrypts them."""
+        """Creates a replicated space. `public` also publishes its keys in the DHT, and `sealed` encrypts them.
+
+        Only members can read the space, unless it is public.
+        """
         request = Request("POST", "/v1/spaces", body={"name": name, "public": public, "sealed": sealed})
         return self.space((await self._http.call(request))["id"])
 
@@ -488,6 +509,7 @@ class Client:
         """Shares a file or folder without copying it. Other nodes download it with the `link` of the result.
 
         With `to`, only the peers with these names or complete ids can download the content.
+        Without `to`, anyone who has the link can download the content.
         """
         body = {**_path_fields(path), **({} if to is None else {"to": _peer_list(to)})}
         request = Request("POST", "/v1/files", body=body)
@@ -498,7 +520,10 @@ class Client:
         return decode(File, line["result"])
 
     async def upload(self, name: str, content: bytes | str, *, to: Iterable[str] | None = None) -> File:
-        """Stores `content` in the node's data folder and shares it as a file called `name`. See `share` for `to`."""
+        """Stores `content` in the node's data folder and shares it as a file called `name`. See `share` for `to`.
+
+        Without `to`, anyone who has the link can download the content.
+        """
         query = {"name": name, **({} if to is None else {"to": ",".join(_peer_list(to))})}
         return decode(File, await self._http.call(Request("POST", "/v1/files", query=query, body=_to_bytes(content))))
 
@@ -515,6 +540,7 @@ class Client:
         `only` selects a part of a folder by gitignore-style patterns. Raises NotFound if a pattern matches nothing.
         Raises Timeout if no data arrives for `timeout` seconds. The node continues the download after a timeout, an
         interrupt or a cancelled task. Use `cancel_transfer` to end the download and delete its partial data.
+        Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
         body = {"link": link, "overwrite": overwrite, "only": _patterns(only),
                 **({} if path is None else _path_fields(path))}
@@ -534,7 +560,10 @@ class Client:
 
     async def start_fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False,
                           only: str | Iterable[str] | None = None) -> Transfer:
-        """Starts a download like `fetch`, and returns immediately. `read_file` works while the download runs."""
+        """Starts a download like `fetch`, and returns immediately. `read_file` works while the download runs.
+
+        Anyone who has the link can then download the content from this node too, unless the link is restricted.
+        """
         body = {"link": link, "overwrite": overwrite, "only": _patterns(only),
                 **({} if path is None else _path_fields(path))}
         return decode(Transfer, await self._http.call(Request("POST", "/v1/transfers", body=body)))
@@ -586,7 +615,10 @@ class Client:
         return decode(File, await self._http.call(request))
 
     async def set_public(self, link: str, public: bool = True) -> File:
-        """Sets whether the content id is announced, which lets nodes without the link download the content."""
+        """Sets whether the content id is announced, which lets nodes without the link download the content.
+
+        Any node of the network can download announced content.
+        """
         request = Request("POST", "/v1/files/{root}/public", _content_id(link), body={"public": public})
         return decode(File, await self._http.call(request))
 
@@ -609,11 +641,17 @@ class Client:
         return Folder(self, id)
 
     async def add_folder(self, path: Path) -> Folder:
-        """Starts to sync a directory. Requires the node's socket."""
+        """Starts to sync a directory. Requires the node's socket.
+
+        Anyone who has a ticket of the folder can read its files.
+        """
         return self.folder((await self._http.call(Request("POST", "/v1/folders", body=_path_fields(path))))["id"])
 
     async def join_folder(self, ticket: str, path: Path) -> Folder:
-        """Joins a synced folder, and merges it with the files at `path` in the background. Requires the node's socket."""
+        """Joins a synced folder, and merges it with the files at `path` in the background. Requires the node's socket.
+
+        Anyone who has a ticket of the folder can read its files.
+        """
         request = Request("POST", "/v1/folders", body={**_path_fields(path), "ticket": ticket})
         return self.folder((await self._http.call(request))["id"])
 
@@ -624,7 +662,10 @@ class Client:
     # ---- Topics ----
 
     async def publish(self, topic: str, data: bytes | str) -> int:
-        """Sends up to 16 KiB to a topic. Returns the number of neighbours that received it, or 0 if none is subscribed."""
+        """Sends up to 16 KiB to a topic. Returns the number of neighbours that received it, or 0 if none is subscribed.
+
+        Any node of the network can read the message.
+        """
         return int((await self._http.call(Request("POST", "/v1/topics/{topic}", topic, body=_to_bytes(data))))["neighbours"])
 
     async def subscribe(self, topic: str) -> Stream[Message]:
@@ -653,12 +694,16 @@ class Client:
         The service admits the peers in `allow`, the holders of tickets if `tickets` is set, or every peer if `anyone` is set.
         `writer.get_extra_info("peername")` is the caller's id. The stream is closed when the handler returns, and aborted
         if the handler raises an exception.
+        Only the admitted peers can connect.
         """
         body = {"name": service, "accept": True, "allow": allow, "tickets": tickets, "anyone": anyone}
         return Server(await self._http.stream(Request("POST", "/v1/services", body=body)), self._http.stream, handler)
 
     async def service_ticket(self, service: str, name: str = "default", *, ttl: int | None = None) -> str:
-        """Returns the secret ticket called `name` of a service, and creates it if necessary. It expires after `ttl` seconds."""
+        """Returns the secret ticket called `name` of a service, and creates it if necessary. It expires after `ttl` seconds.
+
+        Anyone who has the ticket can connect.
+        """
         request = Request("POST", "/v1/services/{service}/tickets", service, body={"name": name, "ttl_s": ttl})
         return str((await self._http.call(request))["ticket"])
 

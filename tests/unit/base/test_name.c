@@ -161,6 +161,19 @@ static void any_name_can_be_made_safe(void **state)
     assert_int_equal(strlen(out), 254); /* not in the middle of a character */
 }
 
+static void unsafe_characters_are_masked(void **state)
+{
+    /* U+202E, the C1 control U+009B, a lone byte 0x9b and ESC are unsafe. The accented letter is not. */
+    const char unsafe[] = {'a', '\xe2', '\x80', '\xae', '\xc2', '\x9b', '\x9b', '\x1b', '\xc3', '\xa9', '\n', '\t', 0};
+    char text[sizeof unsafe];
+    (void)state;
+    memcpy(text, unsafe, sizeof text);
+    gn_name_mask(text, true);
+    assert_string_equal(text, "a???????\xc3\xa9\n\t");
+    gn_name_mask(text, false);
+    assert_string_equal(text, "a???????\xc3\xa9??");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +184,7 @@ int main(void)
         cmocka_unit_test(escaping_can_be_undone_for_any_bytes),
         cmocka_unit_test(broken_escapes_are_refused),
         cmocka_unit_test(any_name_can_be_made_safe),
+        cmocka_unit_test(unsafe_characters_are_masked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 /* tests/unit/overlay/test_kv_entry.c - entries, versions, grants, tickets: what is kept, and what is refused and why.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "overlay/spaces/ticket.h"
@@ -208,6 +209,21 @@ static void a_ticket_survives_a_shell_without_quotes(void **state)
     assert_memory_equal(&again, &t, sizeof t);
 }
 
+static void a_ticket_carries_only_a_valid_name(void **state)
+{
+    static const char *const names[][2] = {
+        {"Team-2.x_y", "Team-2.x_y"}, {"a%20b", ""}, {"a/b", ""}, {"abcdefghijklmnopqrstuvwxyz0123456", ""}};
+    static struct gn_kv_ticket t;
+    char text[GN_KV_TICKET_MAX + 1U];
+    (void)state;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        gn_kv_ticket_print(text, &(struct gn_kv_ticket){.space = {{1}}});
+        (void)snprintf(text + strlen(text), 64, ",name=%s", names[i][0]);
+        assert_int_equal(gn_kv_ticket_parse(&t, text, strlen(text)), GN_OK);
+        assert_string_equal(t.name, names[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +235,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_the_owner_names_writers, setup, teardown),
         cmocka_unit_test_setup_teardown(a_ticket_reads_back, setup, teardown),
         cmocka_unit_test_setup_teardown(a_ticket_survives_a_shell_without_quotes, setup, teardown),
+        cmocka_unit_test(a_ticket_carries_only_a_valid_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,230 @@
+"""slips.py - a forgotten option, a mistyped name or an old ticket does not give private data away."""
+import json
+import os
+import pty
+import re
+import select
+
+from libstreams import Command, Echo, echoes, expose, forward, is_reset
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, run, wait_for
+
+UNSAFE = re.compile("[\x80-\x9f\u202a-\u202e\u2066-\u2069]")
+
+
+def ok(node, *args, **how):
+    result = node.cli(*args, **how)
+    check(result.returncode == 0, f"{args}: exit {result.returncode}, {result.stderr!r}")
+    return result.stdout.decode().strip(), result.stderr.decode()
+
+
+def write(path, text):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w") as file:
+        file.write(text)
+    return path
+
+
+def on_terminal(node, *args, answer=b"", stdin=None):
+    """Runs a command with a controlling terminal, types `answer`, and returns the exit code and the screen's text."""
+    pid, terminal = pty.fork()
+    if pid == 0:
+        if stdin:
+            os.dup2(os.open(stdin, os.O_RDONLY), 0)
+        os.execv(PROGRAM, [PROGRAM, "--data-dir", node.dir, *args])
+    os.write(terminal, answer)
+    screen = b""
+    try:
+        while select.select([terminal], [], [], 30 * PATIENCE)[0] and (data := os.read(terminal, 65536)):
+            screen += data
+    except OSError:  # Linux reports the end of a terminal's output as EIO.
+        pass
+    code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+    os.close(terminal)
+    return code, screen.decode()
+
+
+def own_keys(node):
+    return [entry["key"] for entry in node.json("GET", "/v1/kv/own")["entries"]]
+
+
+def a_start_without_the_network_key_is_refused():
+    with Swarm() as swarm:
+        first, second = (os.path.join(swarm.dir, name) for name in ("first.key", "second.key"))
+        for key in first, second:
+            check(run("network", "new-key", key).returncode == 0, "no key was created")
+        node, member = swarm.start(2, ["--network", "team", "--network-key", first])
+        ok(node, "kv", "put", "mine", "private")
+        ok(member, "kv", "put", "hers", "private", "--wait", "2")
+        space = ok(node, "kv", "space", "new")[0]
+        check("network key  in use" in ok(node, "status")[0], "status does not show the key")
+        member.stop()
+        node.kill()
+
+        plain = ("run", "--listen", "127.0.0.1:0")
+        for options in ((), ("--network", "team")):
+            result = node.cli(*plain, *options)
+            check(result.returncode == 6 and f"--network 'team' --network-key '{first}'" in result.stderr.decode(), result.stderr)
+        check(node.cli(*plain, "--network-key", first, "--no-network-key").returncode == 2, "conflicting options were accepted")
+
+        node.options = ["--network-key", second]
+        check(own_keys(node.start().wait_ready()) == ["mine"], "changing the key has lost a record")
+        node.stop()
+        check(second in node.cli(*plain).stderr.decode(), "the advice names the old key")
+
+        node.options = ["--no-network-key"]
+        node.start().wait_ready()
+        check(node.json("GET", "/v1/node")["network_key"] is False, "the node still reports a key")
+        check([s["id"] for s in node.json("GET", "/v1/spaces")["spaces"]] == [space], "leaving has deleted a space")
+        stranger = Node(swarm, 2, ["--bootstrap", node.address]).start().wait_ready()
+        for owner, key in (node, "mine"), (member, "hers"):
+            check(stranger.cli("kv", "get", key, "--space", owner.id).returncode == 3, f"a stranger has read '{key}'")
+        node.stop()
+        node.options = []
+        node.start().wait_ready()
+
+
+def an_unknown_space_name_is_questioned():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        check("warning" not in ok(node, "kv", "put", "before/spaces", "v")[1], "a node without spaces has warned")
+        ok(node, "kv", "space", "new", "--name", "team")
+        env = write(os.path.join(swarm.dir, "app.env"), "PASSWORD=secret\n")
+        for args, stdin in ((("put", "taem/x", "v"), None), (("put", "taem/x"), env), (("put", "/x", "v"), None),
+                            (("put", "taem/x", "v", "--hold"), None), (("import", env), None), (("import",), env),
+                            (("put", "--from", env), None)):
+            code, screen = on_terminal(node, "kv", *args, answer=b"\n", stdin=stdin)
+            check(code == 6 and "[y/N]" in screen and "any node of the network can read" in screen, f"{args}: {code} {screen!r}")
+        check(own_keys(node) == ["before/spaces"], "a declined write was stored")
+
+        check(on_terminal(node, "kv", "put", "agreed/x", "v", answer=b"y\n")[0] == 0, "a confirmed write has failed")
+        for args in (("put", "meant/x", "v", "--space", "own"), ("import", env, "--space", "own"), ("put", "Team/x", "v"),
+                     ("put", "plain", "v")):
+            code, screen = on_terminal(node, "kv", *args)
+            check(code == 0 and "warning" not in screen, f"{args}: {code} {screen!r}")
+        for options in ((), ("-q",), ("--json",)):
+            check("'script' is not the name of a space" in ok(node, "kv", "put", "script/x", "v", *options)[1], f"{options}: silent")
+        check(own_keys(node) == ["PASSWORD", "agreed/x", "before/spaces", "meant/x", "plain", "script/x"], own_keys(node))
+
+
+def the_former_name_of_a_space_is_refused():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        for name in "renamed", "unnamed", "left":
+            ok(node, "kv", "space", "new", "--name", name)
+        ok(node, "kv", "space", "name", "current", "renamed")
+        ok(node, "kv", "space", "unname", "unnamed")
+        ok(node, "kv", "space", "leave", "left")
+        node.kill()
+        node.start().wait_ready()
+        for args in (("put", "renamed/x", "v"), ("put", "UNNAMED/x", "v"), ("put", "left/x", "v"), ("export", "renamed/")):
+            result = node.cli("kv", *args)
+            check(result.returncode == 2 and b"former name" in result.stderr, f"{args}: {result.stderr!r}")
+        check(b"the space current" in node.cli("kv", "get", "renamed/x").stderr, "the current name is not given")
+        ok(node, "kv", "put", "left/x", "v", "--space", "own")
+        ok(node, "kv", "space", "name", "renamed", "current")
+        ok(node, "kv", "put", "renamed/x", "v")
+        check(own_keys(node) == ["left/x"], own_keys(node))
+        check([n["name"] for n in node.json("GET", "/v1/names")["former"]] == ["unnamed", "left", "current"], "wrong former names")
+
+
+def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
+    with Swarm() as swarm:
+        owner, member = swarm.start(2)
+        ok(member, "kv", "put", "Prefix/x", "v")
+        ok(member, "kv", "space", "new", "--name", "former")
+        ok(member, "kv", "space", "name", "taken", "former")
+
+        def ticket(name):
+            return ok(owner, "kv", "space", "export", ok(owner, "kv", "space", "new", "--name", name)[0], "--write")[0]
+
+        def name_of(space):
+            return next(s.get("name") for s in member.json("GET", "/v1/spaces")["spaces"] if s["id"] == space)
+
+        check(member.json("POST", "/v1/spaces", {"ticket": ticket("vault")})["name"] == "vault", "the name was not adopted")
+        ok(member, "kv", "put", "vault/password", "v", "--wait", "2")
+        check(ok(owner, "kv", "get", "vault/password")[0] == "v" and own_keys(member) == ["Prefix/x"], "the key is not in the space")
+        for name in "prefix", "former", "taken":
+            space, said = ok(member, "kv", "space", "join", ticket(name))
+            check(name_of(space) is None and f"calls this space '{name}'" in said, f"{name}: {said!r}")
+        again = ticket("theirs")
+        for options in ("--name", "mine"), ():
+            check(name_of(ok(member, "kv", "space", "join", again, *options)[0]) == "mine", "the ticket has replaced the user's name")
+        for index, unusable in enumerate(("taken", "Bob Smith")):
+            space, said = ok(member, "kv", "space", "join", ticket(f"space{index}"), "--name", unusable)
+            check(name_of(space) == f"space{index}" and "is ignored" in said, said)
+
+
+def the_ticket_of_a_pipe_ends_with_the_pipe():
+    with Swarm() as swarm:
+        alice, bob = swarm.start(2)
+        echo = Echo()
+
+        def offer(text):
+            with open(write(os.path.join(swarm.dir, text), text)) as data:
+                command = Command(alice, "pipe", "--listen", "data", "--ticket", stdin=data).says("waiting")
+            return command, re.search(r"ghostservice:\S+", command.read("err"))[0]
+
+        def withdrawn():
+            wait_for("the end of the service", lambda: not alice.json("GET", "/v1/streams")["services"])
+
+        with expose(alice, "data", echo.target, "--ticket") as command:
+            exposed, invited = command.line, ok(alice, "streams", "--invite", "data", "bob")[0]
+        withdrawn()
+        used = [exposed]
+        for text in "abandoned", "first", "second":
+            command, ticket = offer(text)
+            with command:
+                for old in used:
+                    check(bob.cli("pipe", old, "--recv-only").returncode == 6, f"an old ticket opens the transfer '{text}'")
+                if text != "abandoned":
+                    check(ok(bob, "pipe", invited if text == "second" else ticket, "--recv-only")[0] == text, "wrong data")
+            used.append(ticket)
+            withdrawn()
+        with expose(alice, "data", echo.target, "--ticket"):
+            check([bob.cli("pipe", ticket, stdin=b"x").returncode for ticket in (invited, *used)] == [0, 0, 6, 6, 6], "wrong tickets")
+
+
+def removing_the_last_rule_closes_a_permanent_service():
+    with Swarm() as swarm:
+        server, laptop = swarm.start(2)
+        line = f"[expose]\nservice = ssh {Echo().target}"
+        settings = write(os.path.join(server.dir, "config.ini"), f"{line} allow={laptop.id}\n")
+        ok(server, "config", "reload")
+        with forward(laptop, "0", server.address, "ssh") as command, command.connect() as session:
+            check(echoes(session), "the allowed peer has no access")
+            write(settings, f"{line}\n[node]\nmistake = 1\n")
+            check(b"previous access rules" in server.cli("config", "reload").stderr, "a failed reload does not mention the old rules")
+            write(settings, f"{line}\n")
+            ok(server, "config", "reload")
+            check(is_reset(session), "the open stream has survived")
+        server.stop()
+        server.start().wait_ready()
+        check(laptop.cli("pipe", server.address, "ssh", stdin=b"x").returncode == 6, "the service admits a peer")
+        check("allows nobody" in ok(server, "streams")[0], "the listing does not say that the service is closed")
+
+
+def text_from_peers_cannot_control_the_terminal():
+    with Swarm() as swarm:
+        node, other = swarm.start(2)
+        name, key = "photo\u202egpj.exe", "key\u202e\u009b31m"
+        root = os.path.dirname(write(os.path.join(swarm.dir, "root\u2066", name), "x"))
+        link = ok(other, "share", root)[0]
+        space = ok(node, "kv", "space", "new")[0]
+        ok(node, "kv", "put", key, key, "--space", space)
+        ok(node, "kv", "space", "export", space, "--write", "--name", key)
+        folder = ok(node, "folder", "add", root)[0]
+        for args in (("ls", link), ("kv", "list", "--space", space), ("kv", "space", "writers", space), ("folder", "list"),
+                     ("folder", "status", folder), ("peers", "name", key, other.id)):
+            for options in ((), ("--json",)):
+                screen = on_terminal(node, *args, *options)[1]
+                check(screen and not UNSAFE.search(screen), f"{args} {options}: {screen!r}")
+        check(json.loads(ok(node, "kv", "list", "--space", space, "--json")[0])["key"] == key, "JSON has changed the key")
+        check(ok(node, "kv", "get", key, "--space", space)[0] == key, "the value is not printed unchanged")
+        with Command(node, "kv", "watch", "--space", space, "--after", "0") as watch:
+            check(not UNSAFE.search(watch.line), watch.line)
+
+
+if __name__ == "__main__":
+    main(a_start_without_the_network_key_is_refused, an_unknown_space_name_is_questioned, the_former_name_of_a_space_is_refused,
+         a_joining_node_adopts_the_name_unless_it_has_another_meaning, the_ticket_of_a_pipe_ends_with_the_pipe,
+         removing_the_last_rule_closes_a_permanent_service, text_from_peers_cannot_control_the_terminal)
