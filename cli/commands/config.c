@@ -8,6 +8,7 @@
 #include "cli/commands/cmd.h"
 #include "node/config/saved_limits.h"
 #include "node/config/validate.h"
+#include "node/streams/spec.h"
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
@@ -100,6 +101,16 @@ static enum gn_err check_combinations(const struct gn_config *config, const char
     return err;
 }
 
+static void warn_about_closed_services(const struct gn_cli *cli, const struct gn_config *config, const char *file)
+{
+    char why[GN_SPEC_WHY_MAX];
+    struct gn_service_spec spec;
+    for (size_t i = 0; i < gn_config_len(config, GN_CONF_EXPOSE); i++)
+        if (gn_spec_service_line(&spec, why, gn_config_text_at(config, GN_CONF_EXPOSE, i), NULL) == GN_OK &&
+            gn_spec_check_admits(why, &spec))
+            gn_cli_say(cli, "%s: warning: the service '%s' has no access rule, and admits nobody", file, spec.name);
+}
+
 static int cmd_config_check(struct gn_cli *cli)
 {
     struct gn_config config;
@@ -116,6 +127,7 @@ static int cmd_config_check(struct gn_cli *cli)
     enum gn_err err = gn_config_read_file(&config, file, errors);
     if ((!err || err == GN_E_INVALID) && check_combinations(&config, file, errors))
         err = GN_E_INVALID;
+    warn_about_closed_services(cli, &config, file);
     gn_config_fini(&config);
     if (errors != stderr)
         (void)fclose(errors);

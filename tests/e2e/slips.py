@@ -195,6 +195,7 @@ def removing_the_last_rule_closes_a_permanent_service():
             write(settings, f"{line}\n[node]\nmistake = 1\n")
             check(b"previous access rules" in server.cli("config", "reload").stderr, "a failed reload does not mention the old rules")
             write(settings, f"{line}\n")
+            check("admits nobody" in ok(server, "config", "check", settings)[1], "config check does not warn")
             ok(server, "config", "reload")
             check(is_reset(session), "the open stream has survived")
         server.stop()

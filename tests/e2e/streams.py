@@ -233,7 +233,7 @@ def settings_make_services_permanent_and_curl_works():
             fails(server.cli("streams", "--revoke", "echo", client.id), 6, "config reload")
             for node in (server, client):
                 succeeds(node.cli("config", "reload"))
-            for wrong in ("service = x 1", "service = x 1 allow=abcdef", "service = web 1 anyone"):
+            for wrong in ("service = x 1 anyone ticket", "service = x 1 allow=abcdef", "service = web 1 anyone"):
                 configure(server, f"{services}{server.id}\n{wrong}\n")
                 check(server.cli("config", "reload").returncode != 0, f"accepted: {wrong}")
             check(echoes(conn), "a reload without a valid change ended the stream")

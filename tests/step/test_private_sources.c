@@ -155,19 +155,19 @@ static void candidates_that_waited_while_their_bucket_filled_are_not_pinged(void
 static bool is_queried(const struct gn_addr *offered, const struct gn_addr *source)
 {
     struct script s;
-    struct gn_msg_reply r = {.status = GN_MSG_OK, .contacts_len = 1};
-    struct gn_command c = {.type = GN_CMD_FIND, .target = script_peer(2).id};
+    struct gn_command c = {.type = GN_CMD_BOOTSTRAP, .contact = {.id = script_peer(1).id, .addr = *source}};
     bool queried = false;
 
     script_begin_at(&s, GN_MODE_CLIENT, &home);
-    hear(&s, source, &home);
-    s.done = false;
-    s.sent_len = 0;
     script_command(&s, &c);
-    r.contacts[0] = (struct gn_contact){.id = c.target, .addr = *offered};
-    script_answer(&s, &s.sent[0], &r);
     for (size_t i = 0; i < s.sent_len; i++) {
+        struct gn_msg_reply r = {.status = GN_MSG_OK, .contacts_len = 1};
+
+        r.contacts[0] = (struct gn_contact){.id = script_peer(2).id, .addr = *offered};
         queried = queried || gn_addr_eq(&s.sent[i].to.addr, offered);
+        if (s.sent[i].open && gn_addr_eq(&s.sent[i].to.addr, source)) {
+            script_answer(&s, &s.sent[i], &r);
+        }
     }
     script_end(&s);
     return queried;
