@@ -803,12 +803,8 @@ void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, co
     }
     gn_book_expect(k->book, reply->contacts, reply->contacts_len);
     prefetch_last(k, l, (unsigned)reply->contacts_len); /* The new contacts may evict the farthest nodes. */
-    /* A remote peer must not be able to direct queries at the hosts of this node's LAN, or at its loopback ports. */
-    const struct gn_addr source = contact_at(k, l, slot)->addr;
     for (size_t i = 0; i < reply->contacts_len; i++) {
-        if (gn_addr_is_in_scope(&reply->contacts[i].addr, &source)) {
-            answer.closer += lookup_list_add_contact(k, l, &reply->contacts[i], &o);
-        }
+        answer.closer += lookup_list_add_contact(k, l, &reply->contacts[i], &o);
     }
     answer.rtt_us = gn_time_sub(k->now, call->sent_at);
     enum gn_hop_status status = late ? GN_HOP_LATE : GN_HOP_ANSWERED;
