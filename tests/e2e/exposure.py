@@ -31,7 +31,8 @@ ROUTES = {
     "NEEDS_OPTION": "post /v1/services",
     "LOCAL": """get *, delete *, post /v1/dht/*, post /v1/limits, put /v1/names/{name}, post /v1/node/*, post /v1/config/reload,
         post /v1/backup, post /v1/passes, post /v1/peers*, post /v1/connect, post /v1/qr, post /v1/files/{root}/pin, post /v1/storage/*,
-        post /v1/forwards, post /v1/tokens, post /v1/folders/{folder}/pause, post /v1/folders/{folder}/resume,
+        post /v1/forwards, post /v1/tokens, post /v1/spaces/{space}/offline,
+        post /v1/folders/{folder}/pause, post /v1/folders/{folder}/resume,
         post /v1/folders/{folder}/confirm, post /v1/folders/{folder}/restore, post /v1/folders/{folder}/scan,
         post /v1/folders/{folder}/check""",
 }
@@ -39,7 +40,7 @@ FUNCTIONS = {
     "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, space_create, space_ticket, share, fetch, publish, listen, service_ticket""",
     "LOCAL": """new, close, join, address, get, get_status, space_join, space_leave, space_list, space_revoke, set_name, kv_get, kv_delete,
         kv_list, kv_watch, watch_next, unshare, subscribe, unsubscribe, topic_neighbours, dial, accept, stream_result, service_revoke_*,
-        fd, next_ready, op_*""",
+        space_wait, space_work_offline, fd, next_ready, op_*""",
 }
 METHODS = {
     "TELLS": """Client.put, Client.publish, Client.share, Client.upload, Client.fetch, Client.start_fetch, Client.set_public,
@@ -49,7 +50,8 @@ METHODS = {
         Client.get, Client.join, Client.join_space, Client.list_folder, Client.names, Client.open_stream, Client.peers, Client.pin,
         Client.read_file, Client.remove_name, Client.revoke_*, Client.set_name, Client.space, Client.spaces, Client.status,
         Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.entries,
-        Space.entry, Space.get, Space.keys, Space.leave, Space.revoke, Space.watch, Space.writers, Folder.confirm, Folder.leave,
+        Space.entry, Space.get, Space.keys, Space.leave, Space.revoke, Space.wait_synced, Space.watch, Space.work_offline,
+        Space.writers, Folder.confirm, Folder.leave,
         Folder.pause, Folder.restore, Folder.resume, Folder.revoke, Folder.status, Folder.trash, Folder.writers""",
 }
 
