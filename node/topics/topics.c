@@ -15,6 +15,10 @@
 
 /* The lifetime of a membership record. It is short so that departed members soon disappear. */
 #define GN_TOPICS_ANNOUNCE_FOR_S 3600U
+/* The lifetime of the record of a node that only publishes and has found no subscriber. It covers twice LINGER. */
+#define ANNOUNCE_BRIEFLY_S 150U
+/* How long a topic stays joined without subscribers, so that peers can still request recent messages. */
+#define LINGER GN_SECONDS(60)
 /* Rate and burst limits for publishing. Receivers drop a publisher's messages above 1,000 per second, or above a
  * burst of 8,000. These lower limits leave a margin for messages that are delayed and then arrive together. */
 #define PUBLISH_PER_S 900U
@@ -28,6 +32,10 @@ struct gn_topics_found {
     bool responded, silent;
 };
 
+/* How this node is listed in the DHT as a member of a topic. A node that publishes once is normally not listed, because
+ * the records of a fleet of such nodes would hide the subscribers for an hour. */
+enum announcement { ANNOUNCED_NOT, ANNOUNCED_BRIEFLY, ANNOUNCED_AS_MEMBER };
+
 struct gn_topics_topic {
     struct gn_list_node node;
     struct gn_id target;
@@ -35,8 +43,9 @@ struct gn_topics_topic {
     size_t subscribers;
     gn_time_us joined_at;
     gn_wall_s joined_wall;
-    gn_time_us keep_until;    /* When to leave the topic if it has no subscribers. */
-    gn_time_us announce_at;   /* When to announce membership again, or GN_TIME_NEVER if no announcement is scheduled. */
+    gn_time_us keep_until;  /* When to leave the topic if it has no subscribers. */
+    gn_time_us announce_at; /* When to announce membership again, or GN_TIME_NEVER if no announcement is scheduled. */
+    enum announcement announcement;
     unsigned announce_failed; /* The number of consecutive failed announcements. */
     bool announced_on_lan;    /* The latest announcement succeeded, but reached no node outside this node's LAN. */
     struct gn_topics_found found[GN_GOSSIP_MEMBERS_MAX];
@@ -234,7 +243,7 @@ static void on_announced(void *data, const struct gn_op_event *ev)
     struct gn_topics *t = op->topics;
     struct gn_topics_topic *topic = t ? topics_find(t, &op->target) : NULL;
     topics_end_op(op);
-    if (!topic)
+    if (!topic || topic->announcement != ANNOUNCED_AS_MEMBER)
         return;
     bool done = !ev->err && ev->stored > 0;
     unsigned doubled = topic->announce_failed < RETRY_DOUBLED_MAX ? topic->announce_failed : RETRY_DOUBLED_MAX;
@@ -250,11 +259,21 @@ static void topics_announce(struct gn_topics *t, struct gn_topics_topic *topic)
                                  .flags = GN_CMDF_BACKGROUND,
                                  .target = topic->target,
                                  .ttl_s = GN_TOPICS_ANNOUNCE_FOR_S};
+    topic->announcement = ANNOUNCED_AS_MEMBER;
     topic->announce_at = GN_TIME_NEVER;
     topic->announced_on_lan = false;
     topics_note_addrs(t);
     if (topics_begin_op(t, &command, on_announced))
         topic->announce_at = gn_time_add(gn_os_clock_now(), RETRY_FIRST);
+}
+
+/* Lists a node that only publishes for a short time, so that a subscriber that starts soon afterwards can find it. */
+static void announce_briefly(struct gn_topics *t, struct gn_topics_topic *topic)
+{
+    const struct gn_command command = {
+        .type = GN_CMD_PROVIDE, .flags = GN_CMDF_BACKGROUND, .target = topic->target, .ttl_s = ANNOUNCE_BRIEFLY_S};
+    if (topic->announcement == ANNOUNCED_NOT && topics_begin_op(t, &command, on_announced) == GN_OK)
+        topic->announcement = ANNOUNCED_BRIEFLY;
 }
 
 /* ---- Searching ---- */
@@ -323,6 +342,8 @@ static void on_found(void *data, const struct gn_op_event *ev)
     struct gn_topics_topic *topic = t ? topics_find(t, &op->target) : NULL;
     if (topic)
         topics_note_found(topic, op->found, op->found_len);
+    if (topic && op->found_len == 0)
+        announce_briefly(t, topic);
     /* Members elsewhere cannot read a record that is stored only on this LAN, so announce again once that can help. */
     if (topic && topic->announced_on_lan && reached_beyond_lan(t, ev))
         topic->announce_at = gn_time_min(topic->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
@@ -348,6 +369,8 @@ static void topics_search(struct gn_topics *t, const struct gn_id *target)
 /* Maximum time that a message waits to be published. It must be less than the 20 s timeout of `ghostnet publish`. */
 #define POST_TIMEOUT GN_SECONDS(18)
 #define PUBLISH_RETRY GN_MS(20) /* The retry interval while neighbours are congested or the rate limit is reached. */
+/* The interval at which a waiting message checks whether the first search has ended. */
+#define SEARCH_POLL GN_MS(250)
 #define POSTS_MAX 1024U
 
 static void end_post(struct gn_topics_post *p, enum gn_err err, size_t neighbours)
@@ -369,12 +392,21 @@ static bool publish_if_due(struct gn_topics_post *p)
     size_t neighbours = gn_gossip_neighbours(t->gossip, &p->target, NULL, 0);
     /* The time to wait for a first neighbour is measured from when the topic was joined. If the node joined long ago
      * and has no neighbours, waiting longer does not help. */
+    struct gn_topics_topic *topic = p->subscription->topic;
     const gn_time_us alone_until =
-        gn_time_add(p->subscription->topic->joined_at, gn_time_min(stretch_timeout(t, NEIGHBOUR_WAIT), POST_TIMEOUT));
+        gn_time_add(topic->joined_at, gn_time_min(stretch_timeout(t, NEIGHBOUR_WAIT), POST_TIMEOUT));
     if (neighbours == 0 && now < alone_until) {
         p->due = alone_until;
         return false;
     }
+    if (neighbours == 0 && !topic->searched && now < p->until) {
+        p->due = gn_time_add(now, SEARCH_POLL);
+        return false;
+    }
+    if (topic->announcement != ANNOUNCED_AS_MEMBER && gn_time_sub(now, topic->joined_at) > LINGER)
+        topics_announce(t, topic);
+    else if (neighbours == 0)
+        announce_briefly(t, topic);
     enum gn_err err = gn_topics_publish(t, &p->target, gn_slice_of(p->bytes, p->len));
     if (err == GN_E_AGAIN && now < p->until) {
         p->due = gn_time_add(now, PUBLISH_RETRY);
@@ -391,10 +423,11 @@ static void on_neighbour(void *data, const struct gn_contact *peer, bool up)
         (void)publish_if_due(data);
 }
 
+static const struct gn_topics_listener post_listener = {.neighbour = on_neighbour};
+
 enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, struct gn_slice name,
                            struct gn_slice data, gn_topics_posted_fn fn, void *user)
 {
-    static const struct gn_topics_listener listener = {.neighbour = on_neighbour};
     *post = NULL;
     if (data.len > GN_GOSSIP_MESSAGE_MAX)
         return GN_E_LIMIT;
@@ -409,7 +442,7 @@ enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, st
     if (data.len > 0)
         memcpy(p->bytes, data.data, data.len);
     gn_topics_target(t, &p->target, name);
-    enum gn_err err = gn_topics_subscribe(t, &p->subscription, &p->target, name, &listener, p);
+    enum gn_err err = gn_topics_subscribe(t, &p->subscription, &p->target, name, &post_listener, p);
     if (err) {
         gn_alloc_free(t->config.alloc, p);
         return err;
@@ -515,8 +548,6 @@ static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topi
     (void)!topics_begin_op(t, &ping, on_duplicate_ping);
 }
 
-/* How long a topic stays joined without subscribers, so that peers can still request recent messages. */
-#define LINGER GN_SECONDS(60)
 #define ISOLATION_CHECK_INTERVAL \
     GN_SECONDS(6) /* Subscribers are notified after a topic has had no neighbour for this long. */
 
@@ -524,7 +555,6 @@ static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topi
 
 static void run_gossip_effect(struct gn_topics *t, const struct gn_gossip_effect *fx)
 {
-    struct gn_topics_topic *topic = NULL;
     switch (fx->type) {
     case GN_GOSSIP_FX_SEND:
         gn_topic_streams_send(&t->streams, &fx->peer, fx->data);
@@ -536,10 +566,7 @@ static void run_gossip_effect(struct gn_topics *t, const struct gn_gossip_effect
         topics_search(t, &fx->topic);
         return;
     case GN_GOSSIP_FX_ANNOUNCE:
-        topic = topics_find(t, &fx->topic);
-        if (topic && fx->on)
-            topics_announce(t, topic);
-        return; /* An announcement is never withdrawn, because its record expires soon. */
+        return; /* A subscription starts the announcement. It is never withdrawn, because its record expires. */
     case GN_GOSSIP_FX_DELIVER:
     case GN_GOSSIP_FX_UP:
     case GN_GOSSIP_FX_DOWN:
@@ -770,6 +797,10 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
     gn_list_push_back(&topic->subscriptions, &s->node);
     topic->subscribers++;
     *out = s;
+    if (listener != &post_listener && topic->announcement != ANNOUNCED_AS_MEMBER) {
+        topics_announce(t, topic);
+        topics_arm(t);
+    }
     if (listener->alone) {
         topic->alone = GN_TOPICS_NOT_ALONE; /* Reset the reason, so that it is reported to the new subscriber too. */
         topic->check_at = gn_time_add(gn_os_clock_now(), ISOLATION_CHECK_INTERVAL);
@@ -812,6 +843,8 @@ void gn_topics_network_changed(struct gn_topics *t)
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_NET_CHANGED};
     GN_LIST_FOR (n, &t->topics) { /* Announce again soon, because the published records contain the old addresses. */
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
+        if (topic->announcement != ANNOUNCED_AS_MEMBER)
+            continue;
         topic->announce_failed = 0;
         topic->announce_at = gn_time_min(topic->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
     }

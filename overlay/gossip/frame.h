@@ -23,6 +23,9 @@
  *
  * A window summarises recent messages. Each sum is the XOR of the message ids of one minute, newest first. `minute`
  * counts from 1970. A member that has just joined sends no sums.
+ *
+ * A WINDOW frame without sums is a catch-up request, and its `minute` is the age of the sender's membership in
+ * milliseconds. Earlier releases ignore the request.
  */
 #ifndef GN_OVERLAY_GOSSIP_FRAME_H
 #define GN_OVERLAY_GOSSIP_FRAME_H

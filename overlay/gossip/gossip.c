@@ -100,7 +100,9 @@ static void reject_stray_frame(struct gn_gossip *g, const struct gn_contact *fro
 static bool exceeds_costly_limit(struct gn_gossip *g, const struct gn_id *peer, const struct gn_gossip_frame *f)
 {
     bool costly = f->type == GN_GOSSIP_NEIGHBOR || f->type == GN_GOSSIP_ACCEPT || f->type == GN_GOSSIP_WINDOW;
-    return costly && !gn_ratelimit_table_take(&g->costly_frames, gn_load_u64(peer->b) ^ f->topic, 1, g->core.now);
+    /* A catch-up request accompanies each new link, so it has a limit of its own. */
+    const uint64_t key = gn_load_u64(peer->b) ^ f->topic ^ (f->type == GN_GOSSIP_WINDOW && f->window.len == 0);
+    return costly && !gn_ratelimit_table_take(&g->costly_frames, key, 1, g->core.now);
 }
 
 static enum gn_err on_frame(struct gn_gossip *g, const struct gn_gossip_input *in)

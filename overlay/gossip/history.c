@@ -171,6 +171,7 @@ struct gn_gossip_kept *gn_gossip_history_keep(struct gn_gossip_history *h, const
         return NULL;
     }
     m->id = *id;
+    m->arrived = h->core->now;
     m->uses = 1;
     m->len = (uint32_t)frame.len;
     memcpy(m->frame, frame.data, frame.len);
@@ -235,6 +236,8 @@ size_t gn_gossip_history_differences(const struct gn_gossip_history *h, uint8_t 
     size_t len = 0;
     bool differs = false;
     gn_gossip_history_sums(h, &ours);
+    for (; all && ours.len < GN_GOSSIP_MINUTES; ours.len++)
+        ours.sum[ours.len] = sum_of(h, ours.minute - ours.len);
     for (uint32_t i = 0; i < ours.len; i++) {
         uint32_t minute = ours.minute - i;
         bool settled = all || ((uint64_t)minute + 1U) * 60U + SETTLED_S <= h->core->wall;

@@ -14,6 +14,7 @@ struct gn_gossip_kept {
     /* List node with which order.c queues the message while an earlier message is missing. The wait ends at `due`. */
     struct gn_list_node waiting;
     gn_time_us due;
+    gn_time_us arrived; /* Time at which this node received or published the message. */
     struct gn_id id;
     uint32_t uses;
     uint32_t len;
@@ -61,7 +62,8 @@ void gn_gossip_history_forget_links(struct gn_gossip_history *h, uint16_t links)
 void gn_gossip_history_sums(const struct gn_gossip_history *h, struct gn_gossip_window *out);
 /* Finds the cached messages that a peer may lack, judging by its per-minute checksums `w`. Writes their ids to
  * `ids`, newest first, and returns their number. `ids` must have space for GN_GOSSIP_IDS_MAX ids. Messages that a
- * link in `links` already has are omitted. The current minute is compared only if `all` is true. */
+ * link in `links` already has are omitted. The current minute, and the minutes that began before this node joined,
+ * are compared only if `all` is true. */
 size_t gn_gossip_history_differences(const struct gn_gossip_history *h, uint8_t *ids, const struct gn_gossip_window *w,
                                      uint16_t links, bool all);
 

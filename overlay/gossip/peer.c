@@ -98,7 +98,7 @@ bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_pe
 {
     /* The peer's limit is checked first, so that a peer cannot exhaust a publisher's limit with unlimited forged
      * messages. */
-    return gn_ratelimit_take(&p->messages, 1, ps->core->now) &&
+    return (!p || gn_ratelimit_take(&p->messages, 1, ps->core->now)) &&
            gn_ratelimit_table_take(&ps->publishers, gn_load_u64(publisher->b), 1, ps->core->now);
 }
 

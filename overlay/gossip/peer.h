@@ -43,7 +43,7 @@ void gn_gossip_peer_set_full(const struct gn_gossip_peers *ps, struct gn_gossip_
  * been full for too long. */
 bool gn_gossip_peer_holds_back(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p);
 /* Counts a new message against the rate limits of the peer and the publisher. Returns false if either limit is
- * exceeded. */
+ * exceeded. `p` is NULL if the publisher itself sent the message without being a neighbour. */
 GN_MUST_CHECK bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p,
                                                const struct gn_id *publisher);
 

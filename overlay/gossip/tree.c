@@ -28,6 +28,10 @@
 #define MISSING_MAX 4096U
 #define SKEW_S 300U /* A publisher's clock may be ahead by this many seconds. */
 #define SESSIONS_AHEAD 60U
+/* After this long, all messages from the minute in which a member joined have expired. */
+#define CATCH_UP_FOR GN_SECONDS(GN_GOSSIP_KEPT_S + 60U)
+#define CATCH_UP_SKEW_S 5U    /* Allowance for the publisher's clock when a catch-up request is answered. */
+#define CATCH_UP_PUSH_MAX 64U /* Maximum number of this node's own messages that are sent in reply to one request. */
 
 /* The broadcast state of one neighbour. */
 struct branch {
@@ -62,6 +66,7 @@ struct gn_gossip_tree {
     uint64_t tag;
     /* This node's session number in the topic, and the sequence number of the last message that it published. */
     uint32_t session, number;
+    gn_time_us joined;
     struct branch branches[GN_GOSSIP_LINKS];
     /* Position in the message history of the first message that was published while this node had no neighbour. */
     uint64_t unsent;
@@ -278,7 +283,7 @@ static void on_duplicate(struct gn_gossip_tree *t, struct branch *b, const struc
         prune_link(t, b);
 }
 
-static enum gn_err check_message(struct gn_gossip_tree *t, struct branch *b, const struct gn_gossip_frame *f,
+static enum gn_err check_message(struct gn_gossip_tree *t, struct gn_gossip_peer *peer, const struct gn_gossip_frame *f,
                                  const struct gn_id *id)
 {
     struct gn_gossip_core *c = t->core;
@@ -289,7 +294,7 @@ static enum gn_err check_message(struct gn_gossip_tree *t, struct branch *b, con
     }
     /* A message over the rate limit is dropped without penalising the peer. A publisher that sends different
      * messages to each neighbour can make honest peers exceed the limit. */
-    if (!gn_gossip_peer_take_message(t->peers, b->peer, &f->publisher)) {
+    if (!gn_gossip_peer_take_message(t->peers, peer, &f->publisher)) {
         uint64_t short_id = gn_load_u64(id->b);
         c->counters.limited++;
         /* The peer did send the requested message, so it must not be penalised. */
@@ -300,6 +305,45 @@ static enum gn_err check_message(struct gn_gossip_tree *t, struct branch *b, con
         c->counters.invalid++;
         return GN_E_AUTH;
     }
+    return GN_OK;
+}
+
+/* Validates a new message, and adds it to the history with one more hop. `peer` is the neighbour that sent it, or NULL.
+ */
+static enum gn_err keep_message(struct gn_gossip_tree *t, struct gn_gossip_peer *peer, const struct gn_gossip_frame *f,
+                                const struct gn_id *id, struct gn_slice frame)
+{
+    enum gn_err err = check_message(t, peer, f, id);
+    if (err)
+        return err;
+    struct gn_gossip_kept *m = gn_gossip_history_keep(t->history, f, id, frame);
+    if (!m)
+        return GN_E_NO_MEMORY;
+    m->frame[GN_GOSSIP_HOPS_AT] = (uint8_t)(f->hops < UINT8_MAX ? f->hops + 1U : UINT8_MAX);
+    return GN_OK;
+}
+
+static void forward_and_deliver(struct gn_gossip_tree *t, struct gn_gossip_seen *seen)
+{
+    push_to_tree(t, seen->kept, seen);
+    gn_gossip_order_deliver(t->order, seen->kept);
+    schedule_tree_timer(t);
+}
+
+enum gn_err gn_gossip_tree_on_direct(struct gn_gossip_tree *t, const struct gn_gossip_frame *f, struct gn_slice frame)
+{
+    struct gn_id id;
+    hash_of(t, &id, f);
+    const uint64_t short_id = gn_load_u64(id.b);
+    if (gn_gossip_history_find(t->history, short_id))
+        return GN_OK;
+    t->received++;
+    t->core->counters.received++;
+    enum gn_err err = keep_message(t, NULL, f, &id, frame);
+    if (err)
+        return err;
+    (void)gn_map_remove(&t->missing, &short_id);
+    forward_and_deliver(t, gn_gossip_history_find(t->history, short_id));
     return GN_OK;
 }
 
@@ -320,13 +364,9 @@ enum gn_err gn_gossip_tree_on_message(struct gn_gossip_tree *t, unsigned link, c
         on_duplicate(t, b, seen, f->data.len);
         return GN_OK;
     }
-    enum gn_err err = check_message(t, b, f, &id);
+    enum gn_err err = keep_message(t, b->peer, f, &id, frame);
     if (err)
         return err;
-    struct gn_gossip_kept *m = gn_gossip_history_keep(t->history, f, &id, frame);
-    if (!m)
-        return GN_E_NO_MEMORY;
-    m->frame[GN_GOSSIP_HOPS_AT] = (uint8_t)(f->hops < UINT8_MAX ? f->hops + 1U : UINT8_MAX);
     seen = gn_gossip_history_find(t->history, short_id);
     seen->knows = bit_of(t, b);
     seen->by = (uint8_t)link;
@@ -345,9 +385,7 @@ enum gn_err gn_gossip_tree_on_message(struct gn_gossip_tree *t, unsigned link, c
     b->duplicates = 0;
     t->parent_srtt_us = gn_gossip_peer_srtt(b->peer);
     *fresh = true;
-    push_to_tree(t, m, seen);
-    gn_gossip_order_deliver(t->order, m);
-    schedule_tree_timer(t);
+    forward_and_deliver(t, seen);
     return GN_OK;
 }
 
@@ -526,16 +564,66 @@ void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_wind
     gn_gossip_history_sums(t->history, out);
 }
 
-void gn_gossip_tree_compare(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_window *w, bool all)
+/* Announces the first `len` ids in the outbox's id buffer, without changing the broadcast tree. */
+static void announce_old(struct gn_gossip_tree *t, const struct branch *b, size_t len)
+{
+    struct gn_gossip_frame f = {.type = GN_GOSSIP_IHAVE, .topic = t->tag, .flags = GN_GOSSIP_OLD};
+    f.data = gn_slice_of(gn_gossip_outbox_ids(t->core->out), 8U * len);
+    if (len > 0)
+        gn_gossip_send(t->core, gn_gossip_peer_contact(b->peer), &f);
+}
+
+/* Announces the messages that a neighbour may lack, judging by its per-minute checksums. */
+static void compare_windows(struct gn_gossip_tree *t, const struct branch *b, const struct gn_gossip_window *w,
+                            bool all)
+{
+    uint8_t *ids = gn_gossip_outbox_ids(t->core->out);
+    announce_old(t, b, gn_gossip_history_differences(t->history, ids, w, bit_of(t, b), all));
+}
+
+void gn_gossip_tree_catch_up(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_window *w)
 {
     const struct branch *b = branch_at(t, link);
+    const gn_time_us age = gn_time_min(gn_time_sub(t->core->now, t->joined), CATCH_UP_FOR);
+    const struct gn_gossip_frame request = {
+        .type = GN_GOSSIP_WINDOW, .topic = t->tag, .window.minute = (uint32_t)(age / GN_MS(1))};
+    compare_windows(t, b, w, true);
+    /* Checksums do not cover the minute in which this node joined. A neighbour that has just joined may be a publisher
+     * whose link will not last. */
+    if (age < CATCH_UP_FOR || w->len <= 1U)
+        gn_gossip_send(t->core, gn_gossip_peer_contact(b->peer), &request);
+}
+
+static bool is_own_and_recent(const struct gn_gossip_tree *t, const struct gn_gossip_kept *m)
+{
+    struct gn_gossip_frame f;
+    return gn_time_sub(t->core->now, m->arrived) <= UNSENT_S * t->core->second &&
+           gn_gossip_frame_read(&f, gn_slice_of(m->frame, m->len)) == GN_OK &&
+           gn_id_eq(&f.publisher, &t->core->config.self);
+}
+
+/* Answers the catch-up request of a neighbour that joined `age` ago, by announcing the messages from the rest of that
+ * minute. This node's own recent messages are sent at once, because a neighbour that many publishers contact together
+ * drops each link before it could request them. */
+static void answer_catch_up(struct gn_gossip_tree *t, struct branch *b, gn_time_us age)
+{
+    const gn_time_us joined = gn_time_sub(t->core->now, age);
+    const gn_wall_s joined_s = gn_time_sub(t->core->wall, age / GN_SECONDS(1));
     uint8_t *ids = gn_gossip_outbox_ids(t->core->out);
-    size_t len = gn_gossip_history_differences(t->history, ids, w, bit_of(t, b), all);
-    if (len == 0)
-        return;
-    struct gn_gossip_frame f = {.type = GN_GOSSIP_IHAVE, .topic = t->tag, .flags = GN_GOSSIP_OLD};
-    f.data = gn_slice_of(ids, 8U * len);
-    gn_gossip_send(t->core, gn_gossip_peer_contact(b->peer), &f);
+    size_t len = 0, pushed = 0;
+    for (uint64_t i = gn_gossip_history_first(t->history); i < gn_gossip_history_end(t->history); i++) {
+        struct gn_gossip_seen *s = gn_gossip_history_at(t->history, i);
+        if (!s->kept || (s->knows & bit_of(t, b)) || s->kept->arrived <= joined || s->at + CATCH_UP_SKEW_S < joined_s)
+            continue;
+        if (pushed < CATCH_UP_PUSH_MAX && is_own_and_recent(t, s->kept)) {
+            pushed++;
+            if (!defer_if_full(t, b, s))
+                send_kept(t, b, s);
+        } else if (len < GN_GOSSIP_IDS_MAX && s->at / 60U <= (joined_s + CATCH_UP_SKEW_S) / 60U) {
+            gn_store_u64(ids + 8U * len++, s->id);
+        }
+    }
+    announce_old(t, b, len);
 }
 
 static void send_window(struct gn_gossip_tree *t, const struct branch *b, uint8_t flags)
@@ -555,9 +643,13 @@ void gn_gossip_tree_check(struct gn_gossip_tree *t, unsigned link)
 
 void gn_gossip_tree_on_window(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_frame *f)
 {
+    if (f->window.len == 0 && f->flags == 0) {
+        answer_catch_up(t, branch_at(t, link), GN_MS((gn_time_us)f->window.minute));
+        return;
+    }
     if (f->flags & GN_GOSSIP_ANSWER)
         send_window(t, branch_at(t, link), 0);
-    gn_gossip_tree_compare(t, link, &f->window, false);
+    compare_windows(t, branch_at(t, link), &f->window, false);
 }
 
 /* ---- Adding and removing neighbours ---- */
@@ -667,6 +759,7 @@ enum gn_err gn_gossip_tree_new(struct gn_gossip_tree **out, struct gn_gossip_cor
     t->target = *topic;
     t->tag = gn_load_u64(topic->b);
     t->session = choose_session(core);
+    t->joined = core->now;
     t->ihave_at = t->graft_at = GN_TIME_NEVER;
     gn_map_init(&t->missing, core->env->alloc, sizeof(uint64_t), sizeof(struct missing), MISSING_MAX);
     gn_gossip_core_key_map(core, &t->missing);

@@ -34,6 +34,10 @@ GN_MUST_CHECK enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struc
 GN_MUST_CHECK enum gn_err gn_gossip_tree_on_message(struct gn_gossip_tree *t, unsigned link,
                                                     const struct gn_gossip_frame *f, struct gn_slice frame,
                                                     bool *fresh);
+/* Handles a MESSAGE frame that its publisher sent although it is no longer a neighbour. Returns GN_E_AUTH for an
+ * invalid signature. */
+GN_MUST_CHECK enum gn_err gn_gossip_tree_on_direct(struct gn_gossip_tree *t, const struct gn_gossip_frame *f,
+                                                   struct gn_slice frame);
 void gn_gossip_tree_on_ihave(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_frame *f);
 void gn_gossip_tree_on_graft(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_frame *f);
 void gn_gossip_tree_on_prune(struct gn_gossip_tree *t, unsigned link);
@@ -47,9 +51,8 @@ void gn_gossip_tree_skip_gaps(struct gn_gossip_tree *t);
 
 /* Fills `out` with one checksum per minute of the message ids seen, which a neighbour compares with its own. */
 void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_window *out);
-/* Compares a neighbour's per-minute checksums with the local message history, and announces the messages that the
- * neighbour may lack. The current minute is included only if `all` is true. */
-void gn_gossip_tree_compare(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_window *w, bool all);
+/* Starts the exchange of missed messages with a new neighbour, whose checksums are `w`. */
+void gn_gossip_tree_catch_up(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_window *w);
 /* Expires old messages, and starts comparing recent messages with the neighbour on `link`. Pass GN_GOSSIP_LINKS if
  * there is no neighbour. */
 void gn_gossip_tree_check(struct gn_gossip_tree *t, unsigned link);

@@ -289,19 +289,23 @@ static void request_neighbour(struct gn_gossip_view *v, const struct gn_gossip_m
     gn_gossip_view_schedule(v);
 }
 
+static void ban_peer(struct gn_gossip_view *v, const struct gn_id *id)
+{
+    GN_LOG(v->core->env->log, GN_LOG_INFO, "gossip.banned", GN_F_ID("peer", id), GN_F_ID("topic", &v->target));
+    v->core->counters.banned++;
+    v->banned[v->banned_next] = (struct banned){.id = *id, .until = gn_time_add(v->core->now, BAN)};
+    v->banned_next = (v->banned_next + 1U) % BANNED_MAX;
+    gn_gossip_passive_remove(v->passive, id);
+}
+
 static void adjust_score(struct gn_gossip_view *v, struct link *l, int by)
 {
     int score = l->score + by;
     l->score = score > SCORE_MAX ? SCORE_MAX : score;
     if (l->score > SCORE_BAN)
         return;
-    struct gn_id id = gn_gossip_peer_contact(l->peer)->id;
-    GN_LOG(v->core->env->log, GN_LOG_INFO, "gossip.banned", GN_F_ID("peer", &id), GN_F_ID("topic", &v->target));
-    v->core->counters.banned++;
-    v->banned[v->banned_next] = (struct banned){.id = id, .until = gn_time_add(v->core->now, BAN)};
-    v->banned_next = (v->banned_next + 1U) % BANNED_MAX;
+    ban_peer(v, &gn_gossip_peer_contact(l->peer)->id);
     end_link(v, l, true);
-    gn_gossip_passive_remove(v->passive, &id);
 }
 
 /* ---- Frames ---- */
@@ -351,7 +355,7 @@ static void on_neighbor(struct gn_gossip_view *v, const struct gn_contact *from,
     gn_gossip_send(v->core, from, &accept);
     if (l->state != LINK_UP)
         activate_link(v, l);
-    gn_gossip_tree_compare(v->tree, index_of(v, l), &f->window, true);
+    gn_gossip_tree_catch_up(v->tree, index_of(v, l), &f->window);
     if (f->flags & GN_GOSSIP_NEW)
         introduce_newcomer(v, from);
 }
@@ -371,7 +375,7 @@ static void on_accept(struct gn_gossip_view *v, const struct gn_contact *from, c
     v->tried++;
     if (l->state != LINK_UP)
         activate_link(v, l);
-    gn_gossip_tree_compare(v->tree, index_of(v, l), &f->window, true);
+    gn_gossip_tree_catch_up(v->tree, index_of(v, l), &f->window);
 }
 
 static void on_reject(struct gn_gossip_view *v, const struct gn_contact *from)
@@ -769,7 +773,12 @@ enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_co
     else {
         if (l && l->state == LINK_UP)
             return from_neighbour(v, l, f, bytes);
-        /* Frames from a peer that is not a neighbour are ignored. A peer that has accepted our request is not
+        /* A publisher's own message is accepted, because it may have been in flight when this node dropped the link,
+         * and may have reached no other member. */
+        if (f->type == GN_GOSSIP_MESSAGE && gn_id_eq(&f->publisher, &from->id) && !is_banned(v, &from->id) &&
+            gn_gossip_tree_on_direct(v->tree, f, bytes) == GN_E_AUTH)
+            ban_peer(v, &from->id);
+        /* Other frames from a peer that is not a neighbour are ignored. A peer that has accepted our request is not
          * affected, because its ACCEPT arrives before its other frames. */
         if (!l)
             gn_gossip_peers_refuse(v->peers, from, GN_GOSSIP_DISCONNECT, v->tag, GN_GOSSIP_STAYS);
