@@ -8,6 +8,7 @@
 #include "overlay/kad/kad.h"
 #include "overlay/kad/key_transfer.h"
 #include "overlay/kad/maintain.h"
+#include "overlay/kad/merge.h"
 #include "overlay/kad/observed.h"
 #include "overlay/kad/op.h"
 #include "overlay/kad/probe.h"
@@ -272,6 +273,16 @@ static bool view_is_high_churn(void *ctx)
     return gn_rpc_is_high_churn(&((const struct gn_overlay *)ctx)->kad.rpc);
 }
 
+static void view_updated(void *ctx)
+{
+    gn_merge_note_update(&((struct gn_overlay *)ctx)->kad, true);
+}
+
+static bool view_is_merging(void *ctx)
+{
+    return gn_merge_is_running(&((const struct gn_overlay *)ctx)->kad);
+}
+
 static enum gn_err view_probe(void *ctx, struct gn_outbox *box, const struct gn_server_probe *probe)
 {
     struct gn_overlay *o = ctx;
@@ -307,6 +318,8 @@ static const struct gn_server_calls server_calls = {
     .reach = view_reach,
     .is_foreign = view_is_foreign,
     .is_high_churn = view_is_high_churn,
+    .updated = view_updated,
+    .is_merging = view_is_merging,
 };
 
 static const struct gn_publish_calls publish_calls = {
@@ -396,6 +409,7 @@ void gn_overlay_free(struct gn_overlay *o)
     }
     struct gn_kad *k = &o->kad;
     gn_op_fini(k);
+    gn_merge_fini(k);
     gn_region_drop(k);
     gn_failed_peers_fini(k);
     gn_rpc_fini(k);
@@ -433,6 +447,13 @@ static void note_timeout(struct gn_kad *k, const struct gn_contact *to)
         gn_table_missed(&k->table, &to->id, k->now);
     }
     gn_failed_peers_note(k, to, false);
+    gn_merge_note_timeout(k, to);
+}
+
+static void note_heard(struct gn_kad *k, const struct gn_contact *from)
+{
+    gn_failed_peers_heard(k, from);
+    gn_merge_note_heard(k, from);
 }
 
 /* Notifies the module that sent a query that the reply is overdue, or that the query has timed out. A timed-out
@@ -486,7 +507,7 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
 
     const gn_time_us sample = gn_rpc_sample_of(call, k->now);
 
-    gn_failed_peers_heard(k, &in->from);
+    note_heard(k, &in->from);
     if (sample > 0) {
         gn_rtt_sample(&k->rpc.path, sample);
     }
@@ -520,7 +541,7 @@ static void learn_from_overdue_reply(struct gn_overlay *o, const struct gn_input
         return;
     }
     gn_rtt_sample(&k->rpc.path, took);
-    gn_failed_peers_heard(k, &in->from);
+    note_heard(k, &in->from);
     const bool may_enter = owner != GN_CALL_PROBE && owner != GN_CALL_PING;
     if ((may_enter || gn_table_find(&k->table, &in->from.id).contact != 0) && gn_addr_is_usable(&in->from.addr)) {
         note_answered_contact(o, &in->from, took);
@@ -700,7 +721,7 @@ static enum gn_err on_query(struct gn_overlay *o, const struct gn_input *in)
             on_leaving(o, &self, in_query->addr_proved);
             return GN_OK;
         }
-        gn_failed_peers_heard(k, &self);
+        note_heard(k, &self);
         if (q.method == GN_MSG_RECORDS && !view_is_live(o, &self.id, &self.addr)) {
             /* The query was refused, so ping the sender to verify it before it retries. */
             gn_candidates_ping_now(k, &self);
@@ -809,6 +830,9 @@ static void dispatch_timer(struct gn_overlay *o, struct gn_timer *t)
         return;
     case GN_KAD_TIMER_OP_WAKE:
         gn_op_wake(k, GN_CONTAINER_OF(t, struct gn_op, wake));
+        return;
+    case GN_KAD_TIMER_MERGE:
+        gn_merge_timer(k);
         return;
     case GN_KAD_TIMERS:
         break;

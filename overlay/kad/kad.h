@@ -39,10 +39,12 @@ enum gn_kad_timer {
     GN_KAD_TIMER_CALL,
     GN_KAD_TIMER_OP_DEADLINE,
     GN_KAD_TIMER_OP_WAKE,
+    GN_KAD_TIMER_MERGE,
     GN_KAD_TIMERS,
 };
 
 struct gn_failed_peers;
+struct gn_merge;
 struct gn_probe;
 struct gn_publish;
 struct gn_region;
@@ -83,6 +85,7 @@ struct gn_kad {
     struct gn_region *region;
     struct gn_probe *probe;               /* State of the reachability test. NULL until it is needed. */
     struct gn_failed_peers *failed_peers; /* The peers that have failed recently, or NULL if there are none. */
+    struct gn_merge *merge;               /* NULL until this node has seen an update of a mutable record. */
     struct gn_lost_peers missing;
     struct gn_growth growth;
     struct gn_pace pace;

@@ -7,6 +7,7 @@
 #include "overlay/kad/failed_peers.h"
 #include "overlay/kad/holders.h"
 #include "overlay/kad/kad.h"
+#include "overlay/kad/merge.h"
 #include "overlay/kad/publish.h"
 #include "overlay/kad/region.h"
 #include "overlay/kad/server.h"
@@ -201,6 +202,7 @@ static bool finish_peer_check(struct gn_kad *k, struct gn_op *op, const struct g
     }
     if (found_new) {
         gn_failed_peers_fini(k); /* The recent timeouts were caused by a partition, so those peers may be alive. */
+        gn_merge_note_rejoined(k);
     } else {
         op_done(k, op, reply ? GN_OK : GN_E_TIMEOUT);
     }
@@ -1216,6 +1218,9 @@ static enum gn_err op_put_prepare(struct gn_kad *k, struct gn_op *op, struct gn_
     op->target = r.target;
     if ((op->flags & GN_CMDF_CAS) && r.kind != GN_RECORD_MUTABLE) {
         return GN_E_INVALID;
+    }
+    if (r.kind == GN_RECORD_MUTABLE && r.seq > 1U) {
+        gn_merge_note_update(k, false);
     }
     if ((op->flags & GN_CMDF_KEEP) && !(op->flags & GN_CMDF_CAS) && !may_be_held(k, op)) {
         err = gn_publish_keep(k->publish, k->out, record, r.expiry, k->now, k->wall);

@@ -53,8 +53,9 @@ struct gn_publish_key {
     unsigned fails;
     gn_time_us due;
     gn_wall_s ends_at;
-    uint64_t ttl_s;    /* Lifetime of each published copy. */
-    uint32_t keep_req; /* Number of the latest pending store write for this key, or 0. */
+    gn_wall_s updated_at; /* Time at which a later version of a mutable record was kept, or 0. */
+    uint64_t ttl_s;       /* Lifetime of each published copy. */
+    uint32_t keep_req;    /* Number of the latest pending store write for this key, or 0. */
 };
 
 enum gn_publish_job_state { GN_PUBLISH_JOB_FREE, GN_PUBLISH_JOB_LOADING, GN_PUBLISH_JOB_RUNNING };
@@ -125,6 +126,8 @@ struct gn_publish {
     /* Time of the last rapid growth of the network. Other nodes' records that were stored before it are replicated
      * without the usual hour of delay. */
     gn_wall_s grown_at;
+    /* Other nodes' updates that were stored in this period are also replicated without delay (gn_publish_updates). */
+    gn_wall_s updates_since, updates_until;
     gn_wall_s wall; /* The most recent wall-clock time that was passed in. */
     struct gn_publish_round round;
 };
@@ -719,6 +722,11 @@ static enum gn_err publish_load_answer(struct gn_publish *p, struct gn_outbox *b
 
 #define ADDRS_SPREAD_US GN_MINUTES(1)
 
+static bool is_update(const struct gn_store_entry *entry)
+{
+    return entry->kind == GN_RECORD_MUTABLE && entry->seq > 1U;
+}
+
 /* Writes a record to the local store as owned, and registers its key. Nothing has changed after an error. */
 static enum gn_err keep_entry(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_key **out,
                               const struct gn_store_entry *entry)
@@ -742,6 +750,7 @@ static enum gn_err keep_entry(struct gn_publish *p, struct gn_outbox *box, struc
     /* If memory runs out here, the record is still stored but is never reported as durable. */
     (*out)->keep_req = gn_map_set(&p->owned->keeps, &request.req, &name) == GN_OK ? request.req : 0;
     publish_keys_set_life(*out, entry->stored_at, entry->expires_at);
+    (*out)->updated_at = is_update(entry) ? entry->stored_at : 0;
     return GN_OK;
 undo:
     if (is_new) {
@@ -966,6 +975,8 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
 
 #define START_SPREAD_US GN_MINUTES(5)
 #define GROWN_SPREAD_US GN_MINUTES(1)
+#define UPDATES_DELAY_US GN_SECONDS(5) /* The owner gets this head start over the holders. */
+#define UPDATES_SPREAD_US GN_SECONDS(10)
 #define RETRY_US GN_SECONDS(10)
 /* A record that is stored for another node is replicated if no node has written it here for this many seconds. */
 #define HELD_S 3600U
@@ -1053,6 +1064,28 @@ void gn_publish_grown(struct gn_publish *p, bool held, gn_time_us now)
     }
 }
 
+void gn_publish_updates(struct gn_publish *p, gn_wall_s since, gn_time_us now, gn_wall_s wall)
+{
+    const gn_time_us wait = UPDATES_DELAY_US + gn_rng_below(p->env->rng, UPDATES_SPREAD_US);
+    struct gn_publish_key *key;
+    uint32_t cursor = 0;
+
+    retry_under_replicated(p, now);
+    while ((key = publish_keys_next(p, &cursor)) != NULL) {
+        if (key->updated_at == 0 || key->updated_at < since) {
+            continue;
+        }
+        if (key->busy) {
+            key->needs_retry = true; /* The running job may have looked up only one side of the partition. */
+        } else {
+            publish_keys_set_due(p, key, gn_time_min(key->due, now));
+        }
+    }
+    p->updates_since = since;
+    p->updates_until = wall;
+    p->sweep_at = gn_time_min(p->sweep_at, gn_time_add(now, wait));
+}
+
 /* ---- Handling scanned records ---- */
 
 static void learn_owned(struct gn_publish *p, const struct gn_store_entry *e, gn_time_us now)
@@ -1079,7 +1112,8 @@ static bool is_due(const struct gn_publish *p, const struct gn_store_entry *e)
         /* The clock was set back. After a large jump the record's age is unknown, so treat it as due. */
         return e->stored_at - p->wall > HELD_S;
     }
-    return p->wall - e->stored_at >= HELD_S || e->stored_at <= p->grown_at;
+    return p->wall - e->stored_at >= HELD_S || e->stored_at <= p->grown_at ||
+           (is_update(e) && e->stored_at >= p->updates_since && e->stored_at < p->updates_until);
 }
 
 /* Returns true if the record's key is in the same region of the key space as the previous record's key. More keys of

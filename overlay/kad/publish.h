@@ -158,6 +158,10 @@ const struct gn_publish_round *gn_publish_round(const struct gn_publish *p);
  * the records that are stored for other nodes are also replicated. */
 void gn_publish_grown(struct gn_publish *p, bool held, gn_time_us now);
 
+/* Republishes the mutable records that were updated at or after `since`, because a partition has healed. This node's
+ * own records are due now. The records of other nodes follow within 15 s, unless another node writes them first. */
+void gn_publish_updates(struct gn_publish *p, gn_wall_s since, gn_time_us now, gn_wall_s wall);
+
 /* Returns true if `addr` is private, or is in the address group of one of this node's addresses. The second test finds
  * the neighbours that have a public IPv6 address. */
 bool gn_publish_is_on_lan(const struct gn_publish *p, const struct gn_addr *addr);

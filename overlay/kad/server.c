@@ -985,13 +985,14 @@ static enum gn_err store_put_entry(struct gn_server *s, struct gn_outbox *box, s
 }
 
 /* Handles a write of a record that is already stored. Updating the storage time postpones this node's own
- * replication of the record by an hour. */
+ * replication of the record by an hour. After a partition it also shows that another node has spread the update. */
 static enum gn_err refresh_held_record(struct gn_server *s, struct gn_outbox *box, struct gn_server_wait *w,
                                        const struct gn_store_entry *held, gn_wall_s wall)
 {
     struct gn_store_entry entry = *held;
+    const bool merging = held->seq > 1U && s->view.calls->is_merging && s->view.calls->is_merging(s->view.ctx);
 
-    if (held->owned || (held->stored_at <= wall && wall - held->stored_at < GN_SERVER_REFRESH_S)) {
+    if (held->owned || (held->stored_at <= wall && wall - held->stored_at < (merging ? 1U : GN_SERVER_REFRESH_S))) {
         return server_put_end(s, box, w, GN_MSG_OK);
     }
     entry.stored_at = wall;
@@ -1136,6 +1137,11 @@ static enum gn_err on_stored(struct gn_server *s, struct gn_outbox *box, struct 
                              const struct gn_store_answer *answer)
 {
     if (answer->err == GN_OK) {
+        /* `entry.record` is not set if the write has only renewed the storage time. */
+        if (w->entry.kind == GN_RECORD_MUTABLE && w->entry.seq > 1U && w->entry.record.len > 0 &&
+            s->view.calls->updated) {
+            s->view.calls->updated(s->view.ctx);
+        }
         return server_put_end(s, box, w, GN_MSG_OK);
     }
     if (answer->err == GN_E_NO_SPACE || answer->err == GN_E_QUOTA || answer->err == GN_E_FULL) {

@@ -75,6 +75,10 @@ struct gn_server_calls {
     bool (*is_foreign)(void *ctx, const struct gn_addr *dialled);
     /* Returns true if the network has high churn (gn_rpc_is_high_churn). May be NULL. */
     bool (*is_high_churn)(void *ctx);
+    /* Reports that a later version of a mutable record has been stored. May be NULL. */
+    void (*updated)(void *ctx);
+    /* Returns true while the updates of a healed partition are being spread (merge.h). May be NULL. */
+    bool (*is_merging)(void *ctx);
 };
 
 /* The server's access to the rest of the overlay. All pointers must outlive the server. */
