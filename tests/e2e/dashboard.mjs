@@ -101,6 +101,10 @@ async function valuesAreSetChangedAndDeleted() {
   const saved = await ask("GET", "/v1/kv/own/colour");
   assert.ok(Math.abs(saved.headers.get("X-Ghost-Expires") - expires) < 60);
   assert.deepEqual(Buffer.from(await saved.arrayBuffer()), Buffer.from(words));
+  await sees("Saved colour. Any node of the network can read it.");
+  await ask("PUT", `/v1/kv/own/${encodeURIComponent("photo\u202egpj\u009b")}`, "x");
+  await button("Delete photo\ufffdgpj\ufffd").click(); // The controls are masked, and the request still names the real key.
+  await row("photo\ufffdgpj\ufffd").waitFor({ state: "detached" });
   await ask("PUT", "/v1/kv/own/animal", "cat");
   await button("Delete animal").click();
   await row("animal").waitFor({ state: "detached" });
