@@ -77,7 +77,7 @@ enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_
     gn_folder_dirty_init(&e->dirty, config->alloc);
     gn_folder_wants_init(&e->wants, &local, &config->output);
     e->rules = (struct gn_folder_rules){.index = &e->index, .tree = &e->tree};
-    e->scan.local = local;
+    gn_folder_scan_init(&e->scan, &local);
     e->deletions.local = local;
     e->trash = (struct gn_folder_trash){
         .local = local, .bytes_max = config->trash_bytes_max ? config->trash_bytes_max : TRASH_BYTES_DEFAULT};
@@ -162,7 +162,8 @@ static void maintain_groups(struct gn_folder_engine *e)
     e->retract_due = false;
     if (e->repair_due)
         e->repair_due = !gn_folder_groups_repair(&e->groups, e->config.writable);
-    if (e->config.writable && meta->obsoleted >= threshold && meta->obsoleted >= count_of(e, GN_FOLDER_T_ROWS) / 8U) {
+    if (e->config.writable && meta->obsoleted >= threshold &&
+        meta->obsoleted >= (count_of(e, GN_FOLDER_T_ROWS) + count_of(e, GN_FOLDER_T_REMOVED)) / 8U) {
         meta->obsoleted = 0;
         e->compacting = true;
     }

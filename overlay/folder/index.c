@@ -7,7 +7,7 @@
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
 
-enum { HAS_BASE = 1, IS_MISSING = 2, IS_UNPUBLISHED = 4, HAD_PRIVATE_DIR = 8, IS_DAMAGED = 16 };
+enum { HAS_BASE = 1, IS_MISSING = 2, IS_UNPUBLISHED = 4, HAD_PRIVATE_DIR = 8, IS_DAMAGED = 16, HELD_REMOVED = 32 };
 
 /* ---- Records ---- */
 
@@ -104,42 +104,99 @@ static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, str
     mark_live(x, row);
     row->stored_base = row->base;
     row->stored_live = counts_as_live(row);
+    row->stored_full = true;
+}
+
+/* Removals are permanent, so their rows can outnumber all others. In a table of their own they fill its pages, while a
+ * row that shrinks in place leaves its page mostly empty. The base's vector is either empty or that of the removal. */
+bool gn_folder_index_is_removed(const struct gn_folder_row *row)
+{
+    if (row->base.content.kind != GN_FOLDER_ABSENT || row->live_children > 0 || row->records_len != 1U ||
+        !is_removal(&row->records[0].record) || row->records[0].copies > UINT8_MAX)
+        return false;
+    const struct gn_folder_vector held = row->base.vector, replaces = row->records[0].record.replaces;
+    return held.len == 0 ||
+           (held.len == replaces.len && memcmp(held.data, replaces.data, held.len * GN_FOLDER_STAMP_LEN) == 0);
+}
+
+static void decode_removed(struct gn_folder_index *x, struct gn_folder_row *row, struct gn_slice value)
+{
+    struct gn_reader r;
+    gn_reader_init(&r, value);
+    const uint8_t flags = gn_reader_u8(&r), copies = gn_reader_u8(&r);
+    const struct gn_folder_vector replaces = gn_folder_vector_read(&r);
+    row->records = gn_folder_store_scratch(x->store, sizeof *row->records);
+    if (!gn_folder_store_decoded(x->store, &r) || !row->records)
+        return;
+    row->records[0] = (struct gn_folder_row_record){.record = {.replaces = replaces}, .copies = copies};
+    row->records_len = 1;
+    row->dir_mode = flags & HAD_PRIVATE_DIR ? GN_FOLDER_MODE_PRIVATE : 0U;
+    row->base.vector = flags & HELD_REMOVED ? replaces : (struct gn_folder_vector){0};
+    row->stored_base = row->base;
+    row->stored_short = true;
+}
+
+static void encode_removed(struct gn_writer *w, const struct gn_folder_row *row)
+{
+    gn_writer_u8(w, (uint8_t)((row->dir_mode ? HAD_PRIVATE_DIR : 0) | (row->base.vector.len > 0 ? HELD_REMOVED : 0)));
+    gn_writer_u8(w, (uint8_t)row->records[0].copies);
+    gn_folder_vector_write(w, row->records[0].record.replaces);
 }
 
 void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path)
 {
-    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ROWS, path);
+    struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ROWS, path);
     struct gn_slice value;
     *row = (struct gn_folder_row){.path = path};
-    if (gn_folder_store_get(x->store, &key, &value))
+    if (gn_folder_store_get(x->store, &key, &value)) {
         decode_row(x, row, value);
-}
-
-static void store_row(struct gn_folder_index *x, const struct gn_folder_row *row)
-{
-    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ROWS, row->path);
-    const struct gn_folder_base *base = &row->base;
-    const bool has_base = base->content.kind != GN_FOLDER_ABSENT;
-    if (!has_base && row->records_len == 0 && row->live_children == 0) {
-        (void)gn_folder_store_del(x->store, &key);
         return;
     }
+    key.b[0] = GN_FOLDER_T_REMOVED;
+    if (gn_folder_store_get(x->store, &key, &value))
+        decode_removed(x, row, value);
+}
+
+static void encode_row(struct gn_writer *w, const struct gn_folder_row *row)
+{
+    const struct gn_folder_base *base = &row->base;
+    const bool has_base = base->content.kind != GN_FOLDER_ABSENT;
+    gn_writer_u8(w, (uint8_t)((has_base ? HAS_BASE : 0) | (base->missing ? IS_MISSING : 0) |
+                              (base->unpublished ? IS_UNPUBLISHED : 0) | (base->damaged ? IS_DAMAGED : 0) |
+                              (row->dir_mode ? HAD_PRIVATE_DIR : 0)));
+    if (has_base) {
+        gn_folder_content_write(w, &base->content);
+        gn_folder_stat_write(w, &base->stat);
+    }
+    gn_folder_vector_write(w, base->vector);
+    gn_writer_u32(w, row->live_children);
+    gn_writer_u16(w, (uint16_t)row->records_len);
+    for (size_t i = 0; i < row->records_len; i++) {
+        gn_writer_u32(w, row->records[i].copies);
+        gn_folder_record_write(w, &row->records[i].record);
+    }
+}
+
+static void store_row(struct gn_folder_index *x, struct gn_folder_row *row)
+{
+    const bool is_empty =
+        row->base.content.kind == GN_FOLDER_ABSENT && row->records_len == 0 && row->live_children == 0;
+    const bool is_short = gn_folder_index_is_removed(row), is_full = !is_empty && !is_short;
+    struct gn_folder_key key =
+        gn_folder_key_entry(row->stored_short ? GN_FOLDER_T_REMOVED : GN_FOLDER_T_ROWS, row->path);
+    if ((row->stored_short && !is_short) || (row->stored_full && !is_full))
+        (void)gn_folder_store_del(x->store, &key);
+    row->stored_short = is_short;
+    row->stored_full = is_full;
+    if (is_empty)
+        return;
     const size_t mark = x->store->scratch_used;
     struct gn_writer w = gn_folder_store_writer(x->store, (row->records_len + 1U) * GN_FOLDER_BODY_MAX);
-    gn_writer_u8(&w, (uint8_t)((has_base ? HAS_BASE : 0) | (base->missing ? IS_MISSING : 0) |
-                               (base->unpublished ? IS_UNPUBLISHED : 0) | (base->damaged ? IS_DAMAGED : 0) |
-                               (row->dir_mode ? HAD_PRIVATE_DIR : 0)));
-    if (has_base) {
-        gn_folder_content_write(&w, &base->content);
-        gn_folder_stat_write(&w, &base->stat);
-    }
-    gn_folder_vector_write(&w, base->vector);
-    gn_writer_u32(&w, row->live_children);
-    gn_writer_u16(&w, (uint16_t)row->records_len);
-    for (size_t i = 0; i < row->records_len; i++) {
-        gn_writer_u32(&w, row->records[i].copies);
-        gn_folder_record_write(&w, &row->records[i].record);
-    }
+    if (is_short)
+        encode_removed(&w, row);
+    else
+        encode_row(&w, row);
+    key.b[0] = is_short ? GN_FOLDER_T_REMOVED : GN_FOLDER_T_ROWS;
     gn_folder_store_put(x->store, &key, gn_slice_of(w.data, w.len));
     gn_folder_store_release(x->store, mark);
 }
@@ -328,8 +385,8 @@ bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *r
     return true;
 }
 
-void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
-                          bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data)
+static void walk(struct gn_folder_index *x, const char *path, bool enters_missing,
+                 bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data)
 {
     struct gn_folder_store *s = x->store;
     struct gn_buffer stack = {0};
@@ -337,7 +394,7 @@ void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
     for (; path; path = gn_folder_store_pop(s, &stack, NULL)) {
         struct gn_folder_row row;
         gn_folder_index_load(x, &row, path);
-        if (row.base.content.kind == GN_FOLDER_DIR || path[0] == '\0') {
+        if ((row.base.content.kind == GN_FOLDER_DIR && (enters_missing || !row.base.missing)) || path[0] == '\0') {
             struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_children(GN_FOLDER_T_ROWS, path));
             while (gn_folder_store_next(s, &c))
                 gn_folder_store_push(s, &stack, gn_folder_index_child(x, path, &c), 0);
@@ -348,6 +405,27 @@ void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
     }
     gn_folder_store_release(s, mark);
     gn_buffer_fini(&stack, s->alloc);
+}
+
+void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
+                          bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data)
+{
+    walk(x, path, true, fn, data);
+}
+
+static bool mark_missing(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
+{
+    (void)data;
+    if (!row->base.missing) {
+        row->base.missing = true;
+        gn_folder_index_save(x, row);
+    }
+    return true;
+}
+
+void gn_folder_index_mark_missing(struct gn_folder_index *x, const char *path)
+{
+    walk(x, path, false, mark_missing, NULL);
 }
 
 static bool forget_base(struct gn_folder_index *x, struct gn_folder_row *row, void *data)

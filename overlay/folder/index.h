@@ -34,6 +34,9 @@ struct gn_folder_index {
 void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path);
 /* Stores a changed row, and queues every path that may need an action as a result. */
 void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row);
+/* Returns true if the row holds only a removal. Such a row is stored in GN_FOLDER_T_REMOVED, so a cursor over the
+ * children of a directory does not visit it. */
+bool gn_folder_index_is_removed(const struct gn_folder_row *row);
 /* Adds one copy of `record` to the row in memory. All actors that the record mentions must be known. */
 void gn_folder_index_add(struct gn_folder_index *x, struct gn_folder_row *row, const struct gn_folder_record *record);
 /* Returns the row's entry for `record`, or NULL if the record is obsolete or unknown. */
@@ -51,6 +54,8 @@ bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *r
 /* Calls `fn` for `path` and every path below it that has a base, parents first, until `fn` returns false. */
 void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
                           bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data);
+/* Marks the bases of `path` and everything below it as missing. Directories that are missing already are skipped. */
+void gn_folder_index_mark_missing(struct gn_folder_index *x, const char *path);
 /* Erases the bases of `path` and everything below it, without publishing anything. `path` may be the root. */
 void gn_folder_index_forget(struct gn_folder_index *x, const char *path);
 

@@ -34,6 +34,7 @@ struct gn_folder_row {
 
     struct gn_folder_base stored_base; /* The base when the row was loaded. */
     bool stored_live;                  /* True if the path counted in its parent's `live_children` then. */
+    bool stored_full, stored_short;    /* The table that held the row then, if any. */
 };
 
 #endif

@@ -18,17 +18,28 @@ enum origin {
     UNLISTED, /* It has a row, but the listing of its parent lacks it. */
     DIRTY,
     SUSPECT, /* It is dirty, and may be damaged. */
+    PARENT,  /* A path below it is dirty, but it has no base of a directory. */
 };
+
+void gn_folder_scan_init(struct gn_folder_scan *s, const struct gn_folder_local *local)
+{
+    *s = (struct gn_folder_scan){.local = *local};
+    gn_map_init(&s->reached, local->store->alloc, sizeof(struct gn_folder_path_id), sizeof(bool), 0);
+}
 
 void gn_folder_scan_reset(struct gn_folder_scan *s)
 {
     gn_buffer_fini(&s->stack, s->local.store->alloc);
     s->stack = (struct gn_buffer){0};
-    s->full = s->check_started = false;
+    gn_map_fini(&s->reached);
+    s->full = s->check_started = s->has_dirty = false;
 }
 
 static void report(struct gn_folder_scan *s, const char *path, enum gn_folder_reason reason, enum gn_err err)
 {
+    /* The listing of the parent clears the problem, so the path must be examined again after it. */
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    (void)gn_map_remove(&s->reached, &id);
     s->check.unreadable += s->check_started && reason == GN_FOLDER_UNREADABLE ? 1U : 0U;
     const enum gn_folder_table table = reason == GN_FOLDER_LOCAL_CHANGE ? GN_FOLDER_T_LOCAL
                                        : reason >= GN_FOLDER_SKIPPED    ? GN_FOLDER_T_SKIPPED
@@ -216,14 +227,6 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
     return true;
 }
 
-static bool mark_missing(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
-{
-    (void)data;
-    row->base.missing = true;
-    gn_folder_index_save(x, row);
-    return true;
-}
-
 /* Reads a file whose fingerprint matches its base. */
 static void look_for_damage(struct gn_folder_scan *s, struct gn_folder_row *row)
 {
@@ -266,6 +269,23 @@ static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, c
         enter_dir(s, row->path);
 }
 
+static void note_reached(struct gn_folder_scan *s, const char *dir, bool examined)
+{
+    if (!s->has_dirty)
+        return;
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(dir));
+    gn_folder_store_fail(s->local.store, gn_map_set(&s->reached, &id, &examined));
+}
+
+static bool was_reached(const struct gn_folder_scan *s, const char *path, enum origin origin)
+{
+    if (gn_map_len(&s->reached) == 0)
+        return false;
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    const bool *examined = gn_map_get(&s->reached, &id);
+    return examined && (*examined || origin == PARENT);
+}
+
 static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum origin origin)
 {
     const enum gn_folder_kind had = row->base.content.kind;
@@ -275,6 +295,8 @@ static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum 
         err = gn_folder_tree_stat(s->local.tree, row->path, &st);
     else if (origin >= DIRTY || had != GN_FOLDER_ABSENT)
         err = gn_folder_tree_stat_exact(s->local.tree, row->path, &st);
+    if (origin == PARENT || st.kind == GN_FOLDER_DIR || had == GN_FOLDER_DIR)
+        note_reached(s, row->path, true);
     if (gn_folder_rules_ignore(s->local.rules, row->path, st.kind != GN_FOLDER_ABSENT ? st.kind : had)) {
         if (had != GN_FOLDER_ABSENT)
             gn_folder_index_forget(s->local.index, row->path);
@@ -287,7 +309,7 @@ static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum 
     } else if (st.kind == GN_FOLDER_ABSENT ||
                (had == GN_FOLDER_DIR && (st.kind == GN_FOLDER_FILE || st.kind == GN_FOLDER_SYMLINK))) {
         if (had != GN_FOLDER_ABSENT) {
-            gn_folder_index_walk(s->local.index, row->path, mark_missing, NULL);
+            gn_folder_index_mark_missing(s->local.index, row->path);
             s->found_missing = true;
         }
     } else {
@@ -316,12 +338,16 @@ static void visit(struct gn_folder_scan *s, const char *path, enum origin origin
         enter_dir(s, path);
         return;
     }
+    if (was_reached(s, path, origin))
+        return;
     if (origin >= DIRTY) {
         const char *parent = gn_folder_store_string(store, gn_folder_path_parent(path));
         gn_folder_problems_clear(store, GN_FOLDER_T_UNREADABLE, path);
         gn_folder_problems_clear(store, GN_FOLDER_T_SKIPPED, path);
         if (!gn_folder_index_has_parent(s->local.index, path)) {
-            gn_folder_store_push(store, &s->stack, parent, DIRTY);
+            if (origin == PARENT)
+                note_reached(s, path, false);
+            gn_folder_store_push(store, &s->stack, parent, PARENT);
             return;
         }
         /* A removed directory may have lost its last ignored file. */
@@ -334,6 +360,8 @@ static void visit(struct gn_folder_scan *s, const char *path, enum origin origin
         return;
     }
     gn_folder_index_load(s->local.index, &row, path);
+    if (row.stored_full && gn_folder_index_is_removed(&row)) /* Format 1 has no short rows. */
+        gn_folder_index_save(s->local.index, &row);
     if (s->full || gn_folder_problems_has(store, GN_FOLDER_T_WAITING, path))
         gn_folder_index_review(s->local.index, &row);
     visit_row(s, &row, origin);
@@ -358,6 +386,8 @@ static void push_dirty(void *data, const struct gn_folder_dirty_path *p)
     struct gn_folder_scan *s = data;
     const size_t mark = s->local.store->scratch_used;
     gn_folder_store_push(s->local.store, &s->stack, p->path, p->suspect || s->check_started ? SUSPECT : DIRTY);
+    gn_map_fini(&s->reached);
+    s->has_dirty = true;
     if (p->written)
         distrust_fingerprint(s, p->path);
     gn_folder_store_release(s->local.store, mark);
@@ -372,6 +402,7 @@ gn_time_us gn_folder_scan_rules(struct gn_folder_scan *s, const char *path)
     if (dirty && dirty->written)
         distrust_fingerprint(s, path);
     gn_folder_dirty_remove(s->local.dirty, path);
+    gn_map_fini(&s->reached);
     visit(s, path, DIRTY);
     dirty = gn_folder_dirty_find(s->local.dirty, path);
     return dirty ? dirty->due : GN_TIME_NEVER;
@@ -399,6 +430,7 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
     }
     if (!s->full && tree->now >= next_full_scan(s)) {
         s->full = true;
+        gn_map_fini(&s->reached);
         s->check_started = s->check.state == GN_FOLDER_CHECK_RUNNING;
         if (s->check_started)
             s->check = (struct gn_folder_check){.state = GN_FOLDER_CHECK_RUNNING};

@@ -10,15 +10,21 @@
 struct gn_folder_scan {
     struct gn_folder_local local;
     struct gn_buffer stack; /* Paths that the current pass still has to examine. It is empty between passes. */
-    bool full;              /* The pass covers the whole folder. */
-    bool found_moves;       /* The pass found moved files. Their removals must share a group with their versions. */
-    bool found_missing;     /* The pass found a path whose base has left the disk. */
-    uint64_t files_before;  /* Number of files when the pass started. */
-    gn_time_us full_at;     /* The time at which the latest full pass ended. */
+    /* The ids of the directories that the pass has reached since it last took dirty paths. Events name every directory
+     * of a new or removed tree, and each of them must be examined only once. The value is true if the directory was
+     * examined, and false if it was left to its parent. */
+    struct gn_map reached;
+    bool has_dirty;        /* The pass has taken dirty paths, so it can reach a directory twice. */
+    bool full;             /* The pass covers the whole folder. */
+    bool found_moves;      /* The pass found moved files. Their removals must share a group with their versions. */
+    bool found_missing;    /* The pass found a path whose base has left the disk. */
+    uint64_t files_before; /* Number of files when the pass started. */
+    gn_time_us full_at;    /* The time at which the latest full pass ended. */
     struct gn_folder_check check; /* While the check runs, the full pass reads every file. */
     bool check_started;           /* The current full pass belongs to the check. */
 };
 
+void gn_folder_scan_init(struct gn_folder_scan *s, const struct gn_folder_local *local);
 /* Ends the current pass, and frees its memory. */
 void gn_folder_scan_reset(struct gn_folder_scan *s);
 /* Examines some of the dirty paths. Returns true if that has finished a pass. */

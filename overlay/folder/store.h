@@ -43,6 +43,7 @@ enum gn_folder_table {
     GN_FOLDER_T_LOCAL,      /* Paths that a read-only member has changed. */
     GN_FOLDER_T_DAMAGED,    /* Paths whose base is damaged. */
     GN_FOLDER_T_REPAIRED,   /* Paths whose damaged bytes are in the trash. */
+    GN_FOLDER_T_REMOVED,    /* Maps an entry key to the short form of a row that holds only a removal. */
     GN_FOLDER_TABLES = 32,  /* The number of counters that the stored format has for tables. */
 };
 

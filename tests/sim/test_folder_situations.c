@@ -891,6 +891,37 @@ TEST(a_moved_tree_is_neither_hashed_nor_copied_nor_sent)
     assert_int_equal(status(a).files, 500);
 }
 
+static enum gn_err count_operation(void *data, const char *operation, const char *path)
+{
+    (void)operation;
+    (void)path;
+    ++*(uint64_t *)data;
+    return GN_OK;
+}
+
+/* Returns the operations of `a` and `b` on their disks and databases while a tree is created and removed. */
+static uint64_t cost_of_tree(const char *dir, unsigned files)
+{
+    uint64_t count = 0, confirmed = 0;
+    a->hook = b->hook = (struct gn_fmodel_hook){count_operation, &count};
+    put_many(a, dir, files);
+    settle();
+    rm(a, "d");
+    settle();
+    assert_int_equal(gn_fmember_confirm(a, &confirmed), GN_OK);
+    settle();
+    a->hook.fn = b->hook.fn = NULL;
+    EXPECT_EVERYWHERE("");
+    return count;
+}
+
+TEST(creating_and_removing_a_tree_costs_no_more_than_its_size_and_depth_demand)
+{
+    const uint64_t small = cost_of_tree("d", 120);
+    assert_true(cost_of_tree("d/d/d/d/d/d/d/d/d/d/d/d", 120) < 2U * small);
+    assert_true(cost_of_tree("d", 480) < 5U * small);
+}
+
 static void kill_member(struct gn_fmember *m)
 {
     m->killed = true;
@@ -1300,6 +1331,7 @@ int main(void)
         CASE(concurrent_rules_leak_nothing_whenever_a_member_crashes),
         CASE(a_join_waits_for_rules_that_no_member_can_deliver_yet),
         CASE(patterns_and_rule_files_without_effect_are_listed),
+        CASE(creating_and_removing_a_tree_costs_no_more_than_its_size_and_depth_demand),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };
