@@ -1,10 +1,12 @@
 /* rpc/routes/kv.c - routes that read, write, delete and list the keys of a key-value space. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/utf8.h"
 #include "rpc/routes/common.h"
+#include "rpc/server/lasting.h"
 #include "rpc/server/precondition.h"
 #include <ghostnet/http_server.h>
 
@@ -34,17 +36,20 @@ static const char *check_limit(const void *member)
 struct write_request {
     struct gn_api_kv_write write;
     bool hold;
+    uint64_t holder;
 };
 
-/* The parameters "prefix" and "after" apply only when this route watches a space for changes. rpc/routes/watch.c
+/* The query parameters apply only when this route watches a space for changes. rpc/routes/watch.c
  * reads them. */
 static GN_JSON_TABLE(get_json, struct gn_api_kv_key, NULL, KEY_FIELDS, GN_RPC_HEADER("If-None-Match"),
                      GN_FIELD_AS("X-Ghost-Ticket", ticket, GN_IN_HEADER),
                      GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_IN_QUERY));
+                     GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_IN_QUERY),
+                     GN_FIELD_COMPUTED("heartbeat", GN_TYPE_UINT, GN_IN_QUERY));
 
 static GN_JSON_TABLE(put_json, struct write_request, NULL, WRITE_FIELDS, GN_RPC_HEADER("If-None-Match"),
-                     GN_FIELD(hold, GN_IN_QUERY), GN_FIELD_AS("value", write.value, GN_IN_BYTES));
+                     GN_FIELD(hold, GN_IN_QUERY), GN_FIELD(holder, GN_IN_QUERY),
+                     GN_FIELD_AS("value", write.value, GN_IN_BYTES));
 
 static GN_JSON_TABLE(delete_json, struct write_request, NULL, WRITE_FIELDS);
 
@@ -133,16 +138,49 @@ static void on_written(struct gn_rpc_task *t, const void *result)
     gn_rpc_task_json(t, 200, gn_json_write(written_json, result), h.items, 2);
 }
 
+/* The terms of a held key, which apply from the moment at which the key is stored. */
+struct hold_terms {
+    uint64_t ttl_s, holder;
+};
+
 static void on_held(struct gn_rpc_task *t, const void *part)
 {
+    const struct hold_terms *terms = t->route_state;
     t->lines = true; /* Switch to a streamed response only now, so that an earlier error gets its own HTTP status. */
     gn_rpc_task_line(t, t->route->part_name, gn_json_write(written_json, part), false);
+    if (t->x && !t->answered)
+        gn_rpc_lasting_expire_with_client(t, terms->ttl_s, terms->holder);
 }
 
-static void begin_hold(struct gn_rpc_task *t, const struct gn_api_kv_write *req)
+static void free_terms(struct gn_rpc_task *t)
 {
+    free(t->route_state);
+}
+
+static void begin_hold(struct gn_rpc_task *t, const struct write_request *req)
+{
+    if (!gn_rpc_lasting_begin(t))
+        return;
+    struct hold_terms *terms = malloc(sizeof *terms);
+    if (!terms) {
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *terms = (struct hold_terms){req->write.ttl_s ? req->write.ttl_s : GN_API_KV_HOLD_TTL_S, req->holder};
+    t->route_state = terms;
+    t->on_free = free_terms;
     t->endless = true;
-    GN_RPC_CALL(t, kv_hold, req, gn_rpc_respond, on_held);
+    GN_RPC_CALL(t, kv_hold, &req->write, gn_rpc_respond, on_held);
+}
+
+static GN_JSON_TABLE(heartbeat_json, uint64_t, NULL, GN_FIELD_SELF("holder", GN_IN_PATH));
+
+static void begin_heartbeat(struct gn_rpc_task *t, void *holder)
+{
+    if (gn_rpc_heartbeat_receive(t->server, *(const uint64_t *)holder))
+        gn_rpc_task_empty(t, 204);
+    else
+        gn_rpc_task_fail(t, GN_E_NOT_FOUND, "this holder holds no key");
 }
 
 static void begin_write(struct gn_rpc_task *t, void *request)
@@ -154,7 +192,7 @@ static void begin_write(struct gn_rpc_task *t, void *request)
             t, GN_E_INVALID,
             "invalid precondition: expected one of If-Match: \"VERSION\", If-Match: * or If-None-Match: *");
     else if (parsed->hold)
-        begin_hold(t, req);
+        begin_hold(t, parsed);
     else
         gn_rpc_request_run(t, req, false);
 }
@@ -175,5 +213,7 @@ const struct gn_rpc_route gn_rpc_kv_routes[] = {
      .part_name = "held", .part = written_json, .begin = begin_write, .on_result = on_written},
     {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_del),
      .request = delete_json, .response = written_json, .begin = begin_write, .on_result = on_written},
+    {GN_HTTP_POST, "/v1/holders/{holder}", "Send a heartbeat for the keys that are held with this holder number",
+     .right = GN_RPC_RIGHT_ANY, .request = heartbeat_json, .status = 204, .begin = begin_heartbeat},
     {.pattern = NULL},
 };

@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/access.h"
+#include "rpc/server/lasting.h"
 
 static const char *check_topic(const void *member)
 {
@@ -28,7 +29,13 @@ static GN_JSON_TABLE(publish_json, struct gn_api_publish, NULL, GN_FIELD(topic, 
 
 static GN_JSON_TABLE(published_json, struct gn_api_published, NULL, GN_FIELD(neighbours));
 
-static GN_JSON_TABLE(subscribe_json, struct gn_slice, NULL, GN_FIELD_SELF("topic", GN_IN_PATH, .check = check_topic));
+struct subscribe_request {
+    struct gn_slice topic;
+    uint64_t heartbeat;
+};
+
+static GN_JSON_TABLE(subscribe_json, struct subscribe_request, NULL, GN_FIELD(topic, GN_IN_PATH, .check = check_topic),
+                     GN_FIELD(heartbeat, GN_IN_QUERY));
 
 static GN_JSON_TABLE(message_json, struct gn_api_message, NULL, GN_FIELD(id), GN_FIELD(publisher), GN_FIELD(session),
                      GN_FIELD(number), GN_FIELD(at), GN_FIELD(missed), GN_FIELD(late));
@@ -90,10 +97,11 @@ static void on_client_message(struct gn_rpc_task *t, struct gn_slice text)
 
 static void begin_subscribe(struct gn_rpc_task *t, void *request)
 {
-    if (!gn_rpc_feed_open(t, on_client_message))
+    const struct subscribe_request *req = request;
+    if (!gn_rpc_lasting_begin(t) || !gn_rpc_lasting_open_feed(t, req->heartbeat, on_client_message))
         return;
     t->on_fail = on_failed;
-    GN_RPC_CALL(t, topic_subscribe, request, gn_rpc_feed_on_result, on_event);
+    GN_RPC_CALL(t, topic_subscribe, &req->topic, gn_rpc_feed_on_result, on_event);
 }
 
 const struct gn_rpc_route gn_rpc_topics_routes[] = {
@@ -105,7 +113,7 @@ const struct gn_rpc_route gn_rpc_topics_routes[] = {
     {GN_HTTP_GET, "/v1/topics/{topic}",
      "Subscribe to a topic as JSON lines, or over a WebSocket that can also publish. Any node of the network can read "
      "the messages",
-     .right = GN_RPC_RIGHT_TOPIC_READ, GN_RPC_PLAIN(topic_subscribe, subscribe_json, gn_json_none), .status = 101,
-     .feed = gn_rpc_event_json, .begin = begin_subscribe},
+     .right = GN_RPC_RIGHT_TOPIC_READ, .op = GN_RPC_OP(topic_subscribe), .request = subscribe_json,
+     .response = gn_json_none, .status = 101, .feed = gn_rpc_event_json, .begin = begin_subscribe},
     {.pattern = NULL},
 };

@@ -4,6 +4,7 @@
 #include "rpc/api/spaces.h"
 #include "rpc/json/problem.h"
 #include "rpc/routes/common.h"
+#include "rpc/server/lasting.h"
 
 /* Change events include a value only up to this many bytes. The client must read a longer value by its key. */
 #define VALUE_SHOWN 4096U
@@ -15,9 +16,16 @@ static json_t *write_value(const void *object)
     return shown ? gn_json_bytes(c->value) : json_null();
 }
 
-static GN_JSON_TABLE(watch_json, struct gn_api_kv_watch, NULL, GN_FIELD(space, GN_IN_PATH, .zero_word = "own"),
-                     GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(after, GN_IN_QUERY, .default_number = UINT64_MAX));
+struct watch_request {
+    struct gn_api_kv_watch watch;
+    uint64_t heartbeat;
+};
+
+static GN_JSON_TABLE(watch_json, struct watch_request, NULL,
+                     GN_FIELD_AS("space", watch.space, GN_IN_PATH, .zero_word = "own"),
+                     GN_FIELD_AS("prefix", watch.prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD_AS("after", watch.after, GN_IN_QUERY, .default_number = UINT64_MAX),
+                     GN_FIELD(heartbeat, GN_IN_QUERY));
 
 static GN_JSON_TABLE(change_json, struct gn_api_kv_change, NULL, GN_FIELD(cursor), GN_FIELD(key), GN_FIELD(deleted),
                      GN_FIELD(version), GN_FIELD(expires), GN_FIELD(writer), GN_FIELD_AS("size", value.len),
@@ -53,12 +61,14 @@ static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail
 
 static void start_watch(struct gn_rpc_task *t, void *request)
 {
-    struct gn_api_kv_watch *req = request;
-    req->resume = req->after != UINT64_MAX;
+    struct watch_request *req = request;
+    if (!gn_rpc_lasting_begin(t))
+        return;
+    req->watch.resume = req->watch.after != UINT64_MAX;
     t->on_fail = on_failed;
-    GN_RPC_CALL(t, kv_watch, req, gn_rpc_feed_on_result, on_change);
+    GN_RPC_CALL(t, kv_watch, &req->watch, gn_rpc_feed_on_result, on_change);
     if (t->pending)
-        (void)gn_rpc_feed_open(t, NULL);
+        (void)gn_rpc_lasting_open_feed(t, req->heartbeat, NULL);
 }
 
 void gn_rpc_watch_begin(struct gn_rpc_task *t)

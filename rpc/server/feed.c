@@ -87,6 +87,17 @@ void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, j
     t->feed.dropped_ms = at_ms;
 }
 
+void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
+{
+    if (!t->x || !t->feed.open || t->feed.dropped > 0) {
+        json_decref(data);
+        return;
+    }
+    t->feed.seq++;
+    if (write_message(t, type, at_ms, data))
+        t->feed.seq--;
+}
+
 /* ---- WebSocket ---- */
 
 static void on_ws_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)

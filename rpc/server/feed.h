@@ -42,6 +42,9 @@ bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_ta
 /* Sends a message and takes ownership of `data`. If `data` is NULL, the message counts as dropped. Does nothing if
  * the client has disconnected. */
 void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
+/* Works like gn_rpc_feed_send for a message that the client need not receive. If the send buffer is full, the message
+ * is discarded without a notice. */
+void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
 /* Closes the feed gracefully, because the node is stopping or has no more events. */
 void gn_rpc_feed_end(struct gn_rpc_task *t);
 /* The result callback for an operation that produces an event stream. It ends the stream. */

@@ -15,6 +15,7 @@ struct gn_rpc_server {
     struct gn_uv_http_server *http;
     struct gn_tls_cred *cred; /* The TLS certificate and key, or NULL if TLS is not configured. */
     struct gn_list tasks;
+    struct gn_rpc_heartbeats *heartbeats; /* NULL while no task has heartbeats. */
     struct gn_auth_secret secret;
     struct gn_tokens tokens;
     char *tokens_path; /* NULL if the server has no file for limited tokens. */

@@ -32,6 +32,8 @@ void gn_rpc_task_release(struct gn_rpc_task *t)
 void gn_rpc_task_closed(struct gn_rpc_task *t)
 {
     t->x = NULL;
+    if (t->on_closed)
+        t->on_closed(t);
     if (t->pending) {
         t->call.gone = true;
         if (t->call.cancel)

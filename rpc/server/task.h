@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "rpc/api/api.h"
 #include "rpc/server/feed.h"
+#include "rpc/server/uv_heartbeat.h"
 #include "transport/http/exchange.h"
 #include <ghostnet/http_server.h>
 
@@ -42,6 +43,8 @@ struct gn_rpc_task {
     const struct gn_rpc_route *route;
     struct gn_list_node node; /* Entry in the server's list of tasks. */
     struct gn_api_call call;
+    /* Called when the exchange has closed, before the pending call is cancelled. May be NULL. */
+    void (*on_closed)(struct gn_rpc_task *t);
     bool pending; /* The node has not finished `call` yet. */
     bool lines;   /* The response is streamed as application/x-ndjson. */
     bool started; /* The response headers have been sent. */
@@ -60,6 +63,7 @@ struct gn_rpc_task {
     void *route_state;                      /* State that the route allocates, and frees in `on_free`. */
     struct gn_rpc_stream stream;
     struct gn_rpc_feed feed;
+    struct gn_rpc_heartbeat heartbeat;
     struct gn_router_match match;
 };
 

@@ -12,6 +12,7 @@ import socket
 import subprocess
 import time
 
+from held_keys import hold
 from libstreams import Echo, echoes, expose, forward
 from libswarm import PATIENCE, Swarm, check, main, wait_for
 
@@ -115,6 +116,9 @@ def ask_about_spaces(api):
     check(len(api.ask("POST", "/v1/kv/{space}", {"operations": [{"key": "a", "value": "1"}]}, space=space)["versions"]) == 1, "one version")
     check(api.ask("GET", "/v1/spaces/{space}/entries", space=space)["entries"][0]["value_base64"] == "MQ==", "another value")
     api.ask("GET", "/v1/spaces/{space}/synced", space=space)
+    held, _ = hold(api.node, space, "held", "60&holder=7")
+    api.ask("POST", "/v1/holders/{holder}", holder="7")
+    held.close()
     api.ask("POST", "/v1/spaces/{space}/offline", space=space)
     ticket = api.ask("POST", "/v1/spaces/{space}/tickets", {"right": "write", "name": "a friend"}, space=space)
     check(ticket["writer"] in [w["id"] for w in api.ask("GET", "/v1/spaces/{space}/writers", space=space)["writers"]],

@@ -46,6 +46,7 @@ struct gn_http_stream {
     bool paused;
     bool awaits_continue;
     bool low;     /* True if the handler is waiting for the on_room callback. */
+    bool lasting; /* The response is exempt from the write timeout. */
     bool drained; /* The tunnel's handler has received on_drain. */
 };
 
@@ -179,6 +180,7 @@ void gn_http_stream_reuse(struct gn_http_stream *s)
     s->unconsumed = 0;
     s->body_got = 0;
     s->informs = 0;
+    s->lasting = false;
     s->paused = false;
     s->low = false;
 }
@@ -385,6 +387,23 @@ static void set_waiting(struct gn_http_stream *s, size_t len)
     s->waiting = len;
 }
 
+void gn_http_stream_set_lasting(struct gn_exchange *x)
+{
+    stream_of(x)->lasting = true;
+}
+
+bool gn_http_stream_is_lasting(const struct gn_http_stream *s)
+{
+    return s->lasting && s->response < GN_RESPONSE_ENDED;
+}
+
+void gn_http_stream_probe(struct gn_exchange *x, unsigned seconds, bool strict)
+{
+    const struct gn_http_streams_config *config = &stream_of(x)->all->config;
+    if (config->probe)
+        config->probe(config->conn, seconds, strict);
+}
+
 void gn_http_stream_waits(struct gn_http_stream *s, size_t len)
 {
     if (len < s->waiting)
@@ -456,7 +475,7 @@ static void sweep_stream(struct gn_http_stream *s, uint64_t body_ms, uint64_t wr
     uint64_t stalled_ms = m->now_ms - s->progress_ms;
     bool body = s->request == GN_REQUEST_BODY && s->use != TUNNEL && !s->paused && stalled_ms >= body_ms;
     bool head = s->request == GN_REQUEST_HEAD && s->response == GN_RESPONSE_AWAITED && stalled_ms >= body_ms;
-    bool response = s->waiting > 0 && stalled_ms >= write_ms;
+    bool response = s->waiting > 0 && !gn_http_stream_is_lasting(s) && stalled_ms >= write_ms;
     if (s->response == GN_RESPONSE_LINGERING && stalled_ms >= m->config.linger_ms) {
         reset_stream(s, GN_HTTP_BODY_UNWANTED);
     } else if (body && s->response == GN_RESPONSE_AWAITED) {

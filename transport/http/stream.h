@@ -46,6 +46,8 @@ struct gn_http_streams_config {
     void *ctx;                                            /* Passed to date, on_request and count. */
     /* Asks the owner of the socket to process the connection soon, because a handler produced output or other work. */
     void (*kick)(void *conn);
+    /* Implements gn_http_stream_probe. May be NULL. */
+    void (*probe)(void *conn, unsigned seconds, bool strict);
     void *conn;
     void *server_app; /* Application pointer that handlers receive as x->server_app. */
     /* Whether the connection uses a Unix socket, and whether it uses TLS. Both are copied into each
@@ -164,6 +166,12 @@ bool gn_http_stream_is_tunnel(const struct gn_http_stream *s);
 bool gn_http_stream_is_paused(const struct gn_http_stream *s);
 /* Returns true if the handler asked for the request body and has not ended its response. */
 bool gn_http_stream_wants_body(const struct gn_http_stream *s);
+
+/* Exempts the response of `x` from the write timeout, because it lasts for as long as the client likes. */
+void gn_http_stream_set_lasting(struct gn_exchange *x);
+bool gn_http_stream_is_lasting(const struct gn_http_stream *s);
+/* Applies gn_uv_http_socket_probe to the connection of `x`, if that is a TCP connection. */
+void gn_http_stream_probe(struct gn_exchange *x, unsigned seconds, bool strict);
 
 /* Passes the request to the handler after its header section has arrived. `awaits_continue` means that the client
  * sent Expect: 100-continue. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,6 +16,32 @@ enum gn_err gn_uv_http_socket_err(int uv_result)
 {
     /* On Linux, libuv's error codes are negated errno values. */
     return uv_result < 0 ? gn_err_from_errno(-uv_result) : GN_OK;
+}
+
+static void set_socket_option(int fd, int level, int name, unsigned value)
+{
+    const int number = (int)value;
+    (void)setsockopt(fd, level, name, &number, sizeof number);
+}
+
+void gn_uv_http_socket_probe(int fd, unsigned seconds, bool strict)
+{
+    const unsigned limit = seconds < 2U ? 2U : seconds > 86400U ? 86400U : seconds;
+    const unsigned interval = limit < 8U ? 1U : limit / 4U;
+    set_socket_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+#ifdef TCP_KEEPIDLE
+    set_socket_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, interval);
+#else
+    set_socket_option(fd, IPPROTO_TCP, TCP_KEEPALIVE, interval);
+#endif
+    set_socket_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, interval);
+    set_socket_option(fd, IPPROTO_TCP, TCP_KEEPCNT, limit / interval - 1U);
+#ifdef TCP_USER_TIMEOUT
+    if (strict) /* The kernel checks this time only when a probe is due. */
+        set_socket_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, limit / interval * interval * 1000U - 200U);
+#else
+    (void)strict;
+#endif
 }
 
 void gn_uv_http_socket_ignore_sigpipe(void)

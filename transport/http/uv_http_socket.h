@@ -21,6 +21,9 @@ GN_MUST_CHECK enum gn_err gn_uv_http_socket_unix(int *fd, uint64_t *dev, uint64_
  * Returns GN_E_INVALID if the address is not local. Other errors include GN_E_IN_USE and GN_E_PERMISSION. */
 GN_MUST_CHECK enum gn_err gn_uv_http_socket_tcp(int *fd, struct gn_addr *bound, const struct gn_addr *addr,
                                                 bool shared);
+/* Sends TCP keepalive probes, so that the connection fails about `seconds` after the peer's machine was last heard, but
+ * not before 2 seconds. If `strict` is true, the same limit applies to data that the peer does not accept. */
+void gn_uv_http_socket_probe(int fd, unsigned seconds, bool strict);
 /* Deletes `path` if it is still the file that `dev` and `ino` identify. */
 void gn_uv_http_socket_remove(const char *path, uint64_t dev, uint64_t ino);
 

@@ -8,7 +8,7 @@ from typing import Any, Callable, Concatenate, Coroutine, Generic, ParamSpec, Ty
 
 from . import aio
 from ._channel import Channel, Server, background_loop, in_threads, run_on
-from ._http import BlockingWaiter
+from ._http import AsyncioWaiter, BlockingWaiter, run_blocking
 from ._native import Options
 from .models import Change, Message
 
@@ -18,22 +18,12 @@ R = TypeVar("R")
 ClientT = TypeVar("ClientT", bound="Client")
 
 
-def _run(coroutine: Coroutine[Any, Any, T]) -> T:
-    """Runs a coroutine that waits only through a BlockingWaiter, and therefore never suspends."""
-    try:
-        coroutine.send(None)
-    except StopIteration as stop:
-        result: T = stop.value
-        return result
-    raise RuntimeError("a coroutine of the blocking client has suspended")
-
-
 def _wrapping(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
               wrap: Callable[[T], R]) -> Callable[Concatenate[Any, P], R]:
     """Converts an asyncio method to a blocking method that passes its result through `wrap`."""
     @functools.wraps(method)
     def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> R:
-        return wrap(_run(method(self._aio, *args, **kwargs)))
+        return wrap(run_blocking(method(self._aio, *args, **kwargs)))
     return call
 
 
@@ -50,7 +40,7 @@ class Stream(Generic[T]):
 
     def next(self, timeout: float | None = None) -> T:
         """Returns the next item. Raises Timeout after `timeout` seconds, and the stream then stays usable."""
-        return _run(self._aio.next(timeout))
+        return run_blocking(self._aio.next(timeout))
 
     def close(self) -> None:
         """Ends the stream. Another thread that is iterating over the stream leaves its loop."""
@@ -61,7 +51,7 @@ class Stream(Generic[T]):
 
     def __next__(self) -> T:
         try:
-            return _run(self._aio.__anext__())
+            return run_blocking(self._aio.__anext__())
         except StopAsyncIteration:
             raise StopIteration from None
 
@@ -154,7 +144,7 @@ class Client:
 
     def close(self) -> None:
         """Closes the idle connections. Streams and holds stay open until they are closed themselves."""
-        _run(self._aio.close())
+        run_blocking(self._aio.close())
 
     def __enter__(self: ClientT) -> ClientT:
         return self
@@ -211,7 +201,7 @@ class Client:
     def _for_background(self) -> aio.Client:
         """Returns a client for the same node that can run on the background loop."""
         client = copy.copy(self._aio)
-        client._http = self._aio._http.for_asyncio()
+        client._http = self._aio._http.with_waiter(AsyncioWaiter())
         return client
 
     def open_stream(self, peer: str, service: str | None = None) -> Channel:

@@ -13,7 +13,8 @@ import socket
 import ssl
 import time
 import urllib.parse
-from typing import Any, AsyncContextManager, Callable, Mapping, Protocol, TypeVar
+import weakref
+from typing import Any, AsyncContextManager, Callable, Coroutine, Mapping, Protocol, TypeVar
 
 from . import errors
 
@@ -22,6 +23,18 @@ T = TypeVar("T")
 REQUESTS_MAX = 64  # The node accepts 256 connections from all of its clients together.
 IDLE_SECONDS = 30  # The node closes a connection that has been idle for 60 seconds.
 LINE_MAX = 1 << 20
+HEARTBEAT_SECONDS = 5  # The interval at which the node sends heartbeats on an event stream over TCP.
+SILENCE_SECONDS = 20  # A node that has sent nothing for this long is considered dead.
+
+
+def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Runs a coroutine that waits only through a BlockingWaiter, and therefore never suspends."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
+    raise RuntimeError("a coroutine of the blocking client has suspended")
 
 
 def deadline_after(seconds: float | None) -> float | None:
@@ -82,6 +95,9 @@ class Connection:
         self._input = bytearray()  # Received bytes that have not been parsed yet.
         self._body = bytearray()  # Bytes of the response body that have not been returned yet.
         self._complete = False
+        self._heard = time.monotonic()
+        self._has_heartbeats = False
+        _private_connections.add(self)
 
     def close(self) -> None:
         """Closes the connection. Another thread or task that is reading from it gets an error."""
@@ -92,12 +108,21 @@ class Connection:
         if not self._waiting:
             self._socket.close()
 
+    def share_with_children(self) -> None:
+        """Keeps the connection open in a forked child."""
+        _private_connections.discard(self)
+
+    def close_inherited(self) -> None:
+        self.closed = True
+        self._socket.close()
+
     def detach(self) -> tuple[socket.socket, bytearray]:
         """Returns the socket of an upgraded connection, and the bytes that followed the response."""
+        self.share_with_children()
         return self._socket, self._input
 
     def is_reusable(self) -> bool:
-        if self._pid != os.getpid() or time.monotonic() - self._used > IDLE_SECONDS:
+        if self.closed or self._pid != os.getpid() or time.monotonic() - self._used > IDLE_SECONDS:
             return False
         poller = select.poll()
         poller.register(self._socket, select.POLLIN)
@@ -113,6 +138,10 @@ class Connection:
             except OSError as error:
                 raise errors.Unavailable(f"the connection to the node failed: {error}", "CLOSED") from error
             seconds = None if deadline is None else deadline - time.monotonic()
+            if self._has_heartbeats:
+                if (patience := self._heard + SILENCE_SECONDS - time.monotonic()) <= 0:
+                    raise errors.Unavailable(f"the node has sent nothing for {SILENCE_SECONDS} seconds", "UNREACHABLE")
+                seconds = patience if seconds is None else min(seconds, patience)
             if seconds is not None and seconds <= 0:
                 raise errors.Timeout("timed out while waiting for the node", "TIMEOUT")
             self._waiting = True
@@ -135,6 +164,7 @@ class Connection:
         if not data:
             raise errors.Unavailable("the node has closed the connection", "CLOSED")
         self._input += data
+        self._heard = time.monotonic()
 
     async def exchange(self, request: bytes, deadline: float | None) -> None:
         """Sends a request and reads the status and headers of the response."""
@@ -189,7 +219,31 @@ class Connection:
         del self._body[:end + 1]
         if "error" in line:
             raise errors.from_problem(line["error"])
+        self._has_heartbeats |= line.get("type") == "heartbeat"  # Earlier releases of the node send none.
         return line
+
+
+# A forked child closes its copies of these connections. Otherwise the child would keep its parent's keys held.
+_private_connections: "weakref.WeakSet[Connection]" = weakref.WeakSet()
+
+
+def _close_inherited_connections() -> None:
+    for connection in list(_private_connections):
+        connection.close_inherited()
+
+
+os.register_at_fork(after_in_child=_close_inherited_connections)
+
+
+def open_socket(family: int) -> socket.socket:
+    """Returns a socket that fails about SILENCE_SECONDS after the node's machine has died."""
+    sock = socket.socket(family)
+    if family != socket.AF_UNIX:
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        for name, value in (("TCP_KEEPIDLE", HEARTBEAT_SECONDS), ("TCP_KEEPINTVL", HEARTBEAT_SECONDS), ("TCP_KEEPCNT", 3)):
+            if hasattr(socket, name):
+                sock.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+    return sock
 
 
 class Request:
@@ -240,6 +294,7 @@ class Transport:
                  timeout: float | None, ssl_context: ssl.SSLContext | None) -> None:
         self.waiter: Waiter = AsyncioWaiter()
         self.timeout = timeout
+        self.is_remote = bool(url)
         self._idle: list[Connection] = []
         self._headers = {"Host": "localhost"}
         self._tls: ssl.SSLContext | None = None
@@ -266,10 +321,10 @@ class Transport:
             raise errors.Unavailable(f"cannot resolve {parts.hostname}: {error}", "UNREACHABLE") from error
         self._addresses = [(family, address) for family, _, _, _, address in found]
 
-    def for_asyncio(self) -> "Transport":
-        """Returns a transport to the same node that waits with asyncio and has its own connections."""
+    def with_waiter(self, waiter: Waiter) -> "Transport":
+        """Returns a transport to the same node that has its own connections."""
         twin = copy.copy(self)
-        twin.waiter, twin._idle = AsyncioWaiter(), []
+        twin.waiter, twin._idle = waiter, []
         return twin
 
     def _pop_idle(self) -> Connection | None:
@@ -290,7 +345,7 @@ class Transport:
         cause: BaseException | None = None
         for family, address in self._addresses:
             with contextlib.ExitStack() as cleanup:
-                connection = Connection(socket.socket(family), self.waiter)
+                connection = Connection(open_socket(family), self.waiter)
                 cleanup.callback(connection.close)
                 try:
                     await connection.connect(address, deadline)
@@ -347,3 +402,11 @@ class Transport:
     async def stream(self, request: Request) -> Connection:
         """Returns a connection that delivers JSON lines, or that has become a WebSocket. The caller must close it."""
         return await self._send(request, "application/x-ndjson", self._deadline_for(request))
+
+    async def events(self, request: Request) -> Connection:
+        """Works like `stream` for an event stream, whose reader raises Unavailable if a remote node goes silent."""
+        if self.is_remote:
+            request.query["heartbeat"] = HEARTBEAT_SECONDS
+        connection = await self.stream(request)
+        connection.share_with_children()
+        return connection

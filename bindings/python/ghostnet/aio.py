@@ -6,11 +6,11 @@ import base64
 import contextlib
 import os
 import ssl
-import time
 import urllib.parse
 from typing import Any, Callable, Generic, Iterable, Literal, TypeVar
 
 from . import _streams, errors
+from ._holds import DEFAULT_TTL, Hold, Holder
 from ._http import Connection, Request, Transport, deadline_after, without_none
 from ._native import NativePeer, Options
 from ._streams import Server
@@ -147,40 +147,6 @@ class _Subscription(Stream[Message]):
                 return decode(Message, data, data=payload, missed=missed)
 
 
-class Hold:
-    """A key that the node renews until this object is closed or garbage-collected. A held key is not a lock."""
-
-    def __init__(self, connection: Connection, written: Written) -> None:
-        self._connection = connection
-        self.written = written
-
-    async def wait(self, timeout: float | None = None) -> None:
-        """Returns when the hold is closed or `timeout` seconds have passed.
-
-        Raises Conflict if another write has replaced the key, and Unavailable if the node has stopped.
-        """
-        deadline = deadline_after(timeout)
-        try:
-            while not self._connection.closed:
-                await self._connection.read_object(deadline)
-        except errors.Timeout:
-            if deadline is None or time.monotonic() < deadline:  # The node has reported that a renewal timed out.
-                raise
-        except errors.Unavailable:
-            if not self._connection.closed:
-                raise
-
-    def close(self) -> None:
-        """Releases the key, which the node then deletes."""
-        self._connection.close()
-
-    async def __aenter__(self) -> Hold:
-        return self
-
-    async def __aexit__(self, *exception: object) -> None:
-        self.close()
-
-
 class Space:
     """A set of keys. Values are bytes, and a str is stored as UTF-8.
 
@@ -254,11 +220,16 @@ class Space:
 
         Any node of the network can read the keys of the space "own".
         """
-        connection = await self._http.stream(Request("PUT", "/v1/kv/{space}/{key}", self.id, key, query={"hold": 1, "ttl": ttl},
+        holder = self._client._holder()
+        query = {"hold": 1, "ttl": ttl, "holder": holder and holder.number}
+        connection = await self._http.stream(Request("PUT", "/v1/kv/{space}/{key}", self.id, key, query=query,
                                                      headers=_condition(if_version), body=_to_bytes(value)))
         try:
             first = await connection.read_object(deadline_after(self._http.timeout))
-            return Hold(connection, decode(Written, first["held"]))
+            hold = Hold(connection, decode(Written, first["held"]))
+            if holder:
+                holder.add(hold, max(ttl or DEFAULT_TTL, 2))
+            return hold
         except BaseException:
             connection.close()
             raise
@@ -294,7 +265,7 @@ class Space:
         earlier change resumes after that change, or raises Stale. A slow reader misses only overwritten values.
         """
         request = Request("GET", "/v1/kv/{space}/{key}", self.id, "watch", query={"prefix": prefix or None, "after": after})
-        return _Watch(await self._http.stream(request), self)
+        return _Watch(await self._http.events(request), self)
 
     async def wait_synced(self, timeout: float = 60) -> None:
         """Waits until a joined space has completed its first sync. Raises Timeout after `timeout` seconds."""
@@ -406,6 +377,13 @@ class Client:
     def __init__(self, data_dir: Path | None = None, *, url: str | None = None, token: str | None = None,
                  timeout: float | None = 60, ssl_context: ssl.SSLContext | None = None) -> None:
         self._http = Transport(data_dir, url, token, timeout, ssl_context)
+        self._heartbeats: Holder | None = None
+
+    def _holder(self) -> Holder | None:
+        """Returns the sender of this process's heartbeats. The node's socket needs none, because it closes with the process."""
+        if self._http.is_remote and (not self._heartbeats or self._heartbeats.pid != os.getpid()):
+            self._heartbeats = Holder(self._http)
+        return self._heartbeats
 
     async def close(self) -> None:
         """Closes the idle connections. Streams and holds stay open until they are closed themselves."""
@@ -670,7 +648,7 @@ class Client:
 
     async def subscribe(self, topic: str) -> Stream[Message]:
         """Starts to receive the messages of a topic, including those that this node publishes."""
-        return _Subscription(await self._http.stream(Request("GET", "/v1/topics/{topic}", topic)))
+        return _Subscription(await self._http.events(Request("GET", "/v1/topics/{topic}", topic)))
 
     async def topics(self) -> list[TopicInfo]:
         """Returns the topics that the node has joined."""

@@ -368,6 +368,11 @@ bool gn_h1_server_is_busy(const struct gn_h1_server *h)
     return gn_http_stream_is_live(h->s);
 }
 
+bool gn_h1_server_is_lasting(const struct gn_h1_server *h)
+{
+    return gn_http_stream_is_lasting(h->s);
+}
+
 bool gn_h1_server_is_paused(const struct gn_h1_server *h)
 {
     return gn_http_stream_is_live(h->s) && gn_http_stream_is_paused(h->s);

@@ -65,6 +65,8 @@ void gn_h1_server_drain(struct gn_h1_server *h);
 enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bool eof);
 /* Returns true if a handler is working on a request. */
 bool gn_h1_server_is_busy(const struct gn_h1_server *h);
+/* Returns true if the current response is exempt from the write timeout. */
+bool gn_h1_server_is_lasting(const struct gn_h1_server *h);
 /* Returns true if the handler has paused the request body. */
 bool gn_h1_server_is_paused(const struct gn_h1_server *h);
 /* Pointers to the parts of a connection's state. They are stored together so that all parts can be prefetched into

@@ -74,6 +74,7 @@ struct conn {
     struct gn_list_node node;
     struct gn_addr local;
     struct gn_addr peer;
+    unsigned probe_s; /* The shortest time of a strict gn_uv_http_socket_probe, or 0. */
     bool is_unix;
     /* True if the connection was accepted although connections_max was reached. While the server is full, it serves
      * only urgent requests, such as health checks. */
@@ -331,10 +332,21 @@ static bool flush_conn(struct conn *c)
 
 /* ---- Selecting the HTTP version ---- */
 
+/* The streams of an HTTP/2 connection share one socket, so the shortest time applies. */
+static void on_probe(void *conn, unsigned seconds, bool strict)
+{
+    struct conn *c = conn;
+    if (c->is_unix || c->phase == CLOSING || (c->probe_s && (!strict || c->probe_s <= seconds)))
+        return;
+    c->probe_s = strict ? seconds : 0;
+    gn_uv_http_socket_probe(c->fd, seconds, strict);
+}
+
 static struct gn_http_streams_config streams_of(struct conn *c)
 {
     struct gn_http_streams_config config = gn_uv_http_base_streams(c->base, c->tls != NULL, c->extra);
     config.kick = on_kick;
+    config.probe = on_probe;
     config.conn = c;
     config.from_unix = c->is_unix;
     config.peer = c->peer;
@@ -787,7 +799,7 @@ static uint64_t conn_timeout_ms(const struct conn *c)
         return to_ms(config->linger_us);
     if (c->phase == OPENING) /* The header timeout covers the entire TLS handshake. */
         return to_ms(c->tls ? config->head_timeout_us : config->idle_timeout_us);
-    return c->flight.len > 0 ? to_ms(config->write_timeout_us) : 0;
+    return c->flight.len > 0 && !(c->h1 && gn_h1_server_is_lasting(c->h1)) ? to_ms(config->write_timeout_us) : 0;
 }
 
 static void sweep_http2(struct conn *c, uint64_t now)

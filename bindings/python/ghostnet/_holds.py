@@ -1,0 +1,103 @@
+"""Held keys, and the heartbeats that keep them alive over TCP."""
+from __future__ import annotations
+
+import os
+import secrets
+import threading
+import time
+
+from . import errors
+from ._http import BlockingWaiter, Connection, Request, Transport, deadline_after, run_blocking
+from .models import Written
+
+DEFAULT_TTL = 15
+HEARTBEATS_PER_TTL = 5  # The node ends a hold after three quarters of its time to live without a heartbeat.
+
+
+class Hold:
+    """A key that the node renews until `close` is called or the process ends. A held key is not a lock."""
+
+    def __init__(self, connection: Connection, written: Written) -> None:
+        self._connection = connection
+        self._error: errors.Error | None = None
+        self.written = written
+
+    def _fail(self, error: errors.Error) -> None:
+        if not self._connection.closed:
+            self._error = error
+            self.close()
+
+    async def wait(self, timeout: float | None = None) -> None:
+        """Returns when the hold is closed or `timeout` seconds have passed.
+
+        Raises Conflict if another write has replaced the key, and Unavailable if the node has stopped.
+        """
+        deadline = deadline_after(timeout)
+        try:
+            while not self._connection.closed:
+                await self._connection.read_object(deadline)
+        except errors.Timeout:
+            if deadline is None or time.monotonic() < deadline:  # The node has reported that a renewal timed out.
+                raise
+        except errors.Unavailable:
+            if not self._connection.closed:
+                raise
+        if self._error:
+            raise self._error
+
+    def close(self) -> None:
+        """Releases the key, which the node then deletes."""
+        self._connection.close()
+
+    async def __aenter__(self) -> Hold:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.close()
+
+
+class Holder:
+    """Posts heartbeats for the holds of one client. A thread does that, because the program may be busy."""
+
+    def __init__(self, http: Transport) -> None:
+        self.number = secrets.randbits(53) + 1
+        self.pid = os.getpid()
+        self._http = http
+        self._ttls: dict[Hold, float] = {}
+        self._changed = threading.Condition()
+        self._interval: float | None = None  # The seconds between heartbeats, or None while the thread is not running.
+
+    def add(self, hold: Hold, ttl: float) -> None:
+        with self._changed:
+            self._ttls[hold] = ttl
+            if self._interval is None:
+                threading.Thread(target=self._run, name="ghostnet heartbeats", daemon=True).start()
+            if self._interval is None or ttl / HEARTBEATS_PER_TTL < self._interval:
+                self._interval = ttl / HEARTBEATS_PER_TTL
+                self._changed.notify()
+
+    def _await_next(self, since: float) -> dict[Hold, float]:
+        """Waits until a heartbeat is due, and returns the open holds. The thread must end if there are none."""
+        with self._changed:
+            while self._interval and (seconds := since + min(self._interval, 60) - time.monotonic()) > 0:
+                self._changed.wait(seconds)
+            self._ttls = {hold: ttl for hold, ttl in self._ttls.items() if not hold._connection.closed}
+            self._interval = min(self._ttls.values()) / HEARTBEATS_PER_TTL if self._ttls else None
+            return dict(self._ttls)
+
+    def _run(self) -> None:
+        http = self._http.with_waiter(BlockingWaiter())
+        sent = heard = time.monotonic()
+        while ttls := self._await_next(sent):
+            sent, http.timeout = time.monotonic(), min(ttls.values()) / 2
+            try:
+                run_blocking(http.call(Request("POST", "/v1/holders/{holder}", str(self.number))))
+            except (errors.Unavailable, errors.Timeout, OSError):
+                for hold, ttl in ttls.items():
+                    if time.monotonic() - heard >= ttl:
+                        hold._fail(errors.Unavailable("the key is no longer held, because the node does not respond", "UNREACHABLE"))
+                continue
+            except errors.Error:
+                pass  # The node is alive. It is too old for heartbeats, or it reports the end of each hold itself.
+            heard = time.monotonic()
+        http.close()
