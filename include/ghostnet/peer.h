@@ -294,7 +294,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char 
  * key expires within `write->ttl_s` seconds. That time must be at least 2 seconds, and 0 selects 15.
  *
  * The key is not a lock. If another write replaces it, gn_peer_op_wait on `*hold` returns GN_E_CONFLICT. This
- * function returns the errors of gn_peer_kv_write, or GN_E_LIMIT if the node is already renewing 1,024 keys. Any node
+ * function returns the errors of gn_peer_kv_write, or GN_E_LIMIT if the node is already renewing 16,384 keys. Any node
  * of the network can read a key that is written with a NULL `space`. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_hold(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                     struct gn_peer_op **hold, const char *space,
@@ -314,7 +314,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_list(struct gn_peer *peer, char w
  * GN_PEER_WATCH_NEW or the cursor of an earlier change. Read the changes with gn_peer_watch_next, and end the watch
  * with gn_peer_op_free. A slow reader of a space misses only values that have since been overwritten. Returns
  * GN_E_STALE if the cursor is unknown to this replica, and GN_E_EXPIRED if it is too old. In both cases, discard your
- * copy of the keys and use GN_PEER_WATCH_ALL. Returns GN_E_LIMIT if the peer already has 256 watches. */
+ * copy of the keys and use GN_PEER_WATCH_ALL. Returns GN_E_LIMIT if the peer already has 16,384 watches. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_watch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                      struct gn_peer_op **watch, const char *space, const char *prefix,
                                                      uint64_t after);

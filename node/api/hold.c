@@ -10,7 +10,7 @@
 #include "node/api/api.h"
 #include "node/api/first_sync.h"
 
-#define HOLDS_MAX 1024U
+#define HOLDS_MAX 16384U
 /* Number of renewals within one time to live, chosen so that the key survives one failed renewal. */
 #define RENEWALS_PER_TTL 3U
 
@@ -174,7 +174,7 @@ static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv
     }
     if (n->closing || n->holds_len == HOLDS_MAX) {
         gn_api_fail(call, n->closing ? GN_E_CLOSED : GN_E_LIMIT,
-                    n->closing ? NULL : "this node already holds 1024 keys, which is the limit");
+                    n->closing ? NULL : "this node already holds 16384 keys, which is the limit");
         return;
     }
     if (gn_api_delay_write(n, call, req, false, kv_hold))

@@ -8,6 +8,7 @@
 #include "node/api/op.h"
 #include "node/api/signed_write.h"
 #include "node/spaces/reader.h"
+#include "node/spaces/service.h"
 #include "overlay/msg/record.h"
 
 static bool is_own(struct gn_node *n, const struct gn_id *space)
@@ -83,16 +84,16 @@ static void on_kv_written(struct gn_api_op *op, const struct gn_signed_write_res
 }
 
 static void write_key(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone,
-                      bool check_locally)
+                      bool is_held)
 {
     struct gn_signed_write_write write = {.tombstone = tombstone,
                                           .ttl_s = tombstone ? GN_RECORD_TTL_MAX : req->ttl_s,
                                           .cond = req->cond,
-                                          .check_locally = check_locally,
+                                          .check_locally = is_held,
                                           .version = req->version,
                                           .wait = req->wait};
     if (gn_spaces_has(n->spaces, &req->space)) {
-        gn_spaces_write(n->spaces, call, req, tombstone);
+        (is_held ? gn_spaces_write_held : gn_spaces_write)(n->spaces, call, req, tombstone);
         return;
     }
     if (!is_own(n, &req->space)) {

@@ -9,15 +9,16 @@
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/os_clock.h"
-#include "base/utf8.h"
 #include "node/spaces/cipher.h"
+#include "node/spaces/watches.h"
 #include "overlay/msg/record.h"
 
 struct gn_announce {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
-    struct gn_list spaces, watches, puts;
-    size_t watches_len;
+    struct gn_list spaces, puts;
+    struct gn_watches_shared watches;
+    struct gn_watches *own_watches;
     struct gn_alarm *push; /* Timer that resumes work that did not fit into one loop iteration. */
     uint64_t own_changes;  /* Number of changes in the node's own space since the node started. */
     /* Expiry time of each key that was written to the node's own space since the node started. */
@@ -30,6 +31,7 @@ struct gn_announce_space {
     struct gn_announce *announce;
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_watches *watches;
     bool leaving;
     struct gn_id topic; /* Id of the gossip topic in which the members find each other. */
     /* The subscription to the space's gossip topic, or NULL if the node is not subscribed. */
@@ -462,187 +464,17 @@ bool gn_announce_is_public(const struct gn_announce_space *sp)
     return sp->is_public;
 }
 
-/* ---- Watches, which receive the changes after a cursor in local order ---- */
-
-#define WATCHES_MAX 256U
-#define WATCH_TURN 200U        /* Maximum number of changes sent to one watch in one loop iteration. */
-#define OWN_EXPIRIES_MAX 4096U /* Maximum number of keys in the node's own space whose expiry is tracked. */
-/* Maximum time in seconds before expiry times are checked again, because the wall clock may be changed. */
-#define OWN_RECHECK_S 600U
-
-struct watch {
-    struct gn_list_node node;
-    struct gn_announce *announce;
-    struct gn_announce_space *space; /* The watched space, or NULL for a watch on the node's own keys. */
-    struct gn_api_call *call;
-    uint64_t cursor; /* The last change number that the watcher has received. */
-    /* The change number of the last deletion that the replica had forgotten when the watch began (see
-     * gn_replica_horizon). */
-    uint64_t horizon;
-    size_t reported; /* Number of changes sent in this loop iteration. */
-    size_t prefix_len;
-    uint8_t prefix[GN_KV_ENTRY_KEY_MAX];
-    bool over; /* True if the watch has ended. It is freed as soon as `busy` is false. */
-    bool busy;
-};
-
-static void watch_free(struct watch *w)
-{
-    struct gn_announce *a = w->announce;
-    GN_CHECK(a->watches_len > 0);
-    gn_list_remove(&w->node);
-    gn_spaces_store_set_watched(a->store, --a->watches_len > 0);
-    gn_alloc_free(a->env->alloc, w);
-}
-
-static const char *why_watch_fails(enum gn_err err)
-{
-    if (err == GN_E_STALE)
-        return "the cursor is unknown to this node, which may have been restored from a backup. Discard your copy of "
-               "the keys and watch again from cursor 0";
-    if (err == GN_E_EXPIRED)
-        return "the cursor is too old: keys were deleted since then, and this node no longer knows which. Discard your "
-               "copy of the keys and watch again from cursor 0";
-    return NULL;
-}
-
-static void end_watch(struct watch *w, enum gn_err err)
-{
-    if (w->over)
-        return;
-    struct gn_api_call *call = w->call;
-    w->over = true;
-    call->cancel = NULL;
-    if (!w->busy)
-        watch_free(w);
-    if (err)
-        gn_api_fail(call, err, why_watch_fails(err));
-    else
-        gn_api_done(call, NULL);
-}
-
-static void on_watch_cancel(struct gn_api_call *call)
-{
-    end_watch(call->work, GN_E_CANCELLED);
-}
-
-static void on_watch_writable(struct gn_api_call *call)
-{
-    const struct watch *w = call->work;
-    gn_alarm_within(w->announce->push, 1);
-}
-
-/* Returns true if `key` matches the watch's prefix. Keys that are not valid text are replicated, but never reported. */
-static bool wants_key(const struct watch *w, struct gn_slice key)
-{
-    return key.len >= w->prefix_len && gn_utf8_is_text(key.data, key.len) &&
-           (w->prefix_len == 0 || memcmp(key.data, w->prefix, w->prefix_len) == 0);
-}
-
-static bool report_change_to_watch(void *data, const struct gn_space_entry *row)
-{
-    struct watch *w = data;
-    struct gn_kv_entry e;
-    const enum gn_err err = wants_key(w, row->key) ? gn_replica_read(w->space->replica, &e, row) : GN_E_NOT_FOUND;
-    if (err && err != GN_E_AUTH) {
-        w->cursor = row->change;
-        return true;
-    }
-    if (err) /* Report a value that cannot be decrypted as a deletion, because listings omit such a key, too. */
-        e = (struct gn_kv_entry){.flags = GN_KV_TOMBSTONE, .writer = e.writer, .version = e.version};
-    const struct gn_api_kv_change change = {.key = row->key,
-                                            .value = e.value,
-                                            .deleted = !gn_kv_entry_is_live(&e, gn_os_clock_wall()),
-                                            .version = e.version,
-                                            .expires = e.expires,
-                                            .writer = e.writer,
-                                            .at_ms = gn_os_clock_wall_ms(),
-                                            .cursor = row->change};
-    gn_api_part(w->call, &change);
-    if (w->over || w->call->full)
-        return false;
-    w->cursor = row->change;
-    return ++w->reported < WATCH_TURN;
-}
-
-static void report_changes_to_watches(struct gn_announce *a)
-{
-    GN_LIST_FOR_SAFE (n, after, &a->watches) {
-        struct watch *w = GN_CONTAINER_OF(n, struct watch, node);
-        if (!w->space || w->call->full)
-            continue;
-        w->reported = 0;
-        w->busy = true;
-        uint64_t horizon = 0;
-        enum gn_err err = gn_replica_horizon(w->space->replica, &horizon);
-        if (!err && horizon > w->cursor && horizon > w->horizon)
-            err = GN_E_EXPIRED;
-        if (!err)
-            err = gn_replica_events(w->space->replica, w->cursor, report_change_to_watch, w);
-        w->busy = false;
-        if (w->over)
-            watch_free(w);
-        else if (err)
-            end_watch(w, err);
-        else if (w->reported == WATCH_TURN)
-            gn_alarm_within(a->push, 1);
-    }
-}
-
-/* Ends the watches on the space `of`, or all watches if `of` is NULL. */
-static void end_watches(struct gn_announce *a, const struct gn_announce_space *of)
-{
-    GN_LIST_FOR_SAFE (n, after, &a->watches) {
-        struct watch *w = GN_CONTAINER_OF(n, struct watch, node);
-        if (!of || w->space == of)
-            end_watch(w, GN_OK);
-    }
-}
-
-static enum gn_err check_watch(struct gn_announce_space *sp, uint64_t *horizon, const struct gn_api_kv_watch *req)
-{
-    (void)gn_spaces_store_commit(sp->announce->store);
-    enum gn_err err = req->resume && req->after > 0 ? gn_replica_check_cursor(sp->replica, req->after) : GN_OK;
-    return err ? err : gn_replica_horizon(sp->replica, horizon);
-}
-
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
-                       const struct gn_api_kv_watch *req)
+                       const struct gn_api_kv_watch *req, bool marks)
 {
-    if (!sp && req->resume) {
-        gn_api_fail(call, GN_E_UNSUPPORTED,
-                    "this node's own space has no history. Only a replicated space can be watched from a cursor");
-        return;
-    }
-    if (a->watches_len == WATCHES_MAX || req->prefix.len > GN_KV_ENTRY_KEY_MAX) {
-        gn_api_fail(call, GN_E_LIMIT,
-                    req->prefix.len > GN_KV_ENTRY_KEY_MAX ? "the prefix is too long: expected at most 255 bytes"
-                                                          : "too many watches: the limit is 256");
-        return;
-    }
-    uint64_t horizon = 0;
-    enum gn_err err = gn_alarms_are_closing(a->env->alarms) ? GN_E_CLOSED : sp ? check_watch(sp, &horizon, req) : GN_OK;
-    struct watch *w = err ? NULL : gn_alloc_zeroed(a->env->alloc, 1, sizeof *w);
-    if (!w) {
-        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, why_watch_fails(err));
-        return;
-    }
-    *w = (struct watch){.announce = a, .space = sp, .call = call, .horizon = horizon, .prefix_len = req->prefix.len};
-    if (sp) {
-        w->cursor = req->resume ? req->after : gn_spaces_store_last_change(a->store);
-        call->on_room = on_watch_writable;
-    }
-    if (req->prefix.len > 0)
-        memcpy(w->prefix, req->prefix.data, req->prefix.len);
-    gn_list_push_back(&a->watches, &w->node);
-    a->watches_len++;
-    gn_spaces_store_set_watched(a->store, true);
-    call->work = w;
-    call->cancel = on_watch_cancel;
-    gn_alarm_within(a->push, 1);
+    gn_watches_add(sp ? sp->watches : a->own_watches, call, req, marks);
 }
 
 /* ---- The node's own space ---- */
+
+#define OWN_EXPIRIES_MAX 4096U /* Maximum number of keys in the node's own space whose expiry is tracked. */
+/* Maximum time in seconds before expiry times are checked again, because the wall clock may be changed. */
+#define OWN_RECHECK_S 600U
 
 /* The expiry time of a key in the node's own space. These keys are DHT records, whose expiry no other module
  * reports. */
@@ -705,11 +537,7 @@ void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *chang
     track_own_expiry(a, change);
     reported.at_ms = gn_os_clock_wall_ms();
     reported.cursor = ++a->own_changes;
-    GN_LIST_FOR_SAFE (n, after, &a->watches) {
-        struct watch *w = GN_CONTAINER_OF(n, struct watch, node);
-        if (!w->space && wants_key(w, change->key))
-            gn_api_part(w->call, &reported);
-    }
+    gn_watches_report_own(a->own_watches, &reported);
 }
 
 /* ---- Functions that cover all spaces ---- */
@@ -720,7 +548,8 @@ void gn_announce_committed(struct gn_announce *a)
     GN_LIST_FOR (n, &a->spaces)
         announce_changes_to_members(GN_CONTAINER_OF(n, struct gn_announce_space, node));
     put_public_records(a);
-    report_changes_to_watches(a);
+    GN_LIST_FOR (n, &a->spaces)
+        gn_watches_report(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);
 }
 
 /* Resumes the watches and DHT puts that still have changes to process. */
@@ -742,11 +571,17 @@ void gn_announce_tick(struct gn_announce *a)
         put_public_records(a);
 }
 
-struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members)
+struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members,
+                                          const struct gn_first_sync *first_sync)
 {
     struct gn_announce_space *sp = gn_alloc_zeroed(a->env->alloc, 1, sizeof *sp);
     if (!sp)
         return NULL;
+    sp->watches = gn_watches_new(&a->watches, replica, first_sync);
+    if (!sp->watches) {
+        gn_alloc_free(a->env->alloc, sp);
+        return NULL;
+    }
     sp->announce = a;
     sp->replica = replica;
     sp->members = members;
@@ -760,7 +595,7 @@ void gn_announce_leave(struct gn_announce_space *sp)
 {
     sp->leaving = true;
     leave_topic(sp);
-    end_watches(sp->announce, sp);
+    gn_watches_end(sp->watches);
 }
 
 bool gn_announce_is_busy(const struct gn_announce_space *sp)
@@ -772,6 +607,7 @@ void gn_announce_remove(struct gn_announce_space *sp)
 {
     GN_CHECK(sp->puts == 0);
     leave_topic(sp);
+    gn_watches_free(sp->watches);
     gn_list_remove(&sp->node);
     gn_alloc_free(sp->announce->env->alloc, sp);
 }
@@ -781,13 +617,18 @@ struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_s
     struct gn_announce *a = gn_alloc_zeroed(env->alloc, 1, sizeof *a);
     if (!a)
         return NULL;
+    a->watches = (struct gn_watches_shared){.env = env, .store = store};
+    a->own_watches = gn_watches_new(&a->watches, NULL, NULL);
+    if (!a->own_watches) {
+        gn_alloc_free(env->alloc, a);
+        return NULL;
+    }
     a->env = env;
     a->store = store;
     gn_list_init(&a->spaces);
-    gn_list_init(&a->watches);
     gn_list_init(&a->puts);
     gn_map_init(&a->own_expiries, env->alloc, sizeof(struct own_key), sizeof(struct own_expiry), OWN_EXPIRIES_MAX);
-    a->push = gn_alarms_add(env->alarms, on_announce_push, a);
+    a->push = a->watches.resume = gn_alarms_add(env->alarms, on_announce_push, a);
     a->own = gn_alarms_add(env->alarms, on_own_alarm, a);
     return a;
 }
@@ -795,7 +636,9 @@ struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_s
 void gn_announce_close(struct gn_announce *a)
 {
     GN_CHECK(gn_alarms_are_closing(a->env->alarms));
-    end_watches(a, NULL);
+    gn_watches_end(a->own_watches);
+    GN_LIST_FOR (n, &a->spaces)
+        gn_watches_end(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);
     while (stop_next_put(a))
         continue;
     GN_LIST_FOR (n, &a->spaces)
@@ -806,7 +649,8 @@ void gn_announce_free(struct gn_announce *a)
 {
     if (!a)
         return;
-    GN_CHECK(gn_list_is_empty(&a->spaces) && gn_list_is_empty(&a->watches) && gn_list_is_empty(&a->puts));
+    GN_CHECK(gn_list_is_empty(&a->spaces) && gn_list_is_empty(&a->puts));
+    gn_watches_free(a->own_watches);
     gn_map_fini(&a->own_expiries);
     gn_alloc_free(a->env->alloc, a);
 }

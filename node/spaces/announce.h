@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "node/spaces/env.h"
+#include "node/spaces/first_sync.h"
 #include "node/spaces/members.h"
 #include "node/spaces/store.h"
 #include "rpc/api/api.h"
@@ -28,9 +29,9 @@ void gn_announce_committed(struct gn_announce *a);
 /* Saves the progress of DHT publishing, and starts the DHT puts that are due. */
 void gn_announce_tick(struct gn_announce *a);
 
-/* Adds a space and joins its gossip topic. Borrows `replica` and `members`. Returns NULL if there is no memory. */
-struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica,
-                                          struct gn_members *members);
+/* Adds a space and joins its gossip topic. Borrows all arguments. Returns NULL if there is no memory. */
+struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members,
+                                          const struct gn_first_sync *first_sync);
 /* Ends the space's watches and leaves its topic. Call this when the node leaves the space. */
 void gn_announce_leave(struct gn_announce_space *sp);
 /* Returns true if a DHT put for the space is still in progress. */
@@ -49,9 +50,9 @@ bool gn_announce_is_public(const struct gn_announce_space *sp);
  * public. Returns GN_E_AGAIN if too many puts are in progress. */
 GN_MUST_CHECK enum gn_err gn_announce_end_entry(struct gn_announce_space *sp, const struct gn_kv_entry *e);
 
-/* Starts a watch and takes ownership of `call`. If `sp` is NULL, the watch is on the node's own space. */
+/* Starts a watch as gn_watches_add does. If `sp` is NULL, the watch is on the node's own space. */
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
-                       const struct gn_api_kv_watch *req);
+                       const struct gn_api_kv_watch *req, bool marks);
 /* Reports a change in the node's own space to its watches. See gn_spaces_tell_own. */
 void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *change);
 

@@ -44,9 +44,11 @@ static enum gn_err save_phase(struct gn_first_sync *f, enum phase phase)
     enum gn_err err = gn_replica_set_urgent_note(f->replica, NOTE, gn_slice_of(&byte, 1));
     if (!err)
         err = gn_spaces_store_commit(f->store);
-    if (!err)
-        enter_phase(f, phase);
-    return err;
+    if (err)
+        return err;
+    enter_phase(f, phase);
+    gn_spaces_store_commit_soon(f->store); /* The commit's callback lets the watches report that they have caught up. */
+    return GN_OK;
 }
 
 struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store,

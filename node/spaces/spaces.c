@@ -465,18 +465,22 @@ static const char *why_too_large(const struct space *sp)
                  "bytes. Share larger data as a file, and store its link";
 }
 
+static bool is_overloaded(const struct gn_spaces *s)
+{
+    return s->writes_len >= WRITES_MAX || s->signing_len == SIGNING_MAX;
+}
+
 /* Returns the space if a write that waits for `wait` replicas may start in it. Otherwise fails the call and returns
  * NULL. */
 static struct space *need_writable_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id,
-                                         uint64_t wait)
+                                         uint64_t wait, bool is_held)
 {
     struct space *sp = need_open_space(s, call, id);
     enum gn_err err = GN_E_FULL;
     if (!sp)
         return NULL;
-    const char *why = s->writes_len == WRITES_MAX || s->signing_len == SIGNING_MAX
-                          ? "too many writes are in progress. Try again"
-                          : why_not_write(sp, &err);
+    const char *why =
+        is_overloaded(s) && !is_held ? "too many writes are in progress. Try again" : why_not_write(sp, &err);
     if (!why && wait > GN_MEMBERS_MAX + 1U) {
         err = GN_E_INVALID;
         why = "cannot wait for more than 33 replicas, because a node tracks at most 32 other members";
@@ -521,12 +525,13 @@ static bool write_or_fail(struct space *sp, struct gn_api_call *call, struct gn_
     return !err;
 }
 
-void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
+static void write_one(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
+                      bool is_held)
 {
     const struct gn_kv_change change = gn_batch_change_of(
         &(struct gn_api_kv_operation){.del = del, .cond = req->cond, .version = req->version, .ttl_s = req->ttl_s});
     struct gn_kv_entry e = {.flags = del ? GN_KV_TOMBSTONE : 0, .value = del ? gn_slice_of(NULL, 0) : req->value};
-    struct space *sp = need_writable_space(s, call, &req->space, req->wait);
+    struct space *sp = need_writable_space(s, call, &req->space, req->wait, is_held);
     if (!sp)
         return;
     if (gn_replica_seal(sp->replica, &e, req->key)) {
@@ -549,6 +554,16 @@ void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct
     await_commit(w, sp, 1);
 }
 
+void gn_spaces_write(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
+{
+    write_one(s, call, req, del, false);
+}
+
+void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
+{
+    write_one(s, call, req, del, true);
+}
+
 static void on_batch_signed(void *data)
 {
     struct write *w = data;
@@ -556,7 +571,7 @@ static void on_batch_signed(void *data)
     char why[GN_API_DETAIL_MAX];
     size_t written = 0;
     s->signing_len--;
-    struct space *sp = need_writable_space(s, w->call, &w->space_id, w->wanted);
+    struct space *sp = need_writable_space(s, w->call, &w->space_id, w->wanted, false);
     const enum gn_err err = sp ? gn_batch_store(w->batch, w->versions, &written, why, sp->replica) : GN_OK;
     gn_batch_free(w->batch);
     w->batch = NULL;
@@ -585,7 +600,7 @@ void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const 
         gn_api_fail(call, GN_E_LIMIT, "too many operations in the batch: the limit is 4096");
         return;
     }
-    const struct space *sp = need_writable_space(s, call, &req->space, req->wait);
+    const struct space *sp = need_writable_space(s, call, &req->space, req->wait, false);
     if (!sp)
         return;
     const enum gn_err err = gn_batch_new(&batch, why, &s->env, sp->replica, req);
@@ -615,7 +630,7 @@ void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct
     const bool own = gn_id_is_zero(&req->space) || gn_id_eq(&req->space, gn_host_id(s->env.host));
     const struct space *sp = own ? NULL : need_open_space(s, call, &req->space);
     if (own || sp)
-        gn_announce_watch(s->announce, own ? NULL : sp->announce, call, req);
+        gn_announce_watch(s->announce, own ? NULL : sp->announce, call, req, false);
 }
 
 void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *change)
@@ -815,7 +830,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->pushes = sp->first_sync ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
     sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->sync = sp->revocations ? gn_sync_add(s->sync, replica, sp->members, sp->revocations) : NULL;
-    sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members) : NULL;
+    sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync) : NULL;
     if (!sp->announce) {
         free_space(sp);
         return GN_E_NO_MEMORY;

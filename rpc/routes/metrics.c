@@ -110,6 +110,10 @@ static void emit_own(struct page *p, const struct gn_rpc_server *s)
         {"ghostnet_api_gone_total", "API clients that disconnected before their response was complete.", GN_API_COUNTER,
          c->gone},
         {"ghostnet_api_connections", "Open connections of the control API.", GN_API_GAUGE, c->connections},
+        {"ghostnet_api_streams", "Open watches, held keys, subscriptions and streams.", GN_API_GAUGE,
+         s->lasting[0] + s->lasting[1]},
+        {"ghostnet_api_streams_max", "Limit on watches, held keys, subscriptions and streams.", GN_API_GAUGE,
+         s->lasting_max},
         {"ghostnet_api_received_bytes_total", "Bytes received by the control API.", GN_API_COUNTER, c->bytes_in},
         {"ghostnet_api_sent_bytes_total", "Bytes sent by the control API.", GN_API_COUNTER, c->bytes_out},
     };

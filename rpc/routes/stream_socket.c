@@ -10,6 +10,7 @@
 #include "base/buffer.h"
 #include "base/utf8.h"
 #include "rpc/routes/common.h"
+#include "rpc/server/lasting.h"
 #include "rpc/server/state.h"
 #include "transport/ws/uv_ws.h"
 
@@ -195,6 +196,8 @@ void gn_rpc_stream_socket_begin(struct gn_rpc_task *t, void *request)
                                            .out_max = 2 * GN_API_STREAM_WINDOW,
                                            .close_timeout_us = PLAIN_CLOSE_TIMEOUT,
                                            .terms = {.protocols = protocols}};
+    if (!gn_rpc_lasting_begin(t))
+        return;
     struct stream_socket *s = gn_alloc_zeroed(config.alloc, 1, sizeof *s);
     if (!s) {
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);

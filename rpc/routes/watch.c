@@ -37,6 +37,8 @@ GN_JSON_TABLE(gn_rpc_kv_event_json, char, "KvChanged", GN_RPC_FEED_FIELDS,
 static void on_change(struct gn_rpc_task *t, const void *part)
 {
     const struct gn_api_kv_change *c = part;
+    if (t->call.on_room)
+        gn_rpc_lasting_share_memory(t);
     gn_rpc_feed_send(t, "kv.changed", c->at_ms, gn_json_write(change_json, c));
 }
 

@@ -7,14 +7,15 @@
 #include "base/check.h"
 #include "rpc/server/access.h"
 #include "rpc/server/auth.h"
+#include "rpc/server/lasting.h"
 #include "rpc/server/request.h"
 #include "rpc/server/route.h"
 #include "rpc/server/state.h"
 #include "rpc/server/task.h"
+#include "transport/http/server/admission.h"
 #include "transport/tls/tls_cred.h"
 #include <ghostnet/http_server.h>
 
-#define CONNECTIONS_MAX 256U
 #define VALUE_BODY_MAX ((size_t)1024 * 1024)
 
 /* ---- Request bodies ---- */
@@ -200,10 +201,14 @@ static bool token_is_good(const char *token)
     return true;
 }
 
-/* Health checks are served even at the connection limit, so that a monitor does not treat a busy node as dead. */
-static bool is_health_check(const struct gn_exchange_request *r)
+/* Returns true for a request that is served even at the connection limit. A monitor must not treat a busy node as
+ * dead, held keys must not end, and the owner must be able to inspect and stop the node. */
+static bool is_urgent(const struct gn_exchange_request *r)
 {
-    return gn_http_slice_is(r->path, "/healthz") || gn_http_slice_is(r->path, "/readyz");
+    const bool is_overview =
+        r->method == GN_HTTP_GET && has_prefix(r->path, "/v1/") && !memchr(r->path.data + 4, '/', r->path.len - 4U);
+    return gn_http_slice_is(r->path, "/healthz") || gn_http_slice_is(r->path, "/readyz") ||
+           has_prefix(r->path, "/v1/holders/") || (r->from_unix && (is_overview || has_prefix(r->path, "/v1/node/")));
 }
 
 static enum gn_err new_http(struct gn_rpc_server *s)
@@ -213,13 +218,16 @@ static enum gn_err new_http(struct gn_rpc_server *s)
         .log = s->config.log,
         .loop = s->config.loop,
         .server = s->name,
-        .connections_max = s->config.connections_max ? s->config.connections_max : CONNECTIONS_MAX,
+        .connections_max = s->config.connections_max,
         .idle_timeout_us = s->config.idle_timeout_us,
         .on_request = on_request,
         .app = s,
-        .is_urgent = is_health_check,
+        .is_urgent = is_urgent,
     };
-    return gn_uv_http_server_new(&s->http, &http);
+    const enum gn_err err = gn_uv_http_server_new(&s->http, &http);
+    if (!err)
+        gn_uv_http_server_evict_idle(s->http);
+    return err;
 }
 
 static enum gn_err index_routes(struct gn_rpc_server *s)
@@ -268,6 +276,7 @@ enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_se
     (void)snprintf(s->name, sizeof s->name, "ghostnet/%s", config->version ? config->version : "0");
     s->config.version = NULL;
     gn_list_init(&s->tasks);
+    gn_rpc_lasting_set_limits(s);
     enum gn_err err = index_routes(s);
     if (!err)
         err = new_http(s);

@@ -39,7 +39,7 @@ struct gn_rpc_server_config {
     /* The API token, which is copied. It must be 16 to 128 printable ASCII characters. NULL forbids TCP listeners. */
     const char *token;
     const char *version;        /* The program version, which is copied into the Server response header. */
-    size_t connections_max;     /* Maximum number of client connections. 0 selects the default of 256. */
+    size_t connections_max;     /* Maximum connections, apart from lasting responses. 0 selects 256 to 1,024. */
     size_t body_max;            /* Maximum size of a value in a request. 0 selects 1 MiB. Uploads are not limited. */
     gn_time_us idle_timeout_us; /* Timeout for idle keep-alive connections. 0 selects 60 s. */
 };

@@ -49,6 +49,7 @@ struct gn_rpc_task {
     bool lines;   /* The response is streamed as application/x-ndjson. */
     bool started; /* The response headers have been sent. */
     bool answered;
+    bool from_unix;  /* Set only for a lasting response (rpc/server/lasting.h), and valid after `x` has closed. */
     bool endless;    /* The response never ends by itself, although it is not an event stream (rpc/server/feed.h). */
     bool login_only; /* The client authenticated with the credential from a dashboard login link. */
     bool limited;    /* The client authenticated with the limited token whose hash is `token_hash`, or with its pass. */

@@ -13,6 +13,7 @@ import subprocess
 import time
 
 from held_keys import hold
+from libdays import start_with_open_files
 from libstreams import Echo, echoes, expose, forward
 from libswarm import PATIENCE, Swarm, check, main, wait_for
 
@@ -263,9 +264,15 @@ def prometheus_reads_the_metrics():
 
 def health_checks_pass_however_many_connections_are_open():
     with Swarm() as swarm:
-        node = swarm.start(1)[0]
+        node = start_with_open_files(swarm, 1024)
         host, port = node.api.removeprefix("http://").rsplit(":", 1)
-        crowd = [socket.create_connection((host, int(port))) for _ in range(300)]
+        token = pathlib.Path(node.dir, "api.token").read_text().strip()
+        crowd = []
+        for _ in range(256):  # Each connection is busy with an unfinished upload, so none can give way.
+            crowd.append(socket.create_connection((host, int(port)), 10 * PATIENCE))
+            crowd[-1].sendall(f"PUT /v1/kv/own/k HTTP/1.1\r\nHost: {host}:{port}\r\nAuthorization: Bearer {token}\r\n"
+                              "Content-Length: 9\r\nExpect: 100-continue\r\n\r\n".encode())
+            check(b" 100 " in crowd[-1].recv(4096), "an upload was refused")
         for path, wanted in (("/healthz", 200), ("/v1/node", 503), ("/healthz", 200)):
             conn = http.client.HTTPConnection(host, int(port), timeout=10 * PATIENCE)
             conn.request("GET", path)

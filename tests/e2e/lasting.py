@@ -1,12 +1,16 @@
 """Watches and held keys whose other side vanishes, reads slowly, or exists in large numbers."""
+import asyncio
+import contextlib
 import os
 import pathlib
+import resource
 import signal
+import socket
 import subprocess
 import sys
 
-from libdays import ip, start_inside, two_namespaces
-from libswarm import PATIENCE, Swarm, check, main, wait_for
+from libdays import ip, start_inside, start_with_open_files, two_namespaces
+from libswarm import PATIENCE, SANITIZED, Swarm, check, main, wait_for
 from spaces import get
 
 PACKAGE = pathlib.Path(__file__).resolve().parents[2] / "bindings" / "python"
@@ -101,6 +105,80 @@ sys.stdin.read()"""
             wait_for("the end of the keys", lambda: not space.keys("k"))
 
 
+def connect(stack, node, request=""):
+    sock = stack.enter_context(socket.socket(socket.AF_UNIX))
+    sock.connect(os.path.join(node.dir, "api.sock"))
+    sock.settimeout(WAIT)
+    sock.sendall(request.encode())
+    return sock
+
+
+def watch_request(space, prefix):
+    return f"GET /v1/kv/{space}/watch?prefix={prefix} HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\n\r\n"
+
+
+@contextlib.contextmanager
+def open_files(limit):
+    """Sets this process's soft limit on open files."""
+    before = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, before[1]))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_NOFILE, before)
+
+
+def ten_thousand_watches_and_held_keys_need_less_than_100_mb():
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 16384 or SANITIZED:
+        return "SKIPPED: this test needs 16,384 open files and a build without sanitizers"
+    hold = "PUT /v1/kv/{}/{}/k?hold=1&ttl=600 HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nup"
+    with open_files(16384), Swarm() as swarm, contextlib.ExitStack() as watches, contextlib.ExitStack() as holds:
+        node, = swarm.start(1)
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        before = node.rss_kb()
+        for first in range(0, 5000, 250):
+            numbers = range(first, first + 250)
+            readers = [connect(watches, node, watch_request(space, f"{i}/")) for i in numbers]
+            check(all(b" 200 " in sock.recv(4096) for sock in readers), "a watch was refused")
+            check(all(b" 200 " in sock.recv(4096) for sock in [connect(holds, node, hold.format(space, i)) for i in numbers]), "not held")
+            check(all(f'"{i}/k"'.encode() in sock.recv(4096) for i, sock in zip(numbers, readers)), "a watch has missed its key")
+        added_mb = (node.rss_kb() - before) * 1024 / 1e6
+        check(added_mb < 100 and node.cli("status").returncode == 0, f"{added_mb} MB were added")
+        holds.close()
+        wait_for("the deletion of all keys", lambda: not node.json("GET", f"/v1/kv/{space}")["entries"], 30)
+        return f"{added_mb:.0f} MB"
+
+
+def the_owner_can_connect_however_the_other_connections_are_used():
+    upload = "PUT /v1/kv/own/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n"
+    with open_files(1024), Swarm() as swarm, contextlib.ExitStack() as stack:
+        node = start_with_open_files(swarm, 1024)
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        responses = [connect(stack, node, watch_request(space, "")).recv(4096) for _ in range(257)]
+        check(b" 200 " in responses[-2] and b"256 watches" in responses[-1] and b"ulimit" in responses[-1], f"{responses[-1]}")
+        for _ in range(256):
+            connect(stack, node)
+        wait_for("an idle connection to give way", lambda: node.cli("kv", "put", "k", "v", "--space", space).returncode == 0)
+        for _ in range(300):
+            with contextlib.suppress(OSError):
+                connect(stack, node, upload)
+        check(node.cli("status").returncode == 0 and node.cli("stop").returncode == 0, "the owner is locked out")
+        node.wait_end()
+
+
+def an_asyncio_client_returns_its_connections_after_a_burst():
+    async def burst(client):
+        space = await client.create_space()
+        await asyncio.gather(*(space.put(f"k{i}", "v") for i in range(200)))
+
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        asyncio.run(burst(client := ghostnet.aio.Client(node.dir)))
+        wait_for("few connections", lambda: any(b"\nghostnet_api_connections %d\n" % n in node.ask("GET", "/metrics")[2] for n in range(6)))
+        asyncio.run(client.close())
+
+
 if __name__ == "__main__":
     main(a_key_ends_when_the_machine_of_a_client_without_heartbeats_dies, heartbeats_keep_a_key_and_reveal_a_frozen_client_or_node,
-         a_forked_child_keeps_no_key_of_its_parent)
+         a_forked_child_keeps_no_key_of_its_parent, ten_thousand_watches_and_held_keys_need_less_than_100_mb,
+         the_owner_can_connect_however_the_other_connections_are_used, an_asyncio_client_returns_its_connections_after_a_burst)

@@ -125,6 +125,17 @@ def two_namespaces():
             subprocess.run(["ip", "netns", "del", tag + end], capture_output=True)
 
 
+def start_with_open_files(swarm, limit):
+    """Returns a ready node whose soft and hard limits on open files are `limit`."""
+    node = Node(swarm, len(swarm.nodes))
+    os.makedirs(node.dir, mode=0o700)
+    node.log = open(node.dir + ".log", "ab")
+    command = ["prlimit", f"--nofile={limit}", PROGRAM, "run", "--data-dir", node.dir, "--listen", "127.0.0.1:0"]
+    node.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=node.log)
+    swarm.nodes.append(node)
+    return node.wait_ready()
+
+
 def start_inside(swarm, namespace, index, *options):
     """A node in a network namespace; ready."""
     node = Node(swarm, index, options)

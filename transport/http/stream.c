@@ -39,6 +39,7 @@ struct gn_http_stream {
     struct gn_buffer in; /* Request body bytes that are being collected, or are buffered while the handler is paused. */
     size_t unconsumed;   /* Body bytes for which the client has not yet received flow control credit. */
     size_t waiting;      /* Response bytes that are queued but not sent. */
+    size_t queue_limit;  /* The limit from gn_http_stream_limit_queue, or 0. */
     uint64_t body_got;
     uint64_t body_max;
     uint64_t progress_ms;
@@ -181,6 +182,7 @@ void gn_http_stream_reuse(struct gn_http_stream *s)
     s->body_got = 0;
     s->informs = 0;
     s->lasting = false;
+    s->queue_limit = 0;
     s->paused = false;
     s->low = false;
 }
@@ -373,7 +375,8 @@ void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char
 static size_t queue_max(const struct gn_http_stream *s)
 {
     size_t max = s->all->config.queue_max;
-    return s->all->waiting < QUEUES_FULL * max ? max : max / QUEUE_PARTS;
+    max = s->all->waiting < QUEUES_FULL * max ? max : max / QUEUE_PARTS;
+    return s->queue_limit && s->queue_limit < max ? s->queue_limit : max;
 }
 
 static bool has_regained_room(const struct gn_http_stream *s)
@@ -395,6 +398,11 @@ void gn_http_stream_set_lasting(struct gn_exchange *x)
 bool gn_http_stream_is_lasting(const struct gn_http_stream *s)
 {
     return s->lasting && s->response < GN_RESPONSE_ENDED;
+}
+
+void gn_http_stream_limit_queue(struct gn_exchange *x, size_t bytes)
+{
+    stream_of(x)->queue_limit = bytes;
 }
 
 void gn_http_stream_probe(struct gn_exchange *x, unsigned seconds, bool strict)

@@ -20,7 +20,8 @@ from . import errors
 
 T = TypeVar("T")
 
-REQUESTS_MAX = 64  # The node accepts 256 connections from all of its clients together.
+REQUESTS_MAX = 32  # The number of requests that an asyncio client sends concurrently.
+IDLE_MAX = 4  # The number of connections that a client keeps while it has no request in progress.
 IDLE_SECONDS = 30  # The node closes a connection that has been idle for 60 seconds.
 LINE_MAX = 1 << 20
 HEARTBEAT_SECONDS = 5  # The interval at which the node sends heartbeats on an event stream over TCP.
@@ -296,6 +297,7 @@ class Transport:
         self.timeout = timeout
         self.is_remote = bool(url)
         self._idle: list[Connection] = []
+        self._running: set[Request] = set()
         self._headers = {"Host": "localhost"}
         self._tls: ssl.SSLContext | None = None
         self._host: str | None = None
@@ -324,7 +326,7 @@ class Transport:
     def with_waiter(self, waiter: Waiter) -> "Transport":
         """Returns a transport to the same node that has its own connections."""
         twin = copy.copy(self)
-        twin.waiter, twin._idle = waiter, []
+        twin.waiter, twin._idle, twin._running = waiter, [], set()
         return twin
 
     def _pop_idle(self) -> Connection | None:
@@ -345,7 +347,11 @@ class Transport:
         cause: BaseException | None = None
         for family, address in self._addresses:
             with contextlib.ExitStack() as cleanup:
-                connection = Connection(open_socket(family), self.waiter)
+                try:
+                    connection = Connection(open_socket(family), self.waiter)
+                except OSError as error:  # The process has too many open files, or the machine has no IPv6.
+                    cause = error
+                    continue
                 cleanup.callback(connection.close)
                 try:
                     await connection.connect(address, deadline)
@@ -380,19 +386,25 @@ class Transport:
 
     async def fetch(self, request: Request) -> tuple[bytes, dict[str, str]]:
         """Returns the body and headers of the response."""
-        async with self.waiter.slot():
-            deadline = self._deadline_for(request)
-            connection = await self._send(request, "*/*", deadline)
-            try:
-                response = await connection.read_body(deadline), connection.headers
-            except BaseException:
+        self._running.add(request)
+        try:
+            async with self.waiter.slot():
+                return await self._fetch_now(request)
+        finally:
+            self._running.discard(request)
+            while len(self._idle) > IDLE_MAX + len(self._running) and (connection := self._pop_idle()):
                 connection.close()
-                raise
-            if len(self._idle) < REQUESTS_MAX:
-                self._idle.append(connection)
-            else:
-                connection.close()
-            return response
+
+    async def _fetch_now(self, request: Request) -> tuple[bytes, dict[str, str]]:
+        deadline = self._deadline_for(request)
+        connection = await self._send(request, "*/*", deadline)
+        try:
+            response = await connection.read_body(deadline), connection.headers
+        except BaseException:
+            connection.close()
+            raise
+        self._idle.append(connection)
+        return response
 
     async def call(self, request: Request) -> Any:
         """Returns the JSON body of the response, or None if the response has no body."""
@@ -401,7 +413,9 @@ class Transport:
 
     async def stream(self, request: Request) -> Connection:
         """Returns a connection that delivers JSON lines, or that has become a WebSocket. The caller must close it."""
-        return await self._send(request, "application/x-ndjson", self._deadline_for(request))
+        # Only the streams of keys are opened in large numbers. Others can take long to start, and must not block requests.
+        async with self.waiter.slot() if request.route.startswith("/v1/kv/") else contextlib.nullcontext():
+            return await self._send(request, "application/x-ndjson", self._deadline_for(request))
 
     async def events(self, request: Request) -> Connection:
         """Works like `stream` for an event stream, whose reader raises Unavailable if a remote node goes silent."""

@@ -105,7 +105,8 @@ static void on_extra_request(void *ctx, struct gn_exchange *x)
 {
     static const struct gn_exchange_handler nobody = {.on_close = NULL};
     struct gn_uv_http_base *b = ctx;
-    if (b->open[x->request.from_unix] <= b->config.connections_max || b->config.is_urgent(&x->request)) {
+    const bool is_unix = x->request.from_unix;
+    if (b->open[is_unix] <= b->config.connections_max + b->exempt[is_unix] || b->config.is_urgent(&x->request)) {
         on_request(ctx, x);
         return;
     }

@@ -39,6 +39,8 @@ struct gn_uv_http_base {
      * thread. */
     unsigned thread;
     size_t client_max; /* Maximum connections per client, or 0 for no limit. */
+    bool evicts_idle;  /* See gn_uv_http_server_evict_idle. */
+    size_t exempt[2];  /* Number of TCP ([0]) and Unix socket ([1]) connections that connections_max does not count. */
     struct gn_uv_http_server_counters counters;
     bool draining;
     struct gn_list conns;           /* uv_http_conn.c manages this list and the next three fields. */

@@ -28,6 +28,7 @@
 #define FILE_TURN ((size_t)4 << 20) /* Maximum file bytes that one connection sends per loop iteration. */
 #define FILE_PIECE 65536U
 #define EXTRA_MAX 16U
+#define EVICTABLE_MS 100U /* A connection is not evicted sooner, because its request may be about to arrive. */
 /* Size of the read buffer that the connections of a batch share. */
 #define BATCH_BYTES ((size_t)GN_OS_RING_MAX * 16384)
 
@@ -945,6 +946,23 @@ static bool admit_client(const struct conn *incoming)
     return oldest_idle != NULL;
 }
 
+/* Closes the connection that has been idle longest. Returns false if all connections are in use. */
+static bool evict_idle_conn(const struct conn *incoming)
+{
+    struct conn *oldest = NULL;
+    uint8_t byte;
+    GN_LIST_FOR (node, &incoming->base->conns) {
+        struct conn *c = GN_CONTAINER_OF(node, struct conn, node);
+        if (c->is_unix == incoming->is_unix && c->phase != CLOSING && now_ms(c) - c->progress_ms >= EVICTABLE_MS &&
+            (!oldest || c->progress_ms < oldest->progress_ms) && !is_busy(c) && is_all_sent(c) &&
+            recv(c->fd, &byte, 1, MSG_PEEK) <= 0)
+            oldest = c;
+    }
+    if (oldest)
+        close_conn(oldest);
+    return oldest != NULL;
+}
+
 static bool admit_conn(struct conn *c)
 {
     struct gn_uv_http_base *b = c->base;
@@ -952,11 +970,11 @@ static bool admit_conn(struct conn *c)
         read_addresses(c);
     if (b->client_max > 0 && !c->is_unix)
         return !b->draining && admit_client(c);
-    const size_t open = b->open[c->is_unix], max = b->config.connections_max;
-    c->extra = open >= max;
+    const size_t open = b->open[c->is_unix], max = b->config.connections_max + b->exempt[c->is_unix];
+    c->extra = open >= max && !(b->evicts_idle && evict_idle_conn(c));
     if (b->draining || (c->extra && !b->config.is_urgent))
         return false;
-    if (open >= max + EXTRA_MAX)
+    if (c->extra && open >= max + EXTRA_MAX)
         close_oldest_extra(b, c->is_unix);
     return true;
 }

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "transport/http/h2/h2.h"
+#include "transport/http/server/admission.h"
 #include "transport/http/server/os_port.h"
 #include "transport/http/server/uv_http_conn.h"
 #include "transport/http/server/uv_http_quic.h"
@@ -356,6 +357,16 @@ void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread)
 void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, size_t client_max)
 {
     s->base.client_max = client_max;
+}
+
+void gn_uv_http_server_evict_idle(struct gn_uv_http_server *s)
+{
+    s->base.evicts_idle = true;
+}
+
+void gn_uv_http_server_set_exempt(struct gn_uv_http_server *s, bool is_unix, size_t count)
+{
+    s->base.exempt[is_unix] = count;
 }
 
 void gn_uv_http_server_set_tls(struct gn_uv_http_server *s, struct gn_tls_cred *cred)

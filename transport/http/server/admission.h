@@ -1,0 +1,12 @@
+/* transport/http/server/admission.h - optional policies for a server that has reached connections_max. */
+#ifndef GN_TRANSPORT_HTTP_SERVER_ADMISSION_H
+#define GN_TRANSPORT_HTTP_SERVER_ADMISSION_H
+
+#include <ghostnet/http_server.h>
+
+/* When connections_max is reached, closes the connection that has been idle longest in favour of a new one. */
+void gn_uv_http_server_evict_idle(struct gn_uv_http_server *s);
+/* Allows `count` connections of one kind in addition to connections_max, for responses that the owner limits itself. */
+void gn_uv_http_server_set_exempt(struct gn_uv_http_server *s, bool is_unix, size_t count);
+
+#endif
