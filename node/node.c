@@ -24,6 +24,7 @@
 #include "node/limits/memory.h"
 #include "node/observe/history.h"
 #include "node/observe/sample.h"
+#include "node/spaces/service.h"
 #include "node/state.h"
 #include "node/streams/streams.h"
 #include "node/system/own_files.h"
@@ -710,10 +711,16 @@ static void on_spaces_closed(void *data)
     gn_files_close(n->files, on_files_closed, n);
 }
 
-static void on_folders_closed(void *data)
+static void on_spaces_flushed(void *data)
 {
     struct gn_node *n = data;
     gn_spaces_close(n->spaces, on_spaces_closed, n);
+}
+
+static void on_folders_closed(void *data)
+{
+    struct gn_node *n = data;
+    gn_spaces_flush(n->spaces, on_spaces_flushed, n);
 }
 
 static void on_handed_over(void *data)

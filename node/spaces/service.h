@@ -20,4 +20,9 @@ void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, cons
  * key has at most one, and thousands of keys can be due or released at the same moment. */
 void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del);
 
+/* Sends the local writes to the members that can be reached, and calls `done` when they have confirmed them, or after
+ * 1.5 seconds. Call this once, before gn_spaces_close. `s` may be NULL, and `done` may be called before this returns.
+ */
+void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data);
+
 #endif

@@ -35,6 +35,7 @@
 #define AWAITING_MAX 1024U /* Maximum number of writes that wait for other replicas. */
 #define BULK_MIN 1024U     /* A batch with this many entries is pushed to each member instead of being gossiped. */
 #define REMOVED_MAX 125U   /* Maximum number of revoked entries that are removed in one tick. */
+#define FLUSH_MS 1500U
 #define CLOCK_SET_MS 10000 /* A wall-clock jump of this size between two ticks means that the clock was set. */
 
 struct space {
@@ -47,8 +48,9 @@ struct space {
     struct gn_pushes *pushes;
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
-    bool has_undelivered; /* True if a committed write must still be pushed to the members. */
-    uint64_t bulk_change; /* The changes up to this number include writes that gossip has not carried. */
+    bool has_undelivered;  /* True if a committed write must still be pushed to the members. */
+    uint64_t last_written; /* The last change of a committed local write since the node started, or 0. */
+    uint64_t bulk_change;  /* The changes up to this number include writes that gossip has not carried. */
     /* First change of the oldest write that waits for its commit and will then wait for replicas, or 0. */
     uint64_t first_uncommitted;
     bool pushed_early;              /* True if the writes that are being committed have already been pushed. */
@@ -73,8 +75,10 @@ struct gn_spaces {
     int64_t clock_ms;        /* Value of gn_members_clock_ms at the last tick. */
     uint64_t lost;           /* Value of gn_spaces_store_lost at the last tick. */
     uint64_t lost_delivered; /* Value of gn_spaces_store_lost when writes were last pushed. */
+    gn_time_us flush_until;
+    void (*flushed)(void *data); /* The callback of gn_spaces_flush while that function waits, otherwise NULL. */
     void (*closed)(void *data);
-    void *closed_data;
+    void *closed_data; /* The argument of `flushed` or `closed`. */
 };
 
 /* ---- Finding a space ---- */
@@ -415,7 +419,8 @@ static void finish_committed_writes(struct gn_spaces *s)
         GN_CHECK(s->writes_len > 0);
         s->writes_len--;
         w->space->first_uncommitted = 0;
-        if (w->change - w->first_change + 1U >= BULK_MIN) {
+        w->space->last_written = waiter->err ? w->space->last_written : w->change;
+        if (w->change - w->first_change + 1U >= BULK_MIN || s->flushed) {
             w->space->bulk_change = gn_spaces_store_last_durable(s->store);
             w->space->has_undelivered = true;
         }
@@ -1150,6 +1155,56 @@ static void remove_space(struct space *sp)
         gn_api_done(call, NULL);
 }
 
+/* ---- Delivering the last writes before the node stops ---- */
+
+/* Returns true if a connected member lacks a local write. Other members are dialled only if no member has the write,
+ * because they will otherwise receive it from that member. */
+static bool has_unconfirmed_write(const struct space *sp)
+{
+    const bool is_only_copy = gn_members_have(sp->members, sp->last_written) == 0;
+    for (size_t i = 0; i < gn_members_len(sp->members) && !sp->leave_call; i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        if (m->has < sp->last_written && !m->candidate && m->failures == 0 && !m->last.refused_there &&
+            (is_only_copy || gn_links_connected(gn_host_links(sp->spaces->env.host), &m->id)))
+            return true;
+    }
+    return false;
+}
+
+static void check_flush(struct gn_spaces *s)
+{
+    void (*done)(void *data) = s->flushed;
+    bool must_wait = s->writes_len > 0;
+    if (!done)
+        return;
+    GN_LIST_FOR (n, &s->spaces)
+        must_wait = must_wait || has_unconfirmed_write(GN_CONTAINER_OF(n, struct space, node));
+    if (must_wait && gn_os_clock_now() < s->flush_until) {
+        gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
+        return;
+    }
+    s->flushed = NULL;
+    done(s->closed_data);
+}
+
+void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)
+{
+    if (!s || gn_list_is_empty(&s->spaces)) {
+        done(data);
+        return;
+    }
+    s->flushed = done;
+    s->closed_data = data;
+    s->flush_until = gn_os_clock_now() + GN_MS(FLUSH_MS);
+    GN_LIST_FOR (n, &s->spaces) {
+        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        sp->bulk_change = sp->last_written > sp->bulk_change ? sp->last_written : sp->bulk_change;
+        sp->has_undelivered = true;
+    }
+    gn_spaces_store_commit_soon(s->store);
+    check_flush(s);
+}
+
 /* ---- Periodic work ---- */
 
 /* Returns true if the wall clock was set since the last tick. The caller then fetches the entries that were refused
@@ -1219,7 +1274,8 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
 static void on_tick_alarm(void *owner)
 {
     struct gn_spaces *s = owner;
-    if (gn_list_is_empty(&s->spaces))
+    check_flush(s);
+    if (gn_list_is_empty(&s->spaces) || gn_alarms_are_closing(s->env.alarms))
         return;
     const bool clock_was_set = was_clock_set(s);
     const bool batch_was_lost = s->lost != gn_spaces_store_lost(s->store);

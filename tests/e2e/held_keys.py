@@ -5,7 +5,7 @@ import signal
 import subprocess
 import time
 
-from libswarm import PATIENCE, PROGRAM, Swarm, Unix, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, Unix, check, main, wait_for
 
 
 def open_stream(node, method, target, body=None):
@@ -81,6 +81,20 @@ def a_hold_ends_when_its_key_is_replaced_and_leaves_the_new_value():
         check(node.start().wait_ready().ask("GET", f"/v1/kv/{space}/last")[0] == 404, "the key has survived the shutdown")
 
 
+def a_node_delivers_its_last_writes_before_it_stops():
+    with Swarm() as swarm:
+        a, = swarm.start(1)
+        b = Node(swarm, 1).start().wait_ready()  # Without a common DHT, the members have no gossip topic.
+        space = a.json("POST", "/v1/spaces", {})["id"]
+        b.json("POST", "/v1/spaces", {"ticket": a.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]})
+        held = hold(b, space, "held", 3600)
+        wait_for("the key", lambda: a.ask("GET", f"/v1/kv/{space}/held")[0] == 200)
+        b.ask("PUT", f"/v1/kv/{space}/last", b"words")
+        b.stop()
+        held[0].close()
+        check([entry["key"] for entry in a.json("GET", f"/v1/kv/{space}")["entries"]] == ["last"], "a write was not delivered")
+
+
 if __name__ == "__main__":
     main(watchers_see_a_key_disappear_with_its_client_or_its_node,
-         a_hold_ends_when_its_key_is_replaced_and_leaves_the_new_value)
+         a_hold_ends_when_its_key_is_replaced_and_leaves_the_new_value, a_node_delivers_its_last_writes_before_it_stops)
