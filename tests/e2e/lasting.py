@@ -1,6 +1,8 @@
 """Watches and held keys whose other side vanishes, reads slowly, or exists in large numbers."""
 import asyncio
+import concurrent.futures
 import contextlib
+import gc
 import os
 import pathlib
 import resource
@@ -105,6 +107,28 @@ sys.stdin.read()"""
             wait_for("the end of the keys", lambda: not space.keys("k"))
 
 
+def a_hold_needs_no_variable_and_wakes_all_of_its_waiters():
+    async def wait_in_tasks(node):
+        async with ghostnet.aio.Client(node.dir) as client:
+            hold = await client.space("team").hold("tasks", "up", ttl=2)
+            waiters = asyncio.gather(hold.wait(WAIT), hold.wait(0.05), hold.wait(WAIT), return_exceptions=True)
+            await hold.wait(0.1)
+            await client.space("team").put("tasks", "replaced")
+            return [type(result) for result in await waiters]
+
+    with Swarm() as swarm, concurrent.futures.ThreadPoolExecutor() as threads:
+        node, = swarm.start(1)
+        space = ghostnet.Client(node.dir).create_space("team")
+        space.hold("dropped", "up")
+        gc.collect()
+        hold = space.hold("threads", "up", ttl=2)
+        waiters = [threads.submit(raised_by, hold.wait, WAIT) for _ in range(3)]
+        space.delete("threads")
+        check(asyncio.run(wait_in_tasks(node)) == [ghostnet.Conflict, type(None), ghostnet.Conflict], "a task was not woken")
+        check(all(isinstance(waiter.result(), ghostnet.Conflict) for waiter in waiters), "a thread was not woken")
+        check(space.get("dropped") == b"up", "the key has ended with its object")
+
+
 def connect(stack, node, request=""):
     sock = stack.enter_context(socket.socket(socket.AF_UNIX))
     sock.connect(os.path.join(node.dir, "api.sock"))
@@ -180,5 +204,6 @@ def an_asyncio_client_returns_its_connections_after_a_burst():
 
 if __name__ == "__main__":
     main(a_key_ends_when_the_machine_of_a_client_without_heartbeats_dies, heartbeats_keep_a_key_and_reveal_a_frozen_client_or_node,
-         a_forked_child_keeps_no_key_of_its_parent, ten_thousand_watches_and_held_keys_need_less_than_100_mb,
+         a_forked_child_keeps_no_key_of_its_parent, a_hold_needs_no_variable_and_wakes_all_of_its_waiters,
+         ten_thousand_watches_and_held_keys_need_less_than_100_mb,
          the_owner_can_connect_however_the_other_connections_are_used, an_asyncio_client_returns_its_connections_after_a_burst)

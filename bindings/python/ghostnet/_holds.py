@@ -5,9 +5,10 @@ import os
 import secrets
 import threading
 import time
+from typing import ClassVar
 
 from . import errors
-from ._http import BlockingWaiter, Connection, Request, Transport, deadline_after, run_blocking
+from ._http import WAIT_TIMED_OUT, BlockingWaiter, Connection, Request, Transport, deadline_after, run_blocking
 from .models import Written
 
 DEFAULT_TTL = 15
@@ -17,37 +18,57 @@ HEARTBEATS_PER_TTL = 5  # The node ends a hold after three quarters of its time 
 class Hold:
     """A key that the node renews until `close` is called or the process ends. A held key is not a lock."""
 
-    def __init__(self, connection: Connection, written: Written) -> None:
+    _open: ClassVar[set[Hold]] = set()  # These references keep a key held although the program has dropped its Hold.
+    _sweep_at = 64
+
+    def __init__(self, connection: Connection, written: Written, client: object) -> None:
         self._connection = connection
+        self._client = client  # The reference keeps an embedded peer running.
         self._error: errors.Error | None = None
+        self._reading = threading.Lock()
         self.written = written
+        Hold._open.add(self)
+        if len(Hold._open) >= Hold._sweep_at:  # Close the holds that have ended without anybody waiting for them.
+            for hold in Hold._open.copy():
+                hold._poll()
+            Hold._sweep_at = 2 * len(Hold._open) + 64
 
     def _fail(self, error: errors.Error) -> None:
         if not self._connection.closed:
             self._error = error
+        self.close()
+
+    def _poll(self) -> None:
+        """Records the end of the hold if the node has reported it. Does not wait."""
+        if self._connection.closed:
             self.close()
+            return
+        with self._reading:
+            try:
+                run_blocking(self._connection.read_object(0))
+            except errors.Error as error:
+                if str(error) != WAIT_TIMED_OUT:
+                    self._fail(error)
 
     async def wait(self, timeout: float | None = None) -> None:
-        """Returns when the hold is closed or `timeout` seconds have passed.
+        """Returns when the hold is closed or `timeout` seconds have passed. Several tasks or threads can wait.
 
         Raises Conflict if another write has replaced the key, and Unavailable if the node has stopped.
         """
         deadline = deadline_after(timeout)
-        try:
-            while not self._connection.closed:
-                await self._connection.read_object(deadline)
-        except errors.Timeout:
-            if deadline is None or time.monotonic() < deadline:  # The node has reported that a renewal timed out.
-                raise
-        except errors.Unavailable:
-            if not self._connection.closed:
-                raise
-        if self._error:
-            raise self._error
+        while True:
+            self._poll()
+            if self._error:
+                raise self._error
+            seconds = None if deadline is None else deadline - time.monotonic()
+            if self._connection.closed or (seconds is not None and seconds <= 0):
+                return
+            await self._connection.wait_ready(False, seconds)
 
     def close(self) -> None:
         """Releases the key, which the node then deletes."""
         self._connection.close()
+        Hold._open.discard(self)
 
     async def __aenter__(self) -> Hold:
         return self

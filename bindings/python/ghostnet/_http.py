@@ -24,6 +24,7 @@ REQUESTS_MAX = 32  # The number of requests that an asyncio client sends concurr
 IDLE_MAX = 4  # The number of connections that a client keeps while it has no request in progress.
 IDLE_SECONDS = 30  # The node closes a connection that has been idle for 60 seconds.
 LINE_MAX = 1 << 20
+WAIT_TIMED_OUT = "timed out while waiting for the node"
 HEARTBEAT_SECONDS = 5  # The interval at which the node sends heartbeats on an event stream over TCP.
 SILENCE_SECONDS = 20  # A node that has sent nothing for this long is considered dead.
 
@@ -53,6 +54,8 @@ class Waiter(Protocol):
 class AsyncioWaiter:
     def __init__(self) -> None:
         self._slots = asyncio.Semaphore(REQUESTS_MAX)
+        # The event loop has one callback for each descriptor and direction, but several tasks can wait.
+        self._events: dict[tuple[int, bool], set[asyncio.Event]] = {}
 
     def slot(self) -> AsyncContextManager[Any]:
         return self._slots
@@ -60,12 +63,18 @@ class AsyncioWaiter:
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
         loop = asyncio.get_running_loop()
         ready = asyncio.Event()
-        (loop.add_writer if write else loop.add_reader)(fd, ready.set)
+        events = self._events.setdefault((fd, write), set())
+        if not events:
+            (loop.add_writer if write else loop.add_reader)(fd, lambda: [event.set() for event in events])
+        events.add(ready)
         timer = None if seconds is None else loop.call_later(seconds, ready.set)
         try:
             await ready.wait()
         finally:
-            (loop.remove_writer if write else loop.remove_reader)(fd)
+            events.remove(ready)
+            if not events:
+                del self._events[fd, write]
+                (loop.remove_writer if write else loop.remove_reader)(fd)
             if timer:
                 timer.cancel()
 
@@ -90,7 +99,7 @@ class Connection:
         self.closed = False
         self._socket = sock
         self._waiter = waiter
-        self._waiting = False
+        self._waiting: list[None] = []  # One item for each task or thread that waits for the socket.
         self._pid = os.getpid()
         self._used = time.monotonic()
         self._input = bytearray()  # Received bytes that have not been parsed yet.
@@ -133,6 +142,8 @@ class Connection:
         """Repeats a socket call until it no longer would block."""
         while True:
             try:
+                if self.closed:
+                    raise errors.Unavailable("the connection to the node is closed", "CLOSED")
                 return action()
             except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError) as blocked:
                 needs_write = isinstance(blocked, ssl.SSLWantWriteError) or (write and isinstance(blocked, BlockingIOError))
@@ -144,14 +155,19 @@ class Connection:
                     raise errors.Unavailable(f"the node has sent nothing for {SILENCE_SECONDS} seconds", "UNREACHABLE")
                 seconds = patience if seconds is None else min(seconds, patience)
             if seconds is not None and seconds <= 0:
-                raise errors.Timeout("timed out while waiting for the node", "TIMEOUT")
-            self._waiting = True
-            try:
-                await self._waiter.wait(self._socket.fileno(), needs_write, seconds)
-            finally:
-                self._waiting = False
-                if self.closed:
-                    self._socket.close()
+                raise errors.Timeout(WAIT_TIMED_OUT, "TIMEOUT")
+            await self.wait_ready(needs_write, seconds)
+
+    async def wait_ready(self, write: bool, seconds: float | None) -> None:
+        """Returns when the socket is ready, the connection is closed, or the time has passed."""
+        self._waiting.append(None)
+        try:
+            if not self.closed:
+                await self._waiter.wait(self._socket.fileno(), write, seconds)
+        finally:
+            self._waiting.pop()
+            if self.closed and not self._waiting:
+                self._socket.close()
 
     async def connect(self, address: Any, deadline: float | None) -> None:
         await self._retry(lambda: self._socket.connect(address), True, deadline)

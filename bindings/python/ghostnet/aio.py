@@ -216,7 +216,7 @@ class Space:
         return list((await self._http.call(request))["versions"])
 
     async def hold(self, key: str, value: bytes | str, *, ttl: int | None = None, if_version: int | None = None) -> Hold:
-        """Sets a key that exists until the returned Hold is closed. If the node stops, the key expires after `ttl`.
+        """Sets a key that exists until the Hold is closed or the process ends. If the node crashes, the key expires after `ttl`.
 
         Any node of the network can read the keys of the space "own".
         """
@@ -226,7 +226,7 @@ class Space:
                                                      headers=_condition(if_version), body=_to_bytes(value)))
         try:
             first = await connection.read_object(deadline_after(self._http.timeout))
-            hold = Hold(connection, decode(Written, first["held"]))
+            hold = Hold(connection, decode(Written, first["held"]), self._client)
             if holder:
                 holder.add(hold, max(ttl or DEFAULT_TTL, 2))
             return hold
