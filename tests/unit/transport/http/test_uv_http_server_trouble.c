@@ -11,6 +11,7 @@
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/http_app.h"
+#include "transport/http/stream.h"
 
 static void a_flood_of_pipelined_requests_is_not_read_beyond_the_stash(void **state)
 {
@@ -114,6 +115,30 @@ static void a_reader_that_takes_nothing_is_cut_off(void **state)
     a.wanted = 32U << 20;
     assert_true(gn_http_peer_say(&a.peers[0], GET("/stream")));
     assert_true(gn_http_peer_run(&a.loop, gn_http_app_one_is_incomplete, &a));
+    assert_int_equal(gn_uv_http_server_counters(a.server)->timeouts, 1);
+    gn_http_app_finish(&a);
+}
+
+static void a_lasting_response_survives_a_reader_that_pauses(void **state)
+{
+    static const uint8_t piece[131072];
+    struct gn_http_app a;
+    (void)state;
+    gn_http_app_begin(&a);
+    a.config.write_timeout_us = GN_MS(60);
+    gn_http_app_listen(&a);
+    assert_true(gn_http_peer_say(&a.peers[0], GET("/late")));
+    assert_true(gn_http_peer_run(&a.loop, gn_http_app_one_is_late, &a));
+    gn_http_stream_set_lasting(a.late[0]);
+    assert_int_equal(gn_exchange_start(a.late[0], 200, gn_http_app_no_headers, GN_EXCHANGE_UNKNOWN), GN_OK);
+    while (gn_exchange_write(a.late[0], gn_slice_of(piece, sizeof piece)) == GN_OK)
+        gn_http_peer_settle(&a.loop);
+    /* An ordinary response that stalls later is closed, which proves that the write timeout has passed. */
+    a.wanted = 32U << 20;
+    assert_true(gn_http_peer_unix(&a.peers[1], &a.loop, a.path));
+    assert_true(gn_http_peer_say(&a.peers[1], GET("/stream")));
+    assert_true(gn_http_peer_run(&a.loop, gn_http_app_one_is_incomplete, &a));
+    assert_true(gn_http_peer_expect_eof(&a.peers[1]));
     assert_int_equal(gn_uv_http_server_counters(a.server)->timeouts, 1);
     gn_http_app_finish(&a);
 }
@@ -296,6 +321,7 @@ int main(void)
         cmocka_unit_test(a_client_that_leaves_is_noticed_while_its_answer_is_pending),
         cmocka_unit_test(a_slow_reader_costs_one_queue_of_memory_and_gets_everything),
         cmocka_unit_test(a_reader_that_takes_nothing_is_cut_off),
+        cmocka_unit_test(a_lasting_response_survives_a_reader_that_pauses),
         cmocka_unit_test(slow_heads_and_bodies_are_answered_408_and_idle_connections_closed),
         cmocka_unit_test(a_head_that_drips_in_byte_by_byte_has_no_more_time_than_another),
         cmocka_unit_test(one_connection_too_many_is_answered_503),
