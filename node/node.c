@@ -16,6 +16,7 @@
 #include "node/backup/backup.h"
 #include "node/config/validate.h"
 #include "node/events/events.h"
+#include "node/files/overlap.h"
 #include "node/folders/folders.h"
 #include "node/host/handover.h"
 #include "node/host/journal.h"
@@ -462,6 +463,12 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
     return err;
 }
 
+static void warn_about_synced_path(void *data, char *out, size_t cap, const char *root)
+{
+    const struct gn_node *n = data;
+    gn_files_overlap_warn(n->files, out, cap, n->dir.path, root);
+}
+
 static enum gn_err open_folders(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_folders_config config = {.loop = &n->loop,
@@ -470,7 +477,10 @@ static enum gn_err open_folders(struct gn_node *n, char why[GN_WHY_MAX])
                                              .host = n->host,
                                              .spaces = n->spaces,
                                              .budget = n->budget,
-                                             .data_dir = n->dir.path};
+                                             .data_dir = n->dir.path,
+                                             .guard = n->guard,
+                                             .warn = warn_about_synced_path,
+                                             .owner = n};
     const enum gn_err err = gn_folders_new(&n->folders, &config);
     return err ? gn_why_fail(why, err, "cannot open the synced folders of", n->dir.path,
                              err == GN_E_VERSION ? "run the newer version" : "free some memory")

@@ -8,6 +8,7 @@
 #include "base/units.h"
 #include "cli/code/offer.h"
 #include "cli/code/temp_node.h"
+#include "node/system/own_files.h"
 
 struct sending {
     struct gn_temp_node temp;
@@ -151,11 +152,24 @@ static int await_completion(struct sending *s)
     return code;
 }
 
+/* The temporary node also guards the secret files of the user's own node, whether or not that node is running. */
+static int guard_user_files(const struct sending *s)
+{
+    struct gn_blob_guard *guard = s->temp.node->guard;
+    enum gn_err err = gn_own_files_add_settings(guard, &s->temp.user.config);
+    if (!err && s->data_dir[0])
+        err = gn_own_files_add_node(guard, s->data_dir);
+    return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot list the node's secret files: %s", gn_err_text(err))
+               : GN_EXIT_DONE;
+}
+
 static int run_sending(struct sending *s, char **paths)
 {
     char size[GN_UNITS_TEXT_MAX];
     struct gn_cli *cli = s->temp.cli;
     int code = gn_temp_node_open(&s->temp, NULL, NULL);
+    if (!code)
+        code = guard_user_files(s);
     for (int i = 0; !code && i < cli->args_len; i++)
         code = share_path(s, paths[i]);
     if (!code)

@@ -82,7 +82,19 @@ static void show_name(char out[LABEL_SHOWN], const json_t *file)
                                 *name ? name : gn_cli_text(json_array_get(to, i), "id"));
     }
     (void)snprintf(out + len, LABEL_SHOWN - len, "%s%s)", json_array_size(to) ? "" : " (restricted, not served",
-                   json_is_true(json_object_get(file, "exposed")) ? "; also in an unrestricted folder" : "");
+                   json_is_true(json_object_get(file, "exposed")) ? "; also in an unrestricted share" : "");
+}
+
+static void warn_about_exposure(const struct gn_cli *cli, const json_t *file)
+{
+    if (json_is_true(json_object_get(file, "restricted")))
+        gn_cli_say(cli, "warning: an unrestricted share or a synced folder has some of the same files, so peers that "
+                        "--to does not name can also read them");
+    else
+        gn_cli_say(cli,
+                   "warning: this share has files that are restricted with --to, and everyone who has this link can "
+                   "now fetch them. To undo that, run 'ghostnet files --unshare %.8s'",
+                   gn_cli_text(file, "root"));
 }
 
 static int share_one(struct gn_cli *cli, const char *argument)
@@ -116,10 +128,9 @@ static int share_one(struct gn_cli *cli, const char *argument)
                        gn_cli_text(file, "root"));
         if (json_is_true(json_object_get(file, "public")))
             gn_cli_say(cli, "%s is public: any node of the network can fetch it without the link", name);
-        if (json_is_true(json_object_get(file, "exposed")))
-            gn_cli_say(cli, "warning: a shared folder contains the same file, so the holders of that folder's link can "
-                            "also fetch it");
     }
+    if (!code && json_is_true(json_object_get(file, "exposed")))
+        warn_about_exposure(cli, file);
     json_decref(file);
     return code;
 }

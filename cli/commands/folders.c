@@ -77,6 +77,10 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     else if (!cli->json)
         gn_cli_say(cli, "added %s. To sync it with another machine, run 'ghostnet folder invite %.8s --write'", shown,
                    id);
+    char warning[512];
+    gn_cli_sanitize(warning, sizeof warning, gn_cli_text(answer, "warning"));
+    if (*warning)
+        gn_cli_say(cli, "warning: %s", warning);
     json_decref(answer);
     return GN_EXIT_DONE;
 }

@@ -14,6 +14,7 @@
 #include "cli/term/progress.h"
 #include "node/files/os_walk.h"
 #include "node/system/os_datadir.h"
+#include "node/system/own_files.h"
 #include "overlay/files/bundle.h"
 
 #define PATH_SHOWN 256U
@@ -255,7 +256,13 @@ static int walk_and_upload(struct sender *s, json_t **file, const char *path, bo
     if (gn_datadir_default(own) || !realpath(own, s->own_dir))
         s->own_dir[0] = '\0';
     s->walk.never = s->own_dir[0] ? s->own_dir : NULL;
-    const enum gn_err err = gn_os_walk(&s->walk, path, &stop);
+    enum gn_err err = gn_blob_guard_new(&s->walk.guard, s->node_dir);
+    if (!err && s->node_dir[0])
+        err = gn_own_files_add_node(s->walk.guard, s->node_dir);
+    if (!err && s->own_dir[0])
+        err = gn_own_files_add_node(s->walk.guard, s->own_dir);
+    if (!err)
+        err = gn_os_walk(&s->walk, path, &stop);
     if (err)
         return gn_cli_fail(gn_cli_exit_of(err), "share: %s", s->walk.detail[0] ? s->walk.detail : gn_err_text(err));
     if (is_inside(s->walk.root, s->node_dir, strlen(s->node_dir)))
@@ -281,6 +288,7 @@ int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path)
     s->last = "";
     s->fd = -1;
     const int code = walk_and_upload(s, file, path, required);
+    gn_blob_guard_free(s->walk.guard);
     gn_os_walk_free(&s->walk);
     free(s);
     return code;

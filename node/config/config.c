@@ -493,12 +493,13 @@ static bool is_host(const char *host, size_t len)
 {
     struct gn_addr addr;
     char text[GN_ADDR_TEXT_MAX + 8U];
-    size_t label = len;
     if (len == 0 || len > 255U)
         return false;
+    const size_t end = len - (host[len - 1U] == '.'); /* A fully qualified name ends with a dot. */
+    size_t label = end;
     while (label > 0 && host[label - 1] != '.')
         label--;
-    const bool numeric = host[0] == '[' || strspn(host + label, "0123456789") == len - label;
+    const bool numeric = host[0] == '[' || strspn(host + label, "0123456789") == end - label;
     if (numeric)
         return snprintf(text, sizeof text, "%.*s:1", (int)len, host) < (int)sizeof text &&
                gn_addr_parse(&addr, text, strlen(text)) == GN_OK;

@@ -17,6 +17,7 @@ struct gn_files_audience {
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
     struct gn_id *contents; /* The sorted ids of a folder's files, or NULL until a peer requests one of the files. */
     size_t contents_len;
+    bool is_exposure_known, is_exposed; /* Caches whether an unrestricted share contains one of the files. */
 };
 
 bool gn_files_audience_has_peer(const struct gn_files_audience *a, const struct gn_id *peer);

@@ -506,16 +506,72 @@ bool gn_files_item_allows(struct gn_files_catalog *c, const struct gn_files_item
     return false;
 }
 
+bool gn_files_item_is_private(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_list_is_empty(&c->audiences) ? NULL : gn_files_item_get(c, id);
+    if (!item || item->length == 0)
+        return false;
+    GN_LIST_FOR (n, &c->audiences) {
+        if (item->audience || is_in_share(c, GN_CONTAINER_OF(n, struct gn_files_audience, node), id))
+            return true;
+    }
+    return false;
+}
+
+static bool is_path_within(const char *path, const char *folder)
+{
+    const size_t len = strlen(folder);
+    return strncmp(path, folder, len) == 0 && (path[len] == '/' || path[len] == '\0');
+}
+
+const char *gn_files_catalog_find_restricted(struct gn_files_catalog *c, const char *path)
+{
+    GN_LIST_FOR (n, &c->audiences) {
+        const char *shared = gn_files_item_get(c, &GN_CONTAINER_OF(n, struct gn_files_audience, node)->share)->path;
+        if (shared && (is_path_within(shared, path) || is_path_within(path, shared)))
+            return shared;
+    }
+    return NULL;
+}
+
+/* Returns true if the item is a restricted share, and an unrestricted share contains it or one of its files. */
+static bool is_exposed(struct gn_files_catalog *c, const struct gn_files_item *item)
+{
+    struct gn_files_audience *a = item->audience;
+    if ((item->flags & ACCESS_FLAGS) != ACCESS_FLAGS || !a)
+        return (item->flags & ACCESS_FLAGS) == GN_BLOB_UNANNOUNCED;
+    if (!a->is_exposure_known) {
+        (void)is_in_share(c, a, &item->id); /* This call loads a->contents. */
+        a->is_exposure_known = true;
+        a->is_exposed = false;
+        for (size_t i = 0; !a->is_exposed && i < a->contents_len; i++) {
+            const struct gn_files_item *file = gn_files_item_get(c, &a->contents[i]);
+            a->is_exposed = file && file->length > 0 && !(file->flags & GN_BLOB_RESTRICTED);
+        }
+    }
+    return a->is_exposed;
+}
+
+static void forget_exposures(struct gn_files_catalog *c)
+{
+    GN_LIST_FOR (n, &c->audiences)
+        GN_CONTAINER_OF(n, struct gn_files_audience, node)->is_exposure_known = false;
+}
+
 void gn_files_item_unrestrict(struct gn_files_catalog *c, const struct gn_id *id, bool is_root)
 {
     struct gn_files_item *item = gn_files_item_edit(c, id);
-    if (item)
-        item->flags &= ~(is_root ? ACCESS_FLAGS : (uint32_t)GN_BLOB_RESTRICTED);
+    if (!item)
+        return;
+    if (item->flags & GN_BLOB_RESTRICTED)
+        forget_exposures(c);
+    item->flags &= ~(is_root ? ACCESS_FLAGS : (uint32_t)GN_BLOB_RESTRICTED);
 }
 
 enum gn_err gn_files_item_restrict(struct gn_files_catalog *c, struct gn_files_item *item)
 {
     struct gn_blob_entry entry;
+    forget_exposures(c);
     item->flags |= GN_BLOB_RESTRICTED;
     const enum gn_err err = gn_blob_entry_get(c->env->store, &entry, &item->id);
     if (err)
@@ -615,7 +671,7 @@ void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out,
         .pinned = item->pinned,
         .is_public = (item->flags & GN_BLOB_PUBLIC) != 0,
         .restricted = (item->flags & GN_BLOB_UNANNOUNCED) != 0,
-        .exposed = (item->flags & ACCESS_FLAGS) == GN_BLOB_UNANNOUNCED};
+        .exposed = is_exposed(c, item)};
 }
 
 void gn_files_catalog_describe(struct gn_files_catalog *c, struct gn_api_file *out,

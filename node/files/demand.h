@@ -15,8 +15,9 @@ struct gn_files_demand {
     bool seek;  /* The reader waits for the first time, so earlier requests to providers may be cancelled. */
 
     /* The transfers set the following fields. */
-    bool coming;  /* A running transfer will deliver the file. */
-    bool focused; /* A scheduler now prefers the data at `offset`. */
+    bool coming;       /* A running transfer will deliver the file. */
+    bool has_provider; /* Such a transfer has a provider, or is still searching for one. */
+    bool focused;      /* A scheduler now prefers the data at `offset`. */
     /* The name and the length of `root`, if it is being fetched as a single file. Otherwise `name` is NULL. The name is
      * valid until the event loop runs again. */
     const char *name;

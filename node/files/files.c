@@ -448,6 +448,11 @@ static void on_path_stat(struct gn_files_work *w)
     gn_alloc_free(p->alloc, p);
 }
 
+const char *gn_files_find_restricted(struct gn_files *f, const char *path)
+{
+    return gn_files_catalog_find_restricted(f->catalog, path);
+}
+
 void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *path)
 {
     struct gn_files *f = files;

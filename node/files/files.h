@@ -57,6 +57,10 @@ void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out);
 /* Returns true if a shared file was found to have changed or disappeared, and stores that file's path in `path`. */
 bool gn_files_find_changed(struct gn_files *f, char *path, size_t cap);
 
+/* Returns the path of a restricted share that contains the canonical `path` or is under it, or NULL. The result is
+ * valid until the event loop continues. */
+const char *gn_files_find_restricted(struct gn_files *f, const char *path);
+
 /* Ends the transfer `id` if it is running. Its incomplete files are deleted if `discard` is true. Otherwise they are
  * kept, and a later fetch of the same link continues with them. */
 void gn_files_stop_transfer(struct gn_files *f, uint64_t id, bool discard);

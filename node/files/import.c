@@ -34,6 +34,7 @@ struct gn_files_import {
 /* The peers for which a share or an upload is meant. */
 struct access {
     bool restricted;
+    bool exposes; /* The share is unrestricted, and has a file of a restricted share. */
     size_t to_len;
     struct gn_id to[GN_API_SHARE_PEERS_MAX];
 };
@@ -129,9 +130,9 @@ static const char *find_conflict(const struct gn_files_import *import, const str
 }
 
 /* Prepares `entry` and the catalog for the gn_files_item_put that adds a file of the share. */
-static void apply_access(struct gn_files_import *import, const struct access *a, struct gn_blob_entry *entry,
-                         bool is_root)
+static void apply_access(struct gn_files_import *import, struct access *a, struct gn_blob_entry *entry, bool is_root)
 {
+    a->exposes = a->exposes || (!a->restricted && gn_files_item_is_private(import->catalog, &entry->id));
     if (a->restricted)
         entry->flags |= GN_BLOB_RESTRICTED;
     else
@@ -139,7 +140,7 @@ static void apply_access(struct gn_files_import *import, const struct access *a,
 }
 
 /* Adds the shared file or folder to the list of files. After an error, `*detail` is a message or NULL. */
-static enum gn_err list_root(struct gn_files_import *import, const char **detail, const struct access *a,
+static enum gn_err list_root(struct gn_files_import *import, const char **detail, struct access *a,
                              const struct gn_blob_entry *root, const struct gn_api_file *file)
 {
     struct gn_blob_entry entry = *root;
@@ -238,6 +239,7 @@ static void end_share(struct share *s)
             gn_api_fail(call, s->err, s->detail[0] ? s->detail : NULL);
         } else {
             gn_files_item_describe(s->import->catalog, &out, link, item);
+            out.exposed |= s->access.exposes || (s->access.restricted && s->walk.is_synced);
             gn_api_done(call, &out);
         }
     }
@@ -1048,6 +1050,7 @@ static void on_upload_committed(struct gn_files_work *w)
     } else {
         gn_files_provide(import->catalog, &item->id, true);
         gn_files_item_describe(import->catalog, &out, link, item);
+        out.exposed |= u->access.exposes;
         gn_api_done(call, &out);
     }
     free_upload(u);

@@ -334,6 +334,10 @@ static enum gn_err copy_file(const struct gn_os_part *g, int folder, const char 
     if (err)
         return err;
     int in = open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    if (in >= 0 && fstat(in, &st) == 0 && gn_blob_guard_check_read(g->dir, g->entry.path, &st)) {
+        (void)close(in);
+        return GN_E_CHANGED;
+    }
     int out = in < 0 ? -1 : openat(folder, to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
     err = out < 0 ? gn_err_from_errno(errno) : gn_blob_folder_copy(out, in, g->what.length);
     if (!err && (g->what.flags & GN_BLOB_EXECUTABLE) && fstat(out, &st) == 0)

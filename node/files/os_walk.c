@@ -130,7 +130,19 @@ static bool is_sync_state(const char *full, const char *name)
     return false;
 }
 
-static const char *why_left_out(const struct gn_walk *w, const struct stat *st, const char *full, const char *name)
+static bool is_inside_synced_folder(const char *path)
+{
+    char marker[PATH_MAX + sizeof GN_FOLDER_MARKER];
+    struct stat st;
+    for (const char *slash = path; slash; slash = strchr(slash + 1, '/')) {
+        (void)snprintf(marker, sizeof marker, "%.*s/" GN_FOLDER_MARKER, (int)(slash - path), path);
+        if (lstat(marker, &st) == 0)
+            return true;
+    }
+    return false;
+}
+
+static const char *why_left_out(struct gn_walk *w, const struct stat *st, const char *full, const char *name)
 {
     if (S_ISLNK(st->st_mode))
         return "symbolic links are not shared";
@@ -140,8 +152,10 @@ static const char *why_left_out(const struct gn_walk *w, const struct stat *st, 
         return why_secret;
     if (is_part(name))
         return "unfinished downloads are not shared";
-    if (S_ISDIR(st->st_mode) && is_sync_state(full, name))
+    if (S_ISDIR(st->st_mode) && is_sync_state(full, name)) {
+        w->is_synced = true;
         return "the trash and state of a synced folder are not shared";
+    }
     return w->never && strcmp(full, w->never) == 0 ? "the node's data folder is never shared" : NULL;
 }
 
@@ -249,6 +263,7 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
         return GN_E_PERMISSION;
     }
     (void)snprintf(w->root, sizeof w->root, "%s", real);
+    w->is_synced = is_inside_synced_folder(real);
     w->folder = S_ISDIR(st.st_mode);
     if (w->folder)
         return walk_folder(w, stop);

@@ -34,6 +34,7 @@ struct gn_walk {
     const char *never;                /* The canonical path of the data folder, which must not be shared, or NULL. */
     struct gn_blob_guard *guard;      /* The node's secret files, which must not be shared, or NULL. */
     bool folder;                      /* The root is a folder instead of a single file. */
+    bool is_synced;                   /* The root is inside a synced folder, or contains one. */
     char root[GN_BLOB_PATH_MAX + 1U]; /* The absolute path of the root, without symbolic links. */
     struct gn_walk_file *files;       /* The entries, sorted in manifest order. */
     size_t len, cap;

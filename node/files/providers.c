@@ -119,6 +119,12 @@ static const struct {
     [STALL_CHANGED] = {"has changed ", " since it was shared", "waiting does not help. Ask the sender for a new link"},
 };
 
+bool gn_files_providers_are_exhausted(const struct gn_files_providers *all)
+{
+    const enum stall why = find_culprit(all).why;
+    return all->searches == 0 && (why <= STALL_OFFLINE || why == STALL_GONE || why == STALL_CHANGED);
+}
+
 uint32_t gn_files_providers_stalled_file(const struct gn_files_providers *all)
 {
     return find_culprit(all).file;

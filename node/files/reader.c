@@ -37,11 +37,13 @@ struct reader {
     struct gn_id id; /* The file that is read. It equals `root` until an entry has been found in the manifest. */
     struct gn_files_position position;
     uint64_t length;
-    bool found;               /* The entry `path` has been found, so `id`, `position` and `length` describe it. */
-    bool opened;              /* The open call has succeeded, so a pending call is a read. */
-    bool closed;              /* The client has closed the reader, which is freed when its last job has finished. */
-    bool follows;             /* The file was incomplete when it was opened. */
-    bool sought;              /* A scheduler has been told that this reader has jumped to its position. */
+    bool found;   /* The entry `path` has been found, so `id`, `position` and `length` describe it. */
+    bool opened;  /* The open call has succeeded, so a pending call is a read. */
+    bool closed;  /* The client has closed the reader, which is freed when its last job has finished. */
+    bool follows; /* The file was incomplete when it was opened. */
+    bool sought;  /* A scheduler has been told that this reader has jumped to its position. */
+    bool
+        is_patient; /* The client has chosen a timeout or received data, so it also waits while there is no provider. */
     struct gn_api_call *call; /* The open or read call that is in progress, or NULL. */
     enum reader_wait wait;
     uint64_t round; /* The last pass in which the waiting call was retried. */
@@ -220,6 +222,7 @@ static void on_some_read(struct gn_files_work *w)
 
 static void start_read(struct reader *r, size_t len)
 {
+    r->is_patient = true;
     r->buf = gn_files_buf_take(r->all->pool);
     if (r->buf) {
         r->buf->len = len;
@@ -294,6 +297,8 @@ static bool follow_download(struct reader *r)
         start_read(r, len);
     } else if (!demand.coming) {
         return false;
+    } else if (!demand.has_provider && !r->is_patient && (r->opened || !(r->found || demand.name))) {
+        fail_call(r, GN_E_NOT_FOUND, "no reachable peer has this file. The download continues when a peer shares it");
     } else if (!r->follows && !admit_follower(r)) {
         fail_call(r, GN_E_FULL, "too many readers: at most 48 can wait for downloads at the same time");
     } else if (!r->opened && (r->found || (demand.name && r->path_len == 0))) {
@@ -399,6 +404,7 @@ void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call,
     r->handle = all->next_handle++;
     r->root = r->id = req->root;
     r->timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : GN_API_READ_TIMEOUT_S);
+    r->is_patient = req->timeout_s > 0;
     r->waiter.ready = on_file_open;
     r->path_len = req->path.len;
     if (req->path.len > 0)

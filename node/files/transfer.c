@@ -1214,8 +1214,10 @@ static void focus_file(struct gn_files_transfer *t, const struct file *file, str
 
 void gn_files_transfer_prefer(struct gn_files_transfer *t, struct gn_files_demand *demand)
 {
-    if (gn_files_transfer_fetches(t, demand->root))
+    if (gn_files_transfer_fetches(t, demand->root)) {
         cover_demand(t, demand);
+        demand->has_provider |= t->wait != WAIT_PROVIDERS || !gn_files_providers_are_exhausted(t->providers);
+    }
     /* The file may be open in a transfer of another link, because only one transfer at a time writes a content. */
     for (size_t i = 0; demand->content && i < t->files_len; i++) {
         if (gn_id_eq(&gn_files_part_target(t->files[i].part)->id, demand->content))

@@ -36,7 +36,8 @@ struct gn_folder_transfer_env {
 /* The local files of one folder. The struct and `path` are copied. The callbacks run on the event loop, and must not
  * call functions of serve.h or pull.h. */
 struct gn_folder_copies {
-    const char *path; /* Absolute path of the folder's root. */
+    const char *path;            /* Absolute path of the folder's root. */
+    struct gn_blob_guard *guard; /* The node's secret files, which are never served. May be NULL. */
     uint8_t seal_key[32];
     void *data;
     /* Writes the path of the local file number `nth` (counted from 0) that is believed to have this content. Returns

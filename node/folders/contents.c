@@ -104,7 +104,7 @@ struct gn_folders_contents *gn_folders_contents_new(const struct gn_folders_cont
     gn_map_init(&c->fetches, config->alloc, sizeof(uint64_t), sizeof(struct gn_folders_message *),
                 GN_FOLDER_FETCHES_MAX);
     struct gn_folder_copies copies = {
-        .path = config->root, .data = c, .locate = locate_copy, .changed = on_copy_changed};
+        .path = config->root, .guard = config->guard, .data = c, .locate = locate_copy, .changed = on_copy_changed};
     memcpy(copies.seal_key, gn_attachment_ticket(config->space)->seal_key, sizeof copies.seal_key);
     enum gn_err err = gn_folder_serve_attach(&c->served, config->server, &copies);
     if (!err)

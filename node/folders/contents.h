@@ -18,6 +18,7 @@ struct gn_folders_contents_config {
     struct gn_folder_puller *puller;
     struct gn_attachment *space;
     struct gn_folders_worker *worker;
+    struct gn_blob_guard *guard;
     const char *root;
 };
 

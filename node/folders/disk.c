@@ -82,6 +82,8 @@ static enum gn_err disk_stat(void *ctx, const char *path, struct gn_folder_stat 
     const enum gn_err err = gn_os_tree_stat(&d->tree, &st, &is_mount, path);
     if (!err)
         *out = convert_stat(&st);
+    if (!err && gn_blob_guard_is_secret(d->guard, &st))
+        out->kind = GN_FOLDER_SPECIAL;
     if (!err && is_mount)
         out->kind = GN_FOLDER_MOUNT;
     return err;

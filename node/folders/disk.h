@@ -6,6 +6,7 @@
 
 #include "node/folders/watch.h"
 #include "overlay/folder/disk.h"
+#include "storage/blob/os_blob_guard.h"
 #include "storage/folder/os_access.h"
 #include "storage/folder/os_tree.h"
 
@@ -14,7 +15,8 @@
 struct gn_folders_disk {
     struct gn_os_tree tree;
     struct gn_folders_watch *watch;
-    const atomic_bool *cancel; /* Another thread sets this flag to interrupt hashing, copying and listing. */
+    const atomic_bool *cancel;   /* Another thread sets this flag to interrupt hashing, copying and listing. */
+    struct gn_blob_guard *guard; /* The node's secret files, which appear as special files. May be NULL. */
     mode_t umask;
     bool hashes_pairs;
     /* The access of new files in the directory `like_dir`, which is cached until the next `attach`. */

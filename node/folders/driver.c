@@ -347,6 +347,7 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
     if (!d)
         return GN_E_NO_MEMORY;
     d->alloc = config->alloc;
+    d->disk.guard = config->guard;
     gn_list_init(&d->backlog);
     struct gn_folder_config engine = {
         .alloc = config->alloc,

@@ -301,7 +301,11 @@ static void finish_waiters(struct gn_synced_folder *f, const struct local *l)
             i++;
             continue;
         }
+        char warning[512] = "";
         (void)describe_folder(f, &folder, &texts, w.since);
+        if (w.since == 0 && f->env->warn)
+            f->env->warn(f->env->owner, warning, sizeof warning, f->settings.root);
+        folder.warning = *warning ? warning : NULL;
         f->waiters[i] = f->waiters[--f->waiters_len];
         gn_api_done(w.call, &folder);
     }
@@ -461,6 +465,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
     const struct gn_folders_worker_owner owner = {.wake = on_worker_wake, .ended = on_worker_ended, .data = f};
     const struct gn_folders_driver_config config = {
         .alloc = env->alloc,
+        .guard = env->guard,
         .root = f->worker_root,
         .db_path = f->db_path,
         .folder = f->id,
@@ -486,6 +491,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
                                                                                .puller = env->puller,
                                                                                .space = f->space,
                                                                                .worker = f->worker,
+                                                                               .guard = env->guard,
                                                                                .root = f->worker_root});
     if (!f->index || !f->contents) {
         note_failure(f, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));

@@ -18,6 +18,10 @@ struct gn_folders_env {
     struct gn_host *host;
     struct gn_spaces *spaces;
     const char *data_dir;
+    struct gn_blob_guard *guard; /* The node's secret files, or NULL. */
+    /* Writes a warning about private files under `root`, or leaves `out` empty. May be NULL. */
+    void (*warn)(void *owner, char *out, size_t cap, const char *root);
+    void *owner;
     struct gn_folder_server *server;
     struct gn_folder_puller *puller;
     struct gn_probe_server *probes;

@@ -445,7 +445,10 @@ enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_conf
                                        .log = config->log,
                                        .host = config->host,
                                        .spaces = config->spaces,
-                                       .data_dir = config->data_dir};
+                                       .data_dir = config->data_dir,
+                                       .guard = config->guard,
+                                       .warn = config->warn,
+                                       .owner = config->owner};
     all->budget = config->budget;
     gn_list_init(&all->slots);
     for (size_t i = 0; gn_spaces_reserved_at(config->spaces, &id, &bytes, i); i++) {

@@ -23,6 +23,10 @@ struct gn_folders_config {
     struct gn_spaces *spaces;
     struct gn_budget *budget;
     const char *data_dir;
+    struct gn_blob_guard *guard; /* The node's secret files, or NULL. */
+    /* Writes a warning about private files under `root`, or leaves `out` empty. May be NULL. */
+    void (*warn)(void *owner, char *out, size_t cap, const char *root);
+    void *owner;
 };
 
 /* Creates the service, and starts the folders that the node had when it stopped. Returns GN_E_NO_MEMORY, or

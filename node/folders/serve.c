@@ -10,6 +10,7 @@
 #include "node/files/pool.h"
 #include "node/folders/os_content.h"
 #include "overlay/folder/wire.h"
+#include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"
 #include "storage/blob/sha256_pair.h"
 
@@ -59,6 +60,7 @@ struct requests {
     /* The job's result: the number of requests that it answered, and the error of the next request. */
     unsigned answered;
     enum gn_err err;
+    struct gn_blob_guard *guard;
     char root_path[];
 };
 
@@ -219,6 +221,16 @@ static enum gn_err read_body(const struct stream *s, uint8_t *out, const struct 
     return gn_folder_content_hash_leaves(&source, (struct gn_merkle_hash *)out, r->first, r->count);
 }
 
+/* The database may list a file from before it became one of the node's secrets. */
+static enum gn_err open_served_file(const struct requests *q, int *fd, uint64_t length, const char *path)
+{
+    struct stat st;
+    const enum gn_err err = gn_folder_content_open_exact(fd, length, q->root_path, path);
+    if (!err && fstat(*fd, &st) == 0 && gn_blob_guard_is_secret(q->guard, &st))
+        return gn_folder_content_close(*fd, GN_E_CHANGED);
+    return err;
+}
+
 static void run_batch(struct gn_files_work *w)
 {
     const struct stream *s = GN_CONTAINER_OF(w, struct stream, work);
@@ -227,7 +239,7 @@ static void run_batch(struct gn_files_work *w)
     for (const char *path = q->paths; q->answered < q->batch_len; path += strlen(path) + 1U, q->answered++) {
         const struct gn_folder_wire_request *r = request_at(q, q->answered);
         int fd = -1;
-        q->err = gn_folder_content_open_exact(&fd, r->length, q->root_path, path);
+        q->err = open_served_file(q, &fd, r->length, path);
         if (!q->err)
             q->err = gn_folder_content_close(fd, read_body(s, b->data + b->len + GN_FOLDER_WIRE_REPLY, r, fd));
         if (q->err)
@@ -243,7 +255,7 @@ static void run_tree_step(struct gn_files_work *w)
     struct requests *q = s->requests;
     struct tree *t = s->tree;
     struct gn_folder_content_source source = {.copy_fd = -1, .length = t->length, .pairs = s->server->pairs};
-    q->err = gn_folder_content_open_exact(&source.fd, t->length, q->root_path, q->paths);
+    q->err = open_served_file(q, &source.fd, t->length, q->paths);
     if (!q->err)
         q->err = gn_folder_content_close(source.fd, gn_folder_content_hash_groups(&source, t->groups, &t->hashed));
     if (!q->err && t->hashed == gn_folder_content_groups(t->length) &&
@@ -440,6 +452,7 @@ static enum gn_err accept_greeting(struct stream *s)
         if (!s->requests)
             return GN_E_NO_MEMORY;
         memcpy(s->requests->root_path, folder->path, path_size);
+        s->requests->guard = folder->copies.guard;
         s->requests->status = GN_FOLDER_WIRE_NOT_FOUND;
         s->folder = folder;
         return GN_OK;

@@ -144,3 +144,24 @@ enum gn_err gn_own_files_each_recorded(const char *data_folder, enum gn_err (*fn
     gn_alloc_free(gn_alloc_default(), list);
     return err;
 }
+
+struct secret_search {
+    char *found;
+    const char *folder;
+};
+
+/* Returns GN_E_EXISTS to end the search. */
+static enum gn_err match_secret(void *data, const char *path)
+{
+    const struct secret_search *s = data;
+    const size_t len = strlen(s->folder);
+    return realpath(path, s->found) && strncmp(s->found, s->folder, len) == 0 && s->found[len] == '/' ? GN_E_EXISTS
+                                                                                                      : GN_OK;
+}
+
+bool gn_own_files_find_secret(char out[PATH_MAX], const char *data_folder, const char *folder)
+{
+    struct secret_search search = {.folder = folder};
+    search.found = out;
+    return gn_own_files_each_recorded(data_folder, match_secret, &search) == GN_E_EXISTS;
+}

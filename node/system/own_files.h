@@ -6,6 +6,8 @@
 #ifndef GN_NODE_SYSTEM_OWN_FILES_H
 #define GN_NODE_SYSTEM_OWN_FILES_H
 
+#include <limits.h>
+
 #include "node/config/config.h"
 #include "storage/blob/os_blob_guard.h"
 
@@ -22,5 +24,7 @@ GN_MUST_CHECK enum gn_err gn_own_files_record(const char *data_folder, const str
 /* Calls `fn` for each path in secrets.path, and returns its first error. An unreadable list counts as empty. */
 GN_MUST_CHECK enum gn_err gn_own_files_each_recorded(const char *data_folder,
                                                      enum gn_err (*fn)(void *data, const char *path), void *data);
+/* Returns true if a file of secrets.path is under the canonical `folder`, and stores its canonical path in `out`. */
+bool gn_own_files_find_secret(char out[PATH_MAX], const char *data_folder, const char *folder);
 
 #endif

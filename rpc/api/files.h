@@ -50,7 +50,7 @@ struct gn_api_file {
     bool pinned;     /* The file is exempt from eviction. */
     bool is_public;  /* The content id is announced in the DHT, so any node can fetch the file. */
     bool restricted; /* The file was shared with named peers only, by this node or by the node that sent it. */
-    bool exposed;    /* The file is restricted, but a folder that is shared without restriction also contains it. */
+    bool exposed;    /* Restricted content is also part of an unrestricted share. */
 };
 struct gn_api_set_public {
     struct gn_id root;

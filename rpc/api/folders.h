@@ -35,9 +35,10 @@ struct gn_api_folder_check {
 struct gn_api_folder {
     struct gn_id id;
     const char *path;
-    const char *role;        /* "owner", "writer" or "reader". A writer whose permission was revoked is a reader. */
-    const char *state;       /* One of GN_API_FOLDER_STATES. */
-    const char *detail;      /* A sentence that explains the state, or "". */
+    const char *role;    /* "owner", "writer" or "reader". A writer whose permission was revoked is a reader. */
+    const char *state;   /* One of GN_API_FOLDER_STATES. */
+    const char *detail;  /* A sentence that explains the state, or "". */
+    const char *warning; /* Names private files in the directory of a folder that was just added or resumed, or NULL. */
     struct gn_id blocked_by; /* The member that causes the state "blocked", or zero if this node causes it. */
     uint64_t files;          /* Files and symbolic links that are in sync. */
     uint64_t bytes;

@@ -14,6 +14,7 @@ const ENDED = ["done", "failed", "cancelled"], ENDED_SHOWN = 8;
 
 /* ---- Sharing ---- */
 
+const EXPOSED = "An unrestricted share has some of the same content, so the holders of its link can also download that content.";
 let uploads = []; // Uploads continue when the user switches pages.
 let redraw = () => {}, browser;
 
@@ -23,11 +24,12 @@ async function share(files, to) {
     uploads.push(job);
     redraw();
     try {
-      await api.upload(file, (done, total) => {
+      const shared = await api.upload(file, (done, total) => {
         Object.assign(job, { done, total });
         redraw();
       }, to);
-      toast(`Shared ${file.name}${to.length ? ` with ${to.join(", ")}` : ""}.`);
+      const warning = !shared.exposed ? "" : shared.restricted ? ` ${EXPOSED}` : " A restricted share has the same file, and everyone who has the new link can now download it.";
+      toast(`Shared ${file.name}${to.length ? ` with ${to.join(", ")}` : ""}.${warning}`, shared.exposed);
     } catch (error) {
       toast(`${file.name}: ${sentence(error.message)}`, true);
     }
@@ -135,11 +137,11 @@ async function togglePublic(file) {
 
 async function showPeers(file) {
   const { to } = await api.ask("GET", `/v1/files/${file.root}/peers`);
-  const exposed = file.exposed ? " A shared folder contains the same file, so the holders of that folder's link can also download it." : "";
+  const exposed = file.exposed ? ` ${EXPOSED}` : "";
   toast((to.length ? `${file.name} is shared only with ${to.map((peer) => peer.name ?? short(peer.id)).join(", ")}.` : `${file.name} is not served to other peers.`) + exposed);
 }
 
-const stateOf = (file) => (file.restricted && isWhole(file) ? (file.state === "shared" ? "shared with named peers" : "downloaded, restricted") : STATES[file.state] ?? file.state);
+const stateOf = (file) => (file.restricted && isWhole(file) ? (file.state === "shared" ? (file.exposed ? "restricted, but also shared openly" : "shared with named peers") : "downloaded, restricted") : STATES[file.state] ?? file.state);
 
 function actions(file) {
   const link = file.link && [copyButton(file.link, "the link", "Copy link"), qrButton(file.link, "the link")];

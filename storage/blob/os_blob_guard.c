@@ -131,6 +131,8 @@ static bool is_used_file(struct gn_blob_guard *g, const struct stat *st, bool on
     for (struct used_file *file = g->files; file; file = file->next) {
         if (is_stale)
             stat_used_file(&file->current, file->path);
+        if (is_stale && file->current.st_mode != 0 && is_same_inode(&file->first, &file->current))
+            file->first = file->current;
         if (file->is_secret || !only_secrets)
             found = found || is_same_version(&file->first, st) ||
                     (file->current.st_mode != 0 && is_same_inode(&file->current, st));

@@ -242,6 +242,7 @@ class FolderInfo:
     problems_total: int
     problems: list[FolderProblem]
     members: list[FolderMember]
+    warning: str | None = None
 
 
 @dataclass(frozen=True)
