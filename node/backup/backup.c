@@ -253,9 +253,17 @@ static enum gn_err seal_omission(struct saving *s, const char *name)
     return gn_sealed_write(s->out, gn_slice_of(head, gn_entry_write_named(head, GN_ENTRY_OMITTED, 0, 0, name)));
 }
 
+static bool is_the_backup(const struct saving *s, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat a, b;
+    return gn_datadir_join(path, s->job->folder, name) == GN_OK && stat(path, &a) == 0 && stat(s->job->file, &b) == 0 &&
+           a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
 static enum gn_err omit_foreign_file(struct saving *s, const char *name)
 {
-    if (strcmp(name, "lost+found") == 0 || s->omitted++ > OMITTED_MAX)
+    if (strcmp(name, "lost+found") == 0 || is_the_backup(s, name) || s->omitted++ > OMITTED_MAX)
         return GN_OK;
     if (s->omitted > OMITTED_MAX)
         name = "further files";

@@ -256,12 +256,11 @@ static enum gn_err check_secret_file(void *data, const char *path)
 {
     const struct settling *s = data;
     char copy[PATH_MAX];
-    if (access(path, F_OK) == 0)
-        return GN_OK;
-    if (gn_datadir_join(copy, s->folder, gn_blob_folder_name(path)) == GN_OK && access(copy, F_OK) == 0)
+    if (gn_datadir_join(copy, s->folder, gn_blob_folder_name(path)) == GN_OK && strcmp(copy, path) != 0 &&
+        access(copy, F_OK) == 0)
         gn_backup_notice(s->notices, "the node used the secret file %.300s, which is now %.300s. Correct the setting",
                          path, copy);
-    else
+    else if (access(path, F_OK) != 0)
         gn_backup_notice(s->notices,
                          "the node used the secret file %.300s, which is not in the backup. Copy it to this machine",
                          path);

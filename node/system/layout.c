@@ -64,7 +64,7 @@ static bool is_id_with_suffix(const char *text, const char *suffix)
            strcmp(text + GN_ID_TEXT_LEN, suffix) == 0;
 }
 
-/* The files of unfinished downloads are disposable. Their state vouches for data that may lie outside the data folder,
+/* The files of unfinished downloads are disposable. Their state vouches for data that may be outside the data folder,
  * and would be wrong for an older copy of that data. */
 static bool is_saved_inside(enum gn_layout_kind kind, const char *path)
 {

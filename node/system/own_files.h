@@ -1,4 +1,4 @@
-/* node/system/own_files.h - tells a guard (storage/blob/os_blob_guard.h) which files belong to a node.
+/* node/system/own_files.h - passes the list of a node's files to a guard (storage/blob/os_blob_guard.h).
  *
  * A node also lists the secret files that its settings name in the file secrets.path of its data folder. Other
  * processes, such as `ghostnet send`, can then guard a key that was given only on the node's command line.
