@@ -53,6 +53,10 @@ static inline struct cmsghdr *gn_os_next_control(struct msghdr *message, struct 
 #define IPV6_MULTICAST_ALL GN_OS_NO_OPTION
 #endif
 
+#ifdef __APPLE__
+#define TCP_KEEPIDLE TCP_KEEPALIVE
+#endif
+
 #ifndef IP_MTU_DISCOVER /* BSD has a boolean option that forbids fragmentation. */
 #define IP_MTU_DISCOVER IP_DONTFRAG
 #define IP_PMTUDISC_PROBE 1

@@ -45,6 +45,7 @@ struct pipe {
     /* State for copying data from the node to stdout. */
     uv_work_t writer;
     bool writing, fin_received, output_closed;
+    bool must_confirm; /* The node waits to learn that all data has been written. An earlier release does not ask. */
     /* `queued` holds data that is waiting for stdout. `flight` holds the data that the worker thread is currently
      * writing. */
     struct gn_buffer queued, flight;
@@ -163,6 +164,10 @@ static void start_writer(struct pipe *p)
     } else if (p->fin_received && !p->output_closed) {
         close_output(p);
     }
+    if (p->must_confirm && p->output_closed && !p->code) {
+        p->must_confirm = false;
+        send_message(p, true, gn_slice_str("done"));
+    }
 }
 
 static void on_output(uv_work_t *work, int status)
@@ -192,6 +197,7 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
         start_reader(p);
     } else if (message->text) {
         (void)uv_timer_stop(&p->timeout);
+        p->must_confirm = gn_slice_eq(message->data, gn_slice_str("confirm"));
     } else if (p->code) {
         return;
     } else if (message->data.len == 0) {
@@ -323,7 +329,7 @@ static int accept_stream(const struct listener *l, const json_t *event)
 {
     struct gn_rpc_target url;
     char rest[64];
-    (void)snprintf(rest, sizeof rest, "/streams/%.0f?credit=1", gn_cli_number(event, "stream"));
+    (void)snprintf(rest, sizeof rest, "/streams/%.0f?credit=1&confirm=1", gn_cli_number(event, "stream"));
     start_url(&url, l->cli, "/v1/services/");
     gn_rpc_target_segment(&url, gn_slice_str(l->service));
     gn_rpc_target_raw(&url, rest);
@@ -423,7 +429,7 @@ static int dial(struct gn_cli *cli)
     gn_rpc_target_segment(&url, gn_slice_str(has_ticket ? id : peer));
     gn_rpc_target_raw(&url, "/");
     gn_rpc_target_segment(&url, gn_slice_str(remote.name));
-    gn_rpc_target_raw(&url, "?credit=1");
+    gn_rpc_target_raw(&url, "?credit=1&confirm=1");
     return run_pipe(cli, url.text, has_ticket ? peer : "");
 }
 
@@ -455,8 +461,9 @@ const struct gn_cli_command gn_cli_cmd_pipe = {
     .args = "[PEER [SERVICE]]",
     .summary = "connect stdin and stdout to a peer's service",
     .help = "Sends stdin to the service of PEER, and writes the service's output to stdout. Each direction ends\n"
-            "separately. The exit code is 0 only if both directions were complete. If stdin is a terminal and\n"
-            "stdout is not, nothing is sent. --timeout limits the time to open the stream.\n\n"
+            "separately. The exit code is 0 only if both directions were complete. If the other side is a pipe\n"
+            "too, it has then written every byte. If stdin is a terminal and stdout is not, nothing is sent.\n"
+            "--timeout limits the time to open the stream.\n\n"
             "PEER is a name, a complete id or ID@HOST:PORT. A ticket, or file:PATH for a file that contains one,\n"
             "replaces both arguments. For ssh, use -o ProxyCommand='ghostnet pipe %h ssh'.\n\n"
             "With --listen, the command waits for one caller instead, and exits when that stream has ended. No\n"

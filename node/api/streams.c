@@ -90,8 +90,9 @@ static void on_bridge_event(void *data, enum gn_bridge_event_type type, const st
     static const char *const types[] = {[GN_BRIDGE_OPENED] = "opened",
                                         [GN_BRIDGE_CLOSED] = "closed",
                                         [GN_BRIDGE_FAILED] = "failed",
-                                        [GN_BRIDGE_DENIED] = "denied"};
-    report(data, types[type], peer, type == GN_BRIDGE_FAILED || type == GN_BRIDGE_DENIED ? why : NULL, 0);
+                                        [GN_BRIDGE_DENIED] = "denied",
+                                        [GN_BRIDGE_DELAYED] = "delayed"};
+    report(data, types[type], peer, type == GN_BRIDGE_OPENED || type == GN_BRIDGE_CLOSED ? NULL : why, 0);
 }
 
 static void on_incoming(void *data, struct gn_bridge *b)

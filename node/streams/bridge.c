@@ -2,12 +2,22 @@
  * a local endpoint such as a socket. */
 #include "node/streams/bridge.h"
 
+#include <sodium.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/resource.h>
 
 #include "base/os_clock.h"
 
 #define TICK_MS 1000U
+#define FAST_TICK_MS 10U /* The interval while a bridge waits for a state that causes no event. */
+/* Time limits for delivering the last data of a failed side while the receiver accepts nothing. The long limit applies
+ * if that side had finished sending and has missed no data. */
+#define STALL_TIMEOUT GN_SECONDS(3)
+#define STALL_TIMEOUT_FINISHED GN_MINUTES(5)
+#define REDIALS_MAX 3U
+#define PIECE_MAX ((size_t)65536)
+#define FEW_STREAMS 4U                 /* A service with fewer streams than this may use GN_BRIDGES_RESERVE. */
 #define CONNECT_TIMEOUT GN_SECONDS(10) /* Time limit for connecting to the local socket that a service exposes. */
 #define OPEN_TIMEOUT GN_SECONDS(60)    /* Time limit for finding the peer and receiving its response. */
 /* Number of inbound streams that a peer may have above the normal limit. The margin is needed because a peer's new
@@ -18,6 +28,7 @@
 #define FULL_PACKET_MIN 1000U
 
 static void on_tick(uv_timer_t *timer);
+static void redial(struct gn_bridge *b);
 
 /* ---- Closing ---- */
 
@@ -39,7 +50,7 @@ static void end_bridge(struct gn_bridge *b, enum gn_err err, const char *why)
     if (b->ended)
         return;
     b->ended = true;
-    if (!b->declined) {
+    if (!b->declined && (!b->failure || !err)) {
         b->err = err;
         (void)snprintf(b->why, sizeof b->why, "%s", why);
     }
@@ -53,6 +64,27 @@ void gn_bridge_abort(struct gn_bridge *b, enum gn_err err, const char *why)
 {
     GN_CHECK(err != GN_OK);
     end_bridge(b, err, why);
+}
+
+static void start_failure(struct gn_bridge *b, enum gn_bridge_failure side, enum gn_err err, const char *why)
+{
+    if (b->ended)
+        return;
+    if (b->failure || (side == GN_BRIDGE_LOCAL_FAILED && !b->link)) { /* Neither side can receive data. */
+        end_bridge(b, err, why);
+        return;
+    }
+    b->failure = side;
+    b->err = err;
+    (void)snprintf(b->why, sizeof b->why, "%s", why);
+    b->failed_at = b->progress_at = gn_os_clock_now();
+    schedule_tick(b->all);
+}
+
+void gn_bridge_fail(struct gn_bridge *b, enum gn_err err, const char *why)
+{
+    GN_CHECK(err != GN_OK);
+    start_failure(b, GN_BRIDGE_LOCAL_FAILED, err, why);
 }
 
 void gn_bridges_abort_owned(struct gn_bridges *all, const struct gn_bridge_observer *owner, const char *why)
@@ -75,6 +107,8 @@ static void free_bridge(struct gn_bridge *b)
         all->batched = NULL;
         gn_buffer_fini(&all->batch, all->alloc);
     }
+    if (b->err && b->inbound && b->open && b->request.framed)
+        memcpy(all->nonces[all->nonces_added++ % GN_BRIDGES_NONCES], b->request.nonce, GN_SERVICE_NONCE_BYTES);
     all->counters.failed += b->err != GN_OK;
     all->counters.completed += b->err == GN_OK;
     GN_LOG(all->log, b->err ? GN_LOG_INFO : GN_LOG_DEBUG, "stream.closed", GN_F_STR("service", b->request.name),
@@ -84,7 +118,69 @@ static void free_bridge(struct gn_bridge *b)
         b->ops->closed(b->end, b);
     notify(b, b->err ? GN_BRIDGE_FAILED : GN_BRIDGE_CLOSED);
     gn_buffer_fini(&b->pending, all->alloc);
+    gn_buffer_fini(&b->unsent, all->alloc);
+    gn_buffer_fini(&b->early, all->alloc);
     gn_alloc_free(all->alloc, b);
+}
+
+/* ---- Writing to the stream ---- */
+
+static void append(struct gn_bridge *b, struct gn_buffer *buffer, struct gn_slice data)
+{
+    if (data.len > 0 && !gn_buffer_append(buffer, b->all->alloc, data.data, data.len))
+        end_bridge(b, GN_E_NO_MEMORY, "the node is out of memory");
+}
+
+/* Returns true if `err`, the result of a write to the stream, is GN_OK. After GN_E_FULL, on_link_writable follows. If
+ * the peer has aborted the stream, on_link_closed follows. Any other error aborts the bridge. */
+static bool check_write(struct gn_bridge *b, enum gn_err err)
+{
+    if (err && err != GN_E_FULL && err != GN_E_CANCELLED && !gn_link_is_over(b->link))
+        end_bridge(b, err, gn_err_text(err));
+    return !err;
+}
+
+static bool write_link(struct gn_bridge *b, struct gn_slice data, bool fin)
+{
+    return b->link && check_write(b, gn_link_write(b->link, data, fin));
+}
+
+static void write_or_queue(struct gn_bridge *b, struct gn_slice data)
+{
+    if (data.len > 0 && (b->unsent.len > 0 || data.len > 2U * PIECE_MAX || !write_link(b, data, false)))
+        append(b, &b->unsent, data);
+}
+
+static void write_header(struct gn_bridge *b, size_t len)
+{
+    uint8_t header[GN_SERVICE_HEADER_BYTES];
+    gn_link_service_frame(header, (uint32_t)len);
+    if (b->request.framed)
+        write_or_queue(b, gn_slice_of(header, sizeof header));
+}
+
+/* Writes the queued bytes, and then FIN if it is due. */
+static void flush_link(struct gn_bridge *b)
+{
+    for (struct gn_slice rest; (rest = gn_buffer_slice(&b->unsent)).len > 0;) {
+        rest.len = rest.len < PIECE_MAX ? rest.len : PIECE_MAX;
+        if (!write_link(b, rest, false))
+            return;
+        gn_buffer_consume(&b->unsent, rest.len);
+    }
+    gn_buffer_fini(&b->unsent, b->all->alloc);
+    if (!b->link_finished && b->fin_sent && (b->fin_delivered || !b->request.framed))
+        b->link_finished = write_link(b, gn_slice_str(""), true);
+}
+
+static void write_payload(struct gn_bridge *b, struct gn_slice data, bool fin)
+{
+    if (data.len > 0)
+        write_header(b, data.len);
+    write_or_queue(b, data);
+    if (fin)
+        write_header(b, 0);
+    flush_link(b);
 }
 
 /* ---- From the peer to the local endpoint ---- */
@@ -107,7 +203,8 @@ static void finish_if_drained(struct gn_bridge *b)
         return;
     if (!b->fin_delivered)
         b->fin_delivered = b->ops->finish(b->end);
-    if (b->fin_delivered && !b->link)
+    flush_link(b);
+    if (b->fin_delivered && !b->link && !b->failure)
         end_bridge(b, GN_OK, "complete");
 }
 
@@ -122,6 +219,7 @@ void gn_bridge_flush(struct gn_bridge *b)
 static void mark_open(struct gn_bridge *b)
 {
     b->open = true;
+    gn_buffer_fini(&b->early, b->all->alloc);
     gn_link_hold(b->link);
     GN_LOG(b->all->log, b->inbound ? GN_LOG_INFO : GN_LOG_DEBUG, "stream.opened", GN_F_STR("service", b->request.name),
            GN_F_ID("peer", &b->peer), GN_F_BOOL("inbound", b->inbound));
@@ -146,6 +244,8 @@ static void handle_response(struct gn_bridge *b, uint8_t status)
         end_bridge(b, GN_E_UNREACHABLE, "the peer cannot connect to the target of the service");
     else if (status == GN_SERVICE_BUSY)
         end_bridge(b, GN_E_FULL, "the peer has too many open streams");
+    else if (status == GN_SERVICE_REPEATED)
+        end_bridge(b, GN_E_IO, "the connection to the peer was lost while the stream was opening");
     else
         end_bridge(b, GN_E_UNSUPPORTED, "the peer uses a different version of the stream protocol");
 }
@@ -153,8 +253,8 @@ static void handle_response(struct gn_bridge *b, uint8_t status)
 static void deliver_or_queue(struct gn_bridge *b, struct gn_slice data)
 {
     const size_t len = gn_buffer_slice(&b->pending).len == 0 ? deliver(b, data) : 0;
-    if (len < data.len && !gn_buffer_append(&b->pending, b->all->alloc, data.data + len, data.len - len))
-        end_bridge(b, GN_E_NO_MEMORY, "the node is out of memory");
+    if (len < data.len)
+        append(b, &b->pending, gn_slice_of(data.data + len, data.len - len));
 }
 
 static void flush_batch(struct gn_bridges *all)
@@ -172,12 +272,10 @@ static void on_flusher(uv_idle_t *flusher)
     flush_batch(flusher->data);
 }
 
-void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin)
+/* `continues` is true if more payload is likely to follow immediately. */
+static void receive_payload(struct gn_bridge *b, struct gn_slice data, bool continues)
 {
     struct gn_bridges *all = b->all;
-    const bool continues = !fin && data.len >= FULL_PACKET_MIN;
-    if (b->ended || b->declined)
-        return;
     if (continues && all->batched != b)
         flush_batch(all);
     if ((continues || all->batched == b) && gn_buffer_append(&all->batch, all->alloc, data.data, data.len)) {
@@ -191,91 +289,154 @@ void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin)
     if (all->batched == b)
         flush_batch(all);
     deliver_or_queue(b, data);
-    b->fin_received = fin;
+}
+
+static void receive_frames(struct gn_bridge *b, struct gn_slice data, bool fin)
+{
+    const bool continues = !fin && data.len >= FULL_PACKET_MIN;
+    enum gn_err err = GN_OK;
+    while (!err && data.len > 0 && b->link) {
+        struct gn_slice payload;
+        const size_t before = data.len;
+        err = gn_link_service_unframe(&b->frames, &payload, &data);
+        gn_link_consume(b->link, before - data.len - payload.len);
+        receive_payload(b, payload, continues && !b->frames.ended);
+    }
+    if (err || (fin && !b->frames.ended))
+        end_bridge(b, GN_E_MALFORMED, "the peer sent an invalid frame");
+    b->fin_received = b->frames.ended;
+    b->confirmed = fin && b->fin_sent;
+}
+
+void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin)
+{
+    if (b->ended || b->declined)
+        return;
+    if (b->request.framed) {
+        receive_frames(b, data, fin);
+    } else {
+        receive_payload(b, data, !fin && data.len >= FULL_PACKET_MIN);
+        b->fin_received = fin;
+    }
     finish_if_drained(b);
 }
 
 static void on_link_data(void *user, struct gn_slice data, bool fin)
 {
     struct gn_bridge *b = user;
-    if (!b->inbound && !b->open && data.len == 0) {
+    if (b->inbound || b->open) {
+        gn_bridge_receive(b, data, fin);
+    } else if (data.len == 0) {
         end_bridge(b, GN_E_MALFORMED, "the peer ended the stream without a response");
-    } else if (!b->inbound && !b->open) {
+    } else if (data.data[0] == GN_SERVICE_UNSUPPORTED && b->request.framed) {
+        b->request.framed = false; /* The peer runs an earlier release. */
+        gn_link_drop(b->link, GN_LINK_INTERNAL);
+        redial(b);
+    } else {
         handle_response(b, data.data[0]);
-        data = gn_slice_of(data.data + 1, data.len - 1);
+        gn_bridge_receive(b, gn_slice_of(data.data + 1, data.len - 1), fin);
     }
-    gn_bridge_receive(b, data, fin);
 }
 
 static void on_link_writable(void *user)
 {
     struct gn_bridge *b = user;
+    flush_link(b);
     if (b->ops && !b->declined)
         b->ops->resume(b->end);
+}
+
+static void fail_peer(struct gn_bridge *b, enum gn_err err, const char *why)
+{
+    if (!b->open) {
+        end_bridge(b, err, why);
+        return;
+    }
+    start_failure(b, GN_BRIDGE_PEER_FAILED, err, why);
+    b->ops->resume(b->end);
+}
+
+/* Returns true if the request may be sent again after its connection has ended with `err`. The peer may have
+ * restarted. If it has not, it recognizes the nonce of a framed request, so that no data reaches the target twice. */
+static bool may_redial(const struct gn_bridge *b, enum gn_err err)
+{
+    return !b->inbound && !b->open && !b->ended && (err == GN_E_CLOSED || err == GN_E_TIMEOUT) &&
+           (b->request.framed || b->sent == 0) && b->redials < REDIALS_MAX;
 }
 
 static void on_link_closed(void *user, enum gn_err err)
 {
     struct gn_bridge *b = user;
     const uint64_t code = gn_link_peer_code(b->link);
+    const bool delivered = b->request.framed ? b->confirmed : !err && b->open && b->fin_sent && b->fin_received;
     b->link = NULL;
     if (b->all->batched == b)
         flush_batch(b->all);
-    if (!err && b->open && b->fin_sent && b->fin_received)
+    if (delivered && b->fin_delivered)
+        end_bridge(b, GN_OK, "complete");
+    else if (delivered && !b->failure)
         finish_if_drained(b);
+    else if (may_redial(b, err))
+        redial(b);
     else if (code == GN_LINK_BAD_REQUEST && !b->open && !b->inbound)
         end_bridge(b, GN_E_UNSUPPORTED, "the peer's version of ghostnet is too old for streams. Upgrade the peer");
     else if (code == GN_SERVICE_CODE_REVOKED && !b->inbound)
         end_bridge(b, GN_E_REFUSED, "the peer revoked this node's access or stopped offering the service");
     else if (!err || err == GN_E_REFUSED)
-        end_bridge(b, GN_E_IO, "the other side aborted the stream");
+        fail_peer(b, GN_E_IO, "the other side aborted the stream");
     else if (err == GN_E_TIMEOUT)
-        end_bridge(b, err, "the connection to the peer timed out");
+        fail_peer(b, err, "the connection to the peer timed out");
     else if (err == GN_E_UNREACHABLE || err == GN_E_AUTH)
         end_bridge(b, GN_E_UNREACHABLE, "cannot reach the peer. 'ghostnet connect PEER --explain' shows the reason");
     else
-        end_bridge(b, GN_E_IO, "the connection to the peer was closed");
+        fail_peer(b, GN_E_IO, "the connection to the peer was closed");
 }
 
 /* ---- From the local endpoint to the peer ---- */
 
 uint64_t gn_bridge_room(const struct gn_bridge *b)
 {
+    if (b->fin_sent || b->ended)
+        return 0;
+    /* After the peer's failure, the endpoint is read only to notice that it is sending data that cannot arrive. */
+    if (b->failure)
+        return b->failure == GN_BRIDGE_PEER_FAILED && !b->refused_data;
     /* The side that opened the stream may send data before the peer's response arrives, which saves a round trip. */
-    return b->link && !b->fin_sent && (b->open || !b->inbound) ? gn_link_room(b->link) : 0;
+    const bool may_send = b->open || (!b->inbound && b->early.len < PIECE_MAX);
+    return b->link && may_send && b->unsent.len == 0 ? gn_link_room(b->link) : 0;
 }
 
-/* Returns true if `err`, the result of a write to the stream, is GN_OK. Otherwise aborts the bridge. */
-static bool check_write(struct gn_bridge *b, enum gn_err err)
+static void count_sent(struct gn_bridge *b, struct gn_slice data)
 {
-    /* If the write failed because the stream has already ended, on_link_closed will report the reason later. */
-    if (err && !gn_link_is_over(b->link))
-        end_bridge(b, err == GN_E_CANCELLED ? GN_E_IO : err,
-                   err == GN_E_CANCELLED ? "the other side aborted the stream" : gn_err_text(err));
-    return !err;
-}
-
-static bool write_link(struct gn_bridge *b, struct gn_slice data, bool fin)
-{
-    return check_write(b, gn_link_write(b->link, data, fin));
+    b->sent += data.len;
+    b->all->counters.sent += data.len;
+    if (!b->open)
+        append(b, &b->early, data);
 }
 
 bool gn_bridge_lend(struct gn_bridge *b, struct gn_slice data, struct gn_link_lend *lend)
 {
-    if (!b->link || !check_write(b, gn_link_lend(b->link, data, lend)))
+    if (!b->link || !gn_link_stands(b->link)) {
+        gn_bridge_send(b, data, false);
         return false;
-    b->sent += data.len;
-    b->all->counters.sent += data.len;
-    return true;
+    }
+    count_sent(b, data);
+    write_header(b, data.len);
+    if (b->link && b->unsent.len == 0 && check_write(b, gn_link_lend(b->link, data, lend)))
+        return true;
+    append(b, &b->unsent, data);
+    return false;
 }
 
 void gn_bridge_send(struct gn_bridge *b, struct gn_slice data, bool fin)
 {
-    if (!b->link || !write_link(b, data, fin))
-        return;
     b->fin_sent = fin;
-    b->sent += data.len;
-    b->all->counters.sent += data.len;
+    if (!b->link) {
+        b->refused_data = b->refused_data || data.len > 0;
+        return;
+    }
+    count_sent(b, data);
+    write_payload(b, data, fin);
 }
 
 void gn_bridge_respond(struct gn_bridge *b, const char *failure)
@@ -290,6 +451,10 @@ void gn_bridge_respond(struct gn_bridge *b, const char *failure)
         return;
     }
     mark_open(b);
+    /* The response leaves before the target gets any data. Otherwise a crash of this node at that moment would make the
+     * caller send the same data again. */
+    if (b->pending.len > 0)
+        gn_links_pump(b->all->links);
     gn_bridge_flush(b);
 }
 
@@ -303,30 +468,33 @@ static const struct gn_link_stream_ops link_ops = {
  * another. */
 static bool is_ending(const struct gn_bridge *b)
 {
-    return b->inbound &&
-           (b->ended || (b->fin_sent && b->fin_delivered) || (b->link && !b->fin_received && gn_link_is_over(b->link)));
+    return b->inbound && (b->ended || (b->fin_sent && b->fin_delivered && (b->confirmed || !b->request.framed)) ||
+                          (b->link && !b->fin_received && gn_link_is_over(b->link)));
 }
 
-bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, bool inbound)
+bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, const char *service, bool inbound)
 {
     const size_t per_peer = GN_BRIDGES_PER_PEER + (inbound ? INBOUND_SLACK : 0);
-    size_t same_direction = 0, same_peer = 0, opening = 0;
+    size_t same_direction = 0, same_peer = 0, same_service = 0, opening = 0;
     GN_LIST_FOR (n, &all->list) {
         const struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
         const bool same = b->inbound == inbound && gn_id_eq(&b->peer, peer);
         same_direction += b->inbound == inbound;
         same_peer += same && !is_ending(b);
+        same_service += same && !is_ending(b) && strcmp(b->request.name, service) == 0;
         opening += same && !b->open && !inbound;
     }
+    const size_t reserve = same_service < FEW_STREAMS ? GN_BRIDGES_RESERVE : 0;
     /* Neither inbound nor outbound streams may use more than three quarters of the total limit, so that neither kind
      * can starve the other. */
-    return all->len < all->max && same_direction < all->max - all->max / 4 && same_peer < per_peer &&
-           opening < GN_BRIDGES_OPENING_MAX;
+    return all->len < all->max && same_direction < all->max - all->max / 4 && same_peer < per_peer + reserve &&
+           opening < GN_BRIDGES_OPENING_MAX + reserve;
 }
 
-static enum gn_err new_bridge(struct gn_bridges *all, struct gn_bridge **out, const struct gn_id *peer, bool inbound)
+static enum gn_err new_bridge(struct gn_bridges *all, struct gn_bridge **out, const struct gn_id *peer,
+                              const char *service, bool inbound)
 {
-    if (!gn_bridges_has_capacity(all, peer, inbound))
+    if (!gn_bridges_has_capacity(all, peer, service, inbound))
         return GN_E_FULL;
     *out = gn_alloc_zeroed(all->alloc, 1, sizeof **out);
     if (!*out)
@@ -345,34 +513,74 @@ static void register_bridge(struct gn_bridge *b, const struct gn_bridge_observer
         schedule_tick(b->all);
 }
 
+/* Opens a stream, and sends the request and the payload that an earlier attempt has sent. */
+static enum gn_err send_request(struct gn_bridge *b)
+{
+    uint8_t request[GN_SERVICE_REQUEST_MAX];
+    const enum gn_err err =
+        gn_links_open(b->all->links, &b->link, &(struct gn_contact){.id = b->peer}, GN_LINK_SERVICE, &link_ops, b);
+    if (err)
+        return err;
+    b->link_finished = false;
+    gn_buffer_fini(&b->unsent, b->all->alloc);
+    write_or_queue(b, gn_slice_of(request, gn_link_service_encode(request, &b->request)));
+    write_payload(b, gn_buffer_slice(&b->early), b->fin_sent);
+    return GN_OK;
+}
+
+static void redial(struct gn_bridge *b)
+{
+    b->redials++;
+    const enum gn_err err = send_request(b);
+    if (err)
+        end_bridge(b, err, err == GN_E_CLOSED ? "the node is stopping" : gn_err_text(err));
+    else if (b->ops)
+        b->ops->resume(b->end);
+}
+
 enum gn_err gn_bridge_dial(struct gn_bridges *all, struct gn_bridge **out, const struct gn_service_remote *remote,
                            const struct gn_bridge_observer *owner)
 {
-    uint8_t request[GN_SERVICE_REQUEST_MAX];
     struct gn_bridge *b = NULL;
-    enum gn_err err = new_bridge(all, &b, &remote->peer, false);
+    enum gn_err err = new_bridge(all, &b, &remote->peer, remote->name, false);
     if (err)
         return err;
     for (size_t i = 0; i < remote->hints_len; i++)
         gn_links_hint(all->links, &(struct gn_contact){.id = remote->peer, .addr = remote->hints[i]});
-    err = gn_links_open(all->links, &b->link, &(struct gn_contact){.id = remote->peer}, GN_LINK_SERVICE, &link_ops, b);
+    (void)snprintf(b->request.name, sizeof b->request.name, "%s", remote->name);
+    b->request.framed = true;
+    randombytes_buf(b->request.nonce, sizeof b->request.nonce);
+    if (remote->has_key)
+        gn_link_service_prove(&b->request, remote->key, &all->self, &remote->peer);
+    err = send_request(b);
     if (err) {
         gn_alloc_free(all->alloc, b);
         return err;
     }
     register_bridge(b, owner);
-    (void)snprintf(b->request.name, sizeof b->request.name, "%s", remote->name);
-    if (remote->has_key)
-        gn_link_service_prove(&b->request, remote->key, &all->self, &remote->peer);
-    (void)write_link(b, gn_slice_of(request, gn_link_service_encode(request, &b->request)), false);
     *out = b;
     return GN_OK;
+}
+
+static bool was_admitted(const struct gn_bridges *all, const uint8_t nonce[GN_SERVICE_NONCE_BYTES])
+{
+    GN_LIST_FOR (n, &all->list) {
+        const struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
+        if (b->inbound && b->request.framed && memcmp(b->request.nonce, nonce, GN_SERVICE_NONCE_BYTES) == 0)
+            return true;
+    }
+    for (size_t i = 0; i < all->nonces_added && i < GN_BRIDGES_NONCES; i++)
+        if (memcmp(all->nonces[i], nonce, GN_SERVICE_NONCE_BYTES) == 0)
+            return true;
+    return false;
 }
 
 enum gn_err gn_bridge_accept(struct gn_bridges *all, struct gn_bridge **out, struct gn_link_stream *link,
                              const struct gn_service_request *request, const struct gn_bridge_observer *owner)
 {
-    const enum gn_err err = new_bridge(all, out, &gn_link_peer(link)->id, true);
+    if (request->framed && was_admitted(all, request->nonce))
+        return GN_E_EXISTS;
+    const enum gn_err err = new_bridge(all, out, &gn_link_peer(link)->id, request->name, true);
     if (err)
         return err;
     (*out)->link = link;
@@ -390,14 +598,34 @@ void gn_bridge_attach(struct gn_bridge *b, const struct gn_bridge_end *ops, void
 
 /* ---- The timer ---- */
 
-static void check_deadlines(struct gn_bridge *b, gn_time_us now, gn_wall_s wall)
+/* Ends a failed bridge when its last data has been delivered, or when the receiver has stopped accepting that data. */
+static void check_failure(struct gn_bridge *b, gn_time_us now)
 {
+    uint64_t in_flight = 0;
+    const bool local = b->failure == GN_BRIDGE_LOCAL_FAILED;
+    const uint64_t left = local ? b->unsent.len + gn_link_unacked(b->link, &in_flight)
+                                : b->pending.len + (b->ops->unflushed ? b->ops->unflushed(b->end) : 0);
+    const bool finished = local ? b->fin_sent && b->pending.len == 0 : b->fin_received && !b->refused_data;
+    if (left != b->undelivered || in_flight > 0)
+        b->progress_at = now;
+    b->undelivered = left;
+    if (left == 0 || now - b->progress_at > (finished ? STALL_TIMEOUT_FINISHED : STALL_TIMEOUT))
+        end_bridge(b, b->err, "");
+}
+
+/* Applies the time limits. Returns true if the bridge needs another check within milliseconds. */
+static bool check_bridge(struct gn_bridge *b, gn_time_us now, gn_wall_s wall)
+{
+    const bool queued = !b->declined && b->ops && b->ops->check && b->ops->check(b->end, now);
     if (b->expires <= wall)
         end_bridge(b, GN_E_PERMISSION, "the caller's ticket has expired");
-    else if (!b->open && now - b->started > OPEN_TIMEOUT)
+    else if (!b->open && gn_time_sub(now, b->started) > OPEN_TIMEOUT)
         end_bridge(b, GN_E_TIMEOUT, "the peer did not respond within 60 s");
-    else if (!b->open && b->inbound && now - b->started > CONNECT_TIMEOUT)
+    else if (!b->open && b->inbound && !queued && gn_time_sub(now, b->started) > CONNECT_TIMEOUT)
         gn_bridge_respond(b, "timed out");
+    else if (b->failure && b->open && !b->ended)
+        check_failure(b, gn_os_clock_now());
+    return queued || (b->failure && gn_time_sub(now, b->failed_at) < GN_MS(TICK_MS));
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -405,14 +633,17 @@ static void on_tick(uv_timer_t *timer)
     struct gn_bridges *all = timer->data;
     const gn_time_us now = gn_os_clock_now();
     const gn_wall_s wall = gn_os_clock_wall();
+    bool soon = false;
     GN_LIST_FOR_SAFE (n, after, &all->list) {
         struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
-        check_deadlines(b, now, wall);
+        soon = (!b->ended && check_bridge(b, now, wall)) || soon;
         if (b->ended)
             free_bridge(b);
     }
     if (all->len == 0)
         (void)uv_timer_stop(timer);
+    else if (soon)
+        (void)uv_timer_start(timer, on_tick, FAST_TICK_MS, TICK_MS);
     all->on_capacity(all->data);
 }
 

@@ -1,7 +1,9 @@
 /* node/streams/bridge.h - a bridge copies bytes between a stream to a peer and a local endpoint, such as a socket.
  *
- * Each direction ends separately. A bridge succeeds only if both directions have finished, the peer has acknowledged
- * all bytes, and the local endpoint has accepted all bytes. Any other outcome aborts both sides.
+ * Each direction ends separately. A bridge succeeds only if both directions have finished, the local endpoint has
+ * accepted all bytes, and the peer has confirmed the same of its endpoint. A peer of an earlier release only
+ * acknowledges the bytes. Any other outcome aborts both sides. When one side fails, the bridge first delivers the
+ * data that this side has already sent, as TCP does before a reset.
  *
  * The peer gets flow control credit only for bytes that the local endpoint has accepted, and the local endpoint
  * sends only while the stream has buffer space. QUIC's windows therefore bound the memory of a bridge.
@@ -26,6 +28,11 @@
 #define GN_BRIDGES_PER_PEER 192U
 /* Maximum number of outbound streams to one peer that may be waiting for the peer to accept them. */
 #define GN_BRIDGES_OPENING_MAX 48U
+/* Beyond each of the two limits above, this many streams are reserved for services that have few streams. A hung
+ * service therefore cannot lock out the other services of its peer. */
+#define GN_BRIDGES_RESERVE 16U
+/* Number of failed inbound streams whose nonces are remembered. A new nonce replaces the oldest. */
+#define GN_BRIDGES_NONCES 256U
 /* Buffer size for the message that explains why a stream ended. The message must fit into a WebSocket Close frame. */
 #define GN_BRIDGE_WHY_MAX 124U
 
@@ -42,14 +49,22 @@ struct gn_bridge_end {
     void (*opened)(void *end); /* Called when the service has accepted the stream. May be NULL. */
     /* Called when the local endpoint may be able to send again. gn_bridge_room returns how many bytes it may send. */
     void (*resume)(void *end);
+    /* Called at least once a second. Returns true while the endpoint waits for its target to have capacity, in which
+     * case the next call follows within milliseconds. May be NULL. */
+    bool (*check)(void *end, gn_time_us now);
+    /* Returns the number of accepted bytes that a reset of the endpoint would still destroy. May be NULL. */
+    size_t (*unflushed)(void *end);
     /* Called last, just before the bridge is freed. b->err and b->why describe how the stream ended. */
     void (*closed)(void *end, const struct gn_bridge *b);
 };
 
-enum gn_bridge_event_type { GN_BRIDGE_OPENED, GN_BRIDGE_CLOSED, GN_BRIDGE_FAILED, GN_BRIDGE_DENIED };
+enum gn_bridge_event_type { GN_BRIDGE_OPENED, GN_BRIDGE_CLOSED, GN_BRIDGE_FAILED, GN_BRIDGE_DENIED, GN_BRIDGE_DELAYED };
 
-/* Is notified when a stream of an exposed service or a port forward opens, closes, fails or is denied. `notify` may
- * be NULL. It must not change any service or port forward. */
+/* The side of a bridge that has failed. The bridge ends when the earlier data of that side has been delivered. */
+enum gn_bridge_failure { GN_BRIDGE_HEALTHY, GN_BRIDGE_LOCAL_FAILED, GN_BRIDGE_PEER_FAILED };
+
+/* Is notified when a stream of an exposed service or a port forward opens, closes, fails, is denied or must wait.
+ * `notify` may be NULL. It must not change any service or port forward. */
 struct gn_bridge_observer {
     void (*notify)(void *data, enum gn_bridge_event_type type, const struct gn_id *peer, const char *why);
     void *data;
@@ -69,13 +84,23 @@ struct gn_bridge {
      * has been delivered to the peer. */
     bool declined;
     bool ended;
-    bool fin_received, fin_delivered, fin_sent;
+    bool fin_received, fin_delivered, fin_sent; /* These flags describe the ends of the two directions' payload. */
+    bool link_finished;                         /* This node has written FIN to `link`. */
+    bool confirmed;                             /* The peer has confirmed that its endpoint has accepted all bytes. */
+    uint8_t redials;
+    enum gn_bridge_failure failure;
+    bool refused_data;    /* Data for the failed side has arrived, so its sender must learn of the failure soon. */
+    uint64_t undelivered; /* The bytes of the failed side that were still undelivered at `progress_at`. */
+    gn_time_us failed_at, progress_at;
+    struct gn_service_frames frames;
     /* Receives this stream's events on behalf of its service or port forward. May be NULL. */
     const struct gn_bridge_observer *owner;
     struct gn_link_stream *link; /* The stream to the peer, or NULL after that stream has ended. */
     const struct gn_bridge_end *ops;
     void *end;
     struct gn_buffer pending; /* Bytes from the peer that the local endpoint has not accepted yet. */
+    struct gn_buffer unsent;  /* Bytes for which `link` had no space. */
+    struct gn_buffer early;   /* A copy of the payload that was sent before the peer's response, for a redial. */
     uint64_t sent, received;
     gn_time_us started;
     /* The time at which the calling peer's access ticket expires, or UINT64_MAX if its access never expires. */
@@ -103,6 +128,8 @@ struct gn_bridges {
     size_t len, max;
     uint64_t last_number;
     struct gn_bridge_counters counters;
+    uint8_t nonces[GN_BRIDGES_NONCES][GN_SERVICE_NONCE_BYTES];
+    size_t nonces_added;
     uv_timer_t timer;
     /* Consecutive packets of one stream are collected in `batch`, because a write to the local endpoint for each packet
      * is the largest cost of a download. `flusher` writes the batch before the event loop next waits. */
@@ -115,26 +142,28 @@ struct gn_bridges {
 void gn_bridges_init(struct gn_bridges *all);
 /* Aborts and frees all bridges, and closes the timer. The struct must stay valid until `closed` has run. */
 void gn_bridges_close(struct gn_bridges *all, uv_close_cb closed);
-/* Returns true if another service stream with `peer` would stay within the limits per node and per peer. */
-bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, bool inbound);
+/* Returns true if another stream with `peer` for `service` would stay within the limits per node and per peer. */
+bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, const char *service, bool inbound);
 /* Aborts all streams that report their events to the observer `owner`. The observer receives no further
  * notifications. */
 void gn_bridges_abort_owned(struct gn_bridges *all, const struct gn_bridge_observer *owner, const char *why);
 
-/* Opens a stream to a peer's service. Call gn_bridge_attach next. Returns GN_E_FULL if too many streams are open.
- * Can also return GN_E_NO_MEMORY or an error from gn_links_open. */
+/* Opens a stream to a peer's service. The bridge dials again if the connection ends before the peer has
+ * responded. Call gn_bridge_attach next. Returns GN_E_FULL if too many streams are open. Can also return GN_E_NO_MEMORY
+ * or an error from gn_links_open. */
 GN_MUST_CHECK enum gn_err gn_bridge_dial(struct gn_bridges *all, struct gn_bridge **out,
                                          const struct gn_service_remote *remote,
                                          const struct gn_bridge_observer *owner);
 /* Creates a bridge for an inbound stream whose request has passed the access check. Call gn_bridge_attach next.
- * Returns GN_E_FULL if too many streams are open. Can also return GN_E_NO_MEMORY. */
+ * Returns GN_E_FULL if too many streams are open, and GN_E_EXISTS if the request was admitted before. Can also return
+ * GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_bridge_accept(struct gn_bridges *all, struct gn_bridge **out, struct gn_link_stream *link,
                                            const struct gn_service_request *request,
                                            const struct gn_bridge_observer *owner);
 /* Attaches the local endpoint `end` and its callbacks to the bridge. `ops` is not copied, so it must outlive the
  * bridge. */
 void gn_bridge_attach(struct gn_bridge *b, const struct gn_bridge_end *ops, void *end);
-/* Passes data from the peer to the bridge. Use this function for payload that arrived together with the peer's
+/* Passes data from the peer to the bridge. Use this function for data that arrived together with the peer's
  * request, before the bridge existed. */
 void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin);
 /* Sends the response to the peer that opened the stream. `failure` is NULL if the node has connected to the
@@ -144,12 +173,16 @@ void gn_bridge_respond(struct gn_bridge *b, const char *failure);
 /* Returns the number of bytes that the local endpoint may currently send to the peer. */
 uint64_t gn_bridge_room(const struct gn_bridge *b);
 /* Sends a copy of `data` to the peer, and ends the sending direction if `fin` is set. Call this only if
- * gn_bridge_room is above 0. `data` may be longer than that value. An error aborts the bridge. */
+ * gn_bridge_room is above 0, or just before gn_bridge_fail. `data` may be longer than that value. An error aborts the
+ * bridge. */
 void gn_bridge_send(struct gn_bridge *b, struct gn_slice data, bool fin);
 /* Works like gn_bridge_send, but does not copy `data`. Returns true if lend->released will be called later. */
 bool gn_bridge_lend(struct gn_bridge *b, struct gn_slice data, struct gn_link_lend *lend);
 /* Tries again to write the buffered data from the peer to the local endpoint. */
 void gn_bridge_flush(struct gn_bridge *b);
+/* Reports that the local endpoint has failed. The stream is aborted when the peer has received the data that was sent
+ * so far, or has stopped accepting that data. */
+void gn_bridge_fail(struct gn_bridge *b, enum gn_err err, const char *why);
 /* Aborts the stream and closes the local endpoint. If `err` is GN_E_PERMISSION, the peer is told that its access was
  * revoked. */
 void gn_bridge_abort(struct gn_bridge *b, enum gn_err err, const char *why);

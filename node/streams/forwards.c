@@ -8,11 +8,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/os_clock.h"
 #include "base/os_compat_socket.h"
 #include "node/streams/socket.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define RETRY_MS 500U
+#define REPORT_DELAY GN_SECONDS(1) /* A shorter wait for a free stream is normal in a burst of connections. */
 
 static void on_connection(uv_poll_t *poll, int status, int events);
 
@@ -22,15 +24,34 @@ static void on_retry(uv_timer_t *timer)
     (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
 }
 
+/* Reports once that connections have been waiting for a free stream. */
+static void report_delay(struct gn_forward *f)
+{
+    static const char why[] =
+        "new connections are waiting, because too many streams are open. 'ghostnet streams' lists them";
+    const gn_time_us now = gn_os_clock_now();
+    if (f->report_at == 0)
+        f->report_at = now + REPORT_DELAY;
+    if (now < f->report_at)
+        return;
+    f->report_at = GN_TIME_NEVER;
+    GN_LOG(f->bridges->log, GN_LOG_WARN, "forward.delayed", GN_F_STR("service", f->spec.remote.name),
+           GN_F_ID("peer", &f->spec.remote.peer), GN_F_STR("why", why));
+    if (f->observer.notify)
+        f->observer.notify(f->observer.data, GN_BRIDGE_DELAYED, &f->spec.remote.peer, why);
+}
+
 static void on_connection(uv_poll_t *poll, int status, int events)
 {
     struct gn_forward *f = poll->data;
     struct gn_bridge *b = NULL;
     (void)events;
-    if (!gn_bridges_has_capacity(f->bridges, &f->spec.remote.peer, false)) {
+    if (!gn_bridges_has_capacity(f->bridges, &f->spec.remote.peer, f->spec.remote.name, false)) {
         (void)uv_poll_stop(poll);
+        report_delay(f);
         return;
     }
+    f->report_at = 0;
     const int fd = accept4(f->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (status < 0 || (fd < 0 && errno != EAGAIN && errno != EINTR && errno != ECONNABORTED)) {
         (void)uv_poll_stop(poll);

@@ -23,6 +23,9 @@ struct gn_forward {
     const struct gn_alloc *alloc;
     int fd;
     uv_poll_t poll;
+    /* The time at which waiting connections are reported. It is 0 if none is waiting, and GN_TIME_NEVER after the
+     * report. */
+    gn_time_us report_at;
     uv_timer_t retry; /* Resumes accepting after the process has run out of file descriptors. */
 };
 

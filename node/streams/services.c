@@ -174,9 +174,11 @@ static void admit_caller(struct caller *c, const struct gn_service_request *requ
     /* A service that is open to anyone accepts streams only while less than half of the node's stream limit is in
      * use, so that unknown peers cannot starve the other services. */
     const bool crowded = service->spec.anyone && all->bridges->len >= all->bridges->max / 2;
-    if (crowded || (service->once && service->used) ||
-        gn_bridge_accept(all->bridges, &b, c->link, request, &service->observer)) {
-        reject_caller(c, GN_SERVICE_BUSY);
+    const enum gn_err err = crowded || (service->once && service->used)
+                                ? GN_E_FULL
+                                : gn_bridge_accept(all->bridges, &b, c->link, request, &service->observer);
+    if (err) {
+        reject_caller(c, err == GN_E_EXISTS ? GN_SERVICE_REPEATED : GN_SERVICE_BUSY);
         return;
     }
     free_caller(c);

@@ -2,6 +2,9 @@
  *
  * When the peer finishes sending, the socket is shut down for writing. A TCP socket is reset if the stream fails or
  * the process dies. A Unix socket cannot be reset, so the connected program sees only end of file.
+ *
+ * A program that has closed its socket looks like one that has only finished sending. About a minute later, a TCP
+ * keep-alive or an empty write shows the difference, and the stream ends even if the other side never closes it.
  */
 #ifndef GN_NODE_STREAMS_SOCKET_H
 #define GN_NODE_STREAMS_SOCKET_H

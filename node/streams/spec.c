@@ -88,6 +88,7 @@ enum gn_err gn_spec_target(struct gn_service_target *out, char why[GN_SPEC_WHY_M
         if (!parse_address(&out->addr, text) || !gn_addr_is_usable(&out->addr))
             return reject(why, "target", text, "PORT, a numeric HOST:PORT such as 127.0.0.1:22, or unix:PATH");
         gn_addr_print(out->text, &out->addr);
+        out->is_localhost = strip_prefix(&text, "localhost:") || !memchr(text.data, ':', text.len);
         return GN_OK;
     }
     if (path.len == 0 || path.data[0] != '/' || path.len >= sizeof out->path || !gn_utf8_is_text(path.data, path.len))

@@ -22,6 +22,7 @@
  * streams instead. */
 struct gn_service_target {
     struct gn_addr addr; /* The TCP address. Its family is GN_ADDR_NONE if the target is a Unix socket. */
+    bool is_localhost;   /* If true, `addr` is on 127.0.0.1, and ::1 is tried if no server listens there. */
     char path[GN_SPEC_PATH_MAX];
     char text[GN_SPEC_TARGET_MAX]; /* The target as text, either HOST:PORT or unix:PATH. */
 };

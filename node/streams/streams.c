@@ -16,7 +16,8 @@ static bool find_configured_service(const struct gn_node_streams *s, struct gn_s
     for (size_t i = 0; i < gn_config_len(settings, GN_CONF_EXPOSE); i++)
         if (gn_spec_service_line(out, why, gn_config_text_at(settings, GN_CONF_EXPOSE, i), &s->names) == GN_OK &&
             strcmp(out->name, current->name) == 0)
-            return strcmp(out->target.text, current->target.text) == 0;
+            return strcmp(out->target.text, current->target.text) == 0 &&
+                   out->target.is_localhost == current->target.is_localhost;
     return false;
 }
 

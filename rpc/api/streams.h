@@ -29,14 +29,14 @@ struct gn_api_forward_request {
 };
 /* An event of an exposed service or a port forward. The first event has the type "ready". */
 struct gn_api_stream_event {
-    const char *type; /* "ready", "incoming", "opened", "closed", "failed" or "denied". */
+    const char *type; /* "ready", "incoming", "opened", "closed", "failed", "denied" or "delayed". */
     uint64_t at_ms;
     uint64_t stream;   /* The number of the stream that is waiting if the type is "incoming", and 0 otherwise. */
     struct gn_id peer; /* The remote peer. The id is all zeros in the "ready" event of an exposed service. */
     struct gn_slice peer_name;
     const char *service;
     const char *local;  /* The local socket that a service exposes, or the address on which a port forward listens. */
-    const char *detail; /* The error message if the event's type is "failed" or "denied", and NULL otherwise. */
+    const char *detail; /* The reason if the type is "failed", "denied" or "delayed", and NULL otherwise. */
 };
 
 struct gn_api_service_access {
@@ -98,6 +98,7 @@ struct gn_api_stream_open {
     struct gn_slice ticket;
     uint64_t number; /* The stream to accept. stream_accept uses this field instead of `peer` and `ticket`. */
     bool credit;     /* If true, the WebSocket uses acknowledgements for flow control. */
+    bool confirm;    /* If true, the peer's data counts as delivered only when the client has confirmed its end. */
 };
 enum gn_api_stream_step { GN_API_STREAM_OPENED, GN_API_STREAM_WRITABLE, GN_API_STREAM_DATA, GN_API_STREAM_FIN };
 /* A stream event that the node passes to the API client. For GN_API_STREAM_DATA, the receiver sets `*accepted` to

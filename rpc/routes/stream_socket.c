@@ -3,7 +3,7 @@
  * Binary messages carry the data, an empty binary message ends one direction, and the close code reports the result.
  * By default, flow control pauses the entire WebSocket. With ?credit=1, each side instead acknowledges data in text
  * messages, so one direction can stall while the other direction, heartbeats and errors keep moving.
- * docs/reference/api.md has the details.
+ * With ?confirm=1, the client confirms that it has processed all data. docs/reference/api.md has the details.
  */
 #include <stdio.h>
 
@@ -23,7 +23,9 @@ struct stream_socket {
     struct gn_rpc_task *task;
     struct gn_uv_ws *ws; /* NULL after the WebSocket has closed. */
     bool credit;
-    size_t unacknowledged; /* Bytes sent to the client that it has not acknowledged. Always 0 if `credit` is false. */
+    bool needs_confirmation; /* The client has asked to confirm the end of the peer's data, and has not done so yet. */
+    bool fin_sent, asked;    /* The client has been sent the empty message, and the request for its confirmation. */
+    size_t unacknowledged;   /* Bytes sent to the client that it has not acknowledged. Always 0 if `credit` is false. */
     struct gn_buffer backlog; /* Data from the client that is waiting until the stream to the peer can accept it. */
     /* Number of bytes from the client that were forwarded to the peer, and for which the client has not been sent an
      * acknowledgement yet. */
@@ -105,7 +107,10 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
     struct stream_socket *s = gn_uv_ws_app(ws);
     if (!s->task->pending || s->failed)
         return;
-    if (message->text) {
+    if (message->text && s->asked && gn_slice_eq(message->data, gn_slice_str("done"))) {
+        s->needs_confirmation = false;
+        on_room(ws);
+    } else if (message->text) {
         handle_acknowledgement(s, message->data);
     } else if (s->fin_received) {
         close_with(s, GN_E_INVALID, "unexpected data after the empty message that ended this direction");
@@ -134,6 +139,15 @@ static size_t send_to_client(struct stream_socket *s, struct gn_slice data)
     return sent;
 }
 
+/* Ends the direction to the client. Returns true when the end counts as delivered. */
+static bool finish_client(struct stream_socket *s)
+{
+    s->fin_sent = s->fin_sent || send_message(s, false, gn_slice_str(""));
+    if (s->fin_sent && s->needs_confirmation && !s->asked)
+        s->asked = send_message(s, true, gn_slice_str("confirm"));
+    return s->fin_sent && !s->needs_confirmation;
+}
+
 static void on_part(struct gn_rpc_task *t, const void *data)
 {
     struct stream_socket *s = t->route_state;
@@ -149,7 +163,7 @@ static void on_part(struct gn_rpc_task *t, const void *data)
         *part->accepted = send_to_client(s, part->data);
         return;
     case GN_API_STREAM_FIN:
-        *part->accepted = send_message(s, false, gn_slice_str(""));
+        *part->accepted = finish_client(s);
         return;
     }
 }
@@ -203,7 +217,7 @@ void gn_rpc_stream_socket_begin(struct gn_rpc_task *t, void *request)
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
         return;
     }
-    *s = (struct stream_socket){.task = t, .credit = open->credit};
+    *s = (struct stream_socket){.task = t, .credit = open->credit, .needs_confirmation = open->confirm};
     t->route_state = s;
     t->on_free = free_state;
     const enum gn_err err = gn_uv_ws_accept(&s->ws, t->x, &config, &handler, s);

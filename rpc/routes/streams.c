@@ -45,10 +45,10 @@ static GN_JSON_TABLE(revoke_json, struct gn_api_service_access, NULL, GN_FIELD(s
 
 static GN_JSON_TABLE(open_json, struct gn_api_stream_open, NULL, GN_FIELD(peer, GN_IN_PATH),
                      GN_FIELD(service, GN_IN_PATH), GN_FIELD_AS("ghostnet-ticket", ticket, GN_IN_HEADER),
-                     GN_FIELD(credit, GN_IN_QUERY));
+                     GN_FIELD(credit, GN_IN_QUERY), GN_FIELD(confirm, GN_IN_QUERY));
 
 static GN_JSON_TABLE(accept_json, struct gn_api_stream_open, NULL, GN_FIELD(service, GN_IN_PATH),
-                     GN_FIELD(number, GN_IN_PATH), GN_FIELD(credit, GN_IN_QUERY));
+                     GN_FIELD(number, GN_IN_PATH), GN_FIELD(credit, GN_IN_QUERY), GN_FIELD(confirm, GN_IN_QUERY));
 
 /* Responds with an error and returns false unless the request arrived on the Unix socket. Without this check, anyone
  * with an API token could reach every local service of the machine. */

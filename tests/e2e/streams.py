@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """streams.py - expose, forward, pipe and streams between real nodes: access, endings and flow control."""
 import asyncio
+import contextlib
 import functools
 import http.client
 import http.server
 import importlib.util
+import itertools
 import json
 import os
 import select
@@ -207,6 +209,96 @@ def connections_beyond_the_limit_wait_their_turn():
             swarm.drain()
 
 
+def a_hung_service_neither_locks_out_others_nor_keeps_closed_clients():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        sock, target = listener()
+        with expose(server, "hung", target, "--anyone"), expose(server, "echo", Echo().target, "--anyone"), \
+                forward(client, "0", server.id, "hung") as port:
+            conns = [port.connect() for _ in range(193)]
+            accepted = [accept(sock) for _ in range(192)]
+            port.says("too many streams")
+            check(succeeds(client.cli("pipe", server.id, "echo", stdin=b"x")) == b"x", "the other service is locked out")
+            conns[0].shutdown(socket.SHUT_WR)
+            for conn in conns[1:192]:
+                conn.setsockopt(socket.IPPROTO_TCP, socket.TCP_LINGER2, 1)  # The kernel forgets it after 1 s instead of 60 s.
+                conn.close()
+            wait_for("the closed clients' streams to end", lambda: len(open_streams(client)) == 2, 30)
+            for far in accepted:
+                with contextlib.suppress(OSError):
+                    far.send(b"late")
+            check(conns[0].recv(4) == b"late", "a client that had only finished sending was dropped")
+        swarm.drain()
+
+
+def a_target_may_have_a_full_backlog_or_listen_on_ipv6_localhost():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        sock, target = listener(os.path.join(swarm.dir, "small.sock"))
+        sock.listen(1)
+        with expose(server, "small", target, "--anyone"), forward(client, "0", server.id, "small") as port:
+            conns = [port.connect() for _ in range(12)]
+            wait_for("all streams to arrive", lambda: len(open_streams(server)) == len(conns))
+            for _ in conns:
+                with accept(sock) as far:
+                    far.sendall(b"served")
+            check(all(read_all(conn) == b"served" for conn in conns), "a waiting client was not served")
+        try:
+            sock = socket.create_server(("::1", 0), family=socket.AF_INET6)
+        except OSError:
+            return "SKIPPED: the machine has no IPv6 loopback address"
+        sock.settimeout(WAIT)
+        with socket.socket() as unused:
+            unused.bind(("127.0.0.1", sock.getsockname()[1]))  # No other test can listen on the port's IPv4 twin.
+            with expose(server, "six", f"localhost:{sock.getsockname()[1]}", "--anyone"), \
+                    expose(server, "four", f"127.0.0.1:{sock.getsockname()[1]}", "--anyone"):
+                fails(client.cli("pipe", server.id, "four"), 1, "cannot connect")
+                with Command(client, "pipe", server.id, "six") as pipe, accept(sock) as far:
+                    far.sendall(b"six\n")
+                    check(pipe.line == "six", "no data")
+        swarm.drain()
+
+
+def the_first_stream_after_the_servers_crash_arrives_once():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        echo = Echo()
+        configure(server, f"[expose]\nservice = echo {echo.target} anyone\n")
+        succeeds(server.cli("config", "reload"))
+        server.options += ["--listen", server.listen]
+        check(succeeds(client.cli("pipe", server.id, "echo", stdin=b"before")) == b"before", "no echo")
+        server.kill()
+        server.start().wait_ready()
+        data = os.urandom(300_000)
+        check(succeeds(client.cli("pipe", server.id, "echo", stdin=data)) == data, "the echo differs")
+        check(echo.connections == 2, f"the target got {echo.connections} connections for two streams")
+
+
+def a_pipe_succeeds_only_if_the_other_pipe_has_written_everything():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        source = os.path.join(swarm.dir, "source")
+        with open(source, "wb") as file:
+            file.write(bytes(150_000))
+        for number, (listener_receives, reader_fails) in enumerate(itertools.product((True, False), repeat=2)):
+            commands = [[PROGRAM, "--data-dir", server.dir, "pipe", "--listen", f"s{number}", "--anyone"],
+                        [PROGRAM, "--data-dir", client.dir, "pipe", server.id, f"s{number}"]]
+            pipes = []
+            for command, receives in zip(commands, (listener_receives, not listener_receives)):
+                with open(os.devnull if receives else source) as stdin:
+                    pipes.append(subprocess.Popen(command, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
+                wait_for("the service", lambda: len(pipes) == 2 or f'"s{number}"'.encode() in server.ask("GET", "/v1/streams")[2])
+            receiver, sender = pipes if listener_receives else reversed(pipes)
+            node = server if listener_receives else client
+            wait_for("all data to reach the receiver", lambda: [s for s in open_streams(node) if s["received"] == 150_000])
+            check(sender.poll() is None, "the sender exited before its data was written")
+            check(reader_fails or len(receiver.stdout.read()) == 150_000, "bytes were lost")
+            receiver.stdout.close()
+            codes = sender.wait(WAIT), receiver.wait(WAIT)
+            check(codes == ((1, 1) if reader_fails else (0, 0)), f"exit codes {codes}, with reader_fails={reader_fails}")
+        swarm.drain()
+
+
 def settings_make_services_permanent_and_curl_works():
     with Swarm() as swarm:
         server, client = swarm.start(2)
@@ -342,5 +434,8 @@ if __name__ == "__main__":
     main(only_allowed_peers_reach_the_target, tickets_are_limited_to_their_service_and_can_be_revoked,
          the_api_is_no_target_and_a_token_creates_none, each_direction_ends_separately_and_failures_are_resets,
          a_stalled_reader_stops_only_its_own_direction, connections_beyond_the_limit_wait_their_turn,
+         a_hung_service_neither_locks_out_others_nor_keeps_closed_clients,
+         a_target_may_have_a_full_backlog_or_listen_on_ipv6_localhost, the_first_stream_after_the_servers_crash_arrives_once,
+         a_pipe_succeeds_only_if_the_other_pipe_has_written_everything,
          settings_make_services_permanent_and_curl_works, settings_accept_names_and_keep_them_from_changing,
          pipe_listens_for_one_admitted_caller, the_inbox_example_keeps_only_complete_uploads, a_plain_websocket_carries_a_stream)

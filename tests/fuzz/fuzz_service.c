@@ -23,6 +23,25 @@ static void check_request(struct gn_slice input)
         GN_CHECK(gn_link_service_decode(&request, &ignored, gn_slice_of(input.data, part)) == GN_E_AGAIN);
 }
 
+/* The payload must not depend on how the input is split into packets. */
+static void check_frames(struct gn_slice input)
+{
+    struct gn_service_frames whole = {0}, bytewise = {0};
+    struct gn_slice payload, one;
+    size_t at = 0;
+    for (struct gn_slice rest = input; rest.len > 0;) {
+        const enum gn_err err = gn_link_service_unframe(&whole, &payload, &rest);
+        for (; at < input.len - rest.len; at++) {
+            struct gn_slice byte = gn_slice_of(input.data + at, 1);
+            GN_CHECK(gn_link_service_unframe(&bytewise, &one, &byte) == GN_OK && byte.len == 0);
+            GN_CHECK(one.len == (!err && input.data + at >= payload.data));
+        }
+        GN_CHECK(whole.ended == bytewise.ended && whole.left == bytewise.left && (!err || whole.ended));
+        if (err)
+            return;
+    }
+}
+
 static void check_ticket(struct gn_slice input)
 {
     struct gn_service_remote a, b;
@@ -68,6 +87,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct gn_slice input = gn_slice_of(data, size);
     check_request(input);
+    check_frames(input);
     check_ticket(input);
     check_ticket_body(input);
     check_settings(input);

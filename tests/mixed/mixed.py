@@ -3,6 +3,7 @@
 usage: mixed.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds the old one.
 """
 import filecmp
+import itertools
 import os
 import pathlib
 import subprocess
@@ -11,6 +12,7 @@ import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import libswarm  # noqa: E402 - the path comes first
+from libstreams import Echo  # noqa: E402
 from libswarm import Node, Swarm, check, main, wait_for  # noqa: E402
 
 OLD = os.path.abspath(sys.argv.pop(1))
@@ -102,6 +104,29 @@ def a_space_of_one_is_written_by_the_other():
                                                   for node in (owner, other) for writer in (owner, other)), 30)
 
 
+def old_release_lacks(command):
+    return subprocess.run([OLD, "help", command], capture_output=True).returncode != 0
+
+
+def streams_work_between_all_programs_and_nodes():
+    if old_release_lacks("pipe"):
+        return "SKIPPED: the earlier release has no streams"
+    data, echo = os.urandom(3 << 20), Echo()
+    for number, (server, client, program) in enumerate(itertools.product((old[0], new[0]), (old[1], new[1]), (OLD, NEW))):
+        for name, offer in ((f"echo{number}", ["expose", f"echo{number}", echo.target]), (f"once{number}", ["pipe", "--listen", f"once{number}"])):
+            with open(os.path.join(mixed.dir, "piped"), "w+b") as out, \
+                    subprocess.Popen([program, "-q", "--data-dir", server.dir, *offer, "--anyone"], stdin=subprocess.DEVNULL, stdout=out) as service:
+                try:
+                    wait_for("the service", lambda: name.encode() in server.ask("GET", "/v1/streams")[2])
+                    done = subprocess.run([program, "--data-dir", client.dir, "pipe", server.id, name], input=data, capture_output=True, timeout=60)
+                    check(done.returncode == 0 and (offer[0] == "expose" or service.wait(30) == 0), f"{name}: {done.stderr}")
+                    out.seek(0)
+                    check(done.stdout + out.read() == data, f"{name}: the data differs")
+                finally:
+                    service.kill()
+
+
 with Swarm() as mixed:
     old, new = start(mixed)
-    main(values_of_both_are_read_by_all, small_and_large_files_are_fetched_both_ways, topics_reach_both, a_space_of_one_is_written_by_the_other)
+    main(values_of_both_are_read_by_all, small_and_large_files_are_fetched_both_ways, topics_reach_both, a_space_of_one_is_written_by_the_other,
+         streams_work_between_all_programs_and_nodes)

@@ -1,5 +1,5 @@
-/* transport/link/link_service.c - encodes and decodes service requests, and computes the MAC that proves possession
- * of an access ticket. */
+/* transport/link/link_service.c - encodes and decodes service requests and frames, and computes the MAC that proves
+ * possession of an access ticket. */
 #include "transport/link/link_service.h"
 
 #include <sodium.h>
@@ -9,6 +9,7 @@
 
 #define VERSION 1U
 #define FLAG_PROOF 1U
+#define FLAG_FRAMED 2U
 /* Size of a request's header, which has one byte each for the version, the flags and the length of the service name. */
 #define FIXED_BYTES 3U
 
@@ -28,13 +29,14 @@ size_t gn_link_service_encode(uint8_t out[GN_SERVICE_REQUEST_MAX], const struct 
     const struct gn_slice name = gn_slice_str(request->name);
     GN_CHECK(gn_link_service_is_name(name));
     out[0] = VERSION;
-    out[1] = request->has_proof ? FLAG_PROOF : 0;
+    out[1] = (uint8_t)((request->has_proof ? FLAG_PROOF : 0) | (request->framed ? FLAG_FRAMED : 0));
     out[2] = (uint8_t)name.len;
     memcpy(out + FIXED_BYTES, name.data, name.len);
-    if (!request->has_proof)
-        return FIXED_BYTES + name.len;
-    memcpy(out + FIXED_BYTES + name.len, request->proof, GN_SERVICE_PROOF_BYTES);
-    return FIXED_BYTES + name.len + GN_SERVICE_PROOF_BYTES;
+    const size_t proof_len = request->has_proof ? GN_SERVICE_PROOF_BYTES : 0;
+    const size_t nonce_len = request->framed ? GN_SERVICE_NONCE_BYTES : 0;
+    memcpy(out + FIXED_BYTES + name.len, request->proof, proof_len);
+    memcpy(out + FIXED_BYTES + name.len + proof_len, request->nonce, nonce_len);
+    return FIXED_BYTES + name.len + proof_len + nonce_len;
 }
 
 enum gn_err gn_link_service_decode(struct gn_service_request *out, size_t *len, struct gn_slice data)
@@ -43,20 +45,46 @@ enum gn_err gn_link_service_decode(struct gn_service_request *out, size_t *len, 
     *len = 0;
     if (data.len < FIXED_BYTES)
         return GN_E_AGAIN;
-    if (data.data[0] != VERSION || (data.data[1] & ~FLAG_PROOF) != 0)
+    if (data.data[0] != VERSION || (data.data[1] & ~(FLAG_PROOF | FLAG_FRAMED)) != 0)
         return GN_E_VERSION;
     const struct gn_slice name = gn_slice_of(data.data + FIXED_BYTES, data.data[2]);
-    const size_t proof_len = data.data[1] ? GN_SERVICE_PROOF_BYTES : 0;
+    const size_t proof_len = data.data[1] & FLAG_PROOF ? GN_SERVICE_PROOF_BYTES : 0;
+    const size_t nonce_len = data.data[1] & FLAG_FRAMED ? GN_SERVICE_NONCE_BYTES : 0;
     if (name.len > GN_SERVICE_NAME_MAX)
         return GN_E_MALFORMED;
-    if (data.len < FIXED_BYTES + name.len + proof_len)
+    if (data.len < FIXED_BYTES + name.len + proof_len + nonce_len)
         return GN_E_AGAIN;
     if (!gn_link_service_is_name(name))
         return GN_E_MALFORMED;
     memcpy(out->name, name.data, name.len);
     memcpy(out->proof, name.data + name.len, proof_len);
+    memcpy(out->nonce, name.data + name.len + proof_len, nonce_len);
     out->has_proof = proof_len > 0;
-    *len = FIXED_BYTES + name.len + proof_len;
+    out->framed = nonce_len > 0;
+    *len = FIXED_BYTES + name.len + proof_len + nonce_len;
+    return GN_OK;
+}
+
+void gn_link_service_frame(uint8_t out[GN_SERVICE_HEADER_BYTES], uint32_t len)
+{
+    for (unsigned i = GN_SERVICE_HEADER_BYTES; i > 0; i--, len >>= 8U)
+        out[i - 1U] = (uint8_t)len;
+}
+
+enum gn_err gn_link_service_unframe(struct gn_service_frames *frames, struct gn_slice *payload, struct gn_slice *data)
+{
+    *payload = gn_slice_of(data->data, 0);
+    while (data->len > 0 && (frames->header_len > 0 || frames->left == 0)) {
+        if (frames->ended)
+            return GN_E_MALFORMED;
+        frames->left = frames->left << 8U | data->data[0];
+        frames->header_len = (uint8_t)((frames->header_len + 1U) % GN_SERVICE_HEADER_BYTES);
+        frames->ended = frames->header_len == 0 && frames->left == 0;
+        *data = gn_slice_of(data->data + 1, data->len - 1U);
+    }
+    *payload = gn_slice_of(data->data, data->len < frames->left ? data->len : frames->left);
+    frames->left -= (uint32_t)payload->len;
+    *data = gn_slice_of(data->data + payload->len, data->len - payload->len);
     return GN_OK;
 }
 

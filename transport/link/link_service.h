@@ -1,4 +1,4 @@
-/* transport/link/link_service.h - the request and the response that start a stream to a peer's service.
+/* transport/link/link_service.h - the request, the response and the frames of a stream to a peer's service.
  *
  * docs/reference/protocol.md, "Services", describes the format. The functions do no I/O and are thread-safe.
  */
@@ -16,7 +16,9 @@
 #define GN_SERVICE_NAME_MAX 63U
 #define GN_SERVICE_KEY_BYTES 32U
 #define GN_SERVICE_PROOF_BYTES 32U
-#define GN_SERVICE_REQUEST_MAX (3U + GN_SERVICE_NAME_MAX + GN_SERVICE_PROOF_BYTES)
+#define GN_SERVICE_NONCE_BYTES 8U
+#define GN_SERVICE_REQUEST_MAX (3U + GN_SERVICE_NAME_MAX + GN_SERVICE_PROOF_BYTES + GN_SERVICE_NONCE_BYTES)
+#define GN_SERVICE_HEADER_BYTES 4U /* Size of a frame's header. */
 /* Error code with which a stream is aborted when the calling peer no longer has access to the service. */
 #define GN_SERVICE_CODE_REVOKED 5U
 
@@ -27,6 +29,7 @@ enum gn_service_status {
     GN_SERVICE_UNREACHABLE = 2,
     GN_SERVICE_BUSY = 3,
     GN_SERVICE_UNSUPPORTED = 4, /* The request is malformed, or has an unknown version or flag. */
+    GN_SERVICE_REPEATED = 5,    /* The node has already admitted a request with this nonce. */
 };
 
 struct gn_service_request {
@@ -34,6 +37,17 @@ struct gn_service_request {
     bool has_proof;
     /* A MAC that proves that the caller knows the secret key of an access ticket. */
     uint8_t proof[GN_SERVICE_PROOF_BYTES];
+    /* If true, the data is sent in frames, and an empty frame ends a direction. FIN then confirms that the other
+     * direction has been delivered. If false, the data is raw, and FIN ends a direction. */
+    bool framed;
+    uint8_t nonce[GN_SERVICE_NONCE_BYTES]; /* Identifies a framed request that the caller sends more than once. */
+};
+
+/* The state of a frame decoder. A zeroed struct expects the first frame. */
+struct gn_service_frames {
+    uint32_t left;      /* The payload bytes that remain in the current frame, or the part of a header so far. */
+    uint8_t header_len; /* Number of bytes that have arrived of an incomplete header. */
+    bool ended;         /* True if the empty frame has arrived. */
 };
 
 /* Returns true if `name` has 1 to 63 letters, digits, '.', '_' or '-', and starts with a letter or digit. */
@@ -51,5 +65,12 @@ void gn_link_service_prove(struct gn_service_request *request, const uint8_t key
  * constant time. */
 bool gn_link_service_verify(const struct gn_service_request *request, const uint8_t key[GN_SERVICE_KEY_BYTES],
                             const struct gn_id *caller, const struct gn_id *server);
+
+/* Encodes the header of a frame with `len` bytes of payload. */
+void gn_link_service_frame(uint8_t out[GN_SERVICE_HEADER_BYTES], uint32_t len);
+/* Removes header bytes and then at most one frame's payload from the start of `*data`, which must not be empty.
+ * `*payload` points into the input, and may be empty. Returns GN_E_MALFORMED if data follows the empty frame. */
+GN_MUST_CHECK enum gn_err gn_link_service_unframe(struct gn_service_frames *frames, struct gn_slice *payload,
+                                                  struct gn_slice *data);
 
 #endif

@@ -130,6 +130,12 @@ uint64_t gn_link_room(const struct gn_link_stream *s)
     return gn_link_stands(s) ? gn_quic_stream_room(quic_of(s), s->conn->conn, s->id) : 0;
 }
 
+uint64_t gn_link_unacked(const struct gn_link_stream *s, uint64_t *in_flight)
+{
+    *in_flight = 0;
+    return gn_link_stands(s) ? gn_quic_stream_unacked(quic_of(s), in_flight, s->conn->conn, s->id) : 0;
+}
+
 static enum gn_err write_early(struct gn_link_stream *s, struct gn_slice data, bool fin)
 {
     if (data.len > GN_LINK_EARLY_MAX - s->early_len)

@@ -154,6 +154,9 @@ void gn_links_hint(struct gn_links *l, const struct gn_contact *peer);
 bool gn_link_stands(const struct gn_link_stream *s);
 /* Returns the free space in the stream's send buffer, in bytes. The space grows as the peer acknowledges data. */
 uint64_t gn_link_room(const struct gn_link_stream *s);
+/* Returns the number of bytes of an open stream that the peer has not acknowledged, and sets `*in_flight` to the
+ * number of those that have been sent. */
+uint64_t gn_link_unacked(const struct gn_link_stream *s, uint64_t *in_flight);
 /* Queues a copy of `data`. `fin` ends this side of the stream. Up to 80 KiB are buffered before the stream opens.
  * Returns GN_E_FULL if the buffer is full, in which case the caller waits for `writable`. Returns GN_E_CLOSED if the
  * stream has ended, or another error of gn_quic_stream_write. */

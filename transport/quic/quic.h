@@ -318,6 +318,9 @@ GN_MUST_CHECK enum gn_err gn_quic_stream_finish(struct gn_quic *q, gn_quic_conn 
 /* Returns the free space in the stream's send buffer. Returns 0 if the stream cannot be written, or if the buffer is
  * full, in which case WRITABLE follows. */
 uint64_t gn_quic_stream_room(const struct gn_quic *q, gn_quic_conn conn, int64_t stream);
+/* Returns the number of written bytes that the peer has not acknowledged, and sets `*in_flight` to the number of those
+ * that have been sent. Both are 0 if the stream does not exist. */
+uint64_t gn_quic_stream_unacked(const struct gn_quic *q, uint64_t *in_flight, gn_quic_conn conn, int64_t stream);
 /* Reports that the application has processed `bytes` of received data, which allows the peer to send that many more.
  * Returns GN_E_INVALID if `bytes` exceeds the delivered and unconsumed amount. */
 enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t bytes);

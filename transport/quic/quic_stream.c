@@ -195,6 +195,15 @@ uint64_t gn_quic_stream_room(const struct gn_quic *q, gn_quic_conn conn, int64_t
     return used < max ? max - used : 0;
 }
 
+uint64_t gn_quic_stream_unacked(const struct gn_quic *q, uint64_t *in_flight, gn_quic_conn conn, int64_t stream)
+{
+    struct gn_quic_stream *s;
+    const bool sending = find_live_stream(q, &s, conn, stream) == GN_OK && !s->out_over && !s->forgotten;
+
+    *in_flight = sending ? s->sent - s->acked : 0;
+    return sending ? s->queued - s->acked : 0;
+}
+
 enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t bytes)
 {
     struct gn_quic_stream *s;
