@@ -263,11 +263,11 @@ static int walk_and_upload(struct sender *s, json_t **file, const char *path, bo
         err = gn_own_files_add_node(s->walk.guard, s->own_dir);
     if (!err)
         err = gn_os_walk(&s->walk, path, &stop);
-    if (err)
-        return gn_cli_fail(gn_cli_exit_of(err), "share: %s", s->walk.detail[0] ? s->walk.detail : gn_err_text(err));
     if (is_inside(s->walk.root, s->node_dir, strlen(s->node_dir)))
         return gn_cli_fail(GN_EXIT_REFUSED, "share: cannot share the data folder or a path inside it, because it holds "
                                             "the node's private keys");
+    if (err)
+        return gn_cli_fail(gn_cli_exit_of(err), "share: %s", s->walk.detail[0] ? s->walk.detail : gn_err_text(err));
     /* This request also reports a missing node before the first byte is read. */
     const int code = required ? gn_cli_expect_stdin(s->cli, NULL) : ask_node(s, &readable, path);
     return code || readable ? code : upload(s, file);
