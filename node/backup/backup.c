@@ -504,7 +504,8 @@ static enum gn_err move_into_place(struct restoring *r)
     if (!err && !(r->reader.seen & 1U << GN_ENTRY_FILE))
         gn_backup_notice(r->job->notices,
                          "a backup of an earlier release has no API tokens and no generated certificates. "
-                         "Create limited tokens again with 'ghostnet token new'");
+                         "Create limited tokens again with 'ghostnet token new'. It also does not record a network "
+                         "key: if the node ran with --network-key, pass that option at the first start");
     return err ? err : place_file(r, IDENTITY_FILE);
 }
 

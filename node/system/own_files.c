@@ -13,6 +13,7 @@
 #include "node/system/os_datadir.h"
 
 #define SECRETS_LIST "secrets.path"
+#define SECRETS_LIST_FORMAT "1" /* The first entry of the list. */
 #define SECRETS_LIST_MAX (UINT32_C(1) << 20)
 
 /* A new setting that names a file is secret unless it is listed here. */
@@ -100,7 +101,7 @@ static enum gn_err replace_secrets_list(const char *path, const char *list, size
 {
     uint8_t *old = NULL;
     size_t old_len = 0;
-    if (len == 0)
+    if (len == sizeof SECRETS_LIST_FORMAT)
         return unlink(path) == 0 || errno == ENOENT ? GN_OK : gn_err_from_errno(errno);
     const bool is_same = gn_os_file_read(gn_alloc_default(), &old, &old_len, path, SECRETS_LIST_MAX) == GN_OK &&
                          old_len == len && memcmp(old, list, len) == 0;
@@ -116,7 +117,7 @@ enum gn_err gn_own_files_record(const char *data_folder, const struct gn_config 
     FILE *out = open_memstream(&list, &len);
     if (!out)
         return GN_E_NO_MEMORY;
-    bool is_complete = true;
+    bool is_complete = fwrite(SECRETS_LIST_FORMAT, sizeof SECRETS_LIST_FORMAT, 1, out) == 1;
     for (enum gn_config_key key = 0; key < GN_CONF_KEYS; key++)
         for (size_t i = 0; i < gn_config_len(config, key); i++)
             if (!is_public_setting(key) && find_setting_file(path, config, key, i))
@@ -139,7 +140,9 @@ enum gn_err gn_own_files_each_recorded(const char *data_folder, enum gn_err (*fn
     if (gn_datadir_join(path, data_folder, SECRETS_LIST) ||
         gn_os_file_read(gn_alloc_default(), &list, &len, path, SECRETS_LIST_MAX))
         return GN_OK;
-    for (size_t at = 0; !err && at < len && memchr(list + at, '\0', len - at); at += strlen((char *)list + at) + 1U)
+    const bool is_known = strcmp((char *)list, SECRETS_LIST_FORMAT) == 0;
+    for (size_t at = sizeof SECRETS_LIST_FORMAT; is_known && !err && at < len && memchr(list + at, '\0', len - at);
+         at += strlen((char *)list + at) + 1U)
         err = fn(data, (char *)list + at);
     gn_alloc_free(gn_alloc_default(), list);
     return err;

@@ -19,9 +19,11 @@ GN_MUST_CHECK enum gn_err gn_own_files_add_settings(struct gn_blob_guard *g, con
 /* Adds the secret files of the node in `data_folder`, including those in its secrets.path. */
 GN_MUST_CHECK enum gn_err gn_own_files_add_node(struct gn_blob_guard *g, const char *data_folder);
 
-/* Updates secrets.path, which holds absolute paths that each end with a NUL. Returns the error of the write. */
+/* Updates secrets.path, which holds the format number "1" and absolute paths, each followed by a NUL. Returns the error
+ * of the write. */
 GN_MUST_CHECK enum gn_err gn_own_files_record(const char *data_folder, const struct gn_config *config);
-/* Calls `fn` for each path in secrets.path, and returns its first error. An unreadable list counts as empty. */
+/* Calls `fn` for each path in secrets.path, and returns its first error. An unreadable list, or one of another format,
+ * counts as empty. */
 GN_MUST_CHECK enum gn_err gn_own_files_each_recorded(const char *data_folder,
                                                      enum gn_err (*fn)(void *data, const char *path), void *data);
 /* Returns true if a file of secrets.path is under the canonical `folder`, and stores its canonical path in `out`. */
