@@ -1,6 +1,7 @@
-/* cli/commands/folder_id.c - finds a synced folder by its id, a prefix of its id, or a path. */
+/* cli/commands/folder_id.c - finds a synced folder by its id or a path, and sends requests about it. */
 #include "cli/commands/folder_id.h"
 
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -124,4 +125,36 @@ int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char
         return gn_cli_fail(GN_EXIT_NOT_FOUND, "no synced folder has the id or path '%s'. See 'ghostnet folder list'",
                            shown);
     return GN_EXIT_DONE;
+}
+
+int gn_cli_folder_post(struct gn_cli *cli, const char *target, json_t *body, json_t **answer)
+{
+    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    if (!text)
+        return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid argument: expected UTF-8 text", cli->command->name);
+    struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str(text)};
+    const int code = gn_cli_request(cli, &request, GN_CLI_FOLDER_SLOW, NULL, answer);
+    sodium_memzero(text, strlen(text));
+    free(text);
+    return code;
+}
+
+int gn_cli_folder_target(struct gn_cli *cli, struct gn_rpc_target *target, struct gn_cli_folder *folder,
+                         const char *suffix)
+{
+    const int code = gn_cli_folder_find(cli, folder, cli->args[0]);
+    if (code)
+        return code;
+    gn_rpc_target_init(target, "/v1/folders/");
+    gn_rpc_target_raw(target, folder->id);
+    gn_rpc_target_raw(target, suffix);
+    return GN_EXIT_DONE;
+}
+
+const char *gn_cli_folder_path(struct gn_cli *cli, char buffer[PATH_MAX], const struct gn_cli_folder *folder)
+{
+    if (cli->args_len >= 2)
+        return *cli->args[1] == '/' && gn_cli_folder_relative(buffer, folder, cli->args[1]) ? buffer : cli->args[1];
+    return folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer ? buffer : NULL;
 }

@@ -1,8 +1,11 @@
-/* cli/commands/folder_id.h - finds a synced folder by its id, a prefix of its id, or a path. */
+/* cli/commands/folder_id.h - finds a synced folder by its id or a path, and sends requests about it. */
 #ifndef GN_CLI_COMMANDS_FOLDER_ID_H
 #define GN_CLI_COMMANDS_FOLDER_ID_H
 
 #include "cli/commands/cmd.h"
+
+#define GN_CLI_FOLDER_HELP "FOLDER is the folder's id, the first characters of the id, or a path inside the folder."
+#define GN_CLI_FOLDER_SLOW GN_MINUTES(5) /* The timeout of a request that may wait for the disk. */
 
 struct gn_cli_folder {
     char id[GN_ID_TEXT_LEN + 1];
@@ -16,5 +19,14 @@ int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char
 /* Converts `path` to a path relative to the folder's root, which is "" for the root itself. The file need not exist.
  * Returns false if the path is outside the folder. */
 bool gn_cli_folder_relative(char out[PATH_MAX], const struct gn_cli_folder *folder, const char *path);
+
+/* Finds the folder in the first argument, and fills `target` with its API path followed by `suffix`. */
+int gn_cli_folder_target(struct gn_cli *cli, struct gn_rpc_target *target, struct gn_cli_folder *folder,
+                         const char *suffix);
+/* Returns the path inside the folder that the arguments FOLDER [PATH] name, or NULL if they name only the folder. A
+ * single argument such as Photos/a.jpg names both. The result may point into `buffer`. */
+const char *gn_cli_folder_path(struct gn_cli *cli, char buffer[PATH_MAX], const struct gn_cli_folder *folder);
+/* Sends a POST request and returns an exit code. Takes ownership of `body`. The caller releases *answer. */
+int gn_cli_folder_post(struct gn_cli *cli, const char *target, json_t *body, json_t **answer);
 
 #endif

@@ -13,38 +13,8 @@
 #include "cli/commands/ticket.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(30)
-#define SLOW_TIMEOUT GN_MINUTES(5)
 #define TICKET_MAX 4096U
 #define SHOWN_MAX 1024U
-
-#define FOLDER_HELP "FOLDER is the folder's id, the first characters of the id, or a path inside the folder."
-
-/* Sends a request and returns an exit code. Takes ownership of `body`. The caller releases *answer. */
-static int post_json(struct gn_cli *cli, const char *target, json_t *body, json_t **answer)
-{
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
-        return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid argument: expected UTF-8 text", cli->command->name);
-    struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str(text)};
-    const int code = gn_cli_request(cli, &request, SLOW_TIMEOUT, NULL, answer);
-    sodium_memzero(text, strlen(text));
-    free(text);
-    return code;
-}
-
-/* Finds the folder in the first argument, and fills `target` with its API path followed by `suffix`. */
-static int find_target(struct gn_cli *cli, struct gn_rpc_target *target, struct gn_cli_folder *folder,
-                       const char *suffix)
-{
-    const int code = gn_cli_folder_find(cli, folder, cli->args[0]);
-    if (code)
-        return code;
-    gn_rpc_target_init(target, "/v1/folders/");
-    gn_rpc_target_raw(target, folder->id);
-    gn_rpc_target_raw(target, suffix);
-    return GN_EXIT_DONE;
-}
 
 /* ---- add, join, invite ---- */
 
@@ -62,7 +32,7 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     if (code)
         return code;
     json_t *body = ticket ? json_pack("{ss}", "ticket", ticket) : json_object();
-    code = post_json(cli, "/v1/folders", body ? gn_cli_with_path(body, path) : NULL, &answer);
+    code = gn_cli_folder_post(cli, "/v1/folders", body ? gn_cli_with_path(body, path) : NULL, &answer);
     if (code)
         return code;
     const char *id = gn_cli_text(answer, "id");
@@ -154,9 +124,10 @@ static int cmd_folder_invite(struct gn_cli *cli)
     const bool writes = gn_cli_value(cli, "write") != NULL;
     if (name && !writes)
         gn_cli_say(cli, "warning: --name has no effect without --write");
-    int code = find_target(cli, &target, &folder, "/tickets");
+    int code = gn_cli_folder_target(cli, &target, &folder, "/tickets");
     if (!code)
-        code = post_json(cli, target.text, json_pack("{sbss}", "write", writes, "name", name ? name : ""), &answer);
+        code = gn_cli_folder_post(cli, target.text, json_pack("{sbss}", "write", writes, "name", name ? name : ""),
+                                  &answer);
     if (code)
         return code;
     if (cli->json)
@@ -184,23 +155,23 @@ const struct gn_cli_command gn_cli_cmd_folder_invite = {
     .summary = "print a ticket for joining a synced folder",
     .help = "Prints a ticket for 'ghostnet folder join'. Without --write, the new member receives all changes but\n"
             "sends none. Anyone who has the ticket can read all files, and that access cannot be taken "
-            "back.\n\n" FOLDER_HELP,
+            "back.\n\n" GN_CLI_FOLDER_HELP,
     .options = folder_invite_options,
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_invite,
 };
 
-/* ---- pause, resume, confirm, restore ---- */
+/* ---- pause, resume, confirm ---- */
 
 static int control_folder(struct gn_cli *cli, const char *action, const char *done)
 {
     struct gn_cli_folder folder;
     struct gn_rpc_target target;
     json_t *answer = NULL;
-    int code = find_target(cli, &target, &folder, action);
+    int code = gn_cli_folder_target(cli, &target, &folder, action);
     if (!code)
-        code = post_json(cli, target.text, json_object(), &answer);
+        code = gn_cli_folder_post(cli, target.text, json_object(), &answer);
     if (!code && cli->json)
         gn_cli_print_json(answer);
     else if (!code)
@@ -219,7 +190,7 @@ const struct gn_cli_command gn_cli_cmd_folder_pause = {
     .args = "FOLDER",
     .summary = "stop syncing a folder for now",
     .help = "Stops reading and changing the folder's files until 'ghostnet folder resume', also across restarts.\n"
-            "The node closes the folder, so its disk can be unmounted.\n\n" FOLDER_HELP,
+            "The node closes the folder, so its disk can be unmounted.\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_pause,
@@ -234,7 +205,7 @@ const struct gn_cli_command gn_cli_cmd_folder_resume = {
     .name = "folder resume",
     .args = "FOLDER",
     .summary = "continue to sync a paused folder",
-    .help = "Scans the folder, and syncs the changes that were made while it was paused.\n\n" FOLDER_HELP,
+    .help = "Scans the folder, and syncs the changes that were made while it was paused.\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_resume,
@@ -252,90 +223,10 @@ const struct gn_cli_command gn_cli_cmd_folder_confirm = {
     .help = "If the folder's state is 'held', sends the held deletions to the other members. To get the files\n"
             "back instead, use 'ghostnet folder restore'.\n\n"
             "If the state is 'missing' because the directory was replaced, accepts the new directory. Its files\n"
-            "are merged with the folder as in a join, and nothing is deleted.\n\n" FOLDER_HELP,
+            "are merged with the folder as in a join, and nothing is deleted.\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_confirm,
-};
-
-static int list_trash(struct gn_cli *cli)
-{
-    struct gn_cli_folder folder;
-    struct gn_rpc_target target;
-    json_t *answer = NULL, *file = NULL;
-    size_t i = 0;
-    int code = find_target(cli, &target, &folder, "/trash");
-    if (!code)
-        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, REQUEST_TIMEOUT,
-                              NULL, &answer);
-    json_array_foreach(json_object_get(answer, "files"), i, file)
-    {
-        char path[PATH_MAX], when[32] = "";
-        const time_t at = (time_t)gn_cli_number(file, "trashed_at");
-        struct tm local;
-        if (localtime_r(&at, &local))
-            (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", &local);
-        gn_cli_sanitize(path, sizeof path, gn_cli_text(file, "path"));
-        if (cli->json)
-            gn_cli_print_json(file);
-        else
-            (void)printf("%s  %12.0f  %s\n", when, gn_cli_number(file, "size"), path);
-    }
-    if (!code && i == 0)
-        gn_cli_say(cli, "the trash is empty");
-    if (json_is_true(json_object_get(answer, "more")))
-        gn_cli_say(cli, "only %zu of the files in the trash are listed", i);
-    json_decref(answer);
-    return code;
-}
-
-static int cmd_folder_restore(struct gn_cli *cli)
-{
-    struct gn_cli_folder folder;
-    struct gn_rpc_target target;
-    char relative[PATH_MAX] = "";
-    json_t *answer = NULL;
-    if (gn_cli_value(cli, "list"))
-        return list_trash(cli);
-    int code = find_target(cli, &target, &folder, "/restore");
-    if (code)
-        return code;
-    /* `folder restore Photos/a.jpg` names both the folder and the file. */
-    const char *path = NULL;
-    if (cli->args_len == 2)
-        path =
-            *cli->args[1] == '/' && gn_cli_folder_relative(relative, &folder, cli->args[1]) ? relative : cli->args[1];
-    else if (folder.by_path && gn_cli_folder_relative(relative, &folder, cli->args[0]) && *relative)
-        path = relative;
-    code = post_json(cli, target.text, path ? gn_cli_with_path(json_object(), path) : json_object(), &answer);
-    const double files = gn_cli_number(answer, "files");
-    if (!code && cli->json)
-        gn_cli_print_json(answer);
-    else if (!code)
-        gn_cli_say(cli, path ? "restored %.0f file%s" : "cancelled %.0f deletion%s. The files will be downloaded again",
-                   files, gn_cli_plural(files));
-    json_decref(answer);
-    return code;
-}
-
-static const struct gn_cli_option folder_restore_options[] = {
-    {"list", 0, NULL, "list the files in the trash, and restore nothing"},
-    {0},
-};
-
-const struct gn_cli_command gn_cli_cmd_folder_restore = {
-    .name = "folder restore",
-    .args = "FOLDER [PATH]",
-    .summary = "bring back deleted or replaced files",
-    .help = "Brings the newest version of PATH back from the trash. PATH is a file or a directory, relative to the\n"
-            "folder. The trash holds the files that the sync has deleted or replaced on this machine, so restore a\n"
-            "file on another member than the one where it was deleted.\n\n"
-            "Without PATH, cancels the deletions of a folder in the state 'held', and downloads the files "
-            "again.\n\n" FOLDER_HELP,
-    .options = folder_restore_options,
-    .args_min = 1,
-    .args_max = 2,
-    .run = cmd_folder_restore,
 };
 
 /* ---- revoke, leave ---- */
@@ -370,15 +261,15 @@ static int cmd_folder_revoke(struct gn_cli *cli)
     const bool lists = gn_cli_value(cli, "list") != NULL;
     if (lists != (cli->args_len == 1) || (!lists && !*cli->args[1]))
         return gn_cli_fail(GN_EXIT_USAGE, "folder revoke: expected either WRITER or --list");
-    int code = find_target(cli, &target, &folder, "/writers");
+    int code = gn_cli_folder_target(cli, &target, &folder, "/writers");
     if (code || lists)
         return code ? code : list_writers(cli, target.text);
     gn_rpc_target_raw(&target, "/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
     if (gn_cli_value(cli, "force"))
         gn_rpc_target_query(&target, "force", gn_slice_str("1"));
-    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, SLOW_TIMEOUT, NULL,
-                          &answer);
+    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, GN_CLI_FOLDER_SLOW,
+                          NULL, &answer);
     if (code)
         return code;
     if (cli->json)
@@ -403,7 +294,7 @@ const struct gn_cli_command gn_cli_cmd_folder_revoke = {
     .summary = "end a member's permission to change a folder",
     .help = "Makes a writer read-only. WRITER is a name or an id from --list, or the id of the member's node. The\n"
             "writer's earlier changes are kept. Only the owner can revoke.\n\n"
-            "Revoking does not end reading: the member still receives all future changes.\n\n" FOLDER_HELP,
+            "Revoking does not end reading: the member still receives all future changes.\n\n" GN_CLI_FOLDER_HELP,
     .options = folder_revoke_options,
     .args_min = 1,
     .args_max = 2,
@@ -415,10 +306,10 @@ static int cmd_folder_leave(struct gn_cli *cli)
     struct gn_cli_folder folder;
     struct gn_rpc_target target;
     char shown[SHOWN_MAX];
-    int code = find_target(cli, &target, &folder, "");
+    int code = gn_cli_folder_target(cli, &target, &folder, "");
     if (!code)
-        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, SLOW_TIMEOUT,
-                              NULL, NULL);
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
+                              GN_CLI_FOLDER_SLOW, NULL, NULL);
     if (code)
         return code;
     gn_cli_sanitize(shown, sizeof shown, folder.root);
@@ -434,7 +325,7 @@ const struct gn_cli_command gn_cli_cmd_folder_leave = {
     .args = "FOLDER",
     .summary = "stop syncing a folder, and keep its files",
     .help = "Removes the folder from this node. The files stay, and the other members continue to sync. After the\n"
-            "owner has left, writers can no longer be invited or revoked.\n\n" FOLDER_HELP,
+            "owner has left, writers can no longer be invited or revoked.\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_leave,

@@ -48,6 +48,8 @@
     X(folder_resume) \
     X(folder_confirm) \
     X(folder_restore) \
+    X(folder_trash) \
+    X(folder_set) \
     X(folder_revoke) \
     X(folder_leave) \
     X(dashboard) \

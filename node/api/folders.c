@@ -35,9 +35,19 @@ static void folder_restore(void *folders, struct gn_api_call *call, const struct
     gn_folders_restore(folders, call, req);
 }
 
-static void folder_trash(void *folders, struct gn_api_call *call, const struct gn_id *id)
+static void folder_set(void *folders, struct gn_api_call *call, const struct gn_api_folder_set *req)
 {
-    gn_folders_trash(folders, call, id);
+    gn_folders_set(folders, call, req);
+}
+
+static void folder_trash(void *folders, struct gn_api_call *call, const struct gn_api_folder_filter *req)
+{
+    gn_folders_trash(folders, call, req);
+}
+
+static void folder_empty_trash(void *folders, struct gn_api_call *call, const struct gn_api_folder_filter *req)
+{
+    gn_folders_empty_trash(folders, call, req);
 }
 
 static void folder_invite(void *folders, struct gn_api_call *call, const struct gn_api_folder_invite *req)
@@ -66,7 +76,9 @@ const struct gn_api_ops gn_api_folders_ops = {
     .folder_status = folder_status,
     .folder_control = folder_control,
     .folder_restore = folder_restore,
+    .folder_set = folder_set,
     .folder_trash = folder_trash,
+    .folder_empty_trash = folder_empty_trash,
     .folder_invite = folder_invite,
     .folder_writers = folder_writers,
     .folder_revoke = folder_revoke,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -42,6 +43,7 @@ static struct gn_folder_stat convert_stat(const struct stat *st)
                                          : S_ISDIR(st->st_mode) ? GN_FOLDER_DIR
                                          : S_ISLNK(st->st_mode) ? GN_FOLDER_SYMLINK
                                                                 : GN_FOLDER_SPECIAL,
+                                 .linked = S_ISREG(st->st_mode) && st->st_nlink > 1,
                                  .size = (uint64_t)st->st_size,
                                  .inode = st->st_ino,
                                  .mtime_ns = to_ns(st->st_mtim),
@@ -72,6 +74,17 @@ static int64_t disk_clock(void *ctx)
     (void)ctx;
     (void)clock_gettime(CLOCK_REALTIME, &now);
     return to_ns(now);
+}
+
+static enum gn_err disk_space(void *ctx, uint64_t *free_bytes, uint64_t *total_bytes)
+{
+    const struct gn_folders_disk *d = ctx;
+    struct statvfs fs;
+    if (fstatvfs(d->tree.fd, &fs) != 0)
+        return gn_os_tree_error(errno);
+    *free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+    *total_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
+    return *total_bytes > 0 ? GN_OK : GN_E_UNSUPPORTED;
 }
 
 static enum gn_err disk_stat(void *ctx, const char *path, struct gn_folder_stat *out)
@@ -439,6 +452,7 @@ struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char
     return (struct gn_folder_disk){.ctx = d,
                                    .attach = disk_attach,
                                    .clock_ns = disk_clock,
+                                   .space = disk_space,
                                    .stat = disk_stat,
                                    .list = disk_list,
                                    .watch = disk_watch,

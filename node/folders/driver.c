@@ -180,17 +180,16 @@ static void list_trashed(void *data, const struct gn_folder_trashed *file)
     struct gn_folders_trash_list *l = data;
     const char *path = keep_text(l->text, &l->text_len, sizeof l->text, file->path);
     if (path && l->len < GN_ARRAY_LEN(l->items))
-        l->items[l->len++] =
-            (struct gn_api_folder_trashed){.path = path, .size = file->size, .trashed_at = file->trashed_at};
+        l->items[l->len++] = (struct gn_api_folder_trashed){
+            .path = path, .size = file->size, .trashed_at = file->trashed_at, .damaged = file->damaged};
 }
 
-static void list_trash(struct gn_folders_driver *d, void *data)
+static void list_trash(struct gn_folders_driver *d, void *data, uint64_t older_than_s)
 {
     struct gn_folders_trash_list *l = data;
-    struct gn_folder_status status;
-    gn_folder_engine_trash(d->engine, GN_ARRAY_LEN(l->items), list_trashed, l);
-    gn_folder_engine_status(d->engine, &status);
-    l->more = status.trash_files > l->len;
+    const struct gn_folder_trash_filter filter = {.path = l->path, .older_than_s = older_than_s};
+    const uint64_t total = gn_folder_engine_trash(d->engine, filter, GN_ARRAY_LEN(l->items), list_trashed, l);
+    l->more = total > l->len;
 }
 
 /* ---- Other inputs ---- */
@@ -241,7 +240,10 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
     else if (m->type == GN_FOLDERS_VERIFY)
         gn_folder_engine_check(d->engine);
     else if (m->type == GN_FOLDERS_TRASH)
-        list_trash(d, m->data);
+        list_trash(d, m->data, m->number);
+    else if (m->type == GN_FOLDERS_EMPTY)
+        m->err = gn_folder_engine_empty_trash(d->engine, now, (struct gn_folder_trash_filter){m->data, m->number},
+                                              &m->number);
     else
         m->err = gn_folder_engine_restore(d->engine, now, m->type == GN_FOLDERS_RESTORE ? m->data : NULL, &m->number);
     gn_list_push_back(d->out, &m->node);
@@ -356,7 +358,9 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
         .folder = config->folder,
         .member = config->member,
         .writable = config->writable,
-        .joined = config->joined};
+        .joined = config->joined,
+        .trash_age_s = config->trash_age_s,
+        .trash_bytes_max = config->trash_size};
     enum gn_err err = gn_os_random_fill(engine.seed, sizeof engine.seed);
     if (!err)
         err = gn_lmdb_folder_open(&d->db, why, config->alloc, config->db_path);

@@ -18,6 +18,7 @@
 #define GN_FOLDERS_TEXT_BYTES 262144U /* Space for the texts of a list. A list ends early if they do not fit. */
 
 struct gn_folders_trash_list {
+    char path[GN_FOLDER_PATH_MAX + 1U]; /* The path of the request, which is the start of a message's data. */
     struct gn_api_folder_trashed items[GN_API_FOLDER_TRASH_MAX];
     size_t len, text_len;
     bool more;
@@ -37,6 +38,7 @@ struct gn_folders_driver_config {
     const char *root, *db_path;
     struct gn_id folder, member;
     bool writable, joined; /* See struct gn_folder_config. */
+    uint64_t trash_age_s, trash_size;
 };
 
 struct gn_folders_driver;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
 #include "node/folders/index.h"
@@ -37,7 +38,7 @@ struct gn_synced_folder {
     struct gn_folders_worker *worker; /* NULL unless the thread exists. */
     struct gn_folders_index *index;   /* `index` and `contents` are NULL while the worker is stopping. */
     struct gn_folders_contents *contents;
-    char worker_root[PATH_MAX];
+    struct gn_folders_settings worker_settings; /* The worker borrows these. */
     bool worker_writes;
 
     bool is_restored; /* True if the folder has no database, and waits for the user to resume it. */
@@ -207,6 +208,13 @@ static struct gn_api_folder_check describe_check(const struct gn_folder_check *c
                                         .unreadable = check->unreadable};
 }
 
+static struct gn_api_folder_settings describe_settings(const struct gn_folders_settings *s)
+{
+    return (struct gn_api_folder_settings){.trash_age_s =
+                                               s->trash_age_s ? s->trash_age_s : GN_FOLDER_TRASH_AGE_DEFAULT_S,
+                                           .trash_size = s->trash_size ? s->trash_size : GN_FOLDER_TRASH_BYTES_DEFAULT};
+}
+
 static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct gn_api_folder *out,
                                              struct gn_synced_folder_texts *texts, gn_time_us since)
 {
@@ -231,6 +239,7 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
                                   .check = describe_check(&l.worker.status.check),
                                   .trash_files = f->last.trash_files,
                                   .trash_bytes = f->last.trash_bytes,
+                                  .settings = describe_settings(&f->settings),
                                   .received_bytes = f->received,
                                   .sent_bytes = f->sent,
                                   .problems_total = l.worker.status.problems,
@@ -369,7 +378,7 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
         gn_api_done(m->call,
                     &(struct gn_api_folder_trash){.items = trash->items, .len = trash->len, .more = trash->more});
     else
-        gn_api_done(m->call, &(struct gn_api_folder_restored){.files = m->number});
+        gn_api_done(m->call, &(struct gn_api_folder_count){.files = m->number});
     gn_alloc_free(f->env->alloc, m);
 }
 
@@ -387,7 +396,7 @@ static void discard_database(struct gn_synced_folder *f, struct gn_api_call *cal
 }
 
 void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, enum gn_folders_message_type type,
-                              const char *path)
+                              const char *path, uint64_t number)
 {
     if (type == GN_FOLDERS_CONFIRM && f->err == GN_E_CORRUPT && !f->worker) {
         discard_database(f, call);
@@ -399,15 +408,17 @@ void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *ca
                                                          : "the folder is not running. See 'ghostnet folder status'");
         return;
     }
-    const struct gn_slice data = type == GN_FOLDERS_TRASH
-                                     ? (struct gn_slice){.len = sizeof(struct gn_folders_trash_list)}
-                                     : gn_slice_str(path ? path : "");
+    const size_t path_len = strlen(path);
+    const struct gn_slice data = {.len = type == GN_FOLDERS_TRASH ? sizeof(struct gn_folders_trash_list) : path_len};
+    GN_CHECK(path_len <= GN_FOLDER_PATH_MAX);
     struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, type, data);
     if (!m) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
+    memcpy(m->data, path, path_len);
     m->call = call;
+    m->number = number;
     gn_folders_worker_send(f->worker, m);
 }
 
@@ -463,20 +474,23 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
 {
     const struct gn_folders_env *env = f->env;
     const struct gn_folders_worker_owner owner = {.wake = on_worker_wake, .ended = on_worker_ended, .data = f};
+    f->worker_settings = f->settings;
     const struct gn_folders_driver_config config = {
         .alloc = env->alloc,
         .guard = env->guard,
-        .root = f->worker_root,
+        .root = f->worker_settings.root,
         .db_path = f->db_path,
         .folder = f->id,
         .member = *gn_host_id(env->host),
         .writable = view->can_write,
+        .trash_age_s = f->settings.trash_age_s,
+        .trash_size = f->settings.trash_size,
         /* An owner that has lost its database must also learn the members' changes before it merges. */
         .joined = !view->is_owner || gn_members_len(gn_attachment_members(f->space)) > 0};
     char why[GN_API_DETAIL_MAX] = "";
-    memcpy(f->worker_root, f->settings.root, sizeof f->worker_root);
+
     f->worker_writes = view->can_write;
-    enum gn_err err = gn_folders_place_check(why, f->worker_root, env->data_dir);
+    enum gn_err err = gn_folders_place_check(why, f->worker_settings.root, env->data_dir);
     if (!err)
         err = gn_os_file_mkdirs(f->db_path, 0700);
     if (!err)
@@ -492,20 +506,21 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
                                                                                .space = f->space,
                                                                                .worker = f->worker,
                                                                                .guard = env->guard,
-                                                                               .root = f->worker_root});
+                                                                               .root = f->worker_settings.root});
     if (!f->index || !f->contents) {
         note_failure(f, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
         stop_worker(f);
     }
 }
 
-/* Starts or stops the worker. A worker is replaced when the root or the permission to write changes. */
+/* Starts or stops the worker. A worker is replaced when the settings or the permission to write change. */
 static void manage_worker(struct gn_synced_folder *f)
 {
     struct gn_attachment_view view;
     gn_attachment_view(f->space, &view);
     const bool wanted = !f->closed && !f->settings.paused && !f->is_restored;
-    if (f->index && (!wanted || view.can_write != f->worker_writes || strcmp(f->worker_root, f->settings.root) != 0))
+    if (f->index &&
+        (!wanted || view.can_write != f->worker_writes || !gn_folders_settings_eq(&f->worker_settings, &f->settings)))
         stop_worker(f);
     if (wanted && !f->worker && gn_os_clock_now() >= f->restart_at)
         start_worker(f, &view);

@@ -57,6 +57,6 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);
 /* Runs one of the user's requests of message.h, and finishes `call` with the result of the matching API operation. */
 void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, enum gn_folders_message_type type,
-                              const char *path);
+                              const char *path, uint64_t number);
 
 #endif

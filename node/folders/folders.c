@@ -11,6 +11,9 @@
 #include "node/spaces/store.h"
 
 #define SPACE_TICKET_PREFIX "ghostspace:"
+#define TRASH_AGE_MIN_S 3600U
+#define TRASH_AGE_MAX_S (UINT64_C(3650) * 86400U)
+#define TRASH_SIZE_MAX (UINT64_C(1) << 50U)
 
 struct slot {
     struct gn_list_node node;
@@ -179,6 +182,11 @@ static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const 
     uint8_t bytes[GN_FOLDERS_SETTINGS_MAX];
     if (req->ticket && read_ticket(a, req->ticket))
         return GN_E_MALFORMED;
+    const struct slot *known = req->ticket ? find_slot(all, &a->id) : NULL;
+    if (known) { /* Joining again keeps the settings. */
+        a->settings = *gn_synced_folder_settings(known->folder);
+        a->settings.paused = false;
+    }
     enum gn_err err = gn_folders_place_resolve(a->settings.root, a->why, req->path, req->ticket != NULL);
     if (!err)
         err = gn_folders_place_check(a->why, a->settings.root, all->env.data_dir);
@@ -226,9 +234,21 @@ void gn_folders_status(struct gn_folders *all, struct gn_api_call *call, const s
         gn_synced_folder_status(folder, call, false);
 }
 
-void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req)
+static void save_settings(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id,
+                          const struct gn_folders_settings *settings)
 {
     uint8_t bytes[GN_FOLDERS_SETTINGS_MAX];
+    const struct slot *slot = find_slot(all, id);
+    GN_CHECK(slot);
+    const enum gn_err err = gn_spaces_reserve(all->env.spaces, id, gn_folders_settings_encode(bytes, settings));
+    if (err)
+        gn_api_fail(call, err, "cannot save the folder's settings. Check the disk that holds the data folder");
+    else
+        gn_synced_folder_configure(slot->folder, call, settings);
+}
+
+void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req)
+{
     struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
     if (!folder)
         return;
@@ -238,17 +258,12 @@ void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const 
     }
     if (req->action == GN_API_FOLDER_CONFIRM || req->action == GN_API_FOLDER_CHECK) {
         gn_synced_folder_command(folder, call,
-                                 req->action == GN_API_FOLDER_CHECK ? GN_FOLDERS_VERIFY : GN_FOLDERS_CONFIRM, NULL);
+                                 req->action == GN_API_FOLDER_CHECK ? GN_FOLDERS_VERIFY : GN_FOLDERS_CONFIRM, "", 0);
         return;
     }
     struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
     settings.paused = req->action == GN_API_FOLDER_PAUSE;
-    const enum gn_err err =
-        gn_spaces_reserve(all->env.spaces, &req->folder, gn_folders_settings_encode(bytes, &settings));
-    if (err)
-        gn_api_fail(call, err, "cannot save the folder's settings. Check the disk that holds the data folder");
-    else
-        gn_synced_folder_configure(folder, call, &settings);
+    save_settings(all, call, &req->folder, &settings);
 }
 
 /* Copies a relative path without empty and "." components. Returns false if the path leaves the root or is too long. */
@@ -272,21 +287,60 @@ static bool normalize_path(char out[GN_FOLDER_PATH_MAX + 1U], const char *path)
     return true;
 }
 
-void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req)
+/* Runs a command whose `path` comes from the user, and may be NULL. */
+static void run_on_path(struct gn_synced_folder *folder, struct gn_api_call *call, enum gn_folders_message_type type,
+                        const char *path, uint64_t number)
 {
-    char path[GN_FOLDER_PATH_MAX + 1U] = "";
-    struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
-    if (folder && req->path && !normalize_path(path, req->path))
+    char normal[GN_FOLDER_PATH_MAX + 1U] = "";
+    if (folder && path && !normalize_path(normal, path))
         gn_api_fail(call, GN_E_INVALID, "invalid path: expected a path inside the folder, relative to its root");
     else if (folder)
-        gn_synced_folder_command(folder, call, req->path ? GN_FOLDERS_RESTORE : GN_FOLDERS_UNDELETE, path);
+        gn_synced_folder_command(folder, call, type, normal, number);
 }
 
-void gn_folders_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req)
 {
-    struct gn_synced_folder *folder = need_folder(all, call, id);
-    if (folder)
-        gn_synced_folder_command(folder, call, GN_FOLDERS_TRASH, NULL);
+    run_on_path(need_folder(all, call, &req->folder), call, req->path ? GN_FOLDERS_RESTORE : GN_FOLDERS_UNDELETE,
+                req->path, 0);
+}
+
+static void run_on_trash(struct gn_folders *all, struct gn_api_call *call, enum gn_folders_message_type type,
+                         const struct gn_api_folder_filter *req)
+{
+    char path[GN_FOLDER_PATH_MAX + 1U];
+    (void)snprintf(path, sizeof path, "%.*s", (int)req->path.len, req->path.len ? (const char *)req->path.data : "");
+    if (strlen(path) == req->path.len)
+        run_on_path(need_folder(all, call, &req->folder), call, type, path, req->older_than_s);
+    else
+        gn_api_fail(call, GN_E_INVALID, "invalid path: expected at most 4000 bytes without a NUL");
+}
+
+void gn_folders_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req)
+{
+    run_on_trash(all, call, GN_FOLDERS_TRASH, req);
+}
+
+void gn_folders_empty_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req)
+{
+    run_on_trash(all, call, GN_FOLDERS_EMPTY, req);
+}
+
+void gn_folders_set(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_set *req)
+{
+    const struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
+    if (!folder)
+        return;
+    struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
+    if (req->trash_age_s != GN_API_FOLDER_UNCHANGED)
+        settings.trash_age_s = req->trash_age_s;
+    if (req->trash_size != GN_API_FOLDER_UNCHANGED)
+        settings.trash_size = req->trash_size;
+    if (settings.trash_age_s != 0 && (settings.trash_age_s < TRASH_AGE_MIN_S || settings.trash_age_s > TRASH_AGE_MAX_S))
+        gn_api_fail(call, GN_E_INVALID, "invalid age of the trash: expected 1 hour to 3650 days");
+    else if (settings.trash_size > TRASH_SIZE_MAX)
+        gn_api_fail(call, GN_E_INVALID, "invalid size of the trash: expected at most 1024 TiB");
+    else
+        save_settings(all, call, &req->folder, &settings);
 }
 
 /* ---- Members ---- */

@@ -36,7 +36,8 @@ enum gn_folders_message_type {
     GN_FOLDERS_VERIFY,   /* Start to read all files. */
     GN_FOLDERS_UNDELETE, /* Cancel the held deletions. */
     GN_FOLDERS_RESTORE,  /* Restore the path `data` from the trash. */
-    GN_FOLDERS_TRASH,    /* Fill `data` with a struct gn_folders_trash_list. */
+    GN_FOLDERS_TRASH,    /* Fill `data`, which is a struct gn_folders_trash_list. `number` is the minimum age. */
+    GN_FOLDERS_EMPTY,    /* Delete the files at or below `data` that have been in the trash for `number` seconds. */
 };
 
 struct gn_folders_message {

@@ -1,29 +1,81 @@
 /* node/folders/settings.c - encodes and decodes the stored settings of a synced folder. */
 #include "node/folders/settings.h"
 
+#include "base/check.h"
+
 #include <string.h>
 
-#define SETTINGS_FORMAT 1U
 #define SETTINGS_PAUSED 1U
+
+enum { FORMAT_ROOT = 1, FORMAT_TABLE = 2 };
+enum { KEY_ROOT = 1, KEY_TRASH_AGE = 2, KEY_TRASH_SIZE = 3 };
+
+static void write_row(struct gn_writer *w, uint8_t key, struct gn_slice value)
+{
+    gn_writer_u8(w, key);
+    gn_writer_u16(w, (uint16_t)value.len);
+    gn_writer_bytes(w, value.data, value.len);
+}
+
+static void write_number(struct gn_writer *w, uint8_t key, uint64_t number)
+{
+    uint8_t bytes[8];
+    gn_store_u64(bytes, number);
+    if (number != 0)
+        write_row(w, key, gn_slice_of(bytes, sizeof bytes));
+}
 
 struct gn_slice gn_folders_settings_encode(uint8_t out[GN_FOLDERS_SETTINGS_MAX],
                                            const struct gn_folders_settings *settings)
 {
-    const size_t len = strlen(settings->root);
-    out[0] = SETTINGS_FORMAT;
-    out[1] = settings->paused ? SETTINGS_PAUSED : 0;
-    memcpy(out + 2, settings->root, len + 1U);
-    return gn_slice_of(out, 2U + len);
+    const bool has_table = settings->trash_age_s != 0 || settings->trash_size != 0;
+    struct gn_writer w;
+    gn_writer_init(&w, out, GN_FOLDERS_SETTINGS_MAX);
+    gn_writer_u8(&w, has_table ? FORMAT_TABLE : FORMAT_ROOT);
+    gn_writer_u8(&w, settings->paused ? SETTINGS_PAUSED : 0);
+    if (has_table)
+        write_row(&w, KEY_ROOT, gn_slice_str(settings->root));
+    else
+        gn_writer_bytes(&w, settings->root, strlen(settings->root));
+    write_number(&w, KEY_TRASH_AGE, settings->trash_age_s);
+    write_number(&w, KEY_TRASH_SIZE, settings->trash_size);
+    GN_CHECK(!w.overflow);
+    return gn_slice_of(out, w.len);
+}
+
+static bool read_row(struct gn_folders_settings *out, unsigned key, struct gn_slice value)
+{
+    if (key == KEY_TRASH_AGE || key == KEY_TRASH_SIZE) {
+        *(key == KEY_TRASH_AGE ? &out->trash_age_s : &out->trash_size) = value.len == 8U ? gn_load_u64(value.data) : 0;
+        return value.len == 8U;
+    }
+    /* A truncated path would name another directory. */
+    if (key != KEY_ROOT || value.len == 0 || value.len >= sizeof out->root || memchr(value.data, '\0', value.len))
+        return false;
+    memcpy(out->root, value.data, value.len);
+    return true;
 }
 
 bool gn_folders_settings_decode(struct gn_folders_settings *out, struct gn_slice bytes)
 {
-    if (bytes.len < 3U || bytes.len >= GN_FOLDERS_SETTINGS_MAX || bytes.data[0] != SETTINGS_FORMAT ||
-        bytes.data[2] != '/')
-        return false;
-    if (memchr(bytes.data + 2, '\0', bytes.len - 2U)) /* A truncated path would name another directory. */
-        return false;
-    *out = (struct gn_folders_settings){.paused = (bytes.data[1] & SETTINGS_PAUSED) != 0};
-    memcpy(out->root, bytes.data + 2, bytes.len - 2U);
-    return true;
+    struct gn_reader r;
+    gn_reader_init(&r, bytes);
+    const uint8_t format = gn_reader_u8(&r);
+    *out = (struct gn_folders_settings){.paused = (gn_reader_u8(&r) & SETTINGS_PAUSED) != 0};
+    bool is_valid =
+        !r.failed && (format == FORMAT_TABLE ||
+                      (format == FORMAT_ROOT && read_row(out, KEY_ROOT, gn_reader_take(&r, gn_reader_left(&r)))));
+    for (unsigned last = 0; is_valid && gn_reader_left(&r) > 0;) {
+        const unsigned key = gn_reader_u8(&r);
+        const struct gn_slice value = gn_reader_take(&r, gn_reader_u16(&r));
+        is_valid = !r.failed && key > last && read_row(out, key, value);
+        last = key;
+    }
+    return is_valid && out->root[0] == '/';
+}
+
+bool gn_folders_settings_eq(const struct gn_folders_settings *a, const struct gn_folders_settings *b)
+{
+    return a->paused == b->paused && strcmp(a->root, b->root) == 0 && a->trash_age_s == b->trash_age_s &&
+           a->trash_size == b->trash_size;
 }

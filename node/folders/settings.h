@@ -1,7 +1,9 @@
 /* node/folders/settings.h - the settings of a synced folder, and their stored form.
  *
- * The settings are stored with the folder's space, so that a backup includes them. The record consists of a format
- * number, a byte of flags, and the root's absolute path without a NUL.
+ * The settings are stored with the folder's space, so that a backup includes them. The record starts with a format
+ * number and a byte of flags. In format 1, the root's absolute path follows, without a NUL. In format 2, a table
+ * follows, whose rows consist of a key (u8), a length (u16) and a value, in ascending order of the keys. Format 1 is
+ * still written if all other settings have their defaults.
  */
 #ifndef GN_NODE_FOLDERS_SETTINGS_H
 #define GN_NODE_FOLDERS_SETTINGS_H
@@ -12,17 +14,20 @@
 
 #include "base/slice.h"
 
-#define GN_FOLDERS_SETTINGS_MAX (2U + PATH_MAX)
+#define GN_FOLDERS_SETTINGS_MAX (64U + PATH_MAX)
 
 struct gn_folders_settings {
     bool paused;
     char root[PATH_MAX];
+    uint64_t trash_age_s, trash_size; /* 0 selects the default. */
 };
 
 /* Writes the record to `out`, and returns the part of `out` that contains it. */
 struct gn_slice gn_folders_settings_encode(uint8_t out[GN_FOLDERS_SETTINGS_MAX],
                                            const struct gn_folders_settings *settings);
-/* Returns false if the record is damaged or has another format number. Unknown flags are ignored. */
+/* Returns false if the record is damaged or has an unknown format number or key. Unknown flags are ignored. */
 bool gn_folders_settings_decode(struct gn_folders_settings *out, struct gn_slice bytes);
+
+bool gn_folders_settings_eq(const struct gn_folders_settings *a, const struct gn_folders_settings *b);
 
 #endif

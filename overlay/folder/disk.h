@@ -59,6 +59,7 @@ struct gn_folder_root {
 struct gn_folder_stat {
     enum gn_folder_kind kind;
     uint8_t mode; /* GN_FOLDER_MODE_* bits. */
+    bool linked;  /* The file has several hard links. This is not part of the fingerprint, and is not stored. */
     uint64_t size;
     uint64_t inode;
     int64_t mtime_ns;
@@ -79,6 +80,8 @@ struct gn_folder_disk {
     /* Returns the wall-clock time, from the clock that sets the timestamps of files. */
     int64_t (*clock_ns)(void *ctx);
 
+    /* Gets the free and the total bytes of the file system. */
+    enum gn_err (*space)(void *ctx, uint64_t *free_bytes, uint64_t *total_bytes);
     /* Works like lstat. The result must be current even if a parent was renamed a moment ago. */
     enum gn_err (*stat)(void *ctx, const char *path, struct gn_folder_stat *out);
     /* Calls `fn` for each name in a directory except "." and "..". Returns GN_OK only if the listing was complete. */

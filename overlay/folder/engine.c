@@ -13,10 +13,10 @@
 #include "overlay/folder/inbox.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
+#include "overlay/folder/retention.h"
 #include "overlay/folder/scan.h"
 
 #define INBOX_MAX ((size_t)4 << 20U) /* A fuller inbox is stored before the next input is accepted. */
-#define TRASH_BYTES_DEFAULT (UINT64_C(10) << 30U)
 #define COMPACT_AFTER_DEFAULT 1000U
 #define RESUME_AFTER GN_SECONDS(2)     /* The pause after a failed step, and between checks of an unusable disk. */
 #define INCOMPLETE_WAIT GN_SECONDS(30) /* An incomplete group delays GN_FOLDER_SYNCED for at most this long. */
@@ -36,6 +36,7 @@ struct gn_folder_engine {
     struct gn_folder_scan scan;
     struct gn_folder_deletions deletions;
     struct gn_folder_trash trash;
+    struct gn_folder_retention retention;
     struct gn_folder_wants wants;
     struct gn_folder_intents intents;
     struct gn_buffer inbox;
@@ -79,8 +80,11 @@ enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_
     e->rules = (struct gn_folder_rules){.index = &e->index, .tree = &e->tree};
     gn_folder_scan_init(&e->scan, &local);
     e->deletions.local = local;
-    e->trash = (struct gn_folder_trash){
-        .local = local, .bytes_max = config->trash_bytes_max ? config->trash_bytes_max : TRASH_BYTES_DEFAULT};
+    e->trash.local = local;
+    e->retention = (struct gn_folder_retention){
+        .trash = &e->trash,
+        .age_max_s = config->trash_age_s ? config->trash_age_s : GN_FOLDER_TRASH_AGE_DEFAULT_S,
+        .bytes_max = config->trash_bytes_max ? config->trash_bytes_max : GN_FOLDER_TRASH_BYTES_DEFAULT};
     e->intents = (struct gn_folder_intents){.local = local, .trash = &e->trash, .wants = &e->wants};
     e->retry_at = e->incomplete_until = GN_TIME_NEVER;
     return GN_OK;
@@ -216,6 +220,7 @@ static bool open_tree(struct gn_folder_engine *e)
     if (!e->recovered || e->tree.newer) {
         gn_folder_intents_recover(&e->intents);
         gn_folder_trash_recover(&e->trash);
+        gn_folder_retention_restart(&e->retention);
         gn_folder_scan_reset(&e->scan);
         retry_problems(e, true);
         e->tree.newer = e->rules.has_listed = false;
@@ -253,6 +258,7 @@ static void scan_tree(struct gn_folder_engine *e)
         gn_folder_deletions_review(&e->deletions, finished && e->scan.found_missing,
                                    finished ? e->scan.files_before : UINT64_MAX);
     gn_folder_trash_step(&e->trash);
+    gn_folder_retention_step(&e->retention);
 }
 
 /* The versions of moved files wait until the pass has found their removals. */
@@ -279,8 +285,10 @@ static void step_tree(struct gn_folder_engine *e)
     if (!open_tree(e) || (!has_rules(e) && e->rules.state != GN_FOLDER_RULES_EXPECTED))
         return;
     gn_folder_wants_process_answers(&e->wants);
-    if (e->tree.now >= e->retry_at)
+    if (e->tree.now >= e->retry_at) {
+        gn_folder_retention_make_room(&e->retention);
         retry_problems(e, false);
+    }
     if (has_rules(e))
         scan_tree(e);
     else if (e->rules.expected_exists)
@@ -343,8 +351,9 @@ static gn_time_us tree_deadline(const struct gn_folder_engine *e)
     const gn_time_us due = gn_time_min(e->tree_due, e->retry_at);
     if (!has_rules(e))
         return due;
-    return gn_time_min(gn_time_min(due, gn_folder_scan_deadline(&e->scan)),
-                       gn_time_min(e->deletions.due, gn_folder_trash_deadline(&e->trash)));
+    const gn_time_us trash_due =
+        gn_time_min(gn_folder_trash_deadline(&e->trash), gn_folder_retention_deadline(&e->retention));
+    return gn_time_min(gn_time_min(due, gn_folder_scan_deadline(&e->scan)), gn_time_min(e->deletions.due, trash_due));
 }
 
 gn_time_us gn_folder_engine_deadline(const struct gn_folder_engine *e)
@@ -496,21 +505,33 @@ enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, gn_time_us now,
     return end_command(e, *count > 0 ? GN_OK : GN_E_NOT_FOUND);
 }
 
-enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path, uint64_t *count)
+/* Starts a command that needs the directory. The caller ends the command after any result. */
+static enum gn_err begin_command(struct gn_folder_engine *e, gn_time_us now, uint64_t *count)
 {
     *count = 0;
     e->tree.now = now;
     begin(e);
-    if (awaits_first_sync(e))
-        return end_command(e, GN_E_NOT_FOUND);
-    if (!open_tree(e))
-        return end_command(e, GN_E_UNREACHABLE);
-    if (path)
-        return end_command(e, gn_folder_trash_restore(&e->trash, path, count));
+    return awaits_first_sync(e) ? GN_E_NOT_FOUND : open_tree(e) ? GN_OK : GN_E_UNREACHABLE;
+}
+
+enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path, uint64_t *count)
+{
+    const enum gn_err err = begin_command(e, now, count);
+    if (err != GN_OK || path)
+        return end_command(e, err != GN_OK ? err : gn_folder_trash_restore(&e->trash, path, count));
     *count = e->store.meta.held;
     if (*count > 0)
         gn_folder_deletions_cancel(&e->deletions);
     return end_command(e, *count > 0 ? GN_OK : GN_E_NOT_FOUND);
+}
+
+enum gn_err gn_folder_engine_empty_trash(struct gn_folder_engine *e, gn_time_us now,
+                                         struct gn_folder_trash_filter filter, uint64_t *count)
+{
+    const enum gn_err err = begin_command(e, now, count);
+    return end_command(e, err == GN_OK            ? gn_folder_trash_empty(&e->trash, filter, count)
+                          : err == GN_E_NOT_FOUND ? GN_OK
+                                                  : err);
 }
 
 /* ---- Status ---- */
@@ -607,9 +628,11 @@ void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder
     (void)gn_folder_rules_list_notices(&e->rules, max - count, fn, data);
 }
 
-void gn_folder_engine_trash(struct gn_folder_engine *e, size_t max, gn_folder_trashed_fn fn, void *data)
+uint64_t gn_folder_engine_trash(struct gn_folder_engine *e, struct gn_folder_trash_filter filter, size_t max,
+                                gn_folder_trashed_fn fn, void *data)
 {
     gn_folder_store_begin(&e->store);
-    gn_folder_trash_list(&e->store, max, fn, data);
+    const uint64_t total = gn_folder_trash_list(&e->trash, filter, max, fn, data);
     (void)gn_folder_store_end(&e->store);
+    return total;
 }

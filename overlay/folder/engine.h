@@ -33,6 +33,9 @@
 #define GN_FOLDER_FETCHES_MAX 4096U    /* Maximum number of unanswered fetch requests. */
 #define GN_FOLDER_UNACKED_MAX 256U     /* Maximum number of batches that were output but not acknowledged. */
 
+#define GN_FOLDER_TRASH_BYTES_DEFAULT (UINT64_C(10) << 30U)
+#define GN_FOLDER_TRASH_AGE_DEFAULT_S (UINT64_C(30) * 86400U)
+
 /* A request for a file's content. The strings are valid only during the callback. */
 struct gn_folder_fetch {
     struct gn_folder_root root; /* Identifies the request. Only one request per root is open at a time. */
@@ -72,7 +75,8 @@ struct gn_folder_config {
     /* True if the folder was joined with a ticket. If the database is new, the engine then leaves the tree alone until
      * the first gn_folder_engine_synced. */
     bool joined;
-    uint64_t trash_bytes_max; /* Size above which files older than a day leave the trash. 0 selects 10 GiB. */
+    uint64_t trash_bytes_max; /* Size above which files older than a day leave the trash, or 0 for the default. */
+    uint64_t trash_age_s;     /* Time after which a file leaves the trash, or 0 for the default. */
     uint32_t compact_after;   /* Obsolete records that trigger a compaction. 0 selects a default that suits nodes. */
 };
 
@@ -220,12 +224,23 @@ struct gn_folder_trashed {
     const char *path; /* The file's path before it was displaced. Valid only during the callback. */
     uint64_t size;
     gn_wall_s trashed_at;
+    bool damaged;
+};
+
+struct gn_folder_trash_filter {
+    const char *path; /* Selects the files that were at or below this path, which may be "". */
+    uint64_t older_than_s;
 };
 typedef void (*gn_folder_trashed_fn)(void *data, const struct gn_folder_trashed *file);
 
-/* Calls `fn` for the newest `max` files in the trash, oldest first. Reads the database. `fn` must not call the
- * engine. */
-void gn_folder_engine_trash(struct gn_folder_engine *e, size_t max, gn_folder_trashed_fn fn, void *data);
+/* Calls `fn` for the newest `max` matching files in the trash, oldest first, and returns the number of all matching
+ * files. Reads the database. `fn` must not call the engine. */
+uint64_t gn_folder_engine_trash(struct gn_folder_engine *e, struct gn_folder_trash_filter filter, size_t max,
+                                gn_folder_trashed_fn fn, void *data);
+/* Deletes the matching files from the trash, and sets `*count` to their number. Returns GN_E_UNREACHABLE if the folder
+ * is missing, or the error of a file that remains. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_empty_trash(struct gn_folder_engine *e, gn_time_us now,
+                                                       struct gn_folder_trash_filter filter, uint64_t *count);
 /* Fills `out` from memory. The call is cheap enough to follow every step. */
 void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_status *out);
 /* Calls `fn` for at most `max` paths that have a problem. Reads the database. `fn` must not call the engine. */

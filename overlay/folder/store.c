@@ -368,6 +368,7 @@ void gn_folder_stat_write(struct gn_writer *w, const struct gn_folder_stat *st)
 void gn_folder_stat_read(struct gn_reader *r, struct gn_folder_stat *out)
 {
     out->kind = read_kind(r);
+    out->linked = false;
     out->mode = gn_reader_u8(r);
     out->size = gn_reader_u64(r);
     out->inode = gn_reader_u64(r);

@@ -44,6 +44,7 @@ enum gn_folder_table {
     GN_FOLDER_T_DAMAGED,    /* Paths whose base is damaged. */
     GN_FOLDER_T_REPAIRED,   /* Paths whose damaged bytes are in the trash. */
     GN_FOLDER_T_REMOVED,    /* Maps an entry key to the short form of a row that holds only a removal. */
+    GN_FOLDER_T_VERSIONS,   /* Maps a path to the serial numbers of its replaced versions in the trash. */
     GN_FOLDER_TABLES = 32,  /* The number of counters that the stored format has for tables. */
 };
 
@@ -64,6 +65,7 @@ struct gn_folder_meta {
     uint64_t unsent_bytes;
     uint64_t obsoleted; /* Records that became obsolete since the last compaction. */
     uint64_t entries[GN_FOLDER_TABLES];
+    uint64_t trash_clock, trash_wall; /* The trash's own clock, and the wall-clock time at which it last advanced. */
 };
 
 struct gn_folder_scratch;

@@ -5,12 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/hex.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
 
-#define DAY_S UINT64_C(86400)
-#define KEEP_S (30U * DAY_S)
+#define JUMP_MAX_S \
+    (12U * 3600U)          /* The clock advances by at most this much more than the time that the engine has run. */
 #define TAKE_WITHIN_S 600U /* Both ends of a move are applied within this time. Older files are copied. */
 #define TAKE_TRIES 8U
 #define RECENT_FILES 256U
@@ -20,29 +21,34 @@
 #define SLOT_NAME_MAX 100U
 #define COPY_NAME_TRIES 100U
 
-enum { WAS_REMOVED = 1, WAS_DAMAGED = 2 };
-
-struct entry {
-    uint64_t serial;
-    gn_wall_s trashed_at;
-    bool removed;                     /* The file was removed, and not replaced. */
-    bool damaged;                     /* The file was damaged in the tree. Its content is unknown. */
-    struct gn_folder_content content; /* The kind is GN_FOLDER_ABSENT if the content is unknown. */
-    struct gn_folder_stat stat;       /* The fingerprint in the trash at which the content is known to be right. */
-    const char *path;
-    const char *slot;
-};
-
 static gn_wall_s wall_time(const struct gn_folder_trash *t)
 {
     const int64_t ns = t->local.tree->disk.clock_ns(t->local.tree->disk.ctx);
     return ns > 0 ? (gn_wall_s)ns / 1000000000U : 0;
 }
 
-static uint64_t age_of(const struct gn_folder_trash *t, const struct entry *e)
+static uint64_t read_clock(const struct gn_folder_trash *t, gn_wall_s wall)
 {
-    const gn_wall_s now = wall_time(t);
-    return now > e->trashed_at ? now - e->trashed_at : 0;
+    const struct gn_folder_meta *meta = &t->local.store->meta;
+    const uint64_t passed = wall > meta->trash_wall ? wall - meta->trash_wall : 0;
+    const uint64_t limit =
+        JUMP_MAX_S + (t->ticked_at ? gn_time_sub(t->local.tree->now, t->ticked_at) / GN_SECONDS(1) : 0);
+    return meta->trash_clock + (passed < limit ? passed : limit);
+}
+
+void gn_folder_trash_tick(struct gn_folder_trash *t)
+{
+    struct gn_folder_meta *meta = &t->local.store->meta;
+    const gn_wall_s wall = wall_time(t);
+    meta->trash_clock = read_clock(t, wall);
+    meta->trash_wall = wall;
+    t->ticked_at = t->local.tree->now;
+}
+
+uint64_t gn_folder_trash_age(const struct gn_folder_trash *t, const struct gn_folder_trash_entry *e)
+{
+    const uint64_t now = read_clock(t, wall_time(t));
+    return now > e->aged_from ? now - e->aged_from : 0;
 }
 
 const char *gn_folder_trash_slot(struct gn_folder_store *s, uint64_t serial, const char *path)
@@ -54,91 +60,9 @@ const char *gn_folder_trash_slot(struct gn_folder_store *s, uint64_t serial, con
     return gn_folder_store_join(s, GN_FOLDER_TRASH_DIR, gn_slice_str(name));
 }
 
-/* ---- Entries ---- */
-
-static bool decode(struct gn_folder_store *s, struct entry *e, struct gn_slice value)
-{
-    struct gn_reader r;
-    gn_reader_init(&r, value);
-    e->serial = gn_reader_u64(&r);
-    e->trashed_at = gn_reader_u64(&r);
-    const uint8_t flags = gn_reader_u8(&r);
-    e->removed = (flags & WAS_REMOVED) != 0;
-    e->damaged = (flags & WAS_DAMAGED) != 0;
-    gn_folder_content_read(&r, &e->content);
-    gn_folder_stat_read(&r, &e->stat);
-    e->path = gn_folder_string_read(&r);
-    e->slot = gn_folder_string_read(&r);
-    return gn_folder_store_decoded(s, &r);
-}
-
-static bool load(struct gn_folder_store *s, struct entry *e, uint64_t serial)
-{
-    const struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_TRASH, serial);
-    struct gn_slice value;
-    return gn_folder_store_get(s, &key, &value) && decode(s, e, value);
-}
-
-static struct gn_folder_cursor entries_from(const struct gn_folder_store *s, uint64_t serial)
-{
-    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_TRASH));
-    gn_folder_key_add_number(&c.key, serial);
-    return c;
-}
-
-static bool next_entry(struct gn_folder_store *s, struct gn_folder_cursor *c, struct entry *e)
-{
-    return gn_folder_store_next(s, c) && decode(s, e, c->value);
-}
-
-static struct gn_folder_key roots_prefix(const struct gn_folder_content *content)
-{
-    struct gn_folder_key key = gn_folder_key_root(GN_FOLDER_T_ROOTS, &content->root);
-    const uint8_t place = GN_FOLDER_IN_TRASH;
-    gn_folder_key_add(&key, &place, 1);
-    return key;
-}
-
-static void set_findable(struct gn_folder_store *s, const struct entry *e, bool findable)
-{
-    struct gn_folder_key key = roots_prefix(&e->content);
-    gn_folder_key_add_number(&key, UINT64_MAX - e->serial); /* The newest file sorts first. */
-    if (findable && e->content.kind == GN_FOLDER_FILE && e->content.length > 0)
-        gn_folder_store_put(s, &key, gn_slice_str(e->slot));
-    else
-        (void)gn_folder_store_del(s, &key);
-}
-
-static void save(struct gn_folder_store *s, const struct entry *e)
-{
-    const struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_TRASH, e->serial);
-    struct gn_writer w = gn_folder_store_writer(s, sizeof *e + strlen(e->path) + strlen(e->slot));
-    if (!gn_folder_store_get(s, &key, NULL))
-        s->meta.trash_bytes += e->content.length;
-    gn_writer_u64(&w, e->serial);
-    gn_writer_u64(&w, e->trashed_at);
-    gn_writer_u8(&w, (uint8_t)((e->removed ? WAS_REMOVED : 0) | (e->damaged ? WAS_DAMAGED : 0)));
-    gn_folder_content_write(&w, &e->content);
-    gn_folder_stat_write(&w, &e->stat);
-    gn_folder_string_write(&w, e->path);
-    gn_folder_string_write(&w, e->slot);
-    gn_folder_store_put(s, &key, gn_slice_of(w.data, w.len));
-    set_findable(s, e, true);
-}
-
-static void drop(struct gn_folder_store *s, const struct entry *e)
-{
-    const struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_TRASH, e->serial);
-    if (gn_folder_store_del(s, &key))
-        s->meta.trash_bytes -= e->content.length;
-    if (e->damaged)
-        gn_folder_problems_clear(s, GN_FOLDER_T_REPAIRED, e->path);
-    set_findable(s, e, false);
-}
-
 /* ---- Returning files to the tree ---- */
 
-static enum gn_err move_to(struct gn_folder_trash *t, const struct entry *e, const char *path)
+static enum gn_err move_to(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e, const char *path)
 {
     struct gn_folder_tree *tree = t->local.tree;
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
@@ -151,13 +75,13 @@ static enum gn_err move_to(struct gn_folder_trash *t, const struct entry *e, con
     const enum gn_err err = gn_folder_tree_rename(tree, e->slot, path);
     if (err == GN_OK) {
         gn_folder_dirty_add(t->local.dirty, path, tree->now);
-        drop(tree->store, e);
+        gn_folder_trashed_drop(tree->store, e);
     }
     return err;
 }
 
 /* Moves a file to a conflict name beside `path`. */
-static enum gn_err move_beside(struct gn_folder_trash *t, const struct entry *e, const char *path)
+static enum gn_err move_beside(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e, const char *path)
 {
     const struct gn_folder_conflict conflict = {
         .member = t->local.author->member, .mtime_ns = e->stat.mtime_ns, .counter = e->serial};
@@ -169,26 +93,35 @@ static enum gn_err move_beside(struct gn_folder_trash *t, const struct entry *e,
 }
 
 /* Returns a file that has changed in the trash. An edit survives a removal at its own path. */
-static void give_back(struct gn_folder_trash *t, const struct entry *e)
+static void give_back(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e, bool is_edit)
 {
     struct gn_folder_row row;
     gn_folder_index_load(t->local.index, &row, e->path);
-    if (e->removed && row.base.content.kind == GN_FOLDER_ABSENT && move_to(t, e, e->path) == GN_OK)
+    if (is_edit && e->removed && row.base.content.kind == GN_FOLDER_ABSENT && move_to(t, e, e->path) == GN_OK)
         return;
     if (move_beside(t, e, e->path) != GN_OK)
         (void)move_beside(t, e, gn_folder_path_name(e->path));
 }
 
-/* Returns true if the file is still in the trash with its known content. The file is hashed if its fingerprint has
- * changed, or if `thorough` is true. */
-static bool verify(struct gn_folder_trash *t, struct entry *e, bool thorough)
+/* Handles a file that was changed through another hard link. The bytes belong to that other name. */
+static void disown(struct gn_folder_trash *t, struct gn_folder_trash_entry *e, const struct gn_folder_stat *st)
+{
+    struct gn_folder_tree *tree = t->local.tree;
+    gn_folder_trashed_drop(tree->store, e);
+    if (st->linked && tree->store->error == GN_OK && tree->disk.remove_file(tree->disk.ctx, e->slot) == GN_OK)
+        return;
+    e->content = (struct gn_folder_content){.length = st->size}; /* The trash has the last link now. */
+    gn_folder_trashed_save(tree->store, e);
+}
+
+bool gn_folder_trash_verify(struct gn_folder_trash *t, struct gn_folder_trash_entry *e, bool thorough)
 {
     struct gn_folder_stat st;
     struct gn_folder_root root;
     if (gn_folder_tree_stat(t->local.tree, e->slot, &st) != GN_OK)
         return false;
     if (st.kind == GN_FOLDER_ABSENT) {
-        drop(t->local.store, e);
+        gn_folder_trashed_drop(t->local.store, e);
         return false;
     }
     if (e->content.kind == GN_FOLDER_ABSENT ||
@@ -200,17 +133,34 @@ static bool verify(struct gn_folder_trash *t, struct entry *e, bool thorough)
             return false;
         if (err == GN_OK && memcmp(&root, &e->content.root, sizeof root) == 0) {
             e->stat = st;
-            save(t->local.store, e);
+            e->linked = e->linked || st.linked;
+            gn_folder_trashed_save(t->local.store, e);
             return true;
         }
     } else if (st.kind == GN_FOLDER_SYMLINK && gn_folder_stat_eq_moved(&st, &e->stat)) {
         return true;
     }
+    /* An entry without a fingerprint was changed in the tree, just before it was displaced. */
+    if ((e->linked || st.linked) && e->stat.kind != GN_FOLDER_ABSENT) {
+        disown(t, e, &st);
+        return false;
+    }
     /* Other bytes under the same fingerprint may be damage, so they must not take the file's own name. */
-    e->removed = e->removed && !gn_folder_stat_eq(&st, &e->stat);
+    const bool is_edit = !gn_folder_stat_eq(&st, &e->stat);
     e->stat.mtime_ns = st.mtime_ns;
-    give_back(t, e);
+    give_back(t, e, is_edit);
     return false;
+}
+
+enum gn_err gn_folder_trash_delete(struct gn_folder_trash *t, struct gn_folder_trash_entry *e, bool thorough)
+{
+    struct gn_folder_tree *tree = t->local.tree;
+    if (!gn_folder_trash_verify(t, e, thorough) || tree->store->error != GN_OK)
+        return GN_E_CHANGED;
+    const enum gn_err err = tree->disk.remove_file(tree->disk.ctx, e->slot);
+    if (err == GN_OK)
+        gn_folder_trashed_drop(tree->store, e);
+    return err;
 }
 
 static void start_recent_checks(struct gn_folder_trash *t)
@@ -223,15 +173,18 @@ static void start_recent_checks(struct gn_folder_trash *t)
 void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struct gn_folder_row *row, bool removed)
 {
     struct gn_folder_tree *tree = t->local.tree;
-    struct entry e = {.serial = serial,
-                      .trashed_at = wall_time(t),
-                      .removed = removed,
-                      .content = row->base.content,
-                      .path = row->path,
-                      .slot = gn_folder_trash_slot(tree->store, serial, row->path)};
+    gn_folder_trash_tick(t);
+    struct gn_folder_trash_entry e = {.serial = serial,
+                                      .trashed_at = tree->store->meta.trash_wall,
+                                      .aged_from = tree->store->meta.trash_clock,
+                                      .removed = removed,
+                                      .content = row->base.content,
+                                      .path = row->path,
+                                      .slot = gn_folder_trash_slot(tree->store, serial, row->path)};
     /* A different fingerprint means that the user changed the file just before it was displaced. */
     const bool expected =
         gn_folder_tree_stat(tree, e.slot, &e.stat) == GN_OK && gn_folder_stat_eq_moved(&e.stat, &row->base.stat);
+    e.linked = e.stat.linked;
     if (!expected) {
         e.stat = (struct gn_folder_stat){0};
     } else if (row->base.damaged) {
@@ -240,17 +193,17 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
         gn_folder_problems_set(tree->store, GN_FOLDER_T_REPAIRED,
                                (struct gn_folder_problem){.path = row->path, .reason = GN_FOLDER_REPAIRED});
     }
-    save(tree->store, &e);
+    gn_folder_trashed_save(tree->store, &e);
     if (!expected)
-        (void)verify(t, &e, true);
+        (void)gn_folder_trash_verify(t, &e, true);
     start_recent_checks(t);
 }
 
 /* ---- Moves ---- */
 
 /* New attributes make the scanner read a moved file again, and it would take damage for an edit. */
-static bool can_take(struct gn_folder_trash *t, const struct entry *e, const struct gn_folder_content *content,
-                     bool replaces)
+static bool can_take(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e,
+                     const struct gn_folder_content *content, bool replaces)
 {
     struct gn_folder_root root;
     struct gn_folder_stat st;
@@ -264,14 +217,13 @@ const char *gn_folder_trash_take(struct gn_folder_trash *t, uint64_t *serial, st
                                  const struct gn_folder_content *content, bool replaces)
 {
     struct gn_folder_store *s = t->local.store;
-    struct gn_folder_cursor c = gn_folder_store_cursor(s, roots_prefix(content));
-    struct entry e;
-    for (unsigned i = 0; i < TAKE_TRIES && gn_folder_store_next(s, &c); i++) {
-        if (load(s, &e, UINT64_MAX - gn_load_u64(c.key.b + c.prefix_len)) && e.removed &&
-            age_of(t, &e) < TAKE_WITHIN_S && gn_folder_content_eq(&e.content, content) &&
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_trashed_roots(content));
+    struct gn_folder_trash_entry e;
+    for (unsigned i = 0; i < TAKE_TRIES && gn_folder_trashed_next_older(s, &c, &e); i++) {
+        if (e.removed && gn_folder_trash_age(t, &e) < TAKE_WITHIN_S && gn_folder_content_eq(&e.content, content) &&
             gn_folder_tree_stat(t->local.tree, e.slot, st) == GN_OK && gn_folder_stat_eq(st, &e.stat) &&
             can_take(t, &e, content, replaces)) {
-            set_findable(s, &e, false);
+            gn_folder_trashed_set_findable(s, &e, false);
             *serial = e.serial;
             return e.slot;
         }
@@ -281,13 +233,13 @@ const char *gn_folder_trash_take(struct gn_folder_trash *t, uint64_t *serial, st
 
 void gn_folder_trash_finish_take(struct gn_folder_trash *t, uint64_t serial, bool taken)
 {
-    struct entry e;
-    if (!load(t->local.store, &e, serial))
+    struct gn_folder_trash_entry e;
+    if (!gn_folder_trashed_load(t->local.store, &e, serial))
         return;
     if (taken)
-        drop(t->local.store, &e);
+        gn_folder_trashed_drop(t->local.store, &e);
     else
-        set_findable(t->local.store, &e, true);
+        gn_folder_trashed_set_findable(t->local.store, &e, true);
 }
 
 /* ---- Maintenance ---- */
@@ -295,7 +247,7 @@ void gn_folder_trash_finish_take(struct gn_folder_trash *t, uint64_t serial, boo
 static void recover_file(struct gn_folder_trash *t, const char *name)
 {
     struct gn_folder_store *s = t->local.store;
-    struct entry known, e = {.trashed_at = wall_time(t)};
+    struct gn_folder_trash_entry known, e = {.trashed_at = s->meta.trash_wall, .aged_from = s->meta.trash_clock};
     uint8_t number[8];
     size_t len = 0;
     if (strlen(name) <= SERIAL_DIGITS + 1U || !gn_folder_path_ok(gn_slice_str(name + SERIAL_DIGITS + 1U)) ||
@@ -304,11 +256,19 @@ static void recover_file(struct gn_folder_trash *t, const char *name)
     e.serial = gn_load_u64(number);
     e.path = name + SERIAL_DIGITS + 1U;
     e.slot = gn_folder_store_join(s, GN_FOLDER_TRASH_DIR, gn_slice_str(name));
-    if (load(s, &known, e.serial) || gn_folder_tree_stat(t->local.tree, e.slot, &e.stat) != GN_OK)
+    if (gn_folder_trashed_load(s, &known, e.serial) || gn_folder_tree_stat(t->local.tree, e.slot, &e.stat) != GN_OK)
         return;
     e.content.length = e.stat.size;
     s->meta.trash_serial = e.serial > s->meta.trash_serial ? e.serial : s->meta.trash_serial;
-    save(s, &e);
+    gn_folder_trashed_save(s, &e);
+}
+
+/* Format 1 has no clock, so the clock continues from the newest file. */
+static void start_clock(struct gn_folder_store *s)
+{
+    struct gn_folder_trash_entry e;
+    for (struct gn_folder_cursor c = gn_folder_trashed_from(s, 0); gn_folder_trashed_next(s, &c, &e);)
+        s->meta.trash_clock = s->meta.trash_wall = e.trashed_at;
 }
 
 void gn_folder_trash_recover(struct gn_folder_trash *t)
@@ -316,7 +276,11 @@ void gn_folder_trash_recover(struct gn_folder_trash *t)
     struct gn_folder_store *s = t->local.store;
     struct gn_buffer names = {0};
     size_t count = 0;
+    if (s->meta.trash_clock == 0)
+        start_clock(s);
     (void)gn_folder_tree_list(t->local.tree, GN_FOLDER_TRASH_DIR, &names, &count);
+    if (count > 0)
+        gn_folder_trash_tick(t);
     const char *name = (const char *)gn_buffer_slice(&names).data;
     const size_t mark = s->scratch_used;
     for (size_t i = 0; i < count; i++, name += strlen(name) + 1U) {
@@ -326,48 +290,25 @@ void gn_folder_trash_recover(struct gn_folder_trash *t)
     gn_buffer_fini(&names, s->alloc);
     if (count > 0)
         start_recent_checks(t);
-    t->sweep_due = 0;
-    t->sweep_next = 0;
-}
-
-static void sweep(struct gn_folder_trash *t)
-{
-    struct gn_folder_store *s = t->local.store;
-    struct gn_folder_tree *tree = t->local.tree;
-    struct gn_folder_cursor c = entries_from(s, t->sweep_next);
-    struct entry e;
-    for (size_t i = 0; next_entry(s, &c, &e); i++) {
-        if (i >= GN_FOLDER_STEP_PATHS || tree->bytes_read >= GN_FOLDER_STEP_BYTES) {
-            t->sweep_next = e.serial;
-            return;
-        }
-        const bool expired = age_of(t, &e) >= (s->meta.trash_bytes > t->bytes_max ? DAY_S : KEEP_S);
-        if (verify(t, &e, expired) && expired && s->error == GN_OK &&
-            tree->disk.remove_file(tree->disk.ctx, e.slot) == GN_OK)
-            drop(s, &e);
-    }
-    t->sweep_next = 0;
-    t->sweep_due = tree->now + GN_MINUTES(60);
 }
 
 gn_time_us gn_folder_trash_deadline(const struct gn_folder_trash *t)
 {
-    return gn_time_min(t->sweep_due, t->recent_due < t->recent_until ? t->recent_due : GN_TIME_NEVER);
+    return t->recent_due < t->recent_until ? t->recent_due : GN_TIME_NEVER;
 }
 
 void gn_folder_trash_step(struct gn_folder_trash *t)
 {
     struct gn_folder_store *s = t->local.store;
     const gn_time_us now = t->local.tree->now;
-    if (now >= t->sweep_due)
-        sweep(t);
+
     if (now < t->recent_due || t->recent_due >= t->recent_until)
         return;
-    struct entry e;
+    struct gn_folder_trash_entry e;
     struct gn_folder_cursor c =
-        entries_from(s, s->meta.trash_serial > RECENT_FILES ? s->meta.trash_serial - RECENT_FILES : 0);
-    while (next_entry(s, &c, &e))
-        (void)verify(t, &e, false);
+        gn_folder_trashed_from(s, s->meta.trash_serial > RECENT_FILES ? s->meta.trash_serial - RECENT_FILES : 0);
+    while (gn_folder_trashed_next(s, &c, &e))
+        (void)gn_folder_trash_verify(t, &e, false);
     t->recent_due = now + RECENT_INTERVAL;
 }
 
@@ -377,9 +318,9 @@ enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path,
 {
     struct gn_folder_store *s = t->local.store;
     struct gn_buffer serials = {0};
-    struct entry e;
-    struct gn_folder_cursor c = entries_from(s, 0);
-    while (next_entry(s, &c, &e)) {
+    struct gn_folder_trash_entry e;
+    struct gn_folder_cursor c = gn_folder_trashed_from(s, 0);
+    while (gn_folder_trashed_next(s, &c, &e)) {
         if (e.damaged ? strcmp(e.path, path) == 0 : gn_folder_path_within(e.path, path))
             gn_folder_store_append(s, &serials, &c.key.b[1], 8);
     }
@@ -388,8 +329,10 @@ enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path,
     for (size_t at = serials.len; at > 0 && !done; at -= 8U) {
         struct gn_folder_stat st;
         gn_folder_store_release(s, c.mark);
-        if (!load(s, &e, gn_load_u64(gn_buffer_slice(&serials).data + at - 8U)))
+        if (!gn_folder_trashed_load(s, &e, gn_load_u64(gn_buffer_slice(&serials).data + at - 8U)))
             break;
+        if (e.linked && !gn_folder_trash_verify(t, &e, false))
+            continue;
         const bool named = strcmp(e.path, path) == 0;
         enum gn_err err = move_to(t, &e, e.path);
         if (err == GN_E_EXISTS && named && gn_folder_tree_stat(t->local.tree, path, &st) == GN_OK &&
@@ -404,12 +347,42 @@ enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path,
     return failure == GN_E_NOT_FOUND && *count > 0 ? GN_OK : failure;
 }
 
-void gn_folder_trash_list(struct gn_folder_store *s, size_t max, gn_folder_trashed_fn fn, void *data)
+static bool matches(const struct gn_folder_trash *t, const struct gn_folder_trash_entry *e,
+                    struct gn_folder_trash_filter filter)
 {
-    struct entry e;
-    uint64_t left = gn_folder_store_count(s, GN_FOLDER_T_TRASH);
-    for (struct gn_folder_cursor c = entries_from(s, 0); next_entry(s, &c, &e); left--) {
-        if (left <= max)
-            fn(data, &(struct gn_folder_trashed){.path = e.path, .size = e.content.length, .trashed_at = e.trashed_at});
+    return gn_folder_path_within(e->path, filter.path) &&
+           (filter.older_than_s == 0 || gn_folder_trash_age(t, e) >= filter.older_than_s);
+}
+
+uint64_t gn_folder_trash_list(struct gn_folder_trash *t, struct gn_folder_trash_filter filter, size_t max,
+                              gn_folder_trashed_fn fn, void *data)
+{
+    struct gn_folder_store *s = t->local.store;
+    struct gn_folder_trash_entry e;
+    uint64_t total = 0;
+    for (struct gn_folder_cursor c = gn_folder_trashed_from(s, 0); gn_folder_trashed_next(s, &c, &e);)
+        total += matches(t, &e, filter) ? 1U : 0U;
+    uint64_t left = total;
+    for (struct gn_folder_cursor c = gn_folder_trashed_from(s, 0); left > 0 && gn_folder_trashed_next(s, &c, &e);) {
+        if (matches(t, &e, filter) && left-- <= max)
+            fn(data, &(struct gn_folder_trashed){
+                         .path = e.path, .size = e.content.length, .trashed_at = e.trashed_at, .damaged = e.damaged});
     }
+    return total;
+}
+
+enum gn_err gn_folder_trash_empty(struct gn_folder_trash *t, struct gn_folder_trash_filter filter, uint64_t *count)
+{
+    struct gn_folder_store *s = t->local.store;
+    struct gn_folder_trash_entry e;
+    enum gn_err failure = GN_OK;
+    for (struct gn_folder_cursor c = gn_folder_trashed_from(s, 0); gn_folder_trashed_next(s, &c, &e);) {
+        if (!matches(t, &e, filter))
+            continue;
+        const enum gn_err err = gn_folder_trash_delete(t, &e, false);
+        *count += err == GN_OK ? 1U : 0U;
+        if (err != GN_OK && gn_folder_trashed_load(s, &e, e.serial))
+            failure = err;
+    }
+    return failure;
 }

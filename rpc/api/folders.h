@@ -32,6 +32,10 @@ struct gn_api_folder_check {
     uint64_t files, bytes, damaged, unreadable;
 };
 
+struct gn_api_folder_settings {
+    uint64_t trash_age_s, trash_size;
+};
+
 struct gn_api_folder {
     struct gn_id id;
     const char *path;
@@ -48,6 +52,7 @@ struct gn_api_folder {
     uint64_t damaged;       /* Files that are damaged and not repaired yet. */
     struct gn_api_folder_check check;
     uint64_t trash_files, trash_bytes;
+    struct gn_api_folder_settings settings;
     uint64_t received_bytes, sent_bytes; /* Content transferred since the node started. */
     uint64_t problems_total;
     const struct gn_api_folder_problem *problems;
@@ -77,6 +82,14 @@ struct gn_api_folder_control {
     enum gn_api_folder_action action;
 };
 
+#define GN_API_FOLDER_UNCHANGED UINT64_MAX
+
+/* Each number is a new value, 0 for the default, or GN_API_FOLDER_UNCHANGED. */
+struct gn_api_folder_set {
+    struct gn_id folder;
+    uint64_t trash_age_s, trash_size;
+};
+
 struct gn_api_folder_invite {
     struct gn_id folder;
     bool write;
@@ -95,14 +108,23 @@ struct gn_api_folder_restore {
      * wait for confirmation, so that the files are downloaded again. */
     const char *path;
 };
-struct gn_api_folder_restored {
+struct gn_api_folder_count {
     uint64_t files;
+};
+
+/* Selects files in the trash. */
+struct gn_api_folder_filter {
+    struct gn_id folder;
+    struct gn_slice
+        path; /* The former path of a file or directory, relative to the folder's root. Empty selects all. */
+    uint64_t older_than_s;
 };
 
 struct gn_api_folder_trashed {
     const char *path; /* The former path of the file, relative to the folder's root. */
     uint64_t size;
     gn_wall_s trashed_at;
+    bool damaged;
 };
 struct gn_api_folder_trash {
     const struct gn_api_folder_trashed *items;

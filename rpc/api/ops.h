@@ -142,8 +142,10 @@
     REQUEST(folder_add, struct gn_api_folder_add, struct gn_api_folder) \
     REQUEST(folder_status, struct gn_id, struct gn_api_folder) \
     REQUEST(folder_control, struct gn_api_folder_control, struct gn_api_folder) \
-    REQUEST(folder_restore, struct gn_api_folder_restore, struct gn_api_folder_restored) \
-    REQUEST(folder_trash, struct gn_id, struct gn_api_folder_trash) \
+    REQUEST(folder_restore, struct gn_api_folder_restore, struct gn_api_folder_count) \
+    REQUEST(folder_set, struct gn_api_folder_set, struct gn_api_folder) \
+    REQUEST(folder_trash, struct gn_api_folder_filter, struct gn_api_folder_trash) \
+    REQUEST(folder_empty_trash, struct gn_api_folder_filter, struct gn_api_folder_count) \
     REQUEST(folder_invite, struct gn_api_folder_invite, struct gn_api_ticket) \
     REQUEST(folder_writers, struct gn_id, struct gn_api_writers) \
     REQUEST(folder_revoke, struct gn_api_folder_revoke, struct gn_api_space_revoked) \

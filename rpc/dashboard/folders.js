@@ -31,6 +31,18 @@ function inviteForm(folder) {
   }) }, h("div", { class: "invite" }, field("Invite a member", right), whom, button), h("div", { role: "status" }, result));
 }
 
+function settingsForm(folder, refresh) {
+  const GIB = 2 ** 30, DAY_S = 86400;
+  const number = (value) => h("input", { type: "number", min: "1e-9", step: "any", required: true, value: String(value) });
+  const days = number(folder.settings.trash_age_s / DAY_S), size = number(folder.settings.trash_size / GIB);
+  const button = h("button", {}, "Save the settings");
+  return h("form", { onsubmit: act(button, async () => {
+    await api.ask("POST", `/v1/folders/${folder.id}/settings`, { trash_age_s: Math.round(days.value * DAY_S), trash_size: Math.round(size.value * GIB) });
+    toast("The settings are saved.");
+    await refresh();
+  }) }, h("div", { class: "invite" }, field("Days in the trash", days), field("Size of the trash in GiB", size), button));
+}
+
 // Creates the buttons that control a folder. Each button is shown only in the states in which it applies.
 function controls(id, current, refresh) {
   const control = (label, applies, method, path, question) => {
@@ -47,6 +59,8 @@ function controls(id, current, refresh) {
     control("Use the current directory", (f) => f.state === "missing", "POST", "/confirm",
       (f) => `Sync the directory that is now at ${f.path}? Its files will be merged with those of the other members.`),
     control("Check for damage", (f) => !["paused", "missing"].includes(f.state) && f.check.state !== "running", "POST", "/check"),
+    control("Empty the trash", (f) => f.trash_files > 0 && !["paused", "missing"].includes(f.state), "DELETE", "/trash",
+      (f) => `Permanently delete ${count(f.trash_files, "file")} from the trash?`),
     control("Pause", (f) => f.state !== "paused", "POST", "/pause"),
     control("Resume", (f) => f.state === "paused", "POST", "/resume"),
     control("Stop syncing", () => true, "DELETE", "", (f) => `Stop syncing ${f.path}? The files stay on the disk.`
@@ -80,7 +94,7 @@ function details(folder, refresh) {
   const element = h("section", { class: "space", "aria-label": "The folder" }, h("h2", { class: "long" }, nameOf(folder)),
     h("div", {}, detail, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element)))),
     h("div", { class: "buttons" }, buttons.map((b) => b.button)), problemList,
-    h("div", {}, h("h2", {}, "Members"), members.element, alone), inviteForm(folder));
+    h("div", {}, h("h2", {}, "Members"), members.element, alone), inviteForm(folder), settingsForm(folder, refresh));
   function update(newer) {
     folder = newer;
     text(detail, sentence(folder.detail ?? stateOf(folder)[1]));

@@ -14,13 +14,15 @@ static GN_JSON_TABLE(member_json, struct gn_api_folder_member, NULL, GN_FIELD(id
 
 static GN_JSON_TABLE(check_json, struct gn_api_folder_check, NULL, GN_FIELD(state, .choices = "none|running|done"),
                      GN_FIELD(files), GN_FIELD(bytes), GN_FIELD(damaged), GN_FIELD(unreadable));
+static GN_JSON_TABLE(settings_json, struct gn_api_folder_settings, NULL, GN_FIELD(trash_age_s), GN_FIELD(trash_size));
 static GN_JSON_TABLE(folder_json, struct gn_api_folder, "Folder", GN_FIELD(id),
                      GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(role, .choices = "owner|writer|reader"),
                      GN_FIELD(state, .choices = GN_API_FOLDER_STATES), GN_FIELD(detail, GN_NULL_IF_ZERO),
                      GN_FIELD(warning, GN_NULLABLE), GN_FIELD(blocked_by, GN_NULL_IF_ZERO), GN_FIELD(files),
                      GN_FIELD(bytes), GN_FIELD(pending), GN_FIELD(pending_bytes), GN_FIELD(held), GN_FIELD(damaged),
                      GN_FIELD_OBJECT("check", check, check_json), GN_FIELD(trash_files), GN_FIELD(trash_bytes),
-                     GN_FIELD(received_bytes), GN_FIELD(sent_bytes), GN_FIELD(problems_total),
+                     GN_FIELD_OBJECT("settings", settings, settings_json), GN_FIELD(received_bytes),
+                     GN_FIELD(sent_bytes), GN_FIELD(problems_total),
                      GN_FIELD_LIST("problems", problems, problems_len, problem_json),
                      GN_FIELD_LIST("members", members, members_len, member_json));
 
@@ -98,7 +100,7 @@ struct restore_request {
 static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL));
 
-static GN_JSON_TABLE(restored_json, struct gn_api_folder_restored, NULL, GN_FIELD(files));
+static GN_JSON_TABLE(count_json, struct gn_api_folder_count, NULL, GN_FIELD(files));
 
 static void begin_restore(struct gn_rpc_task *t, void *request)
 {
@@ -118,9 +120,16 @@ static void begin_restore(struct gn_rpc_task *t, void *request)
 }
 
 static GN_JSON_TABLE(trashed_json, struct gn_api_folder_trashed, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
-                     GN_FIELD(size), GN_FIELD(trashed_at));
+                     GN_FIELD(size), GN_FIELD(trashed_at), GN_FIELD(damaged));
 static GN_JSON_TABLE(trash_json, struct gn_api_folder_trash, NULL, GN_FIELD_LIST("files", items, len, trashed_json),
                      GN_FIELD(more));
+
+static GN_JSON_TABLE(filter_json, struct gn_api_folder_filter, NULL, GN_FIELD(folder, GN_IN_PATH),
+                     GN_FIELD(path, GN_IN_QUERY, .max = GN_RPC_PATH_MAX - 1U),
+                     GN_FIELD_AS("older_than", older_than_s, GN_IN_QUERY));
+static GN_JSON_TABLE(set_json, struct gn_api_folder_set, NULL, GN_FIELD(folder, GN_IN_PATH),
+                     GN_FIELD(trash_age_s, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
+                     GN_FIELD(trash_size, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED));
 
 #define CONTROL(function) \
     .op = GN_RPC_OP(folder_control), .request = folder_id_json, .response = folder_json, .begin = (function)
@@ -144,9 +153,13 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
     {GN_HTTP_POST, "/v1/folders/{folder}/confirm", "Send the held deletions, or accept a replaced directory",
      CONTROL(begin_confirm)},
     {GN_HTTP_POST, "/v1/folders/{folder}/restore", "Bring files back from the trash, or cancel the held deletions",
-     .op = GN_RPC_OP(folder_restore), .request = restore_json, .response = restored_json, .begin = begin_restore},
+     .op = GN_RPC_OP(folder_restore), .request = restore_json, .response = count_json, .begin = begin_restore},
     {GN_HTTP_GET, "/v1/folders/{folder}/trash", "List the files in a folder's trash",
-     GN_RPC_PLAIN(folder_trash, folder_id_json, trash_json)},
+     GN_RPC_PLAIN(folder_trash, filter_json, trash_json)},
+    {GN_HTTP_DELETE, "/v1/folders/{folder}/trash", "Delete files from a folder's trash",
+     GN_RPC_PLAIN(folder_empty_trash, filter_json, count_json)},
+    {GN_HTTP_POST, "/v1/folders/{folder}/settings", "Change the settings of a folder on this node",
+     GN_RPC_PLAIN(folder_set, set_json, folder_json)},
     {GN_HTTP_POST, "/v1/folders/{folder}/tickets",
      "Create a ticket that lets another node join a folder. Anyone who has the ticket can read all files",
      GN_RPC_PLAIN(folder_invite, invite_json, ticket_json), .status = 201},

@@ -276,6 +276,23 @@ static enum gn_err disk_attach(void *ctx, int64_t *granularity_ns)
     return start(ctx, "attach", "", &p);
 }
 
+static void add_size(void *data, const char *path, const struct gn_fdisk_inode *inode)
+{
+    *(uint64_t *)data += strcmp(path, GN_FOLDER_MARKER) == 0 ? 0 : inode->stat.size;
+}
+
+static enum gn_err disk_space(void *ctx, uint64_t *free_bytes, uint64_t *total_bytes)
+{
+    const struct gn_fdisk *d = ctx;
+    uint64_t used = 0;
+    if (d->quirks.capacity == 0)
+        return GN_E_UNSUPPORTED;
+    gn_fdisk_walk(d, "", true, add_size, &used);
+    *total_bytes = d->quirks.capacity;
+    *free_bytes = used < *total_bytes ? *total_bytes - used : 0;
+    return GN_OK;
+}
+
 static enum gn_err disk_stat(void *ctx, const char *path, struct gn_folder_stat *out)
 {
     struct place p;
@@ -484,6 +501,7 @@ struct gn_folder_disk gn_fdisk_interface(struct gn_fdisk *d)
     return (struct gn_folder_disk){.ctx = d,
                                    .attach = disk_attach,
                                    .clock_ns = disk_clock,
+                                   .space = disk_space,
                                    .stat = disk_stat,
                                    .list = disk_list,
                                    .watch = disk_watch,

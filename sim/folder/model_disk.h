@@ -27,7 +27,8 @@ struct gn_fdisk_quirks {
     bool lacks_exchange;
     bool lacks_attributes; /* Setting the mode or the mtime has no effect. */
     bool reuses_inodes;
-    char forbidden; /* A character that no name may contain, or 0. */
+    uint64_t capacity; /* The size that the disk reports, or 0 if it reports none. Writes do not fail because of it. */
+    char forbidden;    /* A character that no name may contain, or 0. */
 };
 
 /* Changes that leave timestamps alone. */

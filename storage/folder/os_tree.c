@@ -60,6 +60,7 @@ static int stat_name(const struct gn_os_tree *t, struct stat *out, bool *is_moun
         *out = (struct stat){.st_dev = makedev(x.stx_dev_major, x.stx_dev_minor),
                              .st_ino = x.stx_ino,
                              .st_mode = x.stx_mode,
+                             .st_nlink = x.stx_nlink,
                              .st_size = (off_t)x.stx_size,
                              .st_mtim = {.tv_sec = (time_t)x.stx_mtime.tv_sec, .tv_nsec = (long)x.stx_mtime.tv_nsec},
                              .st_ctim = {.tv_sec = (time_t)x.stx_ctime.tv_sec, .tv_nsec = (long)x.stx_ctime.tv_nsec}};

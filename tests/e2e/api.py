@@ -196,9 +196,11 @@ def ask_about_folders(api):
     check(api.ask("GET", "/v1/folders/{folder}/writers", folder=folder)["writers"], "the writer is not listed")
     api.ask("DELETE", "/v1/folders/{folder}/writers/{writer}", query="?force=1", folder=folder, writer="laptop")
     api.ask("GET", "/v1/folders/{folder}/trash", folder=folder)
+    api.ask("DELETE", "/v1/folders/{folder}/trash", query="?path=a&older_than=1", folder=folder)
     api.ask("POST", "/v1/folders/{folder}/restore", {"path": "nothing"}, folder=folder)
     for action in ("confirm", "pause", "resume"):
         api.ask("POST", "/v1/folders/{folder}/" + action, folder=folder)
+    api.ask("POST", "/v1/folders/{folder}/settings", {"trash_age_s": 7200}, folder=folder)
     check(api.ask("GET", "/v1/folders")["folders"][0]["path"] == root, "the folder is not listed")
     api.ask("DELETE", "/v1/folders/{folder}", folder=folder)
 

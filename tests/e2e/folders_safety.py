@@ -105,6 +105,60 @@ def the_refusal_of_an_ignore_file_names_the_file_and_the_limit():
         swarm.drain()
 
 
+def the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        original = pathlib.Path(swarm.dir, "original")
+        original.write_text("public")
+        os.link(original, a.root / "offer")
+        (a.root / "d").mkdir()
+        (a.root / "d/x").write_text("x")
+        b.reach("synced")
+        settle(a, b)
+        (b.root / "offer").unlink()
+        (b.root / "d/x").unlink()
+        settle(b, a)
+        wait_for("the copy", lambda: original.stat().st_nlink == 1)
+        original.write_text("secret")
+        check(len(a.folder("trash").splitlines()) == 2 and a.folder("trash", "d").endswith("d/x"), "the filter by path")
+        check(a.folder("trash", "--older-than", "1h", "--empty", "--json") == '{"files":0}', "the filter by age")
+        check(a.folder("trash", "d", "--empty", "--json") == '{"files":1}', "emptying a directory")
+        for setting in "trash-age=5s", "trash-age", "trash=1h", "trash-size=0":
+            check("expected" in a.folder("set", setting, code=2), setting)
+        a.folder("set", "trash-age=7d", "trash-size=1GiB")
+        a.node.stop()
+        a.node.start().wait_ready()
+        check(json.loads(a.folder("set", "trash-size=default", "--json")) == {"trash_age_s": 604800, "trash_size": 10 << 30}, "the settings")
+        a.reach("synced")
+        a.folder("restore", "offer")
+        check(settle(a, b)["offer"][0] == b"public", "the restored link")
+        swarm.drain()
+
+
+def a_download_takes_the_space_of_the_trash_only_if_it_then_fits():
+    if "GN_DISKS_WRAPPED" not in os.environ:
+        return "SKIPPED: mounting needs root"
+    with Swarm() as swarm:
+        mount = pathlib.Path(swarm.dir, "n1-files")
+        mount.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", mount], check=True)
+        try:
+            a, b = start(swarm, "write")
+            (a.root / "old").write_bytes(os.urandom(600_000))
+            b.reach("synced")
+            settle(a, b)
+            (a.root / "old").unlink()
+            (a.root / "huge").write_bytes(os.urandom(2_000_000))
+            wait_for("the full disk", lambda: "disk is full" in (a.status()["detail"] or ""))
+            check(b.status()["trash_files"] == 1, "a file that cannot fit has emptied the trash")
+            (a.root / "huge").unlink()
+            (a.root / "new").write_bytes(os.urandom(600_000))
+            check(list(settle(a, b)) == ["new"], "the new file")
+            swarm.drain()
+        finally:
+            subprocess.run(["umount", "--lazy", mount], check=False)
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
@@ -112,6 +166,8 @@ if __name__ == "__main__":
         check_repairs_a_bad_sector,
         received_files_keep_local_permissions_and_follow_their_directory,
         the_refusal_of_an_ignore_file_names_the_file_and_the_limit,
+        the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was,
+        a_download_takes_the_space_of_the_trash_only_if_it_then_fits,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])

@@ -1120,6 +1120,66 @@ TEST(the_trash_keeps_files_for_30_days_or_for_one_day_when_it_is_full)
     assert_int_equal(status(b).trash_files + status(c).trash_files, 0);
 }
 
+TEST(a_start_with_a_wrong_clock_does_not_age_the_trash)
+{
+    put(a, "x", "1");
+    settle();
+    rm(a, "x");
+    settle();
+    for (unsigned i = 0; i < 4U; i++) {
+        b->disk.clock_offset_ns = i == 0 ? 60 * DAY_NS : i == 2 ? -9000 * DAY_NS : 0;
+        restart(b);
+        run(GN_MINUTES(120));
+    }
+    assert_int_equal(status(b).trash_files, 1);
+    pass_days(30);
+    assert_int_equal(status(b).trash_files, 0);
+}
+
+static void find_text(void *data, const char *path, const struct gn_fdisk_inode *inode)
+{
+    const char **text = data;
+    (void)path;
+    *text = *text && strcmp(inode->data, *text) == 0 ? NULL : *text;
+}
+
+static bool trash_has(const struct gn_fmember *m, const char *text)
+{
+    gn_fdisk_walk(&m->disk, GN_FOLDER_TRASH_DIR, true, find_text, (void *)&text);
+    return !text;
+}
+
+TEST(frequent_versions_are_thinned_out_but_the_first_and_the_last_stay)
+{
+    char text[8];
+    for (unsigned i = 0; i <= 60U; i++) {
+        (void)snprintf(text, sizeof text, "%u", i);
+        put(a, "x", text);
+        run(GN_SECONDS(1));
+    }
+    settle();
+    assert_in_range(status(b).trash_files, 33, 34);
+    assert_true(trash_has(b, "0") && trash_has(b, "59") && !trash_has(b, "1"));
+}
+
+TEST(a_nearly_full_disk_loses_old_versions_before_deleted_files)
+{
+    put(a, "deleted", "0123456789");
+    put(a, "edited", "abcdefghij");
+    settle();
+    rm(a, "deleted");
+    put(a, "edited", "ABCDEFGHIJ");
+    settle();
+    b->disk.quirks.capacity = 31;
+    run(GN_MINUTES(11));
+    assert_true(trash_has(b, "0123456789") && !trash_has(b, "abcdefghij"));
+    b->disk.quirks.capacity = 20;
+    run(GN_MINUTES(11));
+    assert_true(trash_has(b, "0123456789"));
+    pass_days(1);
+    assert_int_equal(status(b).trash_files, 0);
+}
+
 TEST(deleted_and_replaced_files_can_be_restored)
 {
     uint64_t count = 0;
@@ -1332,6 +1392,9 @@ int main(void)
         CASE(a_join_waits_for_rules_that_no_member_can_deliver_yet),
         CASE(patterns_and_rule_files_without_effect_are_listed),
         CASE(creating_and_removing_a_tree_costs_no_more_than_its_size_and_depth_demand),
+        CASE(a_start_with_a_wrong_clock_does_not_age_the_trash),
+        CASE(frequent_versions_are_thinned_out_but_the_first_and_the_last_stay),
+        CASE(a_nearly_full_disk_loses_old_versions_before_deleted_files),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };
