@@ -293,6 +293,40 @@ static void plan_change(struct round *r, struct gn_folder_row *row, const struct
     }
 }
 
+/* While deletions are held, creates the missing directories above a path that another member has added or changed. The
+ * scanner then finds them again, and queues their entries. */
+static void revive_parents(struct round *r, const char *path)
+{
+    struct gn_folder_tree *tree = r->local.tree;
+    for (const char *slash = strchr(path, '/'); slash && tree->store->error == GN_OK; slash = strchr(slash + 1, '/')) {
+        struct gn_folder_row dir;
+        gn_folder_index_load(r->local.index, &dir,
+                             gn_folder_store_string(tree->store, gn_slice_of(path, (size_t)(slash - path))));
+        if (dir.base.content.kind != GN_FOLDER_DIR)
+            return;
+        if (!dir.base.missing)
+            continue;
+        const enum gn_err err =
+            tree->disk.make_dir(tree->disk.ctx, dir.path, gn_folder_plan_local_mode(&dir.base, dir.base.content.mode));
+        if (err != GN_OK && err != GN_E_EXISTS) {
+            gn_folder_intents_fail(r->intents, path, err);
+            return;
+        }
+        gn_folder_dirty_add(r->local.dirty, dir.path, tree->now);
+    }
+}
+
+/* An edit survives a deletion, so a held deletion of the same file is dropped. */
+static void revive(struct round *r, struct gn_folder_row *row)
+{
+    uint64_t *held = &r->local.store->meta.held;
+    if (*held == 0) /* The removal is about to be published, which queues the path again. */
+        return;
+    (*held)--;
+    row->base = (struct gn_folder_base){0};
+    gn_folder_index_save(r->local.index, row);
+}
+
 static void plan_path(struct round *r, const char *path)
 {
     struct gn_folder_index *x = r->local.index;
@@ -306,10 +340,17 @@ static void plan_path(struct round *r, const char *path)
     gn_folder_index_load(x, &row, path);
     const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, &row);
     const enum gn_folder_kind kind = row.base.content.kind != GN_FOLDER_ABSENT ? row.base.content.kind : plan.goal.kind;
-    /* A path without a parent is queued again when the parent gets its base. */
-    if (plan.action == GN_FOLDER_DO_NOTHING || gn_folder_rules_ignore(r->local.rules, path, kind) ||
-        !gn_folder_index_has_parent(x, path))
+    if (plan.action == GN_FOLDER_DO_NOTHING || gn_folder_rules_ignore(r->local.rules, path, kind))
         return;
+    if (plan.action == GN_FOLDER_DO_REVIVE) {
+        revive(r, &row);
+        return;
+    }
+    if (!gn_folder_index_has_parent(x, path)) { /* The path is queued again when the parent gets its base. */
+        if (x->store->meta.held > 0 && plan.action == GN_FOLDER_DO_INSTALL)
+            revive_parents(r, path);
+        return;
+    }
     if (plan.action != GN_FOLDER_DO_REMOVE && !gn_folder_intents_check_disk(r->intents, &row))
         return;
     if (plan.action == GN_FOLDER_DO_KEEP_DIR) {

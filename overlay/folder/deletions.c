@@ -1,6 +1,8 @@
 /* overlay/folder/deletions.c - publishes the removal of missing paths, or holds it until the user decides. */
 #include "overlay/folder/deletions.h"
 
+#include <string.h>
+
 /* A long "rm -r" spans several scans. Its deletions are counted together, if they keep arriving within BURST_PAUSE. */
 #define BURST_FILES 20U
 #define BURST_PAUSE GN_MS(500)
@@ -57,18 +59,44 @@ static bool was_moved(struct gn_folder_deletions *d, const struct gn_folder_row 
            gn_folder_content_eq(&other.base.content, &row->base.content);
 }
 
-/* Publishes the removals of moved files, and returns the number of other missing files. */
-static uint64_t publish_moves(struct gn_folder_deletions *d)
+/* Returns true for a loose object, such as ".git/objects/ab/cdef", of a repository that still has packs. */
+static bool was_packed(struct gn_folder_deletions *d, const char *path)
+{
+    static const char objects[] = ".git/objects/";
+    const char *at = strstr(path, objects), *rest = at ? at + strlen(objects) : "";
+    struct gn_folder_row packs;
+    if (strspn(rest, "0123456789abcdef") != 2U || rest[2] != '/')
+        return false;
+    const char *dir = gn_folder_store_string(d->local.store, gn_slice_of(path, (size_t)(rest - path) - 1U));
+    gn_folder_index_load(d->local.index, &packs, gn_folder_store_join(d->local.store, dir, gn_slice_str("pack")));
+    return gn_folder_base_is_dir(&packs.base) && packs.live_children > 0;
+}
+
+/* Queues the changes of other members that the missing paths have held up. */
+static void review_missing(struct gn_folder_deletions *d)
+{
+    struct gn_folder_row row;
+    for (struct gn_folder_cursor c = missing_paths(d); next_row(d, &c, &row);) {
+        if (row.base.content.kind == GN_FOLDER_DIR)
+            gn_folder_index_review_children(d->local.index, row.path);
+        gn_folder_index_review(d->local.index, &row);
+    }
+}
+
+/* Publishes the removals of moved files. Returns the number of other missing files, of which `*packed` were packed. */
+static uint64_t publish_moves(struct gn_folder_deletions *d, uint64_t *packed)
 {
     struct gn_folder_row row;
     uint64_t deleted = 0;
     for (struct gn_folder_cursor c = missing_paths(d); next_row(d, &c, &row);) {
         if (row.base.content.kind == GN_FOLDER_DIR)
             continue;
-        if (was_moved(d, &row))
+        if (was_moved(d, &row)) {
             publish(d, &row);
-        else
-            deleted++;
+            continue;
+        }
+        deleted++;
+        *packed += was_packed(d, row.path) ? 1U : 0U;
     }
     return deleted;
 }
@@ -82,10 +110,14 @@ void gn_folder_deletions_review(struct gn_folder_deletions *d, bool found_more, 
         d->since = now;
         d->files_before = files_before;
     }
-    const uint64_t deleted = d->local.author->writable ? publish_moves(d) : 0;
+    uint64_t packed = 0;
+    const uint64_t deleted = d->local.author->writable ? publish_moves(d, &packed) : 0, lost = deleted - packed;
     const uint64_t files = meta->files < d->files_before ? meta->files : d->files_before;
-    const bool more_expected = deleted >= BURST_FILES || (deleted > 0 && gn_map_len(&d->local.dirty->paths) > 0);
-    if (deleted > GN_FOLDER_HOLD_FILES && (meta->held > 0 || 2U * deleted > files)) {
+    const bool more_expected = deleted >= BURST_FILES || (deleted > 0 && gn_folder_dirty_count(d->local.dirty) > 0);
+    /* A hold lasts until the user decides, even if other members have brought some of the files back. */
+    if (meta->held > 0 ? lost > 0 : lost > GN_FOLDER_HOLD_FILES && 2U * lost > (files > packed ? files - packed : 0)) {
+        if (meta->held == 0 || !found_more)
+            review_missing(d);
         meta->held = deleted;
     } else if (found_more && more_expected && now < d->since + BURST_MAX) {
         meta->held = 0;

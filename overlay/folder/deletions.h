@@ -1,7 +1,8 @@
 /* overlay/folder/deletions.h - publishes the removal of missing paths, or holds it until the user decides.
  *
  * Deletions are held if they affect more than GN_FOLDER_HOLD_FILES files and more than half of all files. A file that
- * was moved within the folder does not count.
+ * was moved within the folder does not count, nor does an object that git has packed. A hold does not delay the changes
+ * of other members.
  */
 #ifndef GN_OVERLAY_FOLDER_DELETIONS_H
 #define GN_OVERLAY_FOLDER_DELETIONS_H

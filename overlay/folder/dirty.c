@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "overlay/folder/path.h"
 
 #define BUSY_AFTER GN_SECONDS(3)
@@ -49,12 +50,29 @@ void gn_folder_dirty_event(struct gn_folder_dirty *d, const char *path, gn_time_
     if (p) {
         p->due = gn_time_max(p->due, now + GN_FOLDER_QUIET);
         p->written = p->written || written;
+        d->ignored -= p->ignored ? 1U : 0U;
+        p->ignored = false;
     }
 }
 
 void gn_folder_dirty_add(struct gn_folder_dirty *d, const char *path, gn_time_us due)
 {
     (void)ensure(d, path, due);
+}
+
+void gn_folder_dirty_ignored(struct gn_folder_dirty *d, const char *path, gn_time_us now)
+{
+    struct gn_folder_dirty_path *p = gn_folder_dirty_find(d, path) ? NULL : ensure(d, path, now + GN_FOLDER_QUIET);
+    if (p) {
+        p->ignored = true;
+        d->ignored++;
+    }
+}
+
+size_t gn_folder_dirty_count(const struct gn_folder_dirty *d)
+{
+    GN_CHECK(d->ignored + d->busy <= gn_map_len(&d->paths));
+    return gn_map_len(&d->paths) - d->ignored;
 }
 
 void gn_folder_dirty_suspect(struct gn_folder_dirty *d, const char *path, gn_time_us now)
@@ -104,6 +122,7 @@ void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
             continue;
         }
         fn(data, p);
+        d->ignored -= p->ignored ? 1U : 0U;
         gn_alloc_free(d->alloc, p->path);
         (void)gn_map_remove(&d->paths, key);
     }
@@ -117,6 +136,7 @@ void gn_folder_dirty_remove(struct gn_folder_dirty *d, const char *path)
     const struct gn_folder_dirty_path *p = gn_map_get(&d->paths, &id);
     if (!p)
         return;
+    d->ignored -= p->ignored ? 1U : 0U;
     gn_alloc_free(d->alloc, p->path);
     (void)gn_map_remove(&d->paths, &id);
     d->busy = 0; /* The next gn_folder_dirty_take counts them again. */

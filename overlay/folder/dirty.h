@@ -13,6 +13,7 @@ struct gn_folder_dirty_path {
     char *path;
     gn_time_us since, due;
     bool written;
+    bool ignored; /* The path is ignored, so its scan is not pending work. */
     bool suspect; /* The file is hashed even if its fingerprint is unchanged, to look for damage. */
 };
 
@@ -21,6 +22,7 @@ struct gn_folder_dirty {
     struct gn_map paths;
     gn_time_us due;  /* No path is due before this time. */
     size_t busy;     /* Number of paths that have had events for several seconds without a pause. */
+    size_t ignored;  /* Number of paths that are ignored. */
     bool everything; /* The whole folder must be scanned. */
 };
 
@@ -30,6 +32,10 @@ void gn_folder_dirty_fini(struct gn_folder_dirty *d);
 void gn_folder_dirty_event(struct gn_folder_dirty *d, const char *path, gn_time_us now, bool written);
 /* Requests a scan of `path` at the time `due`, unless the path is dirty already. */
 void gn_folder_dirty_add(struct gn_folder_dirty *d, const char *path, gn_time_us due);
+/* Records that an ignored path was created or removed, which matters only if its directory waits to be removed. */
+void gn_folder_dirty_ignored(struct gn_folder_dirty *d, const char *path, gn_time_us now);
+/* Returns the number of dirty paths that are not ignored. */
+size_t gn_folder_dirty_count(const struct gn_folder_dirty *d);
 /* Requests a scan that reads the file, because its bytes did not match its root. */
 void gn_folder_dirty_suspect(struct gn_folder_dirty *d, const char *path, gn_time_us now);
 /* Returns NULL if the path is not dirty. */

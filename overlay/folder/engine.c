@@ -293,6 +293,7 @@ static void step_tree(struct gn_folder_engine *e)
         scan_tree(e);
     else if (e->rules.expected_exists)
         e->tree_due = gn_folder_scan_rules(&e->scan, e->rules.expected);
+    const bool was_held = e->store.meta.held > 0;
     /* A join first learns which files the disk has, so that none of them is fetched. */
     const bool only_rules = !has_rules(e) || e->store.meta.joining;
     e->stalled = !gn_folder_apply_plan(&e->intents, only_rules ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL,
@@ -305,6 +306,8 @@ static void step_tree(struct gn_folder_engine *e)
         gn_folder_store_fail(&e->store, committed ? GN_OK : err);
         gn_folder_intents_run(&e->intents);
     }
+    if (was_held && e->store.meta.held == 0) /* The missing directories are left. */
+        e->deletions.due = e->tree.now;
     if (!has_rules(e))
         await_rules(e);
     if (count_of(e, GN_FOLDER_T_QUEUE) == 0)
@@ -373,7 +376,13 @@ void gn_folder_engine_dirty(struct gn_folder_engine *e, gn_time_us now, const ch
     const size_t len = strlen(path);
     if (len > GN_FOLDER_PATH_MAX + 1U + GN_FOLDER_NAME_MAX)
         return;
-    if (!gn_folder_path_within(path, GN_FOLDER_OWN_DIR) || strcmp(path, GN_FOLDER_LOCAL_IGNORE) == 0)
+    const bool is_own = gn_folder_path_within(path, GN_FOLDER_OWN_DIR);
+    /* Only a write shows that the path is a file. */
+    const bool is_ignored = !is_own && has_rules(e) && gn_folder_rules_ignore(&e->rules, path, GN_FOLDER_FILE) &&
+                            (written || gn_folder_rules_ignore(&e->rules, path, GN_FOLDER_DIR));
+    if (is_ignored && !written)
+        gn_folder_dirty_ignored(&e->dirty, path, now);
+    else if (is_own ? strcmp(path, GN_FOLDER_LOCAL_IGNORE) == 0 : !is_ignored)
         gn_folder_dirty_event(&e->dirty, path, now, written);
     /* The engine's own writes of the marker need no check, but its removal does. */
     if ((gn_folder_path_within(GN_FOLDER_MARKER, path) && !written) || e->rules.state == GN_FOLDER_RULES_EXPECTED)
@@ -549,7 +558,7 @@ static enum gn_folder_state working_state(const struct gn_folder_engine *e)
     if (e->rules.state == GN_FOLDER_RULES_EXPECTED)
         return GN_FOLDER_SYNCING;
     if (!e->recovered || !has_rules(e) || e->dirty.everything || e->scan.stack.len > 0 ||
-        gn_map_len(&e->dirty.paths) > e->dirty.busy)
+        gn_folder_dirty_count(&e->dirty) > e->dirty.busy)
         return GN_FOLDER_SCANNING;
     if (e->inbox.len > 0 || sending || e->wants.open > 0 || e->wants.has_answers || e->repair_due ||
         count_of(e, GN_FOLDER_T_READY) + count_of(e, GN_FOLDER_T_QUEUE) + gn_map_len(&e->groups.incomplete) > 0)
@@ -577,8 +586,8 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .files = meta->files,
         .dirs = meta->dirs,
         .bytes = meta->bytes,
-        .pending = gn_map_len(&e->dirty.paths) + count_of(e, GN_FOLDER_T_QUEUE) + count_of(e, GN_FOLDER_T_WAITING) +
-                   (meta->held > 0 ? 0 : missing),
+        .pending = gn_folder_dirty_count(&e->dirty) + count_of(e, GN_FOLDER_T_QUEUE) +
+                   count_of(e, GN_FOLDER_T_WAITING) + (meta->held > 0 ? 0 : missing),
         .fetch_bytes = e->wants.open_bytes,
         .held = meta->held,
         .conflicts = meta->conflicts,

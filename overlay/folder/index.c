@@ -242,7 +242,7 @@ const char *gn_folder_index_child(struct gn_folder_index *x, const char *dir, co
     return gn_folder_store_join(x->store, dir, gn_slice_of(c->key.b + c->prefix_len, c->key.len - c->prefix_len));
 }
 
-static void review_children(struct gn_folder_index *x, const char *dir)
+void gn_folder_index_review_children(struct gn_folder_index *x, const char *dir)
 {
     struct gn_folder_cursor c = gn_folder_store_cursor(x->store, gn_folder_key_children(GN_FOLDER_T_ROWS, dir));
     while (gn_folder_store_next(x->store, &c)) {
@@ -353,7 +353,7 @@ void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
         update_parents(x, row->path, live);
     gn_folder_index_review(x, row);
     if (gn_folder_base_is_dir(&row->base) && !gn_folder_base_is_dir(&row->stored_base))
-        review_children(x, row->path);
+        gn_folder_index_review_children(x, row->path);
     /* The parent may be waiting to become empty. */
     const struct gn_slice parent = gn_folder_path_parent(row->path);
     if (parent.len > 0 && row->base.content.kind == GN_FOLDER_ABSENT &&

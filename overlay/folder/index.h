@@ -63,5 +63,6 @@ void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum g
 /* Queues the row's path if it needs an action, or if it waits or has failed. */
 void gn_folder_index_review(struct gn_folder_index *x, const struct gn_folder_row *row);
 void gn_folder_index_review_path(struct gn_folder_index *x, const char *path);
+void gn_folder_index_review_children(struct gn_folder_index *x, const char *dir);
 
 #endif

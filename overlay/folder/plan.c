@@ -83,8 +83,10 @@ static enum gn_folder_action choose_action(const struct gn_folder_plan *plan, co
                                            const struct gn_folder_row *row)
 {
     const struct gn_folder_base *base = &row->base;
-    if (base->missing)
-        return GN_FOLDER_DO_NOTHING;
+    if (base->missing) {
+        const bool changed = base->content.kind != GN_FOLDER_DIR && has_new_version(actors, row, NULL);
+        return changed ? GN_FOLDER_DO_REVIVE : GN_FOLDER_DO_NOTHING;
+    }
     if (base->content.kind == GN_FOLDER_ABSENT)
         return plan->goal.kind == GN_FOLDER_ABSENT ? GN_FOLDER_DO_NOTHING : GN_FOLDER_DO_INSTALL;
     if (has_new_version(actors, row, &base->content))

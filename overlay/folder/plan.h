@@ -17,6 +17,7 @@ enum gn_folder_action {
     GN_FOLDER_DO_ADOPT,          /* Record in the base that the disk already holds some versions. */
     GN_FOLDER_DO_MOVE_ASIDE,     /* Give the conflict name to the file or link that is on the disk. */
     GN_FOLDER_DO_KEEP_DIR,       /* The directory has live children but no live version. It may need a new version. */
+    GN_FOLDER_DO_REVIVE,         /* The path is missing, but another member has changed it. */
 };
 
 struct gn_folder_plan {

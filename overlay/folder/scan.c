@@ -295,6 +295,8 @@ static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum 
         err = gn_folder_tree_stat(s->local.tree, row->path, &st);
     else if (origin >= DIRTY || had != GN_FOLDER_ABSENT)
         err = gn_folder_tree_stat_exact(s->local.tree, row->path, &st);
+    if (st.kind != GN_FOLDER_ABSENT && strcmp(row->path, ".git") == 0)
+        gn_folder_tree_guard_trash(s->local.tree);
     if (origin == PARENT || st.kind == GN_FOLDER_DIR || had == GN_FOLDER_DIR)
         note_reached(s, row->path, true);
     if (gn_folder_rules_ignore(s->local.rules, row->path, st.kind != GN_FOLDER_ABSENT ? st.kind : had)) {

@@ -100,6 +100,21 @@ static enum gn_err ensure_dir(struct gn_folder_tree *t, const char *path)
     return err;
 }
 
+static void ensure_file(struct gn_folder_tree *t, const char *path, const char *text)
+{
+    struct gn_folder_stat st;
+    if (gn_folder_tree_stat(t, path, &st) == GN_OK && st.size == 0)
+        (void)t->disk.write(t->disk.ctx, path, gn_slice_str(text));
+}
+
+void gn_folder_tree_guard_trash(struct gn_folder_tree *t)
+{
+    (void)ensure_dir(t, GN_FOLDER_TRASH_DIR "/.git");
+    (void)ensure_dir(t, GN_FOLDER_TRASH_DIR "/.git/objects");
+    (void)ensure_dir(t, GN_FOLDER_TRASH_DIR "/.git/refs");
+    ensure_file(t, GN_FOLDER_TRASH_DIR "/.git/HEAD", "ref: refs/heads/trash\n");
+}
+
 bool gn_folder_tree_open(struct gn_folder_tree *t)
 {
     t->bytes_read = 0;
@@ -156,6 +171,7 @@ void gn_folder_tree_probe(struct gn_folder_tree *t)
     static const char decomposed[] = GN_FOLDER_TMP_DIR "/probe-e\xcc\x81";
     const struct gn_folder_disk *disk = &t->disk;
     struct gn_folder_stat st;
+    ensure_file(t, GN_FOLDER_OWN_DIR "/.gitignore", "*\n"); /* Git must neither commit nor clean the engine's files. */
     t->folds_names = disk->stat(disk->ctx, GN_FOLDER_OWN_DIR "/ID", &st) != GN_E_NOT_FOUND;
     t->stores_attributes = t->stores_modes = true;
     t->lacks_exchange = t->probed = false;

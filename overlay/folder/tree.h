@@ -49,6 +49,9 @@ bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch);
 /* Finds out whether the disk stores attributes, and whether it folds case or normalizes Unicode. */
 void gn_folder_tree_probe(struct gn_folder_tree *t);
 
+/* Makes the trash look like a repository of its own, which "git clean -x" leaves alone. */
+void gn_folder_tree_guard_trash(struct gn_folder_tree *t);
+
 /* Notes that `path`, or the directory that contains it, must be durable before the database describes it. */
 void gn_folder_tree_touch(struct gn_folder_tree *t, struct gn_slice path);
 void gn_folder_tree_touch_parent(struct gn_folder_tree *t, const char *path);

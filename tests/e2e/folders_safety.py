@@ -159,6 +159,35 @@ def a_download_takes_the_space_of_the_trash_only_if_it_then_fits():
             subprocess.run(["umount", "--lazy", mount], check=False)
 
 
+def git_at_the_root_neither_commits_nor_cleans_the_trash():
+    if not shutil.which("git"):
+        return "SKIPPED: needs git"
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+
+        def git(*args):
+            return subprocess.run(["git", *args], cwd=a.root, capture_output=True, text=True, check=True).stdout
+
+        (a.root / ".ghostnetignore").write_text(".git\n")
+        (a.root / "password").write_text("secret")
+        b.reach("synced")
+        git("init")
+        wait_for("the file", (b.root / "password").exists)
+        (b.root / "password").unlink()
+        b.reach("synced")
+        git("add", "-A")
+        git("clean", "-fd")
+        check(git("ls-files") == ".ghostnetignore\n" and a.status()["state"] != "missing", git("ls-files"))
+        wait_for("the guard", (a.root / ".ghostnet/trash/.git/HEAD").exists)
+        git("clean", "-fdx")
+        a.reach("missing")
+        a.folder("confirm")
+        a.reach("synced")
+        a.folder("restore", "password")
+        check((a.root / "password").read_text() == "secret" and "ghostnet/" not in git("status", "--short"), "the trash")
+        swarm.drain()
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
@@ -168,6 +197,7 @@ if __name__ == "__main__":
         the_refusal_of_an_ignore_file_names_the_file_and_the_limit,
         the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was,
         a_download_takes_the_space_of_the_trash_only_if_it_then_fits,
+        git_at_the_root_neither_commits_nor_cleans_the_trash,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])

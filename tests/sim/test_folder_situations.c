@@ -309,6 +309,40 @@ TEST(a_slow_deletion_of_most_files_is_held_too)
     assert_int_equal(status(b).files, 120);
 }
 
+TEST(a_hold_lets_the_changes_of_other_members_arrive_and_lasts)
+{
+    uint64_t count = 0;
+    put_many(a, "d", 101);
+    settle();
+    rm(a, "d");
+    put(b, "d/1/early", "1");
+    settle();
+    put(b, "d/0/0", "2");
+    put(b, "d/new/x", "3");
+    settle();
+    EXPECT_TREE(a, "d/ d/0/ d/0/0=2 d/1/ d/1/early=1 d/new/ d/new/x=3");
+    EXPECT_STATE(a, "held");
+    assert_true(status(a).held == 100 && status(b).files == 103);
+    assert_int_equal(gn_fmember_confirm(a, &count), GN_OK);
+    settle();
+    EXPECT_EVERYWHERE("d/ d/0/ d/0/0=2 d/1/ d/1/early=1 d/new/ d/new/x=3");
+}
+
+TEST(packing_git_objects_is_not_held_but_deleting_the_repository_is)
+{
+    put_many(a, "r/.git/objects/ab", 120);
+    settle();
+    put(a, "r/.git/objects/pack/p", "1");
+    rm(a, "r/.git/objects/ab");
+    settle();
+    EXPECT_EVERYWHERE("r/ r/.git/ r/.git/objects/ r/.git/objects/pack/ r/.git/objects/pack/p=1");
+    put_many(a, "r/.git/objects/cd", 120);
+    settle();
+    rm(a, "r");
+    settle();
+    EXPECT_STATE(a, "held");
+}
+
 TEST(joining_with_existing_files_gives_the_union_and_fetches_no_equal_file)
 {
     wipe(b);
@@ -519,6 +553,19 @@ TEST(a_deleted_directory_with_ignored_files_stays_locally)
     rm(b, "d/x.o");
     settle();
     EXPECT_EVERYWHERE(".ghostnetignore=*.o\n");
+}
+
+TEST(busy_ignored_files_leave_the_folder_synced)
+{
+    put(a, ".ghostnetignore", "*.log");
+    settle();
+    for (unsigned i = 0; i < 50U; i++) {
+        put(a, "app.log", "line");
+        put(a, "lock.log", "");
+        rm(a, "lock.log");
+        run(GN_MS(100));
+        EXPECT_STATE(a, "synced");
+    }
 }
 
 TEST(ignoring_and_unignoring_a_path_spreads_no_deletion)
@@ -1395,6 +1442,9 @@ int main(void)
         CASE(a_start_with_a_wrong_clock_does_not_age_the_trash),
         CASE(frequent_versions_are_thinned_out_but_the_first_and_the_last_stay),
         CASE(a_nearly_full_disk_loses_old_versions_before_deleted_files),
+        CASE(a_hold_lets_the_changes_of_other_members_arrive_and_lasts),
+        CASE(packing_git_objects_is_not_held_but_deleting_the_repository_is),
+        CASE(busy_ignored_files_leave_the_folder_synced),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };
