@@ -172,6 +172,11 @@ bool gn_overlay_is_reachable_from(const struct gn_overlay *o, const struct gn_ad
     return o->kad.server && gn_probe_introduces(&o->kad, peer);
 }
 
+bool gn_overlay_is_public(const struct gn_overlay *o)
+{
+    return gn_probe_is_public(&o->kad);
+}
+
 uint32_t gn_overlay_network_size(const struct gn_overlay *o, unsigned *samples)
 {
     if (samples) {
@@ -712,6 +717,7 @@ static enum gn_err on_query(struct gn_overlay *o, const struct gn_input *in)
     const struct gn_probe_query visit = {.from = &in_query->addr,
                                          .dialled = &q.dialled,
                                          .nonce = q.method == GN_MSG_PING && q.has_nonce ? q.nonce : NULL,
+                                         .is_request = q.method != GN_MSG_PING && q.method != GN_MSG_PROBE_ME,
                                          .is_acquainted = in_query->is_acquainted};
     gn_probe_on_query(k, o->observed, &visit);
     if (in_query->has_self && q.method != GN_MSG_PROBE_ME) {

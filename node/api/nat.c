@@ -5,6 +5,8 @@
 #include "base/check.h"
 #include "base/units.h"
 #include "node/api/api.h"
+#include "node/host/advice.h"
+#include "overlay/reachable.h"
 
 static void read_nat(const struct gn_node *n, struct gn_traversal_nat_report *out)
 {
@@ -56,6 +58,13 @@ static bool is_all_private(const struct gn_node *n)
     return len > 0;
 }
 
+/* Returns true while the first attempt to contact the configured bootstrap nodes is running. */
+static bool is_joining(const struct gn_node *n)
+{
+    enum gn_err err = GN_OK;
+    return n->bootstrap && !gn_bootstrap_done(n->bootstrap) && !gn_bootstrap_failure(n->bootstrap, &err);
+}
+
 /* Prints the relay addresses as a comma-separated list. */
 static void print_relays(char *out, size_t cap, const struct gn_traversal_status *reach)
 {
@@ -93,7 +102,7 @@ static const char *check_unproved(struct gn_node *n, struct gn_machine_report *r
     return "behind-nat";
 }
 
-/* Only a successful reachability test by a peer (dial-back) proves that the node is public. Configuring the node as
+/* Only packets from peers show that the node is public (overlay/kad/probe.h). Configuring the node as
  * a DHT server does not show that incoming packets arrive. */
 const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r)
 {
@@ -117,14 +126,28 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
                        "%llu connection tests from previously uncontacted peers have reached this node", reached);
         return gn_overlay_is_server(o) ? "public" : "unproved";
     }
-    if (is_all_private(n)) {
+    if (gn_overlay_is_public(o) && gn_overlay_is_server(o)) {
+        gn_machine_say(r, name, "ok", NULL, "peers have contacted this node at its public address");
+        return "public";
+    }
+    if (is_all_private(n) && is_joining(n)) {
+        gn_machine_say(r, name, "ok", NULL, "the node is still contacting its bootstrap peers");
+        return "unknown";
+    }
+    if (is_all_private(n) && !gn_advice_knows_public_peer(n->host)) {
         gn_machine_say(r, name, "ok", NULL,
                        "all addresses are private, so only nodes on the same local network can reach this node");
         return "private";
     }
+    if (observed.family == GN_ADDR_NONE && gn_advice_knows_public_peer(n->host)) {
+        gn_machine_say(r, name, "warn", "if this lasts for a minute, check that a public node of the network relays",
+                       "no peer has reached this node yet, and it has no relay");
+        return "unknown";
+    }
     if (observed.family == GN_ADDR_NONE) {
-        gn_machine_say(r, name, "warn", "wait until three peers are known",
-                       "the external address is unknown, because fewer than three peers agree on it");
+        gn_machine_say(r, name, "warn",
+                       "allow incoming UDP on this port, and start another node with this node as --bootstrap",
+                       "no peer has contacted this node from the Internet yet");
         return "unknown";
     }
     return check_unproved(n, r, &observed, advise_on_nat(&nat));

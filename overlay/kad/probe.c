@@ -14,6 +14,8 @@
 #define RECHECK_US GN_SECONDS(10)
 /* For this long after another node has sent a query to this node, its NAT is sure to let this node's packets in. */
 #define REQUESTER_US GN_SECONDS(25)
+/* Time that dial-backs get to confirm a presumption, after a server that can send them has become known. */
+#define PRESUMED_US GN_MINUTES(1)
 #define NOT_OURS UINT8_MAX /* The value of `purpose.slot` for a query that is sent on behalf of another node. */
 
 /* Returns the probe state, and allocates it if necessary. Returns NULL if memory runs out. */
@@ -45,15 +47,46 @@ void gn_probe_init(struct gn_kad *k)
 
 /* ---- Deciding between client and server ---- */
 
-/* Returns true if one of the k closest live contacts is outside `group`, which is a /16 or /32 network. */
-static bool knows_others(struct gn_kad *k, uint64_t group)
+static bool is_own_group(const struct gn_probe *p, uint64_t group)
+{
+    for (size_t i = 0; i < p->own_len; i++) {
+        if (gn_addr_wide_group(&p->own[i]) == group) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if one of the k closest live contacts is outside `group`, which is a /16 or /32 network. Only contacts
+ * of the address family `family` count, unless that is GN_ADDR_NONE. */
+static bool knows_others(struct gn_kad *k, uint64_t group, uint8_t family)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
     gn_book_handle near[GN_KAD_K];
     size_t len = gn_table_closest(&k->table, near, GN_KAD_K, &filter);
 
     for (size_t i = 0; i < len; i++) {
-        if (gn_addr_wide_group(&gn_book_get(k->book, near[i])->addr) != group) {
+        const struct gn_addr *addr = &gn_book_get(k->book, near[i])->addr;
+
+        if (gn_addr_wide_group(addr) != group && (family == GN_ADDR_NONE || addr->family == family)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if one of the k closest contacts has a public address of the family, or of any family for
+ * GN_ADDR_NONE. */
+static bool knows_server(struct gn_kad *k, enum gn_table_which which, uint8_t family)
+{
+    struct gn_table_filter filter = {.target = &k->table.self, .which = which, .now = k->now};
+    gn_book_handle near[GN_KAD_K];
+    size_t len = gn_table_closest(&k->table, near, GN_KAD_K, &filter);
+
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_addr *addr = &gn_book_get(k->book, near[i])->addr;
+
+        if (!gn_addr_is_private(addr) && (family == GN_ADDR_NONE || addr->family == family)) {
             return true;
         }
     }
@@ -79,8 +112,46 @@ static bool is_proof_enough(struct gn_kad *k, unsigned at, const struct gn_obser
     if (is_nat_mapping(k->probe, at)) {
         return a->groups_len == GN_PROBE_GROUPS && is_stable(k, seen, a->addr.family);
     }
+    /* Contacts of the other address family cannot send a second dial-back, so they are no reason to wait for one. */
+    const uint8_t family = a->dialled_back && !is_own_group(k->probe, a->groups[0]) ? a->addr.family : GN_ADDR_NONE;
+
     return a->groups_len == GN_PROBE_GROUPS ||
-           (a->groups_len == 1 && a->tries >= GN_PROBE_FEW && !knows_others(k, a->groups[0]));
+           (a->groups_len == 1 && a->tries >= GN_PROBE_FEW && !knows_others(k, a->groups[0], family));
+}
+
+static bool has_any_proof(const struct gn_probe *p)
+{
+    for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
+        if (p->proofs[i].proved) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if a visit of this kind may replace the dial-backs for `a`. A wrong presumption must not cost a client
+ * its relays, so a node that knows any server presumes only a further address family. */
+static bool may_presume(struct gn_kad *k, const struct gn_proof *a, enum gn_proof_visit visit)
+{
+    if (visit == GN_VISIT_REQUEST) {
+        return !knows_server(k, GN_TABLE_LIVE, has_any_proof(k->probe) ? a->addr.family : GN_ADDR_NONE);
+    }
+    return visit == GN_VISIT_PING && !k->probe->has_joined;
+}
+
+static void update_presumption(struct gn_kad *k, struct gn_proof *a)
+{
+    if (!a->proved && may_presume(k, a, (enum gn_proof_visit)a->visit)) {
+        /* The contacts that were saved before a restart get time to reply. */
+        if (a->presumed_until != 0 || a->tries >= GN_PROBE_FEW || !knows_server(k, GN_TABLE_ANY, GN_ADDR_NONE)) {
+            a->presumed_until = gn_time_add(k->now, PRESUMED_US);
+            a->due = gn_time_min(a->due, gn_time_add(k->now, RECHECK_US));
+        }
+    } else if (a->proved || a->visit != GN_VISIT_REQUEST || k->now >= a->presumed_until ||
+               a->failures >= GN_PROBE_FAILURES) {
+        a->presumed_until = 0;
+        a->visit = GN_VISIT_NONE;
+    }
 }
 
 static void evaluate_proofs(struct gn_kad *k, const struct gn_observed *seen)
@@ -96,7 +167,8 @@ static void evaluate_proofs(struct gn_kad *k, const struct gn_observed *seen)
             GN_LOG(k->env->log, GN_LOG_INFO, "kad.reached", GN_F_U64("family", a->addr.family),
                    GN_F_ADDR("addr", &a->addr));
         }
-        server = server || a->proved;
+        update_presumption(k, a);
+        server = server || gn_proof_holds(a);
     }
     if (k->mode == GN_MODE_AUTO && k->server != server) {
         k->server = server;
@@ -150,7 +222,7 @@ static gn_time_us next_probe_delay(struct gn_kad *k, const struct gn_proof *a)
         for (unsigned i = 0; i < a->tries && every < GN_PROBE_LONGEST_US; i++) {
             every *= 2U;
         }
-        every = gn_time_min(every, GN_PROBE_LONGEST_US);
+        every = gn_time_min(every, a->presumed_until != 0 ? RECHECK_US : GN_PROBE_LONGEST_US);
     }
     return gn_rng_jitter(k->env->rng, every, 10);
 }
@@ -229,16 +301,6 @@ static void forget_lost_addresses(struct gn_probe *p, const struct gn_addr *own,
     }
 }
 
-static bool is_own_group(const struct gn_probe *p, uint64_t group)
-{
-    for (size_t i = 0; i < p->own_len; i++) {
-        if (gn_addr_wide_group(&p->own[i]) == group) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A dial-back from this node's own network is accepted only while no other network is known, because it has not passed
  * the firewall. Returns true if such a proof was withdrawn. */
 static bool withdraw_local_proofs(struct gn_probe *p, const struct gn_addr *from)
@@ -292,11 +354,13 @@ void gn_probe_reset(struct gn_kad *k)
         return;
     }
     p->unheard = true; /* The network stays classified as private or public until the next reply arrives. */
+    p->is_used = false;
     p->among_public = false;
     p->among_private = false;
     memset(p->is_direct, 0, sizeof p->is_direct);
     for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
         p->proofs[i].groups_len = 0;
+        p->proofs[i].dialled_back = false;
         restart_proof(k, &p->proofs[i]);
     }
     arm_probe(k);
@@ -309,6 +373,9 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
     if (!p) {
         return;
     }
+    const bool joins = !p->has_joined && !gn_addr_is_private(from) && knows_server(k, GN_TABLE_LIVE, GN_ADDR_NONE);
+
+    p->has_joined = p->has_joined || joins;
     p->unheard = false;
     if (!gn_addr_is_private(from)) {
         p->among_public = true;
@@ -327,6 +394,8 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
         }
         evaluate_proofs(k, NULL);
         arm_probe(k);
+    } else if (joins) {
+        evaluate_proofs(k, NULL);
     }
 }
 
@@ -422,6 +491,7 @@ static void conclude_dial_backs(struct gn_proof *a)
     }
     if (a->failures >= GN_PROBE_FAILURES) {
         a->groups_len = 0; /* The address must be proved reachable again from scratch. */
+        a->dialled_back = false;
         a->proved = false;
     }
     a->answered = false;
@@ -474,11 +544,16 @@ static struct gn_proof *proof_of(struct gn_probe *p, const struct gn_probe_query
     return seen->addr.family != GN_ADDR_NONE ? seen : NULL;
 }
 
+static bool is_known_sender(struct gn_kad *k, const struct gn_probe_query *v)
+{
+    return v->is_acquainted || (k->sent && gn_recent_sends_lately(k->sent, v->from, k->now));
+}
+
 /* Returns true if a NAT or firewall that blocks unsolicited packets would have dropped this query. */
 static bool is_unsolicited(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *v,
                            unsigned at)
 {
-    bool is_known = v->is_acquainted || (k->sent && gn_recent_sends_lately(k->sent, v->from, k->now));
+    bool is_known = is_known_sender(k, v);
 
     if (is_nat_mapping(k->probe, at)) {
         /* A sender in this node's own network may be behind the same router, so it proves nothing. */
@@ -499,12 +574,31 @@ static void add_group(struct gn_proof *a, uint64_t group)
     }
 }
 
+/* Returns the kind of visit that the query is for the address with the index `at`. */
+static enum gn_proof_visit visit_of(const struct gn_probe *p, const struct gn_probe_query *v, unsigned at)
+{
+    const struct gn_addr *own = find_own(p->own, p->own_len, v->from->family);
+
+    /* A neighbour's request has not passed the firewall. */
+    if (v->is_request && !is_own_group(p, gn_addr_wide_group(v->from))) {
+        return GN_VISIT_REQUEST;
+    }
+    /* The PING that precedes a connection does not name the address that was dialled. */
+    const bool is_direct = v->dialled->family == GN_ADDR_NONE && own && !gn_addr_is_private(own);
+
+    return is_direct || !is_nat_mapping(p, at) ? GN_VISIT_PING : GN_VISIT_NONE;
+}
+
 void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *query)
 {
     struct gn_probe *p = k->probe;
 
     if (!p || k->all_private || gn_addr_is_private(query->from)) {
         return;
+    }
+    if (k->mode == GN_MODE_SERVER && query->is_request && !p->is_used) {
+        p->is_used =
+            !p->has_joined || (!is_known_sender(k, query) && !is_own_group(p, gn_addr_wide_group(query->from)));
     }
     struct gn_proof *a = proof_of(p, query);
     bool is_asked = a && query->nonce && memcmp(query->nonce, a->nonce, sizeof a->nonce) == 0;
@@ -519,9 +613,20 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
         a->answered = true;
         k->counters->probes_answered++;
     }
-    if (is_unsolicited(k, seen, query, at)) {
+    const enum gn_proof_visit visit = visit_of(p, query, at);
+    const bool is_new_visit = !a->proved && visit > a->visit && may_presume(k, a, visit);
+    const bool is_proof = is_unsolicited(k, seen, query, at);
+
+    if (is_new_visit) {
+        a->visit = (uint8_t)visit;
+    }
+    if (is_proof) {
         add_group(a, gn_addr_wide_group(query->from));
+        a->dialled_back = a->dialled_back || is_asked;
+    }
+    if (is_new_visit || is_proof) {
         evaluate_proofs(k, seen);
+        arm_probe(k);
     }
 }
 

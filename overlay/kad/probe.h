@@ -14,9 +14,12 @@
  *   because some NATs admit all ports of a known host. The address must also have been stable for 20 minutes.
  *
  * Two dial-backs from different wide address groups make the node a server. One is enough if no node of another
- * group is known. An unsolicited query also counts, which is how the first node of a network becomes a server. The
- * test is repeated hourly, and two consecutive failures revoke the proof. A proof also ends when the node has lost all
- * of its previous interface addresses of that family.
+ * group is known. An unsolicited query also counts. The test is repeated hourly, and two consecutive failures revoke
+ * the proof. A proof also ends when the node has lost all of its previous interface addresses of that family.
+ *
+ * The only server of a network has no peer to ask for a dial-back, and after a restart its clients' queries do not look
+ * unsolicited. An address is therefore presumed reachable if peers query it while no other server is known. When a
+ * server becomes known, the presumption ends unless a dial-back confirms it in time.
  */
 #ifndef GN_OVERLAY_KAD_PROBE_H
 #define GN_OVERLAY_KAD_PROBE_H
@@ -47,6 +50,13 @@
 struct gn_kad;
 struct gn_observed;
 
+/* The strongest kind of query that has arrived at an address while no peer could test that address. */
+enum gn_proof_visit {
+    GN_VISIT_NONE,
+    GN_VISIT_PING,    /* Peers also ping clients, through the holes that those have opened in their firewalls. */
+    GN_VISIT_REQUEST, /* A lookup or a write, which peers send only to a node in their routing tables. */
+};
+
 /* The state of the reachability test for one address. */
 struct gn_proof {
     /* The address to test, or family GN_ADDR_NONE if this entry is unused. The first GN_PROBE_SEEN entries use only
@@ -54,14 +64,23 @@ struct gn_proof {
     struct gn_addr addr;
     uint64_t groups[GN_PROBE_GROUPS]; /* The /16 or /32 networks from which dial-backs have arrived. */
     gn_time_us due;
+    gn_time_us presumed_until; /* Nonzero while the address is presumed reachable without a proof. */
     uint8_t nonce[GN_MSG_NONCE_BYTES];
     uint8_t groups_len;
     uint8_t tries; /* Number of attempts since the test was last restarted. */
     uint8_t failures;
-    uint8_t promised; /* Nonzero if a peer has agreed to dial back in the current round. */
-    bool answered;    /* A dial-back has arrived in the current round. */
+    uint8_t promised;  /* Nonzero if a peer has agreed to dial back in the current round. */
+    uint8_t visit;     /* A value of enum gn_proof_visit. */
+    bool answered;     /* A dial-back has arrived in the current round. */
+    bool dialled_back; /* One of `groups` was added by a dial-back, which no earlier traffic can have let in. */
     bool proved;
 };
+
+/* Returns true if the address is proved or presumed reachable. */
+static inline bool gn_proof_holds(const struct gn_proof *a)
+{
+    return a->proved || a->presumed_until != 0;
+}
 
 #define GN_PROBE_PROOFS (GN_PROBE_SEEN + GN_SELF_OUTER_MAX)
 
@@ -78,10 +97,14 @@ struct gn_probe {
     } requesters[GN_PROBE_REQUESTERS];
     uint8_t own_len;
     uint8_t next_requester;
-    bool own_private;              /* There is at least one interface address, and all of them are private. */
-    bool local;                    /* There is no route out of the local network. */
-    bool among_private;            /* A peer with a private address has seen this node at a private address. */
-    bool among_public;             /* A peer has replied from a public address. */
+    bool own_private;   /* There is at least one interface address, and all of them are private. */
+    bool local;         /* There is no route out of the local network. */
+    bool among_private; /* A peer with a private address has seen this node at a private address. */
+    bool among_public;  /* A peer has replied from a public address. */
+    bool has_joined;    /* A server with a public address has replied since this node started. */
+    /* A node that is configured as a server runs no test. This is true once a peer has sent it an unsolicited request.
+     */
+    bool is_used;
     bool is_direct[GN_PROBE_SEEN]; /* Per address family: peers see this node at one of its interface addresses. */
     bool alone;                    /* The last round found no node to ask for a dial-back. */
     bool unheard;                  /* No peer has replied since the last network change. */
@@ -114,6 +137,7 @@ struct gn_probe_query {
     /* The address that the sender dialled. Its family is GN_ADDR_NONE if the query does not say. */
     const struct gn_addr *dialled;
     const uint8_t *nonce; /* The nonce of a dial-back PING, or NULL. */
+    bool is_request;      /* The query is neither a PING nor a PROBE_ME. */
     bool is_acquainted;   /* This node has recently sent traffic other than queries to the sender's IP address. */
 };
 /* Counts an incoming query as proof of reachability if it is a dial-back or is unsolicited. */
@@ -128,6 +152,8 @@ bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to);
  * different external address of the family is, sets `out` to that external address. Otherwise sets the family of
  * `out` to GN_ADDR_NONE. */
 void gn_probe_reached(const struct gn_kad *k, struct gn_addr *out, uint8_t family);
+/* Returns true if any address of this node is proved or presumed reachable from the Internet. */
+bool gn_probe_is_public(const struct gn_kad *k);
 /* Returns true if peers do not see this node at an interface address of the family, which indicates a NAT. */
 bool gn_probe_is_translated(const struct gn_kad *k, uint8_t family);
 /* Returns true if `addr` is an external address from GN_IN_SELF and has been proved reachable. */

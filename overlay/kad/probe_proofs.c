@@ -11,7 +11,7 @@ bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to)
         return gn_addr_is_private(to);
     }
     for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
-        if (k->probe->proofs[i].proved && k->probe->proofs[i].addr.family == to->family) {
+        if (gn_proof_holds(&k->probe->proofs[i]) && k->probe->proofs[i].addr.family == to->family) {
             return true;
         }
     }
@@ -23,15 +23,25 @@ void gn_probe_reached(const struct gn_kad *k, struct gn_addr *out, uint8_t famil
     const struct gn_probe *p = k->probe;
 
     out->family = GN_ADDR_NONE;
-    if (!p || p->proofs[gn_probe_seen_at(family)].proved) {
+    if (!p || gn_proof_holds(&p->proofs[gn_probe_seen_at(family)])) {
         return;
     }
     for (unsigned i = GN_PROBE_SEEN; i < GN_PROBE_PROOFS; i++) {
-        if (p->proofs[i].proved && p->proofs[i].addr.family == family) {
+        if (gn_proof_holds(&p->proofs[i]) && p->proofs[i].addr.family == family) {
             *out = p->proofs[i].addr;
             return;
         }
     }
+}
+
+bool gn_probe_is_public(const struct gn_kad *k)
+{
+    for (unsigned i = 0; k->probe && i < GN_PROBE_PROOFS; i++) {
+        if (gn_proof_holds(&k->probe->proofs[i])) {
+            return true;
+        }
+    }
+    return k->probe && k->probe->is_used;
 }
 
 bool gn_probe_is_translated(const struct gn_kad *k, uint8_t family)
@@ -42,7 +52,7 @@ bool gn_probe_is_translated(const struct gn_kad *k, uint8_t family)
 bool gn_probe_is_proved(const struct gn_kad *k, const struct gn_addr *addr)
 {
     for (unsigned i = GN_PROBE_SEEN; k->probe && i < GN_PROBE_PROOFS; i++) {
-        if (k->probe->proofs[i].proved && gn_addr_eq(&k->probe->proofs[i].addr, addr)) {
+        if (gn_proof_holds(&k->probe->proofs[i]) && gn_addr_eq(&k->probe->proofs[i].addr, addr)) {
             return true;
         }
     }

@@ -13,7 +13,7 @@ const REACH = {
   private: "Only nodes on the same local network can reach this node.",
   unproved: "No peer has confirmed yet that this node is reachable.",
   "behind-nat": "This node is behind a NAT, so peers can reach it only after it has contacted them.",
-  unknown: "Reachability is unknown until this node knows three peers.",
+  unknown: "No peer has reached this node yet, and it has no relay.",
 };
 
 function healthOf(node, nat) {

@@ -14,7 +14,7 @@
  * idle NAT mapping. */
 #define KEEP_ALIVE GN_SECONDS(17)
 /* Delays before a relay is contacted again. AGAIN_SILENT_MAX is the longest for a relay that does not respond.
- * AGAIN_REFUSED applies if it refused, possibly because it has just started. AGAIN_LOST applies if a working
+ * AGAIN_REFUSED is the longest for a relay that refused. AGAIN_LOST applies if a working
  * reservation was lost. */
 #define AGAIN_SILENT_MAX GN_SECONDS(600)
 #define AGAIN_REFUSED GN_SECONDS(15)
@@ -54,6 +54,7 @@ struct gn_traversal_relay_client {
     struct slot slots[SLOTS];
     struct refused refused[REFUSED_MAX]; /* Ring buffer of relays that must not be contacted yet. */
     size_t refused_next;
+    gn_time_us refusal_wait; /* The latest delay after a refusal, or 0 if a reservation has been granted since. */
 };
 
 /* ---- Choosing a relay ---- */
@@ -81,6 +82,14 @@ static void rest_silent_relay(struct gn_traversal_relay_client *client, const st
     else
         rest_relay(client, id, wait > AGAIN_REFUSED ? AGAIN_REFUSED : AGAIN_LOST_LAST);
     entry->was_silent = true;
+}
+
+/* A node that has just started refuses until it knows that it is reachable, which takes a few seconds. A node without
+ * any relay therefore retries early. */
+static void rest_refusing_relay(struct gn_traversal_relay_client *client, const struct gn_id *id, bool has_relay)
+{
+    client->refusal_wait = gn_time_min(gn_time_max(2U * client->refusal_wait, AGAIN_LOST_LAST), AGAIN_REFUSED);
+    rest_relay(client, id, has_relay ? AGAIN_REFUSED : client->refusal_wait);
 }
 
 static void forget_silence(struct gn_traversal_relay_client *client, const struct gn_id *id)
@@ -165,6 +174,7 @@ static void on_reserved(struct slot *p, const struct gn_relay_frame *f)
     if (!fresh)
         return;
     forget_silence(p->client, &p->relay.id);
+    p->client->refusal_wait = 0;
     p->relay.addr = gn_traversal_stream_addr(p->stream);
     gn_traversal_stream_keep_alive(p->stream, KEEP_ALIVE);
     GN_LOG(p->client->config.env->log, GN_LOG_INFO, "reach.relay.reserved", GN_F_ID("relay", &p->relay.id),
@@ -245,7 +255,7 @@ static void on_closed(void *user, enum gn_err err)
     if (was_up)
         rest_relay(client, &p->relay.id, lost_last ? AGAIN_LOST_LAST : AGAIN_LOST);
     else if (p->refused)
-        rest_relay(client, &p->relay.id, AGAIN_REFUSED);
+        rest_refusing_relay(client, &p->relay.id, relays_len > 0);
     else if (err == GN_E_TIMEOUT && gn_traversal_io_hears(client->config.env->io, &p->relay.id))
         /* The request was sent on a dead connection, but the relay responds on another one, so it is not silent. */
         rest_relay(client, &p->relay.id, AGAIN_LOST_LAST);

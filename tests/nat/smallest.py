@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+"""The smallest real network has one public node and two homes, so no second server can test the public node."""
+import os
+import signal
+import subprocess
+import sys
+import time
+
+from libnat import PORT, PROGRAM, HomeNode, Lab, NatSwarm, enter
+from libswarm import check, main, wait_for
+
+
+class DefaultNode(HomeNode):
+    """Listens on the default addresses of both families."""
+
+    def start(self):
+        os.makedirs(self.dir, mode=0o700, exist_ok=True)
+        self.log = open(self.dir + ".log", "ab")
+        self.process = self.lab.popen(self.host, PROGRAM, "run", "--data-dir", self.dir, *self.options,
+                                      stdout=subprocess.PIPE, stderr=self.log)
+        return self
+
+
+def start(swarm, host, *options):
+    swarm.nodes.append(DefaultNode(swarm, len(swarm.nodes), swarm.lab, host, list(options)).start())
+    return swarm.nodes[-1].wait_ready()
+
+
+def shell(lab, host, script):
+    subprocess.run([*lab.inside(host), "sh", "-ec", script], check=True)
+
+
+def info(node):
+    return node.json("GET", "/v1/node")
+
+
+def share(swarm, node, content):
+    path = os.path.join(swarm.dir, f"shared-{len(content)}")
+    with open(path, "wb") as f:
+        f.write(content)
+    done = node.cli("share", path)
+    check(done.returncode == 0 and b"--bootstrap" not in done.stderr, f"{done}")
+    return done.stdout.decode().strip()
+
+
+def transfer(swarm, source, target, content):
+    done = target.cli("fetch", share(swarm, source, content), "-o", "-", "--timeout", "30s")
+    check(done.stdout == content, f"{done.stderr}")
+
+
+def crash_and_receive_stale_quic_packets_first(lab, hub, homes):
+    for home in homes:
+        home.process.send_signal(signal.SIGSTOP)
+    hub.kill()
+    hub.start().wait_ready()
+    for home in homes:
+        send = f"import socket; socket.socket(2, 2).sendto(b'@' * 60, ('{lab.address(hub.host)}', {PORT}))"
+        subprocess.run([*lab.inside(home.host), sys.executable, "-c", send], check=True)
+        home.process.send_signal(signal.SIGCONT)
+
+
+def a_default_server_relays_from_its_start_and_after_a_crash():
+    with Lab("symmetric/symmetric", pubs=1) as lab, NatSwarm(lab) as swarm:
+        hub = start(swarm, "pub1")
+        a = start(swarm, "a", "--bootstrap", hub.address)
+        began = time.monotonic()
+        share(swarm, a, b"shared immediately")
+        wait_for("a relay", lambda: info(a)["relays"], 30)
+        check(time.monotonic() - began < 10, "the home waited as long as after a refusal")
+        b = start(swarm, "b", "--bootstrap", hub.address)
+        crash_and_receive_stale_quic_packets_first(lab, hub, (a, b))
+        transfer(swarm, a, b, b"content" * 1000)
+        check((info(hub)["mode"], info(hub)["reachability"]) == ("server", "public"), f"{info(hub)}")
+        check(info(a)["mode"] == info(b)["mode"] == "client", "a home has become a server")
+
+
+def a_configured_server_learns_from_its_first_home_that_it_is_public():
+    with Lab("portres", pubs=1) as lab, NatSwarm(lab) as swarm:
+        hub = start(swarm, "pub1", "--mode", "server", "--relay", "on")
+        check(info(hub)["reachability"] == "unknown", f"{info(hub)}")
+        start(swarm, "a", "--bootstrap", hub.address)
+        wait_for("the server to be public", lambda: info(hub)["reachability"] == "public", 20)
+
+
+def an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server():
+    with Lab("portres", pubs=2) as lab, NatSwarm(lab) as swarm:
+        shell(lab, "inet", "sysctl -qw net.ipv6.conf.all.forwarding=1")
+        for n in (1, 2):
+            shell(lab, "inet", f"ip addr add 2a0{n}:1::fe/64 dev p-pub{n} nodad")
+            shell(lab, f"pub{n}", f"ip addr add 2a0{n}:1::1/64 dev wan nodad; ip -6 route add default via 2a0{n}:1::fe")
+        shell(lab, "pub2", "ip -4 addr flush dev wan")
+        hub = start(swarm, "pub1")
+        six = start(swarm, "pub2", "--bootstrap", f"{hub.id}@[2a01:1::1]:{PORT}")
+        wait_for("the two servers to meet", lambda: info(hub)["peers"] == 1, 30)
+        home = start(swarm, "a", "--bootstrap", hub.address)
+        wait_for("the IPv6 server's relay", lambda: info(six)["relays"], 40)
+        transfer(swarm, six, home, b"content" * 1000)
+
+
+enter()
+main(a_default_server_relays_from_its_start_and_after_a_crash, a_configured_server_learns_from_its_first_home_that_it_is_public,
+     an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server)
