@@ -68,6 +68,38 @@ void quic_pair_fini(struct quic_pair *p)
     free(p->flying);
 }
 
+static bool arrives_before(const struct quic_packet *a, const struct quic_packet *b)
+{
+    return a->at != b->at ? a->at < b->at : a->number < b->number;
+}
+
+/* The packets in flight form a binary heap, because a long and fast path holds thousands of them. */
+static void push_packet(struct quic_pair *p, const struct quic_packet *k)
+{
+    size_t at = p->flying_len++;
+
+    for (; at > 0 && arrives_before(k, &p->flying[(at - 1) / 2]); at = (at - 1) / 2) {
+        p->flying[at] = p->flying[(at - 1) / 2];
+    }
+    p->flying[at] = *k;
+}
+
+static struct quic_packet pop_packet(struct quic_pair *p)
+{
+    const struct quic_packet first = p->flying[0], last = p->flying[--p->flying_len];
+    size_t at = 0;
+
+    for (size_t child = 1; child < p->flying_len; at = child, child = 2 * at + 1) {
+        child += child + 1 < p->flying_len && arrives_before(&p->flying[child + 1], &p->flying[child]);
+        if (!arrives_before(&p->flying[child], &last)) {
+            break;
+        }
+        p->flying[at] = p->flying[child];
+    }
+    p->flying[at] = last;
+    return first;
+}
+
 static void fly(struct quic_pair *p, unsigned from, const struct gn_udp_train *t, const uint8_t *data, size_t len)
 {
     struct quic_packet k = {.at = p->now + p->delay, .number = p->sent++, .to = 1 - from, .ecn = t->ecn, .len = len};
@@ -97,7 +129,7 @@ static void fly(struct quic_pair *p, unsigned from, const struct gn_udp_train *t
         fail("memory");
     }
     memcpy(k.data, data, len);
-    p->flying[p->flying_len++] = k;
+    push_packet(p, &k);
 }
 
 static void send_packet(struct quic_pair *p, unsigned from, const struct gn_udp_train *t, uint8_t *data, size_t len)
@@ -188,21 +220,6 @@ void quic_pair_pump(struct quic_pair *p)
     } while (any);
 }
 
-static size_t next_packet(const struct quic_pair *p)
-{
-    size_t best = SIZE_MAX;
-
-    for (size_t i = 0; i < p->flying_len; i++) {
-        const struct quic_packet *a = &p->flying[i];
-
-        if (best == SIZE_MAX || a->at < p->flying[best].at ||
-            (a->at == p->flying[best].at && a->number < p->flying[best].number)) {
-            best = i;
-        }
-    }
-    return best;
-}
-
 void quic_pair_inject(struct quic_pair *p, unsigned to, const struct gn_addr *from, const uint8_t *data, size_t len)
 {
     const struct gn_udp_packet packet = {.local = p->side[to].addr, .remote = *from, .data = data, .len = len};
@@ -210,12 +227,11 @@ void quic_pair_inject(struct quic_pair *p, unsigned to, const struct gn_addr *fr
     gn_quic_receive(p->side[to].q, &packet, p->now);
 }
 
-static void deliver(struct quic_pair *p, size_t i)
+static void deliver(struct quic_pair *p)
 {
-    const struct quic_packet k = p->flying[i];
+    const struct quic_packet k = pop_packet(p);
     const struct gn_addr *home = k.to == 0 && p->mapped.family != GN_ADDR_NONE ? &p->mapped : &p->side[k.to].addr;
 
-    p->flying[i] = p->flying[--p->flying_len];
     if (!p->cut[k.relayed] && (k.relayed || gn_addr_eq(&k.to_addr, home))) {
         const struct gn_udp_packet packet = {
             .local = p->side[k.to].addr, .remote = k.from_addr, .data = k.data, .len = k.len, .ecn = k.ecn};
@@ -234,8 +250,7 @@ bool quic_pair_run(struct quic_pair *p, gn_time_us us, bool (*done)(struct quic_
         if (done && done(p)) {
             return true;
         }
-        const size_t i = next_packet(p);
-        gn_time_us next = i == SIZE_MAX ? GN_TIME_NEVER : p->flying[i].at;
+        gn_time_us next = p->flying_len == 0 ? GN_TIME_NEVER : p->flying[0].at;
 
         for (unsigned s = 0; s < 2; s++) {
             next = gn_time_min(next, gn_quic_deadline(p->side[s].q));
@@ -245,8 +260,8 @@ bool quic_pair_run(struct quic_pair *p, gn_time_us us, bool (*done)(struct quic_
             return false;
         }
         p->now = gn_time_max(next, p->now);
-        if (i != SIZE_MAX && p->flying[i].at <= p->now) {
-            deliver(p, i);
+        if (p->flying_len > 0 && p->flying[0].at <= p->now) {
+            deliver(p);
         }
         for (unsigned s = 0; s < 2; s++) {
             gn_quic_expire(p->side[s].q, p->now);
