@@ -20,8 +20,7 @@
 
 #include "base/time.h"
 
-/* Maximum congestion window. ngtcp2's own window is at least this large, so it never limits the sender (see
- * gn_compat_lift_window). */
+/* Maximum congestion window. gn_compat_lift_window keeps ngtcp2's own window from limiting the sender. */
 #define GN_QBBR_WINDOW_MAX (UINT64_C(32) * 1024U * 1024U - 2U)
 #define GN_QBBR_MARKS 12U
 

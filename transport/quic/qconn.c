@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "transport/quic/qpath.h"
+#include "transport/quic/qscreen.h"
 #include "transport/quic/qstream.h"
 #include "transport/quic/qtimer.h"
 #include "transport/quic/qtls.h"
@@ -497,7 +498,8 @@ static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
     struct gn_quic_link *link = user;
 
     (void)flags;
-    if (link->inbound) {
+    link->path.is_lost = false; /* If the path is still lost, the next write reports that again. */
+    if (GN_COMPAT_REPORTS_PATH_EARLY && link->inbound) {
         follow_fallback(link, path, result);
     }
     if (result != NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
@@ -690,7 +692,7 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
     }
     out->recv_crypto_data = ngtcp2_crypto_recv_crypto_data_cb;
     out->encrypt = ngtcp2_crypto_encrypt_cb;
-    out->decrypt = ngtcp2_crypto_decrypt_cb;
+    out->decrypt = gn_qscreen_callback();
     out->hp_mask = ngtcp2_crypto_hp_mask_cb;
     out->update_key = ngtcp2_crypto_update_key_cb;
     out->delete_crypto_aead_ctx = ngtcp2_crypto_delete_crypto_aead_ctx_cb;
@@ -845,6 +847,7 @@ static void fill_settings(struct gn_quic_link *link, ngtcp2_settings *settings, 
 
     ngtcp2_settings_default(settings);
     gn_qpath_init(link, settings);
+    gn_compat_allow_late_frames(settings);
     settings->initial_ts = gn_quic_ts(now);
     settings->max_window = c->conn_window;
     /* Disable ngtcp2's automatic growth of stream windows, because qwindow.c manages them. */

@@ -35,7 +35,7 @@ void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings)
     } else {
         gn_qmtu_init(&p->mtu, GN_QMTU_MIN, GN_QUIC_PAYLOAD);
     }
-    settings->no_pmtud = !link->inbound; /* For a server, see gn_qpath_begin_read. */
+    settings->no_pmtud = !(GN_COMPAT_SERVER_NEEDS_PMTUD && link->inbound);
     settings->no_tx_udp_payload_size_shaping = 1;
     settings->max_tx_udp_payload_size = p->mtu.max;
     settings->cc_algo = NGTCP2_CC_ALGO_CUBIC;
@@ -50,15 +50,15 @@ void gn_qpath_init(struct gn_quic_link *link, ngtcp2_settings *settings)
 
 void gn_qpath_connected(struct gn_quic_link *link)
 {
-    if (link->inbound) {
+    if (GN_COMPAT_SERVER_NEEDS_PMTUD && link->inbound) {
         link->path.peer_payload_max = ngtcp2_conn_get_remote_transport_params(link->conn)->max_udp_payload_size;
         gn_qpath_begin_read(link);
     }
 }
 
-/* A server must not set no_pmtud. If a client returns to its earlier path during a path validation, ngtcp2 0.12 and
- * 1.11 start their MTU discovery regardless, and abort the process if that setting is on. Letting the discovery run
- * is not safe either, because 0.12 also aborts if it is still running at that point.
+/* Before version 1.12, a server must not set no_pmtud. If a client returns to its earlier path during a path
+ * validation, ngtcp2 starts its MTU discovery regardless, and aborts the process if that setting is on. Letting the
+ * discovery run is not safe either, because 0.12 also aborts if it is still running at that point.
  *
  * A server's discovery starts only while a packet is read, and it ends immediately if the peer accepts no more than
  * 1,200 bytes. The peer's limit is therefore lowered during each read. ngtcp2's only other use of the limit is to size
@@ -83,7 +83,8 @@ void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, con
 
     /* If only the peer's port has changed, this is a NAT rebinding and the path's state is kept (RFC 9000 section
      * 9.4). */
-    if (gn_addr_same_ip(remote, &p->remote) && gn_addr_eq(local, &p->local)) {
+    if (gn_addr_same_ip(remote, &p->remote) &&
+        (link->inbound ? gn_addr_same_ip(local, &p->local) : gn_addr_eq(local, &p->local))) {
         return;
     }
     p->local = *local;
@@ -116,7 +117,13 @@ gn_time_us gn_qpath_send_at(const struct gn_quic_link *link)
 {
     const struct gn_quic_path *p = &link->path;
 
-    return p->uses_bbr && link->connected ? gn_time_max(gn_qbbr_send_at(&p->bbr), gn_qlimit_send_at(&p->limit)) : 0;
+    if (!p->uses_bbr || !link->connected) {
+        return 0;
+    }
+    if (p->in_flight >= gn_compat_packets_in_flight_max() * p->mtu.size) {
+        return GN_TIME_NEVER;
+    }
+    return gn_time_max(gn_qbbr_send_at(&p->bbr), gn_qlimit_send_at(&p->limit));
 }
 
 size_t gn_qpath_begin_train(struct gn_quic_link *link)
@@ -178,6 +185,7 @@ bool gn_qpath_packet_sent(struct gn_quic_link *link, const struct gn_qpath_packe
     struct gn_quic_path *p = &link->path;
     const bool retransmits = link->connected && packet->len > packet->fresh + PACKET_OVERHEAD_MAX;
 
+    p->has_sent_connected = link->connected;
     if (link->connected && gn_qmtu_wants(&p->mtu, packet->len)) {
         const struct gn_quic_stream *s = packet->stream ? packet->stream : stream_with_most_unacked(link);
 

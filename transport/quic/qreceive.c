@@ -6,6 +6,7 @@
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
 #include "transport/quic/qpath.h"
+#include "transport/quic/qscreen.h"
 
 /* Maximum number of queued stateless responses, such as Retry packets. Further responses are dropped, which is safe
  * because peers retransmit. */
@@ -33,14 +34,45 @@ static void queue_reply(struct gn_quic *q, const struct gn_udp_packet *to, const
     q->replies_len++;
 }
 
+/* Returns the local address to report for a packet from a client. Its port, which the driver ignores, changes with
+ * every move of the client, so that ngtcp2 treats each move alike: it takes a new connection id and validates the path.
+ *
+ * Otherwise ngtcp2 shares one id between the paths before and after a NAT rebinding. If the client then migrates,
+ * ngtcp2 retires that id while it still holds the id for the fallback path. That closes the connection, or aborts
+ * ngtcp2 0.12. From version 1.12, ngtcp2 also returns to a recent path without any report, and never retires the
+ * previous id.
+ *
+ * Only ghostnet's own clients are sure to supply spare ids. */
+static struct gn_addr local_for_client(struct gn_quic_link *link, const struct gn_udp_packet *packet)
+{
+    const ngtcp2_path *current = ngtcp2_conn_get_path(link->conn);
+    struct gn_addr out = packet->local, local, remote;
+
+    if (link->q->config.foreign) {
+        return out;
+    }
+    gn_qaddr_get(&local, &current->local);
+    gn_qaddr_get(&remote, &current->remote);
+    out.port = local.port;
+    if (!gn_addr_eq(&packet->remote, &remote) || !gn_addr_same_ip(&packet->local, &local)) {
+        out.port = (uint16_t)(local.port % UINT16_MAX + 1U);
+    }
+    return out;
+}
+
 /* Fills `out` with the path to report to ngtcp2. An outbound connection keeps the local address that it was dialled or
  * migrated with, even if the kernel now uses another, because ngtcp2 drops packets on an unknown path. */
 static void choose_path(struct gn_quic_link *link, struct gn_qaddr_path *out, const struct gn_udp_packet *packet)
 {
     const struct gn_addr *dialled_from =
         gn_addr_eq(&packet->remote, &link->other_remote) ? &link->other_local : &link->local;
+    const struct gn_addr local = link->inbound ? local_for_client(link, packet) : *dialled_from;
 
-    gn_qaddr_path_set(out, link->inbound ? &packet->local : dialled_from, &packet->remote);
+    gn_qaddr_path_set(out, &local, &packet->remote);
+    if (link->path.is_lost && ngtcp2_path_eq(&out->path, ngtcp2_conn_get_path(link->conn))) {
+        /* This returns ngtcp2 to its previous path. The client's next packet then starts a new validation. */
+        gn_qaddr_path_set(out, &link->fallback_local, &link->fallback_remote);
+    }
 }
 
 /* The client of a connection discards packets from any other address, so they do not show that the path works. */
@@ -53,7 +85,6 @@ static bool is_known_remote(const struct gn_quic_link *link, const struct gn_add
 static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *packet, gn_time_us now)
 {
     struct gn_qaddr_path path;
-    const ngtcp2_pkt_info pi = {.ecn = packet->ecn};
 
     switch (link->state) {
     case GN_QUIC_LIVE:
@@ -71,7 +102,7 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     }
     choose_path(link, &path, packet);
     gn_qpath_begin_read(link);
-    const int rv = ngtcp2_conn_read_pkt(link->conn, &path.path, &pi, packet->data, packet->len, gn_quic_ts(now));
+    const int rv = gn_qscreen_read(link, &path.path, packet, now);
 
     gn_qpath_end_read(link);
     if (rv != 0) {

@@ -109,6 +109,7 @@ void gn_qstream_free(struct gn_quic_stream *s)
     gn_qstream_drop_output(s);
     gn_list_remove(&s->event_node);
     gn_qwindow_close(s);
+    gn_qgaps_fini(&s->gaps, q->alloc);
     (void)gn_map_remove(&s->link->streams, &s->id);
     gn_alloc_free(q->alloc, s);
 }

@@ -13,6 +13,7 @@
 #include "transport/quic/compat.h"
 #include "transport/quic/qbbr.h"
 #include "transport/quic/qcid.h"
+#include "transport/quic/qgaps.h"
 #include "transport/quic/qheap.h"
 #include "transport/quic/qlimit.h"
 #include "transport/quic/qmtu.h"
@@ -93,6 +94,7 @@ struct gn_quic_stream {
     /* State of the receiving direction. */
     struct gn_list chunks; /* Undelivered data, as a list of struct gn_quic_chunk. */
     uint64_t received, given, consumed;
+    struct gn_qgaps gaps;   /* The data that ngtcp2 holds back because earlier bytes are missing (see qscreen.h). */
     uint64_t window, share; /* The current and the initial receive window in bytes (see qwindow.h). */
     uint64_t extra;         /* Additional window on a path with a large bandwidth-delay product. */
     /* The value that `consumed` had at the time metered_at, for measuring how fast the application reads. */
@@ -118,11 +120,19 @@ struct gn_quic_path {
     struct gn_addr local, remote;
     struct gn_qmtu mtu;
     uint64_t peer_payload_max; /* The client's max_udp_payload_size, once an inbound connection is established. */
-    bool uses_bbr;             /* If false, ngtcp2's CUBIC controls congestion, and the fields below are unused. */
+    bool has_sent_connected;   /* True if a packet has been sent since the handshake completed. */
+    bool is_lost;  /* True while ngtcp2 cannot write because it has given up the path (see gn_compat_lost_path). */
+    bool uses_bbr; /* If false, ngtcp2's CUBIC controls congestion, and the fields below are unused. */
     struct gn_qbbr bbr;
     struct gn_qlimit limit;
     uint64_t in_flight;     /* Bytes in flight, as last reported by ngtcp2. */
     uint64_t retransmitted; /* Retransmitted bytes in the current batch. */
+};
+
+/* The state of the inspection of received packets; see qscreen.h. */
+struct gn_quic_screen {
+    uint64_t largest_number; /* The largest packet number that was admitted. */
+    uint64_t retired_before; /* The peer has retired its connection ids with lower sequence numbers. */
 };
 
 /* The state of one QUIC connection. */
@@ -150,6 +160,7 @@ struct gn_quic_link {
     struct gn_addr fallback_local, fallback_remote;
     bool may_fall_back; /* True if ngtcp2 is known to keep that path as its fallback; see follow_fallback. */
     struct gn_quic_path path;
+    struct gn_quic_screen screen;
     bool inbound, connected, resumed, half_open;
     bool small; /* True if the connection was dialled with gn_quic_dial_small. */
     bool reset_received;

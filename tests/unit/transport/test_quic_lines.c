@@ -199,6 +199,59 @@ static void a_backlog_of_retransmissions_is_not_mistaken_for_new_loss(void **sta
     quic_pair_fini(p);
 }
 
+static struct {
+    bool reorders; /* If false, the packets are lost. */
+    unsigned packets;
+} burst;
+
+/* Once the long path is full, every second packet of a whole window is lost, or is overtaken by the others. */
+static bool disturb_every_second_packet(struct quic_pair *p, unsigned from, uint8_t *data, size_t len)
+{
+    const bool is_due = from == 0 && burst.packets < 3000 && (burst.packets > 0 || p->flying_len > 3000);
+    const bool is_hit = is_due && burst.packets++ % 2U == 0;
+
+    p->delay = is_hit ? GN_MS(800) : GN_MS(300);
+    return (!is_hit || burst.reorders) && pass_line(p, from, data, len);
+}
+
+static void a_stream_survives_more_gaps_than_ngtcp2_allows(void **state)
+{
+    (void)state;
+    for (unsigned reorders = 0; reorders < 2; reorders++) {
+        struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 12500, GN_MS(600));
+
+        burst.reorders = reorders;
+        burst.packets = 0;
+        p->tap = disturb_every_second_packet;
+        (void)quic_pair_send(p, 0, 16000000);
+        assert_true(quic_pair_run(p, GN_SECONDS(12), has_fin));
+        assert_true(quic_pair_got(p, 1, 16000000));
+        assert_int_equal(burst.packets, 3000);
+        quic_pair_fini(p);
+    }
+}
+
+static bool has_large_window(struct quic_pair *p)
+{
+    return p->flying_len > 10000 || p->side[1].got_len > 30000000;
+}
+
+/* Newer versions of ngtcp2 also limit the frames that wait for retransmission. */
+static void a_stream_survives_the_loss_of_a_large_window(void **state)
+{
+    struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, 100000, GN_MS(300));
+
+    (void)state;
+    (void)quic_pair_send(p, 0, 50000000);
+    assert_true(quic_pair_run(p, GN_SECONDS(30), has_large_window));
+    p->cut[0] = true;
+    assert_false(quic_pair_run(p, GN_MS(500), has_fin));
+    p->cut[0] = false;
+    assert_true(quic_pair_run(p, GN_SECONDS(30), has_fin));
+    assert_true(quic_pair_got(p, 1, 50000000));
+    quic_pair_fini(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +261,8 @@ int main(void)
         cmocka_unit_test(an_idle_connection_adapts_to_a_much_longer_round_trip),
         cmocka_unit_test(random_loss_does_not_slow_a_transfer),
         cmocka_unit_test(the_sender_follows_a_rate_that_falls_and_rises),
+        cmocka_unit_test(a_stream_survives_more_gaps_than_ngtcp2_allows),
+        cmocka_unit_test(a_stream_survives_the_loss_of_a_large_window),
         cmocka_unit_test(a_backlog_of_retransmissions_is_not_mistaken_for_new_loss),
     };
 

@@ -1,5 +1,7 @@
 /* tests/unit/transport/test_quic_return.c - a client returns to an earlier address while the server validates a later
  * one. Side 0 is the client, and side 1 is the server. */
+#include <stdlib.h>
+
 #include "base/check.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/quic_pair.h"
@@ -119,36 +121,42 @@ static void the_server_reports_the_path_that_it_uses_after_a_failed_validation(v
     }
 }
 
-/* ngtcp2 0.12 closes a connection whose second validation fails, so a run may end early. It must not abort. */
-static void no_order_of_moves_and_outages_aborts_the_server(void **state)
+/* The client's NAT changes its address, or the client migrates with a new connection id, or both happen. */
+static void move_at_random(struct quic_pair *p, bool migrates)
+{
+    const struct quic_side *client = &p->side[0];
+
+    if (migrates && gn_rng_below(&p->rng, 2) == 0) {
+        const enum gn_err err = gn_quic_restart_path(client->q, client->conn, &p->side[1].addr, &client->addr, p->now);
+
+        assert_true(err == GN_OK || err == GN_E_AGAIN);
+    }
+    move_client(p, (unsigned)gn_rng_below(&p->rng, ADDRESSES));
+}
+
+static void no_order_of_moves_and_outages_closes_the_connection(void **state)
 {
     static const unsigned pauses_ms[] = {1, 5, 15, 25, 35, 45, 100, 1000, 5000, 30000};
-    const unsigned runs = 60;
-    unsigned survived = 0;
+    const char *runs = getenv("GN_SEEDS");
 
     (void)state;
-    for (unsigned seed = 0; seed < runs; seed++) {
+    for (unsigned seed = 0; seed < (runs ? strtoul(runs, NULL, 10) : 120U); seed++) {
         struct quic_pair *p = connect_pair(seed);
-        const struct quic_side *client = &p->side[0], *server = &p->side[1];
-        bool open = true;
 
-        for (unsigned step = 0; step <= 12 && open; step++) {
+        for (unsigned step = 0; step <= 12; step++) {
             const unsigned ms = step < 12 ? pauses_ms[gn_rng_below(&p->rng, GN_ARRAY_LEN(pauses_ms))] : 120000;
 
             p->cut[0] = step < 12 && gn_rng_below(&p->rng, 4) == 0;
-            move_client(p, (unsigned)gn_rng_below(&p->rng, ADDRESSES));
+            p->loss = step < 12 && seed % 3U == 2U ? 200 : 0;
+            move_at_random(p, seed % 2U == 1U);
             (void)quic_pair_run(p, GN_MS(ms), NULL);
-            open = client->events[GN_QUIC_CLOSED] + server->events[GN_QUIC_CLOSED] == 0;
+            assert_int_equal(p->side[0].events[GN_QUIC_CLOSED] + p->side[1].events[GN_QUIC_CLOSED], 0);
         }
-        if (open) {
-            /* A late failure can have sent the server back to an old address, which only a new packet corrects. */
-            send_byte(p);
-            assert_server_follows(p, GN_SECONDS(60));
-            survived++;
-        }
+        /* A late failure can have sent the server back to an old address, which only a new packet corrects. */
+        send_byte(p);
+        assert_server_follows(p, GN_SECONDS(60));
         quic_pair_fini(p);
     }
-    assert_true(survived > runs / 2U);
 }
 
 static void ngtcp2_sends_no_mtu_probes_of_its_own(void **state)
@@ -170,7 +178,7 @@ int main(void)
         cmocka_unit_test(the_server_follows_a_return_at_every_stage_of_a_validation),
         cmocka_unit_test(the_server_reports_the_path_that_it_uses_after_a_failed_validation),
         cmocka_unit_test(ngtcp2_sends_no_mtu_probes_of_its_own),
-        cmocka_unit_test(no_order_of_moves_and_outages_aborts_the_server),
+        cmocka_unit_test(no_order_of_moves_and_outages_closes_the_connection),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

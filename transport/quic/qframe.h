@@ -1,0 +1,25 @@
+/* transport/quic/qframe.h - finds the STREAM and NEW_CONNECTION_ID frames in a decrypted packet (RFC 9000 section
+ * 19). */
+#ifndef GN_QUIC_QFRAME_H
+#define GN_QUIC_QFRAME_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+
+enum gn_qframe_type { GN_QFRAME_STREAM, GN_QFRAME_NEW_ID };
+
+struct gn_qframe {
+    enum gn_qframe_type type;
+    size_t at;                        /* The position of the frame's first byte in the payload. */
+    uint64_t stream, begin, end;      /* For GN_QFRAME_STREAM, the stream's id and the offsets of the data. */
+    uint64_t number, retire_prior_to; /* For GN_QFRAME_NEW_ID, the two sequence numbers. */
+};
+
+/* Advances `r` past the next frame of these two types. Returns false at the end of the payload, and at a malformed or
+ * unknown frame, which ngtcp2 then rejects. */
+bool gn_qframe_next(struct gn_reader *r, struct gn_qframe *out);
+
+#endif
