@@ -452,6 +452,9 @@ static void adopt_path(struct gn_quic_link *link, const ngtcp2_path *path)
     } else {
         gn_qaddr_get(&link->local, &path->local);
     }
+    if (link->local.port == link->last_port) {
+        link->given = link->last_given;
+    }
 }
 
 void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path)
@@ -986,7 +989,8 @@ enum gn_err gn_qconn_dial(struct gn_quic *q, struct gn_quic_link **out, const st
         return err;
     }
     link->remote = *remote;
-    link->local = *local;
+    link->local = link->given = link->last_given = *local;
+    link->last_port = local->port;
     link->small = target->small;
     err = set_target(link, target);
     if (err != GN_OK) {

@@ -367,22 +367,20 @@ void gn_quic_drain(struct gn_quic *q, uint64_t app_error, gn_time_us now)
     }
 }
 
-enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
-                            const struct gn_addr *local, bool dead, gn_time_us now)
+/* Gives every new path a local port of its own, which the driver ignores. ngtcp2 migrates only to another local
+ * address. From version 1.12, it also returns to a recent path without validating it and without any report. */
+static enum gn_err start_migration(struct gn_quic_link *link, const struct gn_addr *remote, const struct gn_addr *local,
+                                   bool dead, gn_time_us now)
 {
-    const struct gn_addr any = {.family = remote->family};
-    struct gn_quic_link *link = find_live_link(q, conn);
+    struct gn_addr source = *local;
     struct gn_qaddr_path path;
 
-    if (!link) {
-        return GN_E_CLOSED;
-    }
-    local = local ? local : &any;
-    if (link->inbound || !is_dialable(remote) || local->family != remote->family || gn_addr_eq(local, &link->local)) {
+    if (link->inbound || !is_dialable(remote) || local->family != remote->family) {
         return GN_E_INVALID;
     }
-    gn_qaddr_path_set(&path, local, remote);
-    const ngtcp2_tstamp ts = gn_quic_ts(advance_clock(q, now));
+    source.port = (uint16_t)(link->last_port % UINT16_MAX + 1U);
+    gn_qaddr_path_set(&path, &source, remote);
+    const ngtcp2_tstamp ts = gn_quic_ts(advance_clock(link->q, now));
     const int rv = dead ? ngtcp2_conn_initiate_immediate_migration(link->conn, &path.path, ts)
                         : ngtcp2_conn_initiate_migration(link->conn, &path.path, ts);
 
@@ -393,26 +391,42 @@ enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct g
         return rv == NGTCP2_ERR_NOMEM ? GN_E_NO_MEMORY : GN_E_INVALID;
     }
     link->other_remote = *remote;
-    link->other_local = *local;
+    link->other_local = source;
+    link->last_port = source.port;
+    link->last_given = *local;
     gn_qconn_wake(link);
     return GN_OK;
+}
+
+/* Returns true if the caller gave `local` for the validated path, or for the path that ngtcp2 is already using. */
+static bool is_current_source(const struct gn_quic_link *link, const struct gn_addr *local)
+{
+    struct gn_addr current;
+
+    gn_qaddr_get(&current, &ngtcp2_conn_get_path(link->conn)->local);
+    return gn_addr_eq(local, &link->given) || (current.port == link->last_port && gn_addr_eq(local, &link->last_given));
+}
+
+enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
+                            const struct gn_addr *local, bool dead, gn_time_us now)
+{
+    const struct gn_addr any = {.family = remote->family};
+    struct gn_quic_link *link = find_live_link(q, conn);
+
+    if (!link) {
+        return GN_E_CLOSED;
+    }
+    local = local ? local : &any;
+    return is_current_source(link, local) ? GN_E_INVALID : start_migration(link, remote, local, dead, now);
 }
 
 enum gn_err gn_quic_restart_path(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
                                  const struct gn_addr *local, gn_time_us now)
 {
-    const struct gn_quic_link *link = find_live_link(q, conn);
-    struct gn_addr next = local ? *local : (struct gn_addr){.family = remote->family}, current;
+    const struct gn_addr any = {.family = remote->family};
+    struct gn_quic_link *link = find_live_link(q, conn);
 
-    if (!link) {
-        return GN_E_CLOSED;
-    }
-    /* ngtcp2 migrates only to another local address. The driver ignores the local port when it sends. */
-    gn_qaddr_get(&current, &ngtcp2_conn_get_path(link->conn)->local);
-    do {
-        next.port++;
-    } while (next.port == current.port || next.port == link->local.port);
-    return gn_quic_migrate(q, conn, remote, &next, true, now);
+    return link ? start_migration(link, remote, local ? local : &any, true, now) : GN_E_CLOSED;
 }
 
 uint32_t gn_quic_conns(const struct gn_quic *q)

@@ -253,8 +253,9 @@ GN_MUST_CHECK enum gn_err gn_quic_dial_host(struct gn_quic *q, gn_quic_conn *out
 GN_MUST_CHECK enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
                                           const struct gn_addr *local, bool dead, gn_time_us now);
 /* Works like gn_quic_migrate with `dead` set, but also accepts the current source address. The connection can therefore
- * follow a peer that has moved, or restart its current path without waiting for the retransmission back-off. The port
- * of `local` is replaced by a number that only tells the old path from the new path. */
+ * follow a peer that has moved, or restart its current path without waiting for the retransmission back-off.
+ *
+ * After any migration, the port of the connection's local address is only a number that identifies the path. */
 GN_MUST_CHECK enum gn_err gn_quic_restart_path(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
                                                const struct gn_addr *local, gn_time_us now);
 /* Closes the connection by sending CONNECTION_CLOSE with `app_error`. A CLOSED event with GN_E_CANCELLED follows.

@@ -153,6 +153,10 @@ struct gn_quic_link {
     struct gn_addr local, remote;
     /* The previous path, or the path that is being validated. The family is GN_ADDR_NONE if there is none. */
     struct gn_addr other_local, other_remote;
+    /* For an outbound connection, the source addresses that the caller gave for `local` and for the newest path. A
+     * migration replaces the port with the next value of `last_port`. */
+    struct gn_addr given, last_given;
+    uint16_t last_port;
     /* True if validation of a new path failed after a migration, so `remote` may differ from the address that ngtcp2
      * is using. */
     bool path_unvalidated;
