@@ -118,11 +118,49 @@ static bool read_sessions_header(struct reader *r, const struct gn_slice *cells,
     return true;
 }
 
+/* Returns true if the cell is the end of a session that is still open. */
+static bool is_open_end(struct gn_slice cell)
+{
+    static const char *const open_ends[] = {"-", "inf", "na", "null", NULL};
+
+    return cell.len == 0 || find_word(cell, open_ends) >= 0;
+}
+
+/* Decides whether a first row such as "alice 0" is an open session, or a node without sessions in an .avt file. The
+ * first longer row decides, because only a table of sessions has rows of three cells. */
+static bool are_next_rows_sessions(const struct reader *r)
+{
+    struct gn_csv table = r->table;
+    struct gn_slice line, cell;
+    unsigned len = 2;
+
+    while (len == 2 && gn_csv_line(&table, &line)) {
+        for (len = 0; len < 4 && gn_csv_cell(&table, &cell, &line);) {
+            len++;
+        }
+    }
+    return len == 3;
+}
+
+/* Returns the format of a trace that has no header row. */
+static enum format format_of_row(const struct reader *r, const struct gn_slice *cells, unsigned len)
+{
+    gn_time_us unused = 0;
+    bool has_start = len >= 2 && read_time(r, &unused, cells[1]), has_end = len >= 3 && read_time(r, &unused, cells[2]);
+
+    if (len == 2 && has_start) {
+        return !gn_text_is(cells[1], "0") || are_next_rows_sessions(r) ? SESSIONS : AVT;
+    }
+    if (len == 3) {
+        return has_end || (has_start && is_open_end(cells[2])) ? SESSIONS : EVENTS;
+    }
+    return has_end ? AVT : EVENTS;
+}
+
 static void detect_format(struct reader *r, struct gn_slice line)
 {
     struct gn_slice cells[COLUMNS_MAX];
     unsigned len = 0;
-    uint64_t number = 0;
 
     while (len < COLUMNS_MAX && gn_csv_cell(&r->table, &cells[len], &line)) {
         len++;
@@ -135,9 +173,7 @@ static void detect_format(struct reader *r, struct gn_slice line)
     } else if (read_sessions_header(r, cells, len)) {
         r->format = SESSIONS;
     } else {
-        bool has_times = len >= 3 && read_time(r, &number, cells[2]);
-        bool is_never_up = len == 2 && gn_text_is(cells[1], "0");
-        r->format = has_times && len == 3 ? SESSIONS : has_times || is_never_up ? AVT : EVENTS;
+        r->format = format_of_row(r, cells, len);
         r->has_header = false;
     }
 }
@@ -194,7 +230,6 @@ static enum gn_err read_event(struct reader *r, struct gn_slice rest)
 
 static enum gn_err read_session(struct reader *r, struct gn_slice rest)
 {
-    static const char *const open_ends[] = {"-", "inf", "na", "null", NULL};
     struct gn_slice cell, name = {0}, first = {0}, last = {0};
     gn_time_us start = 0, end = GN_TIME_NEVER;
     unsigned len = 0;
@@ -204,7 +239,7 @@ static enum gn_err read_session(struct reader *r, struct gn_slice rest)
         first = len == r->start_column ? cell : first;
         last = len == r->end_column ? cell : last;
     }
-    bool is_open = last.len == 0 || find_word(last, open_ends) >= 0;
+    bool is_open = is_open_end(last);
     if (name.len == 0 || !read_time(r, &start, first) || (!is_open && !read_time(r, &end, last)) ||
         (len > 3 && !r->has_header)) {
         return gn_text_fail(r->e, GN_E_INVALID, r->table.line,
