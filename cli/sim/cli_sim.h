@@ -123,6 +123,7 @@ struct gn_cli_sim_demand {
     double limit, value;
     bool at_least; /* True if `limit` is a minimum, and false if it is a maximum. */
     bool met;
+    char counts[96]; /* Names the set of which `value` is a percentage, or is empty. */
 };
 struct gn_cli_sim_demands {
     struct gn_cli_sim_demand list[GN_CLI_SIM_DEMANDS];

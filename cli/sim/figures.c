@@ -112,6 +112,18 @@ static void print_other_lookups(const struct gn_sim_report *r)
     }
 }
 
+static void print_value_groups(const struct gn_sim_report *r)
+{
+    if (r->stops > 0 && r->values_before_crash > 0) {
+        (void)printf("              %" PRIu64 " of the %" PRIu64
+                     " values that were acknowledged before the first crash were lost\n",
+                     r->values_before_crash_gone, r->values_before_crash);
+    }
+    if (r->values_expired > 0) {
+        (void)printf("              %" PRIu64 " values expired during the run, and count as kept\n", r->values_expired);
+    }
+}
+
 static void print_pace(const struct gn_cli_sim_pace *p, unsigned shards)
 {
     char on[32] = "of CPU time";
@@ -166,6 +178,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
                      " reads succeeded, %" PRIu64 " values lost (%" PRIu64 " because all their holders crashed)\n",
                      r->values_acknowledged, r->puts_started, r->gets_succeeded, r->gets_started,
                      r->values_lost + r->values_orphaned, r->values_orphaned);
+        print_value_groups(r);
         (void)printf("  replicas    %.1f%% of the 16 nodes closest to a value store it at the end\n",
                      percent_of(r->replicas_there, r->replicas_wanted));
     }
@@ -254,13 +267,16 @@ static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
                                 (json_int_t)r->lookups_failed, "node_died", (json_int_t)r->lookups_died, "node_slept",
                                 (json_int_t)r->lookups_slept, "alone", (json_int_t)r->lookups_alone, "not_joined",
                                 (json_int_t)r->lookups_unjoined, "warm_up", (json_int_t)r->lookups_early);
-    bool added = lookups && json_object_update(json_object_get(doc, "lookups"), lookups) == 0;
+    json_t *values = json_pack("{s:I,s:I,s:I,s:I}", "reads_node_died", (json_int_t)r->gets_died, "before_crash",
+                               (json_int_t)r->values_before_crash, "before_crash_lost",
+                               (json_int_t)r->values_before_crash_gone, "expired", (json_int_t)r->values_expired);
+    bool added = lookups && values && json_object_update(json_object_get(doc, "lookups"), lookups) == 0 &&
+                 json_object_update(json_object_get(doc, "values"), values) == 0;
 
     json_decref(lookups);
+    json_decref(values);
     gn_cli_sim_demands(&demands, o);
     return added && json_object_set_new(doc, "warm_up_s", json_real((double)r->warm_up_us / 1e6)) == 0 &&
-           json_object_set_new(json_object_get(doc, "values"), "reads_node_died",
-                               json_integer((json_int_t)r->gets_died)) == 0 &&
            json_object_set_new(doc, "pass", gn_cli_sim_demands_json(&demands)) == 0;
 }
 

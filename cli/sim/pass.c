@@ -1,4 +1,5 @@
 /* cli/sim/pass.c - checks a run against the criteria in its scenario's [pass] section. */
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 
@@ -22,6 +23,17 @@ static void add_demand(struct gn_cli_sim_demands *d, const char *name, double li
     }
 }
 
+/* Adds a criterion for the minimum share of `whole` items. `items` says which items are counted. */
+static void add_share_demand(struct gn_cli_sim_demands *d, const char *name, uint32_t limit_ppm, uint64_t part,
+                             uint64_t whole, const char *items)
+{
+    if (limit_ppm > 0) {
+        char *counts = d->list[d->len].counts;
+        add_demand(d, name, limit_ppm / 1e4, share_of(part, whole), "%", true);
+        (void)snprintf(counts, sizeof d->list[0].counts, "%" PRIu64 " of the %" PRIu64 " %s", part, whole, items);
+    }
+}
+
 void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_outcome *o)
 {
     const struct gn_scenario_pass *p = &o->pass;
@@ -32,14 +44,13 @@ void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_ou
     double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : 1e12;
 
     d->len = 0;
-    add_demand(d, "lookups_right", p->lookups_right / 1e4, share_of(r->lookups_succeeded, r->lookups_judged), "%",
-               true);
+    add_share_demand(d, "lookups_right", p->lookups_right, r->lookups_succeeded, r->lookups_judged, "scored lookups");
     add_demand(d, "lookup_p50", (double)p->lookup_p50 / 1e3, p50, "ms", false);
     add_demand(d, "lookup_p95", (double)p->lookup_p95 / 1e3, p95, "ms", false);
-    add_demand(d, "reads_found", p->reads_found / 1e4, share_of(r->gets_succeeded, r->gets_started - r->gets_died), "%",
-               true);
-    add_demand(d, "values_kept", p->values_kept / 1e4, share_of(r->values_acknowledged - gone, r->values_acknowledged),
-               "%", true);
+    add_share_demand(d, "reads_found", p->reads_found, r->gets_succeeded, r->gets_started - r->gets_died,
+                     "reads whose node stayed up");
+    add_share_demand(d, "values_kept", p->values_kept, r->values_acknowledged - gone, r->values_acknowledged,
+                     "values acknowledged during the whole run");
     add_demand(d, "traffic", (double)p->traffic, (double)r->traffic_bytes_per_node_s, "B/s", false);
 }
 
@@ -59,9 +70,10 @@ json_t *gn_cli_sim_demands_json(const struct gn_cli_sim_demands *d)
 
     for (size_t i = 0; i < d->len; i++) {
         const struct gn_cli_sim_demand *one = &d->list[i];
-        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:f,s:s,s:b}", "figure", one->name,
+        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:f,s:s,s:b,s:s*}", "figure", one->name,
                                                     one->at_least ? "at_least" : "at_most", one->limit, "value",
-                                                    one->value, "unit", one->unit, "met", (int)one->met));
+                                                    one->value, "unit", one->unit, "met", (int)one->met, "counts",
+                                                    one->counts[0] ? one->counts : NULL));
     }
     return list;
 }
@@ -70,7 +82,8 @@ void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d)
 {
     for (size_t i = 0; i < d->len; i++) {
         const struct gn_cli_sim_demand *one = &d->list[i];
-        (void)printf("  %-11s %s: %.2f %s (required: %s %g)\n", one->met ? "pass" : "FAIL", one->name, one->value,
-                     one->unit, one->at_least ? "at least" : "at most", one->limit);
+        (void)printf("  %-11s %s: %.2f %s (required: %s %g)%s%s\n", one->met ? "pass" : "FAIL", one->name, one->value,
+                     one->unit, one->at_least ? "at least" : "at most", one->limit, one->counts[0] ? ", " : "",
+                     one->counts);
     }
 }

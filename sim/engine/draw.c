@@ -1,6 +1,7 @@
 /* sim/engine/draw.c - counter-based random numbers, computed with one xorshift-multiply round per argument. */
 #include "sim/engine/draw.h"
 
+#include "base/check.h"
 #include "sim/engine/fixed.h"
 
 #define LN2 UINT64_C(726817)                /* ln(2) scaled by 2^20. */
@@ -24,6 +25,25 @@ uint64_t gn_draw(uint64_t seed, uint32_t node, enum gn_draw_purpose purpose, uin
 uint32_t gn_draw_below(uint64_t draw, uint32_t bound)
 {
     return (uint32_t)(((draw >> 32U) * bound) >> 32U);
+}
+
+/* A Feistel network permutes the numbers below the next power of four. It is repeated until the result is in range. */
+uint32_t gn_draw_rank(uint64_t key, uint32_t node, uint32_t nodes)
+{
+    unsigned bits = 1;
+
+    GN_CHECK(node < nodes);
+    while (UINT64_C(1) << 2U * bits < nodes) {
+        bits++;
+    }
+    const uint32_t mask = (1U << bits) - 1U;
+    do {
+        for (uint64_t round = 1; round <= 6; round++) {
+            uint32_t low = node & mask;
+            node = low << bits | ((node >> bits ^ (uint32_t)gn_draw_mix(key + GOLDEN * round + low)) & mask);
+        }
+    } while (node >= nodes);
+    return node;
 }
 
 bool gn_draw_hit(uint64_t draw, uint32_t ppm)

@@ -25,6 +25,14 @@ enum gn_draw_purpose {
 uint64_t gn_draw(uint64_t seed, uint32_t node, enum gn_draw_purpose purpose, uint64_t counter);
 /* Maps a random number to the range [0, bound). `bound` must be positive. */
 uint32_t gn_draw_below(uint64_t draw, uint32_t bound);
+/* Returns the position of `node` in a random order of the nodes 0 to `nodes` - 1. `key` is a random number that selects
+ * the order. */
+uint32_t gn_draw_rank(uint64_t key, uint32_t node, uint32_t nodes);
+/* Returns `percent` of `count`, rounded to the nearest whole number. */
+static inline uint32_t gn_draw_share(uint32_t count, uint32_t percent)
+{
+    return (uint32_t)(((uint64_t)count * percent + 50U) / 100U);
+}
 /* Returns true with a probability of `ppm` parts per million. */
 bool gn_draw_hit(uint64_t draw, uint32_t ppm);
 /* Maps a random number to an exponentially distributed time, -mean * ln(draw / 2^64). The relative error is about

@@ -43,6 +43,9 @@ struct gn_expand {
     gn_time_us window_end;
     bool filling;    /* True while the current window is only partly filled. */
     uint32_t values; /* Number of put entries generated so far. */
+    /* For each node, whether the entries so far leave it running. NULL if the scenario has no mass crash. */
+    bool *running;
+    uint64_t crash_below; /* The mass crash hits the running nodes whose gn_generator_crash_order is lower. */
 };
 
 /* ---- Sorting entries ---- */
@@ -173,6 +176,50 @@ static bool number_values(struct gn_expand *x, struct gn_plan_entry *e)
     return true;
 }
 
+/* ---- The mass crash ---- */
+
+static uint32_t count_running_below(const struct gn_expand *x, uint64_t order)
+{
+    uint32_t count = 0;
+
+    for (uint32_t place = 0; place < x->view.head.nodes; place++) {
+        count += x->running[place] && gn_generator_crash_order(&x->view, place) < order;
+    }
+    return count;
+}
+
+/* Sets `crash_below` by bisection, so that exactly the scenario's share of the running nodes crashes. */
+static void choose_crash_victims(struct gn_expand *x)
+{
+    uint32_t wanted = gn_draw_share(count_running_below(x, UINT64_MAX), x->view.scenario->crash_percent), count = 0;
+
+    for (uint64_t bit = UINT64_C(1) << 63U; bit != 0 && count != wanted; bit >>= 1U) {
+        count = count_running_below(x, x->crash_below | bit);
+        x->crash_below |= count <= wanted ? bit : 0;
+    }
+}
+
+/* Tracks which nodes are running. Returns false if the entry is a candidate for the mass crash that is spared. */
+static bool track_running(struct gn_expand *x, const struct due *d)
+{
+    const struct gn_plan_entry *e = &d->entry;
+
+    if (gn_generators[d->source].is_mass_crash) {
+        if (e->place == 0) {
+            choose_crash_victims(x);
+        }
+        if (!x->running[e->place] || gn_generator_crash_order(&x->view, e->place) >= x->crash_below) {
+            return false;
+        }
+    }
+    if (e->act == GN_ACTION_START || e->act == GN_ACTION_CRASH || e->act == GN_ACTION_LEAVE) {
+        x->running[e->place] = e->act == GN_ACTION_START;
+    }
+    return true;
+}
+
+/* ---- Iterating ---- */
+
 enum gn_err gn_expand_next(struct gn_expand *x, struct gn_plan_entry *out)
 {
     for (;;) {
@@ -182,8 +229,9 @@ enum gn_err gn_expand_next(struct gn_expand *x, struct gn_plan_entry *out)
                 return err;
             }
         }
-        *out = x->due[x->due_next++].entry;
-        if (number_values(x, out)) {
+        const struct due *d = &x->due[x->due_next++];
+        *out = d->entry;
+        if (number_values(x, out) && (!x->running || track_running(x, d))) {
             GN_CHECK(gn_action_is_valid(out, x->view.head.nodes));
             return GN_OK;
         }
@@ -261,7 +309,8 @@ enum gn_err gn_expand_new(struct gn_expand **out, const struct gn_plan_head *hea
     }
     *x = (struct gn_expand){.alloc = alloc, .view = {.head = *head, .scenario = scenario, .trace = trace}};
     x->cursors = gn_alloc_zeroed(alloc, GN_GENERATORS, sizeof *x->cursors);
-    err = x->cursors ? GN_OK : GN_E_NO_MEMORY;
+    x->running = scenario->crash_percent > 0 ? gn_alloc_zeroed(alloc, head->nodes, sizeof *x->running) : NULL;
+    err = x->cursors && (x->running || scenario->crash_percent == 0) ? GN_OK : GN_E_NO_MEMORY;
     for (size_t i = 0; err == GN_OK && i < GN_GENERATORS; i++) {
         err = open_source(x, i);
     }
@@ -283,6 +332,7 @@ void gn_expand_free(struct gn_expand *x)
         gn_alloc_free(alloc, x->cursors[i]);
     }
     gn_alloc_free(alloc, x->cursors);
+    gn_alloc_free(alloc, x->running);
     gn_alloc_free(alloc, x->due);
     gn_alloc_free(alloc, x);
 }

@@ -37,9 +37,11 @@ static gn_time_us plan_time(const struct gn_generator_view *v, const struct gn_s
     return v->head.begin + gn_scenario_when(t, v->head.work_end - v->head.begin);
 }
 
+/* Selects exactly `percent` of all nodes. */
 static bool is_chosen(const struct gn_generator_view *v, uint32_t place, uint64_t counter, uint32_t percent)
 {
-    return percent > 0 && gn_draw_below(draw_fault(v, place, counter), 100) < percent;
+    return percent > 0 &&
+           gn_draw_rank(draw_fault(v, 0, counter), place, v->head.nodes) < gn_draw_share(v->head.nodes, percent);
 }
 
 /* ---- Churn ---- */
@@ -128,7 +130,7 @@ static void end_life(const struct gn_generator_view *v, struct gn_plan_entry *e,
 
 static bool is_in_region(const struct gn_generator_view *v, uint32_t place, uint32_t number)
 {
-    return number > 0 && gn_regions_of(v->head.net.regions, v->head.seed, place) + 1U == number;
+    return number > 0 && gn_regions_of(v->head.net.regions, v->head.seed, place, v->head.nodes) + 1U == number;
 }
 
 #define BACK_WITHIN GN_MINUTES(1) /* Nodes restart within this time after a regional outage ends. */
@@ -241,11 +243,17 @@ static bool next_trace(const struct gn_generator_view *v, struct gn_plan_entry *
     return e->at < v->head.work_end;
 }
 
+/* Proposes a crash of every node. sim/run/expand.c keeps the scenario's share of the nodes that are running. */
 static bool next_mass_crash(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     e->at = plan_time(v, &v->scenario->crash_at);
     e->act = GN_ACTION_CRASH;
-    return number == 0 && is_chosen(v, e->place, DRAW_CRASH, v->scenario->crash_percent);
+    return number == 0 && v->scenario->crash_percent > 0;
+}
+
+uint64_t gn_generator_crash_order(const struct gn_generator_view *v, uint32_t place)
+{
+    return draw_fault(v, place, DRAW_CRASH);
 }
 
 static bool next_restart(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
@@ -460,7 +468,7 @@ static bool next_read_all(const struct gn_generator_view *v, struct gn_plan_entr
 const struct gn_generator gn_generators[GN_GENERATORS] = {
     {.next = next_nat},
     {.next = next_life},
-    {.next = next_mass_crash},
+    {.next = next_mass_crash, .is_mass_crash = true},
     {.next = next_trace, .worldwide = true},
     {.next = next_restart},
     {.next = next_cut, .worldwide = true},

@@ -21,7 +21,8 @@ struct gn_generator_view {
 /* A source of plan entries. `next` fills `e` with entry `number` of one simulated node, and returns false if there
  * is no such entry. On input, e->place is the node's index and e->at is the time of the previous entry. */
 struct gn_generator {
-    bool worldwide; /* If true, `next` is called only for node 0, but may return entries for any node. */
+    bool worldwide;     /* If true, `next` is called only for node 0, but may return entries for any node. */
+    bool is_mass_crash; /* If true, the entries are only candidates for the mass crash. */
     bool (*next)(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number);
 };
 
@@ -30,6 +31,8 @@ extern const struct gn_generator
     /* The plan entry generators. Entries for the same time and node are executed in the order of this table. */
     gn_generators[GN_GENERATORS];
 
+/* Returns a random number for a node. A mass crash hits the running nodes that have the lowest numbers. */
+uint64_t gn_generator_crash_order(const struct gn_generator_view *v, uint32_t place);
 /* Returns the time needed to start all nodes. */
 gn_time_us gn_generator_join_span(uint32_t nodes, bool warm);
 /* Returns how long churn runs before the measurement starts. */

@@ -74,6 +74,23 @@ static void report_lookups(const struct gn_sim *s, struct gn_sim_report *out)
     out->gets_died = s->gets_died;
 }
 
+/* Counts the acknowledged values by their time and their fate. */
+static void report_values(const struct gn_sim *s, struct gn_sim_report *out)
+{
+    for (uint32_t i = 0; i < s->values_len; i++) {
+        const struct gn_sim_value *v = &s->values[i];
+        bool gone = v->lost || v->orphaned;
+        out->values_before_crash += v->before_crash;
+        out->values_before_crash_gone += v->before_crash && gone;
+        out->values_expired += v->acknowledged && !gone && gn_world_wall(s->world) >= v->expires_at;
+    }
+    out->puts_started = s->puts_started;
+    out->gets_started = s->gets_started;
+    out->gets_succeeded = s->gets_succeeded;
+    out->values_acknowledged = s->values_acknowledged;
+    out->values_lost = s->values_lost;
+}
+
 void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
 {
     struct gn_world_totals totals;
@@ -98,11 +115,7 @@ void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
     out->read_p95_us = percentile_of(&s->reads, 95);
     out->mean_hops_milli = s->hops_of > 0 ? s->hops * 1000U / s->hops_of : 0;
     out->traffic_bytes_per_node_s = traffic_rate(s, measured, measured->bytes - s->bytes_at_begin) / 1000U;
-    out->puts_started = s->puts_started;
-    out->gets_started = s->gets_started;
-    out->gets_succeeded = s->gets_succeeded;
-    out->values_acknowledged = s->values_acknowledged;
-    out->values_lost = s->values_lost;
+    report_values(s, out);
     out->replicas_there = s->replicas_there;
     out->replicas_wanted = s->replicas_wanted;
     out->burst_lost = totals.burst_lost;

@@ -95,6 +95,10 @@ struct gn_sim_report {
     uint32_t hostile; /* Number of hostile nodes. */
     uint64_t hostile_asked, hostile_swallowed, hostile_denied, density_alarms;
     uint64_t values_acknowledged, values_lost;
+    /* Values that were acknowledged before the first node stopped during the measurement, and the number of those that
+     * were lost or orphaned. */
+    uint64_t values_before_crash, values_before_crash_gone;
+    uint64_t values_expired; /* Acknowledged values that expired before they were lost or orphaned. */
     /* Counted at the end of the run over the k closest nodes of every value: the copies that exist, and the copies
      * that should exist. */
     uint64_t replicas_there, replicas_wanted;

@@ -79,6 +79,7 @@ struct gn_sim_value {
     struct gn_id provider; /* The node that announced a provider record. It is zero for a value. */
     uint32_t number;       /* The value's number in the plan. Values are sorted by this number. */
     bool acknowledged, lost;
+    bool before_crash; /* True if the put was acknowledged before any node stopped during the measurement. */
     /* True if the last node that stored the value has crashed, so losing the value violates no invariant. */
     bool orphaned;
     uint8_t misses; /* Number of consecutive reads that did not find the value. */

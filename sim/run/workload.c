@@ -410,6 +410,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     }
     GN_CHECK(!v->acknowledged);
     v->acknowledged = true;
+    v->before_crash = s->crashed_at < s->origin + s->head.begin;
     s->values_acknowledged++;
     /* A crash during the put may have removed all the nodes that stored the value. */
     bool crashed = s->crashed_at >= op->began;

@@ -7,16 +7,15 @@
 
 #define TRIES 256U /* Attempts to draw a city of the region before falling back to the region's own city. */
 
-unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place)
+unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place, uint32_t places)
 {
-    uint32_t x = gn_draw_below(gn_draw(seed, place, GN_DRAW_IDENTITY, 1), 100U);
+    uint32_t rank = gn_draw_rank(gn_draw(seed, 0, GN_DRAW_IDENTITY, 1), place, places), percent = 0;
 
     for (unsigned i = 0; i < GN_REGIONS_MAX; i++) {
-        uint32_t percent = gn_regions_is_set(regions[i]) ? gn_regions_percent(regions[i]) : 0;
-        if (x < percent) {
+        percent += gn_regions_is_set(regions[i]) ? gn_regions_percent(regions[i]) : 0;
+        if (rank < gn_draw_share(places, percent)) {
             return i;
         }
-        x -= percent;
     }
     return GN_REGIONS_MAX;
 }

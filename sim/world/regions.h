@@ -31,8 +31,9 @@ static inline bool gn_regions_is_set(uint32_t region)
     return region >> 7U != 0 && gn_regions_percent(region) > 0;
 }
 
-/* Returns the region of a simulated node, or GN_REGIONS_MAX if the node is in no region. */
-unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place);
+/* Returns the region of one of `places` simulated nodes, or GN_REGIONS_MAX if the node is in no region. Each region
+ * has its share of the nodes to within one node. */
+unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place, uint32_t places);
 /* Returns a random city in the region. */
 uint32_t gn_regions_spot(const uint32_t regions[GN_REGIONS_MAX], unsigned region, uint64_t draw);
 

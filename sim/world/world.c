@@ -37,7 +37,7 @@ static void init_place(struct gn_world *w, uint32_t place)
     struct gn_world_node *n = &w->nodes[place];
     uint64_t draw = gn_draw(w->config.seed, place, GN_DRAW_IDENTITY, 0);
 
-    unsigned region = gn_regions_of(w->config.net.regions, w->config.seed, place);
+    unsigned region = gn_regions_of(w->config.net.regions, w->config.seed, place, w->config.places);
     w->sites[place].spot = (uint16_t)(region < GN_REGIONS_MAX && w->latency.kind == GN_LATENCY_CITIES
                                           ? gn_regions_spot(w->config.net.regions, region, draw)
                                           : gn_latency_spot(&w->latency, draw, place));

@@ -12,7 +12,7 @@
 
 static unsigned group_of(const struct gn_world *w, uint32_t place)
 {
-    return w->groups.regions ? gn_regions_of(w->config.net.regions, w->config.seed, place)
+    return w->groups.regions ? gn_regions_of(w->config.net.regions, w->config.seed, place, w->config.places)
                              : gn_groups_of(&w->groups, gn_draw(w->config.seed, place, GN_DRAW_FAULT, 0));
 }
 

@@ -51,6 +51,34 @@ check(result("run", "t.ini", *changes("churn.trace_from=5000s"))["churn"]["start
 check("needs 40 nodes" in sim("run", "t.ini", "--nodes", "30").stderr, "a run that is smaller than its trace is rejected")
 check("session" not in sim("show", "t.ini").stdout, "an inherited setting without an effect is not shown")
 
+for rows in ("a,0,-\nb,0,60\n", "a,0,\nb,0,60\n", "a;0;NA\nb;0;60\n", "a\t0\t\nb\t0\t60\n", "a 0\nb 0 60\n", "a 5\nb 5 65\n", "1,0,-\n2,0,60\n"):
+    write("open.csv", rows)
+    churn = result("run", "t.ini", *changes("churn.trace=open.csv"))["churn"]
+    check((churn["starts"], churn["crashes"]) == (20, 1), f"the trace {rows!r} begins with an open session")
+
+
+def count_actions(action, *settings):
+    """Returns, for several seeds, the numbers of plan entries with this action at the busiest moment."""
+    counts = set()
+    for seed in "1234":
+        sim("run", "t0.ini", "--seed", seed, *changes(*settings), "--record", "p.plan", "--only-plan")
+        times = [line.split()[0] for line in read("p.plan").splitlines() if line.split()[2:3] == [action]]
+        counts.add(max(map(times.count, times)))
+    return counts
+
+
+write("t0.ini", "[scenario]\nnodes = 60\nduration = 2m\n")
+check(count_actions("crash", "churn.crash=90%") == {54}, "a mass crash hits exactly its share")
+check(count_actions("crash", "churn.crash=50%", "churn.crowd=50%", "churn.crowd_at=90%") == {15}, "the share is of the running nodes")
+check(count_actions("crash", "regions.places=Frankfurt 30%", "regions.gone=Frankfurt", "regions.gone_for=1m") == {18},
+      "a region has exactly its share of the nodes")
+check(count_actions("disk", "disk.full=25%", "disk.full_for=9s") == {15}, "exactly the given share of disks becomes full")
+doc = result("run", "kv", *SMALL, *changes("churn.crash=90%", "churn.crash_at=50%", "users.put_every=30s", "overlay.replicas=2",
+                                           "pass.values_kept=99%"), "--keep", "p.plan")
+values = doc["values"]
+check(0 < values["before_crash_lost"] <= values["before_crash"] < values["acknowledged"]
+      and f"of the {values['acknowledged']} values acknowledged" in doc["pass"][0]["counts"], "values_kept says which values it counts")
+
 for setting in ("churn.crash_at=1m", "network.queue=1KiB", "partition.groups=3", "nat.timeout=5s", "users.renew=no"):
     run = sim("run", "churn", *changes(setting))
     check(run.returncode == 2 and "no effect" in run.stderr, f"{setting} alone is rejected")

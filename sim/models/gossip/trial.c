@@ -179,7 +179,7 @@ static void cause_fault(struct gn_gtrial *t, gn_time_us now)
     if (t->broken_at == GN_TIME_NEVER && now >= t->begins + (t->end - t->begins) / 8U &&
         (s->crash_percent > 0 || s->cut_for > 0)) {
         t->broken_at = now;
-        for (uint32_t i = 0; i < (uint32_t)((uint64_t)t->nodes * s->crash_percent / 100U); i++)
+        for (uint32_t i = 0; i < gn_draw_share(t->nodes, s->crash_percent); i++)
             gn_gnet_stop(t->net, honest_one(t));
         if (s->cut_for > 0)
             gn_gnet_cut(t->net, true);
