@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "overlay/kad/failed_peers.h"
+#include "overlay/kad/holders.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/key_transfer.h"
 #include "overlay/kad/maintain.h"
@@ -223,7 +224,7 @@ const char *gn_overlay_why(enum gn_query_why why)
 }
 
 #define BOOK_CONTACTS_MAX 65536U
-#define TUNING_K_MAX 20U /* The k of the Kademlia paper. Buckets and replies keep their sizes. */
+#define TUNING_K_MAX GN_HOLDERS_MAX /* Buckets and replies keep their sizes. */
 #define REFRESH_LEAST_S 60U
 
 _Static_assert(GN_OVERLAY_TABLE_BYTES == GN_TABLE_SAVE_BYTES,
@@ -390,7 +391,8 @@ enum gn_err gn_overlay_new(struct gn_overlay **out, const struct gn_overlay_conf
     }
     const struct gn_id *self = &o->kad.table.self;
     struct gn_server_view view = {.calls = &server_calls, .ctx = o, .self = self};
-    struct gn_publish_config publish = {.self = self, .calls = &publish_calls, .ctx = o};
+    struct gn_publish_config publish = {
+        .self = self, .calls = &publish_calls, .ctx = o, .no_handoff = (config->without & GN_WITHOUT_HANDOFF) != 0};
     gn_candidates_init(&o->kad);
     gn_maintain_init(&o->kad, &o->maintain);
     gn_probe_init(&o->kad);

@@ -31,9 +31,9 @@ enum gn_overlay_without {
 /* Overrides for the Kademlia parameters. A zero field selects the default of docs/reference/protocol.md, which
  * usually adapts to the network. All nodes of a network should use the same values. */
 struct gn_overlay_tuning {
-    uint8_t k;           /* A lookup finishes when this many of the closest nodes have replied (1 to 20). */
+    uint8_t k;           /* A lookup finishes when this many of the closest nodes have replied (1 to 40). */
     uint8_t alpha;       /* Number of concurrent queries in a lookup (1 to 16). */
-    uint8_t replicas;    /* A value is written to exactly this many of the closest nodes (1 to 20). */
+    uint8_t replicas;    /* A value is written to exactly this many of the closest nodes (1 to 40). */
     uint32_t slow_us;    /* Soft timeout, after which a lookup queries another node. At most one second. */
     uint32_t timeout_us; /* Hard timeout of a datagram query. At most GN_TUNING_TIMEOUT_MAX. */
     /* Seconds between bucket refreshes, lookups of this node's own id, and pings of idle contacts (60 to 3,600). */

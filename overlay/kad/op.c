@@ -1818,7 +1818,7 @@ static void op_begin_lookup(struct gn_kad *k, struct gn_op *op, uint8_t method, 
         goal.alpha_first = gn_lookup_is_near(k, &op->target) ? 1U : 0U;
     }
     goal.reach = op->write.fills_region ? k->region->reach : reach_of(k, op);
-    if (k->tuning.k != 0) {
+    if (k->tuning.k != 0 || k->tuning.replicas > GN_KAD_K) {
         goal.wanted = k->tuning.k > k->tuning.replicas ? k->tuning.k : k->tuning.replicas;
     }
     if (!near && (op->flags & GN_CMDF_BACKGROUND) == 0 && k->tuning.alpha == 0) {

@@ -1105,7 +1105,7 @@ static void learn_owned(struct gn_publish *p, const struct gn_store_entry *e, gn
 
 static bool is_due(const struct gn_publish *p, const struct gn_store_entry *e)
 {
-    if (e->owned || e->expires_at <= p->wall + LIFE_LEFT_S) {
+    if (e->owned || p->config.no_handoff || e->expires_at <= p->wall + LIFE_LEFT_S) {
         return false;
     }
     if (e->stored_at > p->wall) {

@@ -48,6 +48,9 @@
 /* A flag of GN_CMD_REPUBLISH that selects gn_publish_hand_over. It extends enum gn_command_flags, which is frozen. */
 #define GN_CMDF_HAND_OVER (1U << 7)
 
+/* A flag that stops the replication of held records. It extends enum gn_overlay_without, which is frozen. */
+#define GN_WITHOUT_HANDOFF (1U << 5)
+
 /* A request to store one record on the nodes closest to `target`. The record is valid only during the callback. */
 struct gn_publish_put {
     uint32_t ticket; /* A nonzero number that must be passed to gn_publish_finished. */
@@ -81,6 +84,7 @@ struct gn_publish_config {
     /* Maximum number of concurrent publications. 0 selects GN_PUBLISH_INFLIGHT_MAX. Values above 64 are treated as
      * 64. */
     uint32_t inflight_max;
+    bool no_handoff; /* If true, the records that are stored for other nodes are never replicated. */
 };
 
 /* An announcement that this node provides some content. */
