@@ -9,6 +9,7 @@
  *   scenario.c      loads scenarios; `sim list` and `sim show`
  *   plan.c          reads and writes plan files
  *   digest.c        writes digest files (--ladder)
+ *   raw_data.c      --operations and --copies
  *   report.c        --report and --baseline, with report_json.c
  *   pass.c          the pass criteria of a scenario
  *   figures.c       prints the metrics of one run
@@ -76,6 +77,22 @@ int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path);
  * Returns `err` or the error from closing. Does nothing if the file is not open. */
 enum gn_err gn_cli_sim_close_output(struct gn_cli_sim_output *o, enum gn_err err);
 
+/* ---- raw_data.c ---- */
+
+/* The CSV files of --operations and --copies. */
+struct gn_cli_sim_raw_data {
+    struct gn_cli_sim_output operations, copies;
+    enum gn_err operations_err, copies_err; /* The first write error of each file. */
+    struct gn_observer observer; /* Writes the rows. It points to this struct, which therefore must not be moved. */
+};
+
+/* Opens the requested files. Returns -1 on success, or prints an error and returns the exit code. Call
+ * gn_cli_sim_close_raw_data in either case. */
+int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_data *out);
+/* Closes the files, and discards them unless `has_run` is true. Returns -1 on success, or prints an error and returns
+ * the exit code. */
+int gn_cli_sim_close_raw_data(struct gn_cli_sim_raw_data *d, bool has_run);
+
 /* ---- threads.c ---- */
 
 /* A thread pool that runs groups of simulated nodes in parallel. The calling thread acts as one of the workers. */
@@ -117,7 +134,7 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
 
 /* ---- pass.c ---- */
 
-#define GN_CLI_SIM_DEMANDS 6U
+#define GN_CLI_SIM_DEMANDS 7U
 struct gn_cli_sim_demand {
     const char *name, *unit;
     double limit, value;
@@ -160,7 +177,7 @@ struct gn_cli_sim_figure {
     const char *unit; /* Unit to print. With "%" and no denominator, the JSON value is a fraction of 1. */
     enum gn_cli_sim_better better;
 };
-#define GN_CLI_SIM_FIGURES 16U
+#define GN_CLI_SIM_FIGURES 17U
 extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
 /* Extracts the metric `f` from the JSON result of a run. Returns false if the run does not have that metric. */
 bool gn_cli_sim_figure_of(const json_t *doc, const struct gn_cli_sim_figure *f, double *out);
@@ -205,18 +222,15 @@ void gn_cli_sim_write_plot(FILE *file, const struct gn_cli *cli, const struct gn
 
 /* ---- settings.c ---- */
 
-struct gn_gtrial_scenario;
 /* Stores the arguments of all --set options in `out`, and returns their number. */
 size_t gn_cli_sim_changes(const struct gn_cli *cli, const char *out[GN_CLI_GIVEN_MAX]);
 /* Adds the field "set" to the JSON result of a run, if --set was given. */
 void gn_cli_sim_add_changes(json_t *document, const struct gn_cli *cli);
-/* Applies --set to a topic scenario. Returns -1 on success, or prints an error and returns the exit code. */
-int gn_cli_sim_change_topic(const struct gn_cli *cli, struct gn_gtrial_scenario *s);
 
 /* ---- gossip.c ---- */
 
 /* Implements `sim run` for a topic scenario. Returns the exit code. */
-int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_gtrial_scenario *scenario);
+int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_scenario *scenario);
 
 /* ---- spaces.c ---- */
 
@@ -237,8 +251,7 @@ struct gn_cli_sim_input {
     struct gn_churn_trace trace;     /* The churn trace, which is empty if the scenario has none. */
 };
 
-/* Returns true for the topic, space and NAT traversal scenarios, which have their own models and no settings or
- * plans. */
+/* Returns true for the space and NAT traversal scenarios, which have their own models and no settings or plans. */
 bool gn_cli_sim_is_standalone(const char *name);
 /* Loads a built-in scenario or an .ini file, and applies --set. Returns -1 on success, or prints an error and returns
  * the exit code. Call gn_cli_sim_free_input in either case. */

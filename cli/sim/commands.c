@@ -25,6 +25,9 @@ static const struct gn_cli_option sim_options[] = {
     {"events-of", 0, "SECOND", "also write every event of this second to the --ladder file"},
     {"report", 0, "FILE", "write a report in HTML (.html) or JSON (.json); repeat the option to get both"},
     {"baseline", 0, "FILE", "compare the run with this earlier JSON report; requires --report"},
+    {"operations", 0, "FILE", "write a CSV file with one row per operation"},
+    {"copies", 0, "FILE", "write a CSV file with the number of copies of each value over time"},
+    {"copies-every", 0, "T", "time between two counts for --copies (default: 1/72 of the duration)"},
     {0},
 };
 
@@ -37,6 +40,9 @@ static const struct gn_cli_option replay_options[] = {
     {"force", 0, NULL, "accept a plan from a different build, although the run may differ"},
     {"report", 0, "FILE", "write a report in HTML (.html) or JSON (.json); repeat the option to get both"},
     {"baseline", 0, "FILE", "compare the run with this earlier JSON report; requires --report"},
+    {"operations", 0, "FILE", "write a CSV file with one row per operation"},
+    {"copies", 0, "FILE", "write a CSV file with the number of copies of each value over time"},
+    {"copies-every", 0, "T", "time between two counts for --copies (default: 1/72 of the duration)"},
     {"explain", 0, NULL,
      "when replaying a real node's recording, print each connection step, as `connect --explain` does"},
     {0},

@@ -87,8 +87,9 @@ bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out)
 }
 
 /* Options that only DHT scenarios support. */
-static const char *const others[] = {"fidelity", "threads",   "warm",   "record",   "keep", "only-plan",
-                                     "ladder",   "events-of", "report", "baseline", NULL};
+static const char *const others[] = {"fidelity",  "threads",      "warm",      "record", "keep",
+                                     "only-plan", "ladder",       "events-of", "report", "baseline",
+                                     "copies",    "copies-every", NULL};
 
 bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenario)
 {

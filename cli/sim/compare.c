@@ -176,8 +176,8 @@ static int refuse_repeated_seeds(const json_t *docs, const char *name)
 static int load_side(struct gn_cli *cli, json_t *docs, const char *name)
 {
     size_t len = strlen(name);
-    bool is_scenario =
-        gn_cli_sim_is_standalone(name) || gn_scenario_find(name) || (len > 4U && strcmp(name + len - 4U, ".ini") == 0);
+    bool is_scenario = gn_cli_sim_is_standalone(name) || gn_gtrial_find(name) || gn_scenario_find(name) ||
+                       (len > 4U && strcmp(name + len - 4U, ".ini") == 0);
 
     int code = is_scenario ? gn_cli_sim_collect(cli, name, docs) : gn_cli_sim_load_results(docs, name);
 

@@ -124,6 +124,22 @@ static void print_value_groups(const struct gn_sim_report *r)
     }
 }
 
+static void print_keys_and_queues(const struct gn_sim_report *r)
+{
+    const struct gn_sim_key_counts *k = &r->keys;
+
+    if (k->writes > 0) {
+        (void)printf("  keys        %" PRIu64 " of %" PRIu64 " writes acknowledged; of %" PRIu64 " reads, %" PRIu64
+                     " were stale and %" PRIu64 " found nothing\n",
+                     k->acknowledged, k->writes, k->reads, k->stale, k->reads - k->fresh - k->stale);
+    }
+    if (r->not_started > 0) {
+        (void)printf("  untested    %" PRIu64 " operations of a burst never started: their node had stopped, the time "
+                     "ran out, or the value to read was not available\n",
+                     r->not_started);
+    }
+}
+
 static void print_pace(const struct gn_cli_sim_pace *p, unsigned shards)
 {
     char on[32] = "of CPU time";
@@ -179,9 +195,12 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
                      r->values_acknowledged, r->puts_started, r->gets_succeeded, r->gets_started,
                      r->values_lost + r->values_orphaned, r->values_orphaned);
         print_value_groups(r);
+    }
+    if (r->replicas_wanted > 0) {
         (void)printf("  replicas    %.1f%% of the 16 nodes closest to a value store it at the end\n",
                      percent_of(r->replicas_there, r->replicas_wanted));
     }
+    print_keys_and_queues(r);
     if (r->hostile > 0) {
         (void)printf("  hostile     %u nodes received %" PRIu64 " queries, discarded %" PRIu64
                      " writes and denied %" PRIu64 " reads; %" PRIu64 " Sybil alarms\n",
@@ -256,6 +275,13 @@ static json_t *hostile_json(const struct gn_sim_report *r)
                      (json_int_t)r->density_alarms);
 }
 
+static json_t *keys_json(const struct gn_sim_key_counts *k)
+{
+    return json_pack("{s:I,s:I,s:I,s:I,s:I}", "writes", (json_int_t)k->writes, "acknowledged",
+                     (json_int_t)k->acknowledged, "reads", (json_int_t)k->reads, "fresh", (json_int_t)k->fresh, "stale",
+                     (json_int_t)k->stale);
+}
+
 /* Adds the counts of unsuccessful and unscored operations, and the pass criteria, to `doc`. Returns false if
  * allocation fails. */
 static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
@@ -277,6 +303,8 @@ static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
     json_decref(values);
     gn_cli_sim_demands(&demands, o);
     return added && json_object_set_new(doc, "warm_up_s", json_real((double)r->warm_up_us / 1e6)) == 0 &&
+           json_object_set_new(doc, "keys", keys_json(&r->keys)) == 0 &&
+           json_object_set_new(doc, "not_started", json_integer((json_int_t)r->not_started)) == 0 &&
            json_object_set_new(doc, "pass", gn_cli_sim_demands_json(&demands)) == 0;
 }
 

@@ -51,6 +51,7 @@ void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_ou
                      "reads whose node stayed up");
     add_share_demand(d, "values_kept", p->values_kept, r->values_acknowledged - gone, r->values_acknowledged,
                      "values acknowledged during the whole run");
+    add_share_demand(d, "reads_fresh", p->reads_fresh, r->keys.fresh, r->keys.reads, "reads of keys");
     add_demand(d, "traffic", (double)p->traffic, (double)r->traffic_bytes_per_node_s, "B/s", false);
 }
 

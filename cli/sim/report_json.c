@@ -145,7 +145,8 @@ static json_t *trail_event_json(const struct gn_trail_entry *e)
                                         [GN_TRAIL_REFUSED] = "refused",       [GN_TRAIL_STARTS] = "starts",
                                         [GN_TRAIL_CRASHES] = "crashes",       [GN_TRAIL_OP_BEGINS] = "operation begins",
                                         [GN_TRAIL_OP_ENDS] = "operation ends"};
-    static const char *const operations[] = {"join", "lookup", "put", "get"}; /* In the order of enum gn_sim_op_type. */
+    /* In the order of enum gn_sim_op_type. */
+    static const char *const operations[] = {"join", "lookup", "put", "get", "write-key", "read-key"};
     json_t *o =
         json_pack("{s:f,s:s,s:I}", "at_s", us_to_seconds(e->at), "event", kinds[e->kind], "node", (json_int_t)e->from);
 
@@ -197,12 +198,30 @@ static json_t *routing_tables_json(const struct gn_recorder_tables *t)
                      integers_json(t->dead, GN_RECORDER_BUCKETS), "room", integers_json(room, GN_RECORDER_BUCKETS));
 }
 
+static json_t *copies_json(const struct gn_recorder *r)
+{
+    json_t *list = json_array();
+
+    for (uint32_t i = 0; i < r->copies_len; i++) {
+        const struct gn_recorder_copies *c = &r->copies[i];
+        const uint32_t *q = c->quartiles;
+        if (c->values > 0) {
+            (void)json_array_append_new(list,
+                                        json_pack("{s:f,s:I,s:i,s:i,s:i,s:i,s:i}", "at_s", us_to_seconds(c->at),
+                                                  "values", (json_int_t)c->values, "min", (int)q[0], "p25", (int)q[1],
+                                                  "p50", (int)q[2], "p75", (int)q[3], "max", (int)q[4]));
+        }
+    }
+    return list;
+}
+
 json_t *gn_cli_sim_report_json(const struct gn_recorder *r, gn_time_us end)
 {
-    return json_pack("{s:f,s:f,s:f,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "window_s", us_to_seconds(r->series.width),
-                     "measured_from_s", us_to_seconds(r->begin), "measured_to_s", us_to_seconds(r->work_end), "series",
-                     series_json(&r->series), "drawn", chart_json(&r->series, end), "faults", fault_list_json(r),
-                     "lookup_latency", spread_json(r), "lookup_hops", integers_json(r->hops, GN_RECORDER_HOPS),
-                     "invariants", invariants_json(r), "tables", routing_tables_json(&r->tables), "graphs",
-                     graphs_json(r), "sequences", scenes_json(r));
+    return json_pack("{s:f,s:f,s:f,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o}", "window_s",
+                     us_to_seconds(r->series.width), "measured_from_s", us_to_seconds(r->begin), "measured_to_s",
+                     us_to_seconds(r->work_end), "series", series_json(&r->series), "drawn",
+                     chart_json(&r->series, end), "faults", fault_list_json(r), "lookup_latency", spread_json(r),
+                     "lookup_hops", integers_json(r->hops, GN_RECORDER_HOPS), "invariants", invariants_json(r),
+                     "tables", routing_tables_json(&r->tables), "graphs", graphs_json(r), "sequences", scenes_json(r),
+                     "copies", copies_json(r));
 }

@@ -132,16 +132,21 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
     struct gn_sim_options watched = *options;
     struct gn_cli_sim_digest digest;
     struct gn_cli_sim_report report;
+    struct gn_cli_sim_raw_data raw = {0};
 
     memset(out, 0, sizeof *out);
     out->pass = options->plan ? out->pass : options->scenario->pass;
     int code = gn_cli_sim_report_open(&report, cli);
     int other = gn_cli_sim_open_digest(cli, &digest);
     code = code < 0 ? other : code;
+    code = code < 0 ? gn_cli_sim_open_raw_data(cli, &raw) : code;
+    watched.observer = raw.observer;
     watched.watch = digest.to.path ? &digest.digest.watch : NULL;
     if (code < 0) {
         code = set_up_and_run(cli, &watched, out, &report);
     }
+    other = gn_cli_sim_close_raw_data(&raw, out->took > 0);
+    code = code < 0 ? other : code;
     other = gn_cli_sim_close_digest(&digest, out->took > 0 ? &out->report : NULL);
     gn_cli_sim_report_close(&report);
     return code < 0 ? other : code;

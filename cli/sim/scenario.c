@@ -185,19 +185,24 @@ static int load_file(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
 
 bool gn_cli_sim_is_standalone(const char *name)
 {
-    return gn_gtrial_find(name) || strcmp(name, GN_KTRIAL_NAME) == 0 || strcmp(name, GN_RTRIAL_NAME) == 0;
+    return strcmp(name, GN_KTRIAL_NAME) == 0 || strcmp(name, GN_RTRIAL_NAME) == 0;
 }
 
 int gn_cli_sim_load_scenario(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *name)
 {
     const struct gn_scenario *s = gn_scenario_find(name);
+    const struct gn_gtrial_scenario *topic = gn_gtrial_find(name);
     size_t len = strlen(name);
 
     *in = (struct gn_cli_sim_input){0};
-    if (s && gn_cli_value(cli, "set")) {
+    if (topic || (s && gn_cli_value(cli, "set"))) {
         char text[GN_SCENARIO_NAME_MAX + 32U];
-        (void)snprintf(text, sizeof text, "[scenario]\nlike = %s\n", s->name);
-        return load_text(cli, in, name, gn_slice_str(text));
+        (void)snprintf(text, sizeof text, "[scenario]\nlike = %s\n", name);
+        int code = load_text(cli, in, name, gn_slice_str(text));
+        if (topic && !gn_cli_value(cli, "set")) {
+            (void)snprintf(in->scenario.line, sizeof in->scenario.line, "%s", topic->line);
+        }
+        return code;
     }
     if (s) {
         in->scenario = *s;
@@ -257,8 +262,8 @@ int gn_cli_sim_show(struct gn_cli *cli)
 
     if (gn_cli_sim_is_standalone(cli->args[0])) {
         return gn_cli_fail(GN_EXIT_USAGE,
-                           "%s has no settings to show. `sim run %s` accepts --nodes, --duration%s and --seed",
-                           cli->args[0], cli->args[0], gn_gtrial_find(cli->args[0]) ? ", --set" : "");
+                           "%s has no settings to show. `sim run %s` accepts --nodes, --duration and --seed",
+                           cli->args[0], cli->args[0]);
     }
     int code = gn_cli_sim_load_scenario(cli, &in, cli->args[0]);
 

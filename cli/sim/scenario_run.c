@@ -5,7 +5,6 @@
 
 #include "base/units.h"
 #include "cli/sim/cli_sim.h"
-#include "sim/models/gossip/trial.h"
 #include "sim/models/spaces/trial.h"
 #include "sim/models/traversal/trial.h"
 
@@ -31,16 +30,12 @@ static int parse_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
     return -1;
 }
 
-/* Loads the scenario and parses the options. Returns -1 on success, or prints an error and returns the exit code. */
+/* Parses the options for a DHT scenario. Returns -1 on success, or prints an error and returns the exit code. */
 static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, struct gn_cli_sim_input *in)
 {
     const char *duration = gn_cli_value(cli, "duration");
     uint64_t nodes = 0;
 
-    int code = gn_cli_sim_load_scenario(cli, in, cli->args[0]);
-    if (code >= 0) {
-        return code;
-    }
     o->scenario = &in->scenario;
     o->matrix = in->matrix.spots > 0 ? &in->matrix : NULL;
     o->trace = in->scenario.trace_file[0] != '\0' ? &in->trace : NULL;
@@ -54,6 +49,12 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
     if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
                      o->duration < GN_SIM_DURATION_MIN || o->duration > GN_SIM_DURATION_MAX)) {
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --duration '%.40s': expected a time from 1m to 744h", duration);
+    }
+    uint32_t drivers = gn_scenario_drivers(&in->scenario), total = nodes > 0 ? o->nodes : in->scenario.nodes;
+    if (drivers > total) {
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "[burst] and [keys] need %u nodes as writers, reader and owner, but the run has %u", drivers,
+                           total);
     }
     int refused = parse_fidelity(cli, &in->scenario);
     return refused >= 0 ? refused : gn_cli_sim_parse_limits(cli, &o->memory_max) ? -1 : GN_EXIT_USAGE;
@@ -160,10 +161,10 @@ int gn_cli_sim_run(struct gn_cli *cli)
 {
     struct gn_cli_sim_input in = {0};
     struct gn_sim_options options = {0};
-    const struct gn_gtrial_scenario *gossip = gn_gtrial_find(cli->args[0]);
 
-    if (gossip) {
-        return gn_cli_sim_gossip(cli, gossip);
+    if (gn_cli_value(cli, "operations") && gn_cli_sim_is_standalone(cli->args[0])) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--operations applies only to DHT and topic scenarios, not to %s",
+                           cli->args[0]);
     }
     if (gn_cli_value(cli, "set") && gn_cli_sim_is_standalone(cli->args[0])) {
         return gn_cli_fail(GN_EXIT_USAGE, "--set does not apply to %s, which has no settings", cli->args[0]);
@@ -174,8 +175,11 @@ int gn_cli_sim_run(struct gn_cli *cli)
     if (strcmp(cli->args[0], GN_RTRIAL_NAME) == 0) {
         return gn_cli_sim_reach(cli);
     }
-    int code = parse_options(cli, &options, &in);
+    int code = gn_cli_sim_load_scenario(cli, &in, cli->args[0]);
 
+    if (code < 0) {
+        code = in.scenario.is_topic ? gn_cli_sim_gossip(cli, &in.scenario) : parse_options(cli, &options, &in);
+    }
     if (code < 0) {
         print_notes(cli, &options);
         code = run_file(cli, &options);

@@ -15,6 +15,7 @@ const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
     {"reads that found", "successful reads", "values", "reads_found", "reads", "%", GN_CLI_SIM_MORE},
     {"read, median", "read latency p50", "values", "read_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
     {"values lost", "values lost", "values", "gone", "acknowledged", "%", GN_CLI_SIM_LESS},
+    {"stale reads", "stale reads", "keys", "stale", "reads", "%", GN_CLI_SIM_LESS},
     {"members in time", "delivered in time", NULL, "reach_mean", NULL, "%", GN_CLI_SIM_MORE},
     {"last member has it", "time to last member", NULL, "last_mean_ms", NULL, "ms", GN_CLI_SIM_LESS},
     {"superfluous copies", "redundant copies", NULL, "rmr", NULL, "%", GN_CLI_SIM_LESS},

@@ -58,6 +58,7 @@ static int name_plans(struct sweep *w, unsigned point)
     int code = w->has_plans ? gn_cli_sim_load_scenario(w->cli, &in, w->scenario) : -1;
 
     (void)snprintf(w->plan_name, sizeof w->plan_name, point > 0 ? "%s-%u" : "%s", in.scenario.name, point);
+    w->has_plans = w->has_plans && !in.scenario.is_topic;
     gn_cli_sim_free_input(&in);
     return code;
 }

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "cli/sim/cli_sim.h"
-#include "sim/models/gossip/trial.h"
 
 #define CHANGE_MAX 400U
 
@@ -87,15 +86,11 @@ static void select_point(struct vary *v, size_t point)
 static int check_points(struct vary *v)
 {
     const char *name = v->cli->args[0];
-    const struct gn_gtrial_scenario *topic = gn_gtrial_find(name);
     int code = -1;
 
     for (size_t i = 0; code < 0 && i < v->series.len; i++) {
         select_point(v, i);
-        if (topic) {
-            struct gn_gtrial_scenario copy = *topic;
-            code = gn_cli_sim_change_topic(v->cli, &copy);
-        } else if (!gn_cli_sim_is_standalone(name)) {
+        if (!gn_cli_sim_is_standalone(name)) {
             struct gn_cli_sim_input in;
             struct gn_cli quiet = *v->cli;
             quiet.quiet = true; /* The sweep of each value prints the warnings. */

@@ -1,5 +1,6 @@
 /* sim/replay/plan_text.c - the table of plan header fields, and the functions that print a plan. */
 #include "sim/replay/plan_text.h"
+#include "overlay/msg/record.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -26,6 +27,8 @@ const struct gn_plan_text_field gn_plan_text_fields[] = {
     {"providers", GN_PLAN_TEXT_SWITCH, true, AT(head.providers), 0, 1},
     {"publish-once", GN_PLAN_TEXT_SWITCH, true, AT(head.once), 0, 1},
     {"warm-up", GN_PLAN_TEXT_TIME, true, AT(head.warm_up), 0, GN_PLAN_END_MAX},
+    {"ttl", GN_PLAN_TEXT_TIME, true, AT(head.ttl), 0, GN_SECONDS(GN_RECORD_TTL_MAX)},
+    {"concurrency", GN_PLAN_TEXT_U32, true, AT(head.concurrency), 0, GN_PLAN_CONCURRENCY_MAX},
     {"net", GN_PLAN_TEXT_NET, false, AT(head.net), 0, 0},
     {"hash", GN_PLAN_TEXT_HEX, true, AT(result.hash), 0, 0},
     {"violated", GN_PLAN_TEXT_U64, true, AT(result.violated), 1, UINT64_MAX},

@@ -26,6 +26,8 @@
 #define GN_RECORDER_GRAPHS 2U
 #define GN_RECORDER_SCENES 3U
 #define GN_RECORDER_SCENE 200U /* Maximum number of preceding events that are saved with an invariant violation. */
+#define GN_RECORDER_COPIES 73U /* Counts of the copies. They divide the measurement into 72 intervals. */
+#define GN_RECORDER_QUARTILES 5U
 #define GN_GRAPH_NODES 150U
 #define GN_GRAPH_EDGES 8U /* Maximum edges drawn per node. */
 #define GN_GRAPH_COMPONENTS 8U
@@ -47,6 +49,13 @@ struct gn_recorder_tables {
     uint64_t tables;
     uint64_t contacts[GN_RECORDER_BUCKETS]; /* Contacts per bucket. The last element includes all deeper buckets. */
     uint64_t dead[GN_RECORDER_BUCKETS];
+};
+
+/* The distribution of the number of copies over the values that have not expired. */
+struct gn_recorder_copies {
+    gn_time_us at;
+    uint32_t values;
+    uint32_t quartiles[GN_RECORDER_QUARTILES]; /* The minimum, the three quartiles and the maximum. */
 };
 
 struct gn_graph_node {
@@ -94,6 +103,8 @@ struct gn_recorder {
     uint32_t claims_len;
     struct gn_recorder_claim claims[GN_RECORDER_CLAIMS];
     struct gn_recorder_tables tables; /* Sample of the routing tables at the end of the run. */
+    uint32_t copies_len;
+    struct gn_recorder_copies copies[GN_RECORDER_COPIES];
     uint32_t graphs_len;
     struct gn_graph graphs[GN_RECORDER_GRAPHS];
     uint32_t scenes_len;

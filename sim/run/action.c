@@ -13,12 +13,14 @@ static const char *const start_words[] = {
 };
 
 /* The names in gn_plan_net_fields, in the same order. */
-static const char *const net_words[] = {
-    "loss",         "duplicate",   "reorder",   "corrupt",    "jitter",     "latency",     "burst-gap",   "burst",
-    "burst-loss",   "up",          "down",      "queue",      "narrow",     "mtu",         "nat-timeout", "nat-rebind",
-    "nat-preserve", "nat-hairpin", "disk-slow", "disk-delay", "disk-error", "disk-forget", "disk-torn",   "disk-spare",
-    "fidelity",     "k",           "alpha",     "replicas",   "slow",       "timeout",     "refresh",     "region1",
-    "region2",      "region3",     "region4",   "region5",    "region6",    NULL};
+static const char *const net_words[] = {"loss",       "duplicate",    "reorder",         "corrupt",    "jitter",
+                                        "latency",    "burst-gap",    "burst",           "burst-loss", "up",
+                                        "down",       "queue",        "narrow",          "mtu",        "nat-timeout",
+                                        "nat-rebind", "nat-preserve", "nat-hairpin",     "disk-slow",  "disk-delay",
+                                        "disk-error", "disk-forget",  "disk-torn",       "disk-spare", "fidelity",
+                                        "k",          "alpha",        "replicas",        "slow",       "timeout",
+                                        "refresh",    "region1",      "region2",         "region3",    "region4",
+                                        "region5",    "region6",      "no-key-transfer", "private",    NULL};
 
 /* These lists follow the order of enum gn_groups_kind, enum gn_adversary_kind and enum gn_nat_kind. */
 static const char *const split_words[] = {"islands", "one-way", "flapping", "clogged", "chain", NULL};
@@ -27,6 +29,8 @@ _Static_assert(sizeof hostile_words / sizeof *hostile_words == GN_ADVERSARY_KIND
 
 static const char *const nat_words[] = {"none",    "full-cone", "address", "port", "symmetric",
                                         "carrier", "blocked",   "open",    NULL};
+static const char *const key_words[] = {[GN_KEY_WRITE] = "write", [GN_KEY_DELETE] = "delete", NULL};
+static const char *const end_words[] = {[GN_END_LEAVE] = "leave", [GN_END_CRASH] = "crash", NULL};
 static const char *const disk_words[] = {[GN_DISK_FULL] = "full", [GN_DISK_FREE] = "free", NULL};
 
 _Static_assert(sizeof split_words / sizeof *split_words == GN_GROUPS_KINDS + 1U, "every kind must have a name");
@@ -87,6 +91,7 @@ static enum gn_err run_nat(struct gn_sim *s, const struct gn_plan_entry *e)
 
 static enum gn_err run_clock(struct gn_sim *s, const struct gn_plan_entry *e)
 {
+    s->has_clock_jumps |= e->act == GN_ACTION_JUMP;
     gn_sim_disturbed(s);
     /* The deadlines of the node's running operations were computed with the old clock, so those operations are not
      * checked. */
@@ -164,6 +169,11 @@ static enum gn_err run_read_all(struct gn_sim *s, const struct gn_plan_entry *e)
     return gn_sim_read_all(s);
 }
 
+static enum gn_err run_read_key(struct gn_sim *s, const struct gn_plan_entry *e)
+{
+    return gn_sim_read_key(s, (uint32_t)e->args[0]);
+}
+
 const struct gn_action gn_actions[GN_ACTIONS] = {
     [GN_ACTION_START] = {"start",
                          "starts a new node, or restarts the previous node with this number from its saved data",
@@ -217,6 +227,20 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
     [GN_ACTION_RESEED] = {"reseed", "changes the random seed, so that later losses, delays and node decisions differ",
                           GN_ACTION_FAULT, .worldwide = true, .args = {{"branch", GN_SHAPE_NUMBER, 0, UINT32_MAX}},
                           .run = run_reseed},
+    [GN_ACTION_QUEUE_PUT] = {"queue-put", "appends a put to the node's queue of operations", GN_ACTION_WORK,
+                             .args = {{"value", GN_SHAPE_NUMBER, 0, UINT32_MAX},
+                                      {"bytes", GN_SHAPE_NUMBER, 1, GN_SIM_VALUE_MAX}},
+                             .run = gn_sim_enqueue},
+    [GN_ACTION_QUEUE_GET] = {"queue-get", "appends a get to the node's queue of operations", GN_ACTION_WORK,
+                             .args = {{"value", GN_SHAPE_NUMBER, 0, UINT32_MAX}}, .run = gn_sim_enqueue},
+    [GN_ACTION_QUEUE_KEY] = {"queue-key", "appends the next version of a mutable key to the node's queue of operations",
+                             GN_ACTION_WORK, .words = key_words,
+                             .args = {{"key", GN_SHAPE_NUMBER, 0, GN_PLAN_KEYS_MAX - 1U}}, .run = gn_sim_enqueue},
+    [GN_ACTION_QUEUE_END] = {"queue-end", "stops the node when the earlier operations in its queue have finished",
+                             GN_ACTION_WORK, .words = end_words, .run = gn_sim_enqueue},
+    [GN_ACTION_READ_KEY] = {"read-key", "reads a mutable key on a random node other than its owner", GN_ACTION_WORK,
+                            .worldwide = true, .args = {{"key", GN_SHAPE_NUMBER, 0, GN_PLAN_KEYS_MAX - 1U}},
+                            .run = run_read_key},
 };
 
 const struct gn_action *gn_action_find(const char *name, size_t len)

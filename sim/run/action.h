@@ -40,6 +40,11 @@ enum gn_action_id {
     GN_ACTION_HOSTILE,
     GN_ACTION_SEVER,
     GN_ACTION_RESEED,
+    GN_ACTION_QUEUE_PUT,
+    GN_ACTION_QUEUE_GET,
+    GN_ACTION_QUEUE_KEY,
+    GN_ACTION_QUEUE_END,
+    GN_ACTION_READ_KEY,
     GN_ACTIONS,
 };
 
@@ -75,6 +80,8 @@ struct gn_action {
 };
 
 enum gn_action_start_word { GN_START_FRESH, GN_START_AGAIN };
+enum gn_action_key_word { GN_KEY_WRITE, GN_KEY_DELETE };
+enum gn_action_end_word { GN_END_LEAVE, GN_END_CRASH };
 enum gn_action_disk_word { GN_DISK_FULL, GN_DISK_FREE };
 
 extern const struct gn_action gn_actions[GN_ACTIONS];

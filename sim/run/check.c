@@ -132,7 +132,7 @@ static void judge_table(struct gn_sim *s, const struct gn_sim_check *l, uint32_t
                        "node %u has %u contacts that are unreachable behind a NAT", place, l->clients);
     (void)gn_sim_holds(s, l->twice == 0, "table.no_duplicate", "node %u has %u duplicate contacts", place, l->twice);
     (void)gn_sim_holds(s, l->sound, "table.sound", "node %u has an inconsistent routing table or timers", place);
-    (void)gn_sim_holds(s, l->alike <= GN_TABLE_BUCKET_PER_GROUP, "table.diversity",
+    (void)gn_sim_holds(s, l->alike <= GN_TABLE_BUCKET_PER_GROUP || s->head.net.is_private, "table.diversity",
                        "node %u has %u contacts from the same subnet in one bucket", place, l->alike);
 }
 
@@ -291,17 +291,17 @@ static bool is_alone(struct gn_sim *s, const struct gn_sim_op *op)
     return gn_id_is_zero(&op->nearest) && gn_id_is_zero(&nearest);
 }
 
-void gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
+bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
 {
     bool right = is_right(s, op, event);
     bool calm = op->strict && gn_sim_is_calm(s);
 
     if (!op->counted) {
-        return;
+        return right;
     }
     if (is_alone(s, op)) {
         s->lookups_alone++;
-        return;
+        return right;
     }
     s->lookups_judged++;
     GN_CHECK(s->lookups_judged + s->lookups_alone + s->lookups_died + s->lookups_slept <= s->lookups_started);
@@ -317,4 +317,5 @@ void gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_
     if (calm && s->head.calm) {
         check_true_k(s, op, event);
     }
+    return right;
 }

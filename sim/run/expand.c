@@ -165,13 +165,13 @@ static bool number_values(struct gn_expand *x, struct gn_plan_entry *e)
     if (e->place >= x->view.head.nodes) {
         return false;
     }
-    if (e->act == GN_ACTION_PUT) {
+    if (e->act == GN_ACTION_PUT || e->act == GN_ACTION_QUEUE_PUT) {
         e->args[0] = x->values++;
-    } else if (e->act == GN_ACTION_GET) {
+    } else if (e->act == GN_ACTION_GET || e->act == GN_ACTION_QUEUE_GET) {
         if (x->values == 0) {
             return false;
         }
-        e->args[0] = gn_draw_below(e->args[0], x->values);
+        e->args[0] = e->act == GN_ACTION_GET ? gn_draw_below(e->args[0], x->values) : e->args[0] % x->values;
     }
     return true;
 }
@@ -251,13 +251,15 @@ void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario
                               .warm_up = gn_generator_warm_up(scenario),
                               .net = scenario->net,
                               .recover = scenario->recover,
+                              .ttl = scenario->ttl,
+                              .concurrency = gn_scenario_drivers(scenario) > 0 ? scenario->burst.concurrency : 0,
                               .calm = scenario->calm,
                               .providers = scenario->providers != 0,
                               .once = scenario->renew == GN_SCENARIO_ONCE,
                               .keep_tables = gn_generator_keeps_tables(scenario)};
     (void)snprintf(out->scenario, sizeof out->scenario, "%s", scenario->name);
     out->work_end = out->begin + duration;
-    out->end = out->work_end + (scenario->put_every > 0 ? TAIL_VALUES : TAIL);
+    out->end = out->work_end + (gn_scenario_has_values(scenario) ? TAIL_VALUES : TAIL);
 }
 
 void gn_expand_warm(struct gn_plan_head *head)

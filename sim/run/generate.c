@@ -212,7 +212,7 @@ static bool next_life(const struct gn_generator_view *v, struct gn_plan_entry *e
         e->word = GN_START_FRESH;
         return !v->trace || e->place >= v->trace->places || !v->trace->absent[e->place];
     }
-    if (v->trace) {
+    if (v->trace || e->place < gn_scenario_drivers(v->scenario)) {
         return false;
     }
     bool known = end_first_turn(v, e, number);
@@ -253,7 +253,8 @@ static bool next_mass_crash(const struct gn_generator_view *v, struct gn_plan_en
 
 uint64_t gn_generator_crash_order(const struct gn_generator_view *v, uint32_t place)
 {
-    return draw_fault(v, place, DRAW_CRASH);
+    /* The nodes that drive the workload crash last. */
+    return place < gn_scenario_drivers(v->scenario) ? UINT64_MAX - 1U - place : draw_fault(v, place, DRAW_CRASH);
 }
 
 static bool next_restart(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
@@ -462,7 +463,70 @@ static bool next_read_all(const struct gn_generator_view *v, struct gn_plan_entr
 {
     e->at = v->head.work_end;
     e->act = GN_ACTION_READ_ALL;
-    return number == 0 && v->scenario->put_every > 0;
+    return number == 0 && gn_scenario_has_values(v->scenario);
+}
+
+/* ---- Bursts and mutable keys ---- */
+
+#define KEY_READS_APART GN_MS(20)
+
+/* Generates the puts of all writers in turn, and then the end of each writer. */
+static bool next_burst_put(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario_burst *b = &v->scenario->burst;
+
+    if (b->puts == 0) {
+        return false;
+    }
+    e->at = plan_time(v, &b->at);
+    e->place = number % b->writers;
+    if (number < b->puts) {
+        e->act = GN_ACTION_QUEUE_PUT;
+        e->args[1] = b->bytes;
+        return true;
+    }
+    e->act = GN_ACTION_QUEUE_END;
+    e->word = b->then == GN_SCENARIO_CRASH ? GN_END_CRASH : GN_END_LEAVE;
+    return b->then != GN_SCENARIO_STAY && number < b->puts + b->writers;
+}
+
+/* Generates gets that read the values in order. sim/run/expand.c wraps the numbers around. */
+static bool next_burst_get(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario_burst *b = &v->scenario->burst;
+
+    e->at = plan_time(v, &b->gets_at);
+    e->place = b->puts > 0 ? b->writers : 0;
+    e->act = GN_ACTION_QUEUE_GET;
+    e->args[0] = number;
+    return number < b->gets;
+}
+
+static bool next_key_write(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->at = plan_time(v, &v->scenario->keys.at);
+    e->place = gn_scenario_drivers(v->scenario) - 1U;
+    e->act = GN_ACTION_QUEUE_KEY;
+    e->args[0] = number;
+    return number < v->scenario->keys.count;
+}
+
+static bool next_key_update(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    const struct gn_scenario_keys *k = &v->scenario->keys;
+    bool exists = next_key_write(v, e, number);
+
+    e->at = plan_time(v, &k->update_at);
+    e->word = number + gn_draw_share(k->count, k->delete_percent) >= k->count ? GN_KEY_DELETE : GN_KEY_WRITE;
+    return exists;
+}
+
+static bool next_key_read(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
+{
+    e->at = plan_time(v, &v->scenario->keys.read_at) + KEY_READS_APART * number;
+    e->act = GN_ACTION_READ_KEY;
+    e->args[0] = number;
+    return number < v->scenario->keys.count && e->at <= v->head.work_end;
 }
 
 const struct gn_generator gn_generators[GN_GENERATORS] = {
@@ -485,4 +549,9 @@ const struct gn_generator gn_generators[GN_GENERATORS] = {
     {.next = next_hostile},
     {.next = next_region_gone},
     {.next = next_region_severed, .worldwide = true},
+    {.next = next_burst_put, .worldwide = true},
+    {.next = next_burst_get, .worldwide = true},
+    {.next = next_key_write, .worldwide = true},
+    {.next = next_key_update, .worldwide = true},
+    {.next = next_key_read, .worldwide = true},
 };

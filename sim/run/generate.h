@@ -26,7 +26,7 @@ struct gn_generator {
     bool (*next)(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number);
 };
 
-#define GN_GENERATORS 19U
+#define GN_GENERATORS 24U
 extern const struct gn_generator
     /* The plan entry generators. Entries for the same time and node are executed in the order of this table. */
     gn_generators[GN_GENERATORS];

@@ -48,6 +48,8 @@ const struct gn_plan_net_field gn_plan_net_fields[] = {
     {"region4", offsetof(struct gn_world_net, regions[3]), GN_REGIONS_MOST},
     {"region5", offsetof(struct gn_world_net, regions[4]), GN_REGIONS_MOST},
     {"region6", offsetof(struct gn_world_net, regions[5]), GN_REGIONS_MOST},
+    {"no-key-transfer", offsetof(struct gn_world_net, no_key_transfer), 1},
+    {"private", offsetof(struct gn_world_net, is_private), 1},
     {0},
 };
 

@@ -22,6 +22,8 @@
 #define GN_SIM_WARM_AT \
     GN_SECONDS(1) /* When a run skips the joining phase (a warm start), the nodes that are up at this time get full \
                      routing tables. */
+#define GN_PLAN_CONCURRENCY_MAX 1024U
+#define GN_PLAN_KEYS_MAX 10000U /* Maximum number of mutable keys. */
 #define GN_PLAN_WHY_MAX 240U
 
 /* One action at one point in time. The action (sim/run/action.h) defines the meaning of `word` and `args`. */
@@ -46,7 +48,9 @@ struct gn_plan_head {
     gn_time_us work_end; /* No new operations start after this time. */
     gn_time_us end;      /* End of the run. It can be earlier than `begin` or `work_end` if the run was stopped. */
     struct gn_world_net net;
-    gn_time_us recover; /* Grace period after a fault in which lookups may fail. */
+    gn_time_us recover;   /* Grace period after a fault in which lookups may fail. */
+    gn_time_us ttl;       /* Lifetime of the records that are put, or 0 for the longest possible lifetime. */
+    uint32_t concurrency; /* Number of queued operations that one node runs concurrently. 0 means 1. */
     bool calm;
     bool keep_tables; /* If true, a node that restarts loads its saved routing table. */
     bool providers;   /* If true, puts and gets use provider records instead of values. */

@@ -221,7 +221,7 @@ void gn_sim_record_tick(struct gn_sim *s)
     }
 }
 
-void gn_sim_record_end(struct gn_sim *s)
+void gn_sim_record_last(struct gn_sim *s)
 {
     struct gn_recorder *r = s->recorder;
     uint32_t step = s->head.nodes / GN_SIM_RECORD_TABLES + 1U;

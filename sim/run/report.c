@@ -84,6 +84,8 @@ static void report_values(const struct gn_sim *s, struct gn_sim_report *out)
         out->values_before_crash_gone += v->before_crash && gone;
         out->values_expired += v->acknowledged && !gone && gn_world_wall(s->world) >= v->expires_at;
     }
+    out->not_started = s->not_started;
+    out->keys = s->key_counts;
     out->puts_started = s->puts_started;
     out->gets_started = s->gets_started;
     out->gets_succeeded = s->gets_succeeded;

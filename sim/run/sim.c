@@ -16,6 +16,7 @@ static enum gn_err on_tick(struct gn_sim *s)
     gn_time_us now = gn_world_now(s->world);
     enum gn_err err = gn_sim_relist(s);
 
+    err = err == GN_OK ? gn_sim_count_copies(s) : err;
     if (err != GN_OK) {
         return err;
     }
@@ -43,6 +44,8 @@ static enum gn_err dispatch_sim_alarm(struct gn_sim *s, uint32_t place, enum gn_
         return gn_sim_retry_join(s, place, argument);
     case GN_SIM_CHECK_BOOTSTRAP:
         return gn_sim_check_bootstrap(s, place, argument);
+    case GN_SIM_RUN_QUEUE:
+        return gn_sim_run_queue(s, place);
     case GN_SIM_WARM:
         return gn_sim_warm(s);
     case GN_SIM_BEGIN:
@@ -196,6 +199,7 @@ enum gn_err gn_sim_new(struct gn_sim **out, const struct gn_sim_options *options
     gn_meter_init(&s->meter, options->memory_max);
     gn_oracle_init(&s->oracle, &s->meter.alloc);
     s->recorder = options->recorder;
+    s->observer = options->observer;
     err = gn_sim_head(&s->head, options);
     if (err == GN_OK) {
         err = build_sim(s, options);
@@ -224,6 +228,8 @@ void gn_sim_free(struct gn_sim *s)
     }
     gn_alloc_free(&s->meter.alloc, s->ops);
     gn_alloc_free(&s->meter.alloc, s->values);
+    gn_alloc_free(&s->meter.alloc, s->keys);
+    gn_sim_free_queues(s);
     gn_alloc_free(&s->meter.alloc, s->latencies.us);
     gn_alloc_free(&s->meter.alloc, s->reads.us);
     gn_alloc_free(&s->meter.alloc, s->checks);
@@ -259,6 +265,12 @@ enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until)
         err = gn_world_run(s->world, s->origin + until);
     }
     return err != GN_OK ? err : s->err;
+}
+
+void gn_sim_record_end(struct gn_sim *s)
+{
+    gn_sim_op_report_unfinished(s);
+    gn_sim_record_last(s);
 }
 
 unsigned gn_sim_shards(const struct gn_sim *s)

@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/time.h"
 #include "sim/report/invariants.h"
+#include "sim/report/observer.h"
 #include "sim/run/plan.h"
 #include "sim/scenario/scenario.h"
 
@@ -43,6 +44,7 @@ struct gn_sim_options {
     /* Borrowed thread pool that runs groups of nodes in parallel, or NULL to run on the calling thread. */
     const struct gn_world_threads *threads;
     struct gn_recorder *recorder; /* Borrowed recorder that collects data for a report, or NULL. */
+    struct gn_observer observer;  /* Receives the raw data of the run. */
 };
 
 /* Statistics about the recovery from partitions. */
@@ -52,6 +54,14 @@ struct gn_sim_heals {
     gn_time_us most_us; /* Longest time that the network needed to reconnect after a partition had ended. */
     /* Bytes sent per node while the network was reconnecting, for the partition that cost the most traffic. */
     uint64_t bytes;
+};
+
+/* Counts of the operations on mutable keys. */
+struct gn_sim_key_counts {
+    uint64_t writes, acknowledged;
+    /* Finished reads. A fresh read returns at least the version that was acknowledged when the read started, and a
+     * stale read returns an older version. All other reads found nothing or failed. */
+    uint64_t reads, fresh, stale;
 };
 
 struct gn_sim_report {
@@ -81,7 +91,9 @@ struct gn_sim_report {
     uint64_t traffic_bytes_per_node_s; /* Bytes sent per node per second during the measurement. */
     uint64_t traffic_for[GN_WHYS];     /* Traffic by purpose, in thousandths of a byte per node per second. */
     uint64_t puts_started, gets_started, gets_succeeded;
-    uint64_t gets_died; /* Reads that were abandoned because the node stopped or slept. */
+    uint64_t gets_died;   /* Reads that were abandoned because the node stopped or slept. */
+    uint64_t not_started; /* Queued operations that never started, because their node stopped or the time ran out. */
+    struct gn_sim_key_counts keys;
     struct gn_sim_heals heals;
     gn_time_us duration_us; /* Requested length of the measurement. */
     gn_time_us warm_up_us;  /* How long churn ran before the measurement. */
@@ -134,7 +146,7 @@ bool gn_sim_is_over(const struct gn_sim *s);
 const struct gn_sim_claims *gn_sim_claims(const struct gn_sim *s);
 void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out);
 /* Records the final routing tables and graph for the report. Call it once, after the run has finished or was
- * stopped. Does nothing without a recorder. */
+ * stopped. Also reports the unfinished operations to the observer. */
 void gn_sim_record_end(struct gn_sim *s);
 
 #endif

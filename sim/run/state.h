@@ -5,6 +5,9 @@
  *   sim.c         setup, teardown, plan execution and alarms
  *   action.c      the function for each plan action
  *   warm_start.c  fills the routing tables for a warm start
+ *   queue.c       the queues of operations that make up bursts
+ *   keys.c        writes and reads of mutable keys
+ *   copies.c      counts the copies of each value over time
  *   lifecycle.c   nodes join, leave, crash and sleep; partitions start and end
  *   workload.c    lookups, puts and gets, and the tracking of operations
  *   partition.c   measures the recovery from a partition
@@ -39,16 +42,26 @@ enum gn_sim_alarm_kind {
     GN_SIM_WAKE,            /* Ends a node's freeze or suspend. */
     GN_SIM_RECHECK,         /* Reads a value again from a random node. */
     GN_SIM_CHECK_BOOTSTRAP, /* Joins again if the node has few peers and has lost its bootstrap node. */
+    GN_SIM_RUN_QUEUE,       /* Starts the next operations in a node's queue. */
 };
 #define GN_SIM_WHAT_BITS 5U
 
-enum gn_sim_op_type { GN_SIM_OP_JOIN, GN_SIM_OP_LOOKUP, GN_SIM_OP_PUT, GN_SIM_OP_GET };
+enum gn_sim_op_type {
+    GN_SIM_OP_JOIN,
+    GN_SIM_OP_LOOKUP,
+    GN_SIM_OP_PUT,
+    GN_SIM_OP_GET,
+    GN_SIM_OP_WRITE_KEY,
+    GN_SIM_OP_READ_KEY
+};
 
 struct gn_sim_request {
     uint64_t mark; /* 64-bit hash of the queried node's id. */
     struct gn_addr addr;
     unsigned depth;
 };
+
+struct gn_sim;
 
 struct gn_sim_op {
     enum gn_sim_op_type type;
@@ -57,11 +70,14 @@ struct gn_sim_op {
     bool counted; /* True if the operation started during the measurement. */
     bool strict;  /* True if the operation started outside the grace period of any fault. */
     bool found;   /* True if a get has received the value. */
+    bool queued;  /* True if the operation is from the node's queue. */
     uint32_t place;
     uint32_t number;
-    uint32_t next_free; /* Number of the next free operation plus 1, or 0 at the end of the free list. */
-    uint32_t value;     /* Index of the value for a put or get. */
-    uint32_t stored;    /* Number of nodes that have confirmed a put. */
+    uint32_t next_free;     /* Number of the next free operation plus 1, or 0 at the end of the free list. */
+    uint32_t value;         /* Index of the value for a put or get, or the number of a key. */
+    uint32_t version;       /* The version of a key that is written, or the oldest version that a read may return. */
+    uint32_t version_found; /* The newest version of a key that a read has received, or 0. */
+    uint32_t stored;        /* Number of nodes that have confirmed a put. */
     gn_time_us began;
     gn_time_us deadline;
     struct gn_id target;
@@ -72,6 +88,8 @@ struct gn_sim_op {
     struct gn_sim_request *asked;
     /* Receives the result of a GN_SIM_OP_JOIN operation. */
     void (*on_joined)(struct gn_sim *s, uint32_t place, enum gn_err err);
+    /* Receives the events of an operation on a key. Returns the result for the observer, or NULL for the usual one. */
+    const char *(*on_key_event)(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_event *event);
 };
 
 struct gn_sim_value {
@@ -82,8 +100,27 @@ struct gn_sim_value {
     bool before_crash; /* True if the put was acknowledged before any node stopped during the measurement. */
     /* True if the last node that stored the value has crashed, so losing the value violates no invariant. */
     bool orphaned;
-    uint8_t misses; /* Number of consecutive reads that did not find the value. */
+    uint8_t misses;  /* Number of consecutive reads that did not find the value. */
+    bool had_copies; /* True if the observer's previous count found a copy. */
     gn_wall_s expires_at;
+    gn_time_us acknowledged_at;
+};
+
+struct gn_sim_key {
+    struct gn_id target;
+    uint32_t owner;                 /* Index of the node that writes the key. */
+    uint32_t written, acknowledged; /* The newest versions that were written and acknowledged, or 0. */
+    uint32_t deleted;               /* The newest version that is a deletion, or 0. */
+    gn_wall_s expires_at;           /* When the acknowledged version expires. */
+};
+
+/* The plan entries that wait on one node. A program on that node runs head.concurrency of them at a time. */
+struct gn_sim_queue {
+    struct gn_plan_entry *entries;
+    uint32_t next, len, cap;
+    uint32_t running;
+    uint32_t life; /* The start count of the node that received the entries. */
+    bool is_armed; /* True if a GN_SIM_RUN_QUEUE alarm is pending. */
 };
 
 /* The run's bookkeeping for one node index, which successive nodes may occupy. */
@@ -154,6 +191,14 @@ struct gn_sim {
     struct gn_sim_value *values;
     uint32_t values_len;
     uint32_t values_cap;
+    struct gn_sim_queue *queues; /* One queue per node, or NULL until the first operation is queued. */
+    uint64_t not_started;        /* Queued operations that have not started. */
+    struct gn_sim_key *keys;     /* GN_PLAN_KEYS_MAX keys, or NULL until the first key is written. */
+    struct gn_sim_key_counts key_counts;
+    struct gn_observer observer;
+    gn_time_us observe_copies_at,
+        record_copies_at; /* When the next counts are due, since the start of the measurement. */
+    bool has_clock_jumps;
     struct gn_sim_times latencies; /* Durations of the lookups whose result was checked. */
     struct gn_sim_times reads;     /* For each successful read, the time until the first copy of the value arrived. */
     gn_time_us origin;             /* World time at which the run started. */
@@ -224,6 +269,23 @@ void gn_sim_leave(struct gn_sim *s, uint32_t place);
 enum gn_err gn_sim_sleep(struct gn_sim *s, uint32_t place, enum gn_clock_sleep sleep, gn_time_us span);
 enum gn_err gn_sim_wake(struct gn_sim *s, uint32_t place, uint32_t life);
 
+/* ---- queue.c ---- */
+/* Appends a plan entry to its node's queue. The entry is dropped if the node is down. */
+enum gn_err gn_sim_enqueue(struct gn_sim *s, const struct gn_plan_entry *e);
+/* Handles GN_SIM_RUN_QUEUE. */
+enum gn_err gn_sim_run_queue(struct gn_sim *s, uint32_t place);
+void gn_sim_free_queues(struct gn_sim *s);
+
+/* ---- keys.c ---- */
+/* Writes or deletes a key as a queued operation. Returns GN_E_AGAIN if the node is busy. */
+enum gn_err gn_sim_write_key(struct gn_sim *s, uint32_t place, uint32_t number, bool deletes);
+/* Reads a key on a random node. Does nothing unless a version of the key is acknowledged and has not expired. */
+enum gn_err gn_sim_read_key(struct gn_sim *s, uint32_t number);
+
+/* ---- copies.c ---- */
+/* Counts the copies of all values if the recorder or the observer is due to receive them. Call it every second. */
+enum gn_err gn_sim_count_copies(struct gn_sim *s);
+
 /* ---- partition.c ---- */
 /* Records that a partition starts (`cut`) or ends. Must be called before s->cut is updated. */
 void gn_sim_partition_changes(struct gn_sim *s, bool cut);
@@ -236,18 +298,31 @@ enum gn_err gn_sim_warm(struct gn_sim *s);
 void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event);
 /* Returns a new running operation, or NULL if allocation fails. */
 struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uint32_t place, gn_time_us timeout);
-/* Sends the command to the operation's node. If the node rejects the command, the operation is released. */
+/* Sends the command to the operation's node. If the node rejects the command, the operation is released. For a
+ * queued operation, GN_E_AGAIN means that the node is busy. */
 enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_command *command);
 /* Exempts a node's running operations from the checks on their deadline and result. */
 void gn_sim_op_excuse(struct gn_sim *s, uint32_t place);
 /* Releases the running operations of a node that has stopped. */
 void gn_sim_op_forget(struct gn_sim *s, uint32_t place);
+/* Reports the running operations to the observer as unfinished. */
+void gn_sim_op_report_unfinished(struct gn_sim *s);
 void gn_sim_op_overdue(struct gn_sim *s);
 
 /* ---- workload.c: user requests, which are skipped if the node has not joined ---- */
 enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target);
 enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len);
 enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number);
+/* The parts of gn_sim_put and gn_sim_get for queued operations. gn_sim_add_value returns GN_E_EXISTS unless the number
+ * is higher than all earlier numbers. The other two functions return GN_E_AGAIN if the node is busy, and
+ * gn_sim_get_queued returns GN_E_NOT_FOUND if the value is not acknowledged or has expired. */
+enum gn_err gn_sim_add_value(struct gn_sim *s, uint32_t number);
+enum gn_err gn_sim_put_queued(struct gn_sim *s, uint32_t place, uint32_t number, size_t len);
+enum gn_err gn_sim_get_queued(struct gn_sim *s, uint32_t place, uint32_t number);
+/* Returns the lifetime of a new record in seconds. `longest` is the limit for its kind. */
+gn_wall_s gn_sim_ttl(const struct gn_sim *s, gn_wall_s longest);
+/* Returns true if a record with this expiry time may have expired on a node whose clock is ahead. */
+bool gn_sim_may_have_expired(const struct gn_sim *s, gn_wall_s expires_at);
 enum gn_err gn_sim_read_all(struct gn_sim *s);
 /* Starts a hostile node whose id is closer to value `number` than any honest node. With GN_SIM_VALUE_NONE, the id is
  * random. */
@@ -268,10 +343,13 @@ bool gn_sim_is_calm(const struct gn_sim *s);
 void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t requester, const struct gn_id *target);
 /* Appends a duration to `t`. Sets s->err if allocation fails, which ends the run. */
 void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elapsed);
-void gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
+/* Scores a finished lookup, and returns true if it found the closest node. */
+bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 
 /* ---- record.c: these functions do nothing without a recorder ---- */
 #define GN_SIM_RECORD_TABLES 2048U /* Maximum number of routing tables sampled for the report. */
+/* Records the final routing tables and graph. */
+void gn_sim_record_last(struct gn_sim *s);
 void gn_sim_record_begin(struct gn_sim *s, struct gn_world_hooks *hooks);
 void gn_sim_record_life(struct gn_sim *s, uint32_t place, bool begins);
 /* Records the start of an operation if `end` is NULL, and otherwise its result. */

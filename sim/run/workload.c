@@ -11,6 +11,18 @@
 
 #define TIMEOUT GN_SECONDS(10) /* The overlay's default operation timeout. */
 #define OVERDUE GN_SECONDS(1)
+/* The overlay extends the timeout of an operation that waits for rate limits or capacity, as it does in a burst. */
+#define BURST_DELAY_MAX GN_MINUTES(5)
+
+static bool has_bursts(const struct gn_sim *s, uint32_t place)
+{
+    return s->queues && s->queues[place].cap > 0;
+}
+
+static gn_time_us deadline_of_op(const struct gn_sim *s, const struct gn_sim_op *op)
+{
+    return gn_time_add(op->deadline, has_bursts(s, op->place) ? BURST_DELAY_MAX : 0);
+}
 
 static bool grow_ops(struct gn_sim *s)
 {
@@ -49,6 +61,8 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
     op->strict = gn_sim_is_calm(s);
     op->counted = s->measuring;
     op->found = false;
+    op->queued = false;
+    op->version = op->version_found = 0;
     op->place = place;
     op->value = 0;
     op->stored = 0;
@@ -62,6 +76,9 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
 static void release_op(struct gn_sim *s, struct gn_sim_op *op)
 {
     GN_CHECK(op->running);
+    if (op->queued) {
+        s->queues[op->place].running--;
+    }
     gn_alloc_free(&s->meter.alloc, op->asked);
     op->asked = NULL;
     op->asked_cap = 0;
@@ -70,11 +87,51 @@ static void release_op(struct gn_sim *s, struct gn_sim_op *op)
     s->op_free = op->number + 1U;
 }
 
+/* Passes an operation to the observer. `done` is NULL if the operation did not finish. */
+static void observe_op(const struct gn_sim *s, const struct gn_sim_op *op, const char *result,
+                       const struct gn_op_event *done)
+{
+    static const char *const names[] = {
+        [GN_SIM_OP_JOIN] = "join", [GN_SIM_OP_LOOKUP] = "lookup",       [GN_SIM_OP_PUT] = "put",
+        [GN_SIM_OP_GET] = "get",   [GN_SIM_OP_WRITE_KEY] = "write-key", [GN_SIM_OP_READ_KEY] = "read-key"};
+    const bool on_value = op->type == GN_SIM_OP_PUT || op->type == GN_SIM_OP_GET;
+    const bool on_key = op->type == GN_SIM_OP_WRITE_KEY || op->type == GN_SIM_OP_READ_KEY;
+    const bool writes = op->type == GN_SIM_OP_PUT || op->type == GN_SIM_OP_WRITE_KEY;
+
+    if (s->observer.op) {
+        s->observer.op(s->observer.ctx, &(struct gn_observer_op){.began = op->began - s->origin,
+                                                                 .took = gn_world_now(s->world) - op->began,
+                                                                 .name = names[op->type],
+                                                                 .result = result,
+                                                                 .place = op->place,
+                                                                 .item = on_value ? s->values[op->value].number
+                                                                         : on_key ? op->value
+                                                                                  : GN_OBSERVER_NONE,
+                                                                 .queries = done ? done->queries : GN_OBSERVER_NONE,
+                                                                 .timeouts = done ? done->timeouts : GN_OBSERVER_NONE,
+                                                                 .hops = done ? done->hops_max : GN_OBSERVER_NONE,
+                                                                 .copies = writes ? op->stored : GN_OBSERVER_NONE,
+                                                                 .measured = op->counted});
+    }
+}
+
+void gn_sim_op_report_unfinished(struct gn_sim *s)
+{
+    for (uint32_t i = 0; i < s->ops_len; i++) {
+        if (s->ops[i]->running) {
+            observe_op(s, s->ops[i], "unfinished", NULL);
+        }
+    }
+}
+
 enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_command *command)
 {
     enum gn_err err;
 
     command->op = op->number + 1U;
+    if (op->queued) {
+        s->queues[op->place].running++;
+    }
     gn_sim_record_op(s, op, NULL);
     err = gn_world_command(s->world, op->place, command);
     if (err == GN_OK || !op->running) {
@@ -84,7 +141,12 @@ enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_co
     if (err == GN_E_NO_MEMORY) { /* The run has hit its memory limit, which is not a fault of the overlay. */
         return err;
     }
-    (void)gn_sim_holds(s, false, "op.accepted", "node %u rejected a command: %s", op->place, gn_err_text(err));
+    if (err == GN_E_FULL && op->queued) { /* A burst may exceed the limit of concurrent operations. */
+        return GN_E_AGAIN;
+    }
+    observe_op(s, op, gn_err_text(err), NULL);
+    (void)gn_sim_holds(s, err == GN_E_FULL && has_bursts(s, op->place), "op.accepted", "node %u rejected a command: %s",
+                       op->place, gn_err_text(err));
     return s->err;
 }
 
@@ -94,6 +156,7 @@ void gn_sim_op_forget(struct gn_sim *s, uint32_t place)
         if (s->ops[i]->running && s->ops[i]->place == place) {
             s->lookups_died += s->ops[i]->type == GN_SIM_OP_LOOKUP && s->ops[i]->counted;
             s->gets_died += s->ops[i]->type == GN_SIM_OP_GET;
+            observe_op(s, s->ops[i], "node stopped", NULL);
             release_op(s, s->ops[i]);
         }
     }
@@ -105,7 +168,7 @@ void gn_sim_op_overdue(struct gn_sim *s)
 
     for (uint32_t i = 0; i < s->ops_len; i++) {
         struct gn_sim_op *op = s->ops[i];
-        if (op->running && op->deadline + OVERDUE < now) {
+        if (op->running && gn_time_add(deadline_of_op(s, op), OVERDUE) < now) {
             (void)gn_sim_holds(s, false, "op.ends", "node %u: an operation of type %u has not finished after %u ms",
                                op->place, (unsigned)op->type, (unsigned)((now - op->began) / 1000U));
             op->deadline = GN_TIME_NEVER - OVERDUE; /* Report the overdue operation only once. */
@@ -159,17 +222,20 @@ static void note_hop(struct gn_sim *s, struct gn_sim_op *op, const struct gn_hop
 static void op_done(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_event *event)
 {
     gn_time_us now = gn_world_now(s->world);
+    const char *result = NULL;
 
     gn_sim_record_op(s, op, event);
-    (void)gn_sim_holds(s, now <= op->deadline, "op.in_time", "node %u: an operation of type %u took %u ms", op->place,
-                       (unsigned)op->type, (unsigned)((now - op->began) / 1000U));
+    (void)gn_sim_holds(s, now <= deadline_of_op(s, op), "op.in_time", "node %u: an operation of type %u took %u ms",
+                       op->place, (unsigned)op->type, (unsigned)((now - op->began) / 1000U));
     switch (op->type) {
     case GN_SIM_OP_JOIN:
         op->on_joined(s, op->place, event->err);
         break;
     case GN_SIM_OP_LOOKUP:
-        if (!op->excused) {
-            gn_sim_judge(s, op, event);
+        if (op->excused) {
+            result = "not scored";
+        } else if (!gn_sim_judge(s, op, event) && event->err == GN_OK) {
+            result = "wrong node";
         }
         s->lookups_slept += op->excused && op->counted;
         break;
@@ -182,8 +248,14 @@ static void op_done(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_e
         } else {
             s->gets_died++;
         }
+        result = op->found ? "ok" : event->err == GN_OK ? gn_err_text(GN_E_NOT_FOUND) : NULL;
+        break;
+    case GN_SIM_OP_WRITE_KEY:
+    case GN_SIM_OP_READ_KEY:
+        result = op->on_key_event(s, op, event);
         break;
     }
+    observe_op(s, op, result ? result : event->err == GN_OK ? "ok" : gn_err_text(event->err), event);
     release_op(s, op);
 }
 
@@ -202,7 +274,9 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
         note_hop(s, op, &event->hop);
         break;
     case GN_OPEV_RECORD:
-        if (!op->found) {
+        if (op->type == GN_SIM_OP_READ_KEY) {
+            (void)op->on_key_event(s, op, event);
+        } else if (!op->found && op->type == GN_SIM_OP_GET) {
             gn_sim_keep_time(s, &s->reads, gn_world_now(s->world) - op->began);
         }
         op->found = true;
@@ -224,6 +298,8 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
 /* A value is treated as possibly expired this many seconds before its expiry time. The margin exceeds the clock
  * jumps in the built-in scenarios. */
 #define EXPIRY_SPARE UINT64_C(14400)
+#define EXPIRY_SPARE_SHORT \
+    UINT64_C(30)                 /* The margin for a scenario with its own lifetime, while no clock has jumped. */
 #define READ_SPAN GN_SECONDS(30) /* The final reads of all values are spread over this time. */
 
 /* ---- Lookups ---- */
@@ -261,20 +337,35 @@ enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target)
 
 /* ---- Values ---- */
 
-static struct gn_sim_value *new_value(struct gn_sim *s)
+gn_wall_s gn_sim_ttl(const struct gn_sim *s, gn_wall_s longest)
 {
+    gn_wall_s ttl = s->head.ttl / GN_SECONDS(1);
+
+    return ttl > 0 && ttl < longest ? ttl : longest;
+}
+
+bool gn_sim_may_have_expired(const struct gn_sim *s, gn_wall_s expires_at)
+{
+    return gn_world_wall(s->world) + (s->head.ttl == 0 || s->has_clock_jumps ? EXPIRY_SPARE : EXPIRY_SPARE_SHORT) >=
+           expires_at;
+}
+
+enum gn_err gn_sim_add_value(struct gn_sim *s, uint32_t number)
+{
+    if (s->values_len > 0 && s->values[s->values_len - 1U].number >= number) {
+        return GN_E_EXISTS;
+    }
     if (s->values_len == s->values_cap) {
         uint32_t cap = s->values_cap ? s->values_cap * 2U : 256U;
         struct gn_sim_value *values = gn_alloc_resize(&s->meter.alloc, s->values, cap * sizeof *values);
         if (!values) {
-            return NULL;
+            return GN_E_NO_MEMORY;
         }
         s->values = values;
         s->values_cap = cap;
     }
-    struct gn_sim_value *v = &s->values[s->values_len++];
-    memset(v, 0, sizeof *v);
-    return v;
+    s->values[s->values_len++] = (struct gn_sim_value){.number = number};
+    return GN_OK;
 }
 
 /* Returns the value with this number in the plan, or NULL if the value was never put. */
@@ -299,7 +390,8 @@ static size_t make_record(struct gn_sim *s, uint8_t *out, size_t cap, uint32_t p
                           size_t len)
 {
     uint8_t value[GN_SIM_VALUE_MAX];
-    struct gn_record r = {.kind = GN_RECORD_IMMUTABLE, .expiry = gn_world_wall_of(s->world, place) + GN_RECORD_TTL_MAX};
+    struct gn_record r = {.kind = GN_RECORD_IMMUTABLE,
+                          .expiry = gn_world_wall_of(s->world, place) + gn_sim_ttl(s, GN_RECORD_TTL_MAX)};
     uint64_t draw = gn_draw(s->head.seed, 0, GN_DRAW_WORKLOAD, v->number);
     struct gn_crypto crypto = gn_world_crypto(s->world, place);
     size_t bytes = 0;
@@ -317,39 +409,55 @@ static size_t make_record(struct gn_sim *s, uint8_t *out, size_t cap, uint32_t p
     return bytes;
 }
 
-enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len)
+static enum gn_err put_value(struct gn_sim *s, uint32_t place, struct gn_sim_value *v, size_t len, bool queued)
 {
     uint8_t record[GN_SIM_VALUE_MAX + 64U];
     struct gn_command c = {.type = GN_CMD_PUT, .flags = s->head.once ? 0 : GN_CMDF_KEEP};
+    struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_PUT, place, 0);
 
     GN_CHECK(len > 0 && len <= GN_SIM_VALUE_MAX);
-    if (!s->places[place].joined || (s->values_len > 0 && s->values[s->values_len - 1U].number >= number)) {
-        return GN_OK;
-    }
-    struct gn_sim_value *v = new_value(s);
-    struct gn_sim_op *op = v ? gn_sim_op_take(s, GN_SIM_OP_PUT, place, 0) : NULL;
     if (!op) {
         return GN_E_NO_MEMORY;
     }
-    v->number = number;
-    op->value = s->values_len - 1U;
+    op->queued = queued;
+    op->value = (uint32_t)(v - s->values);
     if (s->head.providers) {
-        make_target(&v->target, gn_draw(s->head.seed, 0, GN_DRAW_WORKLOAD, number));
+        make_target(&v->target, gn_draw(s->head.seed, 0, GN_DRAW_WORKLOAD, v->number));
         v->provider = gn_world_contact(s->world, place)->id;
-        v->expires_at = gn_world_wall(s->world) + GN_RECORD_TTL_PROVIDER;
         c.type = GN_CMD_PROVIDE;
         c.target = v->target;
+        c.ttl_s = s->head.once ? (uint32_t)gn_sim_ttl(s, GN_RECORD_TTL_PROVIDER) : 0;
+        v->expires_at = gn_world_wall(s->world) + (c.ttl_s > 0 ? c.ttl_s : GN_RECORD_TTL_PROVIDER);
     } else {
         c.record = gn_slice_of(record, make_record(s, record, sizeof record, place, v, len));
     }
-    s->puts_started++;
-    return gn_sim_op_start(s, op, &c);
+    enum gn_err err = gn_sim_op_start(s, op, &c);
+    s->puts_started += err != GN_E_AGAIN;
+    return err;
 }
 
-/* Returns true if the value may have expired on a node whose clock is a few hours ahead. */
+enum gn_err gn_sim_put(struct gn_sim *s, uint32_t place, uint32_t number, size_t len)
+{
+    if (!s->places[place].joined) {
+        return GN_OK;
+    }
+    enum gn_err err = gn_sim_add_value(s, number);
+    return err == GN_OK         ? put_value(s, place, &s->values[s->values_len - 1U], len, false)
+           : err == GN_E_EXISTS ? GN_OK
+                                : err;
+}
+
+enum gn_err gn_sim_put_queued(struct gn_sim *s, uint32_t place, uint32_t number, size_t len)
+{
+    struct gn_sim_value *v = find_value(s, number);
+
+    GN_CHECK(v != NULL);
+    return put_value(s, place, v, len, true);
+}
+
 static bool has_value_expired(const struct gn_sim *s, const struct gn_sim_value *v)
 {
-    return gn_world_wall(s->world) + EXPIRY_SPARE >= v->expires_at;
+    return gn_sim_may_have_expired(s, v->expires_at);
 }
 
 /* Returns true if the value has expired by the true time, so it can no longer count as lost. */
@@ -410,6 +518,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     }
     GN_CHECK(!v->acknowledged);
     v->acknowledged = true;
+    v->acknowledged_at = gn_world_now(s->world);
     v->before_crash = s->crashed_at < s->origin + s->head.begin;
     s->values_acknowledged++;
     /* A crash during the put may have removed all the nodes that stored the value. */
@@ -423,7 +532,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
                        (unsigned)event->stored, op->stored);
 }
 
-static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value)
+static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value, bool queued)
 {
     struct gn_command c = {.type = s->head.providers ? GN_CMD_GET_PROVIDERS : GN_CMD_GET,
                            .target = s->values[value].target,
@@ -433,9 +542,11 @@ static enum gn_err read_value(struct gn_sim *s, uint32_t place, uint32_t value)
     if (!op) {
         return GN_E_NO_MEMORY;
     }
+    op->queued = queued;
     op->value = value;
-    s->gets_started++;
-    return gn_sim_op_start(s, op, &c);
+    enum gn_err err = gn_sim_op_start(s, op, &c);
+    s->gets_started += err != GN_E_AGAIN;
+    return err;
 }
 
 enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number)
@@ -445,7 +556,15 @@ enum gn_err gn_sim_get(struct gn_sim *s, uint32_t place, uint32_t number)
     if (!v || !v->acknowledged || has_value_expired(s, v) || !s->places[place].joined) {
         return GN_OK;
     }
-    return read_value(s, place, (uint32_t)(v - s->values));
+    return read_value(s, place, (uint32_t)(v - s->values), false);
+}
+
+enum gn_err gn_sim_get_queued(struct gn_sim *s, uint32_t place, uint32_t number)
+{
+    const struct gn_sim_value *v = find_value(s, number);
+
+    return v && v->acknowledged && !has_value_expired(s, v) ? read_value(s, place, (uint32_t)(v - s->values), true)
+                                                            : GN_E_NOT_FOUND;
 }
 
 enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_kind kind, uint32_t number)
@@ -455,7 +574,8 @@ enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_k
     struct gn_id id;
     unsigned bits = 0;
 
-    if (number != GN_SIM_VALUE_NONE && (!v || gn_oracle_nearest(&s->oracle, &nearest, 1, &v->target) == 0)) {
+    if (number != GN_SIM_VALUE_NONE &&
+        (!v || gn_id_is_zero(&v->target) || gn_oracle_nearest(&s->oracle, &nearest, 1, &v->target) == 0)) {
         return GN_OK;
     }
     make_target(&id, gn_draw(s->head.seed, place, GN_DRAW_FAULT, UINT64_C(1) << 36U));
@@ -475,7 +595,7 @@ enum gn_err gn_sim_recheck(struct gn_sim *s, uint32_t value)
     if (!v->acknowledged || v->lost || has_value_expired(s, v) || !s->places[reader].joined) {
         return GN_OK;
     }
-    return read_value(s, reader, value);
+    return read_value(s, reader, value, false);
 }
 
 /* Counts how many of the k nodes closest to a value store it. Kang et al. (2009) measured 18% in Kad. */

@@ -56,11 +56,46 @@ static const char *check_churn_effect(const struct gn_scenario *s, const struct 
     return find_broken(rules, sizeof rules / sizeof *rules, k);
 }
 
+static const char *check_workload_effect(const struct gn_scenario *s, const struct gn_param *k)
+{
+    const bool values = gn_scenario_has_values(s), keys = s->keys.count > 0;
+    const struct rule rules[] = {
+        {"users", " records ", values, "without put_every or [burst] puts"},
+        {"users", " renew ttl ", values || keys, "without put_every, [burst] puts or [keys] count"},
+        {"users", " ttl ", keys || !s->providers || s->renew == GN_SCENARIO_ONCE,
+         "on provider records unless renew = no"},
+        {"burst", " at writers size then ", s->burst.puts > 0, "without puts"},
+        {"burst", " size ", !s->providers, "on provider records"},
+        {"burst", " concurrency ", gn_scenario_drivers(s) > 0, "without puts, gets or [keys] count"},
+        {"burst", " gets_at ", s->burst.gets > 0, "without gets"},
+        {"keys", " at update_at delete read_at ", keys, "without count"},
+    };
+
+    return find_broken(rules, sizeof rules / sizeof *rules, k);
+}
+
+static const char *check_topic_effect(const struct gn_scenario *s, const struct gn_param *k)
+{
+    const struct gn_gtrial_scenario *t = &s->topic;
+    const struct rule shared[] = {{"scenario", " like name line nodes duration ", false, ""},
+                                  {"network", " loss up down ", false, ""}};
+    const struct rule rules[] = {
+        {"topic", " recover ", t->crash_percent > 0, "without crash"},
+        {"topic", " hostile ", t->hostile_kind != GN_GNET_HONEST, "without hostile_kind"},
+        {"topic", " hostile_kind ", t->hostile_percent > 0, "without hostile"},
+        {"topic", " publish_every spread stay ", t->subscribers > 0, "without subscribers"},
+    };
+
+    if (strcmp(k->section, "topic") == 0) {
+        return s->is_topic ? find_broken(rules, sizeof rules / sizeof *rules, k) : "in a DHT scenario";
+    }
+    return find_broken(shared, sizeof shared / sizeof *shared, k) ? NULL : "in a topic scenario";
+}
+
 const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_param *k)
 {
     const struct gn_world_net *n = &s->net;
     const struct rule rules[] = {
-        {"users", " records renew ", s->put_every > 0, "without put_every"},
         {"network", " burst_loss ", n->burst_us > 0, "without burst_gap and burst_length"},
         {"network", " burst_gap burst_length ", n->burst_loss_ppm > 0, "without burst_loss"},
         {"network", " burst_length ", n->burst_gap_us > 0, "without burst_gap"},
@@ -84,7 +119,8 @@ const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_
         {"disk", " torn ", n->disk_forget_ppm > 0, "without forget"},
         {"disk", " full ", s->full_for > 0, "without full_for"},
         {"disk", " full_at full_for ", s->full_percent > 0, "without full"},
-        {"hostile", " sybils ", s->sybil_keys > 0 && s->put_every > 0, "without sybil_keys and [users] put_every"},
+        {"hostile", " sybils ", s->sybil_keys > 0 && gn_scenario_has_values(s),
+         "without sybil_keys and [users] put_every"},
         {"hostile", " sybil_keys ", s->sybils > 0, "without sybils"},
         {"hostile", " kind at ", s->hostile_percent > 0 || s->sybils > 0, "without share or sybils"},
         {"regions", " gone ", s->gone_for > 0, "without gone_for"},
@@ -92,7 +128,11 @@ const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_
         {"regions", " gone_at ", s->gone_region > 0, "without gone"},
         {"regions", " cut_at cut_from ", s->severed_region > 0, "without cut"},
     };
-    const char *why = check_churn_effect(s, k);
 
+    if (s->is_topic || strcmp(k->section, "topic") == 0) {
+        return check_topic_effect(s, k);
+    }
+    const char *why = check_churn_effect(s, k);
+    why = why ? why : check_workload_effect(s, k);
     return why ? why : find_broken(rules, sizeof rules / sizeof *rules, k);
 }

@@ -7,15 +7,25 @@
 #include <string.h>
 
 #include "base/units.h"
+#include "overlay/msg/record.h"
+#include "sim/run/sim.h"
 
 static const char *const latency_words[] = {"cities", "aws", "plane", NULL};
 static const char *const fidelity_words[] = {"model", "sealed", "quic", NULL};
 static const char *const record_words[] = {"values", "providers", NULL};
 static const char *const renew_words[] = {[GN_SCENARIO_RENEW] = "yes", [GN_SCENARIO_ONCE] = "no", NULL};
+static const char *const then_words[] = {
+    [GN_SCENARIO_STAY] = "stay", [GN_SCENARIO_STOP] = "stop", [GN_SCENARIO_CRASH] = "crash", NULL};
+static const char *const unless_words[] = {"yes", "no", NULL}; /* For a field that is 1 if its feature is off. */
 static const char *const cut_words[] = {"islands", "one-way", "flapping", "clogged", "chain", NULL};
 static const char *const hostile_words[] = {"dropper", "eclipse", "poison", "replay", "flood", NULL};
 
+static const char *const member_words[] = {
+    [GN_GNET_HONEST] = "none", [GN_GNET_SILENCER] = "silencer", [GN_GNET_MALICIOUS] = "liar", NULL};
+_Static_assert(sizeof(enum gn_gnet_kind) == sizeof(uint32_t), "a choice is stored as uint32_t");
+
 #define AT(member) offsetof(struct gn_scenario, member)
+#define BURST_MAX 100000U
 #define MILLION 1000000U
 #define DAYS(n) GN_HOURS((n)*24U)
 #define TIME32_MAX GN_MINUTES(70)
@@ -34,6 +44,7 @@ const struct gn_param gn_params[] = {
     {"users", "get_every", GN_PARAM_TIME, AT(get_every), GN_MS(10), DAYS(30), NULL},
     {"users", "records", GN_PARAM_CHOICE, AT(providers), 0, 0, record_words},
     {"users", "renew", GN_PARAM_CHOICE, AT(renew), 0, 0, renew_words},
+    {"users", "ttl", GN_PARAM_TIME, AT(ttl), GN_MINUTES(2), GN_SECONDS(GN_RECORD_TTL_MAX), NULL},
 
     {"network", "latency", GN_PARAM_LATENCY, AT(net.latency), 0, GN_SCENARIO_PATH_MAX, latency_words},
     {"network", "jitter", GN_PARAM_WHOLE, AT(net.jitter_percent), 0, 100, NULL},
@@ -50,6 +61,7 @@ const struct gn_param gn_params[] = {
     {"network", "mtu", GN_PARAM_BYTES, AT(net.mtu_bytes), 68, 65535, NULL},
     {"network", "mtu_share", GN_PARAM_SHARE, AT(net.narrow_ppm), 0, MILLION, NULL},
     {"network", "fidelity", GN_PARAM_CHOICE, AT(net.fidelity), 0, 0, fidelity_words},
+    {"network", "private", GN_PARAM_YES, AT(net.is_private), 0, 1, NULL},
 
     {"churn", "model", GN_PARAM_PRESET, AT(churn), 0, 0, NULL},
     {"churn", "trace", GN_PARAM_TEXT, AT(trace_file), 0, GN_SCENARIO_PATH_MAX, NULL},
@@ -122,6 +134,7 @@ const struct gn_param gn_params[] = {
     {"overlay", "slow", GN_PARAM_TIME32, AT(net.slow_us), 0, GN_SECONDS(1), NULL},
     {"overlay", "timeout", GN_PARAM_TIME32, AT(net.timeout_us), 0, GN_TUNING_TIMEOUT_MAX, NULL},
     {"overlay", "refresh", GN_PARAM_SECONDS, AT(net.refresh_s), 0, GN_HOURS(1), NULL},
+    {"overlay", "key_transfer", GN_PARAM_CHOICE, AT(net.no_key_transfer), 0, 0, unless_words},
 
     {"regions", "places", GN_PARAM_REGIONS, AT(net.regions), 0, 0, NULL},
     {"regions", "gone", GN_PARAM_REGION, AT(gone_region), 0, 0, NULL},
@@ -132,11 +145,44 @@ const struct gn_param gn_params[] = {
     {"regions", "cut_at", GN_PARAM_WHEN, AT(severed_at), 0, DAYS(14), NULL},
     {"regions", "cut_for", GN_PARAM_TIME, AT(severed_for), 0, DAYS(14), NULL},
 
+    {"burst", "puts", GN_PARAM_COUNT, AT(burst.puts), 0, BURST_MAX, NULL},
+    {"burst", "at", GN_PARAM_WHEN, AT(burst.at), 0, DAYS(14), NULL},
+    {"burst", "writers", GN_PARAM_COUNT, AT(burst.writers), 1, BURST_MAX, NULL},
+    {"burst", "size", GN_PARAM_BYTES, AT(burst.bytes), 8, GN_SIM_VALUE_MAX, NULL},
+    {"burst", "then", GN_PARAM_CHOICE, AT(burst.then), 0, 0, then_words},
+    {"burst", "concurrency", GN_PARAM_COUNT, AT(burst.concurrency), 1, GN_PLAN_CONCURRENCY_MAX, NULL},
+    {"burst", "gets", GN_PARAM_COUNT, AT(burst.gets), 0, BURST_MAX, NULL},
+    {"burst", "gets_at", GN_PARAM_WHEN, AT(burst.gets_at), 0, DAYS(14), NULL},
+
+    {"keys", "count", GN_PARAM_COUNT, AT(keys.count), 0, GN_PLAN_KEYS_MAX, NULL},
+    {"keys", "at", GN_PARAM_WHEN, AT(keys.at), 0, DAYS(14), NULL},
+    {"keys", "update_at", GN_PARAM_WHEN, AT(keys.update_at), 0, DAYS(14), NULL},
+    {"keys", "delete", GN_PARAM_WHOLE, AT(keys.delete_percent), 0, 100, NULL},
+    {"keys", "read_at", GN_PARAM_WHEN, AT(keys.read_at), 0, DAYS(14), NULL},
+
+    {"topic", "messages", GN_PARAM_PER_S, AT(topic.talk_per_s), 0, 100, NULL},
+    {"topic", "size", GN_PARAM_BYTES, AT(topic.message_bytes), 1, GN_GOSSIP_MESSAGE_MAX, NULL},
+    {"topic", "subscribers", GN_PARAM_COUNT, AT(topic.subscribers), 0, GN_GNET_PLACES_MAX, NULL},
+    {"topic", "publish_every", GN_PARAM_TIME, AT(topic.publish_every), GN_SECONDS(1), DAYS(7), NULL},
+    {"topic", "spread", GN_PARAM_TIME, AT(topic.publish_spread), 0, DAYS(7), NULL},
+    {"topic", "stay", GN_PARAM_TIME, AT(topic.publisher_stay), 0, GN_HOURS(1), NULL},
+    {"topic", "rate", GN_PARAM_SHARE_PER_MIN, AT(topic.churn_ppm_per_min), 0, MILLION, NULL},
+    {"topic", "crash", GN_PARAM_WHOLE, AT(topic.crash_percent), 0, 95, NULL},
+    {"topic", "recover", GN_PARAM_TIME, AT(topic.recover), 0, GN_SECONDS(30), NULL},
+    {"topic", "partition", GN_PARAM_TIME, AT(topic.cut_for), 0, GN_HOURS(24), NULL},
+    {"topic", "hostile", GN_PARAM_WHOLE, AT(topic.hostile_percent), 0, 60, NULL},
+    {"topic", "hostile_kind", GN_PARAM_CHOICE, AT(topic.hostile_kind), 0, 0, member_words},
+    {"topic", "within", GN_PARAM_TIME, AT(topic.within), 0, GN_SECONDS(30), NULL},
+    {"topic", "reach_mean", GN_PARAM_SHARE, AT(topic.reach_ppm), 0, MILLION, NULL},
+    {"topic", "reach_min", GN_PARAM_SHARE, AT(topic.lowest_ppm), 0, MILLION, NULL},
+    {"topic", "redundancy", GN_PARAM_SHARE, AT(topic.copies_ppm), 0, MILLION, NULL},
+
     {"pass", "lookups_right", GN_PARAM_SHARE, AT(pass.lookups_right), 0, MILLION, NULL},
     {"pass", "lookup_p50", GN_PARAM_TIME, AT(pass.lookup_p50), 0, GN_MINUTES(1), NULL},
     {"pass", "lookup_p95", GN_PARAM_TIME, AT(pass.lookup_p95), 0, GN_MINUTES(1), NULL},
     {"pass", "reads_found", GN_PARAM_SHARE, AT(pass.reads_found), 0, MILLION, NULL},
     {"pass", "values_kept", GN_PARAM_SHARE, AT(pass.values_kept), 0, MILLION, NULL},
+    {"pass", "reads_fresh", GN_PARAM_SHARE, AT(pass.reads_fresh), 0, MILLION, NULL},
     {"pass", "traffic", GN_PARAM_COUNT, AT(pass.traffic), 0, 1U << 30U, NULL},
 };
 const size_t gn_params_len = sizeof gn_params / sizeof gn_params[0];
@@ -163,7 +209,8 @@ void gn_params_begin(struct gn_scenario *s)
                               .cut_at = {.percent = 25},
                               .clock_at = {.percent = 25},
                               .full_at = {.percent = 25},
-                              .hostile_at = {.percent = 25}};
+                              .hostile_at = {.percent = 25},
+                              GN_SCENARIO_WORK_DEFAULTS};
 }
 
 /* ---- Describing the allowed values ---- */
@@ -208,7 +255,8 @@ static void describe_names(struct words *w, enum gn_param_shape shape)
     for (const struct gn_scenario *s = gn_scenarios; shape == GN_PARAM_LIKE && s->name[0] != '\0'; s++) {
         append(w, "%s%s", s == gn_scenarios ? "" : ", ", s->name);
     }
-    append(w, "%s", shape == GN_PARAM_LIKE ? " (the setting 'like' must be the first setting)" : "");
+    append(w, "%s",
+           shape == GN_PARAM_LIKE ? ", or a topic scenario (the setting 'like' must be the first setting)" : "");
 }
 
 static void describe_distributions(struct words *w)
@@ -258,6 +306,12 @@ static void describe_param(struct words *w, const struct gn_param *k)
         break;
     case GN_PARAM_TURNOVER:
         append(w, "a percentage per s, min, h or d, like 20%%/h, that is 0%%/h or gives mean sessions from 1s to 30d");
+        break;
+    case GN_PARAM_PER_S:
+        append(w, "a rate from %" PRIu64 "/s to %" PRIu64 "/s", k->least, k->most);
+        break;
+    case GN_PARAM_SHARE_PER_MIN:
+        append(w, "a rate from 0%%/min to 100%%/min");
         break;
     case GN_PARAM_REGIONS:
         append(

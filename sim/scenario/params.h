@@ -10,29 +10,31 @@
 #include "sim/text/text.h"
 
 enum gn_param_shape {
-    GN_PARAM_NAME,     /* A single word. */
-    GN_PARAM_TEXT,     /* The rest of the line. `most` is the buffer size, including the NUL. */
-    GN_PARAM_COUNT,    /* An integer, stored as uint32_t. */
-    GN_PARAM_WHOLE,    /* A whole percentage such as "30%", stored as uint32_t. */
-    GN_PARAM_SHARE,    /* A percentage such as "1.5%", stored as uint32_t parts per million. */
-    GN_PARAM_BYTES,    /* A size such as "32KiB", stored as uint32_t bytes. */
-    GN_PARAM_RATE,     /* A rate such as "20Mbit", stored as uint32_t kbit/s. */
-    GN_PARAM_TIME,     /* A duration, stored as gn_time_us. */
-    GN_PARAM_TIME32,   /* A duration, stored as uint32_t microseconds. */
-    GN_PARAM_SECONDS,  /* A duration, stored as uint32_t seconds. */
-    GN_PARAM_SPAN,     /* A random duration, stored as struct gn_distribution. */
-    GN_PARAM_WHEN,     /* A point in time, stored as struct gn_scenario_time. */
-    GN_PARAM_YES,      /* "yes" or "no", stored as uint32_t. */
-    GN_PARAM_CALM,     /* "yes" or "no", stored as bool. */
-    GN_PARAM_CHOICE,   /* One of `words`, stored as a uint32_t index. */
-    GN_PARAM_RECOVER,  /* A duration or "never", stored as gn_time_us. */
-    GN_PARAM_LATENCY,  /* One of `words`, or the name of a latency table. */
-    GN_PARAM_PRESET,   /* The name of a churn model, which replaces the whole struct gn_churn. */
-    GN_PARAM_LIKE,     /* The name of a built-in scenario, which replaces the whole scenario. */
-    GN_PARAM_AUTO,     /* A duration or "auto", stored as gn_time_us. */
-    GN_PARAM_TURNOVER, /* A churn rate such as "20%/h", stored as the equivalent exponential session length. */
-    GN_PARAM_REGIONS,  /* A list of cities with percentages, stored in net.regions. */
-    GN_PARAM_REGION,   /* A city from the list of regions, stored as a uint32_t index starting at 1. */
+    GN_PARAM_NAME,          /* A single word. */
+    GN_PARAM_TEXT,          /* The rest of the line. `most` is the buffer size, including the NUL. */
+    GN_PARAM_COUNT,         /* An integer, stored as uint32_t. */
+    GN_PARAM_WHOLE,         /* A whole percentage such as "30%", stored as uint32_t. */
+    GN_PARAM_SHARE,         /* A percentage such as "1.5%", stored as uint32_t parts per million. */
+    GN_PARAM_BYTES,         /* A size such as "32KiB", stored as uint32_t bytes. */
+    GN_PARAM_RATE,          /* A rate such as "20Mbit", stored as uint32_t kbit/s. */
+    GN_PARAM_TIME,          /* A duration, stored as gn_time_us. */
+    GN_PARAM_TIME32,        /* A duration, stored as uint32_t microseconds. */
+    GN_PARAM_SECONDS,       /* A duration, stored as uint32_t seconds. */
+    GN_PARAM_SPAN,          /* A random duration, stored as struct gn_distribution. */
+    GN_PARAM_WHEN,          /* A point in time, stored as struct gn_scenario_time. */
+    GN_PARAM_YES,           /* "yes" or "no", stored as uint32_t. */
+    GN_PARAM_CALM,          /* "yes" or "no", stored as bool. */
+    GN_PARAM_CHOICE,        /* One of `words`, stored as a uint32_t index. */
+    GN_PARAM_RECOVER,       /* A duration or "never", stored as gn_time_us. */
+    GN_PARAM_LATENCY,       /* One of `words`, or the name of a latency table. */
+    GN_PARAM_PRESET,        /* The name of a churn model, which replaces the whole struct gn_churn. */
+    GN_PARAM_LIKE,          /* The name of a built-in scenario, which replaces the whole scenario. */
+    GN_PARAM_AUTO,          /* A duration or "auto", stored as gn_time_us. */
+    GN_PARAM_TURNOVER,      /* A churn rate such as "20%/h", stored as the equivalent exponential session length. */
+    GN_PARAM_REGIONS,       /* A list of cities with percentages, stored in net.regions. */
+    GN_PARAM_REGION,        /* A city from the list of regions, stored as a uint32_t index starting at 1. */
+    GN_PARAM_PER_S,         /* A rate such as "10/s", stored as uint32_t. */
+    GN_PARAM_SHARE_PER_MIN, /* A rate such as "1.5%/min", stored as uint32_t parts per million. */
 };
 
 struct gn_param {

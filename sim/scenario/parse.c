@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/units.h"
+#include "overlay/msg/record.h"
 #include "sim/scenario/params.h"
 #include "sim/world/cities.h"
 #include "sim/world/latency.h"
@@ -17,7 +18,10 @@
 /* Minimum interval between recurring faults. The settings in the [users] section have the same minimum. */
 #define EVERY_LEAST GN_MS(10)
 
-#define PARAMS_MAX 128U
+#define TOPIC_LOSS_MAX 500000U /* With more loss, real connections would break, which the model of a topic omits. */
+
+#define PARAMS_MAX 160U
+#define LIKE_PARAM 0U      /* The index of `like` in gn_params. */
 #define BY_CHANGE UINT_MAX /* The line number of a setting that is not from the file. */
 
 /* ---- Values ---- */
@@ -53,6 +57,18 @@ static bool parse_percent(uint64_t *out, struct gn_slice v, unsigned places)
     return gn_text_decimal(out, gn_text_trim(v), places) == GN_OK;
 }
 
+/* Removes `suffix` from the end of `v`. Returns false if `v` does not end with it. */
+static bool strip_suffix(struct gn_slice *v, const char *suffix)
+{
+    size_t len = strlen(suffix);
+
+    if (v->len <= len || memcmp(v->data + v->len - len, suffix, len) != 0) {
+        return false;
+    }
+    v->len -= len;
+    return true;
+}
+
 static bool parse_u32(void *to, uint64_t x, const struct gn_param *k)
 {
     uint32_t value = (uint32_t)x;
@@ -77,9 +93,7 @@ static bool parse_rate(void *to, struct gn_slice v, const struct gn_param *k)
         return parse_u32(to, 0, k);
     }
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        size_t len = strlen(units[i].unit);
-        if (v.len > len && memcmp(v.data + v.len - len, units[i].unit, len) == 0) {
-            v.len -= len;
+        if (strip_suffix(&v, units[i].unit)) {
             return gn_text_decimal(&x, gn_text_trim(v), 0) == GN_OK && x <= GN_WORLD_KBIT_MAX &&
                    parse_u32(to, x * units[i].kbit, k);
         }
@@ -285,17 +299,33 @@ static bool parse_preset(struct gn_churn *to, struct gn_slice v)
     return false;
 }
 
-static void describe_as_modified(struct gn_scenario *s, const struct gn_scenario *original)
+static void describe_as_modified(struct gn_scenario *s, const char *original)
 {
-    (void)snprintf(s->line, sizeof s->line, "based on the scenario %s, with modified settings", original->name);
+    (void)snprintf(s->line, sizeof s->line, "based on the scenario %s, with modified settings", original);
+}
+
+static void copy_topic(struct gn_scenario *s, const struct gn_gtrial_scenario *topic)
+{
+    s->is_topic = true;
+    s->topic = *topic;
+    s->nodes = topic->nodes;
+    s->duration = topic->duration;
+    (void)snprintf(s->name, sizeof s->name, "%s", topic->name);
+    describe_as_modified(s, topic->name);
 }
 
 static bool parse_like(struct reader *r, struct gn_slice v)
 {
+    for (const struct gn_gtrial_scenario *topic = gn_gtrial_scenarios; !r->any && topic->name; topic++) {
+        if (gn_text_is(v, topic->name)) {
+            copy_topic(r->s, topic);
+            return true;
+        }
+    }
     for (const struct gn_scenario *s = gn_scenarios; !r->any && s->name[0] != '\0'; s++) {
         if (gn_text_is(v, s->name)) {
             *r->s = *s;
-            describe_as_modified(r->s, s);
+            describe_as_modified(r->s, s->name);
             return true;
         }
     }
@@ -319,6 +349,10 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
         return parse_percent(&x, v, 0) && parse_u32(to, x, k);
     case GN_PARAM_SHARE:
         return parse_percent(&x, v, 4) && parse_u32(to, x, k);
+    case GN_PARAM_PER_S:
+        return strip_suffix(&v, "/s") && gn_text_decimal(&x, v, 0) == GN_OK && parse_u32(to, x, k);
+    case GN_PARAM_SHARE_PER_MIN:
+        return strip_suffix(&v, "/min") && parse_percent(&x, v, 4) && parse_u32(to, x, k);
     case GN_PARAM_BYTES:
         return gn_units_parse_size(&x, (const char *)v.data, v.len) == GN_OK && parse_u32(to, x, k);
     case GN_PARAM_RATE:
@@ -376,6 +410,8 @@ static enum gn_err read_section(struct reader *r, struct gn_slice line)
         const char *section = gn_params[i].section;
         if (line.data[line.len - 1U] == ']' && gn_text_is(name, section)) {
             r->section = section;
+            /* A [topic] section selects the model, unless `like` has already selected it. */
+            r->s->is_topic |= strcmp(section, "topic") == 0 && r->line != BY_CHANGE && r->given[LIKE_PARAM] == 0;
             return GN_OK;
         }
         if (i == 0 || strcmp(section, gn_params[i - 1U].section) != 0) {
@@ -532,7 +568,7 @@ static bool has_switched_off(const struct reader *r, const char *section)
 }
 
 /* Warns about each given setting that has no effect. A change without an effect is rejected instead, unless its fault
- * was switched off explicitly. */
+ * was switched off explicitly. Settings for topics and for the DHT cannot be mixed. */
 static enum gn_err check_effects(const struct reader *r, const struct gn_scenario_changes *changes)
 {
     for (size_t i = 0; i < gn_params_len; i++) {
@@ -545,7 +581,8 @@ static enum gn_err check_effects(const struct reader *r, const struct gn_scenari
         }
         enum gn_err err = gn_text_fail(&e, GN_E_INVALID, is_change ? 0 : r->given[i], "[%s] %s has no effect %s",
                                        k->section, k->name, why);
-        if (is_change && !has_switched_off(r, k->section)) {
+        bool is_of_other_model = r->s->is_topic != (strcmp(k->section, "topic") == 0);
+        if (is_of_other_model || (is_change && !has_switched_off(r, k->section))) {
             *r->e = e;
             return err;
         }
@@ -591,7 +628,7 @@ static void correct_description(struct gn_scenario *s)
             gn_scenario_print_param(one, s, &gn_params[i]);
             gn_scenario_print_param(other, b, &gn_params[i]);
             if (strcmp(gn_params[i].section, "scenario") != 0 && strcmp(one, other) != 0) {
-                describe_as_modified(s, b);
+                describe_as_modified(s, b->name);
             }
         }
     }
@@ -684,14 +721,32 @@ static enum gn_err check_demands(struct reader *r)
     const struct gn_scenario *s = r->s;
     const bool of_lookups = s->pass.lookups_right > 0 || s->pass.lookup_p50 > 0 || s->pass.lookup_p95 > 0;
     const char *missing =
-        of_lookups && s->lookup_every == 0             ? "the lookup criteria in [pass] require [users] lookup_every"
-        : s->pass.reads_found > 0 && s->get_every == 0 ? "[pass] reads_found requires [users] get_every"
-        : s->pass.values_kept > 0 && s->put_every == 0 ? "[pass] values_kept requires [users] put_every"
+        of_lookups && s->lookup_every == 0 ? "the lookup criteria in [pass] require [users] lookup_every"
+        : s->pass.reads_found > 0 && s->get_every + s->burst.gets == 0
+            ? "[pass] reads_found requires [users] get_every or [burst] gets"
+        : s->pass.reads_fresh > 0 && s->keys.count == 0 ? "[pass] reads_fresh requires [keys] count"
+        : s->pass.values_kept > 0 && !gn_scenario_has_values(s)
+            ? "[pass] values_kept requires [users] put_every or [burst] puts"
         : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0 && !has_switched_off(r, "hostile")
             ? "the setting 'kind' in [hostile] requires 'share' or 'sybils'"
             : NULL;
 
     return missing ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s, which is not set", missing) : GN_OK;
+}
+
+static enum gn_err check_workload(const struct reader *r)
+{
+    const struct gn_scenario *s = r->s;
+
+    if ((s->get_every > 0 || s->burst.gets > 0) && !gn_scenario_has_values(s)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0,
+                            "%s requires [users] put_every or [burst] puts, because otherwise there is nothing to read",
+                            s->get_every > 0 ? "[users] get_every" : "[burst] gets");
+    }
+    if (s->providers && s->ttl > GN_SECONDS(GN_RECORD_TTL_PROVIDER)) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[users] ttl is too long: a provider record lasts at most 24h");
+    }
+    return GN_OK;
 }
 
 static enum gn_err check_consistency(struct reader *r)
@@ -706,6 +761,9 @@ static enum gn_err check_consistency(struct reader *r)
     if (nats > 100) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "the percentages in [nat] add up to %" PRIu32 "%%, but the maximum is 100%%", nats);
+    }
+    if (nats > 0 && s->net.is_private) {
+        return gn_text_fail(r->e, GN_E_INVALID, 0, "[network] private = yes cannot be combined with NATs");
     }
     if (s->cut_for > 0 && timed && s->cut_time == 0) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
@@ -724,10 +782,6 @@ static enum gn_err check_consistency(struct reader *r)
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "freeze_every, suspend_every and rot_every must be 0s or at least 10ms");
     }
-    if (s->get_every > 0 && s->put_every == 0) {
-        return gn_text_fail(r->e, GN_E_INVALID, 0,
-                            "[users] get_every requires put_every, because otherwise there is nothing to read");
-    }
     if (!does_churn_advance(&s->churn)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0, "[churn] session and offline must add up to at least one second");
     }
@@ -735,14 +789,31 @@ static enum gn_err check_consistency(struct reader *r)
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "[scenario] calm = yes cannot be combined with faults, churn or NATs");
     }
-    enum gn_err err = check_demands(r);
+    enum gn_err err = check_workload(r);
+    err = err == GN_OK ? check_demands(r) : err;
     return err == GN_OK ? check_network(r) : err;
+}
+
+static enum gn_err check_topic(const struct reader *r)
+{
+    const struct gn_gtrial_scenario *t = &r->s->topic;
+    const char *why = t->crash_percent + t->hostile_percent > 95
+                          ? "[topic] crash and hostile must not add up to more than 95%"
+                      : t->talk_per_s == 0 && t->subscribers == 0
+                          ? "[topic] messages = 0/s requires subscribers, because otherwise no node publishes"
+                      : t->publish_spread > t->publish_every ? "[topic] spread must not be longer than publish_every"
+                      : t->within > 0 && t->within < GN_MS(100)
+                          ? "[topic] within must be at least 100ms, or 0s for the end of the run"
+                      : r->s->net.loss_ppm > TOPIC_LOSS_MAX ? "[network] loss must be at most 50% in a topic scenario"
+                                                            : NULL;
+
+    return why ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s", why) : GN_OK;
 }
 
 static enum gn_err finish_scenario(struct reader *r, const struct gn_scenario_changes *changes)
 {
     complete_rate(r);
-    enum gn_err err = check_consistency(r);
+    enum gn_err err = r->s->is_topic ? check_topic(r) : check_consistency(r);
     if (err == GN_OK) {
         err = check_effects(r, changes);
     }

@@ -113,6 +113,15 @@ static void put_regions(struct printer *p, const struct gn_world_net *net)
     }
 }
 
+static void put_auto(struct printer *p, gn_time_us t)
+{
+    if (t == GN_SCENARIO_AUTO) {
+        put(p, "auto");
+    } else {
+        put_time(p, t);
+    }
+}
+
 static void put_value(struct printer *p, const struct gn_scenario *s, const struct gn_param *k)
 {
     const void *at = gn_params_at(s, k);
@@ -132,6 +141,13 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
     case GN_PARAM_SHARE:
         put_share(p, u32_of(at));
         break;
+    case GN_PARAM_PER_S:
+        put(p, "%" PRIu32 "/s", u32_of(at));
+        break;
+    case GN_PARAM_SHARE_PER_MIN:
+        put_share(p, u32_of(at));
+        put(p, "/min");
+        break;
     case GN_PARAM_RATE:
         put_rate(p, u32_of(at));
         break;
@@ -140,11 +156,7 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         put_time(p, *(const gn_time_us *)at);
         break;
     case GN_PARAM_AUTO:
-        if (*(const gn_time_us *)at == GN_SCENARIO_AUTO) {
-            put(p, "auto");
-        } else {
-            put_time(p, *(const gn_time_us *)at);
-        }
+        put_auto(p, *(const gn_time_us *)at);
         break;
     case GN_PARAM_SECONDS:
         put_time(p, GN_SECONDS((gn_time_us)u32_of(at)));
@@ -203,8 +215,9 @@ size_t gn_scenario_print(char *out, size_t cap, const struct gn_scenario *s)
         char one[GN_SCENARIO_PATH_MAX], other[GN_SCENARIO_PATH_MAX];
         gn_scenario_print_param(one, s, k);
         gn_scenario_print_param(other, &empty, k);
+        bool is_always_shown = strcmp(k->section, "scenario") == 0 || strcmp(k->section, "topic") == 0;
         if (k->shape == GN_PARAM_PRESET || k->shape == GN_PARAM_LIKE ||
-            (strcmp(one, other) == 0 && strcmp(k->section, "scenario") != 0)) {
+            (strcmp(one, other) == 0 && (!is_always_shown || gn_scenario_why_unused(s, k)))) {
             continue;
         }
         if (!p.section || strcmp(p.section, k->section) != 0) {

@@ -11,7 +11,7 @@
 #define USUAL_BUT_CUT \
     .warm_up = GN_SCENARIO_AUTO, .gone_at = {.percent = 25}, .severed_at = {.percent = 25}, \
     .cluster_at = {.percent = 25}, .crash_at = {.percent = 25}, .restart_at = {.percent = 25}, .cut_groups = 2, \
-    .clock_at = {.percent = 25}, .full_at = {.percent = 25}, .hostile_at = {.percent = 25}
+    .clock_at = {.percent = 25}, .full_at = {.percent = 25}, .hostile_at = {.percent = 25}, GN_SCENARIO_WORK_DEFAULTS
 #define USUAL_NET .mtu_bytes = 1280, .nat_timeout_us = 60000000, .nat_preserve = 1, .disk_spare = 1
 #define USUAL_QUEUE .queue_bytes = 65536
 #define BAD_NET .loss_ppm = 10000, .duplicate_ppm = 1000, .reorder_ppm = 10000, .corrupt_ppm = 100, .jitter_percent = 10
@@ -276,6 +276,19 @@ const struct gn_scenario *gn_scenario_find(const char *name)
         }
     }
     return NULL;
+}
+
+struct gn_gtrial_scenario gn_scenario_topic(const struct gn_scenario *s)
+{
+    struct gn_gtrial_scenario topic = s->topic;
+
+    topic.name = s->name;
+    topic.line = s->line;
+    topic.nodes = s->nodes;
+    topic.duration = s->duration;
+    topic.link =
+        (struct gn_gnet_link){.loss_ppm = s->net.loss_ppm, .up_kbit = s->net.up_kbit, .down_kbit = s->net.down_kbit};
+    return topic;
 }
 
 gn_time_us gn_scenario_when(const struct gn_scenario_time *t, gn_time_us duration)

@@ -10,6 +10,7 @@
 
 #include "base/time.h"
 #include "sim/adversary/adversary.h"
+#include "sim/models/gossip/trial.h"
 #include "sim/scenario/churn.h"
 #include "sim/scenario/trace.h"
 #include "sim/world/world.h"
@@ -26,15 +27,42 @@ struct gn_scenario_time {
 
 /* The criteria that a run must meet to pass. A criterion of 0 is not checked. */
 struct gn_scenario_pass {
-    uint32_t lookups_right; /* This field and the next two are minimum success rates, in parts per million. */
+    uint32_t lookups_right; /* This field and the next three are minimum success rates, in parts per million. */
     uint32_t reads_found;
     uint32_t values_kept;
+    uint32_t reads_fresh;
     gn_time_us lookup_p50; /* Upper limits for the median and the p95 of the lookup latency. */
     gn_time_us lookup_p95;
     uint32_t traffic; /* Maximum bytes sent per node per second. */
 };
 
 enum gn_scenario_renew { GN_SCENARIO_RENEW, GN_SCENARIO_ONCE };
+
+enum gn_scenario_then { GN_SCENARIO_STAY, GN_SCENARIO_STOP, GN_SCENARIO_CRASH };
+
+/* Many puts and gets that a few nodes issue as fast as they can. */
+struct gn_scenario_burst {
+    uint32_t puts; /* Number of values that all writers together put, or 0 for none. */
+    struct gn_scenario_time at;
+    uint32_t writers;
+    uint32_t bytes;       /* Size of each value. */
+    uint32_t then;        /* An enum gn_scenario_then, which says how a writer ends after its last put. */
+    uint32_t concurrency; /* Operations that one writer, reader or owner of keys runs concurrently. */
+    uint32_t gets;        /* Number of gets of one reader, or 0 for none. */
+    struct gn_scenario_time gets_at;
+};
+
+/* Mutable keys that one node writes and later changes, and that other nodes then read. */
+struct gn_scenario_keys {
+    uint32_t count; /* Number of keys, or 0 for none. */
+    struct gn_scenario_time at, update_at, read_at;
+    uint32_t delete_percent; /* Percentage of the keys that the update deletes instead of replacing. */
+};
+
+#define GN_SCENARIO_WORK_DEFAULTS \
+    .burst = {.at = {.percent = 10}, .writers = 1, .bytes = 256, .concurrency = 64, .gets_at = {.percent = 75}}, \
+    .keys = {.update_at = {.percent = 25}, .read_at = {.percent = 75}}, \
+    .topic = {GN_GTRIAL_DEFAULTS, .talk_per_s = 1, .reach_ppm = 1000000, .lowest_ppm = 1000000}
 
 #define GN_SCENARIO_AUTO GN_TIME_NEVER
 
@@ -51,6 +79,9 @@ struct gn_scenario {
     gn_time_us get_every;    /* Mean time between the gets of one node, or 0 for no gets. */
     uint32_t providers;      /* 1 if puts and gets use provider records instead of values. */
     uint32_t renew;          /* An enum gn_scenario_renew. */
+    gn_time_us ttl;          /* Lifetime of a record, or 0 for the longest possible lifetime. */
+    struct gn_scenario_burst burst;
+    struct gn_scenario_keys keys;
 
     struct gn_world_net net;                 /* Network and disk parameters that apply to all nodes. */
     char latency_file[GN_SCENARIO_PATH_MAX]; /* Path of the latency table, which the caller must load. */
@@ -115,12 +146,30 @@ struct gn_scenario {
     uint32_t sybils;
     uint32_t sybil_keys; /* Number of attacked keys. The attack targets the first values that are put. */
     struct gn_scenario_time hostile_at;
+
+    /* If true, the scenario simulates a topic instead of the DHT. Use gn_scenario_topic to get its complete settings.
+     */
+    bool is_topic;
+    struct gn_gtrial_scenario topic;
 };
 
 extern const struct gn_scenario gn_scenarios[]; /* The built-in scenarios. The last row has an empty name. */
 
 /* Returns the built-in scenario with this name, or NULL if the name is unknown. */
 const struct gn_scenario *gn_scenario_find(const char *name);
+/* Returns the settings of a topic scenario. The result borrows the name and the description from `s`. */
+struct gn_gtrial_scenario gn_scenario_topic(const struct gn_scenario *s);
+/* Returns true if the scenario puts values or provider records. */
+static inline bool gn_scenario_has_values(const struct gn_scenario *s)
+{
+    return s->put_every > 0 || s->burst.puts > 0;
+}
+/* Returns the number of nodes that drive bursts and keys. The writers have the lowest indexes. They are followed by the
+ * reader, and then by the owner of the keys. */
+static inline uint32_t gn_scenario_drivers(const struct gn_scenario *s)
+{
+    return (s->burst.puts > 0 ? s->burst.writers : 0U) + (s->burst.gets > 0) + (s->keys.count > 0);
+}
 /* Converts `t` to a time since the start of a measurement that lasts `duration`. The result is at most `duration`. */
 gn_time_us gn_scenario_when(const struct gn_scenario_time *t, gn_time_us duration);
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "storage/store/mem_store.h"
 #include "storage/store/store.h"
 
@@ -292,4 +293,32 @@ bool gn_disk_has(struct gn_disk *d, uint8_t kind, const struct gn_id *target)
     struct gn_store_record record;
 
     return d->store && gn_store_get(d->store, &record, &key) == GN_OK;
+}
+
+struct disk_visitor {
+    gn_wall_s wall;
+    gn_disk_visit_fn visit;
+    void *ctx;
+};
+
+static bool visit_unexpired(void *data, const struct gn_store_record *record)
+{
+    const struct disk_visitor *v = data;
+
+    if (record->expires_at > v->wall) {
+        v->visit(v->ctx, &record->key.target, &record->key.sub);
+    }
+    return true;
+}
+
+void gn_disk_each(struct gn_disk *d, gn_wall_s wall, gn_disk_visit_fn visit, void *ctx)
+{
+    struct disk_visitor visitor = {.wall = wall, .visit = visit, .ctx = ctx};
+    struct gn_store_scan scan;
+
+    gn_store_scan_start(&scan);
+    while (d->store && !scan.done) {
+        enum gn_err err = gn_store_scan(d->store, &scan, LIST_MAX, visit_unexpired, &visitor);
+        GN_CHECK(err == GN_OK); /* A store in memory has no read errors. */
+    }
 }

@@ -49,5 +49,9 @@ bool gn_disk_fetch(struct gn_disk *d, struct gn_store_entry *e);
 bool gn_disk_pick(struct gn_disk *d, struct gn_store_entry *e, uint64_t draw);
 /* Returns true if the disk has a record of this kind for `target`. */
 bool gn_disk_has(struct gn_disk *d, uint8_t kind, const struct gn_id *target);
+/* Receives the key of one record. `provider` is zero except for a provider record. */
+typedef void (*gn_disk_visit_fn)(void *ctx, const struct gn_id *target, const struct gn_id *provider);
+/* Calls `visit` for each record that expires after `wall`. */
+void gn_disk_each(struct gn_disk *d, gn_wall_s wall, gn_disk_visit_fn visit, void *ctx);
 
 #endif

@@ -152,7 +152,7 @@ static void not_sealed(struct gn_shard *l, enum gn_err err)
     }
 }
 
-void gn_sealed_query(struct gn_shard *l, struct gn_world_node *from, const struct gn_effect *fx)
+enum gn_err gn_sealed_query(struct gn_shard *l, struct gn_world_node *from, const struct gn_effect *fx)
 {
     gn_time_us now = gn_world_node_now(l, from);
     uint8_t packet[GN_SEAL_DATAGRAM_MAX];
@@ -167,7 +167,7 @@ void gn_sealed_query(struct gn_shard *l, struct gn_world_node *from, const struc
 
     if (err != GN_OK) {
         not_sealed(l, err);
-        return;
+        return err;
     }
     l->totals.queries++;
     struct gn_world_datagram d = {.to = fx->u.query.to.addr,
@@ -176,6 +176,7 @@ void gn_sealed_query(struct gn_shard *l, struct gn_world_node *from, const struc
                                   .method = gn_world_method_of(fx->u.query.body),
                                   .why = (uint8_t)fx->u.query.why};
     gn_world_send_datagram(l, from, &d);
+    return GN_OK;
 }
 
 void gn_sealed_reply(struct gn_shard *l, struct gn_world_node *from, uint64_t number, const struct gn_world_query *a,

@@ -30,8 +30,8 @@ GN_MUST_CHECK enum gn_err gn_sealed_begin(struct gn_shard *l, struct gn_world_no
 void gn_sealed_end(struct gn_shard *l, const struct gn_world_node *n);
 
 /* Encrypts and sends a query. If the encryption layer rejects the query, for example because 1,024 queries are in
- * flight, the query is dropped and counted. */
-void gn_sealed_query(struct gn_shard *l, struct gn_world_node *from, const struct gn_effect *fx);
+ * flight, the query is counted and its error is returned. */
+enum gn_err gn_sealed_query(struct gn_shard *l, struct gn_world_node *from, const struct gn_effect *fx);
 /* Encrypts and sends the response to query `number`, which is described by `a`. If the node's rotating encryption
  * key has expired, the response is dropped and counted. */
 void gn_sealed_reply(struct gn_shard *l, struct gn_world_node *from, uint64_t number, const struct gn_world_query *a,

@@ -21,6 +21,7 @@
 #include "overlay/io.h"
 #include "overlay/overlay.h"
 #include "sim/world/clock.h"
+#include "sim/world/disk.h"
 #include "sim/world/groups.h"
 #include "sim/world/nat.h"
 #include "sim/world/regions.h"
@@ -46,6 +47,9 @@ struct gn_world_net {
     uint32_t jitter_percent; /* Maximum percentage by which each packet's delay is randomly lengthened or shortened. */
     uint32_t latency;        /* An enum gn_latency_kind. It cannot change after the world is created. */
     uint32_t fidelity;       /* An enum gn_world_fidelity. It cannot change after the world is created. */
+    /* 1 if nodes have private addresses, which exempts them from rate limits and quotas. It cannot change after the
+     * world is created. */
+    uint32_t is_private;
     /* Parameters of each node's access link (sim/world/path.h). */
     uint32_t burst_gap_us; /* Mean time between loss bursts on a node's uplink, or 0 for no bursts. */
     uint32_t burst_us;     /* Mean duration of a loss burst. */
@@ -69,12 +73,13 @@ struct gn_world_net {
     uint32_t disk_spare;      /* 1 if disk faults never destroy the last copy of a record. */
     /* Overlay tuning (struct gn_overlay_tuning), applied when a node next starts. 0 selects the default. */
     uint32_t k, alpha, replicas, slow_us, timeout_us, refresh_s;
+    uint32_t no_key_transfer; /* 1 if nodes neither fetch records from their neighbours nor hand records off. */
     /* Geographic regions (sim/world/regions.h). They require the city latency model or a latency table, and
      * cannot change after the world is created. */
     uint32_t regions[GN_REGIONS_MAX];
 };
 #define GN_WORLD_ALPHA_MAX 16U
-#define GN_WORLD_K_MAX 20U       /* Upper limit for k and replicas. */
+#define GN_WORLD_K_MAX 40U       /* Upper limit for k and replicas. */
 #define GN_WORLD_MTU_LEAST 1280U /* Smallest MTU that the protocol supports (docs/reference/protocol.md). */
 
 /* Returns false if some links would have an MTU that is too small for the protocol. */
@@ -252,7 +257,7 @@ GN_MUST_CHECK enum gn_err gn_world_command(struct gn_world *w, uint32_t place, c
 /* Schedules a call of the `alarm` hook at time `at`. `what` is passed to the hook and must not exceed
  * GN_WORLD_WHAT_MAX. */
 GN_MUST_CHECK enum gn_err gn_world_alarm(struct gn_world *w, gn_time_us at, uint32_t place, uint32_t what);
-/* Replaces the network parameters. The latency model, the fidelity and the regions are not changed. */
+/* Replaces the network parameters. The latency model, the fidelity, the addresses and the regions are not changed. */
 void gn_world_set_net(struct gn_world *w, const struct gn_world_net *net);
 
 /* ---- Faults (world_fault.c and world_disk.c) ---- */
@@ -312,6 +317,8 @@ bool gn_world_holds(const struct gn_world *w, uint32_t place, uint8_t kind, cons
 /* Returns true if the disk of node `place` has the record in which `provider` announces the content `target`. */
 bool gn_world_holds_provider(const struct gn_world *w, uint32_t place, const struct gn_id *target,
                              const struct gn_id *provider);
+/* Calls `visit` for each record on the disk of node `place` that has not expired by that node's clock. */
+void gn_world_each_record(const struct gn_world *w, uint32_t place, gn_disk_visit_fn visit, void *ctx);
 void gn_world_totals(const struct gn_world *w, struct gn_world_totals *out);
 /* Returns the number of lookups that found implausibly many nodes near their target, a sign of a Sybil attack.
  * Requires config.one_count. Without that option, use gn_overlay_counters on each node. */

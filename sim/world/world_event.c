@@ -52,7 +52,7 @@ static void handle_plain_reply(struct gn_shard *l, struct gn_world_node *to, con
 
     in.u.reply.txid = p->txid;
     in.u.reply.from = *gn_book_get(&l->book, p->contact);
-    in.u.reply.observed = gn_world_addr(gn_world_address_of(w, gn_world_place(w, to)));
+    in.u.reply.observed = gn_world_addr(w, gn_world_address_of(w, gn_world_place(w, to)));
     if (w->nats) {
         in.u.reply.from.addr.port = p->from_port;
         in.u.reply.observed.port = p->to_port;

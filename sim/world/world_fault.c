@@ -41,6 +41,7 @@ void gn_world_set_net(struct gn_world *w, const struct gn_world_net *net)
     w->config.net = *net;
     w->config.net.latency = was.latency;
     w->config.net.fidelity = was.fidelity;
+    w->config.net.is_private = was.is_private;
     memcpy(w->config.net.regions, was.regions, sizeof was.regions);
     w->has_lines = net->burst_gap_us > 0 || net->up_kbit > 0 || net->down_kbit > 0 || net->narrow_ppm > 0;
     w->disks_fail = net->disk_slow_ppm > 0 || net->disk_error_ppm > 0 || net->disk_forget_ppm > 0;

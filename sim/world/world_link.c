@@ -23,25 +23,26 @@
 
 /* ---- Addresses: each slot has its own /24, and adjacent slots are in different /16 networks ---- */
 
-struct gn_addr gn_world_addr(uint32_t place)
+struct gn_addr gn_world_addr(const struct gn_world *w, uint32_t place)
 {
     struct gn_addr a = {.family = GN_ADDR_V4, .port = 4747};
 
-    a.ip[0] = (uint8_t)(20U + (place >> 16U));
+    a.ip[0] = (uint8_t)(w->config.net.is_private ? 10U : 20U + (place >> 16U));
     a.ip[1] = (uint8_t)place;
     a.ip[2] = (uint8_t)(place >> 8U);
-    a.ip[3] = 7;
+    a.ip[3] = (uint8_t)(w->config.net.is_private ? 7U + (place >> 16U) : 7U);
     return a;
 }
 
 uint32_t gn_world_place_at(const struct gn_world *w, const struct gn_addr *a)
 {
-    uint32_t place = ((uint32_t)a->ip[0] - 20U) << 16U | (uint32_t)a->ip[2] << 8U | a->ip[1];
+    uint32_t high = w->config.net.is_private ? (uint32_t)a->ip[3] - 7U : (uint32_t)a->ip[0] - 20U;
+    uint32_t place = high << 16U | (uint32_t)a->ip[2] << 8U | a->ip[1];
 
     if (place >= w->config.places) {
         return GN_WORLD_PLACES_MAX;
     }
-    struct gn_addr right = gn_world_addr(place);
+    struct gn_addr right = gn_world_addr(w, place);
     if (w->nats) {
         right.port = a->port;
         place = gn_world_behind(w, place, a->port);

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/slice.h"
+#include "overlay/kad/publish.h"
 #include "overlay/msg/record.h"
 #include "overlay/warm_start.h"
 #include "sim/engine/draw.h"
@@ -21,7 +22,7 @@ static void draw_bytes(const struct gn_world *w, uint8_t *out, size_t len, uint3
 static enum gn_err new_identity(struct gn_shard *l, struct gn_world_node *n)
 {
     struct gn_world *w = l->world;
-    struct gn_contact c = {.addr = gn_world_addr(gn_world_address_of(w, gn_world_place(w, n)))};
+    struct gn_contact c = {.addr = gn_world_addr(w, gn_world_address_of(w, gn_world_place(w, n)))};
     gn_book_handle handle;
     uint64_t counter = 16U * (1U + (uint64_t)n->identity);
     enum gn_err err;
@@ -110,11 +111,13 @@ enum gn_err gn_world_start(struct gn_world *w, uint32_t place, bool fresh)
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];
     bool knows = !w->nats || !w->nats[place]; /* A node without a NAT knows that it is reachable. */
+    unsigned no_transfer = w->config.net.no_key_transfer ? GN_WITHOUT_KEY_TRANSFER | GN_WITHOUT_HANDOFF : 0U;
     struct gn_overlay_config config = {.mode = knows ? GN_MODE_SERVER : GN_MODE_AUTO,
+                                       .allow_private = w->config.net.is_private != 0,
                                        .book = &l->book,
                                        .counters = w->config.one_count ? &l->counters : NULL,
                                        .paths = w->config.paths,
-                                       .without = w->config.without,
+                                       .without = (uint8_t)(w->config.without | no_transfer),
                                        .tuning = tuning_of(&w->config.net)};
     struct gn_input table = {.type = GN_IN_TABLE};
     enum gn_err err = GN_OK;
@@ -151,7 +154,7 @@ enum gn_err gn_world_start_hostile(struct gn_world *w, uint32_t place, const str
 {
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];
-    struct gn_contact c = {.id = *id, .addr = gn_world_addr(place)};
+    struct gn_contact c = {.id = *id, .addr = gn_world_addr(w, place)};
     gn_book_handle handle;
 
     GN_CHECK(place < w->config.places && !n->overlay && !n->hostile && w->hooks.hostile && w->shards_len == 1U);
@@ -255,6 +258,11 @@ bool gn_world_holds_provider(const struct gn_world *w, uint32_t place, const str
     struct gn_store_entry entry = {.kind = GN_RECORD_PROVIDER, .target = *target, .sub = *provider};
 
     return gn_disk_fetch(&w->nodes[place].disk, &entry);
+}
+
+void gn_world_each_record(const struct gn_world *w, uint32_t place, gn_disk_visit_fn visit, void *ctx)
+{
+    gn_disk_each(&w->nodes[place].disk, gn_world_wall_of(w, place), visit, ctx);
 }
 
 /* ---- Warm start, clock changes and waking ---- */

@@ -93,6 +93,7 @@ static void free_shard(struct gn_shard *l)
     gn_alloc_free(alloc, l->mail);
     gn_alloc_free(alloc, l->reports);
     gn_alloc_free(alloc, l->reads);
+    gn_alloc_free(alloc, l->unsent);
     gn_alloc_free(alloc, l->asked);
     gn_world_disks_fini(l);
     GN_CHECK(l->meter.bytes == 0); /* No memory may leak, even after an error. */

@@ -120,6 +120,11 @@ struct gn_shard_mail {
     size_t cap;
 };
 
+struct gn_world_unsent {
+    uint64_t txid;
+    enum gn_err err;
+};
+
 /* A hook call that is deferred until the threads next synchronize. It reports either a packet or the next operation
  * event. */
 struct gn_shard_report {
@@ -151,6 +156,9 @@ struct gn_shard {
     struct gn_store_request *reads; /* Disk reads that the current step has requested. */
     size_t reads_len;
     size_t reads_cap;
+    struct gn_world_unsent *unsent; /* Queries of the current step that could not be encrypted. */
+    size_t unsent_len;
+    size_t unsent_cap;
     struct gn_world_query *asked; /* Ring of queries that await a response. Its capacity is a power of two. */
     uint64_t asked_first;         /* Sequence number of the oldest query in the ring buffer `asked`. */
     uint64_t asked_next;
@@ -265,7 +273,7 @@ uint32_t gn_world_wire_bytes(const struct gn_packet *p, bool query);
 uint64_t gn_world_tag_of(const struct gn_shard *l, const struct gn_packet *p, uint32_t from, uint32_t to);
 /* Returns the one-way delay from node `a` to node `b`, with jitter selected by `draw`. */
 gn_time_us gn_world_delay(const struct gn_world *w, uint32_t a, uint32_t b, uint64_t draw);
-struct gn_addr gn_world_addr(uint32_t place);
+struct gn_addr gn_world_addr(const struct gn_world *w, uint32_t place);
 void gn_world_send_query(struct gn_shard *l, struct gn_world_node *from, const struct gn_effect *fx);
 /* Sends a response to the node that sent the query `a`. */
 void gn_world_send_reply(struct gn_shard *l, struct gn_world_node *from, const struct gn_world_query *a,

@@ -23,12 +23,31 @@ struct gn_crypto gn_world_crypto(const struct gn_world *w, uint32_t place)
 
 /* ---- Effects ---- */
 
+/* Remembers a query that was not sent, so that the overlay is notified after its step, as it is in a real node. */
+static void note_unsent(struct gn_shard *l, uint64_t txid, enum gn_err err)
+{
+    if (l->unsent_len == l->unsent_cap) {
+        size_t cap = l->unsent_cap ? l->unsent_cap * 2U : 16U;
+        struct gn_world_unsent *unsent = gn_alloc_resize(&l->meter.alloc, l->unsent, cap * sizeof *unsent);
+        if (!unsent) {
+            gn_world_fail(l, GN_E_NO_MEMORY);
+            return;
+        }
+        l->unsent = unsent;
+        l->unsent_cap = cap;
+    }
+    l->unsent[l->unsent_len++] = (struct gn_world_unsent){.txid = txid, .err = err};
+}
+
 static void send_query(struct gn_shard *l, struct gn_world_node *n, const struct gn_effect *fx)
 {
     const struct gn_world *w = l->world;
 
     if (w->sealed && fx->u.query.via == GN_VIA_DATAGRAM) {
-        gn_sealed_query(l, n, fx);
+        enum gn_err err = gn_sealed_query(l, n, fx);
+        if (err != GN_OK) {
+            note_unsent(l, fx->u.query.txid, err);
+        }
     } else if (w->streams) {
         gn_streams_query(l, n, fx);
     } else {
@@ -140,13 +159,20 @@ enum gn_err gn_world_step(struct gn_shard *l, struct gn_world_node *n, struct gn
     }
     enum gn_err err = step_once(l, n, in);
 
-    for (size_t i = 0; i < l->reads_len; i++) { /* The list can grow during this loop. */
-        struct gn_store_request request = l->reads[i];
-        struct gn_input answer = {.type = GN_IN_STORE};
-        gn_world_read_store(l, n, &answer.u.store, &request);
-        (void)step_once(l, n, &answer); /* The overlay rejects the result if its operation has already finished. */
+    /* Both lists can grow during this loop. The overlay rejects an input whose operation has already finished. */
+    for (size_t read = 0, unsent = 0; read < l->reads_len || unsent < l->unsent_len;) {
+        struct gn_input next = {.type = read < l->reads_len ? GN_IN_STORE : GN_IN_QUERY_FAILED};
+        struct gn_store_request request;
+        if (next.type == GN_IN_STORE) {
+            request = l->reads[read++];
+            gn_world_read_store(l, n, &next.u.store, &request);
+        } else {
+            next.u.failed.txid = l->unsent[unsent].txid;
+            next.u.failed.err = l->unsent[unsent++].err;
+        }
+        (void)step_once(l, n, &next);
     }
-    l->reads_len = 0;
+    l->reads_len = l->unsent_len = 0;
     if (l->world->streams) {
         gn_streams_pump(l, n);
     }

@@ -8,6 +8,7 @@
 #include "sim/engine/draw.h"
 #include "sim/engine/meter.h"
 #include "sim/engine/wheel.h"
+#include "sim/models/gossip/access.h"
 #include "sim/world/latency.h"
 #include "sim/world/null_crypto.h"
 
@@ -21,6 +22,7 @@
 /* Special values of an event's `ref`. Any other value is a frame index plus 1. */
 #define REF_TIMER 0U
 #define REF_SEARCH UINT32_MAX
+#define REF_RECEIVED (UINT32_C(1) << 30U) /* Added to a frame's `ref` once the frame has passed the downlink. */
 
 struct member {
     struct gn_gossip *engine; /* The member's gossip engine, or NULL if the member is down. */
@@ -53,6 +55,7 @@ struct gn_gnet {
     struct gn_meter meter; /* Counts only the memory of the members. */
     struct gn_gnet_config config;
     struct member *members;
+    struct gn_gaccess *access; /* One link per member, or NULL if links have neither loss nor a rate. */
     struct gn_wheel wheel;
     struct gn_latency latency;
     struct gn_gossip_outbox *out;
@@ -69,6 +72,11 @@ struct gn_gnet {
     uint64_t hash;
     struct gn_gnet_totals totals; /* Network counters, plus the counters of members that have stopped. */
 };
+
+static bool is_honest(const struct member *m)
+{
+    return m->kind == GN_GNET_HONEST || m->kind == GN_GNET_PUBLISHER;
+}
 
 static void set_net_error(struct gn_gnet *n, enum gn_err err)
 {
@@ -152,11 +160,20 @@ static void send_frame(struct gn_gnet *n, uint32_t from, const struct gn_gossip_
     if (n->cut && (from & 1U) != (to & 1U))
         return;
     gn_time_us delay = gn_latency_one_way(&n->latency, a->spot, b->spot) + a->access_us + b->access_us;
+    gn_time_us leaves = n->now;
+    if (n->access) {
+        const struct gn_gaccess_frame frame = {.to = to,
+                                               .bytes = (uint32_t)fx->data.len,
+                                               .now = n->now,
+                                               .rtt = 2U * delay,
+                                               .draw = draw_for_member(n, from, GN_DRAW_LOSS)};
+        leaves = gn_gaccess_send(&n->access[from], &n->totals.retransmitted, &n->config.link, &frame);
+    }
     if (fx->data.data[0] == GN_GOSSIP_NEIGHBOR)
         /* The first frame to a new neighbour takes three one-way trips, because it needs a handshake first. */
         delay *= 3U;
     n->frames[ref - 1U].uses++;
-    queue_event(n, n->now + delay, to, from, ref);
+    queue_event(n, leaves + delay, to, from, ref);
 }
 
 /* ---- Messages ---- */
@@ -192,6 +209,7 @@ static void record_delivery(struct gn_gnet *n, uint32_t place, const struct gn_g
         m = &n->messages[n->messages_len];
         *m = (struct gn_gnet_message){.id = id,
                                       .at = n->now,
+                                      .last = n->now,
                                       .from = place,
                                       .receivers = gn_alloc_zeroed(&n->all.alloc, n->config.places / 8U + 1U, 1)};
         if (!m->receivers) {
@@ -204,6 +222,8 @@ static void record_delivery(struct gn_gnet *n, uint32_t place, const struct gn_g
         n->totals.forged++;
         return;
     }
+    if (n->members[place].kind == GN_GNET_PUBLISHER)
+        return;
     n->totals.twice += gn_gnet_has(m, place);
     m->receivers[place / 8U] |= (uint8_t)(1U << (place % 8U));
     m->last = n->now;
@@ -213,13 +233,18 @@ static void record_delivery(struct gn_gnet *n, uint32_t place, const struct gn_g
 
 /* ---- Steps ---- */
 
-static void store_member_record(struct gn_gnet *n, uint32_t place, bool on)
+void gn_gnet_announce(struct gn_gnet *n, uint32_t place, gn_time_us ttl)
 {
-    if (on) {
-        n->records[n->records_next] =
-            (struct record){.place = place, .contact = n->members[place].contact, .until = n->now + GN_GNET_RECORD_TTL};
-        n->records_next = (n->records_next + 1U) % GN_GNET_RECORDS;
-    }
+    n->records[n->records_next] =
+        (struct record){.place = place, .contact = n->members[place].contact, .until = n->now + ttl};
+    n->records_next = (n->records_next + 1U) % GN_GNET_RECORDS;
+}
+
+/* Returns true if a record has not expired, or belongs to a running subscriber, which renews its record. */
+static bool is_record_valid(const struct gn_gnet *n, const struct record *r)
+{
+    const struct member *m = &n->members[r->place];
+    return r->until > n->now || (m->engine && m->kind != GN_GNET_PUBLISHER && gn_id_eq(&m->contact.id, &r->contact.id));
 }
 
 /* Alters a frame that a hostile member sends. Returns false if the member drops the frame instead. */
@@ -241,7 +266,7 @@ static bool distort_frame(struct gn_gnet *n, uint32_t place, const struct gn_gos
 static uint32_t frame_for(struct gn_gnet *n, uint32_t place, const struct gn_gossip_effect *fx, uint32_t ref,
                           const uint8_t **last)
 {
-    bool honest = n->members[place].kind == GN_GNET_HONEST;
+    bool honest = is_honest(&n->members[place]);
     if (ref > 0 && fx->data.data == *last && honest)
         return ref;
     if (ref > 0)
@@ -257,7 +282,7 @@ static void carry_out(struct gn_gnet *n, uint32_t place)
 {
     const uint8_t *last = NULL;
     uint32_t ref = 0;
-    bool honest = n->members[place].kind == GN_GNET_HONEST;
+    bool honest = is_honest(&n->members[place]);
     for (size_t i = 0; i < gn_gossip_outbox_len(n->out) && !n->err; i++) {
         struct gn_gossip_effect fx = gn_gossip_outbox_at(n->out, i);
         if (fx.type == GN_GOSSIP_FX_SEND) {
@@ -268,8 +293,8 @@ static void carry_out(struct gn_gnet *n, uint32_t place)
             gn_time_us took = SEARCH_US + gn_draw_below(draw_for_member(n, place, GN_DRAW_LATENCY), SEARCH_MORE_US);
             n->totals.searches++;
             queue_event(n, n->now + took, place, place, REF_SEARCH);
-        } else if (fx.type == GN_GOSSIP_FX_ANNOUNCE) {
-            store_member_record(n, place, fx.on);
+        } else if (fx.type == GN_GOSSIP_FX_ANNOUNCE && fx.on && n->members[place].kind != GN_GNET_PUBLISHER) {
+            gn_gnet_announce(n, place, GN_GNET_RECORD_TTL);
         } else if (fx.type == GN_GOSSIP_FX_DELIVER && honest) {
             record_delivery(n, place, &fx.message);
         }
@@ -304,7 +329,7 @@ static void answer_search(struct gn_gnet *n, uint32_t place)
     for (uint32_t i = 0; i < GN_GNET_RECORDS && len < GN_GOSSIP_MEMBERS_MAX; i++) {
         /* A step of 7 visits all 500 records, because the numbers are coprime. */
         const struct record *r = &n->records[(first + i * 7U) % GN_GNET_RECORDS];
-        if (r->until > n->now && r->place != place)
+        if (is_record_valid(n, r) && r->place != place)
             found[len++] = r->contact;
     }
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_MEMBERS, .topic = n->topic, .members = found, .members_len = len};
@@ -325,15 +350,19 @@ static void handle_net_event(struct gn_gnet *n, const struct gn_event *e)
     } else if (e->ref == REF_SEARCH) {
         if (m->engine)
             answer_search(n, e->to);
+    } else if (n->config.link.down_kbit > 0 && (e->ref & REF_RECEIVED) == 0) {
+        gn_time_us at = gn_gaccess_receive(&n->access[e->to], &n->config.link, n->frames[e->ref - 1U].len, n->now);
+        queue_event(n, at, e->to, e->from, e->ref | REF_RECEIVED);
     } else {
-        const struct frame *f = &n->frames[e->ref - 1U];
+        const uint32_t ref = e->ref & ~REF_RECEIVED;
+        const struct frame *f = &n->frames[ref - 1U];
         if (m->engine) {
             in.type = GN_GOSSIP_IN_FRAME;
             in.peer = n->members[e->from].contact;
             in.data = gn_slice_of(f->bytes, f->len);
             (void)step_member(n, e->to, &in);
         }
-        frame_release(n, e->ref);
+        frame_release(n, ref);
     }
 }
 
@@ -370,8 +399,13 @@ enum gn_err gn_gnet_start(struct gn_gnet *n, uint32_t place, enum gn_gnet_kind k
         n->messages[i].receivers[place / 8U] &= (uint8_t) ~(1U << (place % 8U));
     struct gn_gossip_config config = {.self = m->contact.id, .cache_bytes = CACHE_BYTES};
     enum gn_err err = gn_gossip_new(&m->engine, &config, &m->env, n->now);
-    struct gn_gossip_input in = {.type = GN_GOSSIP_IN_JOIN, .topic = n->topic};
-    return err ? err : step_member(n, place, &in);
+    return err || kind == GN_GNET_PUBLISHER ? err : gn_gnet_set_joined(n, place, true);
+}
+
+enum gn_err gn_gnet_set_joined(struct gn_gnet *n, uint32_t place, bool joined)
+{
+    struct gn_gossip_input in = {.type = joined ? GN_GOSSIP_IN_JOIN : GN_GOSSIP_IN_LEAVE, .topic = n->topic};
+    return step_member(n, place, &in);
 }
 
 static void add_member_counters(struct gn_gnet_totals *t, const struct member *m)
@@ -426,6 +460,10 @@ enum gn_err gn_gnet_new(struct gn_gnet **out, const struct gn_gnet_config *confi
     memset(n->topic.b, 7, sizeof n->topic.b);
     n->members = gn_alloc_zeroed(&n->meter.alloc, config->places, sizeof *n->members);
     enum gn_err err = n->members ? gn_gossip_outbox_new(&n->out, &n->meter.alloc) : GN_E_NO_MEMORY;
+    if (!err && (config->link.loss_ppm > 0 || config->link.up_kbit > 0 || config->link.down_kbit > 0)) {
+        n->access = gn_alloc_zeroed(&n->all.alloc, config->places, sizeof *n->access);
+        err = n->access ? GN_OK : GN_E_NO_MEMORY;
+    }
     if (!err)
         err = gn_latency_init(&n->latency, &n->meter.alloc, GN_LATENCY_CITIES, NULL, config->seed, config->places);
     if (err) {
@@ -447,6 +485,7 @@ void gn_gnet_free(struct gn_gnet *n)
         gn_alloc_free(&n->all.alloc, n->messages[i].receivers);
     gn_alloc_free(&n->meter.alloc, n->frames);
     gn_alloc_free(&n->all.alloc, n->messages);
+    gn_alloc_free(&n->all.alloc, n->access);
     gn_alloc_free(&n->meter.alloc, n->members);
     gn_gossip_outbox_free(n->out);
     gn_latency_fini(&n->latency);
@@ -471,6 +510,11 @@ gn_time_us gn_gnet_since(const struct gn_gnet *n, uint32_t place)
 const struct gn_gossip *gn_gnet_engine(const struct gn_gnet *n, uint32_t place)
 {
     return n->members[place].engine;
+}
+
+bool gn_gnet_has_neighbour(const struct gn_gnet *n, uint32_t place)
+{
+    return gn_gossip_neighbours(n->members[place].engine, &n->topic, NULL, 0) > 0;
 }
 
 const struct gn_gnet_message *gn_gnet_messages(const struct gn_gnet *n, size_t *len)

@@ -23,9 +23,17 @@ enum gn_gnet_kind {
     GN_GNET_HONEST,
     GN_GNET_SILENCER,  /* Follows the protocol, but never forwards or announces a message. */
     GN_GNET_MALICIOUS, /* Announces messages that do not exist, and alters the messages that it forwards. */
+    GN_GNET_PUBLISHER, /* Is honest, but does not subscribe. It is a member only between gn_gnet_set_joined calls. */
+};
+
+/* The access link of every member. Zero disables a fault. */
+struct gn_gnet_link {
+    uint32_t loss_ppm; /* Probability that a packet is lost. The stream then stalls until it is retransmitted. */
+    uint32_t up_kbit, down_kbit;
 };
 
 struct gn_gnet_config {
+    struct gn_gnet_link link;
     uint64_t seed;
     uint32_t places;
     uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
@@ -47,6 +55,7 @@ struct gn_gnet_totals {
     uint64_t received, duplicates, delivered, forged;
     uint64_t twice; /* Repeated deliveries of a message to the same member. Must be 0. */
     uint64_t searches, banned;
+    uint64_t retransmitted; /* Packets that were lost and sent again. */
 };
 
 struct gn_gnet;
@@ -57,6 +66,11 @@ void gn_gnet_free(struct gn_gnet *n);
 GN_MUST_CHECK enum gn_err gn_gnet_start(struct gn_gnet *n, uint32_t place, enum gn_gnet_kind kind);
 /* Crashes a member without notifying its neighbours. */
 void gn_gnet_stop(struct gn_gnet *n, uint32_t place);
+/* Makes a running GN_GNET_PUBLISHER join or leave the topic. */
+GN_MUST_CHECK enum gn_err gn_gnet_set_joined(struct gn_gnet *n, uint32_t place, bool joined);
+/* Lists a member in the directory for the time `ttl`. Subscribers are listed without this call. */
+void gn_gnet_announce(struct gn_gnet *n, uint32_t place, gn_time_us ttl);
+bool gn_gnet_has_neighbour(const struct gn_gnet *n, uint32_t place);
 /* Starts or ends a partition between the members with odd indexes and those with even indexes. */
 void gn_gnet_cut(struct gn_gnet *n, bool cut);
 /* Makes the member with index `place` publish a message of `len` bytes. */
@@ -65,7 +79,8 @@ GN_MUST_CHECK enum gn_err gn_gnet_publish(struct gn_gnet *n, uint32_t place, siz
 GN_MUST_CHECK enum gn_err gn_gnet_run(struct gn_gnet *n, gn_time_us until);
 
 gn_time_us gn_gnet_now(const struct gn_gnet *n);
-/* Returns the start time of the member with index `place`, or GN_TIME_NEVER if the member is down or hostile. */
+/* Returns the start time of the member with index `place`, or GN_TIME_NEVER unless it is a running, honest subscriber.
+ */
 gn_time_us gn_gnet_since(const struct gn_gnet *n, uint32_t place);
 const struct gn_gossip *gn_gnet_engine(const struct gn_gnet *n, uint32_t place);
 /* Returns all published messages. The array is valid until the next message is published. */

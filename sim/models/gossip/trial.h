@@ -9,14 +9,20 @@
 
 #include "sim/models/gossip/net.h"
 #include "sim/report/invariants.h"
+#include "sim/report/observer.h"
 
 struct gn_gtrial_scenario {
     const char *name; /* The scenario's name. A NULL name marks the end of the table. */
     const char *line; /* One-line description that `sim list` prints. */
     uint32_t nodes;   /* Defaults for --nodes and --duration. */
     gn_time_us duration;
-    /* Number of messages that random members publish per second in total. 0 means one per second. */
+    /* Number of messages that random subscribers publish per second in total. */
     uint32_t talk_per_s;
+    uint32_t message_bytes;
+    /* Number of nodes that subscribe, or 0 for all. The other nodes are publishers (sim/models/gossip/publishers.h). */
+    uint32_t subscribers;
+    gn_time_us publish_every, publish_spread, publisher_stay;
+    struct gn_gnet_link link;
     uint32_t churn_ppm_per_min; /* Fraction of the members that crash and are replaced each minute. */
     uint32_t crash_percent;     /* Percentage of the members that crash together, one eighth into the measurement. */
     gn_time_us cut_for; /* Duration of a partition into two halves, which starts one eighth into the measurement. */
@@ -30,6 +36,8 @@ struct gn_gtrial_scenario {
     uint32_t copies_ppm;
 };
 
+#define GN_GTRIAL_DEFAULTS .message_bytes = 64, .publish_every = GN_MINUTES(2), .publisher_stay = GN_MINUTES(1)
+
 extern const struct gn_gtrial_scenario gn_gtrial_scenarios[];
 /* Returns the topic scenario with this name, or NULL if the name is unknown. */
 const struct gn_gtrial_scenario *gn_gtrial_find(const char *name);
@@ -39,7 +47,8 @@ struct gn_gtrial_options {
     uint32_t nodes;      /* Number of members, from 20 to GN_GNET_PLACES_MAX, or 0 for the scenario's default. */
     gn_time_us duration; /* Length of the measurement, or 0 for the scenario's default. */
     uint64_t seed;
-    uint64_t memory_max; /* Memory limit in bytes, or 0 for no limit. */
+    uint64_t memory_max;         /* Memory limit in bytes, or 0 for no limit. */
+    struct gn_observer observer; /* Receives each message as an operation. */
 };
 
 struct gn_gtrial_report {
@@ -49,7 +58,9 @@ struct gn_gtrial_report {
     gn_time_us virtual_us;
     uint64_t events, trace_hash, bytes_per_node;
     struct gn_sim_claims claims;
-    uint64_t messages; /* Number of messages whose delivery was checked. */
+    uint64_t messages;      /* Number of messages whose delivery was checked. */
+    uint64_t incomplete;    /* Number of those messages that a subscriber missed. */
+    uint64_t retransmitted; /* Packets that were lost and sent again. */
     /* Mean and minimum fraction of members that a message reached, among the honest members that stayed up. */
     uint32_t reach_mean_ppm, reach_min_ppm;
     uint32_t rmr_ppm;        /* Relative message redundancy: copies received per delivery, minus 1. */
@@ -62,8 +73,8 @@ struct gn_gtrial_report {
 
 struct gn_gtrial;
 
-/* Creates a simulation run. Returns GN_E_INVALID if the node count or duration is out of range. The only other error
- * is GN_E_NO_MEMORY. */
+/* Creates a simulation run. Returns GN_E_INVALID if the node count or duration is out of range, or if there are more
+ * subscribers than nodes. The only other error is GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_gtrial_new(struct gn_gtrial **out, const struct gn_gtrial_options *options);
 void gn_gtrial_free(struct gn_gtrial *t);
 /* Advances the run by one virtual second. May return GN_E_NO_MEMORY. */

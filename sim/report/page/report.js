@@ -293,6 +293,9 @@ function glance() {
   if (kept.puts > 0)
     tiles.push([gone > 0 ? "no" : "yes", "Were values lost?", gone > 0 ? count(gone) : "none",
       `of ${count(kept.acknowledged)} acknowledged values; ${count(kept.reads_found)} of ${count(kept.reads)} reads succeeded`]);
+  if (doc.keys?.reads > 0)
+    tiles.push([doc.keys.fresh < doc.keys.reads ? "no" : "yes", "Were keys current?", percent(doc.keys.fresh / doc.keys.reads),
+      `of ${count(doc.keys.reads)} reads returned the current version; ${count(doc.keys.stale)} returned an older version`]);
   tiles.push(["", "How much traffic?", words.rate(doc.traffic_bytes_per_node_s), "sent per running node during the measurement"], whatBroke());
   return h("dl", { class: "tiles", id: "glance" }, tiles.map(([style, question, answer, more]) =>
     h("div", { class: `tile ${style}` }, h("dt", {}, question), h("dd", {}, h("strong", {}, breakable(answer)), h("span", {}, more)))));
@@ -516,12 +519,24 @@ const lookups = () => section("lookups", "Lookups",
 
 /* ---- Values, traffic, QUIC ---- */
 
+// Draws the distribution of the number of copies. The copies are counted at their own times, not per time window.
+function copies() {
+  const title = "Copies of each value", samples = report.copies, column = (name) => samples.map((sample) => sample[name]);
+  const s = scales(doc.virtual_s, 0, Math.max(...column("max")), count), xs = column("at_s"), names = ["min", "p25", "p50", "p75", "max"];
+  return card("c-copies", title, "Running nodes that store a value, over all acknowledged values that have not expired. The band covers the middle half of the values.",
+    legend([["s1", "median"], ["s2", "minimum"], ["s7", "maximum"]]),
+    picture(title, s.lines, faults(s, false), area("soft s1", s, xs, column("p25"), column("p75")), line("s7", s, xs, column("max")),
+      line("s2", s, xs, column("min")), line("s1", s, xs, column("p50")), belowInTime(s)),
+    values(title, ["at", "values", ...names], () => samples.map((c) => [time(c.at_s), count(c.values), ...names.map((name) => count(c[name]))])));
+}
+
 function stored() {
   const soFar = (name) => sums(name).map((n, i, all) => total(all.slice(0, i + 1)));
   return section("values", "Values",
     overTime({ id: "c-values", title: "Values acknowledged and lost (cumulative)", shape: "filled", say: count,
       note: "An acknowledged value counts as lost when three consecutive reads fail to find it.",
       traces: [["acknowledged", "s1", soFar("values_acknowledged")], ["lost", "s2", soFar("values_lost")]] }),
+    report.copies.length > 0 && copies(),
     overTime({ id: "c-reads", title: "Reads that found the value", note: "Success rate in each time window. The y axis may not start at 0.",
       say: percent, nearAll: true, traces: [["found", "s1", share(sums("reads_found"), sums("reads_ended"))]] }));
 }
