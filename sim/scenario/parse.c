@@ -723,10 +723,10 @@ static enum gn_err check_demands(struct reader *r)
     const char *missing =
         of_lookups && s->lookup_every == 0 ? "the lookup criteria in [pass] require [users] lookup_every"
         : s->pass.reads_found > 0 && s->get_every + s->burst.gets == 0
-            ? "[pass] reads_found requires [users] get_every or [burst] gets"
+            ? "[pass] reads_found requires [burst] gets or [users] get_every"
         : s->pass.reads_fresh > 0 && s->keys.count == 0 ? "[pass] reads_fresh requires [keys] count"
         : s->pass.values_kept > 0 && !gn_scenario_has_values(s)
-            ? "[pass] values_kept requires [users] put_every or [burst] puts"
+            ? "[pass] values_kept requires [burst] puts or [users] put_every"
         : s->hostile_kind > 0 && s->hostile_percent + s->sybils == 0 && !has_switched_off(r, "hostile")
             ? "the setting 'kind' in [hostile] requires 'share' or 'sybils'"
             : NULL;

@@ -8,6 +8,7 @@ Rows whose name contains one of the WORDs, or all. Speeds depend on the machine;
 --names: runs nothing, and prints the names of the rows."""
 import argparse
 import concurrent.futures
+import csv
 import functools
 import json
 import os
@@ -57,6 +58,24 @@ def growth(*arguments: str) -> list[Doc]:
         return {doc["metric"]: doc["value"] for doc in map(json.loads, out.splitlines())}
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return list(pool.map(run, range(1, options.seeds + 1)))
+
+
+@functools.cache
+def holders(seed: int) -> list[list[int]]:
+    """Runs rfm17.ini, and returns the copies of each record after every half hour, starting with the first."""
+    scenario = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../examples/sim/workloads/rfm17.ini")
+    counts: dict[str, list[int]] = {}
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run([os.environ["GN_PROGRAM"], "-q", "sim", "run", scenario, "--seed", str(seed), "--copies", f"{folder}/copies.csv",
+                        "--copies-every", "30m", "--keep", f"{folder}/failed.plan"], stdout=subprocess.DEVNULL, check=True)
+        with open(f"{folder}/copies.csv", encoding="utf-8") as file:
+            for sample in csv.DictReader(file):
+                counts.setdefault(sample["time_s"], []).append(int(sample["copies"]))
+    return list(counts.values())
+
+
+def holders_after(hours: float, statistic: Callable[[list[int]], float]) -> Figures:
+    return lambda: [statistic(holders(seed)[round(2 * hours) - 1]) for seed in (1, 2, 3)]
 
 
 def number(value: float, unit: str) -> str:
@@ -238,6 +257,11 @@ for nodes, seeds in ((1000, 0), (10000, 3), (100000, 1)):
     SIZE = ("--nodes", str(nodes), "--duration", "10m", "--warm")
     row(f"traffic of {nodes:,} nodes: without churn", of(traffic, "lookup", *SIZE, seeds=seeds), "B/s", big=nodes > 1000)
     row(f"traffic of {nodes:,} nodes: with churn", of(traffic, like("churn", churn="warm_up = 10m"), *SIZE, seeds=seeds), "B/s", big=nodes > 1000)
+
+# ---- provider records: ProbeLab's RFM-17, 2022
+for hours in (0.5, 3, 10, 20, 23.5, 24.5):
+    row(f"`rfm17.ini` after {hours} h: median holders", holders_after(hours, statistics.median), "", big=True)
+row("`rfm17.ini` after 23.5 h: fewest holders", holders_after(23.5, min), "", least=1, big=True)
 
 # ---- the simulator itself: speeds depend on the machine
 for nodes in (1000, 10000, 100000, 1000000):

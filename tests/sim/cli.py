@@ -75,7 +75,7 @@ with tempfile.TemporaryDirectory() as folder:
 
     shown = sim("sim", "show", "kv")
     check(shown.returncode == 0 and "[network]\n" in shown.stdout and "loss = 1%\n" in shown.stdout, "sim show prints knobs")
-    for name in ("gossip", "kv-history"):
+    for name in ("home-files", "kv-history"):
         run = sim("sim", "show", name)
         check(run.returncode == 2 and f"{name} has no settings" in run.stderr, f"sim show {name}: it has none, and that is told")
     again = json.loads(sim("sim", "run", written(shown.stdout), "--json", *small).stdout)
