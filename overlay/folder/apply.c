@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "overlay/folder/damage.h"
 #include "overlay/folder/move.h"
 #include "overlay/folder/path.h"
@@ -82,6 +83,7 @@ static enum gn_err copy_local(struct round *r, struct gn_folder_intent *intent)
 static enum gn_err find_file(struct round *r, struct gn_folder_intent *intent, const struct gn_folder_row *row,
                              const struct gn_folder_record *winner)
 {
+    GN_CHECK(winner && intent->goal.kind == GN_FOLDER_FILE && intent->goal.length > 0);
     const struct gn_folder_root *root = &intent->goal.root;
     const char *taken = gn_folder_trash_take(r->intents->trash, &intent->source_serial, &intent->source_stat,
                                              &intent->goal, row->base.content.kind == GN_FOLDER_FILE);
@@ -220,6 +222,7 @@ static enum gn_err rename_to_copy(struct round *r, struct gn_folder_row *copy, c
  * the versions that this disk held. After a crash, the scanner finds and publishes the same move. */
 static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const struct gn_folder_record *loser)
 {
+    GN_CHECK(row->base.content.kind == GN_FOLDER_FILE || row->base.content.kind == GN_FOLDER_SYMLINK);
     struct gn_folder_tree *tree = r->local.tree;
     struct gn_folder_row copy;
     char target[GN_FOLDER_TARGET_MAX + 1U];
@@ -269,6 +272,7 @@ static enum gn_err plan_install(struct round *r, struct gn_folder_intent *intent
 
 static void plan_change(struct round *r, struct gn_folder_row *row, const struct gn_folder_plan *plan)
 {
+    GN_CHECK(!row->base.missing);
     struct gn_folder_intent intent = {.action = plan->action,
                                       .path = row->path,
                                       .goal = plan->goal,
@@ -319,6 +323,7 @@ static void revive_parents(struct round *r, const char *path)
 /* An edit survives a deletion, so a held deletion of the same file is dropped. */
 static void revive(struct round *r, struct gn_folder_row *row)
 {
+    GN_CHECK(row->base.missing);
     uint64_t *held = &r->local.store->meta.held;
     if (*held == 0) /* The removal is about to be published, which queues the path again. */
         return;
@@ -366,6 +371,7 @@ static void plan_path(struct round *r, const char *path)
 
 bool gn_folder_apply_plan(struct gn_folder_intents *intents, enum gn_folder_priority lowest, bool is_scanning)
 {
+    GN_CHECK(lowest == GN_FOLDER_PRIORITY_RULES || lowest == GN_FOLDER_PRIORITY_NORMAL);
     struct round r = {.local = intents->local, .intents = intents};
     struct gn_folder_store *s = r.local.store;
     const size_t mark = s->scratch_used;

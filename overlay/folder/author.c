@@ -1,6 +1,7 @@
 /* overlay/folder/author.c - turns changes on this disk into bases and records. */
 #include "overlay/folder/author.h"
 
+#include "base/check.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
@@ -27,6 +28,7 @@ static struct gn_folder_stamp last_stamp(const struct gn_folder_author *a)
 /* Every run is a new actor, so a database that was restored or cloned never reuses a stamp. */
 static struct gn_folder_stamp next_stamp(struct gn_folder_author *a)
 {
+    GN_CHECK(a->writable);
     struct gn_folder_meta *meta = &a->groups->index->store->meta;
     if (a->actor == 0) {
         a->actor = gn_rng_u64(a->groups->rng) | UINT64_C(1) << 63U;
@@ -67,6 +69,7 @@ static bool add_dir(struct gn_folder_author *a, struct gn_slice dir)
 
 static void send_record(struct gn_folder_author *a, struct gn_folder_row *row, const struct gn_folder_record *record)
 {
+    GN_CHECK(a->writable);
     if (gn_folder_store_count(a->groups->index->store, GN_FOLDER_T_UNSENT) == 0)
         gn_map_fini(&a->dirs);
     if (record->content.kind == GN_FOLDER_DIR)
@@ -128,6 +131,8 @@ static bool can_adopt(const struct gn_folder_author *a, const struct gn_folder_r
 void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *row,
                              const struct gn_folder_content *content, struct gn_slice target)
 {
+    GN_CHECK(content->kind >= GN_FOLDER_FILE && content->kind <= GN_FOLDER_SYMLINK);
+    GN_CHECK(row->path[0] != '\0' || a->groups->index->store->error != GN_OK);
     struct gn_folder_index *x = a->groups->index;
     const bool yields =
         x->store->meta.joining && row->base.content.kind == GN_FOLDER_ABSENT && gn_folder_plan_find(row, NULL);

@@ -18,6 +18,8 @@ enum gn_err gn_folder_damage_verify(const struct gn_folder_local *local, struct 
     if (dirty && dirty->written)
         return GN_E_CHANGED;
     enum gn_err err = gn_folder_tree_hash(tree, row->path, &root, &st);
+    if (err == GN_E_IO) /* A single failure may be transient. */
+        err = gn_folder_tree_hash(tree, row->path, &root, &st);
     if (err == GN_E_IO) { /* A disk reports most bad sectors as read errors. */
         root = (struct gn_folder_root){{0}};
         err = gn_folder_tree_stat(tree, row->path, &st);

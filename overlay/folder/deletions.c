@@ -1,6 +1,8 @@
 /* overlay/folder/deletions.c - publishes the removal of missing paths, or holds it until the user decides. */
 #include "overlay/folder/deletions.h"
 
+#include "base/check.h"
+
 #include <string.h>
 
 /* A long "rm -r" spans several scans. Its deletions are counted together, if they keep arriving within BURST_PAUSE. */
@@ -131,11 +133,13 @@ void gn_folder_deletions_review(struct gn_folder_deletions *d, bool found_more, 
 
 void gn_folder_deletions_confirm(struct gn_folder_deletions *d)
 {
+    GN_CHECK(d->local.store->meta.held > 0);
     publish_all(d);
 }
 
 void gn_folder_deletions_cancel(struct gn_folder_deletions *d)
 {
+    GN_CHECK(d->local.store->meta.held > 0);
     struct gn_folder_row row;
     d->local.store->meta.held = 0;
     for (struct gn_folder_cursor c = missing_paths(d); next_row(d, &c, &row);) {

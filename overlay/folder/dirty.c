@@ -108,6 +108,7 @@ static bool is_busy(const struct gn_folder_dirty_path *p)
 void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
                           void (*fn)(void *data, const struct gn_folder_dirty_path *p), void *data)
 {
+    GN_CHECK(d->ignored <= gn_map_len(&d->paths));
     const void *key;
     void *value;
     if (now < d->due)

@@ -7,8 +7,10 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/hash.h"
 #include "overlay/folder/apply.h"
+#include "overlay/folder/audit.h"
 #include "overlay/folder/deletions.h"
 #include "overlay/folder/inbox.h"
 #include "overlay/folder/path.h"
@@ -22,6 +24,7 @@
 #define INCOMPLETE_WAIT GN_SECONDS(30) /* An incomplete group delays GN_FOLDER_SYNCED for at most this long. */
 #define RETRY_MIN GN_SECONDS(1)
 #define RETRY_MAX GN_SECONDS(60)
+#define REREAD_MAX (UINT64_C(16) << 20U)
 
 struct gn_folder_engine {
     struct gn_folder_config config;
@@ -186,6 +189,14 @@ static void retry_problems(struct gn_folder_engine *e, bool after_restart)
     c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_UNREADABLE));
     while (!after_restart && gn_folder_store_next(s, &c))
         gn_folder_dirty_add(&e->dirty, gn_folder_problems_decode(s, c.value).path, e->tree.now);
+    /* A disk can recover from read errors. Large files wait for the next full scan. */
+    c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_DAMAGED));
+    while (!after_restart && gn_folder_store_next(s, &c)) {
+        struct gn_folder_row row;
+        gn_folder_index_load(&e->index, &row, gn_folder_problems_decode(s, c.value).path);
+        if (row.base.content.length <= REREAD_MAX)
+            gn_folder_dirty_suspect(&e->dirty, row.path, e->tree.now);
+    }
     gn_folder_wants_requeue(&e->wants, after_restart);
     e->retried_at = e->tree.now;
     e->retry_at = GN_TIME_NEVER;
@@ -250,7 +261,9 @@ static bool has_rules(const struct gn_folder_engine *e)
 
 static void scan_tree(struct gn_folder_engine *e)
 {
+    GN_CHECK(e->recovered);
     const bool finished = gn_folder_scan_step(&e->scan);
+    GN_CHECK_SLOW(!finished || e->scan.full_at != e->tree.now || gn_folder_audit(&e->index));
     const bool found = finished && (e->scan.found_missing || e->scan.found_moves);
     const bool held_changed = finished && e->store.meta.held > 0 &&
                               count_of(e, GN_FOLDER_T_MISSING) != e->store.committed.entries[GN_FOLDER_T_MISSING];
@@ -271,6 +284,7 @@ static void seal_records(struct gn_folder_engine *e)
 /* The expected rules may have arrived or failed in this step, or may need a scan. */
 static void await_rules(struct gn_folder_engine *e)
 {
+    GN_CHECK(e->rules.state == GN_FOLDER_RULES_EXPECTED && e->rules.expected[0] != '\0');
     const char *path = e->rules.expected;
     const bool failed = e->rules.expected_failed && gn_folder_problems_has(&e->store, GN_FOLDER_T_FAILED, path);
     if (!failed && !gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, path))
@@ -281,6 +295,7 @@ static void await_rules(struct gn_folder_engine *e)
 
 static void step_tree(struct gn_folder_engine *e)
 {
+    GN_CHECK(count_of(e, GN_FOLDER_T_READY) == 0 && !awaits_first_sync(e));
     e->stalled = true;
     if (!open_tree(e) || (!has_rules(e) && e->rules.state != GN_FOLDER_RULES_EXPECTED))
         return;
@@ -580,6 +595,7 @@ static void set_state(struct gn_folder_status *out, enum gn_folder_state state, 
 
 void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_status *out)
 {
+    GN_CHECK(!e->store.open);
     const struct gn_folder_meta *meta = &e->store.meta;
     const uint64_t missing = count_of(e, GN_FOLDER_T_MISSING);
     *out = (struct gn_folder_status){

@@ -269,6 +269,7 @@ static size_t merge_group(struct gn_folder_groups *g, struct group group)
     struct gn_folder_store *s = g->index->store;
     struct records it;
     size_t count = 0;
+    GN_CHECK(!group.merged && group.present == group.total);
     for (start_records(s, &it, group.id); next_record(s, &it); count++) {
         const uint64_t actor = unknown_actor(&g->index->actors, &it.batch);
         if (actor != 0) {
@@ -325,6 +326,7 @@ static void put_in_outbox(struct gn_folder_store *s, uint64_t group, uint16_t pa
 
 void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_folder_actor *actor)
 {
+    GN_CHECK(actor->id != 0);
     const struct group group = {.id = gn_rng_u64(g->rng), .total = 1, .present = 1, .merged = true};
     uint8_t bytes[128];
     struct gn_writer w;
@@ -413,6 +415,7 @@ void gn_folder_groups_seal(struct gn_folder_groups *g)
 
 bool gn_folder_groups_has_output(const struct gn_folder_groups *g)
 {
+    GN_CHECK(g->unacked <= GN_FOLDER_UNACKED_MAX);
     return g->unacked < GN_FOLDER_UNACKED_MAX &&
            g->unacked < gn_folder_store_count(g->index->store, GN_FOLDER_T_OUTBOX);
 }

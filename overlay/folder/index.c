@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
@@ -48,6 +49,7 @@ struct gn_folder_row_record *gn_folder_index_find(const struct gn_folder_index *
 
 void gn_folder_index_add(struct gn_folder_index *x, struct gn_folder_row *row, const struct gn_folder_record *record)
 {
+    GN_CHECK(record->replaces.len <= GN_FOLDER_VECTOR_MAX);
     struct gn_folder_row_record *same = gn_folder_index_find(x, row, record);
     if (same) {
         same->copies++;
@@ -205,6 +207,7 @@ static void store_row(struct gn_folder_index *x, struct gn_folder_row *row)
 
 void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum gn_folder_priority priority)
 {
+    GN_CHECK(priority <= GN_FOLDER_PRIORITY_NORMAL);
     struct gn_folder_key key = gn_folder_key_table(GN_FOLDER_T_QUEUE);
     uint16_t depth = 0;
     for (const char *p = path; *p; p++)
@@ -331,6 +334,7 @@ static void update_parents(struct gn_folder_index *x, const char *path, bool liv
         memcpy(dir, path, len);
         dir[len] = '\0';
         gn_folder_index_load(x, &row, dir);
+        GN_CHECK_SLOW(live || row.live_children > 0 || x->store->error != GN_OK);
         row.live_children += live ? 1U : UINT32_MAX;
         store_row(x, &row);
         if (row.live_children == (live ? 1U : 0U))
@@ -344,6 +348,10 @@ static void update_parents(struct gn_folder_index *x, const char *path, bool liv
 
 void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
 {
+    GN_CHECK(!(row->stored_full && row->stored_short));
+    GN_CHECK_SLOW(row->base.content.kind != GN_FOLDER_ABSENT || !(row->base.missing || row->base.unpublished) ||
+                  x->store->error != GN_OK);
+    GN_CHECK_SLOW(!row->base.damaged || row->base.content.kind == GN_FOLDER_FILE || x->store->error != GN_OK);
     const bool live = counts_as_live(row);
     if (row->base.content.kind == GN_FOLDER_DIR)
         row->dir_mode = row->base.content.mode;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "overlay/folder/move.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
@@ -24,6 +25,7 @@ static void report(struct gn_folder_intents *in, const char *path, enum gn_folde
 
 void gn_folder_intents_fail(struct gn_folder_intents *in, const char *path, enum gn_err err)
 {
+    GN_CHECK(err != GN_OK);
     const struct gn_slice parent = gn_folder_path_parent(path);
     const gn_time_us now = in->local.tree->now;
     report(in, path, GN_FOLDER_UNWRITABLE, err);
@@ -61,6 +63,9 @@ bool gn_folder_intents_check_disk(struct gn_folder_intents *in, const struct gn_
 
 void gn_folder_intents_add(struct gn_folder_intents *in, const struct gn_folder_intent *intent)
 {
+    GN_CHECK(intent->action == GN_FOLDER_DO_INSTALL || intent->action == GN_FOLDER_DO_REMOVE ||
+             intent->action == GN_FOLDER_DO_SET_ATTRIBUTES);
+    GN_CHECK(!intent->source_is_staged || intent->source_serial == 0);
     struct gn_folder_store *s = in->local.store;
     const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_INTENTS, intent->path);
     struct gn_writer w = gn_folder_store_writer(s, 2U * GN_FOLDER_PATH_MAX + GN_FOLDER_BODY_MAX);

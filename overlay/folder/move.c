@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "overlay/folder/plan.h"
 
 #define SAMPLE_ROWS 64U /* Number of rows that are searched for a file of the new directory. */
@@ -110,5 +111,6 @@ static bool move_base(struct gn_folder_index *x, struct gn_folder_row *old, void
 
 void gn_folder_move_bases(struct gn_folder_index *x, const char *from, const char *to)
 {
+    GN_CHECK(from[0] != '\0');
     gn_folder_index_walk(x, from, move_base, &(struct move){.from = from, .to = to});
 }

@@ -1,6 +1,8 @@
 /* overlay/folder/plan.c - decides how one path on the disk must change. */
 #include "overlay/folder/plan.h"
 
+#include "base/check.h"
+
 static bool beats(const struct gn_folder_record *a, const struct gn_folder_record *b)
 {
     if (a->rank != b->rank)
@@ -118,6 +120,10 @@ struct gn_folder_plan gn_folder_plan_path(const struct gn_folder_actors *actors,
     }
     choose_goal(&plan, row);
     plan.action = choose_action(&plan, actors, row);
+    GN_CHECK(plan.winner || plan.goal.kind == GN_FOLDER_ABSENT || plan.goal.kind == GN_FOLDER_DIR);
+    /* Content that is still live is never replaced or removed. */
+    GN_CHECK(!plan.held || row->base.content.kind == GN_FOLDER_DIR ||
+             (plan.action != GN_FOLDER_DO_INSTALL && plan.action != GN_FOLDER_DO_REMOVE));
     return plan;
 }
 

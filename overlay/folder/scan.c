@@ -192,6 +192,7 @@ static bool is_unchanged(const struct gn_folder_content *a, const struct gn_fold
 /* Updates the base of a path whose fingerprint has changed. Returns false if the path could not be read. */
 static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_stat *st)
 {
+    GN_CHECK(st->kind >= GN_FOLDER_FILE && st->kind <= GN_FOLDER_SYMLINK);
     struct gn_folder_tree *tree = s->local.tree;
     struct gn_folder_content content = attributes_of(s, st, &row->base);
     char target[GN_FOLDER_TARGET_MAX + 1U];
@@ -230,6 +231,7 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
 /* Reads a file whose fingerprint matches its base. */
 static void look_for_damage(struct gn_folder_scan *s, struct gn_folder_row *row)
 {
+    GN_CHECK(row->base.stat.ctime_ns != GN_FOLDER_UNVERIFIED);
     s->local.tree->disk.uncache(s->local.tree->disk.ctx, row->path);
     const enum gn_err err = gn_folder_damage_verify(&s->local, row);
     if (err != GN_OK && err != GN_E_CORRUPT) {
@@ -258,7 +260,8 @@ static void visit_present(struct gn_folder_scan *s, struct gn_folder_row *row, c
         }
         if (!gn_folder_index_has_parent(s->local.index, row->path) || !update_base(s, row, st))
             return;
-    } else if (st->kind == GN_FOLDER_FILE && (origin == SUSPECT || (origin == LISTED && s->check_started))) {
+    } else if (st->kind == GN_FOLDER_FILE &&
+               (origin == SUSPECT || (origin == LISTED && (s->check_started || (s->full && base->damaged))))) {
         look_for_damage(s, row);
     }
     if (base->unpublished && !gn_folder_problems_has(s->local.store, GN_FOLDER_T_LOCAL, row->path))
@@ -422,6 +425,8 @@ gn_time_us gn_folder_scan_deadline(const struct gn_folder_scan *s)
 
 bool gn_folder_scan_step(struct gn_folder_scan *s)
 {
+    GN_CHECK(s->local.rules->state == GN_FOLDER_RULES_READY || s->local.rules->state == GN_FOLDER_RULES_CHANGED);
+    GN_CHECK(s->full || !s->check_started);
     struct gn_folder_store *store = s->local.store;
     struct gn_folder_tree *tree = s->local.tree;
     if (tree->now < gn_folder_scan_deadline(s))

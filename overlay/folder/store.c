@@ -170,6 +170,7 @@ const char *gn_folder_store_pop(struct gn_folder_store *s, struct gn_buffer *sta
         return NULL;
     const uint8_t *trailer = gn_buffer_slice(stack).data + stack->len - 3U;
     const size_t len = gn_load_u16(trailer);
+    GN_CHECK(len + 3U <= stack->len);
     const char *path = gn_folder_store_string(s, gn_slice_of(trailer - len, len));
     if (flags)
         *flags = trailer[2];
@@ -218,6 +219,8 @@ bool gn_folder_store_get(struct gn_folder_store *s, const struct gn_folder_key *
 
 void gn_folder_store_put(struct gn_folder_store *s, const struct gn_folder_key *key, struct gn_slice value)
 {
+    GN_CHECK(s->open || s->error != GN_OK);
+    GN_CHECK(key->b[0] != GN_FOLDER_T_META && key->b[0] < GN_FOLDER_TABLES);
     if (!gn_folder_store_get(s, key, NULL))
         s->meta.entries[key->b[0]]++;
     if (s->error == GN_OK)
@@ -226,6 +229,7 @@ void gn_folder_store_put(struct gn_folder_store *s, const struct gn_folder_key *
 
 bool gn_folder_store_del(struct gn_folder_store *s, const struct gn_folder_key *key)
 {
+    GN_CHECK(s->open || s->error != GN_OK);
     if (!gn_folder_store_get(s, key, NULL))
         return false;
     s->meta.entries[key->b[0]]--;
@@ -239,6 +243,7 @@ struct gn_folder_cursor gn_folder_store_cursor(const struct gn_folder_store *s, 
 
 bool gn_folder_store_next(struct gn_folder_store *s, struct gn_folder_cursor *c)
 {
+    GN_CHECK(c->prefix_len > 0 && c->prefix_len <= c->key.len);
     struct gn_slice key, value;
     gn_folder_store_release(s, c->mark);
     c->key.b[c->key.len] = 0; /* Appending a zero byte gives the smallest key after the current one. */

@@ -172,6 +172,7 @@ static void start_recent_checks(struct gn_folder_trash *t)
 
 void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struct gn_folder_row *row, bool removed)
 {
+    GN_CHECK(!row->base.missing);
     struct gn_folder_tree *tree = t->local.tree;
     gn_folder_trash_tick(t);
     struct gn_folder_trash_entry e = {.serial = serial,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/hex.h"
 #include "overlay/folder/path.h"
 
@@ -128,6 +129,7 @@ bool gn_folder_tree_open(struct gn_folder_tree *t)
 
 bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch)
 {
+    GN_CHECK(epoch != 0);
     struct gn_folder_meta *meta = &t->store->meta;
     const uint64_t old_epoch = meta->epoch;
     if (t->store->error != GN_OK || !attach(t))
@@ -206,6 +208,7 @@ void gn_folder_tree_touch_parent(struct gn_folder_tree *t, const char *path)
 
 static enum gn_err sync_touched(struct gn_folder_tree *t)
 {
+    GN_CHECK(t->touched_len > 0);
     const char *paths[GN_FOLDER_SYNC_PATHS_MAX];
     if (t->touched_len > GN_FOLDER_SYNC_PATHS_MAX)
         return t->disk.sync(t->disk.ctx, NULL, 0);
@@ -334,6 +337,7 @@ enum gn_err gn_folder_tree_rename(struct gn_folder_tree *t, const char *from, co
 
 bool gn_folder_tree_is_recent(const struct gn_folder_tree *t, int64_t time_ns, int64_t at_least_ns)
 {
+    GN_CHECK(t->granularity_ns > 0);
     const int64_t now = t->disk.clock_ns(t->disk.ctx);
     const int64_t window = 2 * t->granularity_ns > at_least_ns ? 2 * t->granularity_ns : at_least_ns;
     const uint64_t distance = now > time_ns ? (uint64_t)now - (uint64_t)time_ns : (uint64_t)time_ns - (uint64_t)now;

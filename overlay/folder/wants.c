@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/hex.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
@@ -119,6 +120,8 @@ void gn_folder_wants_requeue(struct gn_folder_wants *w, bool all)
 bool gn_folder_wants_request(struct gn_folder_wants *w, const struct gn_folder_row *row,
                              const struct gn_folder_record *version)
 {
+    GN_CHECK(version->content.kind == GN_FOLDER_FILE && version->content.length > 0);
+    GN_CHECK(w->open <= GN_FOLDER_FETCHES_MAX && w->open <= gn_map_len(&w->wants));
     struct gn_folder_store *s = w->local.store;
     const struct gn_folder_root *root = &version->content.root;
     if (!gn_map_get(&w->wants, root)) {
@@ -156,8 +159,10 @@ void gn_folder_wants_answer(struct gn_folder_wants *w, const struct gn_folder_ro
                    : result == GN_E_AGAIN                      ? GN_E_TIMEOUT
                                                                : result;
     want->state = ANSWERED;
+    GN_CHECK(w->open > 0 && w->open_bytes >= want->length);
     w->open--;
     w->open_bytes -= want->length;
+    GN_CHECK(w->open > 0 || w->open_bytes == 0);
     w->has_answers = w->has_litter = true;
 }
 

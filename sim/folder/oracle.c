@@ -149,7 +149,8 @@ struct comparison {
     struct gn_foracle *oracle;
     const char *claim;
     const struct gn_fdisk *walked, *other;
-    struct gn_buffer exceptions; /* Paths that may differ, as consecutive strings. */
+    const struct gn_fdisk *reader; /* A disk whose user can make paths private without publishing that, or NULL. */
+    struct gn_buffer exceptions;   /* Paths that may differ, as consecutive strings. */
 };
 
 /* A directory that contains a local change may stay, too. */
@@ -161,6 +162,12 @@ static bool is_exception(const struct comparison *c, const char *path)
             return true;
     }
     return false;
+}
+
+static bool have_equal_modes(const struct comparison *c, uint8_t walked, uint8_t other)
+{
+    return walked == other || (c->walked == c->reader && walked == (other | GN_FOLDER_MODE_PRIVATE)) ||
+           (c->other == c->reader && other == (walked | GN_FOLDER_MODE_PRIVATE));
 }
 
 static void compare_entry(void *data, const char *path, const struct gn_fdisk_inode *a)
@@ -175,7 +182,7 @@ static void compare_entry(void *data, const char *path, const struct gn_fdisk_in
         gn_foracle_fail(c->oracle, "%s: only one tree has %s", c->claim, path);
     else if (a->stat.kind != b.stat.kind || strcmp(a->data, b.data) != 0)
         gn_foracle_fail(c->oracle, "%s: %s holds '%s' and '%s'", c->claim, path, a->data, b.data);
-    else if (attributes && a->stat.mode != b.stat.mode)
+    else if (attributes && !have_equal_modes(c, a->stat.mode, b.stat.mode))
         gn_foracle_fail(c->oracle, "%s: the modes of %s differ", c->claim, path);
     else if (attributes && a->stat.kind == GN_FOLDER_FILE && p->granularity_ns == q->granularity_ns &&
              a->stat.mtime_ns != b.stat.mtime_ns)
@@ -206,7 +213,7 @@ static void add_exception(void *data, const struct gn_folder_problem *problem)
 
 void gn_foracle_check_reader(struct gn_foracle *o, struct gn_fmember *reader, const struct gn_fdisk *expected)
 {
-    struct comparison c = {.oracle = o, .claim = "unequal reader"};
+    struct comparison c = {.oracle = o, .claim = "unequal reader", .reader = &reader->disk};
     gn_folder_engine_problems(reader->engine, SIZE_MAX, add_exception, &c);
     compare(&c, &reader->disk, expected);
     gn_buffer_fini(&c.exceptions, NULL);

@@ -893,6 +893,21 @@ TEST(a_damaged_file_stays_until_a_good_copy_is_reachable_even_if_it_is_renamed)
     EXPECT_EVERYWHERE("y=fine z=good");
 }
 
+TEST(read_errors_that_pass_leave_the_only_copy_intact)
+{
+    a->partition = 1;
+    put(a, "x", "good");
+    settle();
+    set_trap((struct trap){a, "hash", "x", GN_E_IO, NULL});
+    gn_folder_engine_check(a->engine);
+    settle();
+    assert_int_equal(status(a).damaged, 1);
+    a->hook.fn = NULL;
+    a->partition = 0;
+    run(GN_MINUTES(3));
+    EXPECT_EVERYWHERE("x=good");
+}
+
 TEST(changes_of_other_members_do_not_turn_damage_into_an_edit)
 {
     put(a, "chmod", "one");
@@ -1445,6 +1460,7 @@ int main(void)
         CASE(a_hold_lets_the_changes_of_other_members_arrive_and_lasts),
         CASE(packing_git_objects_is_not_held_but_deleting_the_repository_is),
         CASE(busy_ignored_files_leave_the_folder_synced),
+        CASE(read_errors_that_pass_leave_the_only_copy_intact),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };
