@@ -101,6 +101,9 @@ static void print_status(const json_t *folder)
     if (gn_cli_number(folder, "pending") > 0)
         (void)printf("pending   %.0f path%s, %s to download\n", gn_cli_number(folder, "pending"),
                      gn_cli_plural(gn_cli_number(folder, "pending")), size);
+    if (gn_cli_number(folder, "conflicts") > 0)
+        (void)printf("conflicts %.0f (see 'ghostnet folder conflicts %.8s')\n", gn_cli_number(folder, "conflicts"),
+                     gn_cli_text(folder, "id"));
     gn_units_show_size(size, (uint64_t)gn_cli_number(folder, "trash_bytes"));
     if (gn_cli_number(folder, "trash_files") > 0)
         (void)printf("trash     %.0f (%s)\n", gn_cli_number(folder, "trash_files"), size);

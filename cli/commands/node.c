@@ -184,6 +184,9 @@ static void print_folders(struct gn_cli *cli)
             (void)printf("             %s: %s\n", gn_cli_text(folder, "state"), path);
         if (*gn_cli_text(folder, "blocked_by"))
             (void)printf("             -> %s\n", detail);
+        const double conflicts = gn_cli_number(folder, "conflicts");
+        if (conflicts > 0)
+            (void)printf("             %.0f conflict%s: %s\n", conflicts, gn_cli_plural(conflicts), path);
     }
     json_decref(answer);
 }

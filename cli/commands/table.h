@@ -44,6 +44,7 @@
     X(folder_list) \
     X(folder_status) \
     X(folder_check) \
+    X(folder_conflicts) \
     X(folder_pause) \
     X(folder_resume) \
     X(folder_confirm) \

@@ -50,6 +50,16 @@ static void folder_empty_trash(void *folders, struct gn_api_call *call, const st
     gn_folders_empty_trash(folders, call, req);
 }
 
+static void folder_conflicts(void *folders, struct gn_api_call *call, const struct gn_id *id)
+{
+    gn_folders_conflicts(folders, call, id);
+}
+
+static void folder_resolve(void *folders, struct gn_api_call *call, const struct gn_api_folder_resolve *req)
+{
+    gn_folders_resolve(folders, call, req);
+}
+
 static void folder_invite(void *folders, struct gn_api_call *call, const struct gn_api_folder_invite *req)
 {
     gn_folders_invite(folders, call, req);
@@ -79,6 +89,8 @@ const struct gn_api_ops gn_api_folders_ops = {
     .folder_set = folder_set,
     .folder_trash = folder_trash,
     .folder_empty_trash = folder_empty_trash,
+    .folder_conflicts = folder_conflicts,
+    .folder_resolve = folder_resolve,
     .folder_invite = folder_invite,
     .folder_writers = folder_writers,
     .folder_revoke = folder_revoke,
@@ -87,7 +99,7 @@ const struct gn_api_ops gn_api_folders_ops = {
 
 struct totals {
     size_t in_state[GN_FOLDERS_STATES];
-    uint64_t received, sent;
+    uint64_t received, sent, conflicts, damaged;
 };
 
 static void count_folder(void *data, const struct gn_api_folder *folder, enum gn_folders_state state)
@@ -96,6 +108,8 @@ static void count_folder(void *data, const struct gn_api_folder *folder, enum gn
     t->in_state[state]++;
     t->received += folder->received_bytes;
     t->sent += folder->sent_bytes;
+    t->conflicts += folder->conflicts;
+    t->damaged += folder->damaged;
 }
 
 void gn_api_folders_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
@@ -109,6 +123,14 @@ void gn_api_folders_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
                                            .label = "state",
                                            .label_value = gn_folders_state_name((enum gn_folders_state)state),
                                            .value = (double)totals.in_state[state]});
+    emit(data, &(struct gn_api_metric){.name = "ghostnet_folder_conflicts",
+                                       .help = "Conflict copies in synced folders.",
+                                       .type = GN_API_GAUGE,
+                                       .value = (double)totals.conflicts});
+    emit(data, &(struct gn_api_metric){.name = "ghostnet_folder_damaged_files",
+                                       .help = "Damaged files in synced folders that are not repaired yet.",
+                                       .type = GN_API_GAUGE,
+                                       .value = (double)totals.damaged});
     for (unsigned out = 0; out <= 1; out++)
         emit(data, &(struct gn_api_metric){.name = "ghostnet_folder_bytes_total",
                                            .help = "Content of synced folders that was received or sent.",
@@ -132,6 +154,9 @@ static void check_folder(void *data, const struct gn_api_folder *folder, enum gn
     const bool warns = state == GN_FOLDERS_PAUSED || (state == GN_FOLDERS_ALONE && folder->members_len > 0);
     c->folders++;
     gn_id_print(id, &folder->id);
+    if (!fails && !warns && folder->conflicts > 0 && c->reported++ < CHECKS_MAX)
+        gn_machine_say(c->report, "folders", "warn", "run 'ghostnet folder conflicts' with this id",
+                       "the synced folder %.8s has conflict copies", id);
     if (!(fails || warns) || c->reported++ >= CHECKS_MAX)
         return;
     if (gn_id_is_zero(&folder->blocked_by))

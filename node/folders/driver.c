@@ -192,6 +192,24 @@ static void list_trash(struct gn_folders_driver *d, void *data, uint64_t older_t
     l->more = total > l->len;
 }
 
+static void list_conflict(void *data, const char *copy, const char *original)
+{
+    struct gn_folders_conflict_list *l = data;
+    const struct gn_api_folder_conflict item = {.path = keep_text(l->text, &l->text_len, sizeof l->text, copy),
+                                                .original = keep_text(l->text, &l->text_len, sizeof l->text, original)};
+    if (item.path && item.original && l->len < GN_ARRAY_LEN(l->items))
+        l->items[l->len++] = item;
+}
+
+static void list_conflicts(struct gn_folders_driver *d, void *data)
+{
+    struct gn_folders_conflict_list *l = data;
+    struct gn_folder_status status;
+    gn_folder_engine_conflicts(d->engine, GN_ARRAY_LEN(l->items), list_conflict, l);
+    gn_folder_engine_status(d->engine, &status);
+    l->total = status.conflicts;
+}
+
 /* ---- Other inputs ---- */
 
 /* The engine examines an event only after a pause, during which a folder without a marker must not count as synced. */
@@ -241,6 +259,10 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
         gn_folder_engine_check(d->engine);
     else if (m->type == GN_FOLDERS_TRASH)
         list_trash(d, m->data, m->number);
+    else if (m->type == GN_FOLDERS_CONFLICTS)
+        list_conflicts(d, m->data);
+    else if (m->type == GN_FOLDERS_RESOLVE)
+        m->err = gn_folder_engine_resolve(d->engine, now, m->data, m->number == 1U);
     else if (m->type == GN_FOLDERS_EMPTY)
         m->err = gn_folder_engine_empty_trash(d->engine, now, (struct gn_folder_trash_filter){m->data, m->number},
                                               &m->number);

@@ -25,6 +25,13 @@ struct gn_folders_trash_list {
     char text[GN_FOLDERS_TEXT_BYTES];
 };
 
+struct gn_folders_conflict_list {
+    struct gn_api_folder_conflict items[GN_API_FOLDER_CONFLICTS_MAX];
+    size_t len, text_len;
+    uint64_t total;
+    char text[GN_FOLDERS_TEXT_BYTES];
+};
+
 struct gn_folders_problem_list {
     struct gn_api_folder_problem items[GN_API_FOLDER_PROBLEMS_MAX];
     enum gn_folders_cause cause; /* Summarizes the problems for other members. */

@@ -45,10 +45,10 @@ struct gn_synced_folder {
     enum gn_err err;  /* Why the last worker could not start or has ended. */
     char fault[GN_API_DETAIL_MAX];
     gn_time_us restart_at;
-    struct gn_folder_status last; /* The last status of a worker. */
-    uint64_t received, sent;      /* Bytes that earlier workers have transferred. */
-    enum gn_folders_state logged; /* The last lasting state that was written to the log. */
-    uint64_t logged_damage;       /* The value of `damage_found` that was last written to the log. */
+    struct gn_folder_status last;             /* The last status of a worker. */
+    uint64_t received, sent;                  /* Bytes that earlier workers have transferred. */
+    enum gn_folders_state logged;             /* The last lasting state that was written to the log. */
+    uint64_t logged_damage, logged_conflicts; /* The counts of `last` that the log has seen. */
     struct waiter waiters[WAITERS_MAX];
     size_t waiters_len;
 
@@ -235,6 +235,7 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
                                   .pending = l.worker.status.pending,
                                   .pending_bytes = l.worker.status.fetch_bytes,
                                   .held = l.worker.status.held,
+                                  .conflicts = f->last.conflicts,
                                   .damaged = f->last.damaged,
                                   .check = describe_check(&l.worker.status.check),
                                   .trash_files = f->last.trash_files,
@@ -276,6 +277,10 @@ static void log_findings(struct gn_synced_folder *f)
         GN_LOG(f->env->log, GN_LOG_WARN, "folder.damage", GN_F_ID("folder", &f->id),
                GN_F_U64("files", f->last.damage_found - f->logged_damage));
     f->logged_damage = f->last.damage_found;
+    if (f->last.conflicts > f->logged_conflicts)
+        GN_LOG(f->env->log, GN_LOG_WARN, "folder.conflict", GN_F_ID("folder", &f->id),
+               GN_F_U64("conflicts", f->last.conflicts));
+    f->logged_conflicts = f->last.conflicts;
 }
 
 /* ---- Calls that wait ---- */
@@ -352,6 +357,16 @@ void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *cal
 
 /* ---- Commands ---- */
 
+static const char *why_resolving_failed(enum gn_err err)
+{
+    return err == GN_E_NOT_FOUND ? "the path is not a conflict copy. See 'ghostnet folder conflicts'"
+           : err == GN_E_EXISTS  ? "cannot keep the copy, because a directory has the original's name"
+           : err == GN_E_LIMIT
+               ? "cannot keep the copy, because the original's name was shortened. Rename the copy yourself"
+           : err == GN_E_CORRUPT ? "cannot keep the copy, because it is damaged. Try again after its repair"
+                                 : NULL;
+}
+
 static const char *why_command_failed(const struct gn_folders_message *m)
 {
     if (m->err == GN_E_AGAIN)
@@ -359,6 +374,10 @@ static const char *why_command_failed(const struct gn_folders_message *m)
     if (m->err == GN_E_UNREACHABLE)
         return "the folder's directory is missing. Mount its disk, or create the directory and run 'ghostnet folder "
                "confirm'";
+    if (m->err == GN_E_CHANGED)
+        return "a file has changed since it was scanned. Try again";
+    if (m->type == GN_FOLDERS_RESOLVE)
+        return why_resolving_failed(m->err);
     if (m->err != GN_E_NOT_FOUND)
         return NULL;
     return m->type == GN_FOLDERS_CONFIRM    ? "the folder has nothing that waits for confirmation"
@@ -370,10 +389,14 @@ static const char *why_command_failed(const struct gn_folders_message *m)
 static void finish_command(struct gn_synced_folder *f, struct gn_folders_message *m)
 {
     const struct gn_folders_trash_list *trash = (const void *)m->data;
+    const struct gn_folders_conflict_list *conflicts = (const void *)m->data;
     if (m->err)
         gn_api_fail(m->call, m->err, why_command_failed(m));
-    else if (m->type == GN_FOLDERS_CONFIRM || m->type == GN_FOLDERS_VERIFY)
+    else if (m->type == GN_FOLDERS_CONFIRM || m->type == GN_FOLDERS_VERIFY || m->type == GN_FOLDERS_RESOLVE)
         add_waiter(f, m->call, 0);
+    else if (m->type == GN_FOLDERS_CONFLICTS)
+        gn_api_done(m->call, &(struct gn_api_folder_conflicts){
+                                 .items = conflicts->items, .len = conflicts->len, .total = conflicts->total});
     else if (m->type == GN_FOLDERS_TRASH)
         gn_api_done(m->call,
                     &(struct gn_api_folder_trash){.items = trash->items, .len = trash->len, .more = trash->more});
@@ -409,7 +432,9 @@ void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *ca
         return;
     }
     const size_t path_len = strlen(path);
-    const struct gn_slice data = {.len = type == GN_FOLDERS_TRASH ? sizeof(struct gn_folders_trash_list) : path_len};
+    const struct gn_slice data = {.len = type == GN_FOLDERS_TRASH       ? sizeof(struct gn_folders_trash_list)
+                                         : type == GN_FOLDERS_CONFLICTS ? sizeof(struct gn_folders_conflict_list)
+                                                                        : path_len};
     GN_CHECK(path_len <= GN_FOLDER_PATH_MAX);
     struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, type, data);
     if (!m) {

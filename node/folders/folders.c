@@ -325,6 +325,17 @@ void gn_folders_empty_trash(struct gn_folders *all, struct gn_api_call *call, co
     run_on_trash(all, call, GN_FOLDERS_EMPTY, req);
 }
 
+void gn_folders_conflicts(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+{
+    run_on_path(need_folder(all, call, id), call, GN_FOLDERS_CONFLICTS, NULL, 0);
+}
+
+void gn_folders_resolve(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_resolve *req)
+{
+    run_on_path(need_folder(all, call, &req->folder), call, GN_FOLDERS_RESOLVE, req->path,
+                req->keep == GN_API_FOLDER_KEEP_COPY ? 1U : 0U);
+}
+
 void gn_folders_set(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_set *req)
 {
     const struct gn_synced_folder *folder = need_folder(all, call, &req->folder);

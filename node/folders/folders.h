@@ -54,6 +54,8 @@ void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const 
 void gn_folders_set(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_set *req);
 void gn_folders_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req);
 void gn_folders_empty_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req);
+void gn_folders_conflicts(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
+void gn_folders_resolve(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_resolve *req);
 void gn_folders_invite(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_invite *req);
 void gn_folders_writers(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
 void gn_folders_revoke(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_revoke *req);

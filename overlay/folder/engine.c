@@ -17,6 +17,7 @@
 #include "overlay/folder/problems.h"
 #include "overlay/folder/retention.h"
 #include "overlay/folder/scan.h"
+#include "overlay/folder/undo.h"
 
 #define INBOX_MAX ((size_t)4 << 20U) /* A fuller inbox is stored before the next input is accepted. */
 #define COMPACT_AFTER_DEFAULT 1000U
@@ -558,6 +559,13 @@ enum gn_err gn_folder_engine_empty_trash(struct gn_folder_engine *e, gn_time_us 
                                                   : err);
 }
 
+enum gn_err gn_folder_engine_resolve(struct gn_folder_engine *e, gn_time_us now, const char *copy, bool keep_copy)
+{
+    uint64_t unused = 0;
+    const enum gn_err err = begin_command(e, now, &unused);
+    return end_command(e, err != GN_OK ? err : gn_folder_undo_resolve(&e->trash, copy, keep_copy));
+}
+
 /* ---- Status ---- */
 
 /* Returns the number of problems that prevent the state GN_FOLDER_SYNCED. */
@@ -606,7 +614,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
                    count_of(e, GN_FOLDER_T_WAITING) + (meta->held > 0 ? 0 : missing),
         .fetch_bytes = e->wants.open_bytes,
         .held = meta->held,
-        .conflicts = meta->conflicts,
+        .conflicts = count_of(e, GN_FOLDER_T_CONFLICTS),
         .problems = count_blocked(e) + count_of(e, GN_FOLDER_T_SKIPPED) + count_of(e, GN_FOLDER_T_REPAIRED) +
                     e->rules.notices + (meta->held > 0 ? missing : 0),
         .trash_files = count_of(e, GN_FOLDER_T_TRASH),
@@ -660,4 +668,16 @@ uint64_t gn_folder_engine_trash(struct gn_folder_engine *e, struct gn_folder_tra
     const uint64_t total = gn_folder_trash_list(&e->trash, filter, max, fn, data);
     (void)gn_folder_store_end(&e->store);
     return total;
+}
+
+void gn_folder_engine_conflicts(struct gn_folder_engine *e, size_t max, gn_folder_conflict_fn fn, void *data)
+{
+    char original[GN_FOLDER_PATH_MAX + 1U];
+    gn_folder_store_begin(&e->store);
+    struct gn_folder_cursor c = gn_folder_store_cursor(&e->store, gn_folder_key_table(GN_FOLDER_T_CONFLICTS));
+    for (size_t i = 0; i < max && gn_folder_store_next(&e->store, &c); i++) {
+        if (c.value.len < sizeof original && gn_folder_path_original(original, (const char *)c.value.data))
+            fn(data, (const char *)c.value.data, original);
+    }
+    (void)gn_folder_store_end(&e->store);
 }

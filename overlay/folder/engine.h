@@ -152,6 +152,13 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, g
 GN_MUST_CHECK enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path,
                                                    uint64_t *count);
 
+/* Ends a conflict. Moves the conflict copy to the trash, or, with `keep_copy`, moves the original there and gives its
+ * name to the copy. Returns GN_E_NOT_FOUND if `copy` is not a conflict copy, GN_E_CHANGED if a file has changed since
+ * its scan, GN_E_EXISTS if the original is a directory, GN_E_LIMIT if its name was shortened, and GN_E_CORRUPT for a
+ * damaged copy. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_resolve(struct gn_folder_engine *e, gn_time_us now, const char *copy,
+                                                   bool keep_copy);
+
 /* ---- Status ---- */
 
 /* The engine knows nothing about connections. The owner reports GN_FOLDER_SYNCED only if no input is queued and the
@@ -241,6 +248,10 @@ uint64_t gn_folder_engine_trash(struct gn_folder_engine *e, struct gn_folder_tra
  * is missing, or the error of a file that remains. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_empty_trash(struct gn_folder_engine *e, gn_time_us now,
                                                        struct gn_folder_trash_filter filter, uint64_t *count);
+typedef void (*gn_folder_conflict_fn)(void *data, const char *copy, const char *original);
+/* Calls `fn` for at most `max` conflict copies. Reads the database. `fn` must not call the engine. */
+void gn_folder_engine_conflicts(struct gn_folder_engine *e, size_t max, gn_folder_conflict_fn fn, void *data);
+
 /* Fills `out` from memory. The call is cheap enough to follow every step. */
 void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_status *out);
 /* Calls `fn` for at most `max` paths that have a problem. Reads the database. `fn` must not call the engine. */

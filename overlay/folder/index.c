@@ -111,7 +111,7 @@ static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, str
 
 /* Removals are permanent, so their rows can outnumber all others. In a table of their own they fill its pages, while a
  * row that shrinks in place leaves its page mostly empty. The base's vector is either empty or that of the removal. */
-bool gn_folder_index_is_removed(const struct gn_folder_row *row)
+static bool is_only_removed(const struct gn_folder_row *row)
 {
     if (row->base.content.kind != GN_FOLDER_ABSENT || row->live_children > 0 || row->records_len != 1U ||
         !is_removal(&row->records[0].record) || row->records[0].copies > UINT8_MAX)
@@ -183,7 +183,7 @@ static void store_row(struct gn_folder_index *x, struct gn_folder_row *row)
 {
     const bool is_empty =
         row->base.content.kind == GN_FOLDER_ABSENT && row->records_len == 0 && row->live_children == 0;
-    const bool is_short = gn_folder_index_is_removed(row), is_full = !is_empty && !is_short;
+    const bool is_short = is_only_removed(row), is_full = !is_empty && !is_short;
     struct gn_folder_key key =
         gn_folder_key_entry(row->stored_short ? GN_FOLDER_T_REMOVED : GN_FOLDER_T_ROWS, row->path);
     if ((row->stored_short && !is_short) || (row->stored_full && !is_full))
@@ -262,6 +262,15 @@ bool gn_folder_base_is_dir(const struct gn_folder_base *base)
     return base->content.kind == GN_FOLDER_DIR && !base->missing;
 }
 
+static void set_conflict(struct gn_folder_store *s, const char *path, bool exists)
+{
+    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_CONFLICTS, path);
+    if (!exists)
+        (void)gn_folder_store_del(s, &key);
+    else if (!gn_folder_store_get(s, &key, NULL))
+        gn_folder_store_put(s, &key, gn_slice_str(path));
+}
+
 /* Adds a base to the counters and the tables of roots and inodes, or takes it out of them. */
 static void account(struct gn_folder_store *s, const char *path, const struct gn_folder_base *base, bool add)
 {
@@ -272,7 +281,8 @@ static void account(struct gn_folder_store *s, const char *path, const struct gn
     if (base->content.kind == GN_FOLDER_DIR || base->content.kind == GN_FOLDER_ABSENT)
         return;
     s->meta.files += sign;
-    s->meta.conflicts += gn_folder_path_is_conflict(path) ? sign : 0;
+    if (gn_folder_path_original(NULL, path))
+        set_conflict(s, path, add);
     struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_INODES, base->stat.inode);
     struct gn_slice owner;
     if (add)
@@ -369,6 +379,15 @@ void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
         gn_folder_index_review_path(x, gn_folder_store_string(x->store, parent));
     row->stored_base = row->base;
     row->stored_live = live;
+}
+
+void gn_folder_index_migrate(struct gn_folder_index *x, struct gn_folder_row *row)
+{
+    const enum gn_folder_kind kind = row->base.content.kind;
+    if (row->stored_full && is_only_removed(row))
+        store_row(x, row);
+    else if (kind != GN_FOLDER_ABSENT && kind != GN_FOLDER_DIR && gn_folder_path_original(NULL, row->path))
+        set_conflict(x->store, row->path, true);
 }
 
 /* ---- Queries and walks ---- */

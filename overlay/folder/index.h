@@ -3,6 +3,9 @@
  * The records of a row form a set that only grows, except that obsolete records are dropped. The order in which records
  * arrive therefore does not matter. Rows are loaded into scratch memory. Saving a row can change the rows of its
  * parents, so a caller must not hold one row while it saves another.
+ *
+ * A row that holds only a removal is stored in GN_FOLDER_T_REMOVED, so a cursor over GN_FOLDER_T_ROWS does not visit
+ * it.
  */
 #ifndef GN_OVERLAY_FOLDER_INDEX_H
 #define GN_OVERLAY_FOLDER_INDEX_H
@@ -34,9 +37,9 @@ struct gn_folder_index {
 void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path);
 /* Stores a changed row, and queues every path that may need an action as a result. */
 void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row);
-/* Returns true if the row holds only a removal. Such a row is stored in GN_FOLDER_T_REMOVED, so a cursor over the
- * children of a directory does not visit it. */
-bool gn_folder_index_is_removed(const struct gn_folder_row *row);
+
+/* Brings a row of format 1 up to date. */
+void gn_folder_index_migrate(struct gn_folder_index *x, struct gn_folder_row *row);
 /* Adds one copy of `record` to the row in memory. All actors that the record mentions must be known. */
 void gn_folder_index_add(struct gn_folder_index *x, struct gn_folder_row *row, const struct gn_folder_record *record);
 /* Returns the row's entry for `record`, or NULL if the record is obsolete or unknown. */

@@ -145,6 +145,33 @@ bool gn_folder_path_is_conflict(const char *path)
     return strstr(gn_folder_path_name(path), CONFLICT_TAG) != NULL;
 }
 
+/* Returns the end of the member, the date, the stamp and the number that follow CONFLICT_TAG, or NULL. */
+static const char *skip_conflict_facts(const char *p)
+{
+    static const char digits[] = "0123456789";
+    if (strspn(p, "abcdefghijklmnopqrstuvwxyz234567") != 8U || p[8] != '-' || strspn(p + 9, digits) != 8U ||
+        p[17] != '-')
+        return NULL;
+    const size_t stamp_len = strspn(p + 18, "0123456789abcdef");
+    p += 18U + stamp_len;
+    if (*p == '-')
+        p += 1U + strspn(p + 1, digits);
+    return stamp_len > 4U && (*p == '\0' || *p == '.') ? p : NULL;
+}
+
+bool gn_folder_path_original(char *out, const char *copy)
+{
+    const char *name = gn_folder_path_name(copy), *tag = NULL;
+    for (const char *p = name; (p = strstr(p, CONFLICT_TAG)); p++)
+        tag = p;
+    const char *extension = tag && tag != name ? skip_conflict_facts(tag + strlen(CONFLICT_TAG)) : NULL;
+    if (extension && out) {
+        memcpy(out, copy, (size_t)(tag - copy));
+        memcpy(out + (tag - copy), extension, strlen(extension) + 1U);
+    }
+    return extension && (!out || gn_folder_path_ok(gn_slice_str(out)));
+}
+
 bool gn_folder_path_is_rules(const char *path)
 {
     return strcmp(path, GN_FOLDER_SHARED_IGNORE) == 0 ||

@@ -35,6 +35,9 @@ struct gn_folder_path_id gn_folder_path_id(struct gn_slice path);
 bool gn_folder_path_conflict(char out[GN_FOLDER_PATH_MAX + 1U], const char *path, const struct gn_folder_conflict *c,
                              unsigned attempt);
 bool gn_folder_path_is_conflict(const char *path);
+/* Reverses gn_folder_path_conflict, except that a shortened name stays short. Returns false if `copy` does not have
+ * exactly the form of a conflict name. `out` may be NULL. */
+bool gn_folder_path_original(char *out, const char *copy);
 /* Returns true for the shared ignore rules and for their conflict copies. */
 bool gn_folder_path_is_rules(const char *path);
 /* Returns the largest length up to `max` at which `name` can be cut without splitting a UTF-8 character. */

@@ -365,8 +365,8 @@ static void visit(struct gn_folder_scan *s, const char *path, enum origin origin
         return;
     }
     gn_folder_index_load(s->local.index, &row, path);
-    if (row.stored_full && gn_folder_index_is_removed(&row)) /* Format 1 has no short rows. */
-        gn_folder_index_save(s->local.index, &row);
+    if (s->full)
+        gn_folder_index_migrate(s->local.index, &row);
     if (s->full || gn_folder_problems_has(store, GN_FOLDER_T_WAITING, path))
         gn_folder_index_review(s->local.index, &row);
     visit_row(s, &row, origin);

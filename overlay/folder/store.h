@@ -45,6 +45,7 @@ enum gn_folder_table {
     GN_FOLDER_T_REPAIRED,   /* Paths whose damaged bytes are in the trash. */
     GN_FOLDER_T_REMOVED,    /* Maps an entry key to the short form of a row that holds only a removal. */
     GN_FOLDER_T_VERSIONS,   /* Maps a path to the serial numbers of its replaced versions in the trash. */
+    GN_FOLDER_T_CONFLICTS,  /* Paths of the conflict copies on this disk. */
     GN_FOLDER_TABLES = 32,  /* The number of counters that the stored format has for tables. */
 };
 
@@ -59,7 +60,8 @@ struct gn_folder_meta {
     uint64_t joining;                  /* Non-zero while a scan merges files that have no base. */
     uint64_t held;                     /* Number of files whose deletion is held. */
     uint64_t rules_hash;               /* Hash of the ignore rules that are in force. */
-    uint64_t files, dirs, bytes, conflicts;
+    uint64_t files, dirs, bytes;
+    uint64_t unused; /* Format 1 counts the conflict copies here. */
     uint64_t trash_serial, trash_bytes;
     uint64_t serial; /* The latest serial number of an unsent record or an outgoing batch. */
     uint64_t unsent_bytes;

@@ -11,6 +11,7 @@
 #define GN_API_FOLDER_PROBLEMS_MAX 100U /* Maximum number of paths in the list of a folder's problems. */
 #define GN_API_FOLDER_TRASH_MAX 1000U   /* Maximum number of files in a listing of the trash. */
 
+#define GN_API_FOLDER_CONFLICTS_MAX 1000U /* Maximum number of conflict copies in a listing. */
 #define GN_API_FOLDER_STATES "synced|scanning|syncing|alone|held|blocked|paused|missing"
 
 /* A path that is not in sync and needs the user's attention. */
@@ -49,6 +50,7 @@ struct gn_api_folder {
     uint64_t pending;       /* Paths that wait to be scanned or changed. */
     uint64_t pending_bytes; /* Content that must still be downloaded. */
     uint64_t held;          /* Deletions that wait for the user's confirmation. */
+    uint64_t conflicts;     /* Conflict copies in the folder. */
     uint64_t damaged;       /* Files that are damaged and not repaired yet. */
     struct gn_api_folder_check check;
     uint64_t trash_files, trash_bytes;
@@ -130,6 +132,24 @@ struct gn_api_folder_trash {
     const struct gn_api_folder_trashed *items;
     size_t len;
     bool more; /* The trash has more files than the listing. */
+};
+
+struct gn_api_folder_conflict {
+    const char *path, *original; /* The conflict copy, and the file that has kept the name. */
+};
+
+struct gn_api_folder_conflicts {
+    const struct gn_api_folder_conflict *items;
+    size_t len;
+    uint64_t total;
+};
+
+enum gn_api_folder_keep { GN_API_FOLDER_KEEP_ORIGINAL, GN_API_FOLDER_KEEP_COPY };
+
+struct gn_api_folder_resolve {
+    struct gn_id folder;
+    const char *path; /* The conflict copy, relative to the folder's root. */
+    enum gn_api_folder_keep keep;
 };
 
 #endif

@@ -146,6 +146,8 @@
     REQUEST(folder_set, struct gn_api_folder_set, struct gn_api_folder) \
     REQUEST(folder_trash, struct gn_api_folder_filter, struct gn_api_folder_trash) \
     REQUEST(folder_empty_trash, struct gn_api_folder_filter, struct gn_api_folder_count) \
+    REQUEST(folder_conflicts, struct gn_id, struct gn_api_folder_conflicts) \
+    REQUEST(folder_resolve, struct gn_api_folder_resolve, struct gn_api_folder) \
     REQUEST(folder_invite, struct gn_api_folder_invite, struct gn_api_ticket) \
     REQUEST(folder_writers, struct gn_id, struct gn_api_writers) \
     REQUEST(folder_revoke, struct gn_api_folder_revoke, struct gn_api_space_revoked) \

@@ -68,6 +68,29 @@ function controls(id, current, refresh) {
   ];
 }
 
+// Creates the list of conflict copies. The result's `update` function reloads it when their number has changed.
+function conflictList(id, refresh) {
+  let shown = 0;
+  const keep = (conflict, side) => h("button", { type: "button", class: "quiet", onclick: act(null, async () => {
+    await api.ask("POST", `/v1/folders/${id}/conflicts`, { path: conflict.path, keep: side });
+    toast(`The ${side} is kept, and the other version is in the trash.`);
+    await refresh();
+  }) }, `Keep the ${side}`);
+  const table = new Table("Conflicts", [
+    { name: "Copy", kind: "most wrap", sort: (c) => c.path, stamp: (c) => c.path, cell: (c) => h("code", { class: "long" }, c.path) },
+    { name: "Original", kind: "extra", stamp: (c) => c.original, cell: (c) => h("code", { class: "long" }, c.original) },
+    { name: "Decision", stamp: (c) => c.path, cell: (c) => h("div", { class: "buttons" }, keep(c, "original"), keep(c, "copy")) },
+  ], (c) => c.path, "cards");
+  const element = h("div", { hidden: true }, h("h2", {}, "Conflicts"), table.element);
+  async function update(folder) {
+    element.hidden = folder.conflicts === 0 || folder.state === "paused";
+    if (element.hidden || folder.conflicts === shown) return;
+    table.show((await api.get(`/v1/folders/${id}/conflicts`)).conflicts);
+    shown = folder.conflicts;
+  }
+  return { element, update: (folder) => update(folder).catch(() => { shown = 0; }).then(() => { if (element.hidden) shown = 0; }) };
+}
+
 // Creates the details of one folder. The result's `update` function shows a newer status.
 function details(folder, refresh) {
   const facts = [
@@ -90,10 +113,10 @@ function details(folder, refresh) {
   const detail = h("p", { role: "status" }), more = h("p", { class: "note" });
   const problemList = h("div", {}, h("h2", {}, "Paths that need attention"), problems.element, more);
   const alone = h("p", { class: "empty" }, "No other members yet. Create a ticket to invite one.");
-  const buttons = controls(folder.id, () => folder, refresh);
+  const buttons = controls(folder.id, () => folder, refresh), conflicts = conflictList(folder.id, refresh);
   const element = h("section", { class: "space", "aria-label": "The folder" }, h("h2", { class: "long" }, nameOf(folder)),
     h("div", {}, detail, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element)))),
-    h("div", { class: "buttons" }, buttons.map((b) => b.button)), problemList,
+    h("div", { class: "buttons" }, buttons.map((b) => b.button)), problemList, conflicts.element,
     h("div", {}, h("h2", {}, "Members"), members.element, alone), inviteForm(folder), settingsForm(folder, refresh));
   function update(newer) {
     folder = newer;
@@ -101,6 +124,7 @@ function details(folder, refresh) {
     for (const fact of facts) text(fact.element, fact.value(folder));
     for (const { button, applies } of buttons) button.hidden = !applies(folder);
     problems.show(folder.problems);
+    conflicts.update(folder);
     problemList.hidden = folder.problems.length === 0;
     text(more, folder.problems_total > folder.problems.length ? `${count(folder.problems_total - folder.problems.length, "more path")} not shown.` : "");
     members.show(folder.members);
@@ -120,6 +144,7 @@ export default {
       { name: "Folder", sort: nameOf, stamp: (f) => f.path, cell: (f) => h("button", { type: "button", class: "quiet long", title: f.path, onclick: () => choose(f.id) }, nameOf(f)) },
       { name: "State", kind: "most", sort: (f) => f.state, stamp: (f) => f.state,
         cell: (f) => h("span", { "data-status": stateOf(f)[0] }, stateOf(f)[1]) },
+      { name: "Conflicts", kind: "number extra", sort: (f) => -f.conflicts, cell: (f) => f.conflicts.toLocaleString("en") },
       { name: "Files", kind: "number extra", sort: (f) => -f.files, cell: (f) => f.files.toLocaleString("en") },
       { name: "Size", kind: "number", sort: (f) => -f.bytes, cell: (f) => bytes(f.bytes) },
       { name: "Members reached", kind: "number extra", cell: (f) => `${f.members.filter((m) => m.reached).length} of ${f.members.length}` },

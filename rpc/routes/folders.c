@@ -19,10 +19,10 @@ static GN_JSON_TABLE(folder_json, struct gn_api_folder, "Folder", GN_FIELD(id),
                      GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(role, .choices = "owner|writer|reader"),
                      GN_FIELD(state, .choices = GN_API_FOLDER_STATES), GN_FIELD(detail, GN_NULL_IF_ZERO),
                      GN_FIELD(warning, GN_NULLABLE), GN_FIELD(blocked_by, GN_NULL_IF_ZERO), GN_FIELD(files),
-                     GN_FIELD(bytes), GN_FIELD(pending), GN_FIELD(pending_bytes), GN_FIELD(held), GN_FIELD(damaged),
-                     GN_FIELD_OBJECT("check", check, check_json), GN_FIELD(trash_files), GN_FIELD(trash_bytes),
-                     GN_FIELD_OBJECT("settings", settings, settings_json), GN_FIELD(received_bytes),
-                     GN_FIELD(sent_bytes), GN_FIELD(problems_total),
+                     GN_FIELD(bytes), GN_FIELD(pending), GN_FIELD(pending_bytes), GN_FIELD(held), GN_FIELD(conflicts),
+                     GN_FIELD(damaged), GN_FIELD_OBJECT("check", check, check_json), GN_FIELD(trash_files),
+                     GN_FIELD(trash_bytes), GN_FIELD_OBJECT("settings", settings, settings_json),
+                     GN_FIELD(received_bytes), GN_FIELD(sent_bytes), GN_FIELD(problems_total),
                      GN_FIELD_LIST("problems", problems, problems_len, problem_json),
                      GN_FIELD_LIST("members", members, members_len, member_json));
 
@@ -102,21 +102,48 @@ static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("fo
 
 static GN_JSON_TABLE(count_json, struct gn_api_folder_count, NULL, GN_FIELD(files));
 
+/* Decodes `*path` into `buffer` if it is escaped. Responds with an error and returns false if that fails. */
+static bool unescape_path(struct gn_rpc_task *t, const char **path, char buffer[GN_RPC_PATH_MAX], bool escaped)
+{
+    size_t len = 0;
+    if (!escaped || !*path)
+        return true;
+    if (gn_name_unescape((uint8_t *)buffer, &len, GN_RPC_PATH_MAX - 1U, gn_slice_str(*path)) ||
+        memchr(buffer, '\0', len)) {
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected valid %XX escapes other than %00");
+        return false;
+    }
+    buffer[len] = '\0';
+    *path = buffer;
+    return true;
+}
+
 static void begin_restore(struct gn_rpc_task *t, void *request)
 {
     struct restore_request req = *(const struct restore_request *)request;
     char buffer[GN_RPC_PATH_MAX];
-    size_t len = 0;
-    if (req.escaped && req.restore.path) {
-        if (gn_name_unescape((uint8_t *)buffer, &len, sizeof buffer - 1U, gn_slice_str(req.restore.path)) ||
-            memchr(buffer, '\0', len)) {
-            gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected valid %XX escapes other than %00");
-            return;
-        }
-        buffer[len] = '\0';
-        req.restore.path = buffer;
-    }
-    GN_RPC_CALL(t, folder_restore, &req.restore, gn_rpc_respond, NULL);
+    if (unescape_path(t, &req.restore.path, buffer, req.escaped))
+        GN_RPC_CALL(t, folder_restore, &req.restore, gn_rpc_respond, NULL);
+}
+
+struct resolve_request {
+    struct gn_api_folder_resolve resolve;
+    bool escaped;
+};
+static GN_JSON_TABLE(resolve_json, struct resolve_request, NULL, GN_FIELD_AS("folder", resolve.folder, GN_IN_PATH),
+                     GN_FIELD_AS("path", resolve.path), GN_FIELD(escaped, GN_OPTIONAL),
+                     GN_FIELD_AS("keep", resolve.keep, .choices = "original|copy"));
+static GN_JSON_TABLE(conflict_json, struct gn_api_folder_conflict, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
+                     GN_FIELD(original, .write = gn_rpc_path_write));
+static GN_JSON_TABLE(conflicts_json, struct gn_api_folder_conflicts, NULL,
+                     GN_FIELD_LIST("conflicts", items, len, conflict_json), GN_FIELD(total));
+
+static void begin_resolve(struct gn_rpc_task *t, void *request)
+{
+    struct resolve_request req = *(const struct resolve_request *)request;
+    char buffer[GN_RPC_PATH_MAX];
+    if (unescape_path(t, &req.resolve.path, buffer, req.escaped))
+        GN_RPC_CALL(t, folder_resolve, &req.resolve, gn_rpc_respond, NULL);
 }
 
 static GN_JSON_TABLE(trashed_json, struct gn_api_folder_trashed, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
@@ -160,6 +187,10 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
      GN_RPC_PLAIN(folder_empty_trash, filter_json, count_json)},
     {GN_HTTP_POST, "/v1/folders/{folder}/settings", "Change the settings of a folder on this node",
      GN_RPC_PLAIN(folder_set, set_json, folder_json)},
+    {GN_HTTP_GET, "/v1/folders/{folder}/conflicts", "List the conflict copies in a folder",
+     GN_RPC_PLAIN(folder_conflicts, folder_id_json, conflicts_json)},
+    {GN_HTTP_POST, "/v1/folders/{folder}/conflicts", "Keep one side of a conflict, and move the other to the trash",
+     .op = GN_RPC_OP(folder_resolve), .request = resolve_json, .response = folder_json, .begin = begin_resolve},
     {GN_HTTP_POST, "/v1/folders/{folder}/tickets",
      "Create a ticket that lets another node join a folder. Anyone who has the ticket can read all files",
      GN_RPC_PLAIN(folder_invite, invite_json, ticket_json), .status = 201},

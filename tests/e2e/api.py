@@ -188,8 +188,11 @@ def ask_about_files(api, other):
 def ask_about_folders(api):
     root = api.node.dir + "-folder"
     os.mkdir(root)
+    open(root + "/a.conflict-abcdefgh-20260101-00001", "w").close()
     folder = api.ask("POST", "/v1/folders", {"path": root})["id"]
     wait_for("the first scan", lambda: api.ask("GET", "/v1/folders/{folder}", folder=folder)["state"] == "alone")
+    copy, = api.ask("GET", "/v1/folders/{folder}/conflicts", folder=folder)["conflicts"]
+    api.ask("POST", "/v1/folders/{folder}/conflicts", {"path": copy["path"], "keep": "copy"}, folder=folder)
     api.ask("POST", "/v1/folders/{folder}/scan", folder=folder)
     api.ask("POST", "/v1/folders/{folder}/check", folder=folder)
     api.ask("POST", "/v1/folders/{folder}/tickets", {"write": True, "name": "laptop"}, folder=folder)

@@ -347,6 +347,8 @@ async function aSyncedFolderIsControlled() {
   await open("Folders");
   await row("<b>notes").getByText("No member is reachable").waitFor();
   await row("<i>pipe").waitFor();
+  await row("<u>plan.conflict-").getByRole("button", { name: "Keep the copy" }).click();
+  await button("Keep the copy").waitFor({ state: "hidden" });
   await page.getByLabel("Invite a member").selectOption("write");
   await button("Create a ticket").click();
   await sees(/^ghostfolder:/);

@@ -59,6 +59,8 @@ def people_click_through_the_dashboard():
         notes = os.path.join(swarm.dir, "<b>notes")
         os.mkdir(notes)
         os.mkfifo(os.path.join(notes, "<i>pipe"))
+        with open(os.path.join(notes, "<u>plan.conflict-abcdefgh-20260101-00001"), "w") as file:
+            file.write("copy")
         node.json("POST", "/v1/folders", {"path": notes})
         link = node.cli("dashboard").stdout.decode().strip()
         check(link.startswith(node.api + "/#l"), link)

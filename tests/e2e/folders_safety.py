@@ -188,6 +188,29 @@ def git_at_the_root_neither_commits_nor_cleans_the_trash():
         swarm.drain()
 
 
+def conflicts_are_shown_and_either_side_can_be_kept():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        b.reach("synced")
+        b.folder("pause")
+        for member, text in (a, "from a"), (b, "from b"):
+            for name in "one.txt", "two":
+                (member.root / name).write_text(text)
+        (a.root / "my.conflict-notes").write_text("an ordinary file")
+        wait_for("the scan", lambda: a.status()["files"] == 3)
+        b.folder("resume")
+        files = settle(b, a)
+        first, second = a.folder("conflicts").splitlines()
+        check("conflicts 2" in a.folder("status") and "2 conflicts" in say(a.node, "status"), a.folder("status"))
+        check("not a conflict copy" in a.folder("conflicts", "two", "--keep", "copy", code=3), "an ordinary file")
+        a.folder("conflicts", first, "--keep", "copy")
+        say(a.node, "folder", "conflicts", a.root / second, "--keep", "original")
+        after = settle(a, b)
+        check(after["one.txt"] == files[first] and after["two"] == files["two"] and len(after) == 3, f"{after}")
+        check(b.status()["conflicts"] == 0 and len(a.folder("trash").splitlines()) == 2, a.folder("trash"))
+        swarm.drain()
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
@@ -198,6 +221,7 @@ if __name__ == "__main__":
         the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was,
         a_download_takes_the_space_of_the_trash_only_if_it_then_fits,
         git_at_the_root_neither_commits_nor_cleans_the_trash,
+        conflicts_are_shown_and_either_side_can_be_kept,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])

@@ -1337,6 +1337,7 @@ TEST(a_database_of_format_1_opens_and_gets_the_new_tables)
     c->writable = false;
     restart(c);
     put(a, "x", "1");
+    put(a, "x.conflict-abcdefgh-20260101-00001", "3");
     put(c, "mine", "2");
     settle();
     const uint64_t published = swarm.published;
@@ -1345,6 +1346,7 @@ TEST(a_database_of_format_1_opens_and_gets_the_new_tables)
     settle();
     assert_int_equal(swarm.published, published);
     EXPECT_STATE(a, "synced");
+    assert_int_equal(status(a).conflicts, 1);
     assert_string_equal(problems(c), "mine:local_change");
 }
 

@@ -1,0 +1,70 @@
+/* cli/commands/folder_conflicts.c - the command `folder conflicts`, which lists and resolves conflict copies. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/commands/folder_id.h"
+#include "cli/commands/same_path.h"
+
+static int list_conflicts(struct gn_cli *cli, const char *target)
+{
+    json_t *answer = NULL, *conflict = NULL;
+    size_t i = 0;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target},
+                                    GN_CLI_FOLDER_SLOW, NULL, &answer);
+    json_array_foreach(json_object_get(answer, "conflicts"), i, conflict)
+    {
+        char path[PATH_MAX];
+        gn_cli_sanitize(path, sizeof path, gn_cli_text(conflict, "path"));
+        if (cli->json)
+            gn_cli_print_json(conflict);
+        else
+            (void)printf("%s\n", path);
+    }
+    if (!code && gn_cli_number(answer, "total") > (double)i)
+        gn_cli_say(cli, "only %zu of %.0f conflict copies are listed", i, gn_cli_number(answer, "total"));
+    else if (!code && i == 0)
+        gn_cli_say(cli, "the folder has no conflicts");
+    json_decref(answer);
+    return code;
+}
+
+static int cmd_folder_conflicts(struct gn_cli *cli)
+{
+    struct gn_cli_folder folder;
+    struct gn_rpc_target target;
+    char relative[PATH_MAX];
+    json_t *answer = NULL;
+    const char *keep = gn_cli_value(cli, "keep");
+    if (keep && strcmp(keep, "original") != 0 && strcmp(keep, "copy") != 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --keep '%s': expected 'original' or 'copy'", keep);
+    int code = gn_cli_folder_target(cli, &target, &folder, "/conflicts");
+    if (code || (!keep && cli->args_len == 1))
+        return code ? code : list_conflicts(cli, target.text);
+    const char *path = gn_cli_folder_path(cli, relative, &folder);
+    if (!keep || !path)
+        return gn_cli_fail(GN_EXIT_USAGE, "folder conflicts: expected both the path of a conflict copy and --keep");
+    code = gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_pack("{ss}", "keep", keep), path), &answer);
+    if (!code && cli->json)
+        gn_cli_print_json(answer);
+    else if (!code)
+        gn_cli_say(cli, "kept the %s. The other version is in the trash", keep);
+    json_decref(answer);
+    return code;
+}
+
+static const struct gn_cli_option folder_conflicts_options[] = {
+    {"keep", 0, "SIDE", "keep the 'original', or give its name to the 'copy'"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_folder_conflicts = {
+    .name = "folder conflicts",
+    .args = "FOLDER [COPY]",
+    .summary = "list the conflicts of a folder, or keep one side",
+    .help = "Lists up to 1000 conflict copies. With COPY and --keep, resolves that conflict on all members, and\n"
+            "moves the other version to the trash. COPY is relative to the folder.\n\n" GN_CLI_FOLDER_HELP,
+    .options = folder_conflicts_options,
+    .args_min = 1,
+    .args_max = 2,
+    .run = cmd_folder_conflicts,
+};

@@ -1,0 +1,13 @@
+/* overlay/folder/undo.h - the commands that discard changes on this disk.
+ *
+ * The commands only move and copy files, as a user would, and the scanner publishes the result. Each file that they
+ * remove or replace goes to the trash. engine.h describes the functions that have the same names.
+ */
+#ifndef GN_OVERLAY_FOLDER_UNDO_H
+#define GN_OVERLAY_FOLDER_UNDO_H
+
+#include "overlay/folder/trash.h"
+
+enum gn_err gn_folder_undo_resolve(struct gn_folder_trash *t, const char *copy, bool keep_copy);
+
+#endif
