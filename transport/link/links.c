@@ -536,6 +536,9 @@ bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_u
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         if (c->closing || !gn_id_eq(&c->peer.id, &peer->id) || !gn_link_conn_waits(c, since))
             continue;
+        /* An idle connection that has only just sent something is not stalled. */
+        if (c->connected && gn_quic_awaited_at(l->quic, c->conn) >= since)
+            continue;
         any = true;
         if (c->connected)
             time_out_conn(c);

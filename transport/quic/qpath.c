@@ -206,6 +206,10 @@ void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted)
     struct gn_quic_path *p = &link->path;
     ngtcp2_conn_info info;
 
+    if (len > 0 && link->awaited_at == 0) {
+        ngtcp2_conn_get_conn_info(link->conn, &info);
+        link->awaited_at = info.bytes_in_flight > 0 ? link->q->now : 0;
+    }
     if (!p->uses_bbr) {
         if (len > 0) {
             gn_compat_pace(link->conn, gn_quic_ts(link->q->now));

@@ -111,6 +111,7 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     }
     if (is_known_remote(link, &packet->remote)) {
         link->heard_at = now;
+        link->awaited_at = 0;
     }
     gn_qconn_received_on(link, &path.path);
     gn_qpath_update(link, true);

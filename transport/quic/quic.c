@@ -466,6 +466,13 @@ enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out,
     return GN_OK;
 }
 
+gn_time_us gn_quic_awaited_at(const struct gn_quic *q, gn_quic_conn conn)
+{
+    const struct gn_quic_link *link = gn_qconn_find(q, conn);
+
+    return link ? link->awaited_at : 0;
+}
+
 gn_time_us gn_quic_pto(const struct gn_quic *q, gn_quic_conn conn)
 {
     const struct gn_quic_link *link = gn_qconn_find(q, conn);

@@ -269,6 +269,8 @@ void gn_quic_drain(struct gn_quic *q, uint64_t app_error, gn_time_us now);
 uint32_t gn_quic_conns(const struct gn_quic *q);
 /* Writes the connection's current state to `out`. Returns GN_E_CLOSED if the connection no longer exists. */
 GN_MUST_CHECK enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out, gn_quic_conn conn);
+/* Returns the time of the first send that has needed an acknowledgement since the peer's last packet, or 0. */
+gn_time_us gn_quic_awaited_at(const struct gn_quic *q, gn_quic_conn conn);
 /* Returns the probe timeout (RFC 9002 section 6.2) without back-off. The result is about 1 s until a round trip has
  * been measured, and 0 if the connection is closed. */
 gn_time_us gn_quic_pto(const struct gn_quic *q, gn_quic_conn conn);

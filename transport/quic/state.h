@@ -190,6 +190,7 @@ struct gn_quic_link {
     bool timed;
     gn_time_us deadline;
     gn_time_us heard_at;    /* Time at which the last packet arrived from the peer. */
+    gn_time_us awaited_at;  /* Time of the first send since `heard_at` that left bytes in flight, or 0. */
     gn_time_us paced_until; /* Time until which the pacer delays the next batch, or 0. */
     gn_time_us held_since;  /* Time since which stream data has been waiting for the bandwidth budget, or 0. */
     gn_time_us held_until;  /* Time until which the bandwidth budget blocks the streams, or 0. */

@@ -261,6 +261,23 @@ static void after_an_outage_a_peer_that_was_heard_is_reached_at_once(void **stat
     end(&r);
 }
 
+static void an_idle_connection_that_has_just_sent_is_not_hurried(void **state)
+{
+    struct rig r = {0};
+
+    (void)state;
+    begin(&r);
+    ask(&r, 100);
+    go_on(&r, GN_SECONDS(3));
+    ask(&r, 100);
+    go_on(&r, GN_MS(1));
+    assert_int_equal(r.nodes[0].answers, 1);
+    assert_false(hurry(&r));
+    go_on(&r, GN_SECONDS(1));
+    assert_true(r.nodes[0].answers == 2 && r.nodes[0].failures == 0);
+    end(&r);
+}
+
 static void on_closed(void *user, enum gn_err err)
 {
     (void)user;
@@ -424,6 +441,7 @@ int main(void)
         cmocka_unit_test(a_query_fails_when_the_other_end_crashes),
         cmocka_unit_test(queries_without_an_answer_do_not_pile_up),
         cmocka_unit_test(after_an_outage_a_peer_that_was_heard_is_reached_at_once),
+        cmocka_unit_test(an_idle_connection_that_has_just_sent_is_not_hurried),
         cmocka_unit_test(endless_questions_keep_no_peer_from_asking),
         cmocka_unit_test(one_host_cannot_have_all_connections),
         cmocka_unit_test(thousands_of_connections_are_taken_quickly),
