@@ -120,15 +120,47 @@ static void find_moved_dir(struct round *r, struct gn_folder_intent *intent)
         intent->source = from;
 }
 
+/* Returns a conflict copy of `path` that is on the disk, or NULL. If `content` is not NULL, returns a copy that
+ * has a live version with that content instead. */
+static const char *find_conflict_copy(struct round *r, const char *path, const struct gn_folder_content *content)
+{
+    struct gn_folder_store *s = r->local.store;
+    const char *name = gn_folder_path_name(path), *extension = gn_folder_path_extension(path);
+    const size_t stem_len = (size_t)(extension - name);
+    if ((!content && s->meta.conflicts == 0) || stem_len + strlen(GN_FOLDER_CONFLICT_TAG) > GN_FOLDER_NAME_MAX)
+        return NULL;
+    const char *dir = gn_folder_store_string(s, gn_folder_path_parent(path));
+    struct gn_folder_key key = gn_folder_key_children(GN_FOLDER_T_ROWS, dir);
+    const size_t name_at = key.len;
+    gn_folder_key_add(&key, name, stem_len);
+    gn_folder_key_add(&key, GN_FOLDER_CONFLICT_TAG, strlen(GN_FOLDER_CONFLICT_TAG));
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, key);
+    for (unsigned i = 0; i < COPY_NAME_TRIES && gn_folder_store_next(s, &c); i++) {
+        struct gn_folder_row copy;
+        const char *copy_path = gn_folder_store_join(s, dir, gn_slice_of(c.key.b + name_at, c.key.len - name_at));
+        gn_folder_index_load(r->local.index, &copy, copy_path);
+        const bool is_here = copy.base.content.kind == GN_FOLDER_FILE && !copy.base.missing;
+        if ((content ? gn_folder_plan_find(&copy, content) != NULL : is_here) &&
+            strcmp(gn_folder_path_extension(copy_path), extension) == 0)
+            return copy_path;
+    }
+    return NULL;
+}
+
 /* Returns the path whose permissions the source inherits, or NULL if a moved file keeps its own. A file that another
- * member has made readable starts again from the defaults of its directory. */
+ * member has made readable starts again from the defaults of its directory. The winner of a conflict gets the
+ * permissions of the file that had its name. */
 static const char *find_like(struct round *r, const struct gn_folder_intent *intent, const struct gn_folder_row *row)
 {
     const struct gn_folder_content *old = &row->base.content;
-    const bool opened =
-        (old->mode & ~intent->goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 && !gn_folder_plan_find(row, old);
+    const bool opened = (old->mode & ~intent->goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 &&
+                        !gn_folder_plan_find(row, old) && !find_conflict_copy(r, row->path, old);
     if (old->kind == GN_FOLDER_FILE && !opened)
         return row->path;
+    const char *loser =
+        old->kind == GN_FOLDER_ABSENT && row->base.vector.len > 0 ? find_conflict_copy(r, row->path, NULL) : NULL;
+    if (loser)
+        return loser;
     return intent->source_serial != 0 ? NULL : gn_folder_store_string(r->local.store, gn_folder_path_parent(row->path));
 }
 

@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/hash.h"
 
-#define CONFLICT_TAG ".conflict-"
 #define EXTENSION_MAX 16U
 
 /* Reads one character of `name` as case-insensitive file systems compare it, and appends at most two bytes to `out`.
@@ -115,20 +114,25 @@ size_t gn_folder_path_cut(struct gn_slice name, size_t max)
     return max;
 }
 
+const char *gn_folder_path_extension(const char *path)
+{
+    const char *name = gn_folder_path_name(path);
+    const char *extension = strrchr(name, '.');
+    return !extension || extension == name || strlen(extension) > EXTENSION_MAX ? name + strlen(name) : extension;
+}
+
 bool gn_folder_path_conflict(char out[GN_FOLDER_PATH_MAX + 1U], const char *path, const struct gn_folder_conflict *c,
                              unsigned attempt)
 {
     char member[GN_ID_TEXT_LEN + 1], number[16] = "", tail[96];
     const char *name = gn_folder_path_name(path);
-    const char *extension = strrchr(name, '.');
-    if (!extension || extension == name || strlen(extension) > EXTENSION_MAX)
-        extension = name + strlen(name);
+    const char *extension = gn_folder_path_extension(path);
     gn_id_print(member, &c->member);
     if (attempt > 0)
         (void)snprintf(number, sizeof number, "-%u", attempt + 1U);
     const size_t tail_len =
-        (size_t)snprintf(tail, sizeof tail, CONFLICT_TAG "%.8s-%u-%04x%" PRIx64 "%s%s", member, date_of(c->mtime_ns),
-                         (unsigned)(c->actor & 0xffffU), c->counter, number, extension);
+        (size_t)snprintf(tail, sizeof tail, GN_FOLDER_CONFLICT_TAG "%.8s-%u-%04x%" PRIx64 "%s%s", member,
+                         date_of(c->mtime_ns), (unsigned)(c->actor & 0xffffU), c->counter, number, extension);
     const size_t dir_len = (size_t)(name - path);
     if (dir_len + tail_len > GN_FOLDER_PATH_MAX)
         return false;
@@ -142,7 +146,7 @@ bool gn_folder_path_conflict(char out[GN_FOLDER_PATH_MAX + 1U], const char *path
 
 bool gn_folder_path_is_conflict(const char *path)
 {
-    return strstr(gn_folder_path_name(path), CONFLICT_TAG) != NULL;
+    return strstr(gn_folder_path_name(path), GN_FOLDER_CONFLICT_TAG) != NULL;
 }
 
 /* Returns the end of the member, the date, the stamp and the number that follow CONFLICT_TAG, or NULL. */

@@ -5,6 +5,7 @@
 #include "base/id.h"
 #include "overlay/folder/disk.h"
 
+#define GN_FOLDER_CONFLICT_TAG ".conflict-"
 #define GN_FOLDER_RULES_COPY GN_FOLDER_SHARED_IGNORE ".conflict-" /* The start of the name of a conflict copy. */
 
 /* A 128-bit hash that identifies a path in keys and maps. */
@@ -30,6 +31,8 @@ struct gn_slice gn_folder_path_parent(const char *path);
 bool gn_folder_path_within(const char *path, const char *dir);
 struct gn_folder_path_id gn_folder_path_id(struct gn_slice path);
 
+/* Returns the end of `path` that a conflict name keeps, such as ".txt". The result can be empty. */
+const char *gn_folder_path_extension(const char *path);
 /* Writes the path of a conflict copy of `path`, such as "report.conflict-MEMBER-DATE-STAMP.txt". An `attempt` above 0
  * adds a number. The original name is shortened to fit. Returns false if even that exceeds GN_FOLDER_PATH_MAX. */
 bool gn_folder_path_conflict(char out[GN_FOLDER_PATH_MAX + 1U], const char *path, const struct gn_folder_conflict *c,
