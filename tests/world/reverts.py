@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """reverts.py BUILD [NAME...] - checks that the whole-node simulator finds known bugs.
 
-Each patch in reverts/ undoes one fix. The script compiles a patched copy of that source file, links it into a copy of
+Each patch in reverts/ undoes one fix. The script compiles patched copies of the source files, links them into a copy of
 the simulator, sweeps seeds until one fails only with the patch, and shrinks its plan. The source tree is not changed."""
 import argparse
 import json
@@ -28,16 +28,22 @@ def output_of(*command: object) -> str:
     return subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, text=True, check=False).stdout
 
 
-def build_patched(build: pathlib.Path, patch: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
-    source = re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)[0]
-    copy, program = folder / "patched.c", folder / "world"
-    subprocess.run(["patch", "--quiet", "-o", copy, ROOT / source, patch], check=True)
+def compile_patched(build: pathlib.Path, diff: str, folder: pathlib.Path) -> pathlib.Path:
+    source = re.findall(r"^\+\+\+ b/(\S+)", diff, re.M)[0]
+    copy = folder / source.replace("/", "-")
+    subprocess.run(["patch", "--quiet", "-o", copy, ROOT / source], input=diff, text=True, check=True)
     commands = json.loads((build / "compile_commands.json").read_text())
     words = shlex.split(next(c["command"] for c in commands if c["file"] == str(ROOT / source)))
-    subprocess.run([*words[:words.index("-o")], "-w", "-c", copy, "-o", folder / "patched.o"], cwd=build, check=True)
+    subprocess.run([*words[:words.index("-o")], "-w", "-c", copy, "-o", copy.with_suffix(".o")], cwd=build, check=True)
+    return copy.with_suffix(".o")
+
+
+def build_patched(build: pathlib.Path, patch: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
+    objects = [compile_patched(build, diff, folder) for diff in re.split(r"^(?=--- a/)", patch.read_text(), flags=re.M)[1:]]
+    program = folder / "world"
     link = shlex.split(output_of("ninja", "-C", build, "-t", "commands", "world").splitlines()[-1].split("&&")[1])
     at = link.index("-o")
-    subprocess.run([*link[:at], folder / "patched.o", "-o", program, *link[at + 2:]], cwd=build, check=True)
+    subprocess.run([*link[:at], *objects, "-o", program, *link[at + 2:]], cwd=build, check=True)
     return program
 
 
