@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "tests/world/nodes.h"
 #include "tests/world/system/streams.h"
 
 #define TARGET_MAX 200U
@@ -150,7 +151,8 @@ static void on_readable(struct event *e)
 WORLD_PRINTF(2, 0) static struct request *start_request(const struct call *call, const char *format, va_list args)
 {
     struct request *r = world_alloc(sizeof *r);
-    char head[2 * TARGET_MAX], condition[40] = "", *json = call->json ? json_dumps(call->json, JSON_COMPACT) : NULL;
+    char head[4 * TARGET_MAX], condition[40] = "", origin[TARGET_MAX] = "localhost",
+                               *json = call->json ? json_dumps(call->json, JSON_COMPACT) : NULL;
     const struct gn_slice body = json ? gn_slice_str(json) : call->bytes;
     r->call = *call;
     r->connection.readable.run = on_readable;
@@ -158,27 +160,45 @@ WORLD_PRINTF(2, 0) static struct request *start_request(const struct call *call,
     GN_CHECK(vsnprintf(r->target, sizeof r->target, format, args) < (int)sizeof r->target);
     if (call->if_version > 0)
         snprintf(condition, sizeof condition, "If-Match: \"%llu\"\r\n", (unsigned long long)call->if_version);
+    if (call->if_absent)
+        snprintf(condition, sizeof condition, "If-None-Match: *\r\n");
+    if (call->is_remote)
+        snprintf(origin, sizeof origin, "localhost:%d\r\nAuthorization: Bearer %s", STREAMS_API_PORT,
+                 nodes_token(call->node));
     snprintf(head, sizeof head,
-             "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/%s\r\n%s%sContent-Length: %zu\r\n\r\n",
-             r->target, json ? "json" : "octet-stream", call->on_line ? "Accept: application/x-ndjson\r\n" : "",
-             condition, body.len);
+             "%s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/%s\r\n%s%sContent-Length: %zu\r\n\r\n", r->target,
+             origin, json ? "json" : "octet-stream", call->on_line ? "Accept: application/x-ndjson\r\n" : "", condition,
+             body.len);
     append(&r->connection.to_node, head, strlen(head));
     append(&r->connection.to_node, body.data, body.len);
     free(json);
     json_decref(call->json);
-    if (!streams_connect(machine_at(call->node), &r->connection)) {
+    if (!streams_connect(machine_at(call->node), &r->connection, call->is_remote)) {
         r->connection.node_closed = true;
         scheduler_add(&r->connection.readable, 0);
     }
     return r;
 }
 
-void client_send(const struct call *call, const char *format, ...)
+struct request *client_send(const struct call *call, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    start_request(call, format, args);
+    struct request *r = start_request(call, format, args);
     va_end(args);
+    return r;
+}
+
+void client_abandon(struct request *r, bool is_silent)
+{
+    if (r->done)
+        return;
+    r->done = true;
+    gn_list_remove(&r->node);
+    r->connection.client_closed = !is_silent;
+    if (is_silent && r->call.is_remote)
+        r->connection.silent_since = scheduler_now();
+    machine_wake(machine_at(r->call.node));
 }
 
 const struct response *client_wait(const struct call *call, const char *format, ...)

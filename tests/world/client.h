@@ -7,6 +7,8 @@
 #include "base/slice.h"
 #include "tests/world/system/scheduler.h"
 
+struct request;
+
 struct response {
     unsigned node;
     unsigned status; /* 0 if the node was not running, or closed the connection before the response was complete. */
@@ -19,6 +21,8 @@ struct call {
     json_t *json;          /* A JSON request body, which the client takes. May be NULL. */
     struct gn_slice bytes; /* A binary request body, which the client copies. */
     uint64_t if_version;   /* If not 0, the client sends this version in an If-Match header. */
+    bool if_absent;        /* The client sends the header "If-None-Match: *". */
+    bool is_remote;        /* The client runs on another machine, and uses the TCP listener. */
     /* If set, the client requests a stream and passes each line to this function. */
     void (*on_line)(void *context, json_t *line);
     void (*on_done)(void *context, const struct response *r); /* Called once, from the scheduler. May be NULL. */
@@ -26,7 +30,10 @@ struct call {
 };
 
 /* Sends the request "METHOD /path". A status of 500 ends the run, because it indicates an internal error. */
-void client_send(const struct call *call, const char *format, ...) WORLD_PRINTF(2, 3);
+struct request *client_send(const struct call *call, const char *format, ...) WORLD_PRINTF(2, 3);
+/* Ends the program that sent the request, without a callback. With `is_silent`, the connection is never closed. A
+ * remote client's machine has then lost power, and a local client is a proxy whose own client has vanished. */
+void client_abandon(struct request *r, bool is_silent);
 /* Like client_send, but runs the world until the response has arrived. The response is valid until the next call. This
  * function must not be called from an event. */
 const struct response *client_wait(const struct call *call, const char *format, ...) WORLD_PRINTF(2, 3)

@@ -194,6 +194,7 @@ static void run_restore(struct action *a)
     char folder[DISK_PATH_MAX];
     if (!faults.has_backup[node])
         return;
+    faults.stopped_at = scheduler_now();
     nodes_crash(node);
     scheduler_run_until(scheduler_now() + GN_SECONDS(1)); /* A real restore takes at least this long. */
     nodes_path(folder, node, "data");

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "tests/world/run.h"
-#include "tests/world/users/users.h"
+#include "tests/world/users/trees.h"
 
 #define PICK(g, ...) \
     pick(g, (const unsigned[]){__VA_ARGS__}, sizeof((const unsigned[]){__VA_ARGS__}) / sizeof(unsigned))
@@ -171,6 +171,25 @@ static void add_exodus(struct generator *g, unsigned at_ms, const unsigned *grou
     }
 }
 
+/* Programs hold keys, write batches and vanish. */
+static void add_program(struct generator *g, unsigned at_ms, unsigned node, unsigned space)
+{
+    const unsigned holder = below(g, HOLDERS_MAX), ttl_s = PICK(g, 2, 5, 15);
+    const unsigned end_ms = at_ms + (chance(g, 50) ? 31000 : 0) + delay(g, 30000);
+    if (chance(g, 40)) {
+        add(g, at_ms, "batch node=%u space=%u client=%s", node, space, PICK_WORD(g, "waits", "waits", "vanishes"));
+        if (chance(g, 30)) {
+            add(g, at_ms + below(g, 8), "stop node=%u by=crash", node);
+            add(g, at_ms + 10 + delay(g, 10000), "start node=%u", node);
+        }
+    } else {
+        add(g, at_ms, "hold node=%u space=%u holder=%u ttl-s=%u from=%s", node, space, holder, ttl_s,
+            PICK_WORD(g, "local", "remote", "proxy"));
+        add(g, end_ms, "vanish holder=%u by=%s", holder, PICK_WORD(g, "kill", "power", "power"));
+    }
+    add_moment(g, at_ms, node);
+}
+
 static void add_space(struct generator *g, unsigned space)
 {
     unsigned group[GROUP_MAX] = {0}, joined_ms[GROUP_MAX] = {0};
@@ -179,12 +198,20 @@ static void add_space(struct generator *g, unsigned space)
     unsigned latest_ms = joined_ms[0] = g->start_ms[owner] + delay(g, 10000);
     add(g, latest_ms, "create node=%u space=%u sealed=%s public=%s", owner, space, sealed,
         PICK_WORD(g, "no", "no", "yes"));
+    add(g, latest_ms + 20, "configure node=%u space=%u", owner, space);
     for (unsigned i = 1; i < len; i++) {
         joined_ms[i] = time_for(g, group[i], joined_ms[0] + 50);
         latest_ms = joined_ms[i] > latest_ms ? joined_ms[i] : latest_ms;
         add(g, joined_ms[i], "join node=%u space=%u right=%s", group[i], space,
             PICK_WORD(g, "write", "write", "write", "write", "read", "keep"));
         add_moment(g, joined_ms[i], group[i]);
+        const unsigned default_ms = joined_ms[i] + 5 + delay(g, 5000);
+        add(g, default_ms, "default node=%u space=%u by=%s", group[i], space,
+            PICK_WORD(g, "put", "batch", "get", "list"));
+    }
+    for (unsigned programs = PICK(g, 0, 0, 1, 3); programs > 0; programs--) {
+        const unsigned i = below(g, len);
+        add_program(g, joined_ms[i] + 100 + delay(g, g->duration_ms / 2), group[i], space);
     }
     for (unsigned writes = 2 + below(g, 16); writes > 0; writes--) {
         const unsigned i = below(g, len);
@@ -234,6 +261,8 @@ static void add_topic(struct generator *g, unsigned topic)
         add(g, at_ms, "publish node=%u topic=%u messages=%u", node, topic, PICK(g, 1, 1, 3, 10));
         add_moment(g, at_ms, node);
     }
+    if (chance(g, 20))
+        add(g, g->duration_ms + 20000, "report topic=%u messages=1", topic);
 }
 
 static void add_operator_action(struct generator *g)
@@ -250,6 +279,123 @@ static void add_operator_action(struct generator *g)
     else
         add(g, at_ms, "limit node=%u name=%s kb=300", node, PICK_WORD(g, "up", "down", "peer-up", "peer-down"));
     add_moment(g, at_ms, node);
+}
+
+/* ---- The synced folder ---- */
+
+static void add_edit(struct generator *g, unsigned at_ms, unsigned node, unsigned path)
+{
+    const unsigned bytes = PICK(g, 0, 10, 10, 5000, 70000);
+    const char *by = PICK_WORD(g, "rename", "overwrite");
+    add(g, at_ms, "edit node=%u path=%u bytes=%u by=%s mode=%s", node, path, bytes, by,
+        PICK_WORD(g, "644", "644", "640", "600"));
+}
+
+static void add_change(struct generator *g, unsigned at_ms, unsigned node, unsigned path)
+{
+    const unsigned kind = below(g, 10);
+    if (kind < 6)
+        add_edit(g, at_ms, node, path);
+    else if (kind < 7)
+        add(g, at_ms, "remove node=%u path=%u", node, path);
+    else if (kind < 8)
+        add(g, at_ms, "rename node=%u path=%u to=%u", node, path, below(g, TREE_FILES));
+    else
+        add(g, at_ms, "chmod node=%u path=%u mode=%s", node, path, PICK_WORD(g, "600", "600", "640", "644"));
+    if (chance(g, 50))
+        add(g, at_ms + delay(g, 2000), "await node=%u", node);
+    add_moment(g, at_ms, node);
+}
+
+enum folder_fault { FULL, FAILING, FAILING_CHMOD, UNWATCHED, OVERFLOW, PAUSE, POWER_CUT, CLOCK, FOLDER_FAULTS };
+
+/* The fault surrounds a change at the time `at_ms`. */
+static void add_folder_fault(struct generator *g, enum folder_fault fault, unsigned at_ms, unsigned node)
+{
+    const unsigned start_ms = at_ms - 1, cut_ms = at_ms + delay(g, 4000), end_ms = cut_ms + delay(g, 40000);
+    const char *call = PICK_WORD(g, "read", "write", "create", "chmod", "rename", "remove", "sync");
+    const char *error = PICK_WORD(g, "EIO", "EPERM", "ENOSPC");
+    if (fault == FAILING)
+        add(g, start_ms, "fail node=%u call=%s error=%s percent=%u", node, call, error, PICK(g, 30, 100));
+    else if (fault == FAILING_CHMOD)
+        add(g, start_ms, "fail node=%u call=chmod error=EPERM percent=100", node);
+    else if (fault == UNWATCHED)
+        add(g, 0, "disk node=%u state=unwatched", node);
+    else if (fault == FULL || fault == OVERFLOW)
+        add(g, start_ms, "disk node=%u state=%s", node, fault == FULL ? "full" : "overflow");
+    else if (fault == PAUSE)
+        add(g, start_ms, "folder node=%u task=pause", node);
+    else if (fault == POWER_CUT)
+        add(g, cut_ms, "stop node=%u by=power", node);
+    else
+        add(g, cut_ms, "clock node=%u %s", node,
+            PICK_WORD(g, "ahead-s=100", "behind-s=3", "behind-s=100", "behind-s=86400"));
+    if (fault == PAUSE)
+        add(g, end_ms, "folder node=%u task=resume", node);
+    else if (fault == POWER_CUT)
+        add(g, end_ms, "start node=%u", node);
+    else if (fault == CLOCK)
+        add(g, end_ms, "clock node=%u", node);
+    else if (fault != UNWATCHED)
+        add(g, end_ms, "disk node=%u state=healthy", node);
+}
+
+/* A node reads a damaged file when a new member requests the file, or when its user checks the folder. */
+static void add_damage(struct generator *g, unsigned at_ms, unsigned node)
+{
+    add(g, at_ms, "await node=%u", node);
+    add(g, at_ms + 4000, "damage node=%u path=%u", node, below(g, 2));
+    if (chance(g, 70))
+        add(g, at_ms + 5000, "sync node=%u", any_node(g));
+    else
+        add(g, at_ms + 5000, "folder node=%u task=check", node);
+}
+
+static void add_remount(struct generator *g, unsigned at_ms, unsigned node)
+{
+    add(g, 0, "exfat node=%u umask=077", node);
+    add(g, at_ms, "stop node=%u by=signal", node);
+    add(g, at_ms + 5000, "exfat node=%u umask=022", node);
+    add(g, at_ms + 5001, "start node=%u", node);
+}
+
+/* Most changes concern the first two paths, so that they conflict. */
+static void add_folder(struct generator *g)
+{
+    unsigned group[GROUP_MAX] = {0};
+    const unsigned chosen = choose_group(g, group), len = chosen < 4 ? chosen : 4;
+    const enum folder_fault faults[] = {(enum folder_fault)below(g, FOLDER_FAULTS), POWER_CUT};
+    const unsigned added_ms = g->start_ms[group[0]] + 1 + delay(g, 10000);
+    const bool ignores = chance(g, 30);
+    unsigned joined_ms = added_ms;
+    add_edit(g, added_ms - 1, group[0], 0);
+    add_edit(g, added_ms - 1, group[0], 1);
+    for (unsigned i = 0; i < len; i++) {
+        const unsigned at_ms = i == 0 ? added_ms : time_for(g, group[i], added_ms + 400);
+        joined_ms = at_ms > joined_ms ? at_ms : joined_ms;
+        if (chance(g, 30))
+            add_edit(g, at_ms - 1, group[i], below(g, TREE_FILES));
+        if (ignores) {
+            const unsigned ignored_ms = chance(g, 50) ? at_ms - 1 : at_ms + delay(g, g->duration_ms);
+            add(g, ignored_ms, "ignore node=%u rules=%s", group[i],
+                PICK_WORD(g, "shared", "shared", "shared", "local", "local-bom", "local-utf16"));
+        }
+        add(g, at_ms, "sync node=%u right=%s", group[i], chance(g, 15) ? "read" : "write");
+        add_moment(g, at_ms, group[i]);
+    }
+    for (unsigned changes = 2 + below(g, 12); changes > 0; changes--) {
+        const unsigned at_ms = joined_ms + 2 + below(g, g->duration_ms / 2), node = group[below(g, len)];
+        const unsigned path = below(g, chance(g, 60) ? 2 : TREE_FILES), other = group[below(g, len)];
+        add_change(g, at_ms, node, path);
+        if (chance(g, 20))
+            add_change(g, at_ms + delay(g, 2000), other, path);
+        if (chance(g, 25))
+            add_folder_fault(g, faults[chance(g, 15)], at_ms, other);
+    }
+    if (chance(g, 25))
+        add_damage(g, joined_ms + 3000 + delay(g, g->duration_ms), group[0]);
+    if (chance(g, 12))
+        add_remount(g, joined_ms + 3000 + delay(g, g->duration_ms), group[len - 1]);
 }
 
 /* ---- Faults ---- */
@@ -348,6 +494,48 @@ static void add_faults(struct generator *g)
     }
 }
 
+/* ---- Swarms ---- */
+
+static void add_split(struct generator *g, unsigned at_ms)
+{
+    const unsigned owner = any_node(g), keys = PICK(g, 20, 40), end_ms = at_ms + 2000 + PICK(g, 20000, 30000, 60000);
+    add(g, at_ms, "revise node=%u keys=%u", owner, keys);
+    add(g, at_ms + 2000, "split before-site=%u", 2 + below(g, g->nodes - 3));
+    add(g, at_ms + 2001, "revise node=%u keys=%u deletions=%u", owner, keys, keys / 4);
+    add(g, end_ms, "split before-site=0");
+    add(g, end_ms, "reread node=%u", owner);
+}
+
+/* Nodes 1 and 2 write and read. The crashed nodes are still in their routing tables. */
+static void add_burst(struct generator *g, unsigned at_ms)
+{
+    const unsigned share = PICK(g, 40, 70, 90), records = PICK(g, 150, 300);
+    for (unsigned node = 3; node < g->nodes; node++)
+        if (chance(g, share))
+            add(g, at_ms, "stop node=%u by=crash", node);
+    add(g, at_ms, "burst node=1 reader=2 records=%u parallel=120 stop=%s", records, PICK_WORD(g, "yes", "yes", "no"));
+}
+
+/* A swarm consists of public nodes, each at its own site. It is expensive, so it has only one workload. */
+static void add_swarm(struct generator *g)
+{
+    const unsigned kind = below(g, 3);
+    add(g, 0, "network kind=%s", PICK_WORD(g, "open", "key"));
+    for (unsigned node = 0; node < g->nodes; node++) {
+        add(g, 0, "site site=%u nat=none delay-ms=%u kbit=100000", node, PICK(g, 2, 5, 10, 20, 40));
+        add(g, node == SEED_NODE ? 1 : 2 + below(g, 2000), "start node=%u", node);
+    }
+    if (kind == 0 && g->nodes > 3) {
+        add_split(g, 20000);
+    } else if (kind == 1) {
+        add_burst(g, 33000);
+    } else {
+        for (unsigned count = PICK(g, 1, 1, 2); count > 0; count--)
+            add(g, 20000, "subscribe node=%u topic=0", any_node(g));
+        add(g, 30000, "report topic=0 messages=%u", PICK(g, 1, 1, 3));
+    }
+}
+
 void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
 {
     struct generator generator = {.plan = out}, *g = &generator;
@@ -355,8 +543,13 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
     out->len = 0;
     gn_rng_init_test(&g->rng, seed, 0);
     const unsigned size = below(g, 200);
-    g->nodes = 3 + below(g, size == 0 ? MACHINES_MAX - 2 : size < 12 ? 12 : 4);
+    const bool is_swarm = size >= 192;
+    g->nodes = is_swarm ? 10 + below(g, 11) : 3 + below(g, size == 0 ? MACHINES_MAX - 2 : size < 12 ? 12 : 4);
     g->nodes = nodes > 0 ? nodes : g->nodes;
+    if (is_swarm) {
+        add_swarm(g);
+        return;
+    }
     g->duration_ms = PICK(g, 20000, 60000, 60000, 120000);
     add_topology(g);
     for (unsigned i = 0, count = PICK(g, 0, 1, 1, 1, 2); i < count; i++)
@@ -365,6 +558,8 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
         add_file(g, i);
     for (unsigned i = 0, count = PICK(g, 0, 0, 0, 1, 1, 2); i < count; i++)
         add_topic(g, i);
+    if (chance(g, 35))
+        add_folder(g);
     for (unsigned count = PICK(g, 0, 0, 3, 10); count > 0; count--)
         add_operator_action(g);
     add_faults(g);

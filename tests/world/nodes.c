@@ -131,6 +131,8 @@ bool nodes_start(unsigned node)
     machine_enter(machine_at(node));
     if (gn_node_new(&n->node, why, &config) || gn_api_server_open(&n->api, why, n->node) || gn_node_start(n->node, why))
         world_fail("start", "node %u did not start: %s", node, why);
+    struct gn_addr api = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}, .port = STREAMS_API_PORT}, bound;
+    GN_CHECK(gn_rpc_server_listen_tcp(n->api, &bound, &api) == GN_OK);
     gn_id_print(n->id, gn_host_id(n->node->host));
     machine_enter(NULL);
     return true;
@@ -205,6 +207,12 @@ bool nodes_is_up(unsigned node)
 {
     const struct instance *n = &nodes.instances[node];
     return n->node && n->shutdown.sequence == 0 && !machine_at(node)->suspended;
+}
+
+const char *nodes_token(unsigned node)
+{
+    GN_CHECK(nodes.instances[node].node);
+    return nodes.instances[node].node->dir.token;
 }
 
 const char *nodes_id(unsigned node)

@@ -33,6 +33,8 @@ bool nodes_is_running(unsigned node);
 bool nodes_is_up(unsigned node);
 /* Returns the node's id as text, which is empty before its first start. */
 const char *nodes_id(unsigned node);
+/* Returns the API token of a running node. */
+const char *nodes_token(unsigned node);
 /* Fills `out` with the path of `name` on the node's machine. The data folder is named "data". */
 void nodes_path(char out[DISK_PATH_MAX], unsigned node, const char *name);
 

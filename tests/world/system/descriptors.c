@@ -84,10 +84,19 @@ struct packet *descriptor_dequeue(struct descriptor *d)
     return p;
 }
 
+/* Keepalive probes end a connection to a dead machine. The last response is assumed to be as late as possible. */
+static gn_time_us times_out_at(const struct connection *c)
+{
+    if (c->silent_since == 0 || !c->keepalive.is_on)
+        return GN_TIME_NEVER;
+    return gn_time_max(c->silent_since, c->keepalive.set_at) +
+           GN_SECONDS(c->keepalive.idle_s + c->keepalive.interval_s * c->keepalive.count);
+}
+
 gn_time_us descriptor_readable_at(const struct descriptor *d)
 {
     if (d->connection)
-        return d->connection->to_node.len > 0 || d->connection->client_closed ? 0 : GN_TIME_NEVER;
+        return d->connection->to_node.len > 0 || d->connection->client_closed ? 0 : times_out_at(d->connection);
     return gn_list_is_empty(&d->packets) ? d->expires_at : 0;
 }
 

@@ -15,9 +15,16 @@ struct connection {
     struct gn_buffer to_node, to_client;
     struct event readable; /* Scheduled when the node has sent or received bytes, or closed its end. */
     bool node_closed;
-    bool client_closed;   /* The client has finished sending. */
-    bool node_finished;   /* The node has shut down its sending direction. */
-    bool resets_on_close; /* The client sees a reset instead of an end of file when the node closes its end. */
+    bool client_closed;      /* The client has finished sending. */
+    bool node_finished;      /* The node has shut down its sending direction. */
+    bool resets_on_close;    /* The client sees a reset instead of an end of file when the node closes its end. */
+    gn_time_us silent_since; /* The time at which the client's machine lost power, or 0. */
+    /* The node's TCP keepalive options, and the time at which the node last set one of them. */
+    struct {
+        bool is_on;
+        int idle_s, interval_s, count;
+        gn_time_us set_at;
+    } keepalive;
 };
 
 struct descriptor {

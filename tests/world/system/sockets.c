@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -137,6 +138,19 @@ WRAP(int, getsockname, (int fd, struct sockaddr *name, socklen_t *len))
     return 0;
 }
 
+static void set_keepalive(struct connection *c, int level, int option, const int *value)
+{
+    if (level == SOL_SOCKET && option == SO_KEEPALIVE)
+        c->keepalive.is_on = *value != 0;
+    else if (level == IPPROTO_TCP && option == TCP_KEEPIDLE)
+        c->keepalive.idle_s = *value;
+    else if (level == IPPROTO_TCP && option == TCP_KEEPINTVL)
+        c->keepalive.interval_s = *value;
+    else if (level == IPPROTO_TCP && option == TCP_KEEPCNT)
+        c->keepalive.count = *value;
+    c->keepalive.set_at = scheduler_now();
+}
+
 WRAP(int, setsockopt, (int fd, int level, int option, const void *value, socklen_t len))
 {
     const struct descriptor *d = descriptor_find(fd);
@@ -144,6 +158,8 @@ WRAP(int, setsockopt, (int fd, int level, int option, const void *value, socklen
         return real_setsockopt(fd, level, option, value, len);
     if (d->connection && level == SOL_SOCKET && option == SO_LINGER)
         d->connection->resets_on_close = ((const struct linger *)value)->l_onoff != 0;
+    else if (d->connection)
+        set_keepalive(d->connection, level, option, value);
     return level == IPPROTO_UDP ? fail_with(ENOPROTOOPT) : 0;
 }
 

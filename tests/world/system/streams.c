@@ -13,11 +13,16 @@
 static struct listener {
     struct watcher *watcher;     /* NULL while nothing is listening. */
     struct connection *incoming; /* The connection that uv_accept returns. */
-} listeners[MACHINES_MAX];
+} listeners[MACHINES_MAX][2];    /* The Unix socket and the TCP socket. */
 
-bool streams_connect(struct machine *m, struct connection *c)
+static struct listener *listener_of(const void *handle)
 {
-    struct listener *l = &listeners[m->index];
+    return &listeners[machine_caller()->index][((const uv_handle_t *)handle)->type == UV_TCP];
+}
+
+bool streams_connect(struct machine *m, struct connection *c, bool over_tcp)
+{
+    struct listener *l = &listeners[m->index][over_tcp];
     if (!l->watcher || m->suspended)
         return false;
     machine_enter(m);
@@ -32,15 +37,15 @@ bool streams_connect(struct machine *m, struct connection *c)
 
 void streams_kill(struct machine *m)
 {
-    struct listener *l = &listeners[m->index];
-    if (l->watcher)
-        close(l->watcher->fd);
-    l->watcher = NULL;
+    struct listener *l = listeners[m->index];
+    if (l[0].watcher) /* Only the Unix socket is real. */
+        close(l[0].watcher->fd);
+    l[0].watcher = l[1].watcher = NULL;
 }
 
 static void close_stream(struct watcher *w)
 {
-    struct listener *l = &listeners[machine_caller()->index];
+    struct listener *l = listener_of(w->handle);
     if (w->fd >= 0)
         close(w->fd);
     if (l->watcher == w)
@@ -62,7 +67,11 @@ static void dispatch_read(struct watcher *w)
         gn_buffer_consume(input, len);
     }
     w->active = len > 0;
-    ((uv_read_cb)w->callback)((uv_stream_t *)w->handle, len > 0 ? (ssize_t)len : UV_EOF, &buffer);
+    ((uv_read_cb)w->callback)((uv_stream_t *)w->handle,
+                              len > 0                        ? (ssize_t)len
+                              : d->connection->client_closed ? UV_EOF
+                                                             : UV_ETIMEDOUT,
+                              &buffer);
 }
 
 /* libuv's header leaves many parameters unnamed. */
@@ -84,7 +93,7 @@ int uv_pipe_open(uv_pipe_t *handle, uv_file file)
 
 int uv_listen(uv_stream_t *stream, int backlog, uv_connection_cb cb)
 {
-    struct watcher *w = listeners[machine_caller()->index].watcher = loop_watcher_of(stream);
+    struct watcher *w = listener_of(stream)->watcher = loop_watcher_of(stream);
     (void)backlog;
     w->callback = (void (*)(void))cb;
     w->active = true;
@@ -93,12 +102,14 @@ int uv_listen(uv_stream_t *stream, int backlog, uv_connection_cb cb)
 
 int uv_accept(uv_stream_t *server, uv_stream_t *client)
 {
-    struct listener *l = &listeners[machine_caller()->index];
-    (void)server;
+    struct listener *l = listener_of(server);
     if (!l->incoming)
         return UV_EAGAIN;
     struct descriptor *d = descriptor_open(DESCRIPTOR_STREAM);
     d->connection = l->incoming;
+    d->connection->keepalive.idle_s = 7200; /* These are the defaults of Linux. */
+    d->connection->keepalive.interval_s = 75;
+    d->connection->keepalive.count = 9;
     l->incoming = NULL;
     loop_watcher_of(client)->fd = d->fd;
     return 0;
@@ -134,13 +145,37 @@ int uv_shutdown(uv_shutdown_t *req, uv_stream_t *handle, uv_shutdown_cb cb)
     return 0;
 }
 
-/* ---- TCP, which a node tries when its UDP packets get no response ---- */
+/* ---- TCP ---- */
 
 int uv_tcp_init(uv_loop_t *loop, uv_tcp_t *handle)
 {
     (void)loop;
-    loop_add_handle((uv_handle_t *)handle, UV_TCP, PHASE_POLL, dispatch_read);
+    loop_add_handle((uv_handle_t *)handle, UV_TCP, PHASE_POLL, dispatch_read)->close = close_stream;
     return 0;
+}
+
+int uv_tcp_open(uv_tcp_t *handle, uv_os_sock_t sock)
+{
+    loop_watcher_of(handle)->fd = sock;
+    return 0;
+}
+
+static int write_ipv4(struct sockaddr *name, int *len, const char *ip, int port)
+{
+    *len = sizeof(struct sockaddr_in);
+    return uv_ip4_addr(ip, port, (struct sockaddr_in *)(void *)name);
+}
+
+int uv_tcp_getsockname(const uv_tcp_t *handle, struct sockaddr *name, int *namelen)
+{
+    (void)handle;
+    return write_ipv4(name, namelen, "127.0.0.1", STREAMS_API_PORT);
+}
+
+int uv_tcp_getpeername(const uv_tcp_t *handle, struct sockaddr *name, int *namelen)
+{
+    (void)handle;
+    return write_ipv4(name, namelen, "192.0.2.1", 40000);
 }
 
 int uv_tcp_nodelay(uv_tcp_t *handle, int enable)
@@ -150,6 +185,7 @@ int uv_tcp_nodelay(uv_tcp_t *handle, int enable)
     return 0;
 }
 
+/* A node tries TCP when its UDP packets get no response. */
 int uv_tcp_connect(uv_connect_t *req, uv_tcp_t *handle, const struct sockaddr *addr, uv_connect_cb cb)
 {
     (void)req;

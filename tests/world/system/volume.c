@@ -451,16 +451,27 @@ WRAP(int, futimens, (int fd, const struct timespec times[2]))
 
 /* ---- Names ---- */
 
+static int open_truncated(int dir, const char *path, int flags)
+{
+    const int fd = real_openat(dir, path, flags & ~O_TRUNC, 0);
+    if (fd < 0 || wrap_ftruncate(fd, 0) == 0)
+        return fd;
+    const int error = errno;
+    close(fd);
+    errno = error;
+    return -1;
+}
+
 WRAP(int, openat, (int dir, const char *path, int flags, ...))
 {
     va_list args;
     va_start(args, flags);
     const mode_t mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(args, mode_t) : 0;
     va_end(args);
-    if (!any_volume || !(flags & O_CREAT) || faccessat(dir, path, F_OK, 0) == 0) {
-        GN_CHECK(!(flags & O_TRUNC) || !inode_at(dir, path)); /* Only ftruncate remembers the content. */
+    if ((flags & O_TRUNC) && inode_at(dir, path))
+        return open_truncated(dir, path, flags);
+    if (!any_volume || !(flags & O_CREAT) || faccessat(dir, path, F_OK, 0) == 0)
         return real_openat(dir, path, flags, mode);
-    }
     struct inode *parent = parent_of(dir, path);
     return fails(parent, CALL_CREATE) ? -1 : finish_creation(real_openat(dir, path, flags, mode), parent, dir, path);
 }

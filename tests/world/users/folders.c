@@ -13,10 +13,10 @@
 struct member {
     unsigned node;
     char *ticket;
-    bool invited, is_reader;
+    bool invited, is_reader, was_checked;
     /* The state of `folder status --wait`. */
     struct event poll;
-    gn_time_us wait_until;
+    gn_time_us scanned_at, wait_until;
     bool is_polling;
     uint64_t digests[MACHINES_MAX]; /* The digests of all trees when the request was sent. */
 };
@@ -80,7 +80,7 @@ static void run_sync(struct action *a)
 
 static void run_folder(struct action *a)
 {
-    static const char *const tasks[] = {"pause", "resume"};
+    static const char *const tasks[] = {"pause", "resume", "check"};
     if (folder.id[0])
         client_send(&(struct call){.node = a->args[0]}, "POST /v1/folders/%s/%s", folder.id, tasks[a->args[1]]);
 }
@@ -102,16 +102,21 @@ static void note_digests(struct member *m)
         m->digests[node] = trees_digest(node);
 }
 
+static bool is_unchanged(const struct member *m, unsigned node)
+{
+    return trees_digest(node) == m->digests[node] && !trees_may_hide_edit(node, m->scanned_at);
+}
+
 /* Returns true if the response says `synced`. A tree that has changed during the request proves nothing. */
 static bool accept_status(const struct member *m, const struct response *r)
 {
     const uint64_t own = trees_digest(m->node);
     if (r->status != 200 || strcmp(text_field(r->json, "state"), "synced") != 0)
         return false;
-    if (own != m->digests[m->node])
+    if (!is_unchanged(m, m->node))
         return true;
     for (unsigned node = 0; node < MACHINES_MAX; node++)
-        if (is_reached(r->json, node) && trees_digest(node) == m->digests[node] && m->digests[node] != own)
+        if (is_reached(r->json, node) && is_unchanged(m, node) && m->digests[node] != own)
             world_fail("synced", "node %u reports that the folder is synced, but %s", m->node,
                        trees_difference(m->node, node));
     trees_note_synced(m->node);
@@ -133,6 +138,14 @@ static void poll_status(struct event *e)
     client_send(&(struct call){.node = m->node, .on_done = on_status, .context = m}, "GET /v1/folders/%s", folder.id);
 }
 
+static void on_scan_started(void *context, const struct response *r)
+{
+    struct member *m = context;
+    m->is_polling = r->status == 200;
+    if (m->is_polling)
+        poll_status(&m->poll);
+}
+
 static void run_await(struct action *a)
 {
     struct member *m = &folder.members[a->args[0]];
@@ -140,8 +153,10 @@ static void run_await(struct action *a)
     if (!folder.id[0] || !m->invited || m->is_polling)
         return;
     m->is_polling = true;
+    m->scanned_at = scheduler_now();
     m->poll.run = poll_status;
-    poll_status(&m->poll);
+    client_send(&(struct call){.node = m->node, .on_done = on_scan_started, .context = m}, "POST /v1/folders/%s/scan",
+                folder.id);
 }
 
 /* ---- Checks ---- */
@@ -167,7 +182,11 @@ static bool can_be_synced(void)
 /* Does what the guide tells a user to do in each state. Returns false if the member is not ready yet. */
 static bool attend(struct member *m, struct problem *out)
 {
-    struct member observer = {.node = m->node};
+    struct member observer = {.node = m->node, .scanned_at = scheduler_now()};
+    if (!m->was_checked && trees_has_damage(m->node))
+        m->was_checked =
+            client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/check", folder.id)->status == 200;
+    client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/scan", folder.id);
     note_digests(&observer);
     const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
     const char *state = text_field(r->json, "state");
@@ -217,7 +236,7 @@ static void note_restore(unsigned node, gn_time_us backup_at)
 
 static const struct verb verbs[] = {
     {"sync", run_sync, {NODE_PARAMETER, {"right", 0, "write|read"}}},
-    {"folder", run_folder, {NODE_PARAMETER, {"task", 0, "pause|resume"}}},
+    {"folder", run_folder, {NODE_PARAMETER, {"task", 0, "pause|resume|check"}}},
     {"await", run_await, {NODE_PARAMETER}},
     {.name = NULL},
 };

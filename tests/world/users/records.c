@@ -13,7 +13,7 @@
 #define SETTLE_TIME GN_SECONDS(30)
 #define BATCH_TIME GN_MINUTES(10)
 #define STOP_TIME GN_SECONDS(6)
-#define STALE_TIME GN_SECONDS(80) /* No read returns an old value this long after a split has healed. */
+#define STALE_TIME GN_SECONDS(40) /* The manual allows stale reads for about 30 s after a split has healed. */
 
 /* ---- Batches of requests ---- */
 

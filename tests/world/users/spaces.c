@@ -1,4 +1,6 @@
 /* tests/world/users/spaces.c - users who create and join spaces, write and watch keys, and revoke writers. */
+#include "tests/world/users/spaces.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +20,7 @@ struct member {
     char *ticket;
     char writer[ID_MAX]; /* Empty unless the ticket is a write ticket. */
     enum right right;
-    bool invited;
+    bool invited, is_leaving;
     gn_time_us joined_at; /* When the node acknowledged the join. It is 0 if the node may not be a member. */
     /* The watcher's copy of the space. The version of an absent key is 0. */
     uint64_t view[KEYS_MAX], cursor;
@@ -40,6 +42,31 @@ static struct member *member_of(unsigned space, unsigned node)
     m->space = &spaces[space];
     m->node = node;
     return m;
+}
+
+const char *spaces_id(unsigned space)
+{
+    return spaces[space].id;
+}
+
+unsigned spaces_count_invited(unsigned space)
+{
+    unsigned count = 0;
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        count += spaces[space].members[node].invited;
+    return count;
+}
+
+gn_time_us spaces_joined_at(unsigned space, unsigned node)
+{
+    const struct member *m = &spaces[space].members[node];
+    return m->right == RIGHT_KEEP || m->is_leaving ? 0 : m->joined_at;
+}
+
+bool spaces_may_write(unsigned space, unsigned node)
+{
+    return spaces_joined_at(space, node) != 0 && spaces[space].members[node].right == RIGHT_WRITE &&
+           spaces[space].history.revocations[node].state == NOT_REVOKED;
 }
 
 /* Returns KEYS_MAX unless the object's field "key" is one of the keys "k0" to "k7". */
@@ -164,16 +191,20 @@ static void forget_replica(struct member *m, gn_time_us since)
 
 static void on_left(void *context, const struct response *r)
 {
+    struct member *m = context;
     (void)r;
-    forget_replica(context, 0);
+    m->is_leaving = false;
+    forget_replica(m, 0);
 }
 
 static void run_leave(struct action *a)
 {
     struct member *m = member_of(a->args[1], a->args[0]);
-    if (m->joined_at != 0 && m->node != m->space->history.owner && nodes_is_up(m->node))
-        client_send(&(struct call){.node = m->node, .on_done = on_left, .context = m}, "DELETE /v1/spaces/%s",
-                    m->space->id);
+    if (m->joined_at == 0 || m->node == m->space->history.owner || !nodes_is_up(m->node))
+        return;
+    m->is_leaving = true;
+    client_send(&(struct call){.node = m->node, .on_done = on_left, .context = m}, "DELETE /v1/spaces/%s",
+                m->space->id);
 }
 
 static void on_revoked(void *context, const struct response *r)
@@ -316,6 +347,8 @@ static bool check_values(const struct member *m, struct problem *out)
         for (size_t i = 0; r->status == 200 && i < h->writes_len; i++)
             if (h->writes[i].key == key && gn_slice_eq(r->body, value_of(h, &h->writes[i])))
                 found = &h->writes[i];
+        if (r->status == 502)
+            return unfulfilled(out, "first-sync", "the replica on node %u is still incomplete", m->node);
         if (!found && r->status != 404)
             world_fail("value", "node %u returned status %u or an unknown value for key k%u", m->node, r->status, key);
         if (!history_permits(h, out, key, found))
@@ -360,6 +393,9 @@ static bool check_space(unsigned space, struct problem *out)
     }
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
         struct member *m = member_of(space, node);
+        /* The owner may have had the only complete replica, so the guide's advice for that case applies. */
+        if (is_member[node] && !is_member[m->space->history.owner])
+            client_wait(&(struct call){.node = node}, "POST /v1/spaces/%s/offline", m->space->id);
         if (is_member[node] && m->right != RIGHT_KEEP && !check_reader(m, out))
             return false;
         if (is_member[node] && m->space->history.revocations[node].state == REVOKED &&
@@ -391,7 +427,6 @@ static void forget_replicas(unsigned node, gn_time_us backup_at)
 }
 
 /* clang-format off */
-#define SPACE_PARAMETER {"space", SPACES_MAX - 1, NULL}
 #define KEY_PARAMETER {"key", KEYS_MAX - 1, NULL}
 /* clang-format on */
 

@@ -24,8 +24,9 @@ static const char *const names[TREE_FILES] = {"a.txt", "b.txt", "c", "dir/d.txt"
 
 struct version {
     unsigned author, size;
-    bool is_retired; /* A user has replaced or removed a copy, or a power cut has destroyed the only copy. */
-    bool is_private; /* The author's file was private, and no user has made a copy readable. */
+    bool is_retired;     /* A user has replaced or removed a copy, or a power cut has destroyed the only copy. */
+    bool is_private;     /* The author's user had made the file private, and no user has made a copy readable. */
+    uint64_t private_on; /* A bit for each node whose user has made its copy private. */
     bool was_damaged, may_spread;
     unsigned damaged_on;
 };
@@ -42,13 +43,14 @@ struct tree {
     struct entry entries[ENTRIES_MAX];
     size_t len;
     uint64_t digest, changes;
-    gn_time_us synced_at;
+    gn_time_us synced_at, edited_at;
     bool was_edited, has_secret;
 };
 
 static struct tree *trees[MACHINES_MAX];
 static struct version versions[PLAN_ACTIONS_MAX + 1];
 static unsigned latest_version;
+static bool lacked_watches[MACHINES_MAX];
 /* A user has asked for wider permissions at this name, or has put an unrelated file there. */
 static bool may_widen[TREE_FILES], was_created[TREE_FILES];
 
@@ -164,6 +166,19 @@ static void check_permissions(unsigned node, const struct tree *before, const st
     }
 }
 
+static void trace_changes(unsigned node, const struct tree *before, const struct tree *after)
+{
+    for (const struct entry *e = before->entries; e < before->entries + before->len; e++)
+        if (!find_entry(after, e->name))
+            world_trace("tree %u: %s is removed", node, e->name);
+    for (const struct entry *e = after->entries; e < after->entries + after->len; e++) {
+        const struct entry *old = find_entry(before, e->name);
+        if (!old || old->digest != e->digest || old->mode != e->mode || old->is_damaged != e->is_damaged)
+            world_trace("tree %u: %s has version %u%s, mode %o", node, e->name, e->version,
+                        e->is_damaged ? " (damaged)" : "", e->mode & 0777U);
+    }
+}
+
 static void observe(unsigned node)
 {
     struct tree *t = trees[node];
@@ -175,6 +190,8 @@ static void observe(unsigned node)
     walk.root_len = strlen(root);
     walk.tree.len = walk.tree.digest = 0;
     nftw(root, add_entry, 16, FTW_PHYS);
+    if (world_is_verbose())
+        trace_changes(node, t, &walk.tree);
     if (volume_stores_modes(machine_at(node)))
         check_permissions(node, t, &walk.tree);
     memcpy(t->entries, walk.tree.entries, walk.tree.len * sizeof *t->entries);
@@ -238,6 +255,20 @@ bool trees_was_edited(unsigned node)
     return trees[node] && trees[node]->was_edited;
 }
 
+bool trees_may_hide_edit(unsigned node, gn_time_us since)
+{
+    return lacked_watches[node] && trees_was_edited(node) && trees[node]->edited_at >= since;
+}
+
+bool trees_has_damage(unsigned node)
+{
+    observe(node);
+    for (size_t i = 0; trees[node] && i < trees[node]->len; i++)
+        if (trees[node]->entries[i].is_damaged)
+            return true;
+    return false;
+}
+
 void trees_note_synced(unsigned node)
 {
     trees[node]->synced_at = scheduler_now();
@@ -269,6 +300,7 @@ static bool begin_edit(char out[DISK_PATH_MAX], unsigned node, const char *name)
     }
     observe_all();
     trees[node]->was_edited = true;
+    trees[node]->edited_at = scheduler_now();
     return true;
 }
 
@@ -313,9 +345,13 @@ static void run_edit(struct action *a)
         return;
     const struct entry *old = find_file(node, file);
     const mode_t mode = old ? old->mode : modes[a->args[4]];
+    const struct version *base = &versions[old ? old->version : 0];
+    const bool was_asked = !old || base->is_private || (base->private_on >> node & 1U);
     retire(old);
-    versions[++latest_version] = (struct version){
-        .author = node, .size = a->args[2], .is_private = !(mode & READABLE) && volume_stores_modes(machine_at(node))};
+    versions[++latest_version] =
+        (struct version){.author = node,
+                         .size = a->args[2],
+                         .is_private = was_asked && !(mode & READABLE) && volume_stores_modes(machine_at(node))};
     may_widen[file] = may_widen[file] || (!old && was_created[file]);
     was_created[file] = true;
     if (old && a->args[3] == 1)
@@ -366,6 +402,8 @@ static void run_chmod(struct action *a)
         return;
     may_widen[file] = may_widen[file] || (mode & ~e->mode & READABLE);
     versions[e->version].is_private = versions[e->version].is_private && !(mode & READABLE);
+    if ((e->mode & READABLE) && !(mode & READABLE))
+        versions[e->version].private_on |= UINT64_C(1) << node;
     const int fd = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
     GN_CHECK(fd >= 0 && fchmod(fd, mode) == 0 && close(fd) == 0);
     observe(node);
@@ -406,7 +444,6 @@ static void run_damage(struct action *a)
         return;
     versions[e->version].was_damaged = true;
     versions[e->version].damaged_on = node;
-    world_trace("version %u is damaged", e->version);
     volume_damage(machine_at(node), path);
 }
 
@@ -418,6 +455,7 @@ static void run_disk(struct action *a)
         *f = (struct volume_faults){0};
     f->is_full = f->is_full || a->args[1] == FULL;
     f->is_unwatched = f->is_unwatched || a->args[1] == UNWATCHED;
+    lacked_watches[a->args[0]] = lacked_watches[a->args[0]] || f->is_unwatched;
     f->overflows = f->overflows || a->args[1] == OVERFLOW;
 }
 

@@ -12,6 +12,7 @@
 #define TOPICS_MAX 2U
 #define FILES_MAX 4U
 #define RECORDS_MAX 4U
+#define HOLDERS_MAX 4U
 
 /* A promise that has not been fulfilled yet. */
 struct problem {
@@ -29,7 +30,8 @@ struct users {
     bool (*check)(struct problem *out);
 };
 
-extern const struct users space_users, file_users, folder_users, topic_users, stream_users, record_users, network_users;
+extern const struct users space_users, registry_users, file_users, folder_users, topic_users, stream_users,
+    record_users, network_users;
 
 /* Fills `out` and returns false. */
 bool unfulfilled(struct problem *out, const char *invariant, const char *format, ...) WORLD_PRINTF(3, 4);

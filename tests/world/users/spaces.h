@@ -1,0 +1,20 @@
+/* tests/world/users/spaces.h - the members of the spaces, for other users of the same spaces. */
+#ifndef GN_TESTS_WORLD_USERS_SPACES_H
+#define GN_TESTS_WORLD_USERS_SPACES_H
+
+#include "tests/world/users/users.h"
+
+/* clang-format off */
+#define SPACE_PARAMETER {"space", SPACES_MAX - 1, NULL}
+/* clang-format on */
+
+/* Returns the id of the space, which is empty until the space has been created. */
+const char *spaces_id(unsigned space);
+/* Returns the number of nodes that have created the space or have requested a ticket. */
+unsigned spaces_count_invited(unsigned space);
+/* Returns the time at which the node last joined with a ticket that can read, or 0 if the node may not be a member. */
+gn_time_us spaces_joined_at(unsigned space, unsigned node);
+/* Returns true if the node has joined as a writer, and nobody has tried to revoke it. */
+bool spaces_may_write(unsigned space, unsigned node);
+
+#endif
