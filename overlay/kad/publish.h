@@ -83,7 +83,7 @@ struct gn_publish_config {
     uint32_t owned_max; /* Maximum number of keys that this node publishes. 0 selects GN_PUBLISH_OWNED_MAX. */
     /* Maximum number of concurrent publications. 0 selects GN_PUBLISH_INFLIGHT_MAX. Values above 64 are treated as
      * 64. */
-    uint32_t inflight_max;
+    uint16_t inflight_max;
     bool no_handoff; /* If true, the records that are stored for other nodes are never replicated. */
 };
 
