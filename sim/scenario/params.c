@@ -270,6 +270,14 @@ static void describe_distributions(struct words *w)
     }
 }
 
+static void describe_regions(struct words *w)
+{
+    append(w,
+           "up to %u cities with percentages, like 'Frankfurt 30%%, Singapore 45%%'. `sim cities` lists the cities. "
+           "With a latency table, use site1, site2 and so on for its rows",
+           GN_REGIONS_MAX);
+}
+
 static void describe_param(struct words *w, const struct gn_param *k)
 {
     switch (k->shape) {
@@ -308,17 +316,11 @@ static void describe_param(struct words *w, const struct gn_param *k)
         append(w, "a percentage per s, min, h or d, like 20%%/h, that is 0%%/h or gives mean sessions from 1s to 30d");
         break;
     case GN_PARAM_PER_S:
-        append(w, "a rate from %" PRIu64 "/s to %" PRIu64 "/s", k->least, k->most);
-        break;
     case GN_PARAM_SHARE_PER_MIN:
-        append(w, "a rate from 0%%/min to 100%%/min");
+        append(w, "a rate from %s", k->shape == GN_PARAM_PER_S ? "0/s to 100/s" : "0%/min to 100%/min");
         break;
     case GN_PARAM_REGIONS:
-        append(
-            w,
-            "up to %u cities with percentages, like 'Frankfurt 30%%, Singapore 45%%'. `sim cities` lists the cities. "
-            "With a latency table, use site1, site2 and so on for its rows",
-            GN_REGIONS_MAX);
+        describe_regions(w);
         break;
     case GN_PARAM_REGION:
         append(w, "one of the cities in an earlier `places` line");

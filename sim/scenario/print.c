@@ -104,6 +104,14 @@ static void put_region(struct printer *p, const struct gn_world_net *net, uint32
     }
 }
 
+/* Prints the region with this number, or nothing for 0. */
+static void put_chosen_region(struct printer *p, const struct gn_world_net *net, uint32_t number)
+{
+    if (number > 0) {
+        put_region(p, net, number - 1U);
+    }
+}
+
 static void put_regions(struct printer *p, const struct gn_world_net *net)
 {
     for (unsigned i = 0; i < GN_REGIONS_MAX && gn_regions_is_set(net->regions[i]); i++) {
@@ -165,9 +173,7 @@ static void put_value(struct printer *p, const struct gn_scenario *s, const stru
         put_regions(p, &s->net);
         break;
     case GN_PARAM_REGION:
-        if (u32_of(at) > 0) {
-            put_region(p, &s->net, u32_of(at) - 1U);
-        }
+        put_chosen_region(p, &s->net, u32_of(at));
         break;
     case GN_PARAM_TIME32:
         put_time(p, u32_of(at));

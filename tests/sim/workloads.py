@@ -62,6 +62,11 @@ def a_fleet_loses_no_message():
     check(doc["exit"] == 0 and doc["messages"] == 3 * 59 and doc["incomplete"] == 0, "fleet.ini passes")
 
 
+def no_read_is_stale_after_a_partition():
+    doc = run(EXAMPLES / "stale-keys.ini")
+    check(doc["exit"] == 0 and doc["keys"]["fresh"] == 160, "stale-keys.ini passes")
+
+
 def a_burst_follows_its_settings():
     path = scenario("[burst]\nputs = 60\nwriters = 2\nconcurrency = 5\nthen = crash\ngets = 90\n[churn]\ncrash = 50%\ncrash_at = 1s\n")
     doc = run(path, "--operations", "o.csv", "--record", "p.plan")
@@ -156,8 +161,8 @@ def mistakes_are_refused():
         check(done.returncode != 0 and message in done.stderr and not os.path.exists("never.csv"), f"refused: {message}")
 
 
-TESTS = [a_burst_loses_no_acknowledged_value, a_fleet_loses_no_message, a_burst_follows_its_settings,
-         values_are_lost_with_their_holders, stale_reads_are_counted,
+TESTS = [a_burst_loses_no_acknowledged_value, a_fleet_loses_no_message, no_read_is_stale_after_a_partition,
+         a_burst_follows_its_settings, values_are_lost_with_their_holders, stale_reads_are_counted,
          records_have_k_copies_until_they_expire, key_transfer_can_be_switched_off, topics_have_scenario_files, mistakes_are_refused]
 with tempfile.TemporaryDirectory(prefix="gn-workloads-") as folder:
     os.chdir(folder)
