@@ -23,6 +23,7 @@
 #include "node/host/network_monitor.h"
 #include "node/limits/limits.h"
 #include "node/limits/memory.h"
+#include "node/observe/health.h"
 #include "node/observe/history.h"
 #include "node/observe/sample.h"
 #include "node/spaces/service.h"
@@ -532,8 +533,10 @@ static void on_upkeep(uv_timer_t *timer)
         gn_files_stats(n->files, &files);
     if (n->limits)
         gn_limits_count(n->limits, files.served_bytes + files.fetched_bytes);
-    if (!n->draining && !n->closing)
+    if (!n->draining && !n->closing) {
         gn_peer_history_observe(n->peer_history, n->host);
+        gn_health_sample(n->health, &(struct gn_api_health){0}, n->host, n->topics);
+    }
     gn_store_trim(n->store);
     gn_spaces_trim(n->spaces);
     gn_uv_udp_pool_trim(n->pool);
@@ -549,7 +552,8 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
     const uint64_t memory = gn_config_number(n->config, GN_CONF_LIMIT_MEMORY);
     enum gn_err err = gn_datadir_open(&n->dir, why, data_dir);
     n->peer_history = calloc(1, sizeof *n->peer_history);
-    if (!err && !n->peer_history)
+    n->health = calloc(1, sizeof *n->health);
+    if (!err && (!n->peer_history || !n->health))
         err = gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "the peer history", "free some memory");
     if (!err && memory > 0 && gn_memory_new(&n->memory, memory))
         err = gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "limits", "free some memory");
@@ -794,6 +798,7 @@ void gn_node_free(struct gn_node *n)
     (void)busy;
     gn_host_journal_close(n->journal);
     free(n->peer_history);
+    free(n->health);
     gn_budget_free(n->budget);
     gn_memory_free(n->memory);
     gn_names_free(n->names);

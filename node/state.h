@@ -59,6 +59,7 @@ struct gn_node {
     struct gn_bootstrap *bootstrap;
     struct gn_network_monitor *monitor;
     struct gn_peer_history *peer_history;
+    struct gn_health *health;
     struct gn_events *events;          /* The event service, or NULL unless the front end has opened the API server. */
     struct gn_traversal_nat *nat;      /* LAN discovery, port mapping and STUN. NULL once the shutdown has started. */
     struct gn_mutable_writing *writes; /* Signed writes that are running or queued behind a write to the same key. */

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/prefetch.h"
+#include "overlay/health.h"
 #include "overlay/kad/failed_peers.h"
 #include "overlay/kad/holders.h"
 #include "overlay/kad/kad.h"
@@ -78,6 +79,19 @@ void gn_overlay_prefetch_for(const struct gn_overlay *o, const struct gn_id *fro
 size_t gn_overlay_peers_len(const struct gn_overlay *o)
 {
     return o->kad.table.len;
+}
+
+void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out)
+{
+    const struct gn_table *t = &o->kad.table;
+
+    *out = (struct gn_overlay_health){.heard_at = gn_time_sub(GN_SECONDS((gn_time_us)t->heard_s), o->skew)};
+    for (unsigned i = 0; i < t->buckets_len; i++) {
+        for (unsigned at = 0; at < t->buckets[i].len; at++) {
+            out->responding += gn_bucket_misses(&t->buckets[i], at) == 0;
+        }
+    }
+    out->isolated = t->len > 0 && (out->responding == 0 || o->kad.rpc.lookup_unanswered);
 }
 
 /* Writes up to `cap` entries of a bucket, or of its replacement cache, to `out`. Returns the total number of such

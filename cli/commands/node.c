@@ -191,6 +191,30 @@ static void print_folders(struct gn_cli *cli)
     json_decref(answer);
 }
 
+/* Prints one line for each problem of the DHT or the topics. Older nodes do not report any. */
+static void print_health(const json_t *health)
+{
+    const double shrunk = gn_cli_number(health, "shrunk_percent"), records = gn_cli_number(health, "under_replicated");
+    const double lost = gn_cli_number(health, "messages_lost"), unheard = gn_cli_number(health, "messages_unheard");
+    if (json_is_true(json_object_get(health, "isolated")))
+        (void)printf("warning      no peer responds (see 'ghostnet doctor')\n");
+    if (shrunk > 0)
+        (void)printf("warning      the network has shrunk by about %.0f%% within the last hour\n", shrunk);
+    if (records > 0)
+        (void)printf("warning      %.0f record%s with too few copies on other nodes\n", records,
+                     gn_cli_plural(records));
+    if (lost > 0 || unheard > 0)
+        (void)printf("topics       %.0f message%s lost, %.0f published without a neighbour\n", lost,
+                     gn_cli_plural(lost), unheard);
+}
+
+static const char *describe_state(const json_t *info)
+{
+    if (json_is_true(json_object_get(json_object_get(info, "health"), "isolated")))
+        return "isolated";
+    return json_is_true(json_object_get(info, "ready")) ? "ready" : "joining";
+}
+
 static int cmd_status(struct gn_cli *cli)
 {
     char up[GN_UNITS_TEXT_MAX], held[GN_UNITS_TEXT_MAX], in[GN_UNITS_TEXT_MAX], out[GN_UNITS_TEXT_MAX];
@@ -217,7 +241,7 @@ static int cmd_status(struct gn_cli *cli)
     gn_units_show_size(in, (uint64_t)gn_cli_number(info, "bytes_in"));
     gn_units_show_size(out, (uint64_t)gn_cli_number(info, "bytes_out"));
     (void)printf("id           %s\nnetwork      %s, %s, %s\n", gn_cli_text(info, "id"), gn_cli_text(info, "network"),
-                 gn_cli_text(info, "mode"), json_is_true(json_object_get(info, "ready")) ? "ready" : "joining");
+                 gn_cli_text(info, "mode"), describe_state(info));
     print_network_key(json_object_get(info, "network_key"));
     (void)printf("listening    ");
     gn_cli_print_addresses(json_object_get(info, "listen"));
@@ -231,6 +255,7 @@ static int cmd_status(struct gn_cli *cli)
                  gn_cli_text(info, "api_url"), gn_cli_text(info, "data_dir"), up, gn_cli_number(info, "pid"),
                  gn_cli_text(info, "version"), gn_cli_number(info, "peers"), gn_cli_number(info, "connections"),
                  gn_cli_number(info, "records"), held, gn_cli_number(info, "files"), in, out);
+    print_health(json_object_get(info, "health"));
     print_folders(cli);
     gn_cli_print_limits(limits);
     json_decref(limits);

@@ -6,6 +6,7 @@
 #include "base/units.h"
 #include "node/api/api.h"
 #include "node/api/folders.h"
+#include "node/api/health.h"
 #include "node/api/mtu.h"
 #include "node/host/advice.h"
 #include "node/system/checks.h"
@@ -43,6 +44,8 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
                        "check the bootstrap address and this machine's Internet connection. The node keeps trying",
                        "no bootstrap peer can be reached: %.120s %s", failed,
                        err == GN_E_NOT_FOUND ? "does not resolve to an address" : "does not respond");
+    if (gn_api_health_check(n, r))
+        return;
     if (peers > 0)
         gn_machine_say(r, "peers", "ok", NULL, "%zu peer%s in the routing table", peers, peers == 1 ? "" : "s");
     else if (reach.reservations > 0 && wanted == 0)

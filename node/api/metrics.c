@@ -5,6 +5,7 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/api/folders.h"
+#include "node/api/health.h"
 #include "node/events/events.h"
 #include "node/streams/streams.h"
 #include "node/system/os_process.h"
@@ -369,6 +370,7 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     gn_host_counters(n->host, &host);
     emit_rows(overlay_rows, GN_ARRAY_LEN(overlay_rows), gn_overlay_counters(overlay), emit, data);
     emit_lookups(n, emit, data);
+    gn_api_health_emit(n, emit, data);
     emit_limits(n, emit, data);
     emit_build(emit, data);
     emit_process(emit, data);

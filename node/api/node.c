@@ -7,6 +7,7 @@
 #include "node/api/api.h"
 #include "node/backup/backup.h"
 #include "node/folders/folders.h"
+#include "node/observe/health.h"
 #include "node/traversal/traversal.h"
 
 static bool is_ready(void *node)
@@ -116,6 +117,7 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
         .relays = reach.relays,
         .relays_len = reach.relays_len,
     };
+    gn_health_sample(n->health, &info.health, n->host, n->topics);
     gn_api_done(call, &info);
 }
 

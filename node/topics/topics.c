@@ -40,7 +40,8 @@ struct gn_topics_topic {
     struct gn_list_node node;
     struct gn_id target;
     struct gn_list subscriptions;
-    size_t subscribers;
+    size_t subscribers; /* Number of subscriptions, including those of posts. */
+    size_t listeners;   /* Number of subscriptions that do not belong to a post. */
     gn_time_us joined_at;
     gn_wall_s joined_wall;
     gn_time_us keep_until;  /* When to leave the topic if it has no subscribers. */
@@ -101,6 +102,7 @@ struct gn_topics {
     struct gn_rng rng;
     struct gn_list topics, posts, ops;
     size_t posts_len;
+    struct gn_topics_counters counters;
     struct gn_ratelimit published; /* Limits the publishing rate of all topics together. */
     struct gn_topic_streams streams;
     struct gn_addr own_addrs[16]; /* A ring of the addresses that this node has advertised since it started. */
@@ -591,6 +593,11 @@ static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effec
     struct gn_topics_topic *topic = topics_find(t, &fx->topic);
     if (!topic)
         return;
+    if (fx->type == GN_GOSSIP_FX_DELIVER && topic->listeners > 0 && topic->name[0]) {
+        t->counters.delivered++;
+        t->counters.missed += fx->message.missed;
+        t->counters.late += fx->message.late && t->counters.late < t->counters.missed;
+    }
     if (fx->type == GN_GOSSIP_FX_UP)
         topic->alone = GN_TOPICS_NOT_ALONE;
     if (fx->type == GN_GOSSIP_FX_DOWN)
@@ -796,6 +803,7 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
     *s = (struct gn_topics_subscription){.topic = topic, .topics = t, .listener = listener, .data = data};
     gn_list_push_back(&topic->subscriptions, &s->node);
     topic->subscribers++;
+    topic->listeners += listener != &post_listener;
     *out = s;
     if (listener != &post_listener && topic->announcement != ANNOUNCED_AS_MEMBER) {
         topics_announce(t, topic);
@@ -819,6 +827,7 @@ void gn_topics_unsubscribe(struct gn_topics_subscription *s)
     struct gn_topics_topic *topic = s->topic;
     struct gn_topics *t = s->topics;
     topic->subscribers--;
+    topic->listeners -= s->listener != &post_listener;
     topic->keep_until = gn_time_add(gn_os_clock_now(), LINGER);
     s->topic = NULL;
     if (!t->notifying)
@@ -832,10 +841,20 @@ enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, s
     const gn_time_us now = gn_os_clock_now();
     if (gn_ratelimit_level(&t->published, now) == 0)
         return GN_E_AGAIN;
+    const struct gn_topics_topic *topic = topics_find(t, target);
+    const bool is_named = topic && topic->name[0], is_alone = gn_gossip_neighbours(t->gossip, target, NULL, 0) == 0;
     const enum gn_err err = topics_step(t, &in);
-    if (!err)
-        (void)gn_ratelimit_take(&t->published, 1, now);
-    return err;
+    if (err)
+        return err;
+    (void)gn_ratelimit_take(&t->published, 1, now);
+    t->counters.published += is_named;
+    t->counters.unheard += is_named && is_alone;
+    return GN_OK;
+}
+
+void gn_topics_note_dropped(struct gn_topics *t)
+{
+    t->counters.dropped++;
 }
 
 void gn_topics_network_changed(struct gn_topics *t)
@@ -928,6 +947,11 @@ void gn_topics_close(struct gn_topics *t)
 }
 
 /* ---- Accessors ---- */
+
+const struct gn_topics_counters *gn_topics_counters(const struct gn_topics *t)
+{
+    return &t->counters;
+}
 
 const struct gn_gossip *gn_topics_gossip(const struct gn_topics *t)
 {

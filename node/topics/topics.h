@@ -59,6 +59,13 @@ struct gn_topics_info {
     struct gn_gossip_topic_info gossip;
 };
 
+/* Message counts of the named topics since the service was created. */
+struct gn_topics_counters {
+    uint64_t published, unheard;      /* `unheard` counts the messages that were published without a neighbour. */
+    uint64_t delivered, missed, late; /* These count only while the topic has a subscriber on this node. */
+    uint64_t dropped;                 /* Messages that were passed to gn_topics_note_dropped. */
+};
+
 GN_MUST_CHECK enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config *config);
 /* Leaves all topics and frees `t`, which may be NULL. Subscriptions end without a callback, and pending posts fail
  * with GN_E_CANCELLED. Call this before gn_host_close. */
@@ -99,9 +106,12 @@ GN_MUST_CHECK enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_p
 /* Discards a post that is still waiting. Its message is not published and its callback is not called. */
 void gn_topics_post_cancel(struct gn_topics_post *post);
 
+/* Counts a message that a subscriber had to discard, because its client read too slowly. */
+void gn_topics_note_dropped(struct gn_topics *t);
 void gn_topics_network_changed(struct gn_topics *t);
 
 /* ---- Accessors ---- */
+const struct gn_topics_counters *gn_topics_counters(const struct gn_topics *t);
 const struct gn_gossip *gn_topics_gossip(const struct gn_topics *t);
 /* Fills `out` with the state of the joined topic at index `i`. Returns false if there is no such topic. The pointers
  * in `out` are valid until control returns to the event loop. */

@@ -1456,6 +1456,14 @@ static void op_report(struct gn_kad *k, gn_op_id id, enum gn_err err)
     op_emit(k, &no_op, &event);
 }
 
+/* An absent value and a refused condition are correct results, and a cancelled operation has no result. An error of
+ * the local store is not the lookup's fault. */
+static bool is_failure(const struct gn_op *op, enum gn_err err)
+{
+    return err != GN_OK && err != GN_E_NOT_FOUND && err != GN_E_CONFLICT && err != GN_E_CANCELLED &&
+           err != op->local.keep_err;
+}
+
 /* Emits the DONE event, at most once. The operation can continue in the background without an id. */
 static void op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
 {
@@ -1474,7 +1482,11 @@ static void op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
         }
         event.closest = closest;
         k->counters->lookups_done++;
-        k->counters->lookups_failed += err != GN_OK;
+        k->counters->lookups_failed += is_failure(op, err);
+        if (l->nodes && l->answers == 0 && l->timeouts > 0 && err != GN_E_CANCELLED && !op->single.answered &&
+            k->table.heard_s <= gn_time_seconds(op->began)) {
+            k->rpc.lookup_unanswered = true;
+        }
     }
     event.stored = op->write.stored;
     event.conflicts = op->write.conflicts;

@@ -53,6 +53,7 @@ void gn_rpc_fini(struct gn_kad *k)
 void gn_rpc_note_answer(struct gn_rpc *rpc)
 {
     rpc->answered++;
+    rpc->lookup_unanswered = false;
     if (rpc->unheard <= UNHEARD_MAX) {
         rpc->silent = (uint16_t)(rpc->silent + rpc->unheard);
     }

@@ -18,12 +18,35 @@ groups:
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes"
           description: "Run 'journalctl -u ghostnet' to see why the node stops."
       - alert: GhostnetAlone
-        expr: ghostnet_peers == 0 and ghostnet_uptime_seconds > 600
+        expr: (ghostnet_peers == 0 or ghostnet_isolated == 1) and ghostnet_uptime_seconds > 600
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has no peers"
+          summary: "{{ $labels.instance }} has no peer that responds"
           description: "Run 'ghostnet doctor' to check the network connection and the bootstrap nodes."
+      - alert: GhostnetNetworkShrank
+        expr: ghostnet_network_shrinkage_ratio > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost {{ $value | humanizePercentage }} of its network"
+          description: "Check whether nodes have stopped or the network is split. Run 'ghostnet republish' to restore the copies of the node's values."
+      - alert: GhostnetTooFewCopies
+        expr: ghostnet_records_under_replicated > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} records of {{ $labels.instance }} have too few copies"
+          description: "Keep the node running, and run 'ghostnet doctor' to check that its peers respond."
+      - alert: GhostnetMessagesLost
+        expr: |
+          increase(ghostnet_topic_missed_total[10m]) - increase(ghostnet_topic_late_total[10m]) > 0
+            or increase(ghostnet_topic_dropped_total[10m]) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "subscribers on {{ $labels.instance }} are losing topic messages"
+          description: "Run 'ghostnet topics' to see which topic misses messages, and check that subscribers read fast enough."
       - alert: GhostnetStoreErrors
         expr: increase(ghostnet_store_errors_total[10m]) > 0
         labels: {severity: critical}

@@ -13,6 +13,8 @@ tests:
       - {series: 'ghostnet_uptime_seconds{instance="a"}', values: "0+60x60"}
       - {series: 'ghostnet_store_errors_total{instance="a"}', values: "0x60"}
       - {series: 'ghostnet_clock_wrong{instance="a"}', values: "0x60"}
+      - {series: 'ghostnet_topic_missed_total{instance="a"}', values: "0+1x60"}
+      - {series: 'ghostnet_topic_late_total{instance="a"}', values: "0+1x60"}
       - {series: 'ghostnet_lookups_total{instance="a",result="done"}', values: "0+5x60"}
       - {series: 'ghostnet_lookups_total{instance="a",result="failed"}', values: "0+1x60"}
       - {series: 'ghostnet_api_denied_total{instance="a"}', values: "0+1x60"}
@@ -29,6 +31,8 @@ tests:
       - {series: 'ghostnet_uptime_seconds{instance="a"}', values: "0+60x60"}
       - {series: 'ghostnet_store_errors_total{instance="a"}', values: "0+1x60"}
       - {series: 'ghostnet_clock_wrong{instance="a"}', values: "1x60"}
+      - {series: 'ghostnet_topic_missed_total{instance="a"}', values: "0+2x60"}
+      - {series: 'ghostnet_topic_late_total{instance="a"}', values: "0+1x60"}
       - {series: 'ghostnet_lookups_total{instance="a",result="done"}', values: "0+1x60"}
       - {series: 'ghostnet_lookups_total{instance="a",result="failed"}', values: "0+5x60"}
       - {series: 'ghostnet_api_denied_total{instance="a"}', values: "0+50x60"}
@@ -39,6 +43,7 @@ tests:
           - {labels: '{alertname="GhostnetDown"}', value: 1}
           - {labels: '{alertname="GhostnetRestarts"}', value: 1}
           - {labels: '{alertname="GhostnetAlone"}', value: 1}
+          - {labels: '{alertname="GhostnetMessagesLost"}', value: 1}
           - {labels: '{alertname="GhostnetStoreErrors"}', value: 1}
           - {labels: '{alertname="GhostnetClockWrong"}', value: 1}
           - {labels: '{alertname="GhostnetDescriptors"}', value: 1}

@@ -18,6 +18,16 @@ struct gn_api_clock {
     uint64_t peers;
 };
 
+struct gn_api_health {
+    bool isolated; /* True if the node knows peers, but none of them responds. */
+    uint64_t peers_responding;
+    uint64_t shrunk_percent;   /* Share of the network that has recently disappeared, or 0 if the fall is small. */
+    uint64_t under_replicated; /* Number of this node's records that too few peers have stored. */
+    uint64_t messages_lost;    /* Number of topic messages that subscribers on this node did not receive. */
+    uint64_t messages_unheard; /* Number of messages that were published while their topic had no neighbour. */
+    bool lost_recently;        /* True if `messages_lost` has grown in the last hour. */
+};
+
 struct gn_api_node {
     struct gn_id id;
     const char *version;  /* The program version, such as "0.1.0". */
@@ -46,6 +56,7 @@ struct gn_api_node {
     const struct gn_contact *relays;
     size_t relays_len;
     bool network_key; /* True if the node runs with a network key, so that only holders of the key can connect. */
+    struct gn_api_health health;
 };
 
 struct gn_api_setting {

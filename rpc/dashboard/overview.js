@@ -19,8 +19,10 @@ const REACH = {
 function healthOf(node, nat) {
   if (state.live === false) return ["gone", "The node does not respond"];
   if (!node.ready) return ["warn", "Joining the network"];
+  if (node.health?.isolated) return ["fail", "Isolated: no peer responds"];
   if (nat.checks.some((c) => c.status === "fail")) return ["fail", "A health check has failed"];
   if (node.peers === 0) return ["warn", "No peers known"];
+  if (node.health?.shrunk_percent > 0) return ["warn", `The network has shrunk by about ${node.health.shrunk_percent}%`];
   return ["ok", `Ready, ${count(node.peers, "peer")} known`];
 }
 
@@ -59,6 +61,8 @@ function identity(stop) {
       relaying?.reservations > 0 && ["Relaying for", `${count(relaying.reservations, "node")}, ${bytes(relaying.bytes)} so far`],
       ["Peers", `${n.peers.toLocaleString("en")} known, ${n.connections.toLocaleString("en")} connected`],
       ["Uptime", span(n.uptime_ms + since(n.asked))], ["Stored", `${count(n.records, "record")}, ${bytes(n.record_bytes)}`],
+      n.health?.under_replicated > 0 && ["Too few copies", count(n.health.under_replicated, "record")],
+      n.health?.messages_lost > 0 && ["Lost in topics", count(n.health.messages_lost, "message")],
       ["Files", n.files.toLocaleString("en")], ["Version", n.version]].filter(Boolean);
     keyed(facts, rows, (row) => row[0], ([name]) => h("div", {}, h("dt", {}, name), h("dd")),
       (row, [, value]) => text(row.lastChild, value));

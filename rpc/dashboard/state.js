@@ -164,4 +164,5 @@ export function follow() {
     setLive(live);
   });
   repeat(loadNat, 30000);
+  repeat(loadNode, 30000); // The feed does not report changes of the node's health.
 }

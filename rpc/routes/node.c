@@ -9,6 +9,10 @@ static json_t *write_whole_ms(const void *member)
 static GN_JSON_TABLE(clock_json, struct gn_api_clock, NULL, GN_FIELD(state, .choices = "right|wrong|unknown"),
                      GN_FIELD(ahead_s), GN_FIELD(peers));
 
+static GN_JSON_TABLE(health_json, struct gn_api_health, NULL, GN_FIELD(isolated), GN_FIELD(peers_responding),
+                     GN_FIELD(shrunk_percent), GN_FIELD(under_replicated), GN_FIELD(messages_lost),
+                     GN_FIELD(messages_unheard), GN_FIELD(lost_recently));
+
 static GN_JSON_TABLE(node_json, struct gn_api_node, "Node", GN_FIELD(id), GN_FIELD(version), GN_FIELD(network),
                      GN_FIELD(network_key), GN_FIELD(mode, .choices = "server|client"), GN_FIELD(data_dir),
                      GN_FIELD(api_url, GN_NULLABLE), GN_FIELD(pid),
@@ -16,7 +20,8 @@ static GN_JSON_TABLE(node_json, struct gn_api_node, "Node", GN_FIELD(id), GN_FIE
                      GN_FIELD_VALUES("listen", listen, listen_len), GN_FIELD_VALUES("external", external, external_len),
                      GN_FIELD(peers), GN_FIELD(network_size), GN_FIELD(connections), GN_FIELD(records),
                      GN_FIELD(record_bytes), GN_FIELD(files), GN_FIELD(bytes_in), GN_FIELD(bytes_out),
-                     GN_FIELD_OBJECT("clock", clock, clock_json), GN_FIELD(reachability, GN_RPC_REACHABILITY),
+                     GN_FIELD_OBJECT("clock", clock, clock_json), GN_FIELD_OBJECT("health", health, health_json),
+                     GN_FIELD(reachability, GN_RPC_REACHABILITY),
                      GN_FIELD_LIST("relays", relays, relays_len, gn_rpc_contact_json), GN_FIELD(tunnel, GN_NULLABLE));
 
 static GN_JSON_TABLE(setting_json, struct gn_api_setting, NULL, GN_FIELD(section), GN_FIELD(name), GN_FIELD(value),

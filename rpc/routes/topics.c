@@ -67,6 +67,7 @@ static void on_event(struct gn_rpc_task *t, const void *part)
         gn_json_set(&j, "count", gn_json_u64(e->neighbours));
     }
     gn_rpc_feed_send(t, e->message ? "message" : "neighbours", e->at_ms, gn_json_end(&j));
+    t->call.full = e->message && t->feed.dropped > 0; /* The node counts the message as lost. */
 }
 
 static void send_refusal(struct gn_rpc_task *t, enum gn_err err, const char *detail)

@@ -58,7 +58,7 @@ static bool defer_event(struct gn_rpc_task *t)
 
 static void on_room(struct gn_rpc_task *t)
 {
-    if (!report_dropped_events(t) || !t->call.full)
+    if (!report_dropped_events(t) || !t->call.full || !t->call.on_room)
         return;
     t->call.full = false;
     t->call.on_room(&t->call);

@@ -1,0 +1,93 @@
+/* node/api/health.c - reports isolation, a shrinking network, missing copies and lost topic messages. */
+#include "node/api/health.h"
+
+#include "base/check.h"
+#include "node/observe/health.h"
+#include "node/system/checks.h"
+#include "node/topics/topics.h"
+
+struct sample {
+    const char *name, *help;
+    double value;
+};
+
+static void emit_samples(const struct sample *samples, size_t len, bool are_counters, gn_api_metric_fn emit, void *data)
+{
+    for (size_t i = 0; i < len; i++)
+        emit(data, &(struct gn_api_metric){.name = samples[i].name,
+                                           .help = samples[i].help,
+                                           .type = are_counters ? GN_API_COUNTER : GN_API_GAUGE,
+                                           .value = samples[i].value});
+}
+
+static void emit_topics(const struct gn_topics *topics, gn_api_metric_fn emit, void *data)
+{
+    const struct gn_topics_counters *c = gn_topics_counters(topics);
+    struct gn_topics_info info;
+    size_t joined = 0;
+    for (size_t i = 0; gn_topics_at(topics, &info, i); i++)
+        joined += *info.name != '\0';
+    const struct sample gauge = {"ghostnet_topics", "Topics that this node has joined.", (double)joined};
+    const struct sample counters[] = {
+        {"ghostnet_topic_published_total", "Messages that this node has published.", (double)c->published},
+        {"ghostnet_topic_unheard_total", "Messages that were published while the topic had no neighbour.",
+         (double)c->unheard},
+        {"ghostnet_topic_delivered_total", "Messages that were delivered to subscribers on this node.",
+         (double)c->delivered},
+        {"ghostnet_topic_missed_total", "Messages that were skipped because they did not arrive in time.",
+         (double)c->missed},
+        {"ghostnet_topic_late_total", "Messages that were delivered after they had been skipped.", (double)c->late},
+        {"ghostnet_topic_dropped_total", "Messages that were dropped because a subscriber read too slowly.",
+         (double)c->dropped},
+    };
+    emit_samples(&gauge, 1, false, emit, data);
+    emit_samples(counters, GN_ARRAY_LEN(counters), true, emit, data);
+}
+
+void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
+{
+    struct gn_api_health health;
+    gn_health_sample(n->health, &health, n->host, n->topics);
+    const struct sample gauges[] = {
+        {"ghostnet_isolated", "1 if this node knows peers but none of them responds, otherwise 0.", health.isolated},
+        {"ghostnet_peers_responding", "Peers in the routing table whose latest query did not time out.",
+         (double)health.peers_responding},
+        {"ghostnet_network_shrinkage_ratio",
+         "Share of the network that has recently disappeared. 0 if the fall is small.",
+         (double)health.shrunk_percent / 100},
+        {"ghostnet_records_under_replicated",
+         "Records of this node that too few peers stored at their latest publication.",
+         (double)health.under_replicated},
+    };
+    emit_samples(gauges, GN_ARRAY_LEN(gauges), false, emit, data);
+    if (n->topics)
+        emit_topics(n->topics, emit, data);
+}
+
+bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
+{
+    const size_t peers = gn_overlay_peers_len(gn_host_overlay(n->host));
+    struct gn_api_health health;
+    gn_health_sample(n->health, &health, n->host, n->topics);
+    gn_health_verify(n->health, n->host);
+    if (health.isolated) /* A node whose only peer has stopped is not broken, unless it was told to join a network. */
+        gn_machine_say(r, "peers", peers > 1 || gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "fail" : "warn",
+                       "check this machine's network connection and firewall, and that the other nodes are running",
+                       "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
+    if (health.shrunk_percent > 0)
+        gn_machine_say(r, "size", "warn",
+                       "check whether nodes have stopped or the network is split. 'ghostnet republish' restores the "
+                       "copies of this node's values",
+                       "the network has shrunk by about %u%% within the last hour", (unsigned)health.shrunk_percent);
+    if (health.under_replicated > 0 && peers > 0)
+        gn_machine_say(r, "copies", "warn",
+                       "keep this node running, because it retries. Check that its peers respond and are not full",
+                       "%llu of this node's records %s too few copies on other nodes",
+                       (unsigned long long)health.under_replicated, health.under_replicated == 1 ? "has" : "have");
+    if (health.lost_recently)
+        gn_machine_say(r, "topics", "warn",
+                       "check that subscribers read their messages fast enough, and publish less on slow connections",
+                       "topic messages were lost in the last hour, %llu since the node started",
+                       (unsigned long long)health.messages_lost);
+    return health.isolated;
+}

@@ -1,0 +1,11 @@
+/* node/api/health.h - the parts of the metrics and of `ghostnet doctor` that concern the DHT's health and topics. */
+#ifndef GN_NODE_API_HEALTH_H
+#define GN_NODE_API_HEALTH_H
+
+#include "node/api/api.h"
+
+void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data);
+/* Adds a line for each problem. Returns true if the node is isolated, in which case the line `peers` has been added. */
+bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r);
+
+#endif

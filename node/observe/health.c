@@ -1,0 +1,101 @@
+/* node/observe/health.c - compares the state of the DHT and the topics with their recent history. */
+#include "node/observe/health.h"
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/topics/topics.h"
+#include "overlay/health.h"
+#include "overlay/kad/publish.h"
+
+#define PEAK_PERIOD GN_MINUTES(30)
+#define PEAK_MIN 5U /* In a smaller network, single nodes that stop would look like a collapse. */
+/* The responding peers are counted exactly, but a large network replaces them from its survivors. The size estimate
+ * works for any network, but needs many lookups and has an error of up to 20%. */
+#define RESPONDING_FALL_PERCENT 34U
+#define SIZE_FALL_PERCENT 40U
+#define SIZE_SAMPLES_MIN 8U
+#define LOST_RECENT GN_HOURS(1)
+#define VERIFY_AFTER GN_SECONDS(30)
+#define VERIFY_CANDIDATES 16U
+
+/* Returns the percentage by which `now` is below the peak, or 0 if that is less than `threshold`. */
+static uint64_t fall_percent(uint64_t now, uint64_t peak, uint64_t previous_peak, unsigned threshold)
+{
+    const uint64_t most = peak > previous_peak ? peak : previous_peak;
+    const uint64_t percent = most >= PEAK_MIN ? (most - now) * 100U / most : 0;
+    return percent >= threshold ? percent : 0;
+}
+
+static uint64_t sample_shrinkage(struct gn_health *h, const struct gn_overlay *overlay, uint64_t responding,
+                                 gn_time_us now)
+{
+    struct gn_health_peak *peak = &h->peaks[0];
+    unsigned samples = 0;
+    const uint64_t estimate = gn_overlay_network_size(overlay, &samples);
+    const uint64_t size = samples >= SIZE_SAMPLES_MIN ? estimate : 0;
+    if (h->peak_began == 0) { /* The first sample also accounts for the peers that have already been lost. */
+        peak->responding = gn_overlay_peers_len(overlay) + gn_overlay_counters(overlay)->contacts_dropped;
+        h->peak_began = now;
+    } else if (gn_time_sub(now, h->peak_began) >= PEAK_PERIOD) {
+        h->peaks[1] = *peak;
+        *peak = (struct gn_health_peak){0};
+        h->peak_began = now;
+    }
+    peak->responding = responding > peak->responding ? responding : peak->responding;
+    peak->size = size > peak->size ? size : peak->size;
+    const uint64_t peers = fall_percent(responding, peak->responding, h->peaks[1].responding, RESPONDING_FALL_PERCENT);
+    const uint64_t nodes = size > 0 ? fall_percent(size, peak->size, h->peaks[1].size, SIZE_FALL_PERCENT) : 0;
+    return peers > nodes ? peers : nodes;
+}
+
+void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_host *host,
+                      const struct gn_topics *topics)
+{
+    const struct gn_overlay *overlay = gn_host_overlay(host);
+    const struct gn_topics_counters messages = topics ? *gn_topics_counters(topics) : (struct gn_topics_counters){0};
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_overlay_health dht;
+    struct gn_publish_stats records;
+    gn_overlay_health(overlay, &dht);
+    gn_overlay_publish_stats(overlay, &records);
+    const uint64_t shrunk = sample_shrinkage(h, overlay, dht.responding, now);
+    const uint64_t lost = gn_time_sub(messages.missed, messages.late) + messages.dropped;
+    h->lost_at = lost > h->lost ? now : h->lost_at;
+    h->lost = lost;
+    *out = (struct gn_api_health){.isolated = dht.isolated,
+                                  .peers_responding = dht.isolated ? 0 : dht.responding,
+                                  .shrunk_percent = dht.isolated ? 0 : shrunk,
+                                  .under_replicated = records.under_replicated,
+                                  .messages_lost = lost,
+                                  .messages_unheard = messages.unheard,
+                                  .lost_recently = lost > 0 && gn_time_sub(now, h->lost_at) < LOST_RECENT};
+}
+
+static void on_ping_event(void *host, const struct gn_op_event *event)
+{
+    const struct gn_command find = {.type = GN_CMD_FIND, .target = *gn_host_id(host)};
+    gn_op_id op = 0;
+    if (event->type == GN_OPEV_DONE && event->err == GN_E_TIMEOUT)
+        (void)!gn_host_command(host, &op, &find, NULL, NULL);
+}
+
+void gn_health_verify(struct gn_health *h, struct gn_host *host)
+{
+    const struct gn_overlay *overlay = gn_host_overlay(host);
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_peer_info peers[VERIFY_CANDIDATES];
+    struct gn_overlay_health dht;
+    gn_overlay_health(overlay, &dht);
+    if (gn_time_sub(now, gn_time_max(dht.heard_at, h->verified_at)) < VERIFY_AFTER)
+        return;
+    const size_t len = gn_overlay_peers(overlay, peers, GN_ARRAY_LEN(peers));
+    if (len == 0)
+        return;
+    const struct gn_peer_info *oldest = &peers[0];
+    for (size_t i = 1; i < len && i < GN_ARRAY_LEN(peers); i++)
+        oldest = peers[i].last_seen < oldest->last_seen ? &peers[i] : oldest;
+    const struct gn_command ping = {.type = GN_CMD_PING, .contact = oldest->contact};
+    gn_op_id op = 0;
+    if (gn_host_command(host, &op, &ping, on_ping_event, host) == GN_OK)
+        h->verified_at = now;
+}

@@ -1,0 +1,31 @@
+/* node/observe/health.h - detects isolation, a shrinking network, records with too few copies and lost messages. */
+#ifndef GN_NODE_OBSERVE_HEALTH_H
+#define GN_NODE_OBSERVE_HEALTH_H
+
+#include "node/host/host.h"
+#include "rpc/api/node.h"
+
+struct gn_topics;
+
+/* The largest values of a half hour. */
+struct gn_health_peak {
+    uint64_t responding, size;
+};
+
+/* The history against which the present is compared. It must be zeroed before the first use. */
+struct gn_health {
+    struct gn_health_peak peaks[2]; /* The current and the previous half hour. */
+    gn_time_us peak_began;          /* Start of the current half hour, or 0 before the first sample. */
+    uint64_t lost;                  /* Number of lost topic messages at the latest sample. */
+    gn_time_us lost_at;             /* Time at which that number last grew, or 0. */
+    gn_time_us verified_at;         /* Time at which gn_health_verify last sent a ping. */
+};
+
+/* Adds the present state to the history, and fills `out`. Call it at least once a minute. `topics` may be NULL. */
+void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_host *host,
+                      const struct gn_topics *topics);
+/* Pings a peer if none has replied for 30 s, and looks up this node's id if the ping fails. An idle node would
+ * otherwise notice its isolation only with its next periodic lookup. The result appears in later samples. */
+void gn_health_verify(struct gn_health *h, struct gn_host *host);
+
+#endif

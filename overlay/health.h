@@ -1,0 +1,17 @@
+/* overlay/health.h - reports how well a node's DHT reaches its peers. */
+#ifndef GN_OVERLAY_HEALTH_H
+#define GN_OVERLAY_HEALTH_H
+
+#include "overlay/overlay.h"
+
+struct gn_overlay_health {
+    size_t responding; /* Number of peers in the routing table whose latest query did not time out. */
+    /* The routing table is not empty, but every peer in it has timed out, or no peer has replied since a lookup
+     * failed. */
+    bool isolated;
+    gn_time_us heard_at; /* Time of the latest reply from any peer, rounded down to a second. */
+};
+
+void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out);
+
+#endif

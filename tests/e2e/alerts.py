@@ -1,0 +1,199 @@
+"""Each shipped alert rule fires in its situation and is silent in a healthy swarm, judging by the metrics of real nodes.
+
+A situation is observed for a few seconds. promtool then evaluates the rules for an hour in which every minute repeats that
+observation: a gauge keeps its last value, and a counter grows as much as it did. `status` and `doctor` are checked as well.
+"""
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import re
+import resource
+import shutil
+import signal
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+
+from libbursts import request, subscription
+from libdays import movable_clock
+from libswarm import Swarm, check, main, wait_for
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+RULES = ROOT / "packaging/monitoring/alerts.yml"
+PROMTOOL = shutil.which("promtool", path=f"{os.environ['PATH']}:{ROOT / 'build/tools/usr/bin'}")
+SKIPPED = "SKIPPED: promtool is missing (./dev test unpacks it)"
+MINUTES = 60
+ABSENT = "a" * 52
+expected_somewhere = set()
+
+
+def scrape(node):
+    """Returns the samples that Prometheus would store, including its own `up`."""
+    try:
+        lines = node.ask("GET", "/metrics")[2].decode().splitlines()
+    except OSError:
+        return {"up": 0}
+    return {"up": 1, **{line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1]) for line in lines if line and line[0] != "#"}}
+
+
+def series_of(before, after):
+    used = set(re.findall(r"\b(?:up|(?:ghostnet|process)_\w+)", RULES.read_text()))
+    for sample, value in after.items():
+        name, _, labels = sample.rstrip("}").partition("{")
+        if name not in used:
+            continue
+        grows = name.endswith("_total") or name == "process_start_time_seconds"
+        step = 60 if name == "ghostnet_uptime_seconds" else max(value - before.get(sample, 0), 0) if grows else 0
+        yield {"series": f'{name}{{job="ghostnet",instance="a",{labels}}}', "values": f"{value:f}+{step:f}x{MINUTES}"}
+
+
+def expect_alerts(before, after, *names):
+    """Checks that exactly these alerts fire."""
+    expected_somewhere.update(names)
+    firing = {"expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": f"{MINUTES}m",
+              "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in names]}
+    test = {"interval": "1m", "input_series": list(series_of(before, after)), "promql_expr_test": [firing]}
+    with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
+        json.dump({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": [test]}, file)
+        file.flush()
+        done = subprocess.run([PROMTOOL, "test", "rules", file.name], capture_output=True, text=True, timeout=60)
+    check(done.returncode == 0, f"expected {names}: {done.stdout}{done.stderr}")
+
+
+@contextlib.contextmanager
+def alerts_of(node, *names):
+    before = scrape(node)
+    yield
+    expect_alerts(before, scrape(node), *names)
+
+
+def health(node):
+    return node.json("GET", "/v1/node")["health"]
+
+
+def findings(node):
+    return {c["name"]: c["status"] for c in node.json("GET", "/v1/nat")["checks"]}
+
+
+def joined(swarm, count):
+    nodes = swarm.start(count)
+    wait_for("the first node to know all others", lambda: health(nodes[0])["peers_responding"] == count - 1, 30)
+    return nodes
+
+
+def read_absent_values(node, count):
+    with ThreadPoolExecutor(count) as pool:
+        return set(pool.map(lambda _: request(node, "GET", f"/v1/records/{ABSENT}")[0], range(count)))
+
+
+def a_healthy_swarm_is_silent_although_values_are_absent():
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        hub, other, *_ = joined(swarm, 6)
+        with alerts_of(hub), subscription(hub, "news") as heard:
+            hub.put(b"value")
+            check(read_absent_values(hub, 20) == {404}, "an absent value was not reported as absent")
+            wait_for("a message", lambda: request(other, "POST", "/v1/topics/news", b"hello") and heard, 20)
+        check(not {"size", "copies", "topics"} & set(findings(hub)) and findings(hub)["peers"] == "ok", f"{findings(hub)}")
+        check(b"warning" not in hub.cli("status").stdout, "status warns")
+        check(scrape(hub)["ghostnet_topic_delivered_total"] > 0 and scrape(other)["ghostnet_topic_published_total"] > 0,
+              "the message was not counted")
+
+
+def an_isolated_node_and_its_missing_copies_are_reported_until_its_peers_return():
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        hub, *others = joined(swarm, 4)
+        with alerts_of(hub, "GhostnetAlone", "GhostnetLookupsFail", "GhostnetTooFewCopies"):
+            for node in others:
+                node.process.send_signal(signal.SIGSTOP)
+            check(hub.put(b"value")["replicas"] == 1, "a stopped node has stored the value")
+            check(404 not in read_absent_values(hub, 20), "an isolated node claims that a value is absent")
+        check(findings(hub)["peers"] == "fail" and findings(hub)["copies"] == "warn", f"{findings(hub)}")
+        status = hub.cli("status").stdout
+        check(b"isolated" in status and b"1 record with too few copies" in status, f"{status}")
+        for node in others:
+            node.process.send_signal(signal.SIGCONT)
+        wait_for("the recovery", lambda: read_absent_values(hub, 1) and not health(hub)["isolated"] and
+                 health(hub)["under_replicated"] == 0, 60)
+
+
+def a_network_that_loses_half_of_its_nodes_is_reported():
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        hub, *others = joined(swarm, 9)
+        with alerts_of(hub, "GhostnetNetworkShrank"):
+            for node in others[:4]:
+                node.kill()
+            wait_for("the loss", lambda: read_absent_values(hub, 1) and health(hub)["shrunk_percent"] == 50, 30)
+        check(findings(hub)["size"] == "warn" and b"shrunk by about 50%" in hub.cli("status").stdout, f"{findings(hub)}")
+
+
+def lost_topic_messages_are_reported():
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        hub, publisher = joined(swarm, 2)
+        with alerts_of(hub, "GhostnetMessagesLost"), subscription(hub, "news", read=False):
+            wait_for("a loss", lambda: [request(publisher, "POST", "/v1/topics/news", b"x" * 16000) for _ in range(20)]
+                     and health(hub)["messages_lost"] > 0, 30)
+        check(findings(hub)["topics"] == "warn" and b" lost, " in hub.cli("status").stdout, f"{findings(hub)}")
+
+
+def faults_of_the_machine_and_the_process_are_reported():
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        node = joined(swarm, 2)[1]
+        with alerts_of(node, "GhostnetApiGuessed"):
+            for _ in range(20):
+                api = http.client.HTTPConnection(node.api.removeprefix("http://"))
+                api.request("GET", "/v1/node", headers={"Authorization": "Bearer wrong"})
+                api.getresponse().read()
+                api.close()
+        with alerts_of(node, "GhostnetRestarts"):
+            node.kill()
+            node.start().wait_ready()
+        with alerts_of(node, "GhostnetDescriptors"):
+            limit = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+            resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (int(scrape(node)["process_open_fds"]) + 3, limit[1]))
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limit)
+        with alerts_of(node, "GhostnetStoreErrors"):
+            resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (1, resource.RLIM_INFINITY))
+            check(request(node, "POST", "/v1/records", bytes(900))[0] != 201, "a value was stored without disk space")
+        with alerts_of(node, "GhostnetDown"):
+            node.kill()
+
+
+def a_wrong_clock_is_reported():
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        env, move = movable_clock(swarm.dir)
+        if not env:
+            expected_somewhere.add("GhostnetClockWrong")
+            return f"SKIPPED: {move}"
+        swarm.start(3)
+        move(3600)
+        node, = swarm.start(1, env=env)
+        with alerts_of(node, "GhostnetClockWrong"):
+            wait_for("the wrong clock", lambda: scrape(node)["ghostnet_clock_wrong"], 20)
+
+
+def every_rule_has_a_situation():
+    if not expected_somewhere:
+        return "SKIPPED: no situation was run"
+    rules = set(re.findall(r"alert: (\w+)", RULES.read_text()))
+    check(rules == expected_somewhere, f"no situation for {rules - expected_somewhere}")
+
+
+if __name__ == "__main__":
+    main(a_healthy_swarm_is_silent_although_values_are_absent,
+         an_isolated_node_and_its_missing_copies_are_reported_until_its_peers_return,
+         a_network_that_loses_half_of_its_nodes_is_reported, lost_topic_messages_are_reported,
+         faults_of_the_machine_and_the_process_are_reported, a_wrong_clock_is_reported, every_rule_has_a_situation)
