@@ -56,6 +56,7 @@ struct gn_cli {
     char **args;
     int args_len;
     struct gn_rpc_client *client; /* The connection to the node. gn_cli_request opens it on first use. */
+    int refusal_code;             /* The exit code if the node has refused a feed after opening it, and otherwise 0. */
     bool listening;               /* True if the command runs until Ctrl-C, so an interrupt is not an error. */
     int write_error;              /* The errno of a failed write to stdout, or 0. */
     bool allow_not_found;         /* If true, gn_cli_request returns GN_EXIT_NOT_FOUND without printing an error. */

@@ -51,6 +51,8 @@ void gn_cli_warn_if_file_name(const struct gn_cli *cli, const char *value, const
 /* Copies `argument` into *data, or reads stdin if `argument` is NULL or "-". More than `max` bytes are an error.
  * Returns an exit code. The caller frees *data. */
 int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t max);
+/* Works like gn_cli_read_value, but prints the message `too_long` if there are more than `max` bytes. */
+int gn_cli_read_limited(uint8_t **data, size_t *len, const char *argument, size_t max, const char *too_long);
 /* Converts a duration to seconds, rounded up, for a `timeout` query parameter. */
 unsigned long long gn_cli_whole_seconds(gn_time_us us);
 #define GN_CLI_EXPIRY_MAX 40U

@@ -11,6 +11,7 @@
 #include "cli/commands/folder_id.h"
 #include "cli/commands/same_path.h"
 #include "cli/commands/ticket.h"
+#include "overlay/spaces/ticket.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(30)
 #define TICKET_MAX 4096U
@@ -88,7 +89,7 @@ static int cmd_folder_join(struct gn_cli *cli)
     char ticket[sizeof GN_API_FOLDER_TICKET_PREFIX + TICKET_MAX] = GN_API_FOLDER_TICKET_PREFIX;
     uint8_t *data = NULL;
     size_t len = 0, body_len = 0;
-    int code = gn_cli_read_value(&data, &len, cli->args[0], TICKET_MAX);
+    int code = gn_cli_read_limited(&data, &len, cli->args[0], TICKET_MAX, GN_KV_TICKET_TOO_LONG);
     if (code)
         return code;
     if (gn_pasted_link(ticket + strlen(ticket), &body_len, TICKET_MAX + 1U, GN_API_FOLDER_TICKET_PREFIX,

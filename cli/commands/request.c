@@ -226,6 +226,7 @@ int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request)
     int code = gn_cli_request(cli, request, 0, NULL, NULL);
     if (code == GN_EXIT_INTERRUPTED || cli->write_error == EPIPE)
         return GN_EXIT_DONE;
+    code = code ? code : cli->refusal_code;
     return code ? code
                 : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has stopped. Start the node, then run this command again",
                               cli->command->name);
@@ -263,7 +264,7 @@ enum gn_err gn_cli_end_line(struct gn_cli *cli)
     return GN_E_CANCELLED;
 }
 
-int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t max)
+int gn_cli_read_limited(uint8_t **data, size_t *len, const char *argument, size_t max, const char *too_long)
 {
     bool from_stdin = !argument || strcmp(argument, "-") == 0;
     *data = NULL;
@@ -285,14 +286,20 @@ int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t 
     }
     if (*len > max) {
         free(buf);
-        return gn_cli_fail(GN_EXIT_REFUSED,
-                           "the input is too long: expected at most %zu bytes. Use 'ghostnet share' for larger data",
-                           max);
+        return gn_cli_fail(GN_EXIT_REFUSED, "%s", too_long);
     }
     if (!from_stdin && *len > 0)
         memcpy(buf, argument, *len);
     *data = buf;
     return GN_EXIT_DONE;
+}
+
+int gn_cli_read_value(uint8_t **data, size_t *len, const char *argument, size_t max)
+{
+    char too_long[128];
+    (void)snprintf(too_long, sizeof too_long,
+                   "the input is too long: expected at most %zu bytes. Use 'ghostnet share' for larger data", max);
+    return gn_cli_read_limited(data, len, argument, max, too_long);
 }
 
 int gn_cli_expect_stdin(struct gn_cli *cli, const char *what)

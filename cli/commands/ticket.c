@@ -10,6 +10,7 @@
 #include "base/pasted.h"
 #include "cli/commands/cmd.h"
 #include "overlay/files/link.h"
+#include "overlay/spaces/ticket.h"
 
 #define SCHEME "ghostspace:"
 #define TICKET_MAX 4096U
@@ -36,7 +37,7 @@ int gn_cli_read_ticket(char **out, const char *argument)
     uint8_t *data = NULL;
     size_t len = 0, body = 0;
     *out = NULL;
-    int code = gn_cli_read_value(&data, &len, argument, TICKET_MAX);
+    int code = gn_cli_read_limited(&data, &len, argument, TICKET_MAX, GN_KV_TICKET_TOO_LONG);
     if (code)
         return code;
     char *ticket = malloc(sizeof scheme + TICKET_MAX + 1U);

@@ -96,6 +96,17 @@ static void print_dropped(const struct gn_cli *cli, const json_t *notice)
     gn_cli_say(cli, "%.0f message%s lost because the output was read too slowly", events, gn_cli_plural(events));
 }
 
+/* Reports that the node has refused the subscription. A node that is stopping is reported when the feed ends. */
+static void print_refusal(struct gn_cli *cli, const json_t *refusal)
+{
+    char detail[NAME_SHOWN];
+    const char *error = gn_cli_text(refusal, "error");
+    gn_cli_sanitize(detail, sizeof detail, gn_cli_text(refusal, "detail"));
+    if (strcmp(error, "CLOSED") != 0 && strcmp(error, "CANCELLED") != 0)
+        cli->refusal_code =
+            gn_cli_fail(strcmp(error, "FULL") == 0 ? GN_EXIT_REFUSED : GN_EXIT_FAILED, "subscribe: %s", detail);
+}
+
 static enum gn_err on_line(void *data, struct gn_slice line)
 {
     struct gn_cli *cli = data;
@@ -114,6 +125,8 @@ static enum gn_err on_line(void *data, struct gn_slice line)
         gn_cli_say(cli, "%.0f neighbour%s", gn_cli_number(what, "count"), gn_cli_plural(gn_cli_number(what, "count")));
     else if (strcmp(type, "dropped") == 0)
         print_dropped(cli, what);
+    else if (strcmp(type, "refused") == 0)
+        print_refusal(cli, what);
     json_decref(event);
     return gn_cli_end_line(cli);
 }

@@ -6,11 +6,12 @@
 #include "node/topics/topics.h"
 #include "rpc/api/topics.h"
 
-static void fail_topic_call(struct gn_api_call *call, enum gn_err err)
+static void fail_publish(struct gn_api_call *call, enum gn_err err)
 {
     const char *detail = err == GN_E_LIMIT
                              ? "the message is larger than the limit of 16 KiB. Share it as a file instead"
-                         : err == GN_E_FULL ? "this node has joined too many topics. Unsubscribe from a topic first"
+                         : err == GN_E_FULL ? "too many messages are waiting to be published: the limits are 1024 "
+                                              "messages, and 256 new topics at a time. Try again later"
                                             : NULL;
     gn_api_fail(call, err, detail);
 }
@@ -22,7 +23,7 @@ static void on_posted(void *user, enum gn_err err, size_t neighbours)
     struct gn_api_call *call = user;
     call->cancel = NULL;
     if (err)
-        fail_topic_call(call, err);
+        fail_publish(call, err);
     else
         gn_api_done(call, &(struct gn_api_published){.neighbours = neighbours});
 }
@@ -40,7 +41,7 @@ void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_
     struct gn_topics_post *post = NULL;
     enum gn_err err = gn_topics_post(n->topics, &post, req->topic, req->data, on_posted, call);
     if (err) {
-        fail_topic_call(call, err);
+        fail_publish(call, err);
         return;
     }
     call->work = post;
@@ -131,7 +132,10 @@ void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct g
     }
     if (err) {
         free(l);
-        fail_topic_call(call, err);
+        gn_api_fail(call, err,
+                    err == GN_E_FULL
+                        ? "this node has reached the limit of 256 subscribed topics. End a subscription first"
+                        : NULL);
         return;
     }
     call->work = l;

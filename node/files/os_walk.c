@@ -24,6 +24,8 @@ struct todo {
     size_t len, cap;
 };
 
+static const char why_full_path[] = "the absolute path exceeds the limit of 4095 bytes";
+static const char why_too_long[] = "too long to share: the limits are 255 bytes for a name and 4000 for a path";
 static const char why_secret[] = "the node's secret files are never shared";
 
 static void show_walk_name(char out[SHOWN_MAX], const char *path)
@@ -38,6 +40,15 @@ static enum gn_err fail_walk(struct gn_walk *w, enum gn_err err, const char *pat
     show_walk_name(shown, path);
     (void)snprintf(w->detail, sizeof w->detail, "%s: %s", shown, gn_err_text(err));
     return err;
+}
+
+/* Fails the walk because `path` exceeds the limit that `why` names. */
+static enum gn_err fail_limit(struct gn_walk *w, const char *path, const char *why)
+{
+    char shown[SHOWN_MAX];
+    show_walk_name(shown, path);
+    (void)snprintf(w->detail, sizeof w->detail, "%s: %s", shown, why);
+    return GN_E_LIMIT;
 }
 
 void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why)
@@ -64,8 +75,13 @@ static char *copy_walk_text(const struct gn_alloc *alloc, const char *text)
 
 enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder, uint64_t size)
 {
+    size_t depth = 1;
+    for (const char *at = coded; *at; at++)
+        depth += *at == '/';
+    if (depth > GN_MANIFEST_DEPTH_MAX)
+        return fail_limit(w, path, "the path exceeds the limit of 128 levels");
     if (w->len == GN_MANIFEST_ENTRIES_MAX)
-        return fail_walk(w, GN_E_LIMIT, path);
+        return fail_limit(w, path, "the folder exceeds the limit of 1000000 entries");
     if (w->len == w->cap) {
         size_t cap = w->cap ? w->cap * 2U : 64U;
         struct gn_walk_file *files = gn_alloc_resize(w->alloc, w->files, cap * sizeof *files);
@@ -167,12 +183,12 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return GN_OK;
     if (!join_walk_path(relative, folder, name) || !join_walk_path(full, w->root, relative))
-        return fail_walk(w, GN_E_LIMIT, name);
+        return fail_limit(w, name, why_full_path);
     if (lstat(full, &st) != 0)
         return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
     const char *why = why_left_out(w, &st, full, name);
     if (!why && gn_manifest_path_encode(coded, gn_slice_str(relative)))
-        why = "the name or path is too long to share";
+        why = why_too_long;
     if (why) {
         gn_os_walk_skip(w, relative, why);
         return GN_OK;
@@ -187,7 +203,7 @@ static enum gn_err add_folder(struct gn_walk *w, const char *folder)
 {
     char coded[GN_NAME_PATH_MAX + 1U];
     enum gn_err err = gn_manifest_path_encode(coded, gn_slice_str(folder));
-    return err ? fail_walk(w, err, folder) : gn_os_walk_add(w, folder, coded, true, 0);
+    return err ? fail_limit(w, folder, why_too_long) : gn_os_walk_add(w, folder, coded, true, 0);
 }
 
 static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *folder, const atomic_bool *stop)
@@ -198,7 +214,7 @@ static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *fo
     if (!*folder)
         (void)snprintf(full, sizeof full, "%s", w->root);
     else if (!join_walk_path(full, w->root, folder))
-        return fail_walk(w, GN_E_LIMIT, folder);
+        return fail_limit(w, folder, why_full_path);
     DIR *dir = opendir(full);
     if (!dir && *folder && (errno == ENOENT || errno == EACCES)) {
         gn_os_walk_skip(w, folder, errno == ENOENT ? "deleted while the folder was being read" : "permission denied");

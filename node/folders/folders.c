@@ -210,7 +210,10 @@ void gn_folders_add(struct gn_folders *all, struct gn_api_call *call, const stru
     const enum gn_err err = enter_folder(all, &a, req);
     sodium_memzero(a.ticket, sizeof a.ticket);
     if (err == GN_E_MALFORMED) {
-        gn_api_fail(call, GN_E_INVALID, "invalid or incomplete ticket: expected the full output of 'folder invite'");
+        gn_api_fail(call, GN_E_INVALID,
+                    req->ticket && strlen(req->ticket) > GN_KV_TICKET_MAX
+                        ? GN_KV_TICKET_TOO_LONG
+                        : "invalid or incomplete ticket: expected the full output of 'folder invite'");
         return;
     }
     if (err) {

@@ -975,7 +975,10 @@ void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct 
 {
     struct gn_kv_ticket ticket;
     if (gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) || !is_ticket_valid(&ticket)) {
-        gn_api_fail(call, GN_E_INVALID, "invalid or incomplete ticket: expected the full output of 'kv space export'");
+        gn_api_fail(call, GN_E_INVALID,
+                    strlen(req->ticket) > GN_KV_TICKET_MAX
+                        ? GN_KV_TICKET_TOO_LONG
+                        : "invalid or incomplete ticket: expected the full output of 'kv space export'");
         return;
     }
     struct space *sp = enter_space(s, call, &ticket);

@@ -19,6 +19,10 @@
 #define ANNOUNCE_BRIEFLY_S 150U
 /* How long a topic stays joined without subscribers, so that peers can still request recent messages. */
 #define LINGER GN_SECONDS(60)
+#define UNSUBSCRIBED_MAX 256U /* Maximum number of joined topics without a subscription, before one is left early. */
+/* Maximum number of joined topics. It leaves room for the topics of spaces, and for topics whose subscriptions have
+ * just ended. */
+#define JOINED_MAX 1024U
 /* Rate and burst limits for publishing. Receivers drop a publisher's messages above 1,000 per second, or above a
  * burst of 8,000. These lower limits leave a margin for messages that are delayed and then arrive together. */
 #define PUBLISH_PER_S 900U
@@ -81,8 +85,10 @@ struct gn_topics_op {
 struct gn_topics_post {
     struct gn_list_node node;
     struct gn_topics *topics;
-    struct gn_topics_subscription *subscription;
+    struct gn_topics_subscription *subscription; /* NULL until the topic has been joined. */
     struct gn_id target;
+    uint8_t name[GN_TOPICS_NAME_MAX];
+    size_t name_len;
     gn_time_us due;   /* When to try publishing next. */
     gn_time_us until; /* The deadline after which a failed attempt to publish is not retried. */
     gn_topics_posted_fn fn;
@@ -117,6 +123,7 @@ static void topics_note_addrs(struct gn_topics *t);
 static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topic *topic, const struct gn_record *own);
 static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in);
 static void topics_arm(struct gn_topics *t);
+static enum gn_err join_for_post(struct gn_topics_post *p);
 static struct gn_topics_topic *topics_find(const struct gn_topics *t, const struct gn_id *target);
 
 /* Lengthens a timeout according to the round-trip times that the DHT has measured. */
@@ -371,8 +378,8 @@ static void topics_search(struct gn_topics *t, const struct gn_id *target)
 /* Maximum time that a message waits to be published. It must be less than the 20 s timeout of `ghostnet publish`. */
 #define POST_TIMEOUT GN_SECONDS(18)
 #define PUBLISH_RETRY GN_MS(20) /* The retry interval while neighbours are congested or the rate limit is reached. */
-/* The interval at which a waiting message checks whether the first search has ended. */
-#define SEARCH_POLL GN_MS(250)
+/* The interval at which a waiting message checks whether its topic can be joined, or the first search has ended. */
+#define POST_POLL GN_MS(250)
 #define POSTS_MAX 1024U
 
 static void end_post(struct gn_topics_post *p, enum gn_err err, size_t neighbours)
@@ -391,25 +398,34 @@ static bool publish_if_due(struct gn_topics_post *p)
 {
     struct gn_topics *t = p->topics;
     gn_time_us now = gn_os_clock_now();
+    enum gn_err err = p->subscription ? GN_OK : join_for_post(p);
+    if (err == GN_E_FULL && now < p->until) {
+        p->due = gn_time_add(now, POST_POLL);
+        return false;
+    }
+    if (err) {
+        end_post(p, err, 0);
+        return true;
+    }
     size_t neighbours = gn_gossip_neighbours(t->gossip, &p->target, NULL, 0);
     /* The time to wait for a first neighbour is measured from when the topic was joined. If the node joined long ago
      * and has no neighbours, waiting longer does not help. */
     struct gn_topics_topic *topic = p->subscription->topic;
     const gn_time_us alone_until =
-        gn_time_add(topic->joined_at, gn_time_min(stretch_timeout(t, NEIGHBOUR_WAIT), POST_TIMEOUT));
+        gn_time_min(gn_time_add(topic->joined_at, stretch_timeout(t, NEIGHBOUR_WAIT)), p->until);
     if (neighbours == 0 && now < alone_until) {
         p->due = alone_until;
         return false;
     }
     if (neighbours == 0 && !topic->searched && now < p->until) {
-        p->due = gn_time_add(now, SEARCH_POLL);
+        p->due = gn_time_add(now, POST_POLL);
         return false;
     }
     if (topic->announcement != ANNOUNCED_AS_MEMBER && gn_time_sub(now, topic->joined_at) > LINGER)
         topics_announce(t, topic);
     else if (neighbours == 0)
         announce_briefly(t, topic);
-    enum gn_err err = gn_topics_publish(t, &p->target, gn_slice_of(p->bytes, p->len));
+    err = gn_topics_publish(t, &p->target, gn_slice_of(p->bytes, p->len));
     if (err == GN_E_AGAIN && now < p->until) {
         p->due = gn_time_add(now, PUBLISH_RETRY);
         return false;
@@ -431,24 +447,23 @@ enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, st
                            struct gn_slice data, gn_topics_posted_fn fn, void *user)
 {
     *post = NULL;
-    if (data.len > GN_GOSSIP_MESSAGE_MAX)
+    if (data.len > GN_GOSSIP_MESSAGE_MAX || name.len > GN_TOPICS_NAME_MAX)
         return GN_E_LIMIT;
+    if (t->closing)
+        return GN_E_CLOSED;
     if (t->posts_len == POSTS_MAX)
         return GN_E_FULL;
     struct gn_topics_post *p = gn_alloc_zeroed(t->config.alloc, 1, sizeof *p + data.len);
     if (!p)
         return GN_E_NO_MEMORY;
-    *p = (struct gn_topics_post){.topics = t, .fn = fn, .user = user, .len = data.len};
+    *p = (struct gn_topics_post){.topics = t, .fn = fn, .user = user, .len = data.len, .name_len = name.len};
     p->due = gn_os_clock_now();
     p->until = gn_time_add(p->due, POST_TIMEOUT);
     if (data.len > 0)
         memcpy(p->bytes, data.data, data.len);
     gn_topics_target(t, &p->target, name);
-    enum gn_err err = gn_topics_subscribe(t, &p->subscription, &p->target, name, &post_listener, p);
-    if (err) {
-        gn_alloc_free(t->config.alloc, p);
-        return err;
-    }
+    if (name.len > 0)
+        memcpy(p->name, name.data, name.len);
     gn_list_push_back(&t->posts, &p->node);
     t->posts_len++;
     *post = p;
@@ -459,7 +474,8 @@ enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, st
 void gn_topics_post_cancel(struct gn_topics_post *p)
 {
     struct gn_topics *t = p->topics;
-    gn_topics_unsubscribe(p->subscription);
+    if (p->subscription)
+        gn_topics_unsubscribe(p->subscription);
     gn_list_remove(&p->node);
     t->posts_len--;
     gn_alloc_free(t->config.alloc, p);
@@ -754,6 +770,58 @@ void gn_topics_target(const struct gn_topics *t, struct gn_id *out, struct gn_sl
     gn_hash_pieces(out->b, sizeof out->b, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
 }
 
+/* Returns the time from which a topic without subscribers may be left early. Its last message must have reached the
+ * neighbours, or have had time to find the members that the DHT lists. */
+static gn_time_us idle_from(const struct gn_topics *t, const struct gn_topics_topic *topic)
+{
+    const gn_time_us used_at = gn_time_sub(topic->keep_until, LINGER);
+    if (gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) > 0)
+        return gn_time_add(used_at, stretch_timeout(t, GN_SECONDS(1)));
+    return topic->found_len > 0 ? gn_time_add(used_at, stretch_timeout(t, RESPONSE_TIMEOUT)) : used_at;
+}
+
+/* Leaves the least recently used idle topic if too many topics have no subscription. Returns false if none is idle. */
+static bool make_topic_room(struct gn_topics *t)
+{
+    struct gn_topics_topic *oldest = NULL;
+    const gn_time_us now = gn_os_clock_now();
+    size_t unsubscribed = 0;
+    GN_LIST_FOR (n, &t->topics)
+        unsubscribed += GN_CONTAINER_OF(n, struct gn_topics_topic, node)->listeners == 0;
+    if (unsubscribed < UNSUBSCRIBED_MAX)
+        return true;
+    if (t->notifying) /* The topic that is being notified must not be freed. */
+        return false;
+    GN_LIST_FOR (n, &t->topics) {
+        struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
+        if (topic->subscribers == 0 && (!oldest || topic->keep_until < oldest->keep_until) &&
+            idle_from(t, topic) <= now)
+            oldest = topic;
+    }
+    if (oldest)
+        topic_leave(t, oldest);
+    return oldest != NULL;
+}
+
+static enum gn_err join_for_post(struct gn_topics_post *p)
+{
+    if (!topics_find(p->topics, &p->target) && !make_topic_room(p->topics))
+        return GN_E_FULL;
+    return gn_topics_subscribe(p->topics, &p->subscription, &p->target, gn_slice_of(p->name, p->name_len),
+                               &post_listener, p);
+}
+
+/* Returns true if a subscription to `target` would exceed GN_TOPICS_SUBSCRIBED_MAX. */
+static bool is_beyond_subscribed_max(const struct gn_topics *t, const struct gn_id *target)
+{
+    size_t others = 0;
+    GN_LIST_FOR (n, &t->topics) {
+        const struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
+        others += topic->listeners > 0 && topic->name[0] && !gn_id_eq(&topic->target, target);
+    }
+    return others >= GN_TOPICS_SUBSCRIBED_MAX;
+}
+
 /* Stores the topic for `target` in *out, and joins the topic first if necessary. */
 static enum gn_err ensure_topic(struct gn_topics *t, struct gn_topics_topic **out, const struct gn_id *target,
                                 struct gn_slice name)
@@ -793,6 +861,10 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
 {
     struct gn_topics_topic *topic = NULL;
     *out = NULL;
+    if (listener != &post_listener && name.len > 0 && is_beyond_subscribed_max(t, target))
+        return GN_E_FULL;
+    if (listener != &post_listener && !topics_find(t, target))
+        (void)make_topic_room(t); /* A subscription does not wait, because JOINED_MAX has room for it. */
     enum gn_err err = ensure_topic(t, &topic, target, name);
     if (err)
         return err;
@@ -889,8 +961,10 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     gn_list_init(&t->posts);
     gn_list_init(&t->ops);
     gn_ratelimit_init(&t->published, PUBLISH_PER_S, PUBLISH_BURST, gn_os_clock_now());
-    const struct gn_gossip_config gossip = {
-        .self = *gn_host_id(config->host), .allow_private = config->allow_private, .began = (uint32_t)config->epoch};
+    const struct gn_gossip_config gossip = {.self = *gn_host_id(config->host),
+                                            .allow_private = config->allow_private,
+                                            .topics_max = JOINED_MAX,
+                                            .began = (uint32_t)config->epoch};
     enum gn_err err = gn_os_random_seed(&t->rng);
     if (!err)
         err = gn_gossip_new(&t->gossip, &gossip, &t->env, gn_os_clock_now());

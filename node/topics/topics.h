@@ -16,7 +16,8 @@
 #include "node/host/host.h"
 #include "overlay/gossip/gossip.h"
 
-#define GN_TOPICS_NAME_MAX 255U /* The maximum length of a topic name, in bytes of UTF-8. */
+#define GN_TOPICS_NAME_MAX 255U       /* The maximum length of a topic name, in bytes of UTF-8. */
+#define GN_TOPICS_SUBSCRIBED_MAX 256U /* The maximum number of named topics that have a subscription. */
 
 struct gn_topics;
 struct gn_topics_subscription;
@@ -74,7 +75,7 @@ void gn_topics_close(struct gn_topics *t);
 /* Computes the id of the topic `name` in this network, which is BLAKE2b-256("ghostnet/1 topic" | net_id | name). */
 void gn_topics_target(const struct gn_topics *t, struct gn_id *out, struct gn_slice name);
 /* Subscribes to the topic with the id `target`, and joins the topic if necessary. `name` is copied and may be empty.
- * `listener` must stay valid until gn_topics_unsubscribe. Returns GN_E_FULL if the node has joined too many topics,
+ * `listener` must stay valid until gn_topics_unsubscribe. Returns GN_E_FULL beyond GN_TOPICS_SUBSCRIBED_MAX topics,
  * and GN_E_LIMIT if `name` is longer than GN_TOPICS_NAME_MAX. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscription **out,
                                               const struct gn_id *target, struct gn_slice name,
@@ -96,10 +97,11 @@ typedef void (*gn_topics_posted_fn)(void *data, enum gn_err err, size_t neighbou
 struct gn_topics_post;
 /* Publishes a copy of `data` to the topic `name`, without needing a subscription. Joins the topic if necessary, and
  * waits for the first neighbour (4 s, or up to 18 s on a slow network) and for sending capacity. *post is valid
- * until `fn` is called.
+ * until `fn` is called. At most 256 topics without a subscription are joined at a time. A post to a further topic
+ * waits until one of them is idle and can be left, and fails with GN_E_FULL after 18 s.
  *
- * Returns GN_E_LIMIT if `data` is longer than GN_GOSSIP_MESSAGE_MAX, GN_E_FULL if 1,024 posts are waiting, or an
- * error of gn_topics_subscribe. After an error, `fn` is not called.
+ * Returns GN_E_LIMIT if `data` is longer than GN_GOSSIP_MESSAGE_MAX or `name` is too long. Returns
+ * GN_E_FULL if 1,024 posts are waiting. After an error, `fn` is not called.
  */
 GN_MUST_CHECK enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, struct gn_slice name,
                                          struct gn_slice data, gn_topics_posted_fn fn, void *user);

@@ -66,7 +66,8 @@ static const struct {
     [GN_FOLDER_UNAVAILABLE] = {"unavailable", "no reachable member has the content"},
     [GN_FOLDER_UNWRITABLE] = {"unwritable", "cannot be created, replaced or removed on this disk"},
     [GN_FOLDER_COLLISION] = {"collision", "this disk treats the name as equal to the name of another entry"},
-    [GN_FOLDER_OVER_LIMIT] = {"over_limit", "the path is too long or reserved, or the folder has too many entries"},
+    [GN_FOLDER_OVER_LIMIT] =
+        {"over_limit", "the path is reserved or longer than 4000 bytes, or the folder has more than a million entries"},
     [GN_FOLDER_DELETION_HELD] = {"held", "was deleted here, and the deletion awaits confirmation"},
     [GN_FOLDER_SKIPPED] = {"skipped",
                            "is a special file, a secret file of the node or another mount, and is not synced"},

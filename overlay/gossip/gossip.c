@@ -14,6 +14,7 @@
 #define COSTLY_PER_S 1U
 #define COSTLY_BURST 10U
 #define COSTLY_PEERS_MAX 1024U
+#define TOPICS_LIMIT 1024U /* A larger `topics_max` in the configuration is reduced to this number. */
 
 struct topic {
     struct gn_id target;
@@ -283,8 +284,10 @@ enum gn_err gn_gossip_new(struct gn_gossip **out, const struct gn_gossip_config 
         return GN_E_NO_MEMORY;
     g->core = (struct gn_gossip_core){.config = *config, .env = env, .now = now, .second = GN_SECONDS(1)};
     g->core.spent_session = config->began > 0 ? config->began - 1U : 0;
-    if (g->core.config.topics_max == 0 || g->core.config.topics_max > GN_GOSSIP_TOPICS_MAX)
+    if (g->core.config.topics_max == 0)
         g->core.config.topics_max = GN_GOSSIP_TOPICS_MAX;
+    if (g->core.config.topics_max > TOPICS_LIMIT)
+        g->core.config.topics_max = TOPICS_LIMIT;
     gn_timer_queue_init(&g->core.timers);
     enum gn_err err = gn_gossip_peers_new(&g->peers, &g->core, on_peer_event, g);
     if (err) {

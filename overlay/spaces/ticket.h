@@ -25,6 +25,7 @@
 #include "overlay/spaces/writers.h"
 
 #define GN_KV_TICKET_MAX 2048U /* Maximum length of a ticket in characters, excluding the NUL. */
+#define GN_KV_TICKET_TOO_LONG "the ticket is too long: expected at most 2048 characters"
 #define GN_KV_TICKET_PEERS_MAX 4U
 #define GN_KV_TICKET_NAME_MAX 32U
 

@@ -1,0 +1,53 @@
+"""A refusal names the limit that the manual states, and publishing has no limit on topics."""
+import contextlib
+import os
+
+from libbursts import connect, each, request, subscription
+from libswarm import Swarm, check, main, run, wait_for
+
+
+def names(done, limit):
+    check(done.returncode != 0 and limit.encode() in done.stderr, f"expected a refusal that names {limit}: {done.stderr[-300:]}")
+
+
+def a_node_publishes_to_more_topics_than_it_can_join():
+    with Swarm() as swarm:
+        publisher, subscriber = swarm.start(2)
+        with subscription(subscriber, "device 0") as first, subscription(subscriber, "device 299") as last:
+            statuses = each(lambda i: request(publisher, "POST", f"/v1/topics/device%20{i}", b"reboot")[0], range(300), 300)
+            check(set(statuses) == {200}, f"{set(statuses)}")
+            wait_for("both messages", lambda: first == last == ["reboot"], 20)
+        with subscription(publisher, "replies"):
+            check(len(publisher.json("GET", "/v1/topics")["topics"]) <= 257, "idle topics were not left")
+
+
+def the_subscription_to_one_topic_too_many_is_refused():
+    with Swarm() as swarm, contextlib.ExitStack() as stack:
+        node, = swarm.start(1)
+        for i in range(256):
+            client = stack.enter_context(connect(os.path.join(node.dir, "api.sock")))
+            client.sendall(b"GET /v1/topics/t%d HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\n\r\n" % i)
+            check(client.recv(12) == b"HTTP/1.1 200", f"subscription {i} failed")
+        done = node.cli("subscribe", "one more")
+        names(done, "256")
+        check(done.returncode == 6 and b"stopped" not in done.stderr, f"{done}")
+        check(request(node, "POST", "/v1/topics/t0", b"still works")[0] == 200, "publishing failed")
+
+
+def refusals_name_the_limits_of_tickets_paths_and_swarms():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        for length in (3000, 9000):
+            names(node.cli("kv", "space", "join", "ghostspace:" + "a" * length), "2048")
+            names(node.cli("folder", "join", "ghostfolder:" + "a" * length, os.path.join(swarm.dir, "joined")), "2048")
+        deep = os.path.join(swarm.dir, "deep")
+        os.makedirs(os.path.join(deep, *["d"] * 128))
+        check(node.cli("share", deep).returncode == 0, "a folder with 128 levels was refused")
+        os.makedirs(os.path.join(deep, *["d"] * 129))
+        names(node.cli("share", deep), "128 levels")
+        names(run("swarm", "up", "10001", "--dir", os.path.join(swarm.dir, "swarm")), "10000")
+
+
+if __name__ == "__main__":
+    main(a_node_publishes_to_more_topics_than_it_can_join, the_subscription_to_one_topic_too_many_is_refused,
+         refusals_name_the_limits_of_tickets_paths_and_swarms)
