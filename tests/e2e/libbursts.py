@@ -1,6 +1,6 @@
 """libbursts.py - bursts of puts and of topic messages in a real swarm on loopback.
 
-`./dev bursts` runs this file at full size, and bursts.py runs a small version. The run ends after --limit seconds at the latest.
+`./dev bursts` runs this file at full size, and bursts.py runs a small version. Each of the two parts ends after --limit seconds.
 """
 import argparse
 import contextlib
@@ -62,6 +62,14 @@ def subscription(node, topic, read=True):
         process.wait()
 
 
+class BurstSwarm(Swarm):
+    def __exit__(self, *error):
+        signal.alarm(0)  # The time limit must not interrupt the removal of the nodes.
+        for node in self.made:
+            node.process.kill()
+        super().__exit__(*error)
+
+
 def start_swarm(swarm, count):
     while len(swarm.nodes) < count:
         swarm.start(min(10, count - len(swarm.nodes)), ["--no-mdns", "--no-portmap"])
@@ -72,7 +80,7 @@ def start_swarm(swarm, count):
 
 def put_burst(node_count, puts, width):
     """Crashes 30% of the nodes during a burst of puts, stops the writer, and reads every acknowledged value back."""
-    with Swarm() as swarm:
+    with BurstSwarm() as swarm:
         *others, writer = start_swarm(swarm, node_count)
         victims = random.sample(others, node_count * 3 // 10)
         crashes = {puts // 10 + i * (puts // 2) // len(victims): victim for i, victim in enumerate(victims)}
@@ -97,7 +105,7 @@ def put_burst(node_count, puts, width):
 
 def publish_burst(publisher_count, subscriber_count):
     """Lets nodes that have not subscribed publish at the same moment, and checks that every subscriber gets every message."""
-    with Swarm() as swarm, contextlib.ExitStack() as stack:
+    with BurstSwarm() as swarm, contextlib.ExitStack() as stack:
         nodes = start_swarm(swarm, publisher_count + subscriber_count)
         subscribers, publishers = nodes[:subscriber_count], nodes[subscriber_count:]
         heard = [stack.enter_context(subscription(node, "reports")) for node in subscribers]
@@ -123,7 +131,7 @@ def publish_burst(publisher_count, subscriber_count):
 
 
 def give_up(*_):
-    raise Failure("the time limit has passed")
+    raise Failure("the run was terminated, or its time limit has passed")
 
 
 def run():
@@ -134,9 +142,11 @@ def run():
     parser.add_argument("--limit", type=int, default=900, choices=range(1, 7201), metavar="SECONDS")
     options = parser.parse_args()
     signal.signal(signal.SIGALRM, give_up)
-    signal.alarm(options.limit)
+    signal.signal(signal.SIGTERM, give_up)
     try:
+        signal.alarm(options.limit)
         print("ok   puts:", put_burst(options.nodes, options.puts, options.width), flush=True)
+        signal.alarm(options.limit)
         print("ok   topics:", publish_burst(options.nodes, 3), flush=True)
     except (Failure, OSError) as failure:
         sys.exit(f"FAIL {failure}")
