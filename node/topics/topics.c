@@ -15,8 +15,9 @@
 
 /* The lifetime of a membership record. It is short so that departed members soon disappear. */
 #define GN_TOPICS_ANNOUNCE_FOR_S 3600U
-/* The lifetime of the record of a node that only publishes and has found no subscriber. It covers twice LINGER. */
-#define ANNOUNCE_BRIEFLY_S 150U
+/* The lifetime of the record of a node that only publishes and is not a lasting member. It ends before the node leaves.
+ */
+#define ANNOUNCE_BRIEFLY_S 60U
 /* How long a topic stays joined without subscribers, so that peers can still request recent messages. */
 #define LINGER GN_SECONDS(60)
 #define UNSUBSCRIBED_MAX 256U /* Maximum number of joined topics without a subscription, before one is left early. */
@@ -56,6 +57,7 @@ struct gn_topics_topic {
     struct gn_topics_found found[GN_GOSSIP_MEMBERS_MAX];
     size_t found_len;
     bool searched;
+    bool has_published;         /* A post has been published since the topic was joined. */
     enum gn_topics_alone alone; /* The reason for having no neighbours that was last reported to the subscribers. */
     /* When to check why the topic has no neighbours. GN_TIME_NEVER if it has neighbours, or if no subscriber has an
      * `alone` callback. */
@@ -276,7 +278,7 @@ static void topics_announce(struct gn_topics *t, struct gn_topics_topic *topic)
         topic->announce_at = gn_time_add(gn_os_clock_now(), RETRY_FIRST);
 }
 
-/* Lists a node that only publishes for a short time, so that a subscriber that starts soon afterwards can find it. */
+/* Lists a node that only publishes for a short time, so that a subscriber that starts or restarts can find it. */
 static void announce_briefly(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     const struct gn_command command = {
@@ -423,8 +425,9 @@ static bool publish_if_due(struct gn_topics_post *p)
     }
     if (topic->announcement != ANNOUNCED_AS_MEMBER && gn_time_sub(now, topic->joined_at) > LINGER)
         topics_announce(t, topic);
-    else if (neighbours == 0)
+    else if (neighbours == 0 || topic->has_published)
         announce_briefly(t, topic);
+    topic->has_published = true;
     err = gn_topics_publish(t, &p->target, gn_slice_of(p->bytes, p->len));
     if (err == GN_E_AGAIN && now < p->until) {
         p->due = gn_time_add(now, PUBLISH_RETRY);
