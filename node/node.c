@@ -64,6 +64,13 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
     return GN_OK;
 }
 
+static enum gn_err check_private_network(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    const struct gn_private_network_node node = {
+        .id = &n->identity.id, .store = n->store, .crypto = &n->crypto, .log = &n->log};
+    return gn_private_network_check(why, n->dir.path, n->config, &node);
+}
+
 static void describe_store_error(char why[GN_WHY_MAX], enum gn_err err, const char *path, const char *detail)
 {
     char move[96];
@@ -206,7 +213,7 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX])
     if (!err)
         err = read_net_id(n, why);
     if (!err)
-        err = gn_private_network_check(why, n->dir.path, n->store, n->config, &n->log);
+        err = check_private_network(n, why);
     if (err)
         return err;
     config.hidden = gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN);
@@ -394,6 +401,8 @@ static enum gn_err open_guard(struct gn_node *n, char why[GN_WHY_MAX])
         err = gn_own_files_add_settings(n->guard, n->config);
     if (!err)
         err = gn_own_files_record(n->dir.path, n->config);
+    if (!err)
+        err = gn_own_files_add_node(n->guard, n->dir.path);
     return err ? gn_why_fail(why, err, "cannot list the secret files in", n->dir.path,
                              "check the free disk space and the permissions")
                : GN_OK;
@@ -564,15 +573,15 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
         gn_backup_remove_copies(n->dir.path); /* An interrupted backup may have left database copies behind. */
     if (!err)
         err = open_store(n, why, config->is_temporary);
-    if (!err)
-        err = open_host(n, why);
-    if (!err)
-        err = gn_private_network_remember(why, n->dir.path, n->config);
     if (!err) {
         gn_sodium_crypto_identity(&n->identity, n->dir.seed);
         gn_sodium_crypto_init(&n->crypto, &n->identity);
-        err = open_traversal(n, why);
+        err = open_host(n, why);
     }
+    if (!err)
+        err = gn_private_network_remember(why, n->dir.path, n->config);
+    if (!err)
+        err = open_traversal(n, why);
     if (!err)
         err = open_names(n, why);
     if (!err)

@@ -20,7 +20,8 @@ const struct gn_cli_option gn_cli_globals[] = {
     {"json", 0, NULL,
      "print JSON, as one document or one line per item; 'get' and 'fetch -o -' still print the stored bytes"},
     {"timeout", 0, "T", "give up after this time, such as 500ms, 30s, 10m or 2h"},
-    {"quiet", 'q', NULL, "print only data and errors; with 'ghostnet run', log only errors"},
+    {"quiet", 'q', NULL,
+     "print only data, errors and warnings about private data; with 'ghostnet run', log only errors"},
     {"verbose", 'v', NULL, "print more detail; with 'ghostnet run', log at debug level"},
     {"help", 'h', NULL, "show this help"},
     {0},
@@ -51,6 +52,14 @@ void gn_cli_say(const struct gn_cli *cli, const char *format, ...)
         return;
     va_start(args, format);
     print_message("", format, args);
+    va_end(args);
+}
+
+void gn_cli_warn(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    print_message("warning: ", format, args);
     va_end(args);
 }
 

@@ -87,6 +87,9 @@ const char *gn_cli_value(const struct gn_cli *cli, const char *name);
 __attribute__((format(printf, 2, 3))) int gn_cli_fail(int code, const char *format, ...);
 /* Prints an informational line to stderr, unless --quiet was given. */
 __attribute__((format(printf, 2, 3))) void gn_cli_say(const struct gn_cli *cli, const char *format, ...);
+/* Prints "warning: " and the formatted text to stderr, even with --quiet. Use this function if the command may make
+ * private data readable against the user's intention. */
+__attribute__((format(printf, 1, 2))) void gn_cli_warn(const char *format, ...);
 /* A list of words for a message, such as "put, get or del". Initialise the struct with zeros. */
 struct gn_cli_choices {
     char text[256];

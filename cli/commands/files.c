@@ -85,16 +85,15 @@ static void show_name(char out[LABEL_SHOWN], const json_t *file)
                    json_is_true(json_object_get(file, "exposed")) ? "; also in an unrestricted share" : "");
 }
 
-static void warn_about_exposure(const struct gn_cli *cli, const json_t *file)
+static void warn_about_exposure(const json_t *file)
 {
     if (json_is_true(json_object_get(file, "restricted")))
-        gn_cli_say(cli, "warning: an unrestricted share or a synced folder has some of the same files, so peers that "
-                        "--to does not name can also read them");
+        gn_cli_warn("an unrestricted share or a synced folder has some of the same files, so peers that "
+                    "--to does not name can also read them");
     else
-        gn_cli_say(cli,
-                   "warning: this share has files that are restricted with --to, and everyone who has this link can "
-                   "now fetch them. To undo that, run 'ghostnet files --unshare %.8s'",
-                   gn_cli_text(file, "root"));
+        gn_cli_warn("this share has files that are restricted with --to, and everyone who has this link can "
+                    "now fetch them. To undo that, run 'ghostnet files --unshare %.8s'",
+                    gn_cli_text(file, "root"));
 }
 
 static int share_one(struct gn_cli *cli, const char *argument)
@@ -111,8 +110,12 @@ static int share_one(struct gn_cli *cli, const char *argument)
         code = gn_cli_transfer_post(cli, "/v1/files", with_peers(cli, gn_cli_with_path(json_object(), path)), &file);
     if (!code)
         load_peers(cli, file);
+    /* Only the response to the share itself reports an overlap, and make_public replaces that response. */
+    const bool is_exposed = json_is_true(json_object_get(file, "exposed"));
     if (!code && gn_cli_value(cli, "public"))
         code = make_public(cli, &file);
+    if (!code && is_exposed)
+        (void)json_object_set_new(file, "exposed", json_true());
     if (!code && cli->json)
         gn_cli_print_json(file);
     else if (!code) {
@@ -129,8 +132,8 @@ static int share_one(struct gn_cli *cli, const char *argument)
         if (json_is_true(json_object_get(file, "public")))
             gn_cli_say(cli, "%s is public: any node of the network can fetch it without the link", name);
     }
-    if (!code && json_is_true(json_object_get(file, "exposed")))
-        warn_about_exposure(cli, file);
+    if (!code && is_exposed)
+        warn_about_exposure(file);
     json_decref(file);
     return code;
 }

@@ -51,7 +51,7 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     char warning[512];
     gn_cli_sanitize(warning, sizeof warning, gn_cli_text(answer, "warning"));
     if (*warning)
-        gn_cli_say(cli, "warning: %s", warning);
+        gn_cli_warn("%s", warning);
     json_decref(answer);
     return GN_EXIT_DONE;
 }

@@ -27,8 +27,8 @@ static int confirm(const char *risk, const char *advice)
 {
     char answer[64] = "";
     const int fd = open_terminal();
-    if (fd < 0) { /* --quiet does not hide this warning. */
-        (void)fprintf(stderr, "warning: %s. %s\n", risk, advice);
+    if (fd < 0) {
+        gn_cli_warn("%s. %s", risk, advice);
         return GN_EXIT_DONE;
     }
     (void)fprintf(stderr, "warning: %s. Continue? [y/N] ", risk);

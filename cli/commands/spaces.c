@@ -128,10 +128,9 @@ static void print_local_name(const struct gn_cli *cli, const json_t *space, cons
     if (*name)
         gn_cli_say(cli, "the space has the name '%s' on this node", name);
     else
-        gn_cli_say(cli,
-                   "warning: the ticket calls this space '%s', but that name has another meaning on this node. Choose "
-                   "a name with 'ghostnet kv space name NAME %s'",
-                   suggested, gn_cli_text(space, "id"));
+        gn_cli_warn("the ticket calls this space '%s', but that name has another meaning on this node. Choose "
+                    "a name with 'ghostnet kv space name NAME %s'",
+                    suggested, gn_cli_text(space, "id"));
 }
 
 /* Joins the space of `ticket`, or creates a space if `ticket` is NULL. Prints only the id to stdout, for scripts.
@@ -188,10 +187,9 @@ static int drop_unusable_name(struct gn_cli *cli, const char **name, const struc
         return code;
     gn_id_print(id, space);
     if (!gn_names_is_valid(gn_slice_str(*name)))
-        gn_cli_say(cli, "warning: --name '%.60s' is ignored: a local name has " GN_NAMES_SYNTAX ", and is not 'own'",
-                   *name);
+        gn_cli_warn("--name '%.60s' is ignored: a local name has " GN_NAMES_SYNTAX ", and is not 'own'", *name);
     else if (!code && strcmp(holder, id) != 0)
-        gn_cli_say(cli, "warning: --name '%s' is ignored: the name belongs to another peer or space", *name);
+        gn_cli_warn("--name '%s' is ignored: the name belongs to another peer or space", *name);
     else
         return GN_EXIT_DONE;
     *name = NULL;

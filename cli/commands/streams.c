@@ -283,6 +283,8 @@ static void print_issued(const json_t *ticket)
     char expiry[GN_CLI_EXPIRY_MAX] = "never expires";
     if (json_is_integer(json_object_get(ticket, "expires")))
         gn_cli_format_expiry(expiry, json_integer_value(json_object_get(ticket, "expires")));
+    else if (json_is_true(json_object_get(ticket, "single_use")))
+        (void)snprintf(expiry, sizeof expiry, "ends with this transfer");
     (void)printf("ticket   %s for %s, %s\n", gn_cli_text(ticket, "name"), gn_cli_text(ticket, "service"), expiry);
 }
 

@@ -418,11 +418,11 @@ static struct gn_api_stream describe_stream(const struct gn_node *n, const struc
                                   .received = b->received};
 }
 
-static void list_ticket(struct gn_api_streams *out, const struct gn_service_ticket *t)
+static void list_ticket(struct gn_api_streams *out, const struct gn_service_ticket *t, bool single_use)
 {
     if (t->expires > gn_os_clock_wall())
-        out->tickets[out->tickets_len++] =
-            (struct gn_api_service_ticket){.service = t->service, .name = t->name, .expires = t->expires};
+        out->tickets[out->tickets_len++] = (struct gn_api_service_ticket){
+            .service = t->service, .name = t->name, .expires = t->expires, .single_use = single_use};
 }
 
 static void fill_lists(const struct gn_node *n, struct gn_api_streams *out)
@@ -437,10 +437,10 @@ static void fill_lists(const struct gn_node *n, struct gn_api_streams *out)
                                                                      .tickets = service->spec.tickets,
                                                                      .anyone = service->spec.anyone,
                                                                      .permanent = service->permanent};
-        list_ticket(out, &service->single_use);
+        list_ticket(out, &service->single_use, true);
     }
     for (size_t i = 0; i < s->services.tickets.len; i++)
-        list_ticket(out, &s->services.tickets.items[i]);
+        list_ticket(out, &s->services.tickets.items[i], false);
     GN_LIST_FOR (at, &s->forwards.list) {
         const struct gn_forward *f = GN_CONTAINER_OF(at, struct gn_forward, node);
         out->forwards[out->forwards_len++] =

@@ -58,7 +58,7 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
                              .type = GN_CONF_BOOL,
                              .default_text = "yes",
                              .help = "insist on a network key if the node last ran with one; leaving a private "
-                                     "network deletes the node's own keys and all other DHT records"},
+                                     "network deletes the node's own keys and values, and the records of other nodes"},
     [GN_CONF_LISTEN] = {.section = "node",
                         .name = "listen",
                         .flag = "listen",

@@ -240,6 +240,8 @@ static void end_share(struct share *s)
         } else {
             gn_files_item_describe(s->import->catalog, &out, link, item);
             out.exposed |= s->access.exposes || (s->access.restricted && s->walk.is_synced);
+            /* The paths are compared too, because a file that was edited since `--to` has another content id. */
+            out.exposed |= !s->access.restricted && gn_files_catalog_find_restricted(s->import->catalog, s->path);
             gn_api_done(call, &out);
         }
     }

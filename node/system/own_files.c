@@ -15,6 +15,9 @@
 #define SECRETS_LIST "secrets.path"
 #define SECRETS_LIST_FORMAT "1" /* The first entry of the list. */
 #define SECRETS_LIST_MAX (UINT32_C(1) << 20)
+#define FORMER_SECRETS_MAX 128U /* Older entries are dropped first. */
+/* Precedes the path of a file that is secret only while the settings name it. Users pass finished recordings on. */
+#define TEMPORARY_MARK "~"
 
 /* A new setting that names a file is secret unless it is listed here. */
 static bool is_public_setting(enum gn_config_key key)
@@ -110,28 +113,9 @@ static enum gn_err replace_secrets_list(const char *path, const char *list, size
     return is_same ? GN_OK : gn_os_file_write(path, list, len, 0644);
 }
 
-enum gn_err gn_own_files_record(const char *data_folder, const struct gn_config *config)
-{
-    char path[PATH_MAX], *list = NULL;
-    size_t len = 0;
-    FILE *out = open_memstream(&list, &len);
-    if (!out)
-        return GN_E_NO_MEMORY;
-    bool is_complete = fwrite(SECRETS_LIST_FORMAT, sizeof SECRETS_LIST_FORMAT, 1, out) == 1;
-    for (enum gn_config_key key = 0; key < GN_CONF_KEYS; key++)
-        for (size_t i = 0; i < gn_config_len(config, key); i++)
-            if (!is_public_setting(key) && find_setting_file(path, config, key, i))
-                is_complete = fwrite(path, strlen(path) + 1U, 1, out) == 1 && is_complete;
-    enum gn_err err =
-        fclose(out) == 0 && is_complete ? gn_datadir_join(path, data_folder, SECRETS_LIST) : GN_E_NO_MEMORY;
-    if (!err)
-        err = replace_secrets_list(path, list, len);
-    free(list);
-    return err;
-}
+typedef enum gn_err (*entry_fn)(void *data, const char *entry);
 
-enum gn_err gn_own_files_each_recorded(const char *data_folder, enum gn_err (*fn)(void *data, const char *path),
-                                       void *data)
+static enum gn_err each_entry(const char *data_folder, entry_fn fn, void *data)
 {
     char path[PATH_MAX];
     uint8_t *list = NULL;
@@ -146,6 +130,70 @@ enum gn_err gn_own_files_each_recorded(const char *data_folder, enum gn_err (*fn
         err = fn(data, (char *)list + at);
     gn_alloc_free(gn_alloc_default(), list);
     return err;
+}
+
+struct recording {
+    FILE *out;
+    char *list;
+    size_t len, former;
+};
+
+static enum gn_err write_entry(struct recording *r, const char *mark, const char *path)
+{
+    return fprintf(r->out, "%s%s%c", mark, path, '\0') > 0 && fflush(r->out) == 0 ? GN_OK : GN_E_NO_MEMORY;
+}
+
+/* Keeps a file of earlier settings in the list while the file exists, because other nodes may still use that key. */
+static enum gn_err keep_former(void *data, const char *entry)
+{
+    struct recording *r = data;
+    for (size_t at = 0; at < r->len; at += strlen(r->list + at) + 1U)
+        if (strcmp(r->list + at, entry) == 0)
+            return GN_OK;
+    if (entry[0] != '/' || (access(entry, F_OK) != 0 && errno == ENOENT) || r->former++ >= FORMER_SECRETS_MAX)
+        return GN_OK;
+    return write_entry(r, "", entry);
+}
+
+enum gn_err gn_own_files_record(const char *data_folder, const struct gn_config *config)
+{
+    char path[PATH_MAX];
+    struct recording r = {.list = NULL};
+    r.out = open_memstream(&r.list, &r.len);
+    if (!r.out)
+        return GN_E_NO_MEMORY;
+    enum gn_err err = write_entry(&r, "", SECRETS_LIST_FORMAT);
+    for (enum gn_config_key key = 0; key < GN_CONF_KEYS; key++)
+        for (size_t i = 0; !err && i < gn_config_len(config, key); i++)
+            if (!is_public_setting(key) && find_setting_file(path, config, key, i))
+                err = write_entry(&r, key == GN_CONF_RECORD ? TEMPORARY_MARK : "", path);
+    if (!err)
+        err = each_entry(data_folder, keep_former, &r);
+    if (fclose(r.out) != 0 && !err)
+        err = GN_E_NO_MEMORY;
+    if (!err)
+        err = gn_datadir_join(path, data_folder, SECRETS_LIST);
+    if (!err)
+        err = replace_secrets_list(path, r.list, r.len);
+    free(r.list);
+    return err;
+}
+
+struct path_visitor {
+    entry_fn fn;
+    void *data;
+};
+
+static enum gn_err visit_path(void *data, const char *entry)
+{
+    const struct path_visitor *v = data;
+    return v->fn(v->data, entry + strspn(entry, TEMPORARY_MARK));
+}
+
+enum gn_err gn_own_files_each_recorded(const char *data_folder, enum gn_err (*fn)(void *data, const char *path),
+                                       void *data)
+{
+    return each_entry(data_folder, visit_path, &(struct path_visitor){.fn = fn, .data = data});
 }
 
 struct secret_search {

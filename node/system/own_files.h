@@ -1,7 +1,9 @@
 /* node/system/own_files.h - passes the list of a node's files to a guard (storage/blob/os_blob_guard.h).
  *
  * A node also lists the secret files that its settings name in the file secrets.path of its data folder. Other
- * processes, such as `ghostnet send`, can then guard a key that was given only on the node's command line.
+ * processes, such as `ghostnet send`, can then guard a key that was given only on the node's command line. A key
+ * stays in that list after it has been replaced, or after the node has left its network, for as long as the file
+ * exists.
  */
 #ifndef GN_NODE_SYSTEM_OWN_FILES_H
 #define GN_NODE_SYSTEM_OWN_FILES_H

@@ -10,6 +10,7 @@
 
 #include "base/os_file.h"
 #include "node/system/os_datadir.h"
+#include "overlay/msg/record.h"
 
 #define FORMAT_LINE "1\n"
 #define NOTE_MAX (PATH_MAX + 128U)
@@ -47,23 +48,36 @@ static enum gn_err refuse_start(char why[GN_WHY_MAX], const char *path)
 }
 
 struct batch {
+    const struct gn_private_network_node *node;
     struct gn_store_key keys[DELETE_BATCH];
     size_t len;
 };
 
+/* Returns true for the announcement of one of the node's files, and for an entry of one of its public spaces. */
+static bool describes_kept_data(const struct gn_private_network_node *node, const struct gn_store_record *stored)
+{
+    struct gn_record record;
+    if (!(stored->flags & GN_STORE_OWNED) || stored->key.kind == GN_STORE_IMMUTABLE)
+        return false;
+    return stored->key.kind == GN_STORE_PROVIDER ||
+           (gn_record_decode(&record, stored->data, node->crypto) == GN_OK && !gn_id_eq(&record.owner, node->id));
+}
+
 static bool collect_key(void *data, const struct gn_store_record *record)
 {
     struct batch *b = data;
-    b->keys[b->len++] = record->key;
+    if (!describes_kept_data(b->node, record))
+        b->keys[b->len++] = record->key;
     return true;
 }
 
-static enum gn_err delete_records(struct gn_store *store, uint64_t *deleted)
+static enum gn_err delete_records(const struct gn_private_network_node *node, uint64_t *deleted)
 {
+    struct gn_store *store = node->store;
     struct gn_store_scan scan;
     enum gn_err err = GN_OK;
     for (gn_store_scan_start(&scan); !err && !scan.done;) {
-        struct batch b = {.len = 0};
+        struct batch b = {.node = node};
         err = gn_store_scan(store, &scan, DELETE_BATCH, collect_key, &b);
         if (!err)
             err = gn_store_begin(store);
@@ -77,8 +91,8 @@ static enum gn_err delete_records(struct gn_store *store, uint64_t *deleted)
     return err;
 }
 
-enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir, struct gn_store *store,
-                                     const struct gn_config *settings, const struct gn_log *log)
+enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir, const struct gn_config *settings,
+                                     const struct gn_private_network_node *node)
 {
     char path[PATH_MAX];
     uint64_t deleted = 0;
@@ -89,13 +103,13 @@ enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir, stru
         return refuse_start(why, path);
     /* The file is removed last, so that the next start is still refused after a crash between the two steps. */
     if (!err)
-        err = delete_records(store, &deleted);
+        err = delete_records(node, &deleted);
     if (!err && unlink(path) != 0)
         err = gn_err_from_errno(errno);
     if (err)
         return gn_why_fail(why, err, "cannot leave the private network of", dir,
                            "check the free disk space and the permissions");
-    GN_LOG(log, GN_LOG_INFO, "network.left", GN_F_U64("records_deleted", deleted));
+    GN_LOG(node->log, GN_LOG_INFO, "network.left", GN_F_U64("records_deleted", deleted));
     return GN_OK;
 }
 

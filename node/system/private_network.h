@@ -14,17 +14,27 @@
 #include "base/log.h"
 #include "base/why.h"
 #include "node/config/config.h"
+#include "overlay/env.h"
 #include "storage/store/store.h"
 
 #define GN_PRIVATE_NETWORK_FILE "network.id"
 
+struct gn_private_network_node {
+    const struct gn_id *id;
+    struct gn_store *store;
+    const struct gn_crypto *crypto;
+    const struct gn_log *log;
+};
+
 /* Returns true if the node of the data folder `dir` last ran with a network key, or if that cannot be ruled out. */
 bool gn_private_network_is_remembered(const char *dir);
-/* Decides whether a node may start from `dir` with `settings`. Call this function before the node uses `store`.
+/* Decides whether a node may start from `dir` with `settings`. Call this function before the node uses its store.
  * Returns GN_E_REFUSED if the settings omit the key of a remembered network. If they turn `require-key` off instead,
- * deletes all DHT records from `store` and forgets the network. Can also return a disk or database error. */
-GN_MUST_CHECK enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir, struct gn_store *store,
-                                                   const struct gn_config *settings, const struct gn_log *log);
+ * forgets the network and deletes the DHT records, except those of the node's own files and public spaces. Can also
+ * return a disk or database error. */
+GN_MUST_CHECK enum gn_err gn_private_network_check(char why[GN_WHY_MAX], const char *dir,
+                                                   const struct gn_config *settings,
+                                                   const struct gn_private_network_node *node);
 /* Records the network durably if `settings` have a network key. Call this function before the node handles packets. */
 GN_MUST_CHECK enum gn_err gn_private_network_remember(char why[GN_WHY_MAX], const char *dir,
                                                       const struct gn_config *settings);

@@ -52,6 +52,7 @@ struct gn_api_service_ticket {
     const char *service, *name;
     gn_wall_s expires; /* Expiry time in Unix seconds, or UINT64_MAX if the ticket does not expire. */
     const char *text;  /* The secret text of the ticket, or NULL when tickets are only being listed. */
+    bool single_use;   /* True if the ticket ends with its service, which admits only one stream. */
 };
 
 struct gn_api_exposed {

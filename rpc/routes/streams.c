@@ -6,7 +6,7 @@ static GN_JSON_TABLE(exposed_json, struct gn_api_exposed, "Service", GN_FIELD(na
                      GN_FIELD(permanent));
 
 static GN_JSON_TABLE(ticket_json, struct gn_api_service_ticket, NULL, GN_FIELD(service), GN_FIELD(name),
-                     GN_FIELD(expires, GN_NULL_IF_MAX));
+                     GN_FIELD(expires, GN_NULL_IF_MAX), GN_FIELD(single_use));
 
 static GN_JSON_TABLE(issued_json, struct gn_api_service_ticket, NULL, GN_FIELD(service), GN_FIELD(name),
                      GN_FIELD(expires, GN_NULL_IF_MAX), GN_FIELD_AS("ticket", text));

@@ -49,13 +49,16 @@ def own_keys(node):
 
 def a_start_without_the_network_key_is_refused():
     with Swarm() as swarm:
-        first, second = (os.path.join(swarm.dir, name) for name in ("first.key", "second.key"))
+        first, second = (os.path.join(swarm.dir, "keys", name) for name in ("first.key", "second.key"))
+        keys = os.path.dirname(write(os.path.join(swarm.dir, "keys", "notes"), "x"))
         for key in first, second:
             check(run("network", "new-key", key).returncode == 0, "no key was created")
         node, member = swarm.start(2, ["--network", "team", "--network-key", first])
         ok(node, "kv", "put", "mine", "private")
         ok(member, "kv", "put", "hers", "private", "--wait", "2")
-        space = ok(node, "kv", "space", "new")[0]
+        space = ok(node, "kv", "space", "new", "--public")[0]
+        ok(node, "kv", "put", "open", "yes", "--space", space)
+        wait_for("the public entry", lambda: member.cli("kv", "get", "open", "--space", space).stdout == b"yes")
         check("network key  in use" in ok(node, "status")[0], "status does not show the key")
         member.stop()
         node.kill()
@@ -78,6 +81,8 @@ def a_start_without_the_network_key_is_refused():
         stranger = Node(swarm, 2, ["--bootstrap", node.address]).start().wait_ready()
         for owner, key in (node, "mine"), (member, "hers"):
             check(stranger.cli("kv", "get", key, "--space", owner.id).returncode == 3, f"a stranger has read '{key}'")
+        wait_for("the public entry", lambda: stranger.cli("kv", "get", "open", "--space", space).stdout == b"yes")
+        check(".key" not in ok(node, "ls", ok(node, "share", keys)[0])[0], "a former network key is shared")
         node.stop()
         node.options = []
         node.start().wait_ready()
@@ -144,14 +149,26 @@ def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
         ok(member, "kv", "put", "vault/password", "v", "--wait", "2")
         check(ok(owner, "kv", "get", "vault/password")[0] == "v" and own_keys(member) == ["Prefix/x"], "the key is not in the space")
         for name in "prefix", "former", "taken":
-            space, said = ok(member, "kv", "space", "join", ticket(name))
+            space, said = ok(member, "kv", "space", "join", ticket(name), "-q")
             check(name_of(space) is None and f"calls this space '{name}'" in said, f"{name}: {said!r}")
         again = ticket("theirs")
         for options in ("--name", "mine"), ():
             check(name_of(ok(member, "kv", "space", "join", again, *options)[0]) == "mine", "the ticket has replaced the user's name")
         for index, unusable in enumerate(("taken", "Bob Smith")):
-            space, said = ok(member, "kv", "space", "join", ticket(f"space{index}"), "--name", unusable)
+            space, said = ok(member, "kv", "space", "join", ticket(f"space{index}"), "--name", unusable, "-q")
             check(name_of(space) == f"space{index}" and "is ignored" in said, said)
+
+
+def an_overlap_is_reported_with_any_option():
+    with Swarm() as swarm:
+        node, bob = swarm.start(2)
+        for index, options in enumerate((("--public",), ("-q",), ("--public", "--copy", "--json"), ())):
+            root = os.path.join(swarm.dir, f"work{index}")
+            contract = write(os.path.join(root, "contract"), f"contract {index}")
+            ok(node, "share", contract, "--to", bob.id)
+            if not options:
+                write(contract, "a later version")
+            check("restricted with --to" in ok(node, "share", root, *options)[1], f"{options}: no warning")
 
 
 def the_ticket_of_a_pipe_ends_with_the_pipe():
@@ -227,5 +244,6 @@ def text_from_peers_cannot_control_the_terminal():
 
 if __name__ == "__main__":
     main(a_start_without_the_network_key_is_refused, an_unknown_space_name_is_questioned, the_former_name_of_a_space_is_refused,
-         a_joining_node_adopts_the_name_unless_it_has_another_meaning, the_ticket_of_a_pipe_ends_with_the_pipe,
+         a_joining_node_adopts_the_name_unless_it_has_another_meaning, an_overlap_is_reported_with_any_option,
+         the_ticket_of_a_pipe_ends_with_the_pipe,
          removing_the_last_rule_closes_a_permanent_service, text_from_peers_cannot_control_the_terminal)
