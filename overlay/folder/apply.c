@@ -127,7 +127,8 @@ static const char *find_conflict_copy(struct round *r, const char *path, const s
     struct gn_folder_store *s = r->local.store;
     const char *name = gn_folder_path_name(path), *extension = gn_folder_path_extension(path);
     const size_t stem_len = (size_t)(extension - name);
-    if ((!content && s->meta.conflicts == 0) || stem_len + strlen(GN_FOLDER_CONFLICT_TAG) > GN_FOLDER_NAME_MAX)
+    if ((!content && gn_folder_store_count(s, GN_FOLDER_T_CONFLICTS) == 0) ||
+        stem_len + strlen(GN_FOLDER_CONFLICT_TAG) > GN_FOLDER_NAME_MAX)
         return NULL;
     const char *dir = gn_folder_store_string(s, gn_folder_path_parent(path));
     struct gn_folder_key key = gn_folder_key_children(GN_FOLDER_T_ROWS, dir);
@@ -153,7 +154,7 @@ static const char *find_conflict_copy(struct round *r, const char *path, const s
 static const char *find_like(struct round *r, const struct gn_folder_intent *intent, const struct gn_folder_row *row)
 {
     const struct gn_folder_content *old = &row->base.content;
-    const bool opened = (old->mode & ~intent->goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 &&
+    const bool opened = !row->base.unpublished && (old->mode & ~intent->goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 &&
                         !gn_folder_plan_find(row, old) && !find_conflict_copy(r, row->path, old);
     if (old->kind == GN_FOLDER_FILE && !opened)
         return row->path;

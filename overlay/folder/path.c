@@ -149,7 +149,7 @@ bool gn_folder_path_is_conflict(const char *path)
     return strstr(gn_folder_path_name(path), GN_FOLDER_CONFLICT_TAG) != NULL;
 }
 
-/* Returns the end of the member, the date, the stamp and the number that follow CONFLICT_TAG, or NULL. */
+/* Returns the end of the member, the date, the stamp and the number that follow GN_FOLDER_CONFLICT_TAG, or NULL. */
 static const char *skip_conflict_facts(const char *p)
 {
     static const char digits[] = "0123456789";
@@ -166,9 +166,9 @@ static const char *skip_conflict_facts(const char *p)
 bool gn_folder_path_original(char *out, const char *copy)
 {
     const char *name = gn_folder_path_name(copy), *tag = NULL;
-    for (const char *p = name; (p = strstr(p, CONFLICT_TAG)); p++)
+    for (const char *p = name; (p = strstr(p, GN_FOLDER_CONFLICT_TAG)); p++)
         tag = p;
-    const char *extension = tag && tag != name ? skip_conflict_facts(tag + strlen(CONFLICT_TAG)) : NULL;
+    const char *extension = tag && tag != name ? skip_conflict_facts(tag + strlen(GN_FOLDER_CONFLICT_TAG)) : NULL;
     if (extension && out) {
         memcpy(out, copy, (size_t)(tag - copy));
         memcpy(out + (tag - copy), extension, strlen(extension) + 1U);
