@@ -262,7 +262,7 @@ bool gn_world_holds_provider(const struct gn_world *w, uint32_t place, const str
 
 void gn_world_each_record(const struct gn_world *w, uint32_t place, gn_disk_visit_fn visit, void *ctx)
 {
-    gn_disk_each(&w->nodes[place].disk, gn_world_wall_of(w, place), visit, ctx);
+    gn_disk_each(&w->nodes[place].disk, gn_world_node_wall(gn_world_shard(w, place), &w->nodes[place]), visit, ctx);
 }
 
 /* ---- Warm start, clock changes and waking ---- */
