@@ -14,6 +14,7 @@ struct member {
     unsigned node;
     char *ticket;
     bool invited, is_reader, was_checked;
+    gn_time_us blocked_since;
     /* The state of `folder status --wait`. */
     struct event poll;
     gn_time_us scanned_at, wait_until;
@@ -167,7 +168,23 @@ static bool has_local_edits(const struct member *m)
     return m->is_reader && trees_was_edited(m->node);
 }
 
-/* After a restore, a version whose only copy has been replaced can stay unavailable, which blocks the folder. */
+/* If a user replaces a version that no member has fetched, and the node then loses its index, the path stays
+ * unavailable. docs/design/folders.md says that saving a file there ends this state. */
+static void replace_unavailable(struct member *m, const json_t *problems)
+{
+    for (size_t i = 0; folder.was_restored && !m->is_reader && i < json_array_size(problems); i++) {
+        const json_t *problem = json_array_get(problems, i);
+        if (!strstr(text_field(problem, "reason"), "written by the member"))
+            continue;
+        m->blocked_since = m->blocked_since ? m->blocked_since : scheduler_now();
+        if (scheduler_now() - m->blocked_since < WAIT_TIME)
+            return;
+        trees_save(m->node, text_field(problem, "path"));
+        m->blocked_since = 0;
+        return;
+    }
+}
+
 static bool can_be_synced(void)
 {
     unsigned members = 0;
@@ -176,7 +193,7 @@ static bool can_be_synced(void)
             return false;
         members += m->invited;
     }
-    return members > 1 && !folder.was_restored;
+    return members > 1;
 }
 
 /* Does what the guide tells a user to do in each state. Returns false if the member is not ready yet. */
@@ -193,6 +210,7 @@ static bool attend(struct member *m, struct problem *out)
     const bool is_paused = strcmp(state, "paused") == 0, is_missing = strcmp(state, "missing") == 0;
     if (accept_status(&observer, r))
         return true;
+    replace_unavailable(m, json_object_get(r->json, "problems"));
     if (r->status == 404 && m->ticket)
         add(m);
     else if (r->status == 404 && folder.was_restored) /* The owner's backup is older than the folder. */

@@ -78,6 +78,11 @@ static const struct entry *find_entry(const struct tree *t, const char *name)
     return NULL;
 }
 
+static bool is_rules(const char *name)
+{
+    return strncmp(name, SHARED_RULES, strlen(SHARED_RULES)) == 0;
+}
+
 static bool has_intact(const struct tree *t, unsigned version)
 {
     for (size_t i = 0; t && i < t->len; i++)
@@ -144,7 +149,7 @@ static int add_entry(const char *path, const struct stat *st, int type, struct F
     *e = (struct entry){.mode = st->st_mode};
     snprintf(e->name, sizeof e->name, "%s", name);
     const struct gn_slice bytes = type == FTW_F ? read_file(path) : gn_slice_str("");
-    if (strstr(name, SHARED_RULES + 1))
+    if (is_rules(name))
         e->digest = gn_hash_table(bytes.data, bytes.len);
     else if (type == FTW_F)
         identify(e, bytes);
@@ -358,6 +363,21 @@ static void run_edit(struct action *a)
         overwrite(path, content_of(latest_version));
     else
         save(node, path, content_of(latest_version), mode);
+    observe(node);
+}
+
+void trees_save(unsigned node, const char *name)
+{
+    char path[DISK_PATH_MAX];
+    if (!begin_edit(path, node, name))
+        return;
+    const struct entry *old = find_entry(trees[node], name);
+    retire(old);
+    for (unsigned i = 0; i < TREE_FILES; i++)
+        may_widen[i] = may_widen[i] || (!old && strcmp(names[i], name) == 0);
+    versions[++latest_version] = (struct version){.author = node};
+    save(node, path, is_rules(name) ? read_file(path) : content_of(latest_version), old ? old->mode : 0644);
+    versions[latest_version].is_retired = is_rules(name);
     observe(node);
 }
 
