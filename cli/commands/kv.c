@@ -50,6 +50,49 @@ static int split_space_argument(struct gn_cli *cli, bool is_prefix)
     return GN_EXIT_DONE;
 }
 
+/* Sets `*found` to true if one of the node's own keys starts with `prefix`. Returns an exit code. */
+static int find_own_prefix(struct gn_cli *cli, bool *found, const char *prefix)
+{
+    struct gn_rpc_target target;
+    json_t *answer = NULL;
+    gn_rpc_target_init(&target, "/v1/kv/own?limit=1");
+    gn_rpc_target_query(&target, "prefix", gn_slice_str(prefix));
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                                    GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
+    *found = json_array_size(json_object_get(answer, "entries")) > 0;
+    json_decref(answer);
+    return code;
+}
+
+/* Works like split_space_argument for a PREFIX argument. The bare name of a space also selects that space, unless it
+ * is a prefix of the node's own keys. */
+static int split_prefix_argument(struct gn_cli *cli)
+{
+    static const struct gn_cli_option option = {.name = "space"};
+    char id[GN_ID_TEXT_LEN + 1U];
+    bool has_own_keys = false;
+    int code = split_space_argument(cli, true);
+    if (code || cli->args_len == 0 || !*cli->args[0] || strchr(cli->args[0], '/') || gn_cli_value(cli, "space") ||
+        cli->given_len == GN_CLI_GIVEN_MAX)
+        return code;
+    char *name = cli->args[0];
+    code = gn_cli_find_name(cli, id, gn_slice_str(name), "space");
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    code = find_own_prefix(cli, &has_own_keys, name);
+    if (has_own_keys) {
+        gn_cli_say(cli,
+                   "warning: using this node's own keys that start with '%s', not the space of that name. Write '%s/' "
+                   "for the space, or add --space own",
+                   name, name);
+    } else if (!code) {
+        cli->args[0] = name + strlen(name);
+        cli->given[cli->given_len].option = &option;
+        cli->given[cli->given_len++].value = name;
+    }
+    return code;
+}
+
 /* Builds the API path for `key`, which may have the form ID/KEY. If `key` is NULL, builds the path of the space. */
 static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const char *key)
 {
@@ -424,7 +467,7 @@ static int cmd_kv_list(struct gn_cli *cli)
     const size_t width = cli->json ? 0 : gn_listing_width();
     struct gn_listing list;
     gn_listing_init(&list, columns);
-    int code = split_space_argument(cli, true);
+    int code = split_prefix_argument(cli);
     if (!code)
         code = list_keys(cli, width ? &list : NULL);
     gn_listing_print(&list, stdout, width);
@@ -442,7 +485,7 @@ const struct gn_cli_command gn_cli_cmd_kv_list = {
     .args = "[PREFIX]",
     .summary = "list keys",
     .help = "Lists the keys that start with PREFIX in sorted order, with version, size and time until expiry.\n"
-            "You can write SPACE/ or SPACE/PREFIX instead of --space SPACE.",
+            "You can write SPACE or SPACE/PREFIX instead of --space SPACE.",
     .options = kv_list_options,
     .args_max = 1,
     .run = cmd_kv_list,
@@ -484,7 +527,7 @@ static int cmd_kv_watch(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_USAGE,
                            "invalid --after '%.40s': expected a cursor number, or 0 to start from the beginning",
                            after);
-    int code = split_space_argument(cli, true);
+    int code = split_prefix_argument(cli);
     if (!code)
         code = kv_target(cli, &target, NULL);
     if (code)
@@ -558,7 +601,7 @@ const struct gn_cli_command gn_cli_cmd_kv_import = {
 
 static int cmd_kv_export(struct gn_cli *cli)
 {
-    const int code = split_space_argument(cli, true);
+    const int code = split_prefix_argument(cli);
     return code ? code : gn_cli_kv_export(cli, cli->args_len ? cli->args[0] : "", kv_target);
 }
 

@@ -86,6 +86,19 @@ def import_reads_the_exports_of_etcd_and_consul():
         importer.reads(json.dumps([{"key": "a", "value": "MQ=="}, {"key": "b", "value": "1"}, {"key": "b", "value": "2"}]), {"a": "MQ==", "b": "2"})
 
 
+def the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        node.json("POST", "/v1/spaces", {"name": "team"})
+        node.ask("PUT", "/v1/kv/team/shared", b"1")
+        for command in ("list", "export"):
+            check(b"shared" in node.cli("kv", command, "team").stdout, f"kv {command} ignores the space")
+        check(b"shared" in node.cli("kv", "watch", "team", "--after", "0", "--timeout", "1s").stdout, "kv watch ignores the space")
+        node.ask("PUT", "/v1/kv/own/teamwork", b"2")
+        done = node.cli("kv", "export", "team")
+        check(b"teamwork" in done.stdout and b"shared" not in done.stdout and b"warning" in done.stderr, f"{done}")
+
+
 def a_batch_with_too_many_values_is_refused_before_it_is_parsed():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -99,4 +112,4 @@ def a_batch_with_too_many_values_is_refused_before_it_is_parsed():
 if __name__ == "__main__":
     main(put_from_keeps_values_that_are_not_simply_quoted_or_commented, import_reads_shells_and_spreadsheets,
          import_refuses_other_formats_and_names_the_cause, import_reads_the_exports_of_etcd_and_consul,
-         a_batch_with_too_many_values_is_refused_before_it_is_parsed)
+         the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name, a_batch_with_too_many_values_is_refused_before_it_is_parsed)
