@@ -424,6 +424,7 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
 {
     struct gn_rpc_target target;
     char after[KEY_SHOWN] = "";
+    json_int_t cursor = 0; /* A watch that resumes here reports every change since the first page. */
     json_t *answer = NULL, *entry = NULL;
     size_t i = 0;
     for (bool more = true; more;) {
@@ -439,8 +440,10 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
                               GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
         if (code)
             return code;
+        cursor = *after ? cursor : json_integer_value(json_object_get(answer, "cursor"));
         json_array_foreach(json_object_get(answer, "entries"), i, entry)
         {
+            (void)json_object_set_new(entry, "cursor", json_integer(cursor));
             print_key(cli, list, entry);
             (void)snprintf(last, sizeof last, "%s", gn_cli_text(entry, "key"));
         }
@@ -485,7 +488,8 @@ const struct gn_cli_command gn_cli_cmd_kv_list = {
     .args = "[PREFIX]",
     .summary = "list keys",
     .help = "Lists the keys that start with PREFIX in sorted order, with version, size and time until expiry.\n"
-            "You can write SPACE or SPACE/PREFIX instead of --space SPACE.",
+            "You can write SPACE or SPACE/PREFIX instead of --space SPACE.\n"
+            "With --json, each line also has the cursor from which 'kv watch --after' continues the list.",
     .options = kv_list_options,
     .args_max = 1,
     .run = cmd_kv_list,
@@ -503,6 +507,9 @@ static enum gn_err on_change(void *data, struct gn_slice line)
     if (strcmp(gn_cli_text(message, "type"), "dropped") == 0) {
         gn_cli_say(cli, "%.0f change%s lost because the output was read too slowly", gn_cli_number(change, "events"),
                    gn_cli_plural(gn_cli_number(change, "events")));
+    } else if (strcmp(gn_cli_text(message, "type"), "kv.caught_up") == 0) {
+        (void)printf(cli->json ? "{\"cursor\":%.0f,\"caught_up\":true}\n" : "%.0f  caught up\n",
+                     gn_cli_number(change, "cursor"));
     } else if (cli->json) {
         gn_cli_print_json(change);
     } else {
@@ -537,6 +544,8 @@ static int cmd_kv_watch(struct gn_cli *cli)
         gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
     if (after)
         gn_rpc_target_query(&target, "after", gn_slice_str(after));
+    if (gn_cli_value(cli, "mark"))
+        gn_rpc_target_query(&target, "mark", gn_slice_str("1"));
     struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
     struct gn_rpc_request request = {.method = "GET",
                                      .target = target.text,
@@ -551,6 +560,7 @@ static int cmd_kv_watch(struct gn_cli *cli)
 static const struct gn_cli_option kv_watch_options[] = {
     {"space", 0, "SPACE", "watch this replicated space instead of this node's own keys"},
     {"after", 0, "CURSOR", "resume after this cursor; 0 prints all existing keys first"},
+    {"mark", 0, NULL, "print the line 'CURSOR  caught up' when all earlier changes have been printed"},
     {0},
 };
 

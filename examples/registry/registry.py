@@ -5,13 +5,16 @@ import sys
 import ghostnet
 
 folder, ticket, name, address = sys.argv[1:]
-services: dict[str, str] = {}
+known: dict[str, bytes] = {}
 with ghostnet.Peer(folder, listen=os.environ.get("LISTEN")) as peer:
     space = peer.join_space(ticket)
     # The key exists for as long as this process runs, and expires within four seconds after a crash.
-    with space.hold(name, address, ttl=4), space.watch(after=0) as changes:
-        for change in changes:
-            state = "is gone" if change.deleted else change.value.decode(errors="replace")
-            if services.get(change.key, "is gone") != state:  # Renewals repeat the same value.
-                print(change.key, state, flush=True)
-            services[change.key] = state
+    with space.hold(name, address, ttl=4):
+        space.wait_synced(timeout=3600)
+        with space.mirror() as mirror:
+            while True:
+                services = mirror.changed()
+                for key in sorted(known.keys() | services.keys()):
+                    if known.get(key) != services.get(key):
+                        print(key, services[key].decode(errors="replace") if key in services else "is gone", flush=True)
+                known = services

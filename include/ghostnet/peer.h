@@ -318,6 +318,12 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_list(struct gn_peer *peer, char w
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_watch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                      struct gn_peer_op **watch, const char *space, const char *prefix,
                                                      uint64_t after);
+/* Works like gn_peer_kv_watch for a replicated space, and also reports one change with the key "" when all earlier
+ * changes have been reported. With GN_PEER_WATCH_ALL, your copy of the keys is complete at that point. For a joined
+ * space, that change follows the first sync. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_follow(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                      struct gn_peer_op **watch, const char *space, const char *prefix,
+                                                      uint64_t after);
 /* Returns the next change in `*change`, which the caller frees. Waits for up to `timeout_ms` milliseconds, or without
  * a limit if `timeout_ms` is negative. Returns GN_E_AGAIN if no change arrived in that time. Any other error means
  * that the watch has ended. GN_E_CLOSED is returned if the peer has left the space. */

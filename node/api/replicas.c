@@ -17,5 +17,10 @@ static struct gn_api_replica_state replica_state(void *node, const struct gn_id 
     return gn_spaces_state(((struct gn_node *)node)->spaces, space);
 }
 
+static void kv_follow(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req)
+{
+    gn_spaces_follow(((struct gn_node *)node)->spaces, call, req);
+}
+
 const struct gn_api_ops gn_api_replicas_ops = {
-    .space_wait = space_wait, .space_offline = space_offline, .replica_state = replica_state};
+    .space_wait = space_wait, .space_offline = space_offline, .replica_state = replica_state, .kv_follow = kv_follow};

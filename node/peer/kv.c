@@ -11,7 +11,7 @@
 
 #define LIST_MAX 1000U
 
-extern const struct gn_api_ops gn_api_kv_ops, gn_api_kv_batch_ops, gn_api_hold_ops;
+extern const struct gn_api_ops gn_api_kv_ops, gn_api_kv_batch_ops, gn_api_hold_ops, gn_api_replicas_ops;
 
 _Static_assert((int)GN_PEER_ALWAYS == GN_API_KV_ALWAYS && (int)GN_PEER_IF_VERSION == GN_API_KV_IF_VERSION &&
                    (int)GN_PEER_IF_EXISTS == GN_API_KV_IF_EXISTS && (int)GN_PEER_IF_ABSENT == GN_API_KV_IF_ABSENT,
@@ -281,26 +281,37 @@ enum gn_err gn_peer_kv_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], str
 
 /* ---- Watching ---- */
 
-static void begin_watch(struct gn_peer_op *op)
+static void start_watch(struct gn_peer_op *op, bool marks)
 {
     struct gn_api_kv_watch request = {.prefix = optional_text(op->args.subject),
                                       .resume = op->args.number != GN_PEER_WATCH_NEW,
                                       .after = op->args.number};
     if (gn_peer_resolve_space(op, &request.space))
-        gn_api_kv_watch(op->peer->node, &op->call, &request);
+        (marks ? gn_api_replicas_ops.kv_follow : gn_api_kv_watch)(op->peer->node, &op->call, &request);
     gn_peer_op_establish(op);
+}
+
+static void begin_watch(struct gn_peer_op *op)
+{
+    start_watch(op, false);
+}
+
+static void begin_follow(struct gn_peer_op *op)
+{
+    start_watch(op, true);
 }
 
 static void queue_change(struct gn_peer_op *op, const void *part)
 {
     const struct gn_api_kv_change *c = part;
     uint64_t *missed = op->state;
-    const struct gn_slice value = c->deleted ? gn_slice_str("") : c->value;
+    const struct gn_slice value = c->deleted || c->key.len == 0 ? gn_slice_str("") : c->value;
     const struct gn_peer_entry fields = {
         .version = c->version, .expires = c->expires, .deleted = c->deleted, .cursor = c->cursor, .missed = *missed};
     if (op->err)
         return;
-    const enum gn_err err = gn_peer_op_push_change(op, gn_peer_entry_new(&fields, c->key, &value));
+    const enum gn_err err =
+        gn_peer_op_push_change(op, gn_peer_entry_new(&fields, c->key.len ? c->key : gn_slice_str(""), &value));
     if (err == GN_E_NO_MEMORY) {
         gn_peer_op_set_error(op, err, NULL);
         gn_peer_op_stop_soon(op);
@@ -316,6 +327,17 @@ enum gn_err gn_peer_kv_watch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], st
 {
     static const struct gn_peer_op_type type = {
         .failure = "cannot watch the keys", .begin = begin_watch, .part = queue_change, .state_size = sizeof(uint64_t)};
+    const struct gn_peer_args args = {.subject = prefix, .space = space, .number = after};
+    return gn_peer_op_open(peer, why, watch, &type, &args);
+}
+
+enum gn_err gn_peer_kv_follow(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **watch,
+                              const char *space, const char *prefix, uint64_t after)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot watch the keys",
+                                                .begin = begin_follow,
+                                                .part = queue_change,
+                                                .state_size = sizeof(uint64_t)};
     const struct gn_peer_args args = {.subject = prefix, .space = space, .number = after};
     return gn_peer_op_open(peer, why, watch, &type, &args);
 }

@@ -16,6 +16,10 @@ void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, c
 /* Allows an incomplete replica to be used as it is, and finishes `call` without a result. */
 void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 
+/* Works like gn_spaces_watch, and reports one change with an empty key when the watch has caught up. That waits for the
+ * first sync of a joined space. Fails with GN_E_UNSUPPORTED for the node's own space. */
+void gn_spaces_follow(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req);
+
 /* Works like gn_spaces_write for a held key. The write is accepted however many writes are pending, because each held
  * key has at most one, and thousands of keys can be due or released at the same moment. */
 void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del);

@@ -630,12 +630,22 @@ void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const 
 
 /* ---- Watching ---- */
 
-void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req)
+static void begin_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req, bool marks)
 {
     const bool own = gn_id_is_zero(&req->space) || gn_id_eq(&req->space, gn_host_id(s->env.host));
     const struct space *sp = own ? NULL : need_open_space(s, call, &req->space);
     if (own || sp)
-        gn_announce_watch(s->announce, own ? NULL : sp->announce, call, req, false);
+        gn_announce_watch(s->announce, own ? NULL : sp->announce, call, req, marks);
+}
+
+void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req)
+{
+    begin_watch(s, call, req, false);
+}
+
+void gn_spaces_follow(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req)
+{
+    begin_watch(s, call, req, true);
 }
 
 void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *change)

@@ -19,13 +19,14 @@ static json_t *write_value(const void *object)
 struct watch_request {
     struct gn_api_kv_watch watch;
     uint64_t heartbeat;
+    bool mark;
 };
 
 static GN_JSON_TABLE(watch_json, struct watch_request, NULL,
                      GN_FIELD_AS("space", watch.space, GN_IN_PATH, .zero_word = "own"),
                      GN_FIELD_AS("prefix", watch.prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
                      GN_FIELD_AS("after", watch.after, GN_IN_QUERY, .default_number = UINT64_MAX),
-                     GN_FIELD(heartbeat, GN_IN_QUERY));
+                     GN_FIELD(heartbeat, GN_IN_QUERY), GN_FIELD(mark, GN_IN_QUERY));
 
 static GN_JSON_TABLE(change_json, struct gn_api_kv_change, NULL, GN_FIELD(cursor), GN_FIELD(key), GN_FIELD(deleted),
                      GN_FIELD(version), GN_FIELD(expires), GN_FIELD(writer), GN_FIELD_AS("size", value.len),
@@ -39,7 +40,10 @@ static void on_change(struct gn_rpc_task *t, const void *part)
     const struct gn_api_kv_change *c = part;
     if (t->call.on_room)
         gn_rpc_lasting_share_memory(t);
-    gn_rpc_feed_send(t, "kv.changed", c->at_ms, gn_json_write(change_json, c));
+    if (c->key.len == 0)
+        gn_rpc_feed_send(t, "kv.caught_up", c->at_ms, json_pack("{s:o}", "cursor", gn_json_u64(c->cursor)));
+    else
+        gn_rpc_feed_send(t, "kv.changed", c->at_ms, gn_json_write(change_json, c));
 }
 
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
@@ -68,7 +72,10 @@ static void start_watch(struct gn_rpc_task *t, void *request)
         return;
     req->watch.resume = req->watch.after != UINT64_MAX;
     t->on_fail = on_failed;
-    GN_RPC_CALL(t, kv_watch, &req->watch, gn_rpc_feed_on_result, on_change);
+    if (req->mark)
+        GN_RPC_CALL(t, kv_follow, &req->watch, gn_rpc_feed_on_result, on_change);
+    else
+        GN_RPC_CALL(t, kv_watch, &req->watch, gn_rpc_feed_on_result, on_change);
     if (t->pending)
         (void)gn_rpc_lasting_open_feed(t, req->heartbeat, NULL);
 }

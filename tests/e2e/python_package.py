@@ -7,6 +7,7 @@ import os
 import pathlib
 import queue
 import re
+import shutil
 import ssl
 import subprocess
 import sys
@@ -93,6 +94,36 @@ def keys_conditions_batches_and_watches_work():
         swarm.nodes[0].start().wait_ready()
         check(space.get("a/b") == b"\0\xff", "the client reconnects")
         swarm.drain()
+
+
+def a_mirror_follows_its_prefix_through_a_restart_and_a_restore():
+    with Swarm() as swarm, ghostnet.Client((process := swarm.start(1)[0]).dir) as node:
+        space = node.create_space()
+        space.batch([Put("m/kept", "1"), Put("m/deleted", "2"), Put("other", "3")])
+        with space.watch("m/", after=0, mark=True) as changes:
+            check([changes.next(WAIT).caught_up for _ in range(3)] == [False, False, True], "the mark follows the keys")
+        process.stop()
+        shutil.copytree(os.path.join(process.dir, "spaces"), saved := os.path.join(swarm.dir, "saved"))
+        process.start().wait_ready()
+        cursor = space.keys().cursor
+        with space.mirror("m/") as mirror:
+            check(mirror.changed(0) == {"m/kept": b"1", "m/deleted": b"2"} and "other" not in mirror, f"{dict(mirror)}")
+            space.put("m/kept", "1")
+            raises(ghostnet.Timeout, mirror.changed, 0.1)
+            process.kill()
+            wait_for("the disconnection", lambda: not mirror.connected)
+            process.start().wait_ready()
+            space.batch([Delete("m/deleted"), Put("m/binary", b"\xff" * 9000)])
+            wait_for("the changes", lambda: mirror.connected and mirror == {"m/kept": b"1", "m/binary": b"\xff" * 9000})
+            with space.watch(after=cursor) as changes:
+                check(changes.next(WAIT).key == "m/kept", "the listing's cursor")
+            process.stop()
+            shutil.copytree(saved, os.path.join(process.dir, "spaces"), dirs_exist_ok=True)
+            process.start().wait_ready()
+            wait_for("the restored keys", lambda: mirror == {"m/kept": b"1", "m/deleted": b"2"})
+            space.leave()
+            wait_for("the end of the mirror", lambda: mirror._aio._error)
+            raises(ghostnet.NotFound, mirror.get, "m/kept")
 
 
 async def use_two_nodes(folder, one, two):
@@ -402,7 +433,8 @@ def the_package_matches_the_openapi_description():
 if SANITIZED:
     print("SKIPPED: Python cannot load a sanitized library, and other tests cover the same routes under sanitizers")
     sys.exit(77)
-main(keys_conditions_batches_and_watches_work, the_asyncio_client_moves_keys_files_and_messages,
+main(keys_conditions_batches_and_watches_work, a_mirror_follows_its_prefix_through_a_restart_and_a_restore,
+     the_asyncio_client_moves_keys_files_and_messages,
      tcp_and_https_require_a_token, streams_work_and_a_failure_never_looks_like_the_end,
      a_folder_is_synced_and_a_deleted_file_is_restored, the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
      the_registry_examples_see_each_other_come_and_go, the_package_matches_the_openapi_description)

@@ -107,8 +107,10 @@ static void keys_replicate_and_a_watch_resumes_at_its_cursor(void **state)
     free(spaces);
     assert_int_equal(gn_peer_kv_put(r->two, r->why, joined, "a/1", "y", 1), GN_E_REFUSED);
 
-    ASSERT_OK(gn_peer_kv_watch(r->two, r->why, &watch, joined, "a/", GN_PEER_WATCH_ALL));
+    ASSERT_OK(gn_peer_kv_follow(r->two, r->why, &watch, joined, "a/", GN_PEER_WATCH_ALL));
     const uint64_t cursor = expect_change(watch, "a/1", "x");
+    assert_true(expect_change(watch, "", "") >= cursor);
+    ASSERT_OK(gn_peer_space_wait(r->two, r->why, joined, 1));
     gn_peer_op_free(watch);
     ASSERT_OK(gn_peer_kv_put(r->one, r->why, r->space, "b", "ignored", 7));
     ASSERT_OK(gn_peer_kv_delete(r->one, r->why, r->space, "a/1"));

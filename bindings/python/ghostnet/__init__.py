@@ -8,17 +8,17 @@ Client controls a running node, and Peer runs a node inside this process. ghostn
         print(space.get("colour"))
 """
 from . import aio
-from ._blocking import Client, Folder, Hold, Peer, Space, Stream
+from ._blocking import Client, Folder, Hold, Mirror, Peer, Space, Stream
 from ._channel import Channel, Server
 from .errors import Conflict, Denied, Error, Exists, Incomplete, Invalid, NotFound, Stale, Timeout, Unavailable
-from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Message, Name,
-                     PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
+from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, Message,
+                     Name, PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
                      Writer, Written)
 
 __all__ = [
-    "aio", "Channel", "Client", "Folder", "Hold", "Peer", "Server", "Space", "Stream",
+    "aio", "Channel", "Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream",
     "Conflict", "Denied", "Error", "Exists", "Incomplete", "Invalid", "NotFound", "Stale", "Timeout", "Unavailable",
     "Change", "Delete", "Entry", "File", "FolderEntry", "KeyInfo", "Message", "Name", "PeerInfo", "Put", "Revocation", "ShareProgress",
     "SpaceInfo", "Status", "TokenInfo", "TopicInfo", "Transfer", "Writer", "Written",
-    "FolderInfo", "FolderMember", "FolderProblem", "TrashedFile",
+    "Listing", "FolderInfo", "FolderMember", "FolderProblem", "TrashedFile",
 ]

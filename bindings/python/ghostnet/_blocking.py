@@ -4,7 +4,7 @@ from __future__ import annotations
 import copy
 import functools
 import ssl
-from typing import Any, Callable, Concatenate, Coroutine, Generic, ParamSpec, TypeVar
+from typing import Any, Callable, Concatenate, Coroutine, Generic, ItemsView, Iterator, Mapping, ParamSpec, TypeVar, ValuesView
 
 from . import aio
 from ._channel import Channel, Server, background_loop, in_threads, run_on
@@ -82,6 +82,61 @@ class Hold:
         self.close()
 
 
+class Mirror(Mapping[str, bytes]):
+    __doc__ = aio.Mirror.__doc__
+
+    def __init__(self, mirror: aio.Mirror) -> None:
+        self._loop, self._aio = background_loop(), mirror
+
+    def __getitem__(self, key: str) -> bytes:
+        return self._aio[key]
+
+    def __len__(self) -> int:
+        return len(self._aio)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._aio)
+
+    def items(self) -> ItemsView[str, bytes]:
+        return self._aio.items()
+
+    def values(self) -> ValuesView[bytes]:
+        return self._aio.values()
+
+    def snapshot(self) -> dict[str, bytes]:
+        """Returns a copy of the keys and values."""
+        return self._aio.snapshot()
+
+    @property
+    def connected(self) -> bool:
+        """False from the loss of the connection until the mirror has caught up again."""
+        return self._aio.connected
+
+    def changed(self, timeout: float | None = None) -> dict[str, bytes]:
+        """Waits until the contents have changed since the last call, and returns a copy of them.
+
+        The first call returns immediately. Raises Timeout after `timeout` seconds.
+        """
+        return run_on(self._loop, self._aio.changed(timeout))
+
+    def close(self) -> None:
+        """Stops following the space. Reading the mirror then raises Unavailable."""
+        run_on(self._loop, self._aio.__aexit__())
+
+    def __enter__(self) -> Mirror:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+def _for_background(client: aio.Client) -> aio.Client:
+    """Returns a client for the same node that can run on the background loop."""
+    twin = copy.copy(client)
+    twin._http = client._http.with_waiter(AsyncioWaiter())
+    return twin
+
+
 class Space:
     __doc__ = aio.Space.__doc__
 
@@ -107,6 +162,10 @@ class Space:
     writers = _blocking(aio.Space.writers)
     revoke = _blocking(aio.Space.revoke)
     leave = _blocking(aio.Space.leave)
+
+    def mirror(self, prefix: str = "") -> Mirror:
+        """Returns a copy of the keys that start with `prefix`. A background thread updates it until it is closed."""
+        return Mirror(run_on(background_loop(), _for_background(self._aio._client).space(self.id).mirror(prefix)))
 
 
 class Folder:
@@ -198,18 +257,12 @@ class Client:
     revoke_service_ticket = _blocking(aio.Client.revoke_service_ticket)
     revoke_service_peer = _blocking(aio.Client.revoke_service_peer)
 
-    def _for_background(self) -> aio.Client:
-        """Returns a client for the same node that can run on the background loop."""
-        client = copy.copy(self._aio)
-        client._http = self._aio._http.with_waiter(AsyncioWaiter())
-        return client
-
     def open_stream(self, peer: str, service: str | None = None) -> Channel:
         """Opens a stream to a service. `peer` is an id, a name or ID@HOST:PORT, or a ticket, which names its service.
 
         Raises Denied if the peer has no such service or does not admit this node.
         """
-        return Channel(*run_on(background_loop(), self._for_background().open_stream(peer, service)))
+        return Channel(*run_on(background_loop(), _for_background(self._aio).open_stream(peer, service)))
 
     def start_server(self, handler: Callable[[Channel], object], service: str, *, allow: list[str] | None = None,
                      tickets: bool = False, anyone: bool = False) -> Server:
@@ -218,7 +271,7 @@ class Client:
         The service admits the peers in `allow`, the holders of tickets if `tickets` is set, or every peer if `anyone` is set.
         The channel is closed when the handler returns, and aborted if the handler raises an exception.
         """
-        start = self._for_background().start_server(in_threads(handler), service, allow=allow, tickets=tickets, anyone=anyone)
+        start = _for_background(self._aio).start_server(in_threads(handler), service, allow=allow, tickets=tickets, anyone=anyone)
         return Server(run_on(background_loop(), start))
 
 

@@ -12,15 +12,17 @@ from typing import Any, Callable, Generic, Iterable, Literal, TypeVar
 from . import _streams, errors
 from ._holds import DEFAULT_TTL, Hold, Holder
 from ._http import Connection, Request, Transport, deadline_after, without_none
+from ._mirror import Mirror
 from ._native import NativePeer, Options
 from ._streams import Server
-from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Message, Name,
-                     PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
+from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, Message,
+                     Name, PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
                      Writer, Written, decode)
 
-__all__ = ["Client", "Folder", "Hold", "Peer", "Server", "Space", "Stream"]
+__all__ = ["Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream"]
 
 T = TypeVar("T")
+KeyT = TypeVar("KeyT", KeyInfo, Entry)
 ClientT = TypeVar("ClientT", bound="Client")
 PeerT = TypeVar("PeerT", bound="Peer")
 Path = str | os.PathLike[str]
@@ -126,6 +128,8 @@ class _Watch(Stream[Change]):
                 kind, data = await self._read_event(deadline)
                 if kind == "dropped":
                     raise errors.Error(f"the watch was read too slowly and lost {data['events']} changes", "FULL")
+                if kind == "kv.caught_up":
+                    return Change("", b"", False, 0, 0, "", 0, data["cursor"])
                 self._pending = data if kind == "kv.changed" else None
             value = await self._value_of(self._pending)
             change, self._pending = self._pending, None
@@ -234,38 +238,46 @@ class Space:
             connection.close()
             raise
 
-    async def _list(self, route: str, prefix: str, after: str, limit: int | None) -> list[dict[str, Any]]:
+    async def _list(self, route: str, prefix: str, after: str, limit: int | None,
+                    convert: Callable[[dict[str, Any]], KeyT]) -> Listing[KeyT]:
         """Requests pages until the listing is complete or has `limit` entries."""
-        found: list[dict[str, Any]] = []
+        found: Listing[KeyT] = Listing()
         more = True
         while more and (limit is None or len(found) < limit):
-            query = {"prefix": prefix or None, "after": found[-1]["key"] if found else after or None,
+            query = {"prefix": prefix or None, "after": found[-1].key if found else after or None,
                      "limit": None if limit is None else min(limit - len(found), 1000)}
             page = await self._http.call(Request("GET", route, self.id, query=query))
             if page.get("incomplete") and not page["offline"]:
                 raise errors.Incomplete(f"{errors.INCOMPLETE}, because it has never synced. Call wait_synced or work_offline",
                                         "UNREACHABLE")
-            found += page["entries"]
+            found.cursor = found.cursor if found else page.get("cursor", 0)
+            found.extend(map(convert, page["entries"]))
             more = page["more"]
         return found
 
-    async def keys(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> list[KeyInfo]:
+    async def keys(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> Listing[KeyInfo]:
         """Returns up to `limit` keys that start with `prefix` and sort after the key `after`, in sorted order."""
-        return [decode(KeyInfo, item) for item in await self._list("/v1/kv/{space}", prefix, after, limit)]
+        return await self._list("/v1/kv/{space}", prefix, after, limit, lambda item: decode(KeyInfo, item))
 
-    async def entries(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> list[Entry]:
+    async def entries(self, prefix: str = "", *, after: str = "", limit: int | None = None) -> Listing[Entry]:
         """Works like `keys`, but also returns the values. Requires a replicated space."""
-        items = await self._list("/v1/spaces/{space}/entries", prefix, after, limit)
-        return [decode(Entry, item, value=base64.b64decode(item["value_base64"])) for item in items]
+        return await self._list("/v1/spaces/{space}/entries", prefix, after, limit,
+                                lambda item: decode(Entry, item, value=base64.b64decode(item["value_base64"])))
 
-    async def watch(self, prefix: str = "", *, after: int | None = None) -> Stream[Change]:
+    async def watch(self, prefix: str = "", *, after: int | None = None, mark: bool = False) -> Stream[Change]:
         """Starts to report changes to the keys that start with `prefix`.
 
         By default, only future changes are reported. `after=0` reports all existing keys first. The `cursor` of an
-        earlier change resumes after that change, or raises Stale. A slow reader misses only overwritten values.
+        earlier change or of a listing resumes there, or raises Stale. A slow reader misses only overwritten values.
+        With `mark`, one item whose `caught_up` is true follows the changes that happened before the watch started.
         """
-        request = Request("GET", "/v1/kv/{space}/{key}", self.id, "watch", query={"prefix": prefix or None, "after": after})
+        request = Request("GET", "/v1/kv/{space}/{key}", self.id, "watch",
+                          query={"prefix": prefix or None, "after": after, "mark": 1 if mark else None})
         return _Watch(await self._http.events(request), self)
+
+    async def mirror(self, prefix: str = "") -> Mirror:
+        """Returns a copy of the keys that start with `prefix`, which stays up to date until it is closed."""
+        return Mirror(await self.entries(prefix), lambda: self.entries(prefix), lambda after: self.watch(prefix, after=after, mark=True))
 
     async def wait_synced(self, timeout: float = 60) -> None:
         """Waits until a joined space has completed its first sync. Raises Timeout after `timeout` seconds."""

@@ -147,6 +147,16 @@ class Change:
     size: int
     cursor: int
 
+    @property
+    def caught_up(self) -> bool:
+        """True for the item without a key that `watch(mark=True)` reports after all earlier changes."""
+        return not self.key
+
+
+class Listing(list[T]):
+    """A list of keys. A watch with `after=cursor` reports every change since the listing was made."""
+    cursor = 0
+
 
 @dataclass(frozen=True)
 class File:
