@@ -358,8 +358,36 @@ const struct gn_cli_command gn_cli_cmd_kv_get = {
     .run = cmd_kv_get,
 };
 
+static int delete_prefix(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_rpc_request request = {.method = "DELETE", .target = target.text};
+    json_t *answer = NULL;
+    if (gn_cli_value(cli, "if-version"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--prefix cannot be combined with --if-version");
+    int code = split_space_argument(cli, false);
+    if (!code)
+        code = kv_target(cli, &target, NULL);
+    if (code)
+        return code;
+    gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
+    code = gn_cli_add_wait(cli, &target, &request);
+    if (!code)
+        code = gn_cli_request(cli, &request, GN_MINUTES(10), NULL, &answer);
+    const double deleted = gn_cli_number(answer, "deleted");
+    if (!code && cli->json)
+        gn_cli_print_json(answer);
+    else if (!code)
+        gn_cli_say(cli, "deleted %.0f %skey%s", deleted, gn_cli_value(cli, "space") ? "" : "own ",
+                   gn_cli_plural(deleted));
+    json_decref(answer);
+    return code;
+}
+
 static int cmd_kv_del(struct gn_cli *cli)
 {
+    if (gn_cli_value(cli, "prefix"))
+        return delete_prefix(cli);
     struct gn_rpc_target target;
     struct gn_http_header header;
     char etag[32];
@@ -379,6 +407,7 @@ static int cmd_kv_del(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_del_options[] = {
+    {"prefix", 0, NULL, "delete all keys that start with KEY, which must not be empty"},
     {"if-version", 0, "V", "delete only if the current version is V"},
     {"wait", 0, "N", "wait until N nodes have stored the deletion; exit with 5 if fewer do"},
     {"space", 0, "SPACE", "delete from this replicated space instead of this node's own keys"},
@@ -388,7 +417,7 @@ static const struct gn_cli_option kv_del_options[] = {
 const struct gn_cli_command gn_cli_cmd_kv_del = {
     .name = "kv del",
     .args = "KEY",
-    .summary = "delete a key",
+    .summary = "delete a key, or all keys with a prefix",
     .help = "Deletes KEY and prints the version of the deletion. A signed deletion marker is kept for 48 hours,\n"
             "or for 30 days in a replicated space, so that old copies of the key do not return.",
     .options = kv_del_options,

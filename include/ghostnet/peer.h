@@ -274,6 +274,12 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_put(struct gn_peer *peer, char wh
  * are the same as for gn_peer_kv_put. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                       const char *space, const char *key);
+/* Deletes all keys that start with `prefix`, and stores their number in `*deleted` unless that is NULL. Up to 4,096
+ * keys of a space are deleted in one commit. A key that is written meanwhile may remain. `replicas` and the errors are
+ * those of gn_peer_kv_write. Also returns GN_E_INVALID if `prefix` is empty. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_delete_prefix(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                             uint64_t *deleted, const char *space, const char *prefix,
+                                                             unsigned replicas);
 /* Writes or deletes one key, optionally with a time to live or a condition. The new version is stored in `*version`
  * unless `version` is NULL. If `replicas` is above 1, the function waits until that many replicas, including the
  * local one, have stored the write. If that takes more than 10 seconds, it returns GN_E_TIMEOUT, but the write is

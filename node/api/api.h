@@ -72,6 +72,8 @@ void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct g
  * compare-and-set in the DHT fails when the nodes that are responsible for the key have changed. */
 void gn_api_kv_write_held(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
                           bool tombstone);
+/* Works like gn_api_kv_list, but fails if the replica has never synced and is not used offline. */
+void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req);
 void gn_api_share(void *node, struct gn_api_call *call, const struct gn_api_share *req);
 void gn_api_fetch(void *node, struct gn_api_call *call, const struct gn_api_fetch *req);
 void gn_api_transfers(void *node, struct gn_api_call *call);

@@ -238,6 +238,20 @@ void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv
     free(l.items);
 }
 
+static void list_if_complete(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    if (gn_api_awaits_first_sync(node, &req->space))
+        gn_api_fail_incomplete(call);
+    else
+        gn_api_kv_list(node, call, req);
+}
+
+void gn_api_kv_list_complete(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    if (!gn_api_delay_list(n, call, req, list_if_complete))
+        gn_api_kv_list(n, call, req);
+}
+
 const struct gn_api_ops gn_api_kv_ops = {
     .kv_get = kv_get,
     .kv_put = kv_put,

@@ -4,14 +4,15 @@
 
 #include "base/utf8.h"
 #include "node/api/api.h"
-#include "node/api/first_sync.h"
 #include "node/peer/entry.h"
 #include "node/peer/spaces.h"
 #include "node/spaces/service.h"
+#include "rpc/api/kv_prefix.h"
 
 #define LIST_MAX 1000U
 
-extern const struct gn_api_ops gn_api_kv_ops, gn_api_kv_batch_ops, gn_api_hold_ops, gn_api_replicas_ops;
+extern const struct gn_api_ops gn_api_kv_ops, gn_api_kv_batch_ops, gn_api_kv_prefix_ops, gn_api_hold_ops,
+    gn_api_replicas_ops;
 
 _Static_assert((int)GN_PEER_ALWAYS == GN_API_KV_ALWAYS && (int)GN_PEER_IF_VERSION == GN_API_KV_IF_VERSION &&
                    (int)GN_PEER_IF_EXISTS == GN_API_KV_IF_EXISTS && (int)GN_PEER_IF_ABSENT == GN_API_KV_IF_ABSENT,
@@ -147,6 +148,34 @@ enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], c
     return gn_peer_kv_write(peer, why, NULL, space, &(struct gn_peer_write){.key = key, .deleted = true}, 0);
 }
 
+static void begin_delete_prefix(struct gn_peer_op *op)
+{
+    struct gn_api_kv_prefix request = {.prefix = optional_text(op->args.subject), .wait = op->args.number};
+    if (gn_peer_resolve_space(op, &request.space))
+        gn_api_kv_prefix_ops.kv_del_prefix(op->peer->node, &op->call, &request);
+}
+
+static void *copy_count(struct gn_peer_op *op, const void *result)
+{
+    struct gn_api_kv_deleted *copy = malloc(sizeof *copy);
+    (void)op;
+    return copy ? memcpy(copy, result, sizeof *copy) : NULL;
+}
+
+enum gn_err gn_peer_kv_delete_prefix(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], uint64_t *deleted,
+                                     const char *space, const char *prefix, unsigned replicas)
+{
+    static const struct gn_peer_op_type type = {
+        .failure = "cannot delete the keys that start with", .begin = begin_delete_prefix, .copy_result = copy_count};
+    const struct gn_peer_args args = {.subject = prefix, .space = space, .number = replicas};
+    void *result = NULL;
+    const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &args);
+    if (deleted)
+        *deleted = result ? ((const struct gn_api_kv_deleted *)result)->deleted : 0;
+    free(result);
+    return err;
+}
+
 /* ---- Keys that are renewed while the program runs ---- */
 
 static void begin_hold(struct gn_peer_op *op)
@@ -215,15 +244,6 @@ enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], co
 
 /* ---- Listing ---- */
 
-/* Lists the keys of a complete replica. The result has no field that could say that keys are missing. */
-static void list_if_complete(void *node, struct gn_api_call *call, const struct gn_api_kv_list *request)
-{
-    if (gn_api_awaits_first_sync(node, &request->space))
-        gn_api_fail_incomplete(call);
-    else
-        gn_api_kv_list(node, call, request);
-}
-
 static void begin_list(struct gn_peer_op *op)
 {
     struct gn_api_kv_list request = {
@@ -235,8 +255,7 @@ static void begin_list(struct gn_peer_op *op)
     if (!gn_peer_resolve_space(op, &request.space))
         return;
     *(struct gn_id *)op->state = request.space;
-    if (!gn_api_delay_list(op->peer->node, &op->call, &request, list_if_complete))
-        gn_api_kv_list(op->peer->node, &op->call, &request);
+    gn_api_kv_list_complete(op->peer->node, &op->call, &request);
 }
 
 /* Copies a key listing into a single allocation, which holds a NULL-terminated array of pointers, then the entries,

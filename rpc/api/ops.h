@@ -168,7 +168,8 @@
     /* Returns the state of a replica. All fields are zero if this node is not a member of the space. */ \
     DIRECT(replica_state, struct gn_api_replica_state, (void *self, const struct gn_id *space)) \
     /* Works like `kv_watch`, and reports one change with an empty key when the watch has caught up. */ \
-    REQUEST(kv_follow, struct gn_api_kv_watch, void)
+    REQUEST(kv_follow, struct gn_api_kv_watch, void) \
+    REQUEST(kv_del_prefix, struct gn_api_kv_prefix, struct gn_api_kv_deleted)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

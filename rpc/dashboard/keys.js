@@ -121,6 +121,14 @@ export function keys(space, empty, writable = true, changes = null) {
     load().catch(() => {});
   } }, "Show more");
   const note = h("span"), more = h("p", { class: "note", hidden: true }, note, all);
+  const clear = h("button", { type: "button", class: "quiet", hidden: true }, "Delete all keys with this prefix");
+  clear.addEventListener("click", act(clear, async () => {
+    const prefix = begin.value;
+    if (!confirm(`Delete all keys that start with “${prefix}”? They will be deleted on all nodes.`)) return;
+    const { deleted } = await api.ask("DELETE", `/v1/kv/${space}?prefix=${encodeURIComponent(prefix)}`);
+    toast(`Deleted ${count(deleted, "key")}.`);
+  }));
+  const incomplete = h("p", { class: "note", hidden: true }, "This replica has never synced, so keys may be missing.");
   async function load() {
     const turn = ++asked, answer = await api.get(`/v1/kv/${space}?limit=${most}&prefix=${encodeURIComponent(begin.value)}`);
     if (turn !== asked) return; // A newer request has replaced this one.
@@ -131,6 +139,8 @@ export function keys(space, empty, writable = true, changes = null) {
     attribute(table.element, "hidden", shown === 0);
     attribute(filter, "hidden", !begin.value && shown < 10);
     attribute(more, "hidden", !answer.more);
+    attribute(clear, "hidden", !writable || !begin.value || shown === 0);
+    attribute(incomplete, "hidden", !answer.incomplete);
     text(note, `Showing the first ${count(shown, "key")}. `);
     attribute(all, "hidden", most === 1000);
   }
@@ -153,5 +163,5 @@ export function keys(space, empty, writable = true, changes = null) {
     feed.end();
     clearTimeout(timer);
   };
-  return { end, element: h("div", { class: "columns" }, editor.element, h("div", {}, filter, table.element, none, more, writable && space !== "own" && batch(space))) };
+  return { end, element: h("div", { class: "columns" }, editor.element, h("div", {}, incomplete, filter, table.element, none, more, clear, writable && space !== "own" && batch(space))) };
 }

@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "rpc/api/kv_batch.h"
+#include "rpc/api/kv_prefix.h"
 #include "rpc/routes/common.h"
 
 #define PAGE_MAX 1000U
@@ -121,6 +122,12 @@ static void on_page(struct gn_rpc_task *t, const void *result)
     gn_rpc_respond(t, &(struct listing){.page = *page, .state = gn_rpc_replica_state(t)});
 }
 
+static GN_JSON_TABLE(prefix_json, struct gn_api_kv_prefix, NULL, GN_FIELD(space, GN_IN_PATH, .zero_word = "own"),
+                     GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX), GN_FIELD(wait, GN_IN_QUERY),
+                     GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY));
+
+static GN_JSON_TABLE(deleted_json, struct gn_api_kv_deleted, NULL, GN_FIELD(deleted));
+
 const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
     {GN_HTTP_POST, "/v1/kv/{space}",
      "Write and delete several keys in one commit, all or nothing. Only members can read the keys, unless the space is "
@@ -130,5 +137,7 @@ const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
     {GN_HTTP_GET, "/v1/spaces/{space}/entries", "List the keys of a replicated space with their values",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_page), .request = page_request_json, .response = listing_json,
      .on_result = on_page},
+    {GN_HTTP_DELETE, "/v1/kv/{space}", "Delete all keys that start with a prefix", .right = GN_RPC_RIGHT_SPACE_WRITE,
+     GN_RPC_PLAIN(kv_del_prefix, prefix_json, deleted_json)},
     {.pattern = NULL},
 };

@@ -117,6 +117,7 @@ def ask_about_spaces(api):
     check(len(api.ask("POST", "/v1/kv/{space}", {"operations": [{"key": "a", "value": "1"}]}, space=space)["versions"]) == 1, "one version")
     check(api.ask("GET", "/v1/spaces/{space}/entries", space=space)["entries"][0]["value_base64"] == "MQ==", "another value")
     api.ask("GET", "/v1/spaces/{space}/synced", space=space)
+    api.ask("DELETE", "/v1/kv/{space}", space=space, query="?prefix=unused/")
     held, _ = hold(api.node, space, "held", "60&holder=7")
     api.ask("POST", "/v1/holders/{holder}", holder="7")
     held.close()

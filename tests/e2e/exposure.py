@@ -40,7 +40,7 @@ FUNCTIONS = {
     "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, space_create, space_ticket, share, fetch, publish, listen, service_ticket""",
     "LOCAL": """new, close, join, address, get, get_status, space_join, space_leave, space_list, space_revoke, set_name, kv_get, kv_delete,
         kv_list, kv_watch, watch_next, unshare, subscribe, unsubscribe, topic_neighbours, dial, accept, stream_result, service_revoke_*,
-        kv_follow, space_wait, space_work_offline, fd, next_ready, op_*""",
+        kv_delete_prefix, kv_follow, space_wait, space_work_offline, fd, next_ready, op_*""",
 }
 METHODS = {
     "TELLS": """Client.put, Client.publish, Client.share, Client.upload, Client.fetch, Client.start_fetch, Client.set_public,
@@ -49,7 +49,7 @@ METHODS = {
     "LOCAL": """Client.cancel_transfer, Client.close, Client.create_token, Client.file_peers, Client.files, Client.folder, Client.folders,
         Client.get, Client.join, Client.join_space, Client.list_folder, Client.names, Client.open_stream, Client.peers, Client.pin,
         Client.read_file, Client.remove_name, Client.revoke_*, Client.set_name, Client.space, Client.spaces, Client.status,
-        Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.entries,
+        Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.delete_prefix, Space.entries,
         Space.entry, Space.get, Space.keys, Space.leave, Space.mirror, Space.revoke, Space.wait_synced, Space.watch, Space.work_offline,
         Space.writers, Folder.confirm, Folder.leave,
         Folder.pause, Folder.restore, Folder.resume, Folder.revoke, Folder.status, Folder.trash, Folder.writers""",

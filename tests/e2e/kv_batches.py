@@ -181,6 +181,20 @@ def a_damaged_replica_is_not_reported_as_a_full_disk():
         check("full" not in trouble, trouble)
 
 
+def deleting_a_prefix_removes_exactly_its_keys_on_all_members():
+    with Swarm() as swarm:
+        (a, b), space, _ = team(swarm, 2)
+        batch(a, space, fillers(4096))
+        batch(a, space, [{"key": key, "value": ""} for key in ("filler/", "filler/é", "filler", "filler0")], "?wait=2&timeout=60")
+        for key in ("mine/1", "mine/2", "mined"):
+            put(a, "own", key, "")
+        check(a.cli("kv", "del", "--prefix", "", "--space", space).returncode == 2, "an empty prefix is accepted")
+        done = a.cli("kv", "del", "--prefix", f"{space}/filler/", "--wait", "2", "--timeout", "60s", "--json")
+        check(done.returncode == 0 and json.loads(done.stdout) == {"deleted": 4098}, f"{done}")
+        check(set(exported(b, space)) == {"filler", "filler0"}, "the other member has other keys")
+        check(a.json("DELETE", "/v1/kv/own?prefix=mine/") == {"deleted": 2} and set(exported(a, "own")) == {"mined"}, "own keys")
+
+
 def exported(node, space):
     done = node.cli("kv", "export", "--space", space)
     check(done.returncode == 0, f"{done}")
@@ -235,4 +249,4 @@ if __name__ == "__main__":
          killing_the_node_never_leaves_half_a_batch, import_reads_files_as_people_write_them,
          a_batch_that_does_not_fit_leaves_nothing, a_damaged_replica_is_not_reported_as_a_full_disk,
          large_batches_reach_the_members_in_several_pushes, the_acknowledgement_of_a_failed_write_does_not_count_for_the_next_write,
-         export_and_import_copy_a_space_of_several_batches)
+         deleting_a_prefix_removes_exactly_its_keys_on_all_members, export_and_import_copy_a_space_of_several_batches)

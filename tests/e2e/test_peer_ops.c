@@ -111,6 +111,11 @@ static void keys_replicate_and_a_watch_resumes_at_its_cursor(void **state)
     const uint64_t cursor = expect_change(watch, "a/1", "x");
     assert_true(expect_change(watch, "", "") >= cursor);
     ASSERT_OK(gn_peer_space_wait(r->two, r->why, joined, 1));
+    uint64_t deleted = 0;
+    assert_int_equal(gn_peer_kv_delete_prefix(r->two, r->why, &deleted, joined, "a/", 0), GN_E_REFUSED);
+    ASSERT_OK(gn_peer_kv_put(r->one, r->why, r->space, "c/1", "x", 1));
+    ASSERT_OK(gn_peer_kv_delete_prefix(r->one, r->why, &deleted, r->space, "c/", 0));
+    assert_int_equal(deleted, 1);
     gn_peer_op_free(watch);
     ASSERT_OK(gn_peer_kv_put(r->one, r->why, r->space, "b", "ignored", 7));
     ASSERT_OK(gn_peer_kv_delete(r->one, r->why, r->space, "a/1"));

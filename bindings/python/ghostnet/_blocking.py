@@ -151,6 +151,7 @@ class Space:
     get = _blocking(aio.Space.get)
     put = _blocking(aio.Space.put)
     delete = _blocking(aio.Space.delete)
+    delete_prefix = _blocking(aio.Space.delete_prefix)
     batch = _blocking(aio.Space.batch)
     hold = _wrapping(aio.Space.hold, Hold)
     keys = _blocking(aio.Space.keys)

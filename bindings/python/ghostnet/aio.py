@@ -201,6 +201,11 @@ class Space:
                           headers=_condition(if_version))
         return decode(Written, await self._http.call(request))
 
+    async def delete_prefix(self, prefix: str, *, wait: int | None = None, timeout: int | None = None) -> int:
+        """Deletes all keys that start with `prefix`, which must not be empty. Returns their number."""
+        request = Request("DELETE", "/v1/kv/{space}", self.id, query={"prefix": prefix, "wait": wait, "timeout": timeout})
+        return int((await self._http.call(request))["deleted"])
+
     async def batch(self, operations: Iterable[Put | Delete], *, wait: int | None = None,
                     timeout: int | None = None) -> list[int]:
         """Applies up to 4,096 operations to the local replica, either all or none. Returns the new versions.

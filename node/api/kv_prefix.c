@@ -1,0 +1,173 @@
+/* node/api/kv_prefix.c - the operation kv_del_prefix, which lists the keys with a prefix and deletes them page by page.
+ *
+ * A page of a replicated space is one batch. The node's own keys are separate DHT records, and are deleted one by one.
+ */
+#include "rpc/api/kv_prefix.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/api/api.h"
+#include "overlay/spaces/entry.h"
+
+extern const struct gn_api_ops gn_api_kv_batch_ops;
+
+#define PAGE_MAX GN_API_KV_BATCH_MAX
+
+struct deletion {
+    struct gn_node *node;
+    struct gn_api_call *call;
+    struct gn_api_call step; /* The pending listing or write. */
+    struct gn_api_kv_prefix req;
+    struct gn_api_kv_operation *page; /* The listed keys, followed by their text. */
+    size_t page_len, page_done, writing;
+    bool more;
+    uint64_t deleted;
+    enum { RUNNING, STARTING, FINISHED_EARLY } phase; /* Says whether a step has finished inside its own start. */
+    enum gn_err err;
+    char detail[GN_API_DETAIL_MAX];
+    uint8_t prefix[GN_KV_ENTRY_KEY_MAX];
+};
+
+static void run_deletion(struct deletion *d);
+
+static void end_step(struct deletion *d, enum gn_err err, const char *detail)
+{
+    d->step.cancel = NULL;
+    d->err = err;
+    if (err)
+        (void)snprintf(d->detail, sizeof d->detail, "%s", detail ? detail : gn_err_text(err));
+    if (d->phase == STARTING)
+        d->phase = FINISHED_EARLY;
+    else
+        run_deletion(d);
+}
+
+static enum gn_err copy_page(struct deletion *d, const struct gn_api_kv_entries *entries)
+{
+    size_t size = entries->len * sizeof *d->page + 1U;
+    for (size_t i = 0; i < entries->len; i++)
+        size += entries->items[i].key.len;
+    struct gn_api_kv_operation *page = malloc(size);
+    if (!page)
+        return GN_E_NO_MEMORY;
+    uint8_t *text = (uint8_t *)(page + entries->len);
+    for (size_t i = 0; i < entries->len; i++) {
+        const struct gn_slice key = entries->items[i].key;
+        page[i] =
+            (struct gn_api_kv_operation){.key = gn_slice_of(memcpy(text, key.data, key.len), key.len), .del = true};
+        text += key.len;
+    }
+    free(d->page);
+    d->page = page;
+    d->page_len = entries->len;
+    d->page_done = 0;
+    d->more = entries->more;
+    return GN_OK;
+}
+
+static void on_keys_listed(struct gn_api_call *step, enum gn_err err, const char *detail, const void *result)
+{
+    struct deletion *d = step->asker;
+    end_step(d, err ? err : copy_page(d, result), detail);
+}
+
+static void on_keys_deleted(struct gn_api_call *step, enum gn_err err, const char *detail, const void *result)
+{
+    struct deletion *d = step->asker;
+    (void)result;
+    d->page_done += d->writing;
+    d->deleted += err ? 0 : d->writing;
+    end_step(d, err, detail);
+}
+
+static void list_next_page(struct deletion *d)
+{
+    const struct gn_api_kv_list list = {.space = d->req.space,
+                                        .prefix = d->req.prefix,
+                                        .after = d->page_len ? d->page[d->page_len - 1U].key : gn_slice_str(""),
+                                        .limit = PAGE_MAX};
+    d->step = (struct gn_api_call){.finish = on_keys_listed, .asker = d};
+    gn_api_kv_list_complete(d->node, &d->step, &list);
+}
+
+static void delete_listed_keys(struct deletion *d)
+{
+    const struct gn_api_kv_prefix *req = &d->req;
+    const struct gn_api_kv_operation *first = &d->page[d->page_done];
+    d->step = (struct gn_api_call){.finish = on_keys_deleted, .asker = d};
+    if (gn_spaces_has(d->node->spaces, &req->space)) {
+        d->writing = d->page_len - d->page_done;
+        const struct gn_api_kv_batch batch = {
+            .space = req->space, .items = first, .len = d->writing, .wait = req->wait, .timeout_s = req->timeout_s};
+        gn_api_kv_batch_ops.kv_batch(d->node, &d->step, &batch);
+    } else {
+        d->writing = 1;
+        gn_api_kv_write(d->node, &d->step,
+                        &(struct gn_api_kv_write){.space = req->space, .key = first->key, .wait = req->wait}, true);
+    }
+}
+
+static void finish_deletion(struct deletion *d)
+{
+    char why[GN_API_DETAIL_MAX];
+    (void)snprintf(why, sizeof why, "%.160s. %llu keys were deleted before this error", d->detail,
+                   (unsigned long long)d->deleted);
+    d->call->cancel = NULL;
+    if (d->err)
+        gn_api_fail(d->call, d->err, d->deleted ? why : d->detail);
+    else
+        gn_api_done(d->call, &(struct gn_api_kv_deleted){.deleted = d->deleted});
+    free(d->page);
+    free(d);
+}
+
+/* Starts steps until one of them is pending. The loop avoids a recursion that is as deep as the number of keys. */
+static void run_deletion(struct deletion *d)
+{
+    while (!d->err && (d->page_done < d->page_len || d->more)) {
+        d->phase = STARTING;
+        if (d->call->gone || d->node->closing)
+            end_step(d, d->call->gone ? GN_E_CANCELLED : GN_E_CLOSED, NULL);
+        else if (d->page_done < d->page_len)
+            delete_listed_keys(d);
+        else
+            list_next_page(d);
+        if (d->phase == STARTING) {
+            d->phase = RUNNING;
+            return;
+        }
+    }
+    finish_deletion(d);
+}
+
+static void on_deletion_cancel(struct gn_api_call *call)
+{
+    struct deletion *d = call->work;
+    d->step.gone = true;
+    if (d->step.cancel)
+        d->step.cancel(&d->step);
+}
+
+static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_api_kv_prefix *req)
+{
+    if (req->prefix.len == 0 || req->prefix.len > GN_KV_ENTRY_KEY_MAX) {
+        gn_api_fail(call, GN_E_INVALID,
+                    req->prefix.len ? "the prefix is too long: expected at most 255 bytes"
+                                    : "the prefix is empty, which would delete every key: expected at least one byte");
+        return;
+    }
+    struct deletion *d = malloc(sizeof *d);
+    if (!d) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *d = (struct deletion){.node = node, .call = call, .req = *req, .more = true};
+    d->req.prefix.data = memcpy(d->prefix, req->prefix.data, req->prefix.len);
+    call->work = d;
+    call->cancel = on_deletion_cancel;
+    run_deletion(d);
+}
+
+const struct gn_api_ops gn_api_kv_prefix_ops = {.kv_del_prefix = kv_del_prefix};
