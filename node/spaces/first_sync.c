@@ -86,9 +86,8 @@ enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f)
 
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
 {
-    return (struct gn_api_replica_state){.incomplete = f->phase != COMPLETE,
-                                         .offline = f->phase == OFFLINE,
-                                         .cursor = gn_spaces_store_last_durable(f->store)};
+    return (struct gn_api_replica_state){
+        .incomplete = f->phase != COMPLETE, .offline = f->phase == OFFLINE, .cursor = gn_spaces_store_cursor(f->store)};
 }
 
 /* ---- Waiting calls ---- */

@@ -219,6 +219,11 @@ uint64_t gn_spaces_store_last_durable(const struct gn_spaces_store *s)
     return gn_lmdb_space_last_durable(s->db);
 }
 
+uint64_t gn_spaces_store_cursor(const struct gn_spaces_store *s)
+{
+    return gn_lmdb_space_last_assigned(s->db);
+}
+
 void gn_spaces_store_set_watched(struct gn_spaces_store *s, bool watched)
 {
     s->watched = watched;

@@ -74,6 +74,8 @@ enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s); /* Return
 /* These two functions return the last change number that was assigned, and the last change number that is on disk. */
 uint64_t gn_spaces_store_last_change(const struct gn_spaces_store *s);
 uint64_t gn_spaces_store_last_durable(const struct gn_spaces_store *s);
+/* Returns a watch cursor that follows all changes on disk. */
+uint64_t gn_spaces_store_cursor(const struct gn_spaces_store *s);
 /* Sets whether any watch exists. While one does, batches are committed promptly so that the watch sees changes soon. */
 void gn_spaces_store_set_watched(struct gn_spaces_store *s, bool watched);
 

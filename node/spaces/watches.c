@@ -135,7 +135,7 @@ static bool send_change(struct watch *w, const struct gn_api_kv_change *change)
     gn_api_part(w->call, change);
     if (w->over || w->call->full)
         return false;
-    w->cursor = change->cursor;
+    w->cursor = change->cursor > w->cursor ? change->cursor : w->cursor;
     return ++w->reported < WATCH_TURN;
 }
 
@@ -255,7 +255,7 @@ static enum gn_err read_missed_changes(struct watch *w, uint64_t last)
         return err;
     w->cursor = w->cursor > last ? w->cursor : last;
     if (w->marks && (!state.incomplete || state.offline)) {
-        (void)send_change(w, &(struct gn_api_kv_change){.at_ms = gn_os_clock_wall_ms(), .cursor = w->cursor});
+        (void)send_change(w, &(struct gn_api_kv_change){.at_ms = gn_os_clock_wall_ms(), .cursor = state.cursor});
         w->marks = w->paused = !w->over && w->call->full;
     }
     return GN_OK;

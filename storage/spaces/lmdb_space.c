@@ -58,6 +58,7 @@ struct sum_change {
 struct gn_space_store {
     struct gn_lmdb_env env;
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
+    uint64_t gap_after, gap_last;      /* The newest range of skipped change numbers. */
     /* Scratch buffer in which write_row builds a row. */
     uint8_t row[GN_SPACE_ROW_MAX];
     uint8_t expanded[GN_SPACE_SMALL_MAX]; /* The entry of the last compact row that was read. */
@@ -511,6 +512,12 @@ uint64_t gn_lmdb_space_last_durable(const struct gn_space_store *s)
     return s->env.write ? s->committed_change : s->change;
 }
 
+uint64_t gn_lmdb_space_last_assigned(const struct gn_space_store *s)
+{
+    const uint64_t last = gn_lmdb_space_last_durable(s);
+    return last > s->gap_after && last <= s->gap_last ? s->gap_after : last;
+}
+
 /* ---- Reading metadata ---- */
 
 enum gn_err gn_lmdb_space_info(struct gn_space_store *s, struct gn_slice *out, uint32_t space, const char *name)
@@ -936,7 +943,7 @@ enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last)
     uint8_t gaps[GAPS_MAX * GAP_BYTES];
     struct gn_slice old;
     enum gn_err err = read_system_row(s, &old, gn_lmdb_env_val("gaps", 4));
-    if (err || last <= s->change)
+    if (err)
         return err;
     uint64_t before = s->change;
     size_t len = old.len - old.len % GAP_BYTES;
@@ -946,6 +953,10 @@ enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last)
         len -= GAP_BYTES;
         before = gn_load_u64(old.data + len);
     }
+    s->gap_after = before;
+    s->gap_last = last > s->change ? last : s->change;
+    if (last <= s->change)
+        return GN_OK;
     const size_t kept = len < sizeof gaps ? len : sizeof gaps - GAP_BYTES;
     if (kept > 0)
         memcpy(gaps, old.data + len - kept, kept);

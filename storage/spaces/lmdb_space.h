@@ -117,6 +117,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_forget(struct gn_space_store *s, uint32_
 /* Skips the change numbers up to `last`, and records that they were never assigned. A batch must be open. The store
  * remembers the newest 256 skipped ranges. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_skip(struct gn_space_store *s, uint64_t last);
+/* Works like gn_lmdb_space_last_durable, but never returns a number that the last gn_lmdb_space_skip has skipped. */
+uint64_t gn_lmdb_space_last_assigned(const struct gn_space_store *s);
 /* Returns GN_E_STALE if this store never assigned the change number `change`, because it is too high or was skipped. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_check_change(struct gn_space_store *s, uint64_t change);
 /* A position in the expiry index, which sorts the entries of all spaces by the time at which they are discarded. */
