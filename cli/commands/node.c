@@ -8,6 +8,7 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/cmd.h"
+#include "cli/commands/replicas.h"
 #include "cli/os_compat.h"
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
@@ -230,6 +231,8 @@ static int cmd_status(struct gn_cli *cli)
                               NULL, &limits);
         code = code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
     }
+    if (!code && cli->json)
+        (void)json_object_set_new(info, "replicas", gn_cli_replicas(cli));
     if (code || cli->json) {
         if (!code)
             gn_cli_print_json(info);
@@ -256,6 +259,7 @@ static int cmd_status(struct gn_cli *cli)
                  gn_cli_text(info, "version"), gn_cli_number(info, "peers"), gn_cli_number(info, "connections"),
                  gn_cli_number(info, "records"), held, gn_cli_number(info, "files"), in, out);
     print_health(json_object_get(info, "health"));
+    gn_cli_print_replicas(cli);
     print_folders(cli);
     gn_cli_print_limits(limits);
     json_decref(limits);

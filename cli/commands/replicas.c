@@ -1,10 +1,15 @@
-/* cli/commands/replicas.c - waits for the first sync of a space, or allows its replica to be used offline. */
+/* cli/commands/replicas.c - the first sync and the members of a space, on the command line. */
 #include "cli/commands/replicas.h"
 
+#include <string.h>
+
+#include "base/units.h"
 #include "cli/commands/value.h"
 
 #define WAIT_DEFAULT GN_SECONDS(60)
 #define RESPONSE_TIMEOUT GN_SECONDS(15)
+#define HEALTHY_SHOWN 8U /* In a space with more members, `status` lists only those that have a problem. */
+#define LAG_SHOWN_MS 300000
 
 static void init_target(struct gn_rpc_target *target, const char *space, const char *rest)
 {
@@ -35,4 +40,95 @@ int gn_cli_replica_offline(struct gn_cli *cli)
         gn_cli_say(cli, "reads and conditions now use this replica as it is. A write can replace a value that has not "
                         "arrived yet");
     return code;
+}
+
+/* ---- Members ---- */
+
+static int request_replicas(struct gn_cli *cli, json_t **replicas)
+{
+    json_t *answer = NULL;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/replicas"},
+                                    RESPONSE_TIMEOUT, NULL, &answer);
+    *replicas = json_incref(json_object_get(answer, "replicas"));
+    json_decref(answer);
+    return code;
+}
+
+json_t *gn_cli_replicas(struct gn_cli *cli)
+{
+    json_t *replicas = NULL;
+    cli->allow_not_found = true;
+    (void)request_replicas(cli, &replicas);
+    return replicas;
+}
+
+static void print_member(const char *indent, int id_len, const json_t *member)
+{
+    char name[160], lag[GN_UNITS_TEXT_MAX], ago[GN_UNITS_TEXT_MAX] = "never";
+    const bool has_contact = json_is_number(json_object_get(member, "contact_ago_ms"));
+    gn_cli_sanitize(name, sizeof name, gn_cli_text(member, "name"));
+    gn_units_show_duration(lag, (gn_time_us)(gn_cli_number(member, "lag_ms") * 1000));
+    if (has_contact)
+        gn_units_show_duration(ago, (gn_time_us)(gn_cli_number(member, "contact_ago_ms") * 1000));
+    (void)printf("%s%.*s%s%s: %s, lag %s, last contact %s%s\n", indent, id_len, gn_cli_text(member, "id"),
+                 *name ? " " : "", name, gn_cli_text(member, "state"), lag, ago, has_contact ? " ago" : "");
+}
+
+int gn_cli_replica_members(struct gn_cli *cli)
+{
+    json_t *replicas = NULL;
+    const json_t *members = NULL;
+    int code = request_replicas(cli, &replicas);
+    for (size_t i = 0; i < json_array_size(replicas); i++)
+        if (strcmp(gn_cli_text(json_array_get(replicas, i), "id"), cli->args[1]) == 0)
+            members = json_object_get(json_array_get(replicas, i), "members");
+    if (!code && !members)
+        code = gn_cli_fail(GN_EXIT_NOT_FOUND, "kv space: this node is not a member of that space");
+    else if (!code && json_array_size(members) == 0)
+        gn_cli_say(cli, "the space has no other members");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        if (cli->json)
+            gn_cli_print_json(json_array_get(members, i));
+        else
+            print_member("", GN_ID_TEXT_LEN, json_array_get(members, i));
+    }
+    json_decref(replicas);
+    return code;
+}
+
+int gn_cli_replica_forget(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    init_target(&target, cli->args[1], "/members/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[2]));
+    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, RESPONSE_TIMEOUT,
+                          NULL, NULL);
+}
+
+static void print_replica(const json_t *replica)
+{
+    const json_t *members = json_object_get(replica, "members");
+    const size_t len = json_array_size(members);
+    const char *name = gn_cli_text(replica, "name");
+    (void)printf("             %.*s: %zu other member%s%s\n", *name ? 32 : 8, *name ? name : gn_cli_text(replica, "id"),
+                 len, gn_cli_plural((double)len),
+                 json_is_true(json_object_get(replica, "full"))         ? ", incomplete because the replica is full"
+                 : json_is_true(json_object_get(replica, "incomplete")) ? ", incomplete because it has never synced"
+                                                                        : "");
+    for (size_t i = 0; i < len; i++) {
+        const json_t *member = json_array_get(members, i);
+        if (len <= HEALTHY_SHOWN || strcmp(gn_cli_text(member, "state"), "reached") != 0 ||
+            gn_cli_number(member, "lag_ms") > LAG_SHOWN_MS)
+            print_member("               ", 8, member);
+    }
+}
+
+void gn_cli_print_replicas(struct gn_cli *cli)
+{
+    json_t *replicas = gn_cli_replicas(cli);
+    if (json_array_size(replicas) > 0)
+        (void)printf("spaces       %zu\n", json_array_size(replicas));
+    for (size_t i = 0; i < json_array_size(replicas); i++)
+        print_replica(json_array_get(replicas, i));
+    json_decref(replicas);
 }

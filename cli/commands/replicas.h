@@ -1,13 +1,18 @@
-/* cli/commands/replicas.h - the actions of `kv space` that concern the sync state of a replica.
- *
- * Each function finds the space's id in cli->args[1], and returns an exit code.
- */
+/* cli/commands/replicas.h - shows and controls the sync state of replicas, for `kv space` and `status`. */
 #ifndef GN_CLI_COMMANDS_REPLICAS_H
 #define GN_CLI_COMMANDS_REPLICAS_H
 
 #include "cli/commands/cmd.h"
 
+/* These actions of `kv space` find the space's id in cli->args[1], and return an exit code. */
 int gn_cli_replica_wait(struct gn_cli *cli);
 int gn_cli_replica_offline(struct gn_cli *cli);
+int gn_cli_replica_members(struct gn_cli *cli);
+int gn_cli_replica_forget(struct gn_cli *cli);
+
+/* Returns the node's replicas as a new JSON array, or NULL if the node is too old to report them. */
+json_t *gn_cli_replicas(struct gn_cli *cli);
+/* Prints the lines of `status` about spaces and their members. */
+void gn_cli_print_replicas(struct gn_cli *cli);
 
 #endif

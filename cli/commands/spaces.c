@@ -412,6 +412,8 @@ static const struct action {
     {"list", "", 0, 0, "", space_list},
     {"wait", " ID", 1, 1, "", gn_cli_replica_wait},
     {"offline", " ID", 1, 1, "", gn_cli_replica_offline},
+    {"members", " ID", 1, 1, "", gn_cli_replica_members},
+    {"forget", " ID PEER", 2, 1, "", gn_cli_replica_forget},
     {"export", " ID", 1, 1, "write owner keep name", space_export},
     {"writers", " ID", 1, 1, "", space_writers},
     {"revoke", " ID WRITER", 2, 1, "erase force", space_revoke},
@@ -508,6 +510,8 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "  list               list this node's spaces and their sync state\n"
             "  wait ID            wait for the first sync after a join, for up to 60s or --timeout\n"
             "  offline ID         allow conditional writes and reads of missing keys before the first sync\n"
+            "  members ID         list the other members, with their state, lag and last contact\n"
+            "  forget ID PEER     stop reporting a member that is gone for good; this does not revoke it\n"
             "  export ID          print a ticket that lets another node join; read-only unless you pass --write\n"
             "  writers ID         list the writers of a space\n"
             "  revoke ID WRITER   remove a writer's permission to write; WRITER is an id or a name\n"

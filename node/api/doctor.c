@@ -8,6 +8,7 @@
 #include "node/api/folders.h"
 #include "node/api/health.h"
 #include "node/api/mtu.h"
+#include "node/api/replicas.h"
 #include "node/host/advice.h"
 #include "node/system/checks.h"
 #include "node/traversal/traversal.h"
@@ -150,6 +151,7 @@ void gn_api_nat(void *node, struct gn_api_call *call)
     check_packets(node, r);
     check_machine(node, r);
     gn_api_folders_check(node, r);
+    gn_api_replicas_check(node, r);
     add_recent_errors(node, r);
     finish_with_report(node, call, r);
     free(r);

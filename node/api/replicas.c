@@ -1,6 +1,184 @@
 /* node/api/replicas.c - the operations that report on the replicas of this node, and wait for their first sync. */
-#include "node/api/api.h"
+#include "node/api/replicas.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/units.h"
 #include "node/spaces/service.h"
+
+#define LAG_WARNING GN_MINUTES(5) /* A healthy member is confirmed by a sync about once a minute. */
+#define CHECKS_MAX 6U
+
+static void copy_local_name(const struct gn_node *n, char out[GN_API_MEMBER_NAME_MAX], const struct gn_id *id)
+{
+    const struct gn_slice name = gn_names_of(n->names, id);
+    if (name.len > 0)
+        (void)snprintf(out, GN_API_MEMBER_NAME_MAX, "%.*s", (int)name.len, (const char *)name.data);
+}
+
+/* Works like gn_spaces_replicas, and adds the local names. */
+static struct gn_api_replica *list_replicas(const struct gn_node *n, size_t *len)
+{
+    *len = 0;
+    struct gn_api_replica *items = n->spaces ? gn_spaces_replicas(n->spaces, len) : NULL;
+    for (size_t i = 0; items && i < *len; i++) {
+        copy_local_name(n, items[i].name, &items[i].id);
+        for (size_t k = 0; k < items[i].members_len; k++)
+            copy_local_name(n, items[i].members[k].name, &items[i].members[k].id);
+    }
+    return items;
+}
+
+static bool is_down(const struct gn_api_member *m)
+{
+    return m->state == GN_API_MEMBER_UNREACHABLE || m->state == GN_API_MEMBER_REFUSING;
+}
+
+/* ---- Metrics ---- */
+
+enum gauge { ENTRIES, INCOMPLETE, MEMBER_UP, MEMBER_LAG, MEMBER_CONTACT, GAUGES };
+
+static double gauge_value(enum gauge gauge, const struct gn_api_replica *r, const struct gn_api_member *m)
+{
+    switch (gauge) {
+    case ENTRIES:
+        return (double)r->entries;
+    case INCOMPLETE:
+        return r->is_full || (r->state.incomplete && !r->state.offline);
+    case MEMBER_UP:
+        return !is_down(m);
+    case MEMBER_LAG:
+        return (double)m->lag_us / 1e6;
+    case MEMBER_CONTACT:
+    case GAUGES:
+        break;
+    }
+    return (double)m->contact_ago_us / 1e6;
+}
+
+static void emit_replica_gauge(enum gauge gauge, const struct gn_api_replica *r, gn_api_metric_fn emit, void *data)
+{
+    static const char *const texts[GAUGES][2] = {
+        {"ghostnet_space_entries", "Entries in the replica of a space, including tombstones."},
+        {"ghostnet_space_incomplete", "1 if the replica has never synced, or lacks entries that it could not store."},
+        {"ghostnet_space_member_up", "0 if the last sync with a member of a space failed."},
+        {"ghostnet_space_member_lag_seconds", "Age of the oldest change that a member has not confirmed."},
+        {"ghostnet_space_member_last_contact_seconds", "Time since a member last sent data in a sync."},
+    };
+    char space[GN_ID_TEXT_LEN + 1U], member[GN_ID_TEXT_LEN + 1U];
+    const bool is_per_member = gauge >= MEMBER_UP;
+    gn_id_print(space, &r->id);
+    for (size_t i = 0; i < (is_per_member ? r->members_len : 1U); i++) {
+        const struct gn_api_member *m = &r->members[i];
+        const struct gn_api_label labels[] = {{"space_name", r->name}, {"member", member}, {"member_name", m->name}};
+        gn_id_print(member, &m->id);
+        if (gauge != MEMBER_CONTACT || m->contact_ago_us != GN_TIME_NEVER)
+            emit(data, &(struct gn_api_metric){.name = texts[gauge][0],
+                                               .help = texts[gauge][1],
+                                               .type = GN_API_GAUGE,
+                                               .label = "space",
+                                               .label_value = space,
+                                               .labels = labels,
+                                               .labels_len = is_per_member ? GN_ARRAY_LEN(labels) : 1U,
+                                               .value = gauge_value(gauge, r, m)});
+    }
+}
+
+void gn_api_replicas_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
+{
+    size_t len = 0;
+    struct gn_api_replica *items = list_replicas(n, &len);
+    for (unsigned gauge = 0; items && gauge < GAUGES; gauge++)
+        for (size_t i = 0; i < len; i++)
+            emit_replica_gauge((enum gauge)gauge, &items[i], emit, data);
+    free(items);
+}
+
+/* ---- The checks of `ghostnet doctor` ---- */
+
+/* Returns the name, or else the start of the id. */
+static const char *label_of(char out[GN_ID_TEXT_LEN + 1U], const char *name, const struct gn_id *id)
+{
+    gn_id_print(out, id);
+    out[8] = '\0';
+    return *name ? name : out;
+}
+
+static void report_member(struct gn_machine_report *report, const char *space, const struct gn_api_member *m,
+                          size_t others)
+{
+    char id[GN_ID_TEXT_LEN + 1U], ago[GN_UNITS_TEXT_MAX], lag[GN_UNITS_TEXT_MAX];
+    char contact[GN_UNITS_TEXT_MAX + 32U] = "no contact since this node started", more[64] = "";
+    gn_units_show_duration(lag, m->lag_us);
+    if (m->contact_ago_us != GN_TIME_NEVER) {
+        gn_units_show_duration(ago, m->contact_ago_us);
+        (void)snprintf(contact, sizeof contact, "last contact %s ago", ago);
+    }
+    if (others > 0)
+        (void)snprintf(more, sizeof more, ". %zu more member%s affected", others, others > 1 ? "s are" : " is");
+    gn_machine_say(report, "spaces", "warn",
+                   is_down(m) ? "check that member's node. If it is gone for good, run 'ghostnet kv space forget'"
+                              : "run 'ghostnet doctor' on that member",
+                   "member %s of the space %s %s (%s, lag %s)%s", label_of(id, m->name, &m->id), space,
+                   m->state == GN_API_MEMBER_UNREACHABLE ? "is unreachable"
+                   : m->state == GN_API_MEMBER_REFUSING  ? "refuses to sync"
+                                                         : "is behind",
+                   contact, lag, more);
+}
+
+/* Reports the worst problem of a replica, and returns false if it has none. */
+static bool check_replica(struct gn_machine_report *report, const struct gn_api_replica *r)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    const char *space = label_of(id, r->name, &r->id);
+    const struct gn_api_member *first = NULL;
+    size_t affected = 0;
+    for (size_t i = 0; i < r->members_len; i++)
+        if ((is_down(&r->members[i]) || r->members[i].lag_us > LAG_WARNING) && affected++ == 0)
+            first = &r->members[i];
+    if (r->is_full)
+        gn_machine_say(report, "spaces", "fail", "free disk space, or raise spaces-max and restart the node",
+                       "the space %s lacks entries that this node could not store", space);
+    else if (r->state.incomplete && !r->state.offline)
+        gn_machine_say(report, "spaces", "warn", "start a member that has the keys, or run 'ghostnet kv space offline'",
+                       "the space %s is incomplete, because it has never synced", space);
+    else if (first)
+        report_member(report, space, first, affected - 1U);
+    else
+        return false;
+    return true;
+}
+
+void gn_api_replicas_check(struct gn_node *n, struct gn_machine_report *r)
+{
+    size_t len = 0, reported = 0;
+    struct gn_api_replica *items = list_replicas(n, &len);
+    for (size_t i = 0; items && i < len && reported < CHECKS_MAX; i++)
+        reported += check_replica(r, &items[i]);
+    if (len > 0 && reported == 0)
+        gn_machine_say(r, "spaces", "ok", NULL, "%zu space%s, and no member is unreachable or behind", len,
+                       len == 1 ? "" : "s");
+    free(items);
+}
+
+/* ---- Operations ---- */
+
+static void replicas(void *node, struct gn_api_call *call)
+{
+    size_t len = 0;
+    struct gn_api_replica *items = list_replicas(node, &len);
+    if (items)
+        gn_api_done(call, &(struct gn_api_replicas){.items = items, .len = len});
+    else
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+    free(items);
+}
+
+static void space_forget(void *node, struct gn_api_call *call, const struct gn_api_space_member *req)
+{
+    gn_spaces_forget_member(((struct gn_node *)node)->spaces, call, req);
+}
 
 static void space_wait(void *node, struct gn_api_call *call, const struct gn_api_space_wait *req)
 {
@@ -22,5 +200,9 @@ static void kv_follow(void *node, struct gn_api_call *call, const struct gn_api_
     gn_spaces_follow(((struct gn_node *)node)->spaces, call, req);
 }
 
-const struct gn_api_ops gn_api_replicas_ops = {
-    .space_wait = space_wait, .space_offline = space_offline, .replica_state = replica_state, .kv_follow = kv_follow};
+const struct gn_api_ops gn_api_replicas_ops = {.space_wait = space_wait,
+                                               .space_offline = space_offline,
+                                               .replica_state = replica_state,
+                                               .kv_follow = kv_follow,
+                                               .replicas = replicas,
+                                               .space_forget = space_forget};

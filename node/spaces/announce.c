@@ -117,6 +117,9 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
 static void on_topic_neighbour(void *data, const struct gn_contact *peer, bool up)
 {
     struct gn_announce_space *sp = data;
+    const struct gn_member *lost = up ? NULL : gn_members_find(sp->members, &peer->id);
+    if (lost && !lost->candidate && !gn_links_connected(gn_host_links(sp->announce->env->host), &peer->id))
+        gn_members_want(sp->members, &peer->id, false); /* The sync shows whether the member has died. */
     if (!up)
         gn_members_note_activity(sp->members, &peer->id);
     if (!up || sp->leaving)

@@ -138,6 +138,17 @@ void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *co
     add_member(ms, contact, true);
 }
 
+bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
+{
+    struct gn_member *m = find_member(ms, id);
+    if (!m)
+        return false;
+    *m = ms->items[--ms->len];
+    ms->unsaved = true;
+    gn_alarm_within(ms->env->tick, 0);
+    return true;
+}
+
 void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer)
 {
     struct gn_member *m = find_member(ms, id);
@@ -176,6 +187,8 @@ size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
         len += line_len;
         text[len++] = '\n';
     }
+    if (ms->unsaved && len == 0) /* An empty line replaces the saved list after the last member was removed. */
+        text[len++] = '\n';
     ms->unsaved = false;
     return len;
 }
@@ -238,6 +251,17 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
     }
     if (!by)
         gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+}
+
+void gn_members_note_mark(struct gn_members *ms, uint64_t mark)
+{
+    const gn_time_us now = gn_os_clock_now();
+    for (size_t i = 0; i < ms->len; i++) {
+        struct gn_member *m = &ms->items[i];
+        if (m->differs_at || (m->equal_at && m->mark == mark))
+            continue;
+        m->differs_at = m->active_at = now; /* A sync then follows within the shortest interval, and ends the lag. */
+    }
 }
 
 void gn_members_note_activity(struct gn_members *ms, const struct gn_id *id)
@@ -379,8 +403,11 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     m->silent = false;
     m->last = *sync;
     m->synced_at = now;
-    if (!sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS)
+    if (!sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS) {
         m->equal_at = now;
+        m->mark = sync->mark;
+        m->differs_at = 0;
+    }
     if (m->equal_at != now || !was_settled)
         m->active_at = now;
     m->after = now + PAUSE;
@@ -396,6 +423,7 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
         return;
     m->behind = true;
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
+    m->is_refusing = err == GN_E_REFUSED;
     if (m->failures == 0) {
         m->lost_at = now;
         /* Allow writes to be pushed to this member again, because it may come back with a newer release that

@@ -37,6 +37,7 @@ struct gn_member_sync {
     bool refused_there;              /* True if the member refused entries from this node. */
     bool is_incomplete;              /* True if the member has not had its own first sync. */
     enum gn_kv_refusal refused_here; /* Why this node refused entries, or GN_KV_REFUSALS if it refused none. */
+    uint64_t mark;                   /* The fingerprint of the local replica at the end of the session. */
     uint64_t adopted; /* Number of entries that this node accepted from writers whose revocation is in progress. */
 };
 
@@ -63,6 +64,9 @@ struct gn_member {
     gn_time_us heard_at;        /* When the member last sent data in a session, or 0 if it never has. */
     gn_time_us synced_at;       /* When the last session was completed, or 0 if none was. */
     gn_time_us equal_at;        /* When a session last left both replicas equal, or 0 if none has. */
+    uint64_t mark;              /* The fingerprint of the local replica at that time. */
+    gn_time_us differs_at;      /* When the local replica first differed from `mark`, or 0 while it does not. */
+    bool is_refusing;           /* True if the last session failed because the member refused it. */
     gn_time_us active_at;       /* When the replica last changed, or the member last had a problem. */
     struct gn_member_sync last; /* Outcome of the last completed session. */
     struct gn_id writer; /* The member's writer key. It is zero if the key is unknown or the member is read-only. */
@@ -97,6 +101,8 @@ void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
 /* Adds a peer from the space's gossip topic whose membership is still unproven. Such a candidate is not saved, is
  * not counted as a member, and never evicts a member. */
 void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact);
+/* Removes a member until it is heard of again. Returns false if it is not in the table. */
+bool gn_members_remove(struct gn_members *ms, const struct gn_id *id);
 /* Records the key that a member writes with. Keys that have not been granted write access are ignored. */
 void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer);
 /* Fills `out` with the members whose last sync succeeded, except the member `but`. Returns their number. */
@@ -116,6 +122,8 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes);
 /* Schedules a sync with all members after the replica has changed. `by` is the member that sent the change and is
  * skipped. It is NULL for a local change. */
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
+/* Records the current fingerprint of the replica, from which the lag of each member follows. */
+void gn_members_note_mark(struct gn_members *ms, uint64_t mark);
 /* Returns the periodic syncs to their shortest interval. `id` is a member that may have become unreachable, or NULL
  * after a change that gossip has carried. */
 void gn_members_note_activity(struct gn_members *ms, const struct gn_id *id);

@@ -16,6 +16,13 @@ void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, c
 /* Allows an incomplete replica to be used as it is, and finishes `call` without a result. */
 void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 
+/* Describes the replicas of all spaces that are not reserved, without local names. Returns an array of `*len` items
+ * that the caller frees, or NULL if there is no memory. */
+struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len);
+/* Removes a member from the space's table, and finishes `call` without a result. The member returns if it syncs again.
+ * Fails with GN_E_NOT_FOUND if the space has no such member. */
+void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_member *req);
+
 /* Works like gn_spaces_watch, and reports one change with an empty key when the watch has caught up. That waits for the
  * first sync of a joined space. Fails with GN_E_UNSUPPORTED for the node's own space. */
 void gn_spaces_follow(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req);

@@ -19,6 +19,7 @@
 #include "node/spaces/batch.h"
 #include "node/spaces/cipher.h"
 #include "node/spaces/first_sync.h"
+#include "node/spaces/health.h"
 #include "node/spaces/members.h"
 #include "node/spaces/page.h"
 #include "node/spaces/push.h"
@@ -56,6 +57,8 @@ struct space {
     bool pushed_early;              /* True if the writes that are being committed have already been pushed. */
     gn_time_us opened_at;           /* When the space was created, joined or loaded from disk. */
     struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
+    uint64_t mark_change; /* The store's last change, and the time, when the members were last given the fingerprint. */
+    gn_time_us mark_at;
     bool reserved;
     char unreached[160];
 };
@@ -772,6 +775,34 @@ void gn_spaces_all(struct gn_spaces *s, struct gn_api_call *call)
     gn_api_done(call, &(struct gn_api_spaces){.items = items, .len = len});
 }
 
+struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len)
+{
+    struct gn_api_replica *items = calloc(GN_SPACES_MAX, sizeof *items);
+    uint64_t mark = 0;
+    *len = 0;
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (!items || sp->leave_call || sp->reserved)
+            continue;
+        struct gn_api_replica *out = &items[(*len)++];
+        out->id = gn_replica_ticket(sp->replica)->space;
+        out->state = gn_first_sync_state(sp->first_sync);
+        out->entries = gn_replica_count(sp->replica, &mark);
+        out->is_full = gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE;
+        gn_health_describe_members(out, sp->members, gn_replica_writers(sp->replica));
+    }
+    return items;
+}
+
+void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_member *req)
+{
+    const struct space *sp = need_space(s, call, &req->space);
+    if (sp && gn_members_remove(sp->members, &req->peer))
+        gn_api_done(call, NULL);
+    else if (sp)
+        gn_api_fail(call, GN_E_NOT_FOUND, "the space has no such member. See 'kv space members'");
+}
+
 bool gn_spaces_describe(struct gn_spaces *s, struct gn_api_space *out, const struct gn_id *space)
 {
     struct space *sp = find_space(s, space);
@@ -1262,6 +1293,20 @@ static void save_members(struct space *sp)
         (void)!gn_replica_set_note(sp->replica, "member-writers", gn_slice_of(writers, len));
 }
 
+/* The fingerprint is read at most twice a second, because the tick runs much more often while writes are waiting. */
+static void note_mark(struct space *sp)
+{
+    const gn_time_us now = gn_os_clock_now();
+    const uint64_t change = gn_spaces_store_last_change(sp->spaces->store);
+    if (change != sp->mark_change && now - sp->mark_at >= GN_MS(TICK_MS / 2U)) {
+        sp->mark_change = change;
+        sp->mark_at = now;
+        uint64_t mark = 0;
+        (void)gn_replica_count(sp->replica, &mark);
+        gn_members_note_mark(sp->members, mark);
+    }
+}
+
 static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost)
 {
     if (clock_was_set)
@@ -1280,6 +1325,7 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
     const bool may_lack = batch_was_lost && gn_members_why_incomplete(sp->members) != GN_KV_REFUSED_SPACE;
     if (has_news || clock_was_set || may_lack)
         gn_members_changed(sp->members, NULL);
+    note_mark(sp);
     save_members(sp);
     gn_first_sync_tick(sp->first_sync);
 }

@@ -377,7 +377,10 @@ static enum gn_kv_refusal why_refused_here(const struct exchange *m)
 
 static void note_completed(struct exchange *m)
 {
-    const struct gn_member_sync sync = {.began_at = m->began_at,
+    uint64_t mark = 0;
+    (void)gn_replica_count(m->space->replica, &mark);
+    const struct gn_member_sync sync = {.mark = mark,
+                                        .began_at = m->began_at,
                                         .initiated = m->begins,
                                         .cut = gn_kv_session_was_cut(m->session),
                                         .refused_there = m->refused,

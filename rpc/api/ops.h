@@ -169,7 +169,9 @@
     DIRECT(replica_state, struct gn_api_replica_state, (void *self, const struct gn_id *space)) \
     /* Works like `kv_watch`, and reports one change with an empty key when the watch has caught up. */ \
     REQUEST(kv_follow, struct gn_api_kv_watch, void) \
-    REQUEST(kv_del_prefix, struct gn_api_kv_prefix, struct gn_api_kv_deleted)
+    REQUEST(kv_del_prefix, struct gn_api_kv_prefix, struct gn_api_kv_deleted) \
+    PLAIN(replicas, struct gn_api_replicas) \
+    REQUEST(space_forget, struct gn_api_space_member, void)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -18,4 +18,39 @@ struct gn_api_space_wait {
     uint64_t timeout_s; /* 0 selects GN_API_FIRST_SYNC_S. */
 };
 
+#define GN_API_MEMBERS_MAX 32U
+#define GN_API_MEMBER_NAME_MAX 33U
+
+#define GN_API_MEMBER_STATES "reached|connecting|unreachable|refusing"
+enum gn_api_member_state {
+    GN_API_MEMBER_REACHED,     /* The last sync succeeded. */
+    GN_API_MEMBER_CONNECTING,  /* No sync has ended since this node started. */
+    GN_API_MEMBER_UNREACHABLE, /* The last sync failed. */
+    GN_API_MEMBER_REFUSING,    /* The member responds but refuses to sync, usually because it has left the space. */
+};
+struct gn_api_member {
+    struct gn_id id;
+    char name[GN_API_MEMBER_NAME_MAX]; /* The peer's local name, the name of its write ticket, or "". */
+    enum gn_api_member_state state;
+    gn_time_us lag_us;         /* Age of the oldest change that no sync has confirmed the member to have, or 0. */
+    gn_time_us contact_ago_us; /* Time since the member last sent data in a sync, or GN_TIME_NEVER. */
+};
+struct gn_api_replica {
+    struct gn_id id;
+    char name[GN_API_MEMBER_NAME_MAX]; /* The space's local name, or "". */
+    struct gn_api_replica_state state;
+    uint64_t entries;
+    bool is_full; /* True if the replica lacks entries that it could not store. */
+    struct gn_api_member members[GN_API_MEMBERS_MAX];
+    size_t members_len;
+};
+struct gn_api_replicas {
+    const struct gn_api_replica *items;
+    size_t len;
+};
+
+struct gn_api_space_member {
+    struct gn_id space, peer;
+};
+
 #endif

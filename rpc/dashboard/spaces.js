@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { Changes } from "./changes.js";
 import { h, text, attribute, act, copyButton, field, toast, confirm } from "./dom.js";
-import { ago, short } from "./format.js";
+import { ago, short, span } from "./format.js";
 import { keys } from "./keys.js";
 import { renameButton } from "./names.js";
 import { qrButton } from "./qr.js";
@@ -83,6 +83,32 @@ function writers(space) {
   return { element: h("details", {}, h("summary", {}, "Writers"), none, list), load: () => load().catch(() => {}) };
 }
 
+// Creates the table of a space's other members.
+function members(space) {
+  const table = new Table("Members", [
+    { name: "Member", kind: "most", sort: (m) => m.name ?? m.id, stamp: (m) => m.id + m.name, cell: (m) => h("code", { title: m.id }, m.name ?? short(m.id)) },
+    { name: "State", sort: (m) => m.state, cell: (m) => m.state },
+    { name: "Lag", kind: "number extra", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : "none") },
+    { name: "Last contact", kind: "number extra", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => ago(m.contact_ago_ms) },
+    { name: "", stamp: (m) => m.state, cell: (member) => {
+      const forget = h("button", { type: "button", class: "quiet", "aria-label": `Forget ${member.name ?? short(member.id)}` }, "Forget");
+      forget.addEventListener("click", act(forget, async () => {
+        await api.ask("DELETE", `/v1/spaces/${space.id}/members/${member.id}`);
+        await load();
+      }));
+      return h("span", { class: "actions" }, ["unreachable", "refusing"].includes(member.state) && forget);
+    } },
+  ], (m) => m.id);
+  const element = h("div", { hidden: true }, h("h3", {}, "Other members"), table.element);
+  async function load() {
+    const found = (await api.get("/v1/replicas")).replicas.find((r) => r.id === space.id)?.members ?? [];
+    table.show(found);
+    attribute(element, "hidden", found.length === 0);
+  }
+  load().catch(() => {});
+  return { element, stop: repeat(load, 5000) };
+}
+
 class View {
   constructor(onLeft) {
     Object.assign(this, { onLeft, element: h("section", { class: "space", "aria-label": "The space", hidden: true }) });
@@ -103,14 +129,16 @@ class View {
       this.onLeft();
     }));
     const who = writers(space);
+    this.members = members(space);
     this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, space.name ?? short(space.id))),
       ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.table.element, changes.element]),
-      inviteForm(space, who.load), who.element, h("p", {}, leave));
+      this.members.element, inviteForm(space, who.load), who.element, h("p", {}, leave));
   }
 
   close() {
     this.table?.end();
-    this.table = null;
+    this.members?.stop();
+    this.table = this.members = null;
   }
 }
 

@@ -1,7 +1,10 @@
 /* rpc/routes/replicas.c - routes that report on the replica of a space, and wait for its first sync. */
 #include "rpc/api/replicas.h"
 
+#include <stdlib.h>
+
 #include "rpc/routes/common.h"
+#include "rpc/server/access.h"
 
 struct gn_api_replica_state gn_rpc_replica_state(const struct gn_rpc_task *t)
 {
@@ -18,10 +21,60 @@ static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", G
 static GN_JSON_TABLE(wait_json, struct gn_api_space_wait, NULL, GN_FIELD(space, GN_IN_PATH),
                      GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY));
 
+static json_t *write_name(const char *name)
+{
+    return *name ? gn_json_text(name) : json_null();
+}
+
+static json_t *write_member_name(const void *object)
+{
+    return write_name(((const struct gn_api_member *)object)->name);
+}
+
+static json_t *write_space_name(const void *object)
+{
+    return write_name(((const struct gn_api_replica *)object)->name);
+}
+
+static GN_JSON_TABLE(member_json, struct gn_api_member, NULL, GN_FIELD(id),
+                     GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_member_name),
+                     GN_FIELD(state, .choices = GN_API_MEMBER_STATES), GN_FIELD_AS("lag_ms", lag_us, GN_AS_MS),
+                     GN_FIELD_AS("contact_ago_ms", contact_ago_us, GN_AS_MS, GN_NULLABLE));
+
+static GN_JSON_TABLE(replica_json, struct gn_api_replica, NULL, GN_FIELD(id),
+                     GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_space_name),
+                     GN_FIELD_AS("incomplete", state.incomplete), GN_FIELD_AS("offline", state.offline),
+                     GN_FIELD_AS("full", is_full), GN_FIELD_LIST("members", members, members_len, member_json));
+
+static GN_JSON_TABLE(replicas_json, struct gn_api_replicas, NULL, GN_FIELD_LIST("replicas", items, len, replica_json));
+
+/* Lists only the spaces that the client's token may read. */
+static void on_replicas(struct gn_rpc_task *t, const void *result)
+{
+    const struct gn_api_replicas *all = result;
+    struct gn_api_replica *items = calloc(all->len + 1U, sizeof *items);
+    size_t len = 0;
+    for (size_t i = 0; items && i < all->len; i++)
+        if (gn_rpc_access_may_read(t, &all->items[i].id))
+            items[len++] = all->items[i];
+    if (items)
+        gn_rpc_respond(t, &(struct gn_api_replicas){.items = items, .len = len});
+    else
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+    free(items);
+}
+
+static GN_JSON_TABLE(forget_json, struct gn_api_space_member, NULL, GN_FIELD(space, GN_IN_PATH),
+                     GN_FIELD(peer, GN_IN_PATH, .peer_name = true));
+
 const struct gn_rpc_route gn_rpc_replicas_routes[] = {
     {GN_HTTP_GET, "/v1/spaces/{space}/synced", "Wait until a joined space has completed its first sync",
      .right = GN_RPC_RIGHT_SPACE_READ, GN_RPC_PLAIN(space_wait, wait_json, gn_json_none), .status = 204},
     {GN_HTTP_POST, "/v1/spaces/{space}/offline", "Use a joined space before its first sync",
      .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(space_offline, space_id_json, gn_json_none), .status = 204},
+    {GN_HTTP_GET, "/v1/replicas", "List the members of each space, with their state, lag and last contact",
+     .right = GN_RPC_RIGHT_ANY, GN_RPC_PLAIN(replicas, gn_json_none, replicas_json), .on_result = on_replicas},
+    {GN_HTTP_DELETE, "/v1/spaces/{space}/members/{peer}", "Forget a member that is gone for good",
+     GN_RPC_PLAIN(space_forget, forget_json, gn_json_none), .status = 204},
     {.pattern = NULL},
 };

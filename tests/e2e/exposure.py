@@ -50,7 +50,7 @@ METHODS = {
         Client.get, Client.join, Client.join_space, Client.list_folder, Client.names, Client.open_stream, Client.peers, Client.pin,
         Client.read_file, Client.remove_name, Client.revoke_*, Client.set_name, Client.space, Client.spaces, Client.status,
         Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.delete_prefix, Space.entries,
-        Space.entry, Space.get, Space.keys, Space.leave, Space.mirror, Space.revoke, Space.wait_synced, Space.watch, Space.work_offline,
+        Space.entry, Space.get, Space.keys, Space.leave, Space.forget, Space.members, Space.mirror, Space.revoke, Space.wait_synced, Space.watch, Space.work_offline,
         Space.writers, Folder.confirm, Folder.leave,
         Folder.pause, Folder.restore, Folder.resume, Folder.revoke, Folder.status, Folder.trash, Folder.writers""",
 }

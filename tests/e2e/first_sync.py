@@ -39,6 +39,7 @@ def a_replica_stays_incomplete_until_it_meets_a_complete_replica():
         for node in (b, c):
             check("incomplete" in put(node, space, "k", "default", 502, ABSENT)["detail"], "the error has no reason")
             check(node.ask("GET", f"/v1/kv/{space}/k")[0] == 502, "the key is reported as missing")
+        check(b"never synced" in b.cli("doctor").stdout and b"never synced" in b.cli("status").stdout, "the operator is not told")
         listed, exported = b.cli("kv", "list", "--space", space), b.cli("kv", "export", "--space", space)
         check(listed.returncode == 0 and b"plain" in listed.stdout and b"incomplete" in listed.stderr, f"{listed}")
         check(exported.returncode == 1 and b"incomplete" in exported.stderr, f"{exported}")

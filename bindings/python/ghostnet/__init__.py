@@ -11,8 +11,8 @@ from . import aio
 from ._blocking import Client, Folder, Hold, Mirror, Peer, Space, Stream
 from ._channel import Channel, Server
 from .errors import Conflict, Denied, Error, Exists, Incomplete, Invalid, NotFound, Stale, Timeout, Unavailable
-from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, Message,
-                     Name, PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
+from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, Member,
+                     Message, Name, PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
                      Writer, Written)
 
 __all__ = [
@@ -20,5 +20,5 @@ __all__ = [
     "Conflict", "Denied", "Error", "Exists", "Incomplete", "Invalid", "NotFound", "Stale", "Timeout", "Unavailable",
     "Change", "Delete", "Entry", "File", "FolderEntry", "KeyInfo", "Message", "Name", "PeerInfo", "Put", "Revocation", "ShareProgress",
     "SpaceInfo", "Status", "TokenInfo", "TopicInfo", "Transfer", "Writer", "Written",
-    "Listing", "FolderInfo", "FolderMember", "FolderProblem", "TrashedFile",
+    "Listing", "Member", "FolderInfo", "FolderMember", "FolderProblem", "TrashedFile",
 ]

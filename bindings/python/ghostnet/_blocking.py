@@ -160,6 +160,8 @@ class Space:
     wait_synced = _blocking(aio.Space.wait_synced)
     work_offline = _blocking(aio.Space.work_offline)
     ticket = _blocking(aio.Space.ticket)
+    members = _blocking(aio.Space.members)
+    forget = _blocking(aio.Space.forget)
     writers = _blocking(aio.Space.writers)
     revoke = _blocking(aio.Space.revoke)
     leave = _blocking(aio.Space.leave)

@@ -15,8 +15,8 @@ from ._http import Connection, Request, Transport, deadline_after, without_none
 from ._mirror import Mirror
 from ._native import NativePeer, Options
 from ._streams import Server
-from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, Message,
-                     Name, PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
+from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, Member,
+                     Message, Name, PeerInfo, Put, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
                      Writer, Written, decode)
 
 __all__ = ["Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream"]
@@ -299,6 +299,17 @@ class Space:
         """
         request = Request("POST", "/v1/spaces/{space}/tickets", self.id, body={"right": right, "name": name})
         return str((await self._http.call(request))["ticket"])
+
+    async def members(self) -> list[Member]:
+        """Returns the other members that this node knows, with their lag and last contact."""
+        for replica in (await self._http.call(Request("GET", "/v1/replicas")))["replicas"]:
+            if self.id in (replica["id"], replica["name"]):
+                return [decode(Member, member) for member in replica["members"]]
+        raise errors.NotFound("this node is not a member of that space", "NOT_FOUND")
+
+    async def forget(self, member: str) -> None:
+        """Stops reporting a member that is gone for good. This does not revoke the member."""
+        await self._http.call(Request("DELETE", "/v1/spaces/{space}/members/{peer}", self.id, member))
 
     async def writers(self) -> list[Writer]:
         """Returns the writers that the owner has admitted."""

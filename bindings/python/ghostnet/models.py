@@ -61,6 +61,16 @@ class SpaceInfo:
 
 
 @dataclass(frozen=True)
+class Member:
+    """Another member of a space. `state` is "reached", "connecting", "unreachable" or "refusing"."""
+    id: str
+    name: str | None
+    state: str
+    lag_ms: float
+    contact_ago_ms: float | None
+
+
+@dataclass(frozen=True)
 class Name:
     """A local name. `kind` is "peer" or "space"."""
     name: str

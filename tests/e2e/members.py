@@ -1,0 +1,40 @@
+"""An operator sees a dead member of a space, by name, in every report."""
+import json
+import re
+
+from libswarm import Swarm, check, main, wait_for
+from spaces import put
+
+
+def members_of(node):
+    return {member["name"]: member for member in node.json("GET", "/v1/replicas")["replicas"][0]["members"]}
+
+
+def a_dead_member_is_reported_with_its_name_and_lag_until_it_is_forgotten():
+    with Swarm() as swarm:
+        owner, alive, dead = swarm.start(3)
+        space = owner.json("POST", "/v1/spaces", {"name": "team"})["id"]
+        for node, name in ((alive, 'the "x"'), (dead, "web2")):
+            node.json("POST", "/v1/spaces", {"ticket": owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write", "name": name})["ticket"]})
+        wait_for("both members", lambda: {(name, m["state"], m["lag_ms"]) for name, m in members_of(owner).items()}
+                 == {('the "x"', "reached", 0), ("web2", "reached", 0)}, 30)
+        check(b"no member is unreachable" in owner.cli("doctor").stdout, "doctor warns about a healthy space")
+        dead.stop()
+        put(owner, space, "k", "v")
+        wait_for("the failure", lambda: members_of(owner)["web2"]["state"] == "unreachable", 90)
+        member = members_of(owner)["web2"]
+        check(0 < member["lag_ms"] <= member["contact_ago_ms"], f"{member}")
+        check(b"web2: unreachable, lag" in owner.cli("status").stdout, "status")
+        check(member["id"] in json.dumps(json.loads(owner.cli("status", "--json").stdout)["replicas"]), "status --json")
+        check(b"member web2 of the space team is unreachable" in owner.cli("doctor").stdout, "doctor")
+        up = re.findall(r'^ghostnet_space_member_up{.*member_name="(.*)"} (\d)', owner.ask("GET", "/metrics")[2].decode(), re.M)
+        check(sorted(up) == [('the \\"x\\"', "1"), ("web2", "0")], f"{up}")
+        alive.stop()
+        for member in members_of(owner).values():
+            check(owner.cli("kv", "space", "forget", "team", member["id"]).returncode == 0, "forget")
+        owner.stop()
+        check(owner.start().wait_ready().cli("kv", "space", "members", "team").stdout == b"", "a forgotten member has returned")
+
+
+if __name__ == "__main__":
+    main(a_dead_member_is_reported_with_its_name_and_lag_until_it_is_forgotten)
