@@ -2,17 +2,22 @@
 import asyncio
 import dataclasses
 import gc
+import importlib.metadata
 import inspect
 import os
 import pathlib
 import queue
 import re
 import shutil
+import socket
 import ssl
 import subprocess
 import sys
 import threading
+import time
 import types
+import unittest.mock
+import zipfile
 
 from libswarm import PATIENCE, SANITIZED, Swarm, check, main, wait_for
 
@@ -290,6 +295,52 @@ def a_folder_is_synced_and_a_deleted_file_is_restored():
         check(second.folders() == [] and first.folders()[0].id == folder.id, "the lists")
 
 
+def install_wheel(folder):
+    """Builds the wheel, checks its metadata, and returns a folder outside the checkout into which it is unpacked."""
+    import build_backend
+    with zipfile.ZipFile(os.path.join(folder, build_backend.build_wheel(folder))) as wheel:
+        wheel.extractall(site := os.path.join(folder, "site"))
+    package, = importlib.metadata.distributions(path=[site])
+    check(f"project(ghostnet VERSION {package.version} " in (SOURCE / "CMakeLists.txt").read_text(), "the versions differ")
+    check(package.version == ghostnet.__version__ and "import ghostnet" in package.metadata["Description"], "the metadata")
+    check(package.read_text("LICENSE") == (SOURCE / "LICENSE").read_text(), "bindings/python/LICENSE differs from LICENSE")
+    return site
+
+
+def defaults_durations_and_timeouts_follow_python_conventions():
+    def trickle(listener):
+        with listener.accept()[0] as conn:
+            conn.recv(4096)
+            conn.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 15\r\n\r\n")
+            for _ in range(15):
+                time.sleep(0.1)
+                conn.sendall(b"x")
+
+    async def limit_buffer(folder):
+        async with aio.Client(folder) as one, await one.start_server(lambda reader, _: reader.read(), "sink", anyone=True):
+            _, writer = await aio.Client(swarm.nodes[1].dir).open_stream(swarm.nodes[0].address, "sink")
+            writer.transport.set_write_buffer_limits(0)
+            writer.write(bytes(2 << 20))
+            await writer.drain()
+            state = writer.transport.get_write_buffer_limits(), writer.transport.get_write_buffer_size()
+            writer.close()
+            await writer.wait_closed()
+            return state
+
+    with Swarm() as swarm, socket.create_server(("127.0.0.1", 0)) as listener:
+        process = swarm.start(2)[0]
+        with unittest.mock.patch.dict(os.environ, XDG_DATA_HOME=swarm.dir, GHOSTNET_SYSTEM_DIR=process.dir):
+            space = ghostnet.Client().create_space()
+        check(space.put("k", "v", ttl=0.5, timeout=1.5).expires and space.batch([Put("k", "v", ttl=60.5)]), "floats")
+        raises(ghostnet.Invalid, space.put, "k", "v", ttl=float("nan"))
+        with space.watch("quiet/") as changes:
+            raises(TimeoutError, changes.next, 0.01)
+        check(asyncio.run(limit_buffer(process.dir)) == ((0, 0), 0), "drain has returned before the buffer was empty")
+        threading.Thread(target=trickle, args=(listener,)).start()
+        slow = ghostnet.Client(url=f"http://127.0.0.1:{listener.getsockname()[1]}", timeout=1)
+        check(slow.read_file("a" * 52) == b"x" * 15, "a slow file")
+
+
 def the_examples_of_the_guide_run():
     guide = (SOURCE / "docs/guides/python.md").read_text(encoding="utf-8")
     script = "\n".join(re.findall(r"^```python\n(.*?)^```", guide, re.S | re.M))
@@ -298,7 +349,7 @@ def the_examples_of_the_guide_run():
         os.symlink(swarm.nodes[0].dir, os.path.join(swarm.dir, "ghostnet"))
         pathlib.Path(swarm.dir, "README.md").write_text("text")
         done = subprocess.run([sys.executable, "-c", script], cwd=swarm.dir, capture_output=True, text=True, timeout=WAIT,
-                              env=dict(os.environ, XDG_DATA_HOME=swarm.dir, PYTHONPATH=str(PACKAGE)))
+                              env=dict(os.environ, XDG_DATA_HOME=swarm.dir, PYTHONPATH=install_wheel(swarm.dir)))
         check(done.returncode == 0 and done.stdout.endswith("b'hello'\n"), done.stdout + done.stderr)
 
 
@@ -434,7 +485,7 @@ if SANITIZED:
     print("SKIPPED: Python cannot load a sanitized library, and other tests cover the same routes under sanitizers")
     sys.exit(77)
 main(keys_conditions_batches_and_watches_work, a_mirror_follows_its_prefix_through_a_restart_and_a_restore,
-     the_asyncio_client_moves_keys_files_and_messages,
+     defaults_durations_and_timeouts_follow_python_conventions, the_asyncio_client_moves_keys_files_and_messages,
      tcp_and_https_require_a_token, streams_work_and_a_failure_never_looks_like_the_end,
      a_folder_is_synced_and_a_deleted_file_is_restored, the_examples_of_the_guide_run, an_embedded_peer_opens_closes_and_survives_a_fork,
      the_registry_examples_see_each_other_come_and_go, the_package_matches_the_openapi_description)

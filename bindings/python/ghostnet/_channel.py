@@ -47,6 +47,8 @@ async def _call(function: Callable[[], object]) -> None:
 async def _within(timeout: float | None, coroutine: Coroutine[Any, Any, T]) -> T:
     try:
         return await asyncio.wait_for(coroutine, timeout)
+    except errors.Timeout:  # The stream itself has failed. Since Python 3.11, the next clause would match too.
+        raise
     except asyncio.TimeoutError:
         raise errors.Timeout("timed out while waiting for the peer", "TIMEOUT") from None
 

@@ -113,7 +113,7 @@ class Holder:
             sent, http.timeout = time.monotonic(), min(ttls.values()) / 2
             try:
                 run_blocking(http.call(Request("POST", "/v1/holders/{holder}", str(self.number))))
-            except (errors.Unavailable, errors.Timeout, OSError):
+            except (errors.Unavailable, errors.Timeout):
                 for hold, ttl in ttls.items():
                     if time.monotonic() - heard >= ttl:
                         hold._fail(errors.Unavailable("the key is no longer held, because the node does not respond", "UNREACHABLE"))

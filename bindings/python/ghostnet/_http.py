@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import copy
 import json
+import math
 import os
 import select
 import socket
@@ -41,6 +42,13 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
 
 def deadline_after(seconds: float | None) -> float | None:
     return None if seconds is None else time.monotonic() + seconds
+
+
+def whole_seconds(seconds: float | None) -> int | None:
+    """Rounds a duration up, because the node counts in whole seconds."""
+    if seconds is not None and not 0 <= seconds < math.inf:
+        raise errors.Invalid(f"invalid duration {seconds!r}: expected a finite, non-negative number of seconds", "INVALID")
+    return None if seconds is None else math.ceil(seconds)
 
 
 class Waiter(Protocol):
@@ -183,14 +191,14 @@ class Connection:
         self._input += data
         self._heard = time.monotonic()
 
-    async def exchange(self, request: bytes, deadline: float | None) -> None:
-        """Sends a request and reads the status and headers of the response."""
+    async def exchange(self, request: bytes, patience: float | None) -> None:
+        """Sends a request and reads the head of the response. Raises Timeout after `patience` seconds without progress."""
         unsent = memoryview(request)
         with contextlib.suppress(errors.Unavailable):  # The node may refuse a request before it has read the body.
             while unsent:
-                unsent = unsent[await self._retry(lambda: self._socket.send(unsent), True, deadline):]
+                unsent = unsent[await self._retry(lambda: self._socket.send(unsent), True, deadline_after(patience)):]
         while (end := self._input.find(b"\r\n\r\n")) < 0 and len(self._input) < LINE_MAX:
-            await self._receive(deadline)
+            await self._receive(deadline_after(patience))
         first, *lines = self._input[:end].decode("latin-1").split("\r\n")
         if end < 0 or not first.startswith("HTTP/1.") or not first[9:12].isdecimal():
             raise errors.Error("the server did not send an HTTP response", "MALFORMED")
@@ -216,10 +224,11 @@ class Connection:
         self._complete = size == 0 or trailer == 0
         return True
 
-    async def read_body(self, deadline: float | None) -> bytes:
+    async def read_body(self, patience: float | None) -> bytes:
+        """Raises Timeout if no data arrives for `patience` seconds."""
         while not self._complete:
             if not self._parse_body():
-                await self._receive(deadline)
+                await self._receive(deadline_after(patience))
         body = bytes(self._body)
         self._body.clear()
         self._used = time.monotonic()
@@ -275,6 +284,7 @@ class Request:
             raise errors.Invalid("a key, name or id must not be empty", "INVALID")
         self.method, self.route, self.segments = method, route, segments
         self.query, self.headers = without_none(query or {}), without_none(headers or {})
+        self.query.update({name: whole_seconds(self.query[name]) for name in ("ttl", "timeout") if name in self.query})
         self.upgrade: dict[str, str] = {}  # The headers that ask for a WebSocket.
         self.body = without_none(body) if isinstance(body, Mapping) else body
 
@@ -300,8 +310,12 @@ def without_none(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def default_data_dir() -> str:
+    """Returns the user's data folder, or that of the system service if only the service exists and admits this user."""
     base = os.environ.get("XDG_DATA_HOME", "")
-    return os.path.join(base if base.startswith("/") else os.path.expanduser("~/.local/share"), "ghostnet")
+    own = os.path.join(base if base.startswith("/") else os.path.expanduser("~/.local/share"), "ghostnet")
+    system = os.environ.get("GHOSTNET_SYSTEM_DIR", "/var/lib/ghostnet")
+    uses_system = system.startswith("/") and not os.path.exists(own) and os.access(os.path.join(system, "api.sock"), os.W_OK)
+    return system if uses_system else own
 
 
 class Transport:
@@ -380,15 +394,16 @@ class Transport:
                 return connection
         raise errors.Unavailable(f"cannot connect to the node at {self._name}: {cause}", "UNREACHABLE") from cause
 
-    async def _send(self, request: Request, accept: str, deadline: float | None) -> Connection:
+    async def _send(self, request: Request, accept: str) -> Connection:
         """Sends a request and returns the connection of a successful response, whose body has not been read."""
         encoded = request.encode({**self._headers, "Accept": accept})
-        connection = await self._connect(deadline)
+        patience = self._patience_for(request)
+        connection = await self._connect(deadline_after(patience))
         try:
-            await connection.exchange(encoded, deadline)
+            await connection.exchange(encoded, patience)
             if connection.status < 300:
                 return connection
-            body = await connection.read_body(deadline)
+            body = await connection.read_body(patience)
             if "problem+json" in connection.headers.get("content-type", ""):
                 raise errors.from_problem(json.loads(body))
             raise errors.Error(f"the server responded with status {connection.status}")
@@ -396,9 +411,9 @@ class Transport:
             connection.close()
             raise
 
-    def _deadline_for(self, request: Request) -> float | None:
+    def _patience_for(self, request: Request) -> float | None:
         """Adds the time for which the request asks the node to wait to the client's own timeout."""
-        return None if self.timeout is None else deadline_after(self.timeout + request.query.get("timeout", 0))
+        return None if self.timeout is None else self.timeout + request.query.get("timeout", 0)
 
     async def fetch(self, request: Request) -> tuple[bytes, dict[str, str]]:
         """Returns the body and headers of the response."""
@@ -412,10 +427,9 @@ class Transport:
                 connection.close()
 
     async def _fetch_now(self, request: Request) -> tuple[bytes, dict[str, str]]:
-        deadline = self._deadline_for(request)
-        connection = await self._send(request, "*/*", deadline)
+        connection = await self._send(request, "*/*")
         try:
-            response = await connection.read_body(deadline), connection.headers
+            response = await connection.read_body(self.timeout), connection.headers
         except BaseException:
             connection.close()
             raise
@@ -431,7 +445,7 @@ class Transport:
         """Returns a connection that delivers JSON lines, or that has become a WebSocket. The caller must close it."""
         # Only the streams of keys are opened in large numbers. Others can take long to start, and must not block requests.
         async with self.waiter.slot() if request.route.startswith("/v1/kv/") else contextlib.nullcontext():
-            return await self._send(request, "application/x-ndjson", self._deadline_for(request))
+            return await self._send(request, "application/x-ndjson")
 
     async def events(self, request: Request) -> Connection:
         """Works like `stream` for an event stream, whose reader raises Unavailable if a remote node goes silent."""

@@ -80,6 +80,7 @@ class StreamTransport(asyncio.Transport):
         self._unacknowledged = 0
         self._owed = 0  # Received bytes that have not been acknowledged to the node.
         self._reading, self._writing_paused = True, False
+        self._low, self._high = PIECE // 4, PIECE
         self._eof_requested = self._eof_sent = self._closing = self._ended = False
         self.opened = asyncio.Event()  # Is set when the stream has opened or failed.
         self.open_error: errors.Error | None = None
@@ -161,7 +162,7 @@ class StreamTransport(asyncio.Transport):
             self._loop.add_writer(self._socket, self._send)
         else:
             self._loop.remove_writer(self._socket)
-        if self._writing_paused != (len(self._unsent) > PIECE):
+        if self._writing_paused != (self.get_write_buffer_size() > (self._low if self._writing_paused else self._high)):
             self._writing_paused = not self._writing_paused
             (self._protocol.pause_writing if self._writing_paused else self._protocol.resume_writing)()
 
@@ -174,6 +175,19 @@ class StreamTransport(asyncio.Transport):
 
     def get_write_buffer_size(self) -> int:
         return len(self._unsent) + len(self._frames)
+
+    def get_write_buffer_limits(self) -> tuple[int, int]:
+        return self._low, self._high
+
+    def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
+        if high is None:
+            high = PIECE if low is None else 4 * low
+        if low is None:
+            low = high // 4
+        if not high >= low >= 0:
+            raise ValueError(f"invalid buffer limits: expected high ({high}) >= low ({low}) >= 0")
+        self._low, self._high = low, high
+        self._send()
 
     def can_write_eof(self) -> bool:
         return True

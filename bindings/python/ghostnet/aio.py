@@ -11,7 +11,7 @@ from typing import Any, Callable, Generic, Iterable, Literal, TypeVar
 
 from . import _streams, errors
 from ._holds import DEFAULT_TTL, Hold, Holder
-from ._http import Connection, Request, Transport, deadline_after, without_none
+from ._http import Connection, Request, Transport, deadline_after, whole_seconds, without_none
 from ._mirror import Mirror
 from ._native import NativePeer, Options
 from ._streams import Server
@@ -155,7 +155,7 @@ class Space:
     """A set of keys. Values are bytes, and a str is stored as UTF-8.
 
     Writes accept these arguments:
-    - `ttl` is the number of seconds until the key expires.
+    - `ttl` is the number of seconds until the key expires. The node's durations are rounded up to whole seconds.
     - `if_version` raises Conflict unless the local replica has that version of the key. 0 requires a missing key.
     - `wait` raises Timeout unless that many replicas store the write within `timeout` seconds. The write is not undone.
 
@@ -184,8 +184,8 @@ class Space:
         except errors.NotFound:
             return None
 
-    async def put(self, key: str, value: bytes | str, *, ttl: int | None = None, if_version: int | None = None,
-                  wait: int | None = None, timeout: int | None = None) -> Written:
+    async def put(self, key: str, value: bytes | str, *, ttl: float | None = None, if_version: int | None = None,
+                  wait: int | None = None, timeout: float | None = None) -> Written:
         """Sets a key, and returns when the write is on disk.
 
         Any node of the network can read the keys of the space "own".
@@ -195,19 +195,19 @@ class Space:
         return decode(Written, await self._http.call(request))
 
     async def delete(self, key: str, *, if_version: int | None = None, wait: int | None = None,
-                     timeout: int | None = None) -> Written:
+                     timeout: float | None = None) -> Written:
         """Deletes a key. Raises NotFound if a replicated space has no such key."""
         request = Request("DELETE", "/v1/kv/{space}/{key}", self.id, key, query={"wait": wait, "timeout": timeout},
                           headers=_condition(if_version))
         return decode(Written, await self._http.call(request))
 
-    async def delete_prefix(self, prefix: str, *, wait: int | None = None, timeout: int | None = None) -> int:
+    async def delete_prefix(self, prefix: str, *, wait: int | None = None, timeout: float | None = None) -> int:
         """Deletes all keys that start with `prefix`, which must not be empty. Returns their number."""
         request = Request("DELETE", "/v1/kv/{space}", self.id, query={"prefix": prefix, "wait": wait, "timeout": timeout})
         return int((await self._http.call(request))["deleted"])
 
     async def batch(self, operations: Iterable[Put | Delete], *, wait: int | None = None,
-                    timeout: int | None = None) -> list[int]:
+                    timeout: float | None = None) -> list[int]:
         """Applies up to 4,096 operations to the local replica, either all or none. Returns the new versions.
 
         Only members can read the keys, unless the space is public.
@@ -216,7 +216,7 @@ class Space:
         for operation in operations:
             fields: dict[str, Any] = {"key": operation.key, "if_version": operation.if_version}
             if isinstance(operation, Put):
-                fields.update(value_base64=base64.b64encode(_to_bytes(operation.value)).decode(), ttl=operation.ttl)
+                fields.update(value_base64=base64.b64encode(_to_bytes(operation.value)).decode(), ttl=whole_seconds(operation.ttl))
             else:
                 fields.update(delete=True)
             encoded.append(without_none(fields))
@@ -224,7 +224,7 @@ class Space:
                           body={"operations": encoded})
         return list((await self._http.call(request))["versions"])
 
-    async def hold(self, key: str, value: bytes | str, *, ttl: int | None = None, if_version: int | None = None) -> Hold:
+    async def hold(self, key: str, value: bytes | str, *, ttl: float | None = None, if_version: int | None = None) -> Hold:
         """Sets a key that exists until the Hold is closed or the process ends. If the node crashes, the key expires after `ttl`.
 
         Any node of the network can read the keys of the space "own".
@@ -398,8 +398,9 @@ class Folder:
 class Client:
     """A client for a running node.
 
-    By default, the client uses the socket in `data_dir`, or in the user's default data folder. With `url` and `token`,
-    it uses the node's TCP listener. A request raises Timeout if the node does not respond within `timeout` seconds.
+    By default, the client uses the socket in `data_dir`, or in the user's default data folder. If that folder is missing,
+    it uses the system service. With `url` and `token`, it uses the node's TCP listener. A request raises Timeout if the
+    node sends nothing for `timeout` seconds.
     """
 
     def __init__(self, data_dir: Path | None = None, *, url: str | None = None, token: str | None = None,
@@ -429,7 +430,7 @@ class Client:
         """Returns the node's id, addresses and counters."""
         return decode(Status, await self._http.call(Request("GET", "/v1/node")))
 
-    async def join(self, address: str, *, timeout: int | None = None) -> PeerInfo:
+    async def join(self, address: str, *, timeout: float | None = None) -> PeerInfo:
         """Joins the network through the node at `address`, which is ID@HOST:PORT or HOST:PORT."""
         request = Request("POST", "/v1/peers", query={"timeout": timeout}, body={"address": address})
         return decode(PeerInfo, await self._http.call(request))
@@ -440,7 +441,7 @@ class Client:
 
     # ---- Values ----
 
-    async def put(self, value: bytes | str, *, ttl: int | None = None, wait: int | None = None) -> str:
+    async def put(self, value: bytes | str, *, ttl: float | None = None, wait: int | None = None) -> str:
         """Stores up to 64 KiB in the DHT and returns the key, which is the hash of the value.
 
         Any node of the network can read the value.
@@ -705,12 +706,12 @@ class Client:
         body = {"name": service, "accept": True, "allow": allow, "tickets": tickets, "anyone": anyone}
         return Server(await self._http.stream(Request("POST", "/v1/services", body=body)), self._http.stream, handler)
 
-    async def service_ticket(self, service: str, name: str = "default", *, ttl: int | None = None) -> str:
+    async def service_ticket(self, service: str, name: str = "default", *, ttl: float | None = None) -> str:
         """Returns the secret ticket called `name` of a service, and creates it if necessary. It expires after `ttl` seconds.
 
         Anyone who has the ticket can connect.
         """
-        request = Request("POST", "/v1/services/{service}/tickets", service, body={"name": name, "ttl_s": ttl})
+        request = Request("POST", "/v1/services/{service}/tickets", service, body={"name": name, "ttl_s": whole_seconds(ttl)})
         return str((await self._http.call(request))["ticket"])
 
     async def revoke_service_ticket(self, service: str, name: str = "default") -> None:

@@ -34,7 +34,7 @@ class Stale(Error):
     """A watch cannot resume from its cursor. Discard your copy of the keys and watch again with `after=0`."""
 
 
-class Timeout(Error):
+class Timeout(Error, TimeoutError):
     """The operation did not finish in time. A write may still have taken effect."""
 
 

@@ -134,7 +134,7 @@ class Put:
     """A write in a batch. The fields have the same meaning as the arguments of Space.put."""
     key: str
     value: bytes | str
-    ttl: int | None = None
+    ttl: float | None = None
     if_version: int | None = None
 
 
