@@ -118,7 +118,7 @@ static void on_topic_neighbour(void *data, const struct gn_contact *peer, bool u
 {
     struct gn_announce_space *sp = data;
     const struct gn_member *lost = up ? NULL : gn_members_find(sp->members, &peer->id);
-    if (lost && !lost->candidate && !gn_links_connected(gn_host_links(sp->announce->env->host), &peer->id))
+    if (lost && !lost->candidate)
         gn_members_want(sp->members, &peer->id, false); /* The sync shows whether the member has died. */
     if (!up)
         gn_members_note_activity(sp->members, &peer->id);
