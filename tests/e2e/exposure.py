@@ -51,7 +51,8 @@ METHODS = {
         Client.read_file, Client.remove_name, Client.revoke_*, Client.set_name, Client.space, Client.spaces, Client.status,
         Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.delete_prefix, Space.entries,
         Space.entry, Space.get, Space.keys, Space.leave, Space.forget, Space.members, Space.mirror, Space.revoke, Space.wait_synced, Space.watch, Space.work_offline,
-        Space.writers, Folder.confirm, Folder.leave,
+        Space.writers, Folder.check, Folder.configure, Folder.confirm, Folder.empty_trash,
+        Folder.scan, Folder.leave,
         Folder.pause, Folder.restore, Folder.resume, Folder.revoke, Folder.status, Folder.trash, Folder.writers""",
 }
 

@@ -377,6 +377,24 @@ class Folder:
         """Sends the held deletions to the members. In the state "missing", accepts the directory that is now at the path."""
         return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/confirm", self.id)))
 
+    async def scan(self) -> FolderInfo:
+        """Makes all reachable members look for changes that cause no event, so that a later "synced" covers them."""
+        return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/scan", self.id)))
+
+    async def check(self) -> FolderInfo:
+        """Starts to read all files, and to repair the damaged ones. `status().check` shows the progress."""
+        return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/check", self.id)))
+
+    async def configure(self, *, trash_age: float | None = None, trash_size: int | None = None) -> FolderInfo:
+        """Limits this node's trash to `trash_age` seconds and `trash_size` bytes. The value 0 selects the default."""
+        body = {"trash_age_s": whole_seconds(trash_age), "trash_size": trash_size}
+        return _folder_info(await self._http.call(Request("POST", "/v1/folders/{folder}/settings", self.id, body=body)))
+
+    async def empty_trash(self, path: Path | None = None, *, older_than: float | None = None) -> int:
+        """Permanently deletes the trashed files, or those at or below `path` and older than some seconds. Returns their number."""
+        query = {"path": None if path is None else os.fsencode(path), "older_than": whole_seconds(older_than)}
+        return int((await self._http.call(Request("DELETE", "/v1/folders/{folder}/trash", self.id, query=query)))["files"])
+
     async def trash(self) -> list[TrashedFile]:
         """Returns the 1,000 newest files in the folder's trash."""
         response = await self._http.call(Request("GET", "/v1/folders/{folder}/trash", self.id))

@@ -127,6 +127,7 @@ class Written:
     version: int
     expires: int
     replicas: int
+    readable_by: str | None = None  # "network" if any node of the network can read the key.
 
 
 @dataclass(frozen=True)
@@ -237,6 +238,7 @@ class FolderMember:
     id: str
     reached: bool
     state: str | None
+    reason: str | None = None
 
 
 @dataclass(frozen=True)
@@ -263,6 +265,11 @@ class FolderInfo:
     problems: list[FolderProblem]
     members: list[FolderMember]
     warning: str | None = None
+    blocked_by: str | None = None
+    damaged: int = 0
+    check: dict[str, Any] | None = None
+    settings: dict[str, int] | None = None
+    warning: str | None = None
 
 
 @dataclass(frozen=True)
@@ -271,6 +278,7 @@ class TrashedFile:
     path: str
     size: int
     trashed_at: int
+    damaged: bool = False
 
 
 @dataclass(frozen=True)
