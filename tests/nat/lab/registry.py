@@ -39,7 +39,7 @@ class Program:
     def start(self):
         env = dict(os.environ, BOOTSTRAP=self.swarm.bootstrap[0], GHOSTNET_LIB=str(BUILD / "libghostnet.so"),
                    PYTHONPATH=str(SOURCE / "bindings/python"))
-        self.listed, self.lost = set(), set()
+        self.listed, self.lost = set(), {}  # `lost` has the time at which each service was first reported as gone.
         self.process = self.swarm.lab.popen(self.host, *self.command, stdout=subprocess.PIPE, text=True, env=env)
         self.reader = threading.Thread(target=self.read, daemon=True)
         self.reader.start()
@@ -51,7 +51,7 @@ class Program:
                 self.listed.add(name)
             elif name in self.listed:
                 self.listed.remove(name)
-                self.lost.add(name)
+                self.lost.setdefault(name, time.monotonic())
 
     def kill(self):
         self.process.kill()
@@ -76,6 +76,7 @@ def run_fault(lab, programs, fault, victim):
     dead, alive = (set().union(*(p.names for p in group)) for group in (victims, others))
     for program in programs:
         program.lost.clear()
+    began = time.monotonic()
     if fault != "kill":
         subprocess.run([*lab.inside(victim.host), "nft", "-f", "-"], input=CUT, text=True, check=True)
     for program in victims if fault != "cable" else ():
@@ -83,6 +84,7 @@ def run_fault(lab, programs, fault, victim):
     gone = seconds_until("the end of the dead services", lambda: not any(p.listed & dead for p in others) and (
         fault != "cable" or not any(p.listed & alive for p in victims)), TTL + GRACE)
     time.sleep(random.uniform(0, 20))  # The length of the outage.
+    ended = time.monotonic()
     if fault == "reboot":
         lab.run("rebind", victim.host)
     if fault != "kill":
@@ -90,8 +92,9 @@ def run_fault(lab, programs, fault, victim):
     for program in victims if fault != "cable" else ():
         program.start()
     back = await_all_services(programs)
-    missed = {p.label: len(p.lost & alive) for p in others if p.lost & alive}
-    check(not missed, f"undisturbed services were missing for a while: {missed}")
+    missed = {f"{p.label} lost {q.label} after {min(p.lost[name] for name in p.lost.keys() & q.names) - began:.1f} s"
+              for p in others for q in others if p.lost.keys() & q.names}
+    check(not missed, f"undisturbed services were missing; the outage ended after {ended - began:.1f} s: {sorted(missed)}")
     return gone, back
 
 
