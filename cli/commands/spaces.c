@@ -511,7 +511,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "  wait ID            wait for the first sync after a join, for up to 60s or --timeout\n"
             "  offline ID         allow conditional writes and reads of missing keys before the first sync\n"
             "  members ID         list the other members, with their state, lag and last contact\n"
-            "  forget ID PEER     stop reporting a member that is gone for good; this does not revoke it\n"
+            "  forget ID PEER     stop reporting a retired member; this does not revoke it\n"
             "  export ID          print a ticket that lets another node join; read-only unless you pass --write\n"
             "  writers ID         list the writers of a space\n"
             "  revoke ID WRITER   remove a writer's permission to write; WRITER is an id or a name\n"

@@ -118,8 +118,9 @@ static void report_member(struct gn_machine_report *report, const char *space, c
     if (others > 0)
         (void)snprintf(more, sizeof more, ". %zu more member%s affected", others, others > 1 ? "s are" : " is");
     gn_machine_say(report, "spaces", "warn",
-                   is_down(m) ? "check that member's node. If it is gone for good, run 'ghostnet kv space forget'"
-                              : "run 'ghostnet doctor' on that member",
+                   is_down(m)
+                       ? "check that member's node. If it was shut down permanently, run 'ghostnet kv space forget'"
+                       : "run 'ghostnet doctor' on that member",
                    "member %s of the space %s %s (%s, lag %s)%s", label_of(id, m->name, &m->id), space,
                    m->state == GN_API_MEMBER_UNREACHABLE ? "is unreachable"
                    : m->state == GN_API_MEMBER_REFUSING  ? "refuses to sync"

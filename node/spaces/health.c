@@ -16,7 +16,7 @@ static enum gn_api_member_state state_of(const struct gn_member *m)
     return m->is_refusing ? GN_API_MEMBER_REFUSING : GN_API_MEMBER_UNREACHABLE;
 }
 
-/* The name comes from the space's owner, and is shown in terminals and metrics. */
+/* The owner of the space chose the name, which is shown in terminals and metrics. */
 static void copy_name(char out[GN_API_MEMBER_NAME_MAX], const struct gn_kv_grant *grant)
 {
     if (!grant || !gn_utf8_is_text((const uint8_t *)grant->name, grant->name_len))

@@ -101,7 +101,7 @@ void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
 /* Adds a peer from the space's gossip topic whose membership is still unproven. Such a candidate is not saved, is
  * not counted as a member, and never evicts a member. */
 void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact);
-/* Removes a member until it is heard of again. Returns false if it is not in the table. */
+/* Removes a member until a sync or a ticket adds it again. Returns false if it is not in the table. */
 bool gn_members_remove(struct gn_members *ms, const struct gn_id *id);
 /* Records the key that a member writes with. Keys that have not been granted write access are ignored. */
 void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer);
@@ -165,8 +165,8 @@ void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t
 
 /* ---- The first sync ---- */
 
-/* Sets whether sessions tell the members that this replica has not had its first sync. When the flag is cleared, the
- * members that still wait for their own first sync are synced again. */
+/* Sets whether sessions report to the members that this replica has not had its first sync. When the flag is cleared,
+ * the members that still wait for their own first sync are synced again. */
 void gn_members_set_incomplete(struct gn_members *ms, bool incomplete);
 bool gn_members_is_incomplete(const struct gn_members *ms);
 /* Returns true if a session since the node's start has delivered all entries of a complete replica. */

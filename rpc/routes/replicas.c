@@ -74,7 +74,7 @@ const struct gn_rpc_route gn_rpc_replicas_routes[] = {
      .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(space_offline, space_id_json, gn_json_none), .status = 204},
     {GN_HTTP_GET, "/v1/replicas", "List the members of each space, with their state, lag and last contact",
      .right = GN_RPC_RIGHT_ANY, GN_RPC_PLAIN(replicas, gn_json_none, replicas_json), .on_result = on_replicas},
-    {GN_HTTP_DELETE, "/v1/spaces/{space}/members/{peer}", "Forget a member that is gone for good",
+    {GN_HTTP_DELETE, "/v1/spaces/{space}/members/{peer}", "Forget a member that was shut down permanently",
      GN_RPC_PLAIN(space_forget, forget_json, gn_json_none), .status = 204},
     {.pattern = NULL},
 };

@@ -308,7 +308,7 @@ class Space:
         raise errors.NotFound("this node is not a member of that space", "NOT_FOUND")
 
     async def forget(self, member: str) -> None:
-        """Stops reporting a member that is gone for good. This does not revoke the member."""
+        """Stops reporting a member that was shut down permanently. This does not revoke the member."""
         await self._http.call(Request("DELETE", "/v1/spaces/{space}/members/{peer}", self.id, member))
 
     async def writers(self) -> list[Writer]:
