@@ -82,3 +82,31 @@ groups:
         annotations:
           summary: "the API of {{ $labels.instance }} is receiving many unauthorised requests"
           description: "Check that the API is reachable only from trusted hosts. Its address is the 'listen' setting in the [api] section of config.ini."
+      - alert: GhostnetSpaceMemberDown
+        expr: ghostnet_space_member_up == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot sync the space {{ or $labels.space_name $labels.space }} with {{ or $labels.member_name $labels.member }}"
+          description: "Check that member's node. If it was shut down permanently, run 'ghostnet kv space forget SPACE MEMBER'."
+      - alert: GhostnetSpaceMemberBehind
+        expr: ghostnet_space_member_lag_seconds > 600 and ghostnet_space_member_up == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.member_name $labels.member }} lacks changes of the space {{ or $labels.space_name $labels.space }}"
+          description: "The member responds, but the replicas do not become equal. Run 'ghostnet kv space list' and 'ghostnet doctor' on both nodes."
+      - alert: GhostnetSpaceIncomplete
+        expr: ghostnet_space_incomplete == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} lacks keys of the space {{ or $labels.space_name $labels.space }}"
+          description: "The replica has never synced, or cannot store more entries. Run 'ghostnet doctor'."
+      - alert: GhostnetFolderStuck
+        expr: ghostnet_folders{state=~"held|blocked|missing"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "a synced folder on {{ $labels.instance }} is {{ $labels.state }}"
+          description: "Run 'ghostnet folder status' to see which folder needs attention, and why."

@@ -45,7 +45,8 @@ def series_of(before, after):
         if name not in used:
             continue
         grows = name.endswith("_total") or name == "process_start_time_seconds"
-        step = 60 if name == "ghostnet_uptime_seconds" else max(value - before.get(sample, 0), 0) if grows else 0
+        ages = name == "ghostnet_uptime_seconds" or (name == "ghostnet_space_member_lag_seconds" and value > 0)
+        step = 60 if ages else max(value - before.get(sample, 0), 0) if grows else 0
         yield {"series": f'{name}{{job="ghostnet",instance="a",{labels}}}', "values": f"{value:f}+{step:f}x{MINUTES}"}
 
 
@@ -185,6 +186,38 @@ def a_wrong_clock_is_reported():
             wait_for("the wrong clock", lambda: scrape(node)["ghostnet_clock_wrong"], 20)
 
 
+def sick_spaces_and_folders_are_reported():
+    def shows(node, metric, condition):
+        return any(sample.startswith(metric) and condition(value) for sample, value in scrape(node).items())
+
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        owner, full, healthy = swarm.start(3)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        ticket = owner.json("POST", f"/v1/spaces/{space}/tickets", {})["ticket"]
+        with alerts_of(healthy):
+            healthy.json("POST", "/v1/spaces", {"ticket": ticket})
+            healthy.json("GET", f"/v1/spaces/{space}/synced?timeout=30", expect=(204,))
+            wait_for("no lag", lambda: not shows(healthy, "ghostnet_space_member_lag", bool), 90)
+        with alerts_of(healthy, "GhostnetFolderStuck"):
+            healthy.json("DELETE", f"/v1/spaces/{space}", expect=(204,))
+            os.mkdir(path := os.path.join(swarm.dir, "folder"))
+            folder = healthy.json("POST", "/v1/folders", {"path": path})["id"]
+            wait_for("the first scan", lambda: healthy.json("GET", f"/v1/folders/{folder}")["state"] in ("alone", "synced"))
+            shutil.rmtree(path)
+            wait_for("the missing folder", lambda: shows(healthy, 'ghostnet_folders{state="missing"', bool), 30)
+        with alerts_of(owner, "GhostnetSpaceMemberDown", "GhostnetSpaceMemberBehind"):
+            full.json("POST", "/v1/spaces", {"ticket": ticket})
+            full.json("GET", f"/v1/spaces/{space}/synced?timeout=30", expect=(204,))
+            resource.prlimit(full.process.pid, resource.RLIMIT_FSIZE, (1, resource.RLIM_INFINITY))
+            owner.ask("PUT", f"/v1/kv/{space}/k?wait=3&timeout=1", b"v")
+            wait_for("the member that left", lambda: shows(owner, "ghostnet_space_member_up", lambda up: not up), 30)
+            wait_for("the full replica", lambda: shows(full, "ghostnet_space_incomplete", bool), 30)
+        samples = {sample: value for sample, value in scrape(full).items() if sample.startswith("ghostnet_space_incomplete")}
+        expect_alerts(samples, samples, "GhostnetSpaceIncomplete")
+
+
 def every_rule_has_a_situation():
     if not expected_somewhere:
         return "SKIPPED: no situation was run"
@@ -196,4 +229,5 @@ if __name__ == "__main__":
     main(a_healthy_swarm_is_silent_although_values_are_absent,
          an_isolated_node_and_its_missing_copies_are_reported_until_its_peers_return,
          a_network_that_loses_half_of_its_nodes_is_reported, lost_topic_messages_are_reported,
-         faults_of_the_machine_and_the_process_are_reported, a_wrong_clock_is_reported, every_rule_has_a_situation)
+         faults_of_the_machine_and_the_process_are_reported, a_wrong_clock_is_reported, sick_spaces_and_folders_are_reported,
+         every_rule_has_a_situation)
