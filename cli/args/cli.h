@@ -33,7 +33,7 @@ struct gn_cli_option {
     const char *help;    /* A lower-case phrase that describes the option. */
 };
 
-#define GN_CLI_GIVEN_MAX 128U
+#define GN_CLI_GIVEN_MAX 320U /* This allows the 256 patterns of `fetch --only` and further options. */
 
 struct gn_progress;
 struct gn_rpc_client;

@@ -2,13 +2,16 @@
  *
  * If the node neither has the file nor is fetching it, the command starts a transfer into the data folder, and removes
  * that copy at the end. Whenever a response ends early, the command examines the transfer and continues with a Range
- * request. It therefore survives a provider that is away for a while, and a consumer that pauses.
+ * request. It therefore survives a provider that is away for a while, and a consumer that pauses. If the command is
+ * killed, for example because its terminal was closed, a child process removes the copy.
  */
 #include "cli/commands/fetch_stdout.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
@@ -27,6 +30,12 @@
 static const char is_folder[] =
     "cannot write a folder to stdout. Use -o PATH to download it, or --only to select one file";
 
+/* Tells the cleaning process which copy exists. */
+struct copy_note {
+    uint64_t transfer; /* 0 if nothing has to be removed. */
+    char content[GN_ID_TEXT_LEN + 1];
+};
+
 struct piped {
     struct gn_cli *cli;
     const struct gn_file_link *link;
@@ -36,6 +45,8 @@ struct piped {
     uint64_t size; /* The expected size for the progress bar, or 0. */
     uint64_t written;
     uint64_t transfer; /* The id of the transfer that this command has started, or 0. */
+    pid_t cleaner;     /* The cleaning process, or 0 if there is none. */
+    int notes;         /* The pipe to that process. */
     gn_time_us deadline;
     /* A truncated link may name a folder, so the first bytes are held back until they show that the content is not a
      * manifest. */
@@ -131,6 +142,16 @@ static int require_file(struct piped *p)
 
 /* ---- the transfer ---- */
 
+static void notify_cleaner(const struct piped *p, uint64_t transfer)
+{
+    struct copy_note note;
+    memset(&note, 0, sizeof note);
+    note.transfer = transfer;
+    memcpy(note.content, p->content, sizeof note.content);
+    if (p->cleaner)
+        (void)!write(p->notes, &note, sizeof note);
+}
+
 static int start_transfer(struct piped *p)
 {
     json_t *started = NULL;
@@ -142,6 +163,7 @@ static int start_transfer(struct piped *p)
     struct gn_rpc_request post = {.method = "POST", .target = "/v1/transfers", .body = gn_slice_str(text)};
     const int code = gn_cli_request(p->cli, &post, CALL_TIMEOUT, NULL, &started);
     p->transfer = (uint64_t)gn_cli_number(started, "id");
+    notify_cleaner(p, p->transfer);
     json_decref(started);
     free(text);
     return code;
@@ -232,6 +254,53 @@ static void remove_copy(struct piped *p, bool complete)
         (void)call_quietly(p, &response, "DELETE", target);
 }
 
+/* Waits until the command has ended, and removes the copy that it has left. */
+static void run_cleaner(struct piped *p, int notes)
+{
+    struct copy_note note, last = {0};
+    (void)setsid();
+    (void)signal(SIGTERM, SIG_IGN);
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        (void)dup2(notes, fd); /* The consumer must see end of file when the command ends. */
+    while (read(notes, &note, sizeof note) == (ssize_t)sizeof note)
+        last = note;
+    p->transfer = last.transfer;
+    memcpy(p->content, last.content, sizeof p->content);
+    p->cli->client = NULL;
+    if (p->transfer && gn_cli_request(p->cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"},
+                                      CALL_TIMEOUT, NULL, NULL) == GN_EXIT_DONE)
+        remove_copy(p, false);
+}
+
+/* A signal handler could not do this work, because the command is often blocked in a write. If the process cannot be
+ * started, the command works without it. */
+static void start_cleaner(struct piped *p)
+{
+    int ends[2];
+    if (pipe(ends) != 0)
+        return;
+    const pid_t pid = fork();
+    if (pid == 0) {
+        (void)close(ends[1]);
+        run_cleaner(p, ends[0]);
+        _exit(0);
+    }
+    (void)close(ends[0]);
+    if (pid < 0)
+        (void)close(ends[1]);
+    p->cleaner = pid < 0 ? 0 : pid;
+    p->notes = ends[1];
+}
+
+static void stop_cleaner(const struct piped *p)
+{
+    if (!p->cleaner)
+        return;
+    notify_cleaner(p, 0);
+    (void)close(p->notes);
+    (void)waitpid(p->cleaner, NULL, 0);
+}
+
 /* ---- the command ---- */
 
 /* Reports a failed request that must not be repeated. Returns GN_EXIT_DONE if the command may try again. */
@@ -311,16 +380,17 @@ int gn_cli_fetch_stdout(struct gn_cli *cli, const struct gn_file_link *link, con
     gn_rpc_target_init(&p.target, "/v1/files/");
     gn_rpc_target_raw(&p.target, p.root);
     gn_rpc_target_query(&p.target, "timeout", gn_slice_str(READ_TIMEOUT_S));
+    start_cleaner(&p);
     /* Both calls connect to the node, and report a missing node. */
     int code = only ? choose_entry(&p)
                     : gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, CALL_TIMEOUT,
                                      NULL, NULL);
-    if (code)
-        return code;
     gn_progress_init(&p.bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO) && !isatty(STDOUT_FILENO));
-    code = copy_to_stdout(&p);
+    if (!code)
+        code = copy_to_stdout(&p);
     gn_progress_end(&p.bar);
     if (p.transfer)
         remove_copy(&p, !code && !cli->write_error);
+    stop_cleaner(&p);
     return code;
 }

@@ -14,7 +14,9 @@ enum entry_state { ENTRY_SKIPPED, ENTRY_SELECTED, ENTRY_TAKEN };
 
 struct pattern {
     struct gn_slice text; /* The pattern without a leading '!'. */
+    struct gn_slice line; /* The pattern as it was given. */
     bool negated, matched;
+    bool literal; /* Only '/' has a special meaning in `text`. */
 };
 
 struct patterns {
@@ -47,11 +49,34 @@ static bool split_patterns(struct patterns *out, const char *only)
         const bool negated = *only == '!';
         const size_t len = strcspn(only + negated, "\n");
         const size_t dot = len > 2U && strncmp(only + negated, "./", 2) == 0; /* "./name" means "/name". */
-        out->items[out->len++] =
-            (struct pattern){.text = gn_slice_of(only + negated + dot, len - dot), .negated = negated};
+        out->items[out->len++] = (struct pattern){.text = gn_slice_of(only + negated + dot, len - dot),
+                                                  .line = gn_slice_of(only, negated + len),
+                                                  .negated = negated};
         only += negated + len;
     }
     return *only == '\0';
+}
+
+static bool matches_literally(struct gn_slice text, struct gn_slice path, bool is_folder)
+{
+    const bool needs_folder = text.len > 0 && text.data[text.len - 1U] == '/';
+    text.len -= needs_folder;
+    const bool anchored = text.len > 0 && memchr(text.data, '/', text.len);
+    if (anchored && text.data[0] == '/')
+        text = gn_slice_of(text.data + 1, text.len - 1U);
+    for (size_t at = 0; at + text.len <= path.len && (at == 0 || !anchored); at++) {
+        const size_t end = at + text.len;
+        if ((at == 0 || path.data[at - 1U] == '/') &&
+            (end < path.len ? path.data[end] == '/' : is_folder || !needs_folder) &&
+            memcmp(path.data + at, text.data, text.len) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool matches_path(const struct pattern *p, struct gn_slice path, bool is_folder)
+{
+    return p->literal ? matches_literally(p->text, path, is_folder) : gn_folder_ignore_match(p->text, path, is_folder);
 }
 
 /* Tests the manifest's path, and also the form with escapes such as %E9 that `ls` displays. */
@@ -59,14 +84,47 @@ static bool matches_entry(const struct pattern *p, const struct gn_manifest_entr
 {
     char raw[GN_NAME_PATH_MAX + 1U], shown[3U * GN_NAME_PATH_MAX + 1U];
     const bool is_folder = e->type == GN_MANIFEST_FOLDER;
-    if (gn_folder_ignore_match(p->text, e->path, is_folder))
+    if (matches_path(p, e->path, is_folder))
         return true;
     if (p->text.len == 0 || !memchr(p->text.data, '%', p->text.len))
         return false;
     gn_manifest_path_decode(raw, e->path);
     return !gn_slice_eq(gn_slice_str(raw), e->path) &&
            gn_name_escape(shown, sizeof shown, gn_slice_str(raw), true) == GN_OK &&
-           gn_folder_ignore_match(p->text, gn_slice_str(shown), is_folder);
+           matches_path(p, gn_slice_str(shown), is_folder);
+}
+
+/* Returns true if the text has a character with a special meaning, and may still be meant as a name. */
+static bool is_ambiguous(struct gn_slice text)
+{
+    bool special = text.len > 0 && (text.data[0] == '#' || text.data[0] == '!' || text.data[text.len - 1U] == ' ');
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == '*' && (i == 0 || text.data[i - 1U] == '/'))
+            return false;
+        special = special || strchr("*?[\\", text.data[i]);
+    }
+    return special;
+}
+
+/* Replaces `p` with `candidate` if that text, read literally, names an entry. */
+static bool try_literal(struct pattern *p, struct pattern candidate, const struct gn_manifest *manifest)
+{
+    struct gn_manifest_entry e;
+    candidate.literal = true;
+    for (size_t at = 0; is_ambiguous(candidate.text) && gn_manifest_next(manifest, &e, &at);) {
+        if (matches_entry(&candidate, &e)) {
+            *p = candidate;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void find_literals(struct patterns *all, const struct gn_manifest *manifest)
+{
+    for (struct pattern *p = all->items; p < all->items + all->len; p++)
+        if (!p->negated || !try_literal(p, (struct pattern){.text = p->line}, manifest))
+            (void)try_literal(p, *p, manifest);
 }
 
 /* Each pattern is tested by itself. Unlike in a gitignore file, a negated pattern therefore also applies inside a
@@ -113,6 +171,7 @@ enum gn_err gn_files_selection_init(struct gn_files_selection *s, const struct g
         (void)snprintf(s->problem, sizeof s->problem, "too many patterns: expected at most %u", GN_FILES_ONLY_PATTERNS);
         return GN_E_INVALID;
     }
+    find_literals(&patterns, manifest);
     s->states = gn_alloc_zeroed(alloc, manifest->entries + 1U, 1);
     if (!s->states)
         return GN_E_NO_MEMORY;

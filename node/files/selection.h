@@ -2,7 +2,8 @@
  *
  * The patterns have gitignore's syntax, and are separated by line feeds. A pattern matches an entry if it matches the
  * entry's path or one of its parent folders. The last matching pattern decides, and one that starts with '!' deselects
- * the entry. The functions do no I/O, and may be called on any thread.
+ * the entry. A pattern that is the exact name or path of an entry has no special characters, unless one of its
+ * components starts with '*'. The functions do no I/O, and may be called on any thread.
  */
 #ifndef GN_NODE_FILES_SELECTION_H
 #define GN_NODE_FILES_SELECTION_H

@@ -3,6 +3,7 @@ import json
 import os
 import random
 import select
+import signal
 import subprocess
 
 from files import link_of, restart, transfer, wait_done
@@ -78,6 +79,24 @@ def a_folder_is_listed_and_fetched_in_part():
         swarm.drain()
 
 
+def only_takes_listed_names_and_many_patterns():
+    with Swarm() as swarm:
+        source, node = swarm.start(2)
+        odd = ["s [1]/e [1].mkv", "why?.txt", "#1", "!urgent", "back\\slash"]
+        others = ["s 1/e 1.mkv", "whyx.txt", "urgent", "*.jpg"]
+        photos = [f"{i}.jpg" for i in range(256)]
+        folder, _ = make_folder(swarm, dict.fromkeys(odd + others + photos, 10))
+        link = link_of(source, folder)
+        for number, (patterns, expected) in enumerate(((odd, odd), (["s [1]/"], odd[:1]), (["e [0-9].mkv"], others[:1]),
+                                                       (["*.mkv", "!e [1].mkv"], others[:1]), (["*.jpg"], photos + others[3:]),
+                                                       (photos, photos))):
+            target = os.path.join(swarm.dir, f"part{number}")
+            run(node, "fetch", link, "-o", target, *(f"--only={pattern}" for pattern in patterns))
+            check(sorted(tree(target)) == sorted(expected), f"{patterns[:5]} selected {sorted(tree(target))[:9]}")
+        check(len(run(node, "ls", link, *(f"--only={name}" for name in photos)).splitlines()) == 256, "ls takes fewer patterns")
+        check(b"256" in run(node, "fetch", link, "-o", target, *(f"--only={name}" for name in photos + odd), code=2), "the limit is not named")
+
+
 def a_selection_survives_a_crash():
     with Swarm() as swarm:
         source, node = swarm.start(2)
@@ -144,6 +163,12 @@ def stdout_receives_bytes_as_they_arrive():
         check(command.wait() == 0 and command.stderr.read() == b"" and listed(node) == [], "a closed pipe")
         wait_for("the removal of the partial data", lambda: not copies(node))
 
+        for number in (signal.SIGHUP, signal.SIGKILL):
+            with start() as command:
+                command.send_signal(number)
+                command.wait()
+                wait_for("the removal of a killed command's copy", lambda: not copies(node) and not listed(node))
+
         command = start()
         run(node, "files", "--cancel", link[6:58])
         rest, errors = command.communicate()
@@ -162,4 +187,4 @@ def stdout_receives_bytes_as_they_arrive():
 
 if __name__ == "__main__":
     main(a_folder_is_listed_and_fetched_in_part, a_selection_survives_a_crash, ranges_are_served_before_the_rest_has_arrived,
-         stdout_receives_bytes_as_they_arrive)
+         only_takes_listed_names_and_many_patterns, stdout_receives_bytes_as_they_arrive)
