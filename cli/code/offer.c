@@ -1,16 +1,19 @@
 /* cli/code/offer.c - builds, encodes and validates the offer of `send`. */
 #include "cli/code/offer.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum gn_err gn_offer_add(struct gn_offer *offer, const char *link)
+enum gn_err gn_offer_add(struct gn_offer *offer, const char *link, const char *name)
 {
     struct gn_file_link item;
     if (gn_file_link_parse(&item, link, strlen(link)) || !item.has_size || !item.name[0])
         return GN_E_INVALID;
     if (offer->len == GN_OFFER_ITEMS_MAX || item.size > (uint64_t)INT64_MAX - offer->total)
         return GN_E_LIMIT;
+    if (name)
+        (void)snprintf(item.file_name, sizeof item.file_name, "%s", name);
     if (!item.file_name[0])
         memcpy(item.file_name, item.name, sizeof item.file_name);
     if (item.folder && item.file_name[0] == '.')
@@ -52,7 +55,7 @@ enum gn_err gn_offer_decode(struct gn_offer *offer, const json_t *message)
     enum gn_err err = json_array_size(links) > 0 ? GN_OK : GN_E_INVALID;
     for (size_t i = 0; !err && i < json_array_size(links); i++) {
         const char *link = json_string_value(json_array_get(links, i));
-        err = link ? gn_offer_add(offer, link) : GN_E_INVALID;
+        err = link ? gn_offer_add(offer, link, NULL) : GN_E_INVALID;
     }
     return err;
 }

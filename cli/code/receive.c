@@ -9,14 +9,15 @@
 #include "base/os_file.h"
 #include "base/units.h"
 #include "cli/code/offer.h"
-#include "cli/code/resume.h"
-#include "cli/code/temp_node.h"
+#include "cli/code/spool.h"
+#include "cli/code/target.h"
+#include "cli/code/times.h"
 #include "rpc/json/json.h"
 
 #define RUNNING_MAX 32U /* Maximum number of items that are downloaded concurrently. */
 #define REPORT_EVERY GN_MS(500)
 #define STALL_TIMEOUT GN_SECONDS(60)
-#define TARGET_MAX (PATH_MAX + GN_NAME_COMPONENT_MAX + 2U)
+#define TARGET_MAX GN_TARGET_PATH_MAX
 #define SHOWN_MAX 512U
 
 struct receiving;
@@ -34,7 +35,9 @@ struct receiving {
     struct gn_temp_node temp;
     struct gn_offer offer;
     struct gn_resume resume;
-    struct gn_contact sender;
+    json_t *message;           /* The message that carried the offer. */
+    struct gn_target *targets; /* One element for each item of the offer. */
+    bool to_stdout;
     char folder[PATH_MAX + 1]; /* The canonical destination, with a final slash. */
     struct slot slots[RUNNING_MAX];
     size_t started, finished; /* Numbers of items. */
@@ -52,8 +55,11 @@ static void target_of(char out[TARGET_MAX], const struct receiving *r, const str
 static int open_destination(struct receiving *r, const struct gn_cli *cli)
 {
     const char *given = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output") : ".";
-    if (strcmp(given, "-") == 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "cannot receive a code to stdout: -o expects a folder");
+    r->to_stdout = strcmp(given, "-") == 0;
+    if (r->to_stdout && cli->json)
+        return gn_cli_fail(GN_EXIT_USAGE, "--json cannot be combined with '-o -'");
+    if (r->to_stdout)
+        return GN_EXIT_DONE;
     const enum gn_err err = gn_os_file_mkdirs(given, 0777);
     if (err)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given,
@@ -68,20 +74,46 @@ static int open_destination(struct receiving *r, const struct gn_cli *cli)
 
 /* ---- the offer ---- */
 
-/* Fails if an item's name is taken. The exception is an item that an unfinished transfer has created. Even then, a
- * download never replaces a file whose content differs. */
-static int check_targets(const struct receiving *r)
+/* Asks the sender to keep the code valid. Returns a sentence for the user that states whether the sender can. */
+static const char *request_retry(struct receiving *r)
 {
-    char target[TARGET_MAX];
-    struct stat st;
+    r->temp.is_retry = true;
+    return json_is_true(json_object_get(r->message, "retry")) ? "The code stays valid" : "You need a new code";
+}
+
+static int refuse_conflict(struct receiving *r, const char *path)
+{
+    char shown[SHOWN_MAX];
+    gn_cli_sanitize(shown, sizeof shown, path + strlen(r->folder));
+    gn_progress_end(&r->temp.bar);
+    return gn_cli_fail(GN_EXIT_FAILED,
+                       "refusing to overwrite '%s' in %s. Move it away, or choose another folder with -o. %s", shown,
+                       r->folder, request_retry(r));
+}
+
+static int check_targets(struct receiving *r, bool is_related)
+{
+    char conflict[GN_CONTENTS_PATH_MAX];
     for (size_t i = 0; i < r->offer.len; i++) {
-        const struct gn_file_link *link = &r->offer.links[i];
-        target_of(target, r, link);
-        if (lstat(target, &st) == 0 && !gn_resume_has(&r->resume, link))
-            return gn_cli_fail(GN_EXIT_FAILED,
-                               "refusing to overwrite '%s' in %s. Move it away, or choose another folder with -o",
-                               link->name, r->folder);
+        const int code = gn_target_check(&r->targets[i], conflict, is_related);
+        if (code || conflict[0])
+            return code ? code : refuse_conflict(r, conflict);
     }
+    return GN_EXIT_DONE;
+}
+
+/* Chooses a temporary folder as the destination of the one file that will be written to stdout. */
+static int prepare_stdout(struct receiving *r)
+{
+    if (r->offer.len > 1 || r->offer.links[0].folder)
+        return gn_cli_fail(GN_EXIT_USAGE, "cannot write %s to stdout. Choose a folder with -o. %s",
+                           r->offer.len > 1 ? "several items" : "a folder", request_retry(r));
+    const int code = gn_temp_node_create_scratch(&r->temp);
+    if (code)
+        return code;
+    if (!realpath(r->temp.scratch, r->folder))
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", r->temp.scratch, strerror(errno));
+    memcpy(r->folder + strlen(r->folder), "/", 2);
     return GN_EXIT_DONE;
 }
 
@@ -94,31 +126,56 @@ static int confirm_offer(struct receiving *r)
         const struct gn_file_link *link = &r->offer.links[i];
         gn_units_show_size(size, link->size);
         (void)fprintf(stderr, "%10s  %s%s%s\n", size, link->name, link->folder ? "/" : "",
-                      gn_resume_has(&r->resume, link) ? "  (resuming)" : "");
+                      r->targets[i].is_resumed    ? "  (resuming)"
+                      : r->targets[i].is_complete ? "  (already here)"
+                                                  : "");
     }
     gn_units_show_size(size, r->offer.total);
-    (void)snprintf(question, sizeof question, "Receive %s into %s?", size, r->folder);
+    (void)snprintf(question, sizeof question, "Receive %s into %s?", size, r->to_stdout ? "stdout" : r->folder);
     return asks ? gn_temp_node_ask(&r->temp, question) : GN_EXIT_DONE;
 }
 
 static int receive_offer(struct receiving *r)
 {
-    json_t *message = NULL;
     gn_progress_wait(&r->temp.bar, "waiting for the sender to read its files");
-    int code = gn_temp_node_expect(&r->temp, &message, "offer");
+    const int code = gn_temp_node_expect(&r->temp, &r->message, "offer");
     gn_progress_end(&r->temp.bar);
+    if (code)
+        return code;
     /* A link needs a direct address. If the connection is relayed, the link names the address in the offer. */
-    const char *address = gn_cli_text(message, "address");
-    r->sender = gn_rendezvous_status(r->temp.rendezvous)->peer;
-    if (!code && (gn_offer_decode(&r->offer, message) ||
-                  (!gn_addr_is_usable(&r->sender.addr) && gn_addr_parse(&r->sender.addr, address, strlen(address)))))
-        code = gn_cli_fail(GN_EXIT_FAILED, "the sender's list of files is invalid");
-    json_decref(message);
+    const char *address = gn_cli_text(r->message, "address");
+    struct gn_contact sender = gn_rendezvous_status(r->temp.rendezvous)->peer;
+    if (gn_offer_decode(&r->offer, r->message) || strlen(gn_cli_text(r->message, "text")) > GN_OFFER_TEXT_MAX ||
+        (!gn_addr_is_usable(&sender.addr) && gn_addr_parse(&sender.addr, address, strlen(address))))
+        return gn_cli_fail(GN_EXIT_FAILED, "the sender's list of files is invalid");
+    for (size_t i = 0; i < r->offer.len; i++) {
+        r->offer.links[i].peers[0] = sender;
+        r->offer.links[i].peers_len = 1;
+    }
+    return GN_EXIT_DONE;
+}
+
+static int accept_offer(struct receiving *r)
+{
+    bool is_related = false;
+    int code = r->to_stdout ? prepare_stdout(r) : GN_EXIT_DONE;
+    r->targets = calloc(r->offer.len, sizeof *r->targets);
+    if (!r->targets)
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    for (size_t i = 0; !code && i < r->offer.len; i++) {
+        r->targets[i] = (struct gn_target){.temp = &r->temp, .resume = &r->resume, .link = &r->offer.links[i]};
+        target_of(r->targets[i].path, r, &r->offer.links[i]);
+        code = gn_target_open(&r->targets[i], &is_related);
+    }
     if (!code)
-        code = check_targets(r);
+        code = check_targets(r, is_related);
     if (!code)
         code = confirm_offer(r);
-    return code ? code : check_targets(r); /* A name may have been taken while the user was reading the question. */
+    if (!code) /* A name may have been taken while the user was reading the question. */
+        code = check_targets(r, is_related);
+    for (size_t i = 0; !code && i < r->offer.len; i++)
+        code = gn_target_remove_outdated(&r->targets[i]);
+    return code;
 }
 
 /* ---- downloading ---- */
@@ -142,7 +199,7 @@ static void on_transfer_progress(struct gn_api_call *call, const void *part)
         gn_cli_sanitize(s->receiving->stall, sizeof s->receiving->stall, t->detail);
 }
 
-static void fail_slot(struct slot *s, const char *reason)
+static void fail_slot(struct slot *s, const char *reason, bool is_taken)
 {
     char shown[SHOWN_MAX];
     struct receiving *r = s->receiving;
@@ -150,7 +207,8 @@ static void fail_slot(struct slot *s, const char *reason)
         return;
     gn_cli_sanitize(shown, sizeof shown, s->is_lie ? "the content is not what the sender has offered" : reason);
     gn_progress_end(&r->temp.bar);
-    r->code = gn_cli_fail(GN_EXIT_FAILED, "cannot receive '%s': %s", s->link->name, shown);
+    r->code = gn_cli_fail(GN_EXIT_FAILED, "cannot receive '%s': %s%s%s", s->link->name, shown, is_taken ? ". " : "",
+                          is_taken ? request_retry(r) : "");
 }
 
 static void on_transfer_ended(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
@@ -159,10 +217,10 @@ static void on_transfer_ended(struct gn_api_call *call, enum gn_err err, const c
     const struct gn_api_transfer *t = result;
     if (err || t->err) {
         const char *reason = err ? detail : t->detail;
-        fail_slot(s, reason ? reason : gn_err_text(err ? err : t->err));
+        fail_slot(s, reason ? reason : gn_err_text(err ? err : t->err), (err ? err : t->err) == GN_E_EXISTS);
     } else if (contradicts_offer(s, t)) {
         s->is_lie = true;
-        fail_slot(s, "");
+        fail_slot(s, "", false);
     } else {
         s->receiving->finished++;
         s->receiving->finished_bytes += s->link->size;
@@ -179,16 +237,36 @@ static void on_transfer_started(struct gn_api_call *call, enum gn_err err, const
         s->transfer = ((const struct gn_api_transfer *)result)->id;
 }
 
+/* Saves the journal of the item number `i`, and gets its modification times. An earlier release sends no times. */
+static int prepare_item(struct receiving *r, size_t i)
+{
+    struct gn_target *target = &r->targets[i];
+    const json_t *times = json_object_get(r->message, "times");
+    const int code = gn_target_begin(target);
+    if (code || !times)
+        return code;
+    if (target->link->folder)
+        return gn_times_request(&target->listing, &r->temp, i);
+    target->listing.entries[0].time_ns = gn_times_decode(json_array_get(times, i));
+    return GN_EXIT_DONE;
+}
+
 static void start_item(struct receiving *r, struct slot *s)
 {
     char text[GN_FILE_LINK_MAX + 1U];
     struct gn_files *files = r->temp.node->files;
-    struct gn_file_link link = r->offer.links[r->started];
-    *s = (struct slot){.receiving = r, .link = &r->offer.links[r->started++]};
-    link.peers[0] = r->sender;
-    link.peers_len = 1;
-    gn_file_link_print(text, &link);
-    gn_resume_mark(&r->resume, &link, true);
+    const size_t i = r->started++;
+    if (r->targets[i].is_complete) {
+        r->finished++;
+        r->finished_bytes += r->offer.links[i].size;
+        return;
+    }
+    const int code = prepare_item(r, i);
+    r->code = r->code ? r->code : code;
+    if (r->code)
+        return;
+    *s = (struct slot){.receiving = r, .link = &r->offer.links[i]};
+    gn_file_link_print(text, s->link);
     /* The operation finishes its call before it returns. */
     s->call = (struct gn_api_call){.finish = on_transfer_started, .asker = s};
     gn_files_api_fetch(files, &s->call, &(struct gn_api_fetch){.link = text, .path = r->folder});
@@ -243,13 +321,50 @@ static int download_offer(struct receiving *r)
     return code ? code : r->code;
 }
 
+static void finish_targets(struct receiving *r)
+{
+    bool has_times = true;
+    for (size_t i = 0; i < r->offer.len; i++) {
+        has_times = gn_times_apply(&r->targets[i].listing, &r->temp, r->targets[i].path) && has_times;
+        gn_target_finish(&r->targets[i]);
+    }
+    if (!has_times)
+        gn_cli_say(r->temp.cli, "warning: cannot set the modification time of some files in %s", r->folder);
+}
+
+/* Prints the sender's text. A terminal gets no control characters except line feeds and tabs. */
+static int print_text(const struct gn_cli *cli, json_t *text)
+{
+    char shown[GN_OFFER_TEXT_MAX + 1U];
+    const char *rest = json_string_value(text);
+    if (cli->json) {
+        json_t *item = json_pack("{s:s,s:O}", "kind", "text", "text", text);
+        gn_cli_print_json(item);
+        json_decref(item);
+    } else if (!isatty(STDOUT_FILENO)) {
+        (void)fputs(rest, stdout);
+    } else {
+        for (char separator = '\n'; separator;) {
+            char piece[GN_OFFER_TEXT_MAX + 1U];
+            const size_t len = strcspn(rest, "\n\t");
+            (void)snprintf(piece, sizeof piece, "%.*s", (int)len, rest);
+            gn_cli_sanitize(shown, sizeof shown, piece);
+            separator = rest[len];
+            (void)printf("%s%c", shown, separator ? separator : '\n');
+            rest += len + 1U;
+        }
+    }
+    return fflush(stdout) == 0 && !ferror(stdout)
+               ? GN_EXIT_DONE
+               : gn_cli_fail(GN_EXIT_FAILED, "cannot write to stdout: %s", strerror(errno));
+}
+
 static void print_received(const struct receiving *r)
 {
     char target[TARGET_MAX], shown[TARGET_MAX], size[GN_UNITS_TEXT_MAX], fetched[GN_UNITS_TEXT_MAX];
     struct gn_files_stats stats;
-    for (size_t i = 0; i < r->offer.len; i++) {
+    for (size_t i = 0; i < r->offer.len && !r->to_stdout; i++) {
         const struct gn_file_link *link = &r->offer.links[i];
-        gn_resume_mark(&r->resume, link, false);
         target_of(target, r, link);
         if (!r->temp.cli->json) {
             gn_cli_sanitize(shown, sizeof shown, target);
@@ -271,6 +386,24 @@ static void print_received(const struct receiving *r)
         gn_cli_say(r->temp.cli, "%s received and verified", size);
 }
 
+static int receive_files(struct receiving *r)
+{
+    int code = accept_offer(r);
+    if (!code)
+        code = download_offer(r);
+    r->has_ended = true;
+    gn_progress_end(&r->temp.bar);
+    if (!code && r->to_stdout)
+        code = gn_spool_print(&r->temp, r->targets[0].path);
+    else if (!code)
+        finish_targets(r);
+    if (!code)
+        print_received(r);
+    else if (r->started > 0 && r->resume.fd >= 0 && !r->temp.is_retry)
+        gn_cli_say(r->temp.cli, "to resume, send the files again and receive the new code into the same folder");
+    return code;
+}
+
 static int run_receiving(struct receiving *r, const struct gn_code *entered)
 {
     int code = gn_temp_node_open(&r->temp, entered, r->resume.fd >= 0 ? r->resume.path : NULL);
@@ -278,14 +411,10 @@ static int run_receiving(struct receiving *r, const struct gn_code *entered)
         code = gn_temp_node_connect(&r->temp);
     if (!code)
         code = receive_offer(r);
+    json_t *text = json_object_get(r->message, "text");
+    const bool prints_text = json_is_string(text) && (r->to_stdout || !gn_cli_value(r->temp.cli, "output"));
     if (!code)
-        code = download_offer(r);
-    r->has_ended = true;
-    gn_progress_end(&r->temp.bar);
-    if (!code)
-        print_received(r);
-    else if (r->started > 0 && r->resume.fd >= 0)
-        gn_cli_say(r->temp.cli, "to resume, send the same files again and receive the new code into the same folder");
+        code = prints_text ? print_text(r->temp.cli, text) : receive_files(r);
     gn_temp_node_report(&r->temp, code);
     return code;
 }
@@ -305,12 +434,17 @@ static int cmd_receive(struct gn_cli *cli)
         code = run_receiving(&r, &entered);
     gn_temp_node_close(&r.temp);
     gn_resume_close(&r.resume);
+    for (size_t i = 0; r.targets && i < r.offer.len; i++)
+        gn_target_fini(&r.targets[i]);
+    free(r.targets);
+    json_decref(r.message);
     gn_offer_fini(&r.offer);
     return code;
 }
 
 static const struct gn_cli_option receive_options[] = {
-    {"output", 'o', "FOLDER", "folder to put the files into (default: the current folder)"},
+    {"output", 'o', "FOLDER",
+     "folder to put the files into (default: the current folder), or - to write one file to stdout"},
     {"yes", 'y', NULL, "accept the files without asking"},
     GN_TEMP_NODE_OPTIONS,
     {0},
@@ -321,8 +455,8 @@ const struct gn_cli_command gn_cli_cmd_receive = {
     .args = "[CODE]",
     .summary = "receive the files of 'ghostnet send'",
     .help = "Finds the sender of CODE, shows the names and sizes of its files, and asks before it downloads them.\n"
-            "Prints the path of each item. Existing files are never overwritten. To resume an interrupted\n"
-            "transfer, receive a new code for the same files into the same folder.\n"
+            "Prints the path of each item, or the sender's text. Your own files are never overwritten. To resume an\n"
+            "interrupted transfer, receive a new code for the files into the same folder.\n"
             "Without CODE, the code is read from stdin, which hides it from the other users of this machine.\n"
             "With a ghost: link in place of CODE, the command is the same as 'ghostnet fetch'.",
     .options = receive_options,

@@ -16,6 +16,8 @@
 #define MARKERS "unfinished"
 #define MARKER_MAX (sizeof MARKERS + GN_ID_TEXT_LEN + 1U)
 #define OPEN_TRIES 3U
+#define JOURNAL_FORMAT 1
+#define JOURNAL_PATH_MAX (PATH_MAX + MARKER_MAX + 8U)
 
 /* Writes the hash of `text` in base32. `key` may be NULL. */
 static void print_digest(char out[GN_ID_TEXT_LEN + 1U], const char *text, const struct gn_id *key)
@@ -75,6 +77,44 @@ void gn_resume_mark(const struct gn_resume *r, const struct gn_file_link *item, 
     } else if (r->fd >= 0) {
         (void)unlinkat(r->fd, name, 0);
     }
+}
+
+static void journal_path(char out[JOURNAL_PATH_MAX], const struct gn_resume *r, const struct gn_file_link *item,
+                         const char *suffix)
+{
+    char digest[GN_ID_TEXT_LEN + 1U];
+    print_digest(digest, item->file_name, NULL);
+    (void)snprintf(out, JOURNAL_PATH_MAX, "%s/" MARKERS "/%s.%s", r->path, digest, suffix);
+}
+
+json_t *gn_resume_load_journal(const struct gn_resume *r, const struct gn_file_link *item)
+{
+    char path[JOURNAL_PATH_MAX];
+    if (r->fd < 0)
+        return NULL;
+    journal_path(path, r, item, "json");
+    json_t *file = json_load_file(path, 0, NULL), *journal = json_object_get(file, "entries");
+    const bool valid = json_integer_value(json_object_get(file, "format")) == JOURNAL_FORMAT && json_is_object(journal);
+    journal = valid ? json_incref(journal) : NULL;
+    json_decref(file);
+    return journal;
+}
+
+void gn_resume_save_journal(const struct gn_resume *r, const struct gn_file_link *item, json_t *journal)
+{
+    char path[JOURNAL_PATH_MAX], fresh[JOURNAL_PATH_MAX];
+    if (r->fd < 0)
+        return;
+    journal_path(path, r, item, "json");
+    journal_path(fresh, r, item, "new");
+    json_t *file = journal ? json_pack("{s:i,s:O}", "format", JOURNAL_FORMAT, "entries", journal) : NULL;
+    if (file)
+        (void)mkdirat(r->fd, MARKERS, 0700);
+    if (!file || json_dump_file(file, fresh, JSON_COMPACT) != 0 || rename(fresh, path) != 0)
+        (void)unlink(fresh);
+    if (!journal)
+        (void)unlink(path);
+    json_decref(file);
 }
 
 void gn_resume_close(struct gn_resume *r)

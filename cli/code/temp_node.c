@@ -14,6 +14,9 @@
 #include "base/units.h"
 
 #define TICK_MS 100U
+#define YIELD_INTERVAL GN_MS(5)
+#define ADVICE_MAX 1024U
+#define ADVICE_VIA_MAX 3U
 #define CODE_LIFETIME GN_MINUTES(60)
 #define SEARCH_TIMEOUT GN_SECONDS(45)
 #define HINT_DELAY GN_SECONDS(8)
@@ -78,16 +81,28 @@ static void on_temp_log(void *data, enum gn_log_level level, const char *event, 
     (void)fwrite(line, 1, gn_log_format_text(line, "", level, event, fields, fields_len), stderr);
 }
 
+static int create_temporary(char out[PATH_MAX])
+{
+    const char *base = getenv("TMPDIR");
+    base = base && base[0] == '/' ? base : "/tmp";
+    if (gn_datadir_join(out, base, "ghostnet-XXXXXX") == GN_OK && mkdtemp(out))
+        return GN_EXIT_DONE;
+    out[0] = '\0';
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot create a temporary folder in %s: %s. Set TMPDIR to another folder", base,
+                       strerror(errno));
+}
+
+int gn_temp_node_create_scratch(struct gn_temp_node *t)
+{
+    return create_temporary(t->scratch);
+}
+
 static int create_folder(struct gn_temp_node *t, const char *blobs)
 {
     char path[PATH_MAX];
-    const char *base = getenv("TMPDIR");
-    base = base && base[0] == '/' ? base : "/tmp";
-    if (gn_datadir_join(t->dir, base, "ghostnet-XXXXXX") || !mkdtemp(t->dir)) {
-        t->dir[0] = '\0';
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot create a temporary folder in %s: %s. Set TMPDIR to another folder",
-                           base, strerror(errno));
-    }
+    const int code = create_temporary(t->dir);
+    if (code)
+        return code;
     if (blobs && (gn_datadir_join(path, t->dir, "blobs") || symlink(blobs, path) != 0))
         return gn_cli_fail(GN_EXIT_FAILED, "cannot write to %s: %s", t->dir, strerror(errno));
     return GN_EXIT_DONE;
@@ -114,23 +129,46 @@ static int start_node(struct gn_temp_node *t, const struct gn_code *code)
                : GN_EXIT_DONE;
 }
 
+/* Appends an option to a shell command, unless the command would become too long. */
+static void add_option(char out[ADVICE_MAX], const char *name, const char *value)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@:./_-";
+    const char *quote = value[strspn(value, plain)] ? "\"" : "";
+    const size_t len = strlen(out);
+    if ((size_t)snprintf(out + len, ADVICE_MAX - len, " --%s %s%s%s", name, quote, value, quote) >= ADVICE_MAX - len)
+        out[len] = '\0';
+}
+
+/* Prints the command with which a machine without any settings reaches this node. */
+static void print_advice(const struct gn_temp_node *t)
+{
+    char options[ADVICE_MAX] = "";
+    const struct gn_cli *cli = t->cli;
+    const char *command = t->purpose == GN_CODE_SEND ? "receive" : "pair --join";
+    const char *network = gn_config_text(&t->settings, GN_CONF_NETWORK), *key = gn_cli_value(cli, "network-key");
+    const bool has_own_key = !key && *gn_config_text(&t->settings, GN_CONF_NETWORK_KEY);
+    for (size_t i = 0; i < gn_config_len(&t->settings, GN_CONF_BOOTSTRAP) && i < ADVICE_VIA_MAX; i++)
+        add_option(options, "via", gn_config_text_at(&t->settings, GN_CONF_BOOTSTRAP, i));
+    if (gn_cli_value(cli, "network") || strcmp(network, gn_config_row(GN_CONF_NETWORK)->default_text) != 0)
+        add_option(options, "network", network);
+    if (key || has_own_key)
+        add_option(options, "network-key", key ? key : "KEY_FILE");
+    if (has_own_key)
+        gn_cli_say(cli, "on another member of this private network, run 'ghostnet %s' and enter this code", command);
+    gn_cli_say(cli, "on %s, run 'ghostnet %s%s' and enter this code",
+               has_own_key ? "a machine that has only the network's key" : "the other machine", command, options);
+}
+
 /* Prints the code, and the command that the other side has to run. */
 static int print_code(const struct gn_temp_node *t)
 {
-    char code[GN_CODE_TEXT_MAX], options[512] = "";
+    char code[GN_CODE_TEXT_MAX];
     const struct gn_cli *cli = t->cli;
     gn_code_print(code, &gn_rendezvous_status(t->rendezvous)->code);
     (void)printf(cli->json ? "{\"code\":\"%s\"}\n" : "%s\n", code);
     if (fflush(stdout) != 0)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot write the code to stdout: %s", strerror(errno));
-    for (size_t i = 0; i < cli->given_len; i++) {
-        const char *name = cli->given[i].option->name;
-        if (strcmp(name, "via") == 0 || strncmp(name, "network", 7) == 0)
-            (void)snprintf(options + strlen(options), sizeof options - strlen(options), " --%s %s", name,
-                           cli->given[i].value);
-    }
-    gn_cli_say(cli, "on the other machine, run 'ghostnet %s%s' and enter this code",
-               t->purpose == GN_CODE_SEND ? "receive" : "pair --join", options);
+    print_advice(t);
     if (gn_config_len(&t->settings, GN_CONF_BOOTSTRAP) == 0)
         gn_cli_say(cli, "the code works in this LAN only. For another network, pass --via HOST:PORT on both sides");
     return GN_EXIT_DONE;
@@ -180,11 +218,22 @@ void gn_temp_node_close(struct gn_temp_node *t)
     }
     if (t->dir[0])
         gn_temp_node_remove_tree(t->dir);
+    if (t->scratch[0])
+        gn_temp_node_remove_tree(t->scratch);
     gn_config_fini(&t->settings);
     gn_config_fini(&t->user.config);
 }
 
 /* ---- waiting ---- */
+
+int gn_temp_node_yield(struct gn_temp_node *t)
+{
+    if (gn_os_clock_now() - t->yielded_at >= YIELD_INTERVAL) {
+        (void)uv_run(&t->node->loop, UV_RUN_NOWAIT);
+        t->yielded_at = gn_os_clock_now();
+    }
+    return t->interrupted ? GN_EXIT_INTERRUPTED : GN_EXIT_DONE;
+}
 
 int gn_temp_node_step(struct gn_temp_node *t)
 {
@@ -239,14 +288,14 @@ int gn_temp_node_connect(struct gn_temp_node *t)
     char waiting[64];
     const struct gn_rendezvous_status *status = gn_rendezvous_status(t->rendezvous);
     const gn_time_us timeout = t->cli->timeout_us ? t->cli->timeout_us : t->is_host ? CODE_LIFETIME : SEARCH_TIMEOUT;
-    const gn_time_us began = gn_os_clock_boot();
     bool warned = false;
+    t->search_began = t->search_began ? t->search_began : gn_os_clock_boot();
     (void)snprintf(waiting, sizeof waiting, "%s for %s", t->is_host ? "waiting" : "searching", t->peer_role);
-    for (unsigned shown = 0;;) {
-        const gn_time_us waited = gn_os_clock_boot() - began;
-        for (; t->is_host && shown < status->failed; shown++) {
+    for (;;) {
+        const gn_time_us waited = gn_os_clock_boot() - t->search_began;
+        for (; t->is_host && t->failures_shown < status->failed; t->failures_shown++) {
             gn_progress_end(&t->bar);
-            gn_cli_say(t->cli, "warning: a peer tried a wrong code (attempt %u of %u)", shown + 1U,
+            gn_cli_say(t->cli, "warning: a peer tried a wrong code (attempt %u of %u)", t->failures_shown + 1U,
                        GN_HANDSHAKE_GUESSES_MAX);
         }
         if (status->state != GN_RENDEZVOUS_SEARCHING || waited >= timeout)
@@ -286,11 +335,13 @@ int gn_temp_node_poll(struct gn_temp_node *t, json_t **message)
     if (!problem)
         return GN_EXIT_DONE;
     const int code = strcmp(type, "declined") == 0 ? GN_EXIT_REFUSED : GN_EXIT_FAILED;
+    t->is_retry = t->is_host && t->purpose == GN_CODE_SEND && json_is_true(json_object_get(*message, "retry")) &&
+                  gn_rendezvous_can_restart(t->rendezvous);
     json_decref(*message);
     *message = NULL;
     t->peer_has_ended = true;
     gn_progress_end(&t->bar);
-    return gn_cli_fail(code, "%s %s", t->peer_role, problem);
+    return t->is_retry ? code : gn_cli_fail(code, "%s %s", t->peer_role, problem);
 }
 
 int gn_temp_node_expect(struct gn_temp_node *t, json_t **message, const char *type)
@@ -344,7 +395,8 @@ void gn_temp_node_report(struct gn_temp_node *t, int code)
                                                      : "failed";
     const gn_time_us began = gn_os_clock_now();
     gn_progress_end(&t->bar);
-    if (!t->rendezvous || t->peer_has_ended || gn_rendezvous_send(t->rendezvous, json_pack("{s:s}", "type", type)))
+    if (!t->rendezvous || t->peer_has_ended ||
+        gn_rendezvous_send(t->rendezvous, json_pack("{s:s,s:b}", "type", type, "retry", t->is_retry && !t->is_host)))
         return;
     while (gn_rendezvous_status(t->rendezvous)->state == GN_RENDEZVOUS_CONNECTED &&
            gn_os_clock_now() - began < (t->interrupted || code ? REPORT_TIMEOUT_FAILED : REPORT_TIMEOUT))

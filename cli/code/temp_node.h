@@ -21,7 +21,12 @@ struct gn_temp_node {
     struct gn_rendezvous *rendezvous;
     struct gn_progress bar;
     char dir[PATH_MAX];
+    char scratch[PATH_MAX]; /* A second temporary folder for the command's own files, or an empty string. */
     uv_timer_t tick;
+    gn_time_us search_began, yielded_at;
+    unsigned failures_shown; /* Number of wrong codes that have been reported to the user. */
+    /* True if the guest fails for a reason that its user can correct, so that the host keeps the code valid. */
+    bool is_retry;
     bool is_host, interrupted;
     bool peer_has_ended;   /* The peer has reported an error or has disconnected. */
     const char *peer_role; /* The name of the other side in messages, such as "the sender". */
@@ -37,6 +42,11 @@ int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const 
 /* Stops the node, and deletes its data folder. */
 void gn_temp_node_close(struct gn_temp_node *t);
 
+/* Creates the folder t->scratch, which gn_temp_node_close deletes. */
+int gn_temp_node_create_scratch(struct gn_temp_node *t);
+
+/* Lets the node run without waiting, if it has not run for a few milliseconds. Call this often during long work. */
+int gn_temp_node_yield(struct gn_temp_node *t);
 /* Runs one iteration of the event loop, which waits for at most 100 ms. */
 int gn_temp_node_step(struct gn_temp_node *t);
 /* Waits until a peer has proved that it knows the code. */
@@ -44,7 +54,8 @@ int gn_temp_node_connect(struct gn_temp_node *t);
 /* Sends `message`, and takes ownership of it. */
 int gn_temp_node_send(struct gn_temp_node *t, json_t *message);
 /* Sets *message to the peer's next message, or to NULL if there is none yet. The caller releases the message. Fails if
- * the peer has reported an error or has disconnected. */
+ * the peer has reported an error or has disconnected. If a guest asks to try again, sets `is_retry` and fails without
+ * a message. */
 int gn_temp_node_poll(struct gn_temp_node *t, json_t **message);
 /* Waits for the peer's next message, which must have this type. The caller releases the message. */
 int gn_temp_node_expect(struct gn_temp_node *t, json_t **message, const char *type);

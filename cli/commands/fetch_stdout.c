@@ -30,7 +30,7 @@
 static const char is_folder[] =
     "cannot write a folder to stdout. Use -o PATH to download it, or --only to select one file";
 
-/* Tells the cleaning process which copy exists. */
+/* A message to the cleaning process that identifies the current copy. */
 struct copy_note {
     uint64_t transfer; /* 0 if nothing has to be removed. */
     char content[GN_ID_TEXT_LEN + 1];

@@ -12,6 +12,7 @@
 #include "node/files/entries.h"
 #include "node/files/state.h"
 #include "storage/blob/os_blob_guard.h"
+#include "storage/blob/os_blob_part.h"
 
 /* Bounds on the number of files that are open for serving (OPENS) and for fetching (PARTS). The service uses a
  * quarter of the descriptor limit. A served file needs two descriptors, and a fetched file needs three. */
@@ -512,6 +513,11 @@ void gn_files_api_transfers(void *files, struct gn_api_call *call)
 void gn_files_api_transfer_watch(void *files, struct gn_api_call *call, uint64_t id)
 {
     gn_files_download_watch(((struct gn_files *)files)->download, call, id);
+}
+
+void gn_files_forget_part(struct gn_files *f, const struct gn_id *id)
+{
+    gn_blob_part_forget(f->env.dir, id);
 }
 
 void gn_files_stop_transfer(struct gn_files *f, uint64_t id, bool discard)

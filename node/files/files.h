@@ -65,6 +65,9 @@ const char *gn_files_find_restricted(struct gn_files *f, const char *path);
  * kept, and a later fetch of the same link continues with them. */
 void gn_files_stop_transfer(struct gn_files *f, uint64_t id, bool discard);
 
+/* Deletes the incomplete file that an earlier download of the content `id` has left. No transfer may be running. */
+void gn_files_forget_part(struct gn_files *f, const struct gn_id *id);
+
 /* These functions work like gn_files_api_share and gn_files_api_upload_open, and can also restrict the share. */
 void gn_files_share(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req);
 void gn_files_open_upload(struct gn_files *f, struct gn_api_call *call, const struct gn_files_share *req);

@@ -355,6 +355,22 @@ json_t *gn_rendezvous_receive(struct gn_rendezvous *r)
     return message;
 }
 
+bool gn_rendezvous_can_restart(const struct gn_rendezvous *r)
+{
+    return r->party.guesses < GN_HANDSHAKE_GUESSES_MAX;
+}
+
+void gn_rendezvous_restart(struct gn_rendezvous *r)
+{
+    GN_CHECK(r->party.is_host && r->connected);
+    abort_attempt(r->connected, GN_LINK_DONE);
+    sodium_memzero(r->connected, sizeof *r->connected);
+    r->connected = NULL;
+    gn_messages_fini(&r->inbox);
+    r->status.state = GN_RENDEZVOUS_SEARCHING;
+    (void)uv_timer_start(&r->timer, on_rendezvous_tick, 0, TICK_MS);
+}
+
 void gn_rendezvous_binding(const struct gn_rendezvous *r, uint8_t out[GN_HANDSHAKE_BINDING_BYTES], bool of_host)
 {
     gn_handshake_binding(&r->connected->handshake, out, of_host);

@@ -56,6 +56,10 @@ GN_MUST_CHECK enum gn_err gn_rendezvous_send(struct gn_rendezvous *r, json_t *me
 /* Returns the next message, which the caller releases, or NULL if no complete message has arrived. A malformed message
  * ends the stream. */
 json_t *gn_rendezvous_receive(struct gn_rendezvous *r);
+/* Returns true if the code allows another handshake. Every handshake uses one guess, even if it succeeds. */
+bool gn_rendezvous_can_restart(const struct gn_rendezvous *r);
+/* Makes a host end the stream to its peer, and wait for another peer with the same code. A peer must have connected. */
+void gn_rendezvous_restart(struct gn_rendezvous *r);
 /* Works like gn_handshake_binding. A peer must have connected. */
 void gn_rendezvous_binding(const struct gn_rendezvous *r, uint8_t out[GN_HANDSHAKE_BINDING_BYTES], bool of_host);
 /* Ends all streams. The event loop frees `r` later. `r` may be NULL. */

@@ -11,7 +11,7 @@ WAIT = 60 * PATIENCE
 class Machine:
     """A home folder with its own data folder, cache and TMPDIR. `prefix` runs the commands in a network namespace."""
 
-    def __init__(self, swarm, name, settings="[node]\nlisten = 127.0.0.1:0\n", prefix=()):
+    def __init__(self, swarm, name, settings="[node]\nlisten = 127.0.0.1:0\n", prefix=(), program=PROGRAM):
         self.home = pathlib.Path(swarm.dir, name)
         self.data = self.home / ".local/share/ghostnet"
         self.data.mkdir(parents=True, mode=0o700)
@@ -20,7 +20,7 @@ class Machine:
             (self.data / "config.ini").write_text(settings)
         self.env = {name: value for name, value in os.environ.items() if not name.startswith("XDG_")}
         self.env.update(HOME=str(self.home), TMPDIR=str(self.home / "tmp"))
-        self.prefix, self.processes = list(prefix), []
+        self.prefix, self.program, self.processes = list(prefix), program, []
 
     def __enter__(self):
         return self
@@ -28,10 +28,10 @@ class Machine:
     def __exit__(self, *_):
         for process in self.processes:
             process.kill()
-            process.communicate()
+            process.wait()
 
     def start(self, *args, stdin=subprocess.DEVNULL):
-        self.processes.append(subprocess.Popen([*self.prefix, os.path.abspath(PROGRAM), *args], cwd=self.home, env=self.env, text=True,
+        self.processes.append(subprocess.Popen([*self.prefix, os.path.abspath(self.program), *args], cwd=self.home, env=self.env, text=True,
                                                stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         return self.processes[-1]
 

@@ -2,9 +2,11 @@
 """send.py - `send`, `receive` and `pair` on loopback, through one bootstrap node."""
 import os
 import pty
+import shutil
 import signal
+import subprocess
 
-from libsend import Machine, wrong
+from libsend import WAIT, Machine, wrong
 from libswarm import Node, Swarm, check, main, wait_for
 
 
@@ -32,10 +34,16 @@ def the_right_code_gets_the_files_and_nothing_is_overwritten():
         check([name for name in files if os.access(bob.home / "in" / name, os.X_OK)] == [odd], "wrong executable bits")
 
         (bob.home / "in/twin").write_text("mine")
-        sender, code = alice.host("send", "twin", *via)
-        bob.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite")
-        alice.ends(sender, 1, "the receiver has stopped")
-        check((bob.home / "in/twin").read_text() == "mine", "a file was overwritten")
+        (bob.home / "own/photos").mkdir(parents=True)
+        sender, code = alice.host("send", "photos", "twin", *via)
+        bob.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite 'twin'")
+        bob.run("receive", code, "--yes", "-o", "own", *via, code=1, text="The code stays valid")
+        bob.run("receive", code, "--yes", "-o", "-", *via, code=2, text="several items")
+        check((bob.home / "in/twin").read_text() == "mine" and not os.listdir(bob.home / "own/photos"), "the user's files were changed")
+        (bob.home / "in/twin").unlink()
+        bob.run("receive", code, "--yes", "-o", "in", *via, text="photos/  (already here)")
+        alice.ends(sender, text="the code stays valid")
+        check((bob.home / "in/twin").read_text() == "same", "the second attempt did not deliver the file")
 
         terminal, stdin = pty.openpty()
         os.write(terminal, b"n\n")
@@ -101,6 +109,84 @@ def a_new_code_resumes_an_interrupted_transfer():
         check((bob.home / "folder/large").read_bytes() == content and not bob.leftovers(), "the copy differs, or files were left")
 
 
+def a_resume_follows_the_senders_changes_and_keeps_the_receivers():
+    slow = "[node]\nlisten = 127.0.0.1:0\n[limits]\nup = 1MB\n"
+    with Swarm() as swarm, Machine(swarm, "alice", slow) as alice, Machine(swarm, "bob") as bob:
+        via = "--via", swarm.start(1)[0].listen
+        source, copy = alice.home / "work", bob.home / "work"
+        (source / "old").mkdir(parents=True)
+        small = ["changed", "edited", "kept", "old/removed"]
+        for name in small:
+            (source / name).write_text(f"first {name}")
+        (source / "zlarge").write_bytes(os.urandom(20 << 20))
+        sender, code = alice.host("send", "work", *via)
+        receiver = bob.start("receive", code, "--yes", *via)
+        wait_for("the small files", lambda: all((copy / name).exists() for name in small) and list(copy.glob(".zlarge*")), 30)
+        receiver.send_signal(signal.SIGINT)
+        bob.ends(receiver, 130)
+        alice.ends(sender, 1)
+        (alice.data / "config.ini").write_text("[node]\nlisten = 127.0.0.1:0\n")
+
+        (alice.home / "other/work").mkdir(parents=True)
+        (alice.home / "other/work/changed").write_text("an unrelated folder with the same name")
+        sender, code = alice.host("send", "other/work", *via)
+        bob.run("receive", code, "--yes", *via, code=1, text="refusing to overwrite 'work'")
+
+        shutil.rmtree(source / "old")
+        for name in ("changed", "edited", "added", "zlarge"):
+            (source / name).write_text(f"second {name}")
+        (copy / "edited").write_text("Bob's version")
+        sender, code = alice.host("send", "work", *via)
+        bob.run("receive", code, "--yes", *via, code=1, text="refusing to overwrite 'work/edited'")
+        (copy / "edited").rename(copy / "mine")
+        bob.run("receive", code, "--yes", *via, text="(resuming)")
+        alice.ends(sender)
+        expected = {path.name: path.read_text() for path in source.iterdir()} | {"mine": "Bob's version"}
+        check({path.name: path.is_file() and path.read_text() for path in copy.iterdir()} == expected, f"got {os.listdir(copy)}")
+        check(not bob.leftovers(), f"files were left: {bob.leftovers()}")
+
+
+def times_link_names_stdin_and_text_arrive():
+    with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
+        public = swarm.start(1)[0]
+        via = "--via", public.listen
+        (alice.home / "v2/sub/empty").mkdir(parents=True)
+        times = {"v2/sub/a\x01b": 981173106_123456789, "v2/sub/empty": 1500000000_000000000, "report-7.txt": 86400_000000001}
+        for name, time_ns in times.items():
+            if not name.endswith("empty"):
+                (alice.home / name).write_text("same")
+            os.utime(alice.home / name, ns=(time_ns, time_ns))
+        (alice.home / "current").symlink_to("v2")
+        (alice.home / "latest.txt").symlink_to("report-7.txt")
+        (alice.data / "config.ini").write_text(f"[node]\nlisten = 127.0.0.1:0\nbootstrap = {public.listen}\n")
+        sender, code = alice.host("send", "current/", "latest.txt")
+        bob.run("receive", code, "--yes", *via)
+        alice.ends(sender, text=f"run 'ghostnet receive --via {public.listen}'")
+        arrived = [(bob.home / name).stat().st_mtime_ns for name in ("current/sub/a\x01b", "current/sub/empty", "latest.txt")]
+        check(arrived == [(alice.home / name).stat().st_mtime_ns for name in times], f"wrong times: {arrived}")
+
+        data = os.urandom(500_000).hex()
+        for output in ("-", "in"):
+            sender = alice.start("send", "-", stdin=subprocess.PIPE)
+            receiver = bob.start("receive", sender.stdout.readline().strip(), "--yes", "-o", output, *via)
+            sender.stdin.write(data)
+            sender.stdin.close()
+            sender.stdin = None
+            out = bob.ends(receiver)
+            alice.ends(sender)
+            check((out if output == "-" else (bob.home / "in/stdin").read_text()) == data, "the data from stdin differs")
+        sender, code = alice.host("send", "latest.txt")
+        receiver = bob.start("receive", code, "--yes", "-o", "-", *via)
+        receiver.stdout.close()
+        check((receiver.wait(WAIT), sender.wait(WAIT)) == (1, 1), "a closed stdout counted as a delivery")
+
+        alice.run("send", "--text", "x" * 20000, code=2, text="16384")
+        sender, code = alice.host("send", "--text", "door: 4711\n\u00e9")
+        check(bob.run("receive", code, "--yes", *via) == "door: 4711\n\u00e9", "the text differs")
+        alice.ends(sender)
+        check(not alice.leftovers() + bob.leftovers() and not (bob.home / "text.txt").exists(), "files were left behind")
+
+
 def pairing_joins_a_private_network_and_keeps_old_settings():
     old = "[node]\nlisten = 127.0.0.1:0\nnetwork = old\nnetwork-key = network.key\n"
     with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob", old) as bob:
@@ -132,4 +218,5 @@ def pairing_joins_a_private_network_and_keeps_old_settings():
 if __name__ == "__main__":
     main(the_right_code_gets_the_files_and_nothing_is_overwritten, eight_wrong_guesses_void_the_code,
          a_pasted_code_is_accepted_and_a_changed_file_is_named,
+         a_resume_follows_the_senders_changes_and_keeps_the_receivers, times_link_names_stdin_and_text_arrive,
          a_new_code_resumes_an_interrupted_transfer, pairing_joins_a_private_network_and_keeps_old_settings)

@@ -12,6 +12,7 @@ import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import libswarm  # noqa: E402 - the path comes first
+from libsend import Machine  # noqa: E402
 from libstreams import Echo  # noqa: E402
 from libswarm import Node, Swarm, check, main, wait_for  # noqa: E402
 
@@ -126,7 +127,31 @@ def streams_work_between_all_programs_and_nodes():
                     service.kill()
 
 
+def send_and_receive_work_both_ways():
+    if old_release_lacks("send"):
+        return "SKIPPED: the earlier release has no codes"
+    via = "--via", new[0].listen
+    with Machine(mixed, "earlier", program=OLD) as earlier, Machine(mixed, "current") as current:
+        for giver, taker in ((earlier, current), (current, earlier)):
+            files = {"folder/inner": os.urandom(300_000), "single": b"one file"}
+            (giver.home / "folder").mkdir()
+            for name, content in files.items():
+                (giver.home / name).write_bytes(content)
+            sender, code = giver.host("send", "folder", "single", *via)
+            taker.run("receive", code, "--yes", "-o", "in", *via)
+            giver.ends(sender)
+            check(all((taker.home / "in" / name).read_bytes() == content for name, content in files.items()), "a copy differs")
+            (taker.home / "in/single").write_text("mine")
+            sender, code = giver.host("send", "single", *via)
+            taker.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite")
+            giver.ends(sender, 1, "the receiver has stopped")
+        sender, code = current.host("send", "--text", "hello", *via)
+        earlier.run("receive", code, "--yes", *via)
+        current.ends(sender)
+        check((earlier.home / "text.txt").read_text() == "hello", "the text did not arrive as a file")
+
+
 with Swarm() as mixed:
     old, new = start(mixed)
     main(values_of_both_are_read_by_all, small_and_large_files_are_fetched_both_ways, topics_reach_both, a_space_of_one_is_written_by_the_other,
-         streams_work_between_all_programs_and_nodes)
+         streams_work_between_all_programs_and_nodes, send_and_receive_work_both_ways)

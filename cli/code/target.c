@@ -1,0 +1,199 @@
+/* cli/code/target.c - compares the files at a destination with an offer, and with the journal of an earlier attempt. */
+#include "cli/code/target.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "storage/blob/merkle.h"
+#include "storage/blob/os_blob_folder.h"
+
+#define PART_SUFFIX ".ghostnet-part"
+
+static bool find_in_journal(struct gn_id *out, const struct gn_target *t, const char *path)
+{
+    const char *text = json_string_value(json_object_get(t->journal, path));
+    return text && gn_id_parse(out, text, strlen(text)) == GN_OK;
+}
+
+static bool is_in_journal(const struct gn_target *t, const struct gn_contents_entry *e)
+{
+    struct gn_id id;
+    return find_in_journal(&id, t, e->path) && gn_id_eq(&id, &e->id);
+}
+
+/* Opens the parent folder of an entry, or returns -1. A symbolic link cannot lead out of the item's folder. */
+static int open_parent(const struct gn_target *t, const char *path)
+{
+    int folder = -1;
+    const size_t root_len = strlen(t->path);
+    return gn_blob_folder_open(&folder, path, path[root_len] ? root_len : 0, false) ? -1 : folder;
+}
+
+/* Returns true if `path` is a readable regular file, and sets `*out` to its content id. */
+static bool identify(struct gn_id *out, const struct gn_target *t, const char *path)
+{
+    uint8_t buffer[65536];
+    struct gn_merkle_builder builder;
+    struct stat st;
+    const int fd = lstat(path, &st) == 0 && S_ISREG(st.st_mode)
+                       ? open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW)
+                       : -1;
+    if (fd < 0)
+        return false;
+    gn_merkle_builder_init(&builder, NULL, NULL);
+    ssize_t len = read(fd, buffer, sizeof buffer);
+    while (len > 0 && gn_merkle_builder_add(&builder, buffer, (size_t)len) == GN_OK && !gn_temp_node_yield(t->temp))
+        len = read(fd, buffer, sizeof buffer);
+    (void)close(fd);
+    if (len == 0)
+        gn_merkle_builder_end(&builder, NULL, out);
+    return len == 0;
+}
+
+int gn_target_open(struct gn_target *t, bool *is_related)
+{
+    t->journal = gn_resume_load_journal(t->resume, t->link);
+    const int code = t->journal ? gn_contents_load(&t->listing, t->temp, t->link) : GN_EXIT_DONE;
+    for (size_t i = 0; !code && i < t->listing.len; i++)
+        *is_related = *is_related || (t->listing.entries[i].size > 0 && is_in_journal(t, &t->listing.entries[i]));
+    return code;
+}
+
+/* ---- checking ---- */
+
+static int stop_at_finished_file(const char *path, const struct stat *st, int type, struct FTW *walk)
+{
+    const size_t len = strlen(path), suffix_len = strlen(PART_SUFFIX);
+    (void)st;
+    (void)walk;
+    return type != FTW_D && (len < suffix_len || strcmp(path + len - suffix_len, PART_SUFFIX) != 0);
+}
+
+/* Returns true if the entry is at `path`. In a resumed transfer, it may also be missing or outdated. */
+static bool is_acceptable(const struct gn_target *t, const struct gn_contents_entry *e, const char *path)
+{
+    struct gn_id earlier, found;
+    struct stat st;
+    if (t->is_resumed && is_in_journal(t, e))
+        return true; /* The download verifies the file. */
+    if (lstat(path, &st) != 0)
+        return t->is_resumed && (errno == ENOENT || errno == ENOTDIR);
+    if (S_ISDIR(st.st_mode))
+        return e->is_folder || (t->is_resumed && t->link->folder);
+    const bool was_received = t->is_resumed && find_in_journal(&earlier, t, e->path);
+    if ((!was_received && (uint64_t)st.st_size != e->size) || !identify(&found, t, path))
+        return false;
+    return gn_id_eq(&found, &e->id) || (was_received && gn_id_eq(&found, &earlier));
+}
+
+int gn_target_check(struct gn_target *t, char conflict[GN_CONTENTS_PATH_MAX], bool is_related)
+{
+    struct stat st;
+    conflict[0] = '\0';
+    if (t->is_checked || lstat(t->path, &st) != 0)
+        return GN_EXIT_DONE;
+    t->is_checked = true;
+    t->is_resumed = gn_resume_has(t->resume, t->link); /* An earlier release leaves a marker instead of a journal. */
+    if (t->is_resumed)
+        return GN_EXIT_DONE;
+    gn_contents_path(conflict, t->path, "");
+    if (t->link->folder ? !S_ISDIR(st.st_mode) : !S_ISREG(st.st_mode))
+        return GN_EXIT_DONE;
+    t->is_resumed = t->journal && (is_related || nftw(t->path, stop_at_finished_file, 8, FTW_PHYS) == 0);
+    int code = gn_contents_load(&t->listing, t->temp, t->link);
+    for (size_t i = 0; !code && i < t->listing.len; i++) {
+        gn_contents_path(conflict, t->path, t->listing.entries[i].path);
+        const bool accepted = is_acceptable(t, &t->listing.entries[i], conflict);
+        code = gn_temp_node_yield(t->temp);
+        if (!accepted && !t->is_resumed)
+            gn_contents_path(conflict, t->path, "");
+        if (!accepted)
+            return code;
+    }
+    conflict[0] = '\0';
+    t->is_complete = !t->is_resumed;
+    return code;
+}
+
+/* ---- starting a download ---- */
+
+/* Deletes the empty folder `path` and its empty parents, but not the item's own folder. Truncates `path`. */
+static void remove_empty_folders(const struct gn_target *t, char *path)
+{
+    for (bool removed = true; removed && strlen(path) > strlen(t->path); *strrchr(path, '/') = '\0') {
+        const int folder = open_parent(t, path);
+        removed = folder >= 0 && (unlinkat(folder, gn_blob_folder_name(path), AT_REMOVEDIR) == 0 || errno == ENOENT);
+        if (folder >= 0)
+            (void)close(folder);
+    }
+}
+
+static void remove_entry(const struct gn_target *t, const char *coded, const struct gn_id *id)
+{
+    char path[GN_CONTENTS_PATH_MAX];
+    struct gn_id found;
+    gn_files_forget_part(t->temp->node->files, id);
+    gn_contents_path(path, t->path, coded);
+    const int folder = t->is_resumed ? open_parent(t, path) : -1;
+    if (folder < 0)
+        return;
+    if (identify(&found, t, path) && gn_id_eq(&found, id))
+        (void)unlinkat(folder, gn_blob_folder_name(path), 0);
+    (void)close(folder);
+    remove_empty_folders(t, path);
+}
+
+int gn_target_remove_outdated(struct gn_target *t)
+{
+    json_t *outdated = t->journal ? json_copy(t->journal) : NULL;
+    int code = GN_EXIT_DONE;
+    for (size_t i = 0; outdated && i < t->listing.len; i++)
+        if (is_in_journal(t, &t->listing.entries[i]))
+            (void)json_object_del(outdated, t->listing.entries[i].path);
+    for (void *at = json_object_iter(outdated); !code && at; at = json_object_iter_next(outdated, at)) {
+        const char *coded = json_object_iter_key(at);
+        struct gn_id id;
+        if ((!*coded || gn_name_path_ok(gn_slice_str(coded))) && find_in_journal(&id, t, coded))
+            remove_entry(t, coded, &id);
+        code = gn_temp_node_yield(t->temp);
+    }
+    json_decref(outdated);
+    return code;
+}
+
+int gn_target_begin(struct gn_target *t)
+{
+    char path[GN_CONTENTS_PATH_MAX], id[GN_ID_TEXT_LEN + 1U];
+    struct stat st;
+    int code = gn_contents_load(&t->listing, t->temp, t->link);
+    json_t *journal = code ? NULL : json_object();
+    for (size_t i = 0; journal && !code && i < t->listing.len; i++) {
+        const struct gn_contents_entry *e = &t->listing.entries[i];
+        gn_contents_path(path, t->path, e->path);
+        gn_id_print(id, &e->id);
+        /* A file that the user has put there is left out, so that no later attempt deletes it. */
+        if (!t->is_checked || is_in_journal(t, e) || lstat(path, &st) != 0)
+            (void)json_object_set_new(journal, e->path, json_string(id));
+        code = gn_temp_node_yield(t->temp);
+    }
+    if (!code)
+        gn_resume_save_journal(t->resume, t->link, journal);
+    json_decref(journal);
+    return code;
+}
+
+void gn_target_finish(const struct gn_target *t)
+{
+    gn_resume_mark(t->resume, t->link, false);
+    gn_resume_save_journal(t->resume, t->link, NULL);
+}
+
+void gn_target_fini(struct gn_target *t)
+{
+    gn_contents_fini(&t->listing);
+    json_decref(t->journal);
+}
