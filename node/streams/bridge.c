@@ -604,7 +604,7 @@ static void check_failure(struct gn_bridge *b, gn_time_us now)
     uint64_t in_flight = 0;
     const bool local = b->failure == GN_BRIDGE_LOCAL_FAILED;
     const uint64_t left = local ? b->unsent.len + gn_link_unacked(b->link, &in_flight)
-                                : b->pending.len + (b->ops->unflushed ? b->ops->unflushed(b->end) : 0);
+                                : b->pending.len + (b->ops && b->ops->unflushed ? b->ops->unflushed(b->end) : 0);
     const bool finished = local ? b->fin_sent && b->pending.len == 0 : b->fin_received && !b->refused_data;
     if (left != b->undelivered || in_flight > 0)
         b->progress_at = now;
