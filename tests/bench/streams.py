@@ -134,10 +134,13 @@ def measure(site: Site, system: str) -> Figures:
     figures["added latency", "ms"] = site.result("round_trip", short) - direct
     figures["first byte of a new connection", "ms"] = site.result("first_byte", short)
 
-    used = cpu_seconds(server.pid) + cpu_seconds(client.pid)
+    used, emulated = cpu_seconds(server.pid) + cpu_seconds(client.pid), cpu_seconds(site.lab.emulator.pid)
     received = site.result("download", long) / 1e6
     figures["throughput", "MB/s"] = received / long
-    figures["throughput per CPU second", "MB/s"] = received / (cpu_seconds(server.pid) + cpu_seconds(client.pid) - used)
+    used = cpu_seconds(server.pid) + cpu_seconds(client.pid) - used
+    figures["throughput per CPU second", "MB/s"] = received / used
+    if not site.is_loopback:  # The kernel runs most of TCP in the time of the emulator, which delivers the packets.
+        figures["the same, with the emulator's time", "MB/s"] = received / (used + cpu_seconds(site.lab.emulator.pid) - emulated)
 
     download = site.load("download", long + 0.5)
     time.sleep(1)
