@@ -61,21 +61,21 @@ def growth(*arguments: str) -> list[Doc]:
 
 
 @functools.cache
-def holders(seed: int) -> list[list[int]]:
-    """Runs rfm17.ini, and returns the copies of each record after every half hour, starting with the first."""
+def holders(seed: int) -> dict[int, list[int]]:
+    """Runs rfm17.ini, and returns the copies of each record by its age in half hours."""
     scenario = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../examples/sim/workloads/rfm17.ini")
-    counts: dict[str, list[int]] = {}
+    counts: dict[int, list[int]] = {}
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run([os.environ["GN_PROGRAM"], "-q", "sim", "run", scenario, "--seed", str(seed), "--copies", f"{folder}/copies.csv",
                         "--copies-every", "30m", "--keep", f"{folder}/failed.plan"], stdout=subprocess.DEVNULL, check=True)
         with open(f"{folder}/copies.csv", encoding="utf-8") as file:
             for sample in csv.DictReader(file):
-                counts.setdefault(sample["time_s"], []).append(int(sample["copies"]))
-    return list(counts.values())
+                counts.setdefault(round(float(sample["age_s"]) / 1800), []).append(int(sample["copies"]))
+    return counts
 
 
 def holders_after(hours: float, statistic: Callable[[list[int]], float]) -> Figures:
-    return lambda: [statistic(holders(seed)[round(2 * hours) - 1]) for seed in (1, 2, 3)]
+    return lambda: [statistic(holders(seed)[round(2 * hours)]) for seed in (1, 2, 3)]
 
 
 def number(value: float, unit: str) -> str:
