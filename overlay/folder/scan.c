@@ -194,11 +194,15 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
 {
     GN_CHECK(st->kind >= GN_FOLDER_FILE && st->kind <= GN_FOLDER_SYMLINK);
     struct gn_folder_tree *tree = s->local.tree;
+    const bool has_other_mode = st->kind == row->base.stat.kind && st->mode != row->base.stat.mode;
+    if (has_other_mode && !tree->stores_modes &&
+        tree->probed_at != tree->now) /* A user's chmod must not be dropped by mistake. */
+        gn_folder_tree_probe(tree);
     struct gn_folder_content content = attributes_of(s, st, &row->base);
     char target[GN_FOLDER_TARGET_MAX + 1U];
     enum gn_err err = GN_OK;
     target[0] = '\0';
-    if (!tree->probed && st->kind == row->base.stat.kind && st->mode != row->base.stat.mode) {
+    if (!tree->probed && has_other_mode) {
         err = GN_E_AGAIN; /* It is not known yet whether the mode comes from a user or from mount options. */
     } else if (st->kind == GN_FOLDER_FILE) {
         err = read_file(s, &content, row, st);

@@ -167,6 +167,13 @@ static enum gn_err probe_attributes(struct gn_folder_tree *t, const char *path, 
     return err;
 }
 
+static bool probe_both_modes(struct gn_folder_tree *t, const char *path)
+{
+    t->stores_attributes = t->stores_modes = true;
+    return probe_attributes(t, path, GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE) == GN_OK &&
+           probe_attributes(t, path, 0) == GN_OK;
+}
+
 void gn_folder_tree_probe(struct gn_folder_tree *t)
 {
     static const char composed[] = GN_FOLDER_TMP_DIR "/probe-\xc3\xa9";
@@ -177,11 +184,13 @@ void gn_folder_tree_probe(struct gn_folder_tree *t)
     t->folds_names = disk->stat(disk->ctx, GN_FOLDER_OWN_DIR "/ID", &st) != GN_E_NOT_FOUND;
     t->stores_attributes = t->stores_modes = true;
     t->lacks_exchange = t->probed = false;
+    t->probed_at = t->now;
     if (disk->write(disk->ctx, composed, gn_slice_str("")) != GN_OK)
         return;
     t->folds_names = t->folds_names || disk->stat(disk->ctx, decomposed, &st) != GN_E_NOT_FOUND;
-    t->probed = probe_attributes(t, composed, GN_FOLDER_MODE_EXEC | GN_FOLDER_MODE_PRIVATE) == GN_OK &&
-                probe_attributes(t, composed, 0) == GN_OK;
+    t->probed = probe_both_modes(t, composed);
+    if (t->probed && !t->stores_modes) /* One refusal may have been a passing fault. */
+        t->probed = probe_both_modes(t, composed);
     (void)disk->remove_file(disk->ctx, composed);
 }
 

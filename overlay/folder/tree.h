@@ -31,6 +31,7 @@ struct gn_folder_tree {
     bool stores_attributes;    /* The disk reports the modes and times that were set. */
     bool stores_modes;         /* The disk stores permissions. Otherwise they come from its mount options. */
     bool probed;               /* False if an error interrupted gn_folder_tree_probe. */
+    gn_time_us probed_at;
     bool lacks_exchange;
     bool polling;             /* A directory could not be watched. */
     struct gn_map listed;     /* Ids of the directories that the step has listed, and of their entries. */
