@@ -1,8 +1,11 @@
 /* cli/commands/folder_trash.c - the `folder` commands that list, restore and delete old versions of files. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "base/check.h"
+#include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/folder_id.h"
 #include "cli/commands/same_path.h"
@@ -100,6 +103,62 @@ const struct gn_cli_command gn_cli_cmd_folder_trash = {
     .run = cmd_folder_trash,
 };
 
+/* Parses a local date and time, "@" and seconds since 1970, or a duration before now. */
+static bool parse_time(json_int_t *out, const char *text)
+{
+    static const char *const formats[] = {"%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M",
+                                          "%Y-%m-%d"};
+    gn_time_us ago = 0;
+    if (*text == '@' && text[1] && strlen(text) <= 12U && !text[1U + strspn(text + 1, "0123456789")]) {
+        *out = strtoll(text + 1, NULL, 10);
+        return true;
+    }
+    for (size_t i = 0; i < GN_ARRAY_LEN(formats); i++) {
+        struct tm local = {.tm_isdst = -1};
+        const char *end = strptime(text, formats[i], &local);
+        const int day = local.tm_mday;
+        if (end && !*end) {
+            *out = (json_int_t)mktime(&local);
+            return *out >= 0 && local.tm_mday == day; /* mktime turns February 30 into a day of March. */
+        }
+    }
+    if (gn_units_parse_duration(&ago, text, strlen(text)) || ago / GN_SECONDS(1) > gn_os_clock_wall())
+        return false;
+    *out = (json_int_t)(gn_os_clock_wall() - ago / GN_SECONDS(1));
+    return true;
+}
+
+static int restore_state(struct gn_cli *cli, const char *when)
+{
+    struct gn_cli_folder folder;
+    struct gn_rpc_target target;
+    char relative[PATH_MAX] = "";
+    json_t *answer = NULL;
+    json_int_t at = 0;
+    if (!parse_time(&at, when))
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "invalid --at '%s': expected a time such as '2026-03-01 14:30', or an age such as 2h", when);
+    int code = gn_cli_folder_target(cli, &target, &folder, "/restore");
+    if (code)
+        return code;
+    const char *path = gn_cli_folder_path(cli, relative, &folder);
+    code =
+        gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_pack("{sI}", "at", at), path ? path : ""), &answer);
+    const double files = gn_cli_number(answer, "files"), skipped = gn_cli_number(answer, "skipped");
+    if (!code && cli->json)
+        gn_cli_print_json(answer);
+    else if (!code)
+        gn_cli_say(cli, "restored %.0f file%s, and moved %.0f newer ones to the trash", files, gn_cli_plural(files),
+                   gn_cli_number(answer, "removed"));
+    if (!code && skipped > 0)
+        code = gn_cli_fail(GN_EXIT_FAILED,
+                           "cannot restore %.0f path%s, because this machine's trash lacks the earlier state. If you "
+                           "changed the files here, run the command on another member",
+                           skipped, gn_cli_plural(skipped));
+    json_decref(answer);
+    return code;
+}
+
 static int cmd_folder_restore(struct gn_cli *cli)
 {
     struct gn_cli_folder folder;
@@ -108,6 +167,8 @@ static int cmd_folder_restore(struct gn_cli *cli)
     json_t *answer = NULL;
     if (gn_cli_value(cli, "list"))
         return list_trash(cli);
+    if (gn_cli_value(cli, "at"))
+        return restore_state(cli, gn_cli_value(cli, "at"));
     int code = gn_cli_folder_target(cli, &target, &folder, "/restore");
     if (code)
         return code;
@@ -125,6 +186,7 @@ static int cmd_folder_restore(struct gn_cli *cli)
 
 static const struct gn_cli_option folder_restore_options[] = {
     {"list", 0, NULL, "list the files in the trash, and restore nothing"},
+    {"at", 0, "TIME", "return PATH or the folder to its state at '2026-03-01 14:30', or 2h ago with '2h'"},
     {0},
 };
 
@@ -135,10 +197,44 @@ const struct gn_cli_command gn_cli_cmd_folder_restore = {
     .help = "Brings the newest version of PATH back from the trash. PATH is a file or a directory, relative to the\n"
             "folder. The trash holds the files that the sync has deleted or replaced on this machine, so restore a\n"
             "file on another member than the one where it was deleted.\n\n"
-            "Without PATH, cancels the deletions of a folder in the state 'held', and downloads the files "
-            "again.\n\n" GN_CLI_FOLDER_HELP,
+            "With --at, files get the content that they had on this machine at that time, and newer files move to\n"
+            "the trash. The other members follow. The command fails if the trash lacks a version.\n\n"
+            "Without PATH or --at, cancels the deletions of a folder in the state 'held', and downloads the\n"
+            "files again.\n\n" GN_CLI_FOLDER_HELP,
     .options = folder_restore_options,
     .args_min = 1,
     .args_max = 2,
     .run = cmd_folder_restore,
+};
+
+static int cmd_folder_revert(struct gn_cli *cli)
+{
+    struct gn_cli_folder folder;
+    struct gn_rpc_target target;
+    char relative[PATH_MAX] = "";
+    json_t *answer = NULL;
+    int code = gn_cli_folder_target(cli, &target, &folder, "/revert");
+    if (code)
+        return code;
+    const char *path = gn_cli_folder_path(cli, relative, &folder);
+    code = gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_object(), path ? path : ""), &answer);
+    const double files = gn_cli_number(answer, "files");
+    if (!code && cli->json)
+        gn_cli_print_json(answer);
+    else if (!code)
+        gn_cli_say(cli, "reverted %.0f local change%s", files, gn_cli_plural(files));
+    json_decref(answer);
+    return code;
+}
+
+const struct gn_cli_command gn_cli_cmd_folder_revert = {
+    .name = "folder revert",
+    .args = "FOLDER [PATH]",
+    .summary = "drop the local edits of a read-only member",
+    .help = "Moves the files that were added or changed on this read-only member to the trash, and downloads the\n"
+            "versions of the other members. PATH selects a file or a directory, relative to the "
+            "folder.\n\n" GN_CLI_FOLDER_HELP,
+    .args_min = 1,
+    .args_max = 2,
+    .run = cmd_folder_revert,
 };

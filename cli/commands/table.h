@@ -49,6 +49,7 @@
     X(folder_resume) \
     X(folder_confirm) \
     X(folder_restore) \
+    X(folder_revert) \
     X(folder_trash) \
     X(folder_set) \
     X(folder_revoke) \

@@ -35,6 +35,11 @@ static void folder_restore(void *folders, struct gn_api_call *call, const struct
     gn_folders_restore(folders, call, req);
 }
 
+static void folder_revert(void *folders, struct gn_api_call *call, const struct gn_api_folder_restore *req)
+{
+    gn_folders_revert(folders, call, req);
+}
+
 static void folder_set(void *folders, struct gn_api_call *call, const struct gn_api_folder_set *req)
 {
     gn_folders_set(folders, call, req);
@@ -86,6 +91,7 @@ const struct gn_api_ops gn_api_folders_ops = {
     .folder_status = folder_status,
     .folder_control = folder_control,
     .folder_restore = folder_restore,
+    .folder_revert = folder_revert,
     .folder_set = folder_set,
     .folder_trash = folder_trash,
     .folder_empty_trash = folder_empty_trash,

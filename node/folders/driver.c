@@ -249,6 +249,15 @@ static void check_unwatched(struct gn_folders_driver *d, gn_time_us now, bool fo
     check_root(d, now);
 }
 
+static void run_rewind(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
+{
+    struct gn_folder_rewound result;
+    m->err = gn_folder_engine_rewind(d->engine, now, m->data, m->number, &result);
+    m->number = result.restored;
+    m->removed = result.removed;
+    m->skipped = result.skipped;
+}
+
 static void run_command(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
 {
     if (!d->loaded)
@@ -263,6 +272,10 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
         list_conflicts(d, m->data);
     else if (m->type == GN_FOLDERS_RESOLVE)
         m->err = gn_folder_engine_resolve(d->engine, now, m->data, m->number == 1U);
+    else if (m->type == GN_FOLDERS_REWIND)
+        run_rewind(d, m, now);
+    else if (m->type == GN_FOLDERS_REVERT)
+        m->err = gn_folder_engine_revert(d->engine, now, m->data, &m->number);
     else if (m->type == GN_FOLDERS_EMPTY)
         m->err = gn_folder_engine_empty_trash(d->engine, now, (struct gn_folder_trash_filter){m->data, m->number},
                                               &m->number);

@@ -367,6 +367,17 @@ static const char *why_resolving_failed(enum gn_err err)
                                  : NULL;
 }
 
+static const char *why_undoing_failed(enum gn_err err)
+{
+    return err == GN_E_NOT_FOUND ? "the folder has never had this path"
+           : err == GN_E_EXPIRED ? "this machine has no history for that time: expected a past time since it began to "
+                                   "sync the folder with this release"
+           : err == GN_E_REFUSED ? "only a read-only member has local changes to revert. To undo edits, use 'ghostnet "
+                                   "folder restore --at TIME'"
+           : err == GN_E_EXISTS  ? "some paths were left as they are, because a directory is in the way or is not empty"
+                                 : NULL;
+}
+
 static const char *why_command_failed(const struct gn_folders_message *m)
 {
     if (m->err == GN_E_AGAIN)
@@ -375,9 +386,11 @@ static const char *why_command_failed(const struct gn_folders_message *m)
         return "the folder's directory is missing. Mount its disk, or create the directory and run 'ghostnet folder "
                "confirm'";
     if (m->err == GN_E_CHANGED)
-        return "a file has changed since it was scanned. Try again";
+        return "some files have changed since they were scanned. Try again in a moment";
     if (m->type == GN_FOLDERS_RESOLVE)
         return why_resolving_failed(m->err);
+    if (m->type == GN_FOLDERS_REWIND || m->type == GN_FOLDERS_REVERT)
+        return why_undoing_failed(m->err);
     if (m->err != GN_E_NOT_FOUND)
         return NULL;
     return m->type == GN_FOLDERS_CONFIRM    ? "the folder has nothing that waits for confirmation"
@@ -391,9 +404,12 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
     const struct gn_folders_trash_list *trash = (const void *)m->data;
     const struct gn_folders_conflict_list *conflicts = (const void *)m->data;
     if (m->err)
-        gn_api_fail(m->call, m->err, why_command_failed(m));
+        gn_api_fail(m->call, m->err == GN_E_EXPIRED ? GN_E_INVALID : m->err, why_command_failed(m));
     else if (m->type == GN_FOLDERS_CONFIRM || m->type == GN_FOLDERS_VERIFY || m->type == GN_FOLDERS_RESOLVE)
         add_waiter(f, m->call, 0);
+    else if (m->type == GN_FOLDERS_UNDELETE || m->type == GN_FOLDERS_RESTORE || m->type == GN_FOLDERS_REWIND)
+        gn_api_done(m->call,
+                    &(struct gn_api_folder_restored){.files = m->number, .removed = m->removed, .skipped = m->skipped});
     else if (m->type == GN_FOLDERS_CONFLICTS)
         gn_api_done(m->call, &(struct gn_api_folder_conflicts){
                                  .items = conflicts->items, .len = conflicts->len, .total = conflicts->total});

@@ -303,8 +303,15 @@ static void run_on_path(struct gn_synced_folder *folder, struct gn_api_call *cal
 
 void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req)
 {
-    run_on_path(need_folder(all, call, &req->folder), call, req->path ? GN_FOLDERS_RESTORE : GN_FOLDERS_UNDELETE,
-                req->path, 0);
+    const enum gn_folders_message_type type = req->at != GN_API_FOLDER_NO_TIME ? GN_FOLDERS_REWIND
+                                              : req->path                      ? GN_FOLDERS_RESTORE
+                                                                               : GN_FOLDERS_UNDELETE;
+    run_on_path(need_folder(all, call, &req->folder), call, type, req->path, req->at);
+}
+
+void gn_folders_revert(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req)
+{
+    run_on_path(need_folder(all, call, &req->folder), call, GN_FOLDERS_REVERT, req->path, 0);
 }
 
 static void run_on_trash(struct gn_folders *all, struct gn_api_call *call, enum gn_folders_message_type type,

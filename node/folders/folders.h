@@ -51,6 +51,7 @@ void gn_folders_add(struct gn_folders *all, struct gn_api_call *call, const stru
 void gn_folders_status(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
 void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req);
 void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req);
+void gn_folders_revert(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req);
 void gn_folders_set(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_set *req);
 void gn_folders_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req);
 void gn_folders_empty_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req);

@@ -566,6 +566,27 @@ enum gn_err gn_folder_engine_resolve(struct gn_folder_engine *e, gn_time_us now,
     return end_command(e, err != GN_OK ? err : gn_folder_undo_resolve(&e->trash, copy, keep_copy));
 }
 
+/* Starts a command that relies on the bases and the rules. */
+static enum gn_err begin_undo(struct gn_folder_engine *e, gn_time_us now, uint64_t *count)
+{
+    const enum gn_err err = begin_command(e, now, count);
+    return err == GN_OK && (!has_rules(e) || e->scan.stack.len > 0) ? GN_E_CHANGED : err;
+}
+
+enum gn_err gn_folder_engine_rewind(struct gn_folder_engine *e, gn_time_us now, const char *path, gn_wall_s at,
+                                    struct gn_folder_rewound *out)
+{
+    *out = (struct gn_folder_rewound){0};
+    const enum gn_err err = begin_undo(e, now, &out->restored);
+    return end_command(e, err != GN_OK ? err : gn_folder_undo_rewind(&e->trash, path, at, out));
+}
+
+enum gn_err gn_folder_engine_revert(struct gn_folder_engine *e, gn_time_us now, const char *path, uint64_t *count)
+{
+    const enum gn_err err = begin_undo(e, now, count);
+    return end_command(e, err != GN_OK ? err : gn_folder_undo_revert(&e->trash, path, count));
+}
+
 /* ---- Status ---- */
 
 /* Returns the number of problems that prevent the state GN_FOLDER_SYNCED. */

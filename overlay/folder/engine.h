@@ -159,6 +159,22 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, g
 GN_MUST_CHECK enum gn_err gn_folder_engine_resolve(struct gn_folder_engine *e, gn_time_us now, const char *copy,
                                                    bool keep_copy);
 
+struct gn_folder_rewound {
+    uint64_t restored, removed;
+    uint64_t skipped; /* Paths that have changed since, but whose earlier state this member does not have. */
+};
+
+/* Returns everything at or below `path` to its state at the end of the second `at`, as far as the trash allows. The
+ * ignore rules stay as they are. Returns GN_E_EXPIRED if the time is in the future or before the database's history,
+ * GN_E_NOT_FOUND for an unknown path, and GN_E_CHANGED if changes await their scan. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_rewind(struct gn_folder_engine *e, gn_time_us now, const char *path,
+                                                  gn_wall_s at, struct gn_folder_rewound *out);
+/* Moves a read-only member's changes at or below `path` to the trash, so that the members' versions return. Returns
+ * GN_E_REFUSED on a writer, GN_E_CHANGED if changes await their scan, and GN_E_EXISTS if ignored files keep a
+ * directory. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_revert(struct gn_folder_engine *e, gn_time_us now, const char *path,
+                                                  uint64_t *count);
+
 /* ---- Status ---- */
 
 /* The engine knows nothing about connections. The owner reports GN_FOLDER_SYNCED only if no input is queued and the

@@ -8,7 +8,15 @@
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
 
-enum { HAS_BASE = 1, IS_MISSING = 2, IS_UNPUBLISHED = 4, HAD_PRIVATE_DIR = 8, IS_DAMAGED = 16, HELD_REMOVED = 32 };
+enum {
+    HAS_BASE = 1,
+    IS_MISSING = 2,
+    IS_UNPUBLISHED = 4,
+    HAD_PRIVATE_DIR = 8,
+    IS_DAMAGED = 16,
+    HELD_REMOVED = 32,
+    HAS_TIMES = 64
+};
 
 /* ---- Records ---- */
 
@@ -81,11 +89,29 @@ static bool counts_as_live(const struct gn_folder_row *row)
     return row->live_children > 0 || gn_folder_plan_find(row, NULL) != NULL;
 }
 
+static void read_times(struct gn_reader *r, struct gn_folder_row *row, uint8_t flags)
+{
+    row->created_at = flags & HAS_TIMES ? gn_reader_u32(r) : 0;
+    row->changed_at = flags & HAS_TIMES ? gn_reader_u32(r) : 0;
+}
+
+/* Writes the flags, and the fields that both forms of a row have. */
+static void write_head(struct gn_writer *w, const struct gn_folder_row *row, int flags)
+{
+    const bool has_times = row->created_at != 0 || row->changed_at != 0;
+    gn_writer_u8(w, (uint8_t)(flags | (row->dir_mode ? HAD_PRIVATE_DIR : 0) | (has_times ? HAS_TIMES : 0)));
+    if (has_times) {
+        gn_writer_u32(w, row->created_at);
+        gn_writer_u32(w, row->changed_at);
+    }
+}
+
 static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, struct gn_slice value)
 {
     struct gn_reader r;
     gn_reader_init(&r, value);
     const uint8_t flags = gn_reader_u8(&r);
+    read_times(&r, row, flags);
     row->base.missing = (flags & IS_MISSING) != 0;
     row->base.unpublished = (flags & IS_UNPUBLISHED) != 0;
     row->base.damaged = (flags & IS_DAMAGED) != 0;
@@ -125,7 +151,9 @@ static void decode_removed(struct gn_folder_index *x, struct gn_folder_row *row,
 {
     struct gn_reader r;
     gn_reader_init(&r, value);
-    const uint8_t flags = gn_reader_u8(&r), copies = gn_reader_u8(&r);
+    const uint8_t flags = gn_reader_u8(&r);
+    read_times(&r, row, flags);
+    const uint8_t copies = gn_reader_u8(&r);
     const struct gn_folder_vector replaces = gn_folder_vector_read(&r);
     row->records = gn_folder_store_scratch(x->store, sizeof *row->records);
     if (!gn_folder_store_decoded(x->store, &r) || !row->records)
@@ -140,7 +168,7 @@ static void decode_removed(struct gn_folder_index *x, struct gn_folder_row *row,
 
 static void encode_removed(struct gn_writer *w, const struct gn_folder_row *row)
 {
-    gn_writer_u8(w, (uint8_t)((row->dir_mode ? HAD_PRIVATE_DIR : 0) | (row->base.vector.len > 0 ? HELD_REMOVED : 0)));
+    write_head(w, row, row->base.vector.len > 0 ? HELD_REMOVED : 0);
     gn_writer_u8(w, (uint8_t)row->records[0].copies);
     gn_folder_vector_write(w, row->records[0].record.replaces);
 }
@@ -163,9 +191,9 @@ static void encode_row(struct gn_writer *w, const struct gn_folder_row *row)
 {
     const struct gn_folder_base *base = &row->base;
     const bool has_base = base->content.kind != GN_FOLDER_ABSENT;
-    gn_writer_u8(w, (uint8_t)((has_base ? HAS_BASE : 0) | (base->missing ? IS_MISSING : 0) |
-                              (base->unpublished ? IS_UNPUBLISHED : 0) | (base->damaged ? IS_DAMAGED : 0) |
-                              (row->dir_mode ? HAD_PRIVATE_DIR : 0)));
+    write_head(w, row,
+               (has_base ? HAS_BASE : 0) | (base->missing ? IS_MISSING : 0) | (base->unpublished ? IS_UNPUBLISHED : 0) |
+                   (base->damaged ? IS_DAMAGED : 0));
     if (has_base) {
         gn_folder_content_write(w, &base->content);
         gn_folder_stat_write(w, &base->stat);
@@ -356,6 +384,17 @@ static void update_parents(struct gn_folder_index *x, const char *path, bool liv
     }
 }
 
+static void update_times(struct gn_folder_row *row, uint32_t now)
+{
+    const enum gn_folder_kind was = row->stored_base.content.kind, is = row->base.content.kind;
+    if (gn_folder_content_eq(&row->stored_base.content, &row->base.content))
+        return;
+    if (was == GN_FOLDER_ABSENT && row->created_at == 0 && row->changed_at == 0)
+        row->created_at = now;
+    if ((was != GN_FOLDER_ABSENT && was != GN_FOLDER_DIR) || (is != GN_FOLDER_ABSENT && is != GN_FOLDER_DIR))
+        row->changed_at = now;
+}
+
 void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
 {
     GN_CHECK(!(row->stored_full && row->stored_short));
@@ -365,6 +404,7 @@ void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
     const bool live = counts_as_live(row);
     if (row->base.content.kind == GN_FOLDER_DIR)
         row->dir_mode = row->base.content.mode;
+    update_times(row, x->store->wall_s);
     store_row(x, row);
     update_derived(x->store, row);
     if (live != row->stored_live)

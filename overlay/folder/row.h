@@ -32,6 +32,10 @@ struct gn_folder_row {
     uint32_t live_children; /* Number of entries that have a live version, or a live version below them. */
     uint8_t dir_mode; /* The mode of the last directory at this path, for when the directory must be created again. */
 
+    /* When this disk first had the path, and when a file or link at the path last arrived, changed or left. The times
+     * are seconds since 1970, or 0 if they are unknown. They serve only to restore an earlier state. */
+    uint32_t created_at, changed_at;
+
     struct gn_folder_base stored_base; /* The base when the row was loaded. */
     bool stored_live;                  /* True if the path counted in its parent's `live_children` then. */
     bool stored_full, stored_short;    /* The table that held the row then, if any. */

@@ -68,6 +68,7 @@ struct gn_folder_meta {
     uint64_t obsoleted; /* Records that became obsolete since the last compaction. */
     uint64_t entries[GN_FOLDER_TABLES];
     uint64_t trash_clock, trash_wall; /* The trash's own clock, and the wall-clock time at which it last advanced. */
+    uint64_t history_from;            /* The wall-clock time since which the rows have their times. */
 };
 
 struct gn_folder_scratch;
@@ -80,6 +81,7 @@ struct gn_folder_store {
     enum gn_err error;
     bool open;         /* True during a transaction. */
     bool base_changed; /* True if the transaction has changed a base, so that the marker must advance. */
+    uint32_t wall_s;   /* The wall-clock time of the step that uses the disk. */
     struct gn_folder_scratch *scratch;
     size_t scratch_used;
 };

@@ -62,7 +62,7 @@ const char *gn_folder_trash_slot(struct gn_folder_store *s, uint64_t serial, con
 
 /* ---- Returning files to the tree ---- */
 
-static enum gn_err move_to(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e, const char *path)
+enum gn_err gn_folder_trash_put_back(struct gn_folder_trash *t, const char *from, const char *path)
 {
     struct gn_folder_tree *tree = t->local.tree;
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
@@ -72,11 +72,17 @@ static enum gn_err move_to(struct gn_folder_trash *t, const struct gn_folder_tra
         if (tree->store->error == GN_OK && tree->disk.make_dir(tree->disk.ctx, dir, row.dir_mode) == GN_OK)
             gn_folder_tree_touch_parent(tree, dir);
     }
-    const enum gn_err err = gn_folder_tree_rename(tree, e->slot, path);
-    if (err == GN_OK) {
+    const enum gn_err err = gn_folder_tree_rename(tree, from, path);
+    if (err == GN_OK)
         gn_folder_dirty_add(t->local.dirty, path, tree->now);
-        gn_folder_trashed_drop(tree->store, e);
-    }
+    return err;
+}
+
+static enum gn_err move_to(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e, const char *path)
+{
+    const enum gn_err err = gn_folder_trash_put_back(t, e->slot, path);
+    if (err == GN_OK)
+        gn_folder_trashed_drop(t->local.store, e);
     return err;
 }
 
@@ -178,6 +184,7 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
     struct gn_folder_trash_entry e = {.serial = serial,
                                       .trashed_at = tree->store->meta.trash_wall,
                                       .aged_from = tree->store->meta.trash_clock,
+                                      .since = row->changed_at,
                                       .removed = removed,
                                       .content = row->base.content,
                                       .path = row->path,

@@ -59,6 +59,8 @@ static bool attach(struct gn_folder_tree *t)
 {
     const enum gn_err err = t->disk.attach(t->disk.ctx, &t->granularity_ns);
     t->granularity_ns = t->granularity_ns > 0 ? t->granularity_ns : 1;
+    const int64_t wall_s = t->disk.clock_ns(t->disk.ctx) / 1000000000;
+    t->store->wall_s = wall_s < 1 ? 1U : wall_s > UINT32_MAX ? UINT32_MAX : (uint32_t)wall_s;
     t->missing = NULL;
     return err == GN_OK || report_missing(t, "the folder's directory cannot be opened", err);
 }
@@ -121,6 +123,8 @@ bool gn_folder_tree_open(struct gn_folder_tree *t)
     t->bytes_read = 0;
     if (t->store->error != GN_OK || !check_marker(t))
         return false;
+    if (t->store->meta.history_from == 0)
+        t->store->meta.history_from = t->store->wall_s;
     /* If these calls fail, the operations that need the directories report the error. */
     (void)ensure_dir(t, GN_FOLDER_TMP_DIR);
     (void)ensure_dir(t, GN_FOLDER_TRASH_DIR);
@@ -144,6 +148,7 @@ bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch)
     }
     gn_folder_tree_touch_parent(t, GN_FOLDER_MARKER);
     meta->joining = 1;
+    meta->history_from = 0;
     return true;
 }
 

@@ -9,5 +9,8 @@
 #include "overlay/folder/trash.h"
 
 enum gn_err gn_folder_undo_resolve(struct gn_folder_trash *t, const char *copy, bool keep_copy);
+enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, gn_wall_s at,
+                                  struct gn_folder_rewound *out);
+enum gn_err gn_folder_undo_revert(struct gn_folder_trash *t, const char *path, uint64_t *count);
 
 #endif

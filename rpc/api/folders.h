@@ -104,11 +104,20 @@ struct gn_api_folder_revoke {
     bool force;             /* Revoke the writer even if its changes cannot first be fetched from the other members. */
 };
 
+#define GN_API_FOLDER_NO_TIME UINT64_MAX
+
 struct gn_api_folder_restore {
     struct gn_id folder;
     /* A file or directory to bring back from the trash, relative to the folder's root. NULL cancels the deletions that
      * wait for confirmation, so that the files are downloaded again. */
     const char *path;
+    gn_wall_s at; /* Unless this is GN_API_FOLDER_NO_TIME, returns the path or the folder to its state at that time. */
+};
+
+struct gn_api_folder_restored {
+    uint64_t files;
+    uint64_t removed; /* Files that did not exist at the requested time. */
+    uint64_t skipped; /* Files whose state at that time this node does not have. */
 };
 struct gn_api_folder_count {
     uint64_t files;

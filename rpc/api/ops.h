@@ -142,7 +142,8 @@
     REQUEST(folder_add, struct gn_api_folder_add, struct gn_api_folder) \
     REQUEST(folder_status, struct gn_id, struct gn_api_folder) \
     REQUEST(folder_control, struct gn_api_folder_control, struct gn_api_folder) \
-    REQUEST(folder_restore, struct gn_api_folder_restore, struct gn_api_folder_count) \
+    REQUEST(folder_restore, struct gn_api_folder_restore, struct gn_api_folder_restored) \
+    REQUEST(folder_revert, struct gn_api_folder_restore, struct gn_api_folder_count) \
     REQUEST(folder_set, struct gn_api_folder_set, struct gn_api_folder) \
     REQUEST(folder_trash, struct gn_api_folder_filter, struct gn_api_folder_trash) \
     REQUEST(folder_empty_trash, struct gn_api_folder_filter, struct gn_api_folder_count) \

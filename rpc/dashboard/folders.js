@@ -43,12 +43,24 @@ function settingsForm(folder, refresh) {
   }) }, h("div", { class: "invite" }, field("Days in the trash", days), field("Size of the trash in GiB", size), button));
 }
 
+function restoreForm(folder, refresh) {
+  const when = h("input", { type: "datetime-local", step: "1", required: true }), path = h("input", { type: "text", autocomplete: "off" });
+  const button = h("button", {}, "Restore that state");
+  return h("form", { onsubmit: act(button, async () => {
+    if (!confirm(`Return ${path.value || "the whole folder"} to that state on all members?`)) return;
+    const done = await api.ask("POST", `/v1/folders/${folder.id}/restore`, { path: path.value, at: Math.floor(new Date(when.value) / 1000) });
+    toast(`Restored ${count(done.files, "file")}, and moved ${count(done.removed, "newer file")} to the trash.`
+      + (done.skipped ? ` This machine lacks the earlier state of ${count(done.skipped, "path")}.` : ""), done.skipped > 0);
+    await refresh();
+  }) }, h("div", { class: "invite" }, field("Earlier time", when), field("Path to restore (optional)", path), button));
+}
+
 // Creates the buttons that control a folder. Each button is shown only in the states in which it applies.
 function controls(id, current, refresh) {
   const control = (label, applies, method, path, question) => {
     const button = h("button", { type: "button", onclick: act(null, async () => {
       if (question && !confirm(question(current()))) return;
-      await api.ask(method, `/v1/folders/${id}${path}`, path === "/restore" ? {} : undefined);
+      await api.ask(method, `/v1/folders/${id}${path}`, ["/restore", "/revert"].includes(path) ? {} : undefined);
       await refresh();
     }) }, label);
     return { button, applies };
@@ -58,6 +70,8 @@ function controls(id, current, refresh) {
     control("Confirm the deletions", (f) => f.state === "held", "POST", "/confirm", (f) => `Delete ${count(f.held, "file")} on all members?`),
     control("Use the current directory", (f) => f.state === "missing", "POST", "/confirm",
       (f) => `Sync the directory that is now at ${f.path}? Its files will be merged with those of the other members.`),
+    control("Revert the local changes", (f) => f.role === "reader" && f.state === "blocked" && !f.blocked_by, "POST", "/revert",
+      () => "Move the files that were added or changed on this machine to the trash?"),
     control("Check for damage", (f) => !["paused", "missing"].includes(f.state) && f.check.state !== "running", "POST", "/check"),
     control("Empty the trash", (f) => f.trash_files > 0 && !["paused", "missing"].includes(f.state), "DELETE", "/trash",
       (f) => `Permanently delete ${count(f.trash_files, "file")} from the trash?`),
@@ -117,7 +131,7 @@ function details(folder, refresh) {
   const element = h("section", { class: "space", "aria-label": "The folder" }, h("h2", { class: "long" }, nameOf(folder)),
     h("div", {}, detail, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element)))),
     h("div", { class: "buttons" }, buttons.map((b) => b.button)), problemList, conflicts.element,
-    h("div", {}, h("h2", {}, "Members"), members.element, alone), inviteForm(folder), settingsForm(folder, refresh));
+    h("div", {}, h("h2", {}, "Members"), members.element, alone), inviteForm(folder), restoreForm(folder, refresh), settingsForm(folder, refresh));
   function update(newer) {
     folder = newer;
     text(detail, sentence(folder.detail ?? stateOf(folder)[1]));

@@ -98,7 +98,12 @@ struct restore_request {
 };
 
 static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
+                     GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL),
+                     GN_FIELD_AS("at", restore.at, GN_OPTIONAL, .default_number = GN_API_FOLDER_NO_TIME));
+static GN_JSON_TABLE(revert_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL));
+static GN_JSON_TABLE(restored_json, struct gn_api_folder_restored, NULL, GN_FIELD(files), GN_FIELD(removed),
+                     GN_FIELD(skipped));
 
 static GN_JSON_TABLE(count_json, struct gn_api_folder_count, NULL, GN_FIELD(files));
 
@@ -124,6 +129,14 @@ static void begin_restore(struct gn_rpc_task *t, void *request)
     char buffer[GN_RPC_PATH_MAX];
     if (unescape_path(t, &req.restore.path, buffer, req.escaped))
         GN_RPC_CALL(t, folder_restore, &req.restore, gn_rpc_respond, NULL);
+}
+
+static void begin_revert(struct gn_rpc_task *t, void *request)
+{
+    struct restore_request req = *(const struct restore_request *)request;
+    char buffer[GN_RPC_PATH_MAX];
+    if (unescape_path(t, &req.restore.path, buffer, req.escaped))
+        GN_RPC_CALL(t, folder_revert, &req.restore, gn_rpc_respond, NULL);
 }
 
 struct resolve_request {
@@ -180,7 +193,9 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
     {GN_HTTP_POST, "/v1/folders/{folder}/confirm", "Send the held deletions, or accept a replaced directory",
      CONTROL(begin_confirm)},
     {GN_HTTP_POST, "/v1/folders/{folder}/restore", "Bring files back from the trash, or cancel the held deletions",
-     .op = GN_RPC_OP(folder_restore), .request = restore_json, .response = count_json, .begin = begin_restore},
+     .op = GN_RPC_OP(folder_restore), .request = restore_json, .response = restored_json, .begin = begin_restore},
+    {GN_HTTP_POST, "/v1/folders/{folder}/revert", "Move a read-only member's local changes to the trash",
+     .op = GN_RPC_OP(folder_revert), .request = revert_json, .response = count_json, .begin = begin_revert},
     {GN_HTTP_GET, "/v1/folders/{folder}/trash", "List the files in a folder's trash",
      GN_RPC_PLAIN(folder_trash, filter_json, trash_json)},
     {GN_HTTP_DELETE, "/v1/folders/{folder}/trash", "Delete files from a folder's trash",

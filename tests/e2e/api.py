@@ -204,6 +204,7 @@ def ask_about_folders(api):
     api.ask("DELETE", "/v1/folders/{folder}/writers/{writer}", query="?force=1", folder=folder, writer="laptop")
     api.ask("GET", "/v1/folders/{folder}/trash", folder=folder)
     api.ask("DELETE", "/v1/folders/{folder}/trash", query="?path=a&older_than=1", folder=folder)
+    api.ask("POST", "/v1/folders/{folder}/revert", {}, folder=folder)
     api.ask("POST", "/v1/folders/{folder}/restore", {"path": "nothing"}, folder=folder)
     for action in ("confirm", "pause", "resume"):
         api.ask("POST", "/v1/folders/{folder}/" + action, folder=folder)

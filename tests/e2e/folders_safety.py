@@ -9,6 +9,7 @@ import shutil
 import struct
 import subprocess
 import sys
+import time
 
 from disks import enter_namespace
 from folders import Member, say, settle, start
@@ -29,7 +30,7 @@ def wait_fails_and_names_a_member_that_is_stuck():
         check("read-only" in reader.folder("status", "--wait", code=1), "the reader's own state")
         wait_for("the reason", lambda: "local changes" in (a.status()["members"][0]["reason"] or ""))
         check(a.reach("blocked")["blocked_by"] == reader.node.id, f"{a.status()}")
-        (reader.root / "thesis").unlink()
+        reader.folder("revert")
         settle(a, reader)
         swarm.drain()
 
@@ -211,6 +212,25 @@ def conflicts_are_shown_and_either_side_can_be_kept():
         swarm.drain()
 
 
+def restore_at_undoes_a_bad_hour_on_all_members():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        (a.root / "thesis").write_text("good")
+        b.reach("synced")
+        before = settle(a, b)
+        moment = int(time.time())
+        wait_for("the next second", lambda: time.time() > moment + 1.1)
+        (a.root / "thesis").write_text("encrypted")
+        (a.root / "ransom").write_text("pay")
+        settle(a, b)
+        for when in "yesterday", "2026-02-30", "3650d":
+            check("expected" in b.folder("restore", "--at", when, code=2), when)
+        check("another member" in a.folder("restore", "thesis", "--at", f"@{moment}", code=1), "a local edit")
+        b.folder("restore", "--at", time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(moment)))
+        check(settle(b, a) == before, "the earlier state")
+        swarm.drain()
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
@@ -222,6 +242,7 @@ if __name__ == "__main__":
         a_download_takes_the_space_of_the_trash_only_if_it_then_fits,
         git_at_the_root_neither_commits_nor_cleans_the_trash,
         conflicts_are_shown_and_either_side_can_be_kept,
+        restore_at_undoes_a_bad_hour_on_all_members,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])

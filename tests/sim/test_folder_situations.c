@@ -1263,6 +1263,50 @@ TEST(deleted_and_replaced_files_can_be_restored)
     assert_true(inode_at(a, "d").stat.mode == GN_FOLDER_MODE_PRIVATE && inode_at(a, "d/e").stat.mode == 0);
 }
 
+static gn_wall_s wall_time(struct gn_fmember *m)
+{
+    const gn_wall_s now = (gn_wall_s)(ops(m).clock_ns(&m->disk) / SECOND_NS);
+    run(GN_SECONDS(2));
+    return now;
+}
+
+static struct gn_folder_rewound rewind_to(struct gn_fmember *m, const char *path, gn_wall_s at)
+{
+    struct gn_folder_rewound result;
+    assert_int_equal(gn_folder_engine_rewind(m->engine, swarm.now, path, at, &result), GN_OK);
+    settle();
+    return result;
+}
+
+TEST(a_path_or_the_folder_returns_to_any_earlier_state)
+{
+    struct gn_folder_rewound unused;
+    put(a, "d/edited", "1");
+    put(a, "d/e/deleted", "2");
+    put(a, "same", "3");
+    settle();
+    const gn_wall_s first = wall_time(b);
+    put(a, "d/edited", "4");
+    rm(a, "d/e");
+    put(a, "new/x", "5");
+    settle();
+    const gn_wall_s second = wall_time(b);
+    put(a, "d/edited", "6");
+    settle();
+    assert_int_equal(gn_folder_engine_rewind(b->engine, swarm.now, "", 1000, &unused), GN_E_EXPIRED);
+    assert_int_equal(rewind_to(a, "d", first).skipped, 2);
+    assert_int_equal(rewind_to(b, "d/edited", second).restored, 1);
+    EXPECT_EVERYWHERE("d/ d/edited=4 new/ new/x=5 same=3");
+    for (unsigned i = 0; i < 2U; i++) {
+        assert_int_equal(rewind_to(b, "", first).skipped, 0);
+        EXPECT_EVERYWHERE("d/ d/e/ d/e/deleted=2 d/edited=1 same=3");
+    }
+    mv(a, "same", "renamed");
+    settle();
+    assert_int_equal(rewind_to(b, "", first).skipped, 2);
+    assert_true(has(a, "renamed"));
+}
+
 /* ---- Members ---- */
 
 TEST(a_reader_keeps_its_edits_unpublished_and_lists_them)
@@ -1282,6 +1326,23 @@ TEST(a_reader_keeps_its_edits_unpublished_and_lists_them)
     EXPECT_TREE(c, "x=4 x~=3 y=2");
     EXPECT_TREE(b, "x=4 y=2");
     EXPECT_STATE(c, "blocked");
+}
+
+TEST(a_reader_reverts_its_changes_into_the_trash)
+{
+    uint64_t count = 0;
+    c->writable = false;
+    restart(c);
+    put(a, "x", "1");
+    settle();
+    put(c, "x", "2");
+    put(c, "d/e/y", "3");
+    settle();
+    assert_int_equal(gn_folder_engine_revert(a->engine, swarm.now, "", &count), GN_E_REFUSED);
+    assert_int_equal(gn_folder_engine_revert(c->engine, swarm.now, "", &count), GN_OK);
+    settle();
+    EXPECT_EVERYWHERE("x=1");
+    assert_true(count == 4 && trash_has(c, "2") && trash_has(c, "3"));
 }
 
 TEST(records_that_a_revocation_drops_are_published_again)
@@ -1463,6 +1524,8 @@ int main(void)
         CASE(packing_git_objects_is_not_held_but_deleting_the_repository_is),
         CASE(busy_ignored_files_leave_the_folder_synced),
         CASE(read_errors_that_pass_leave_the_only_copy_intact),
+        CASE(a_path_or_the_folder_returns_to_any_earlier_state),
+        CASE(a_reader_reverts_its_changes_into_the_trash),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };
