@@ -158,3 +158,12 @@ const char *gn_cli_folder_path(struct gn_cli *cli, char buffer[PATH_MAX], const 
         return *cli->args[1] == '/' && gn_cli_folder_relative(buffer, folder, cli->args[1]) ? buffer : cli->args[1];
     return folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer ? buffer : NULL;
 }
+
+int gn_cli_folder_select(json_t *body, const char *path)
+{
+    if (!json_object_get(body, "only"))
+        (void)json_object_set_new(body, "only", json_array());
+    if (*path && json_array_append_new(json_object_get(body, "only"), json_string(path)) == 0)
+        return GN_EXIT_DONE;
+    return gn_cli_fail(GN_EXIT_USAGE, "invalid selection: expected a path in UTF-8, relative to the folder");
+}

@@ -29,4 +29,7 @@ const char *gn_cli_folder_path(struct gn_cli *cli, char buffer[PATH_MAX], const 
 /* Sends a POST request and returns an exit code. Takes ownership of `body`. The caller releases *answer. */
 int gn_cli_folder_post(struct gn_cli *cli, const char *target, json_t *body, json_t **answer);
 
+/* Adds `path` to the list "only" of a request body, and returns an exit code. */
+int gn_cli_folder_select(json_t *body, const char *path);
+
 #endif

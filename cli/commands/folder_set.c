@@ -12,8 +12,11 @@ static int read_setting(json_t *body, const char *text)
     const char *value = text + name_len + (text[name_len] ? 1U : 0U);
     const bool is_age = strncmp(text, "trash-age=", name_len + 1U) == 0;
     uint64_t number = 0;
+    if (strncmp(text, "only=", strlen("only=")) == 0)
+        return gn_cli_folder_select(body, strcmp(value, "default") == 0 ? "." : value);
     if (!text[name_len] || (!is_age && strncmp(text, "trash-size=", name_len + 1U) != 0))
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid setting '%s': expected trash-age=TIME or trash-size=SIZE", text);
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid setting '%s': expected trash-age=TIME, trash-size=SIZE or only=PATH",
+                           text);
     if (strcmp(value, "default") != 0) {
         const enum gn_err err = is_age ? gn_units_parse_duration(&number, value, strlen(value))
                                        : gn_units_parse_size(&number, value, strlen(value));
@@ -32,6 +35,12 @@ static void print_settings(const json_t *settings)
     gn_units_print_duration(age, GN_SECONDS((uint64_t)gn_cli_number(settings, "trash_age_s")));
     gn_units_print_size(size, (uint64_t)gn_cli_number(settings, "trash_size"));
     (void)printf("trash-age   %s\ntrash-size  %s\n", age, size);
+    const json_t *only = json_object_get(settings, "only");
+    for (size_t i = 0; i < json_array_size(only); i++) {
+        char path[PATH_MAX];
+        gn_cli_sanitize(path, sizeof path, json_string_value(json_array_get(only, i)));
+        (void)printf("only        %s\n", path);
+    }
 }
 
 static int cmd_folder_set(struct gn_cli *cli)

@@ -101,6 +101,10 @@ static void print_status(const json_t *folder)
     if (gn_cli_number(folder, "pending") > 0)
         (void)printf("pending   %.0f path%s, %s to download\n", gn_cli_number(folder, "pending"),
                      gn_cli_plural(gn_cli_number(folder, "pending")), size);
+    const size_t selected = json_array_size(json_object_get(json_object_get(folder, "settings"), "only"));
+    if (selected > 0)
+        (void)printf("only      %zu selected path%s (see 'ghostnet folder set %.8s')\n", selected,
+                     gn_cli_plural((double)selected), gn_cli_text(folder, "id"));
     if (gn_cli_number(folder, "conflicts") > 0)
         (void)printf("conflicts %.0f (see 'ghostnet folder conflicts %.8s')\n", gn_cli_number(folder, "conflicts"),
                      gn_cli_text(folder, "id"));

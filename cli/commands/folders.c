@@ -33,7 +33,13 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     if (code)
         return code;
     json_t *body = ticket ? json_pack("{ss}", "ticket", ticket) : json_object();
-    code = gn_cli_folder_post(cli, "/v1/folders", body ? gn_cli_with_path(body, path) : NULL, &answer);
+    for (size_t i = 0; body && !code && i < cli->given_len; i++)
+        if (strcmp(cli->given[i].option->name, "only") == 0)
+            code = gn_cli_folder_select(body, cli->given[i].value);
+    if (code)
+        json_decref(body);
+    else
+        code = gn_cli_folder_post(cli, "/v1/folders", body ? gn_cli_with_path(body, path) : NULL, &answer);
     if (code)
         return code;
     const char *id = gn_cli_text(answer, "id");
@@ -103,6 +109,11 @@ static int cmd_folder_join(struct gn_cli *cli)
     return code;
 }
 
+static const struct gn_cli_option folder_join_options[] = {
+    {"only", 0, "PATH", "keep only this subdirectory on this machine; can be repeated"},
+    {0},
+};
+
 const struct gn_cli_command gn_cli_cmd_folder_join = {
     .name = "folder join",
     .args = "TICKET|- DIR",
@@ -111,6 +122,7 @@ const struct gn_cli_command gn_cli_cmd_folder_join = {
             "already has files, they are merged: where a file differs, both versions are kept. The sync continues\n"
             "in the background. To change this node's permission, join again with a new ticket and the same DIR.\n"
             "Every member of the folder can read the files that a writer has in DIR.",
+    .options = folder_join_options,
     .args_min = 2,
     .args_max = 2,
     .run = cmd_folder_join,

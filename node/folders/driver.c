@@ -394,6 +394,7 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
         .member = config->member,
         .writable = config->writable,
         .joined = config->joined,
+        .only = config->only,
         .trash_age_s = config->trash_age_s,
         .trash_bytes_max = config->trash_size};
     enum gn_err err = gn_os_random_fill(engine.seed, sizeof engine.seed);

@@ -46,6 +46,7 @@ struct gn_folders_driver_config {
     struct gn_id folder, member;
     bool writable, joined; /* See struct gn_folder_config. */
     uint64_t trash_age_s, trash_size;
+    struct gn_slice only;
 };
 
 struct gn_folders_driver;

@@ -78,6 +78,7 @@ struct local {
     struct gn_attachment_view space;
     struct gn_folders_worker_view worker;
     enum gn_folders_state state;
+    bool is_partial;  /* True if this node keeps only selected paths. */
     bool is_settling; /* True if the engine has no work, but has not seen all of its inputs yet. */
     const char *reason, *cause;
 };
@@ -118,7 +119,7 @@ static void examine_running(struct gn_synced_folder *f, struct local *l)
 
 static void examine_folder(struct gn_synced_folder *f, struct local *l)
 {
-    *l = (struct local){.state = GN_FOLDERS_SCANNING};
+    *l = (struct local){.state = GN_FOLDERS_SCANNING, .is_partial = f->settings.only_len > 0};
     gn_attachment_view(f->space, &l->space);
     if (f->is_restored) {
         l->state = GN_FOLDERS_PAUSED;
@@ -144,6 +145,8 @@ static struct gn_probe_report make_report(const struct local *l, enum gn_folders
         report.cause = GN_FOLDERS_CAUSE_DISK_FULL;
     else if (state == GN_FOLDERS_BLOCKED && !l->reason && l->worker.problems)
         report.cause = l->worker.problems->cause;
+    else if (state == GN_FOLDERS_SYNCED && l->is_partial)
+        report.cause = GN_FOLDERS_CAUSE_PARTIAL;
     return report;
 }
 
@@ -208,9 +211,15 @@ static struct gn_api_folder_check describe_check(const struct gn_folder_check *c
                                         .unreadable = check->unreadable};
 }
 
-static struct gn_api_folder_settings describe_settings(const struct gn_folders_settings *s)
+static struct gn_api_folder_settings describe_settings(const struct gn_folders_settings *s,
+                                                       const char *only[GN_API_FOLDER_ONLY_MAX])
 {
-    return (struct gn_api_folder_settings){.trash_age_s =
+    size_t len = 0;
+    for (size_t at = 0; at < s->only_len && len < GN_API_FOLDER_ONLY_MAX; at += strlen(s->only + at) + 1U)
+        only[len++] = s->only + at;
+    return (struct gn_api_folder_settings){.only = only,
+                                           .only_len = len,
+                                           .trash_age_s =
                                                s->trash_age_s ? s->trash_age_s : GN_FOLDER_TRASH_AGE_DEFAULT_S,
                                            .trash_size = s->trash_size ? s->trash_size : GN_FOLDER_TRASH_BYTES_DEFAULT};
 }
@@ -240,7 +249,7 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
                                   .check = describe_check(&l.worker.status.check),
                                   .trash_files = f->last.trash_files,
                                   .trash_bytes = f->last.trash_bytes,
-                                  .settings = describe_settings(&f->settings),
+                                  .settings = describe_settings(&f->settings, texts->only),
                                   .received_bytes = f->received,
                                   .sent_bytes = f->sent,
                                   .problems_total = l.worker.status.problems,
@@ -526,6 +535,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
         .writable = view->can_write,
         .trash_age_s = f->settings.trash_age_s,
         .trash_size = f->settings.trash_size,
+        .only = gn_slice_of(f->worker_settings.only, f->worker_settings.only_len),
         /* An owner that has lost its database must also learn the members' changes before it merges. */
         .joined = !view->is_owner || gn_members_len(gn_attachment_members(f->space)) > 0};
     char why[GN_API_DETAIL_MAX] = "";

@@ -9,6 +9,7 @@
 #include "node/folders/folder.h"
 #include "node/folders/place.h"
 #include "node/spaces/store.h"
+#include "overlay/folder/path.h"
 
 #define SPACE_TICKET_PREFIX "ghostspace:"
 #define TRASH_AGE_MIN_S 3600U
@@ -124,6 +125,51 @@ void gn_folders_list(struct gn_folders *all, struct gn_api_call *call)
     gn_alloc_free(alloc, texts);
 }
 
+/* ---- Paths from the user ---- */
+
+/* Copies a relative path without empty and "." components. Returns false if the path leaves the root or is too long. */
+static bool normalize_path(char out[GN_FOLDER_PATH_MAX + 1U], const char *path)
+{
+    size_t len = 0;
+    if (*path == '/' || strlen(path) > GN_FOLDER_PATH_MAX)
+        return false;
+    for (size_t name_len; *path; path += name_len + (path[name_len] == '/')) {
+        name_len = strcspn(path, "/");
+        if (name_len == 2 && strncmp(path, "..", 2) == 0)
+            return false;
+        if (name_len == 0 || (name_len == 1 && *path == '.'))
+            continue;
+        if (len > 0)
+            out[len++] = '/';
+        memcpy(out + len, path, name_len);
+        len += name_len;
+    }
+    out[len] = '\0';
+    return true;
+}
+
+#define ONLY_REFUSAL \
+    "invalid selection: expected up to 64 paths inside the folder, relative to its root, with 4000 bytes in total"
+
+/* Replaces the selection, unless `len` is 0. The root selects everything. Returns false if a path is invalid. */
+static bool select_paths(struct gn_folders_settings *settings, const char *const *paths, size_t len)
+{
+    char path[GN_FOLDER_PATH_MAX + 1U];
+    bool has_root = false;
+    settings->only_len = len > 0 ? 0 : settings->only_len;
+    for (size_t i = 0; i < len; i++) {
+        if (i >= GN_FOLDER_ONLY_MAX || !normalize_path(path, paths[i]) ||
+            strlen(path) >= sizeof settings->only - settings->only_len ||
+            (*path && !gn_folder_path_ok(gn_slice_str(path))))
+            return false;
+        memcpy(settings->only + settings->only_len, path, strlen(path) + 1U);
+        settings->only_len += strlen(path) + 1U;
+        has_root |= !*path;
+    }
+    settings->only_len = has_root ? 0 : settings->only_len;
+    return true;
+}
+
 /* ---- Adding and joining ---- */
 
 struct adding {
@@ -186,6 +232,10 @@ static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const 
     if (known) { /* Joining again keeps the settings. */
         a->settings = *gn_synced_folder_settings(known->folder);
         a->settings.paused = false;
+    }
+    if (!select_paths(&a->settings, req->only, req->only_len)) {
+        (void)snprintf(a->why, sizeof a->why, ONLY_REFUSAL);
+        return GN_E_INVALID;
     }
     enum gn_err err = gn_folders_place_resolve(a->settings.root, a->why, req->path, req->ticket != NULL);
     if (!err)
@@ -269,27 +319,6 @@ void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const 
     save_settings(all, call, &req->folder, &settings);
 }
 
-/* Copies a relative path without empty and "." components. Returns false if the path leaves the root or is too long. */
-static bool normalize_path(char out[GN_FOLDER_PATH_MAX + 1U], const char *path)
-{
-    size_t len = 0;
-    if (*path == '/' || strlen(path) > GN_FOLDER_PATH_MAX)
-        return false;
-    for (size_t name_len; *path; path += name_len + (path[name_len] == '/')) {
-        name_len = strcspn(path, "/");
-        if (name_len == 2 && strncmp(path, "..", 2) == 0)
-            return false;
-        if (name_len == 0 || (name_len == 1 && *path == '.'))
-            continue;
-        if (len > 0)
-            out[len++] = '/';
-        memcpy(out + len, path, name_len);
-        len += name_len;
-    }
-    out[len] = '\0';
-    return true;
-}
-
 /* Runs a command whose `path` comes from the user, and may be NULL. */
 static void run_on_path(struct gn_synced_folder *folder, struct gn_api_call *call, enum gn_folders_message_type type,
                         const char *path, uint64_t number)
@@ -358,6 +387,8 @@ void gn_folders_set(struct gn_folders *all, struct gn_api_call *call, const stru
         settings.trash_size = req->trash_size;
     if (settings.trash_age_s != 0 && (settings.trash_age_s < TRASH_AGE_MIN_S || settings.trash_age_s > TRASH_AGE_MAX_S))
         gn_api_fail(call, GN_E_INVALID, "invalid age of the trash: expected 1 hour to 3650 days");
+    else if (!select_paths(&settings, req->only, req->only_len))
+        gn_api_fail(call, GN_E_INVALID, ONLY_REFUSAL);
     else if (settings.trash_size > TRASH_SIZE_MAX)
         gn_api_fail(call, GN_E_INVALID, "invalid size of the trash: expected at most 1024 TiB");
     else

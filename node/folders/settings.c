@@ -2,13 +2,15 @@
 #include "node/folders/settings.h"
 
 #include "base/check.h"
+#include "overlay/folder/engine.h"
+#include "overlay/folder/path.h"
 
 #include <string.h>
 
 #define SETTINGS_PAUSED 1U
 
 enum { FORMAT_ROOT = 1, FORMAT_TABLE = 2 };
-enum { KEY_ROOT = 1, KEY_TRASH_AGE = 2, KEY_TRASH_SIZE = 3 };
+enum { KEY_ROOT = 1, KEY_TRASH_AGE = 2, KEY_TRASH_SIZE = 3, KEY_ONLY = 4 };
 
 static void write_row(struct gn_writer *w, uint8_t key, struct gn_slice value)
 {
@@ -28,7 +30,7 @@ static void write_number(struct gn_writer *w, uint8_t key, uint64_t number)
 struct gn_slice gn_folders_settings_encode(uint8_t out[GN_FOLDERS_SETTINGS_MAX],
                                            const struct gn_folders_settings *settings)
 {
-    const bool has_table = settings->trash_age_s != 0 || settings->trash_size != 0;
+    const bool has_table = settings->trash_age_s != 0 || settings->trash_size != 0 || settings->only_len > 0;
     struct gn_writer w;
     gn_writer_init(&w, out, GN_FOLDERS_SETTINGS_MAX);
     gn_writer_u8(&w, has_table ? FORMAT_TABLE : FORMAT_ROOT);
@@ -39,12 +41,29 @@ struct gn_slice gn_folders_settings_encode(uint8_t out[GN_FOLDERS_SETTINGS_MAX],
         gn_writer_bytes(&w, settings->root, strlen(settings->root));
     write_number(&w, KEY_TRASH_AGE, settings->trash_age_s);
     write_number(&w, KEY_TRASH_SIZE, settings->trash_size);
+    if (settings->only_len > 0)
+        write_row(&w, KEY_ONLY, gn_slice_of(settings->only, settings->only_len));
     GN_CHECK(!w.overflow);
     return gn_slice_of(out, w.len);
 }
 
+static bool read_only_paths(struct gn_folders_settings *out, struct gn_slice value)
+{
+    if (value.len == 0 || value.len > sizeof out->only || value.data[value.len - 1U] != '\0')
+        return false;
+    memcpy(out->only, value.data, value.len);
+    out->only_len = value.len;
+    for (size_t at = 0, count = 0; at < value.len; at += strlen(out->only + at) + 1U) {
+        if (++count > GN_FOLDER_ONLY_MAX || !gn_folder_path_ok(gn_slice_str(out->only + at)))
+            return false;
+    }
+    return true;
+}
+
 static bool read_row(struct gn_folders_settings *out, unsigned key, struct gn_slice value)
 {
+    if (key == KEY_ONLY)
+        return read_only_paths(out, value);
     if (key == KEY_TRASH_AGE || key == KEY_TRASH_SIZE) {
         *(key == KEY_TRASH_AGE ? &out->trash_age_s : &out->trash_size) = value.len == 8U ? gn_load_u64(value.data) : 0;
         return value.len == 8U;
@@ -77,5 +96,5 @@ bool gn_folders_settings_decode(struct gn_folders_settings *out, struct gn_slice
 bool gn_folders_settings_eq(const struct gn_folders_settings *a, const struct gn_folders_settings *b)
 {
     return a->paused == b->paused && strcmp(a->root, b->root) == 0 && a->trash_age_s == b->trash_age_s &&
-           a->trash_size == b->trash_size;
+           a->trash_size == b->trash_size && a->only_len == b->only_len && memcmp(a->only, b->only, a->only_len) == 0;
 }

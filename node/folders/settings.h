@@ -14,12 +14,15 @@
 
 #include "base/slice.h"
 
-#define GN_FOLDERS_SETTINGS_MAX (64U + PATH_MAX)
+#define GN_FOLDERS_ONLY_BYTES 4000U
+#define GN_FOLDERS_SETTINGS_MAX (64U + PATH_MAX + GN_FOLDERS_ONLY_BYTES)
 
 struct gn_folders_settings {
     bool paused;
     char root[PATH_MAX];
     uint64_t trash_age_s, trash_size; /* 0 selects the default. */
+    char only[GN_FOLDERS_ONLY_BYTES]; /* The paths that this node keeps, as consecutive strings. */
+    size_t only_len;                  /* 0 selects the whole folder. */
 };
 
 /* Writes the record to `out`, and returns the part of `out` that contains it. */

@@ -33,7 +33,8 @@ enum gn_folders_cause {
     GN_FOLDERS_CAUSE_UNAVAILABLE = 3,
     GN_FOLDERS_CAUSE_BUSY = 4,
     GN_FOLDERS_CAUSE_PATHS = 5,
-    GN_FOLDERS_CAUSES = 6
+    GN_FOLDERS_CAUSE_PARTIAL = 6, /* This cause qualifies GN_FOLDERS_SYNCED instead. */
+    GN_FOLDERS_CAUSES = 7
 };
 
 /* Returns true for a state that usually lasts until a user acts. */
@@ -42,18 +43,19 @@ static inline bool gn_folders_state_is_stuck(enum gn_folders_state state)
     return state >= GN_FOLDERS_HELD;
 }
 
-/* Returns a clause that explains why another member is stuck, or NULL if that member is not stuck. */
+/* Returns a clause that explains why another member is stuck or lacks files, or NULL. */
 static inline const char *gn_folders_state_reason(enum gn_folders_state state, enum gn_folders_cause cause)
 {
     static const char *const causes[GN_FOLDERS_CAUSES] = {
         "the folder is blocked there",           "its disk is full",
         "it is read-only and has local changes", "it cannot get the content of some files",
-        "a file is still being written there",   "some paths cannot be read or written there"};
-    return state == GN_FOLDERS_HELD      ? "deletions wait for confirmation there"
-           : state == GN_FOLDERS_PAUSED  ? "the folder is paused there"
-           : state == GN_FOLDERS_MISSING ? "its directory is missing"
-           : state == GN_FOLDERS_BLOCKED ? causes[cause]
-                                         : NULL;
+        "a file is still being written there",   "some paths cannot be read or written there",
+        "it keeps only selected paths"};
+    return state == GN_FOLDERS_HELD                                           ? "deletions wait for confirmation there"
+           : state == GN_FOLDERS_PAUSED                                       ? "the folder is paused there"
+           : state == GN_FOLDERS_MISSING                                      ? "its directory is missing"
+           : state == GN_FOLDERS_BLOCKED || cause == GN_FOLDERS_CAUSE_PARTIAL ? causes[cause]
+                                                                              : NULL;
 }
 
 #endif

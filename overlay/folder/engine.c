@@ -81,7 +81,7 @@ enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_
     gn_folder_tree_init(&e->tree, &e->store, &config->disk, &config->folder);
     gn_folder_dirty_init(&e->dirty, config->alloc);
     gn_folder_wants_init(&e->wants, &local, &config->output);
-    e->rules = (struct gn_folder_rules){.index = &e->index, .tree = &e->tree};
+    e->rules = (struct gn_folder_rules){.index = &e->index, .tree = &e->tree, .only = config->only};
     gn_folder_scan_init(&e->scan, &local);
     e->deletions.local = local;
     e->trash.local = local;

@@ -36,6 +36,8 @@
 #define GN_FOLDER_TRASH_BYTES_DEFAULT (UINT64_C(10) << 30U)
 #define GN_FOLDER_TRASH_AGE_DEFAULT_S (UINT64_C(30) * 86400U)
 
+#define GN_FOLDER_ONLY_MAX 64U /* Maximum number of selected paths. */
+
 /* A request for a file's content. The strings are valid only during the callback. */
 struct gn_folder_fetch {
     struct gn_folder_root root; /* Identifies the request. Only one request per root is open at a time. */
@@ -75,6 +77,9 @@ struct gn_folder_config {
     /* True if the folder was joined with a ticket. If the database is new, the engine then leaves the tree alone until
      * the first gn_folder_engine_synced. */
     bool joined;
+    /* The paths that this member keeps, as consecutive strings, or nothing for all paths. The bytes are borrowed. Other
+     * paths are treated as if they were ignored. */
+    struct gn_slice only;
     uint64_t trash_bytes_max; /* Size above which files older than a day leave the trash, or 0 for the default. */
     uint64_t trash_age_s;     /* Time after which a file leaves the trash, or 0 for the default. */
     uint32_t compact_after;   /* Obsolete records that trigger a compaction. 0 selects a default that suits nodes. */
@@ -231,6 +236,7 @@ enum gn_folder_reason {
     GN_FOLDER_NESTED_RULES,
     GN_FOLDER_BAD_PATTERN,
     GN_FOLDER_RULES_CONFLICT,
+    GN_FOLDER_NO_SUCH_PATH, /* A selected path exists on no member. */
 };
 
 struct gn_folder_problem {

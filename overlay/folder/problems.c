@@ -80,6 +80,7 @@ static const struct {
     [GN_FOLDER_BAD_PATTERN] = {"bad_pattern", "has a pattern without effect"},
     [GN_FOLDER_RULES_CONFLICT] = {"rules_conflict", "is another version of the ignore rules, and applies until it is "
                                                     "deleted. Merge it into " GN_FOLDER_SHARED_IGNORE " first"},
+    [GN_FOLDER_NO_SUCH_PATH] = {"no_such_path", "is selected for this machine, but the folder has no such path"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

@@ -37,6 +37,38 @@ void gn_folder_rules_fini(struct gn_folder_rules *r)
     gn_buffer_fini(&r->listed, r->tree->store->alloc);
 }
 
+/* ---- The selection ---- */
+
+/* Returns the selected path after `previous`, which is NULL at the start. Returns NULL at the end. */
+static const char *next_selected(const struct gn_folder_rules *r, const char *previous)
+{
+    const char *first = (const char *)r->only.data;
+    const size_t at = previous ? (size_t)(previous - first) + strlen(previous) + 1U : 0;
+    return at < r->only.len ? first + at : NULL;
+}
+
+/* With `or_parent`, the directories above a selected path count too. */
+static bool is_selected(const struct gn_folder_rules *r, const char *path, bool or_parent)
+{
+    for (const char *only = NULL; (only = next_selected(r, only));) {
+        if (gn_folder_path_within(path, only) || (or_parent && gn_folder_path_within(only, path)))
+            return true;
+    }
+    return r->only.len == 0;
+}
+
+static void find_unknown_selections(struct gn_folder_rules *r)
+{
+    unsigned i = 0;
+    r->only_unknown = 0;
+    for (const char *only = NULL; i < GN_FOLDER_ONLY_MAX && (only = next_selected(r, only)); i++) {
+        struct gn_folder_row row;
+        gn_folder_index_load(r->index, &row, only);
+        if (!row.stored_live && row.base.content.kind == GN_FOLDER_ABSENT)
+            r->only_unknown |= UINT64_C(1) << i;
+    }
+}
+
 /* ---- Reading ---- */
 
 #define REFUSALS(file) \
@@ -148,9 +180,9 @@ static void read_files(struct gn_folder_rules *r, struct reading *reading)
 }
 
 /* The hash is stored, so it is 0 without rules, and stays the same as in format 1 if there are no conflict copies. */
-static uint64_t hash_reading(struct gn_folder_store *s, const struct reading *reading)
+static uint64_t hash_reading(struct gn_folder_store *s, const struct reading *reading, struct gn_slice only)
 {
-    size_t size = 0;
+    size_t size = only.len;
     for (size_t i = 0; i < reading->len; i++)
         size += reading->texts[i].len + 1U;
     struct gn_writer w = gn_folder_store_writer(s, size);
@@ -159,6 +191,8 @@ static uint64_t hash_reading(struct gn_folder_store *s, const struct reading *re
         if (reading->texts[i].len > 0 || i >= FIRST_COPY)
             gn_writer_u8(&w, i < FIRST_COPY ? '\n' : '\0');
     }
+    if (only.len > 0)
+        gn_writer_bytes(&w, only.data, only.len);
     return w.len > 0 ? gn_hash_table(w.data, w.len) : 0;
 }
 
@@ -177,7 +211,6 @@ static bool parse_files(struct gn_folder_rules *r, const struct reading *reading
             return false;
         }
     }
-    r->notices = gn_folder_rules_list_notices(r, NOTICES_MAX, NULL, NULL);
     return true;
 }
 
@@ -190,7 +223,7 @@ void gn_folder_rules_update(struct gn_folder_rules *r)
     r->error = GN_OK;
     r->expected[0] = '\0';
     read_files(r, &reading);
-    const uint64_t hash = hash_reading(s, &reading);
+    const uint64_t hash = hash_reading(s, &reading, r->only);
     if (s->error != GN_OK)
         refuse(r, SHARED, s->error);
     if (r->refusal)
@@ -209,8 +242,12 @@ void gn_folder_rules_update(struct gn_folder_rules *r)
     }
     /* The length tells the shared rules from equal local rules. */
     const uint64_t parsed_hash = hash + reading.texts[SHARED].len;
-    if ((r->files_len == 0 || parsed_hash != r->parsed_hash) && !parse_files(r, &reading))
+    const bool is_new = r->files_len == 0 || parsed_hash != r->parsed_hash;
+    if (is_new && !parse_files(r, &reading))
         return;
+    find_unknown_selections(r);
+    if (is_new || r->only.len > 0)
+        r->notices = gn_folder_rules_list_notices(r, NOTICES_MAX, NULL, NULL);
     r->state = hash == s->meta.rules_hash ? GN_FOLDER_RULES_READY : GN_FOLDER_RULES_CHANGED;
     r->parsed_hash = parsed_hash;
     s->meta.rules_hash = hash;
@@ -232,6 +269,8 @@ bool gn_folder_rules_ignore(struct gn_folder_rules *r, const char *path, enum gn
 {
     if (r->files_len == 0 || r->parsed_hash == 0 || gn_folder_path_is_rules(path))
         return false;
+    if (!is_selected(r, path, kind == GN_FOLDER_DIR || kind == GN_FOLDER_ABSENT))
+        return true;
     const struct gn_slice parent = gn_folder_path_parent(path);
     size_t same = 0;
     while (same < parent.len && path[same] == r->kept_dir[same])
@@ -254,7 +293,7 @@ bool gn_folder_rules_depend_on(const struct gn_folder_rules *r, const char *dir)
         if (gn_folder_ignore_is_anchored_in(&r->files[i].rules, gn_slice_str(dir)))
             return true;
     }
-    return false;
+    return !is_selected(r, dir, false);
 }
 
 struct listing {
@@ -274,6 +313,12 @@ size_t gn_folder_rules_list_notices(const struct gn_folder_rules *r, size_t max,
 {
     size_t count = 0;
     max = max < NOTICES_MAX ? max : NOTICES_MAX;
+    uint64_t unknown = r->only_unknown;
+    for (const char *only = NULL; count < max && (only = next_selected(r, only)); unknown >>= 1U) {
+        count += unknown & 1U ? 1U : 0U;
+        if ((unknown & 1U) && fn)
+            fn(data, &(struct gn_folder_problem){.path = only, .reason = GN_FOLDER_NO_SUCH_PATH});
+    }
     for (size_t i = 0; i < r->files_len && count < max; i++) {
         struct listing l = {fn, data, r->files[i].path};
         if (i < FIRST_COPY)

@@ -30,6 +30,8 @@ struct gn_folder_rule_file {
 struct gn_folder_rules {
     struct gn_folder_index *index;
     struct gn_folder_tree *tree;
+    struct gn_slice only;  /* See struct gn_folder_config. */
+    uint64_t only_unknown; /* One bit for each selected path that does not exist. */
     enum gn_folder_rules_state state;
     const char *refusal; /* A static sentence that explains GN_FOLDER_RULES_UNREADABLE. */
     enum gn_err error;
@@ -51,7 +53,8 @@ struct gn_folder_rules {
 void gn_folder_rules_fini(struct gn_folder_rules *r);
 /* Reads all files, and sets `state`. */
 void gn_folder_rules_update(struct gn_folder_rules *r);
-/* Returns true if the path or one of its parents is ignored. The shared rules themselves are never ignored. */
+/* Returns true if the path or one of its parents is ignored, or if the path is not selected. The shared rules
+ * themselves are never ignored. */
 bool gn_folder_rules_ignore(struct gn_folder_rules *r, const char *path, enum gn_folder_kind kind);
 /* Returns true if moving a directory to or from `dir` may change which of its files are ignored. */
 bool gn_folder_rules_depend_on(const struct gn_folder_rules *r, const char *dir);

@@ -12,6 +12,7 @@
 #define GN_API_FOLDER_TRASH_MAX 1000U   /* Maximum number of files in a listing of the trash. */
 
 #define GN_API_FOLDER_CONFLICTS_MAX 1000U /* Maximum number of conflict copies in a listing. */
+#define GN_API_FOLDER_ONLY_MAX 64U        /* Maximum number of selected paths. */
 #define GN_API_FOLDER_STATES "synced|scanning|syncing|alone|held|blocked|paused|missing"
 
 /* A path that is not in sync and needs the user's attention. */
@@ -24,7 +25,7 @@ struct gn_api_folder_member {
     struct gn_id id;
     bool reached;
     const char *state;  /* The state that the member last reported, or NULL if the member is not reached. */
-    const char *reason; /* Why the member cannot sync, or NULL. */
+    const char *reason; /* Why the member cannot sync or lacks files, or NULL. */
 };
 
 /* The progress or result of the latest check since the folder started. */
@@ -35,6 +36,8 @@ struct gn_api_folder_check {
 
 struct gn_api_folder_settings {
     uint64_t trash_age_s, trash_size;
+    const char *const *only; /* The paths that this node keeps. An empty list selects all paths. */
+    size_t only_len;
 };
 
 struct gn_api_folder {
@@ -68,8 +71,10 @@ struct gn_api_folders {
 };
 
 struct gn_api_folder_add {
-    const char *path;   /* An absolute path. */
-    const char *ticket; /* An unvalidated ticket of the folder to join, or NULL to create a new synced folder. */
+    const char *path;        /* An absolute path. */
+    const char *ticket;      /* An unvalidated ticket of the folder to join, or NULL to create a new synced folder. */
+    const char *const *only; /* As in struct gn_api_folder_set. */
+    size_t only_len;
 };
 
 enum gn_api_folder_action {
@@ -90,6 +95,8 @@ struct gn_api_folder_control {
 struct gn_api_folder_set {
     struct gn_id folder;
     uint64_t trash_age_s, trash_size;
+    const char *const *only; /* The paths to keep. An empty list changes nothing, and "" selects all paths. */
+    size_t only_len;
 };
 
 struct gn_api_folder_invite {

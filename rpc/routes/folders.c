@@ -14,7 +14,8 @@ static GN_JSON_TABLE(member_json, struct gn_api_folder_member, NULL, GN_FIELD(id
 
 static GN_JSON_TABLE(check_json, struct gn_api_folder_check, NULL, GN_FIELD(state, .choices = "none|running|done"),
                      GN_FIELD(files), GN_FIELD(bytes), GN_FIELD(damaged), GN_FIELD(unreadable));
-static GN_JSON_TABLE(settings_json, struct gn_api_folder_settings, NULL, GN_FIELD(trash_age_s), GN_FIELD(trash_size));
+static GN_JSON_TABLE(settings_json, struct gn_api_folder_settings, NULL, GN_FIELD(trash_age_s), GN_FIELD(trash_size),
+                     GN_FIELD_VALUES("only", only, only_len));
 static GN_JSON_TABLE(folder_json, struct gn_api_folder, "Folder", GN_FIELD(id),
                      GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(role, .choices = "owner|writer|reader"),
                      GN_FIELD(state, .choices = GN_API_FOLDER_STATES), GN_FIELD(detail, GN_NULL_IF_ZERO),
@@ -33,15 +34,18 @@ static GN_JSON_TABLE(folder_id_json, struct gn_id, NULL, GN_FIELD_SELF("folder",
 struct add_request {
     struct gn_rpc_path root;
     const char *ticket;
+    const char *const *only;
+    size_t only_len;
 };
 
 static GN_JSON_TABLE(add_json, struct add_request, NULL, GN_FIELD_AS("path", root.path),
-                     GN_FIELD_AS("escaped", root.escaped, GN_OPTIONAL), GN_FIELD(ticket, GN_OPTIONAL));
+                     GN_FIELD_AS("escaped", root.escaped, GN_OPTIONAL), GN_FIELD(ticket, GN_OPTIONAL),
+                     GN_FIELD_VALUES("only", only, only_len, GN_OPTIONAL, .max = GN_API_FOLDER_ONLY_MAX));
 
 static void begin_add(struct gn_rpc_task *t, void *request)
 {
     const struct add_request *req = request;
-    struct gn_api_folder_add add = {.ticket = req->ticket};
+    struct gn_api_folder_add add = {.ticket = req->ticket, .only = req->only, .only_len = req->only_len};
     char buffer[GN_RPC_PATH_MAX];
     if (gn_rpc_path_decode(t, &add.path, buffer, &req->root))
         GN_RPC_CALL(t, folder_add, &add, gn_rpc_respond, NULL);
@@ -169,7 +173,8 @@ static GN_JSON_TABLE(filter_json, struct gn_api_folder_filter, NULL, GN_FIELD(fo
                      GN_FIELD_AS("older_than", older_than_s, GN_IN_QUERY));
 static GN_JSON_TABLE(set_json, struct gn_api_folder_set, NULL, GN_FIELD(folder, GN_IN_PATH),
                      GN_FIELD(trash_age_s, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
-                     GN_FIELD(trash_size, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED));
+                     GN_FIELD(trash_size, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
+                     GN_FIELD_VALUES("only", only, only_len, GN_OPTIONAL, .max = GN_API_FOLDER_ONLY_MAX));
 
 #define CONTROL(function) \
     .op = GN_RPC_OP(folder_control), .request = folder_id_json, .response = folder_json, .begin = (function)

@@ -12,7 +12,7 @@ import sys
 import time
 
 from disks import enter_namespace
-from folders import Member, say, settle, start
+from folders import Member, say, settle, start, tree
 from libswarm import Swarm, check, main, wait_for
 
 
@@ -129,7 +129,7 @@ def the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was():
         a.folder("set", "trash-age=7d", "trash-size=1GiB")
         a.node.stop()
         a.node.start().wait_ready()
-        check(json.loads(a.folder("set", "trash-size=default", "--json")) == {"trash_age_s": 604800, "trash_size": 10 << 30}, "the settings")
+        check(json.loads(a.folder("set", "trash-size=default", "--json")) == {"trash_age_s": 604800, "trash_size": 10 << 30, "only": []}, "the settings")
         a.reach("synced")
         a.folder("restore", "offer")
         check(settle(a, b)["offer"][0] == b"public", "the restored link")
@@ -231,6 +231,28 @@ def restore_at_undoes_a_bad_hour_on_all_members():
         swarm.drain()
 
 
+def a_member_keeps_only_the_selected_paths_and_deletes_nothing_else():
+    with Swarm() as swarm:
+        a, = start(swarm)
+        for name in "work/2026/plan", "work/2025/old", "photos/cat", "top":
+            (a.root / name).parent.mkdir(parents=True, exist_ok=True)
+            (a.root / name).write_text(name)
+        everything, ticket = tree(a.root), a.folder("invite", "--write")
+        b = Member(swarm.start(1)[0], f"{swarm.dir}/part")
+        check("invalid selection" in say(b.node, "folder", "join", ticket, b.root, "--only", "../x", code=2), "a path outside")
+        say(b.node, "folder", "join", ticket, b.root, "--only", "work/2026/", "--only", "fotos")
+        check([p["path"] for p in b.reach("synced")["problems"]] == ["fotos"], f"{b.status()}")
+        check(sorted(tree(b.root)) == ["work", "work/2026", "work/2026/plan"], f"{sorted(tree(b.root))}")
+        check("selected" in a.reach("synced")["members"][0]["reason"], f"{a.status()}")
+        b.folder("set", "only=photos")
+        shutil.rmtree(b.root / "work")
+        b.reach("synced")
+        check(sorted(tree(b.root)) == ["photos", "photos/cat"] and tree(a.root) == everything, f"{sorted(tree(a.root))}")
+        b.folder("set", "only=default")
+        check(settle(b, a) == everything, "the whole folder")
+        swarm.drain()
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
@@ -243,6 +265,7 @@ if __name__ == "__main__":
         git_at_the_root_neither_commits_nor_cleans_the_trash,
         conflicts_are_shown_and_either_side_can_be_kept,
         restore_at_undoes_a_bad_hour_on_all_members,
+        a_member_keeps_only_the_selected_paths_and_deletes_nothing_else,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])

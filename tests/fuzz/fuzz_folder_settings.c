@@ -14,9 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     GN_CHECK(settings.root[0] == '/' && memchr(settings.root, '\0', sizeof settings.root));
     struct gn_folders_settings copy;
     const struct gn_slice encoded = gn_folders_settings_encode(again, &settings);
-    GN_CHECK(gn_folders_settings_decode(&copy, encoded) && copy.paused == settings.paused &&
-             strcmp(copy.root, settings.root) == 0);
-    GN_CHECK(copy.trash_age_s == settings.trash_age_s && copy.trash_size == settings.trash_size);
+    GN_CHECK(gn_folders_settings_decode(&copy, encoded) && gn_folders_settings_eq(&copy, &settings));
     /* Encoding restores an input of format 1, except for unknown flags. */
     GN_CHECK(data[0] != 1U || (encoded.len == size && again[0] == 1U && memcmp(again + 2, data + 2, size - 2U) == 0));
     return 0;
