@@ -73,8 +73,9 @@ const struct gn_cli_command gn_cli_cmd_folder_set = {
     .summary = "show or change the settings of a synced folder",
     .help = "Changes settings of the folder on this machine, and prints all of them. The value 'default' resets one.\n"
             "  trash-age=TIME   how long the trash keeps a file, from 1h to 3650d (default 30d)\n"
-            "  trash-size=SIZE  above this size, the trash keeps a file for only a day (default "
-            "10GiB)\n\n" GN_CLI_FOLDER_HELP,
+            "  trash-size=SIZE  above this size, the trash keeps a file for only a day (default 10GiB)\n"
+            "  only=PATH        keep only this subdirectory; repeat it for each path of the "
+            "selection\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = -1,
     .run = cmd_folder_set,

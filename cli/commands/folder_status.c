@@ -85,11 +85,42 @@ static void print_problems(const json_t *folder)
         (void)printf("%-9s and %.0f more\n", "", gn_cli_number(folder, "problems_total") - (double)i);
 }
 
-static void print_status(const json_t *folder)
+/* A local name takes precedence over the name in the member's ticket. */
+static const char *find_name(const json_t *names, const json_t *member)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (strcmp(gn_cli_text(json_array_get(names, i), "id"), gn_cli_text(member, "id")) == 0)
+            return gn_cli_text(json_array_get(names, i), "name");
+    return gn_cli_text(member, "name");
+}
+
+static void print_members(struct gn_cli *cli, const json_t *folder)
+{
+    json_t *names = NULL, *member = NULL;
+    size_t i = 0;
+    if (json_array_size(json_object_get(folder, "members")) > 0)
+        (void)gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/names"}, REQUEST_TIMEOUT,
+                             NULL, &names);
+    json_array_foreach(json_object_get(folder, "members"), i, member)
+    {
+        char name[160], ago[GN_UNITS_TEXT_MAX];
+        const char *reason = gn_cli_text(member, "reason");
+        gn_cli_sanitize(name, sizeof name, find_name(json_object_get(names, "names"), member));
+        gn_units_show_duration(ago, GN_MS((uint64_t)gn_cli_number(member, "last_contact_ms")));
+        (void)printf("%-9s %s  %s%s", i == 0 ? "members" : "", gn_cli_text(member, "id"), name, *name ? "  " : "");
+        if (json_is_true(json_object_get(member, "reached")))
+            (void)printf("%s%s%s\n", gn_cli_text(member, "state"), *reason ? ": " : "", reason);
+        else if (json_is_number(json_object_get(member, "last_contact_ms")))
+            (void)printf("not reached, last contact %s ago\n", ago);
+        else
+            (void)printf("not reached since this node started\n");
+    }
+    json_decref(names);
+}
+
+static void print_status(struct gn_cli *cli, const json_t *folder)
 {
     char path[PATH_MAX], detail[TEXT_MAX], size[GN_UNITS_TEXT_MAX];
-    json_t *member = NULL;
-    size_t i = 0;
     gn_cli_sanitize(path, sizeof path, gn_cli_text(folder, "path"));
     gn_cli_sanitize(detail, sizeof detail, gn_cli_text(folder, "detail"));
     gn_units_show_size(size, (uint64_t)gn_cli_number(folder, "bytes"));
@@ -111,13 +142,7 @@ static void print_status(const json_t *folder)
     gn_units_show_size(size, (uint64_t)gn_cli_number(folder, "trash_bytes"));
     if (gn_cli_number(folder, "trash_files") > 0)
         (void)printf("trash     %.0f (%s)\n", gn_cli_number(folder, "trash_files"), size);
-    json_array_foreach(json_object_get(folder, "members"), i, member)
-    {
-        const char *reason = gn_cli_text(member, "reason");
-        (void)printf("%-9s %s  %s%s%s\n", i == 0 ? "members" : "", gn_cli_text(member, "id"),
-                     json_is_true(json_object_get(member, "reached")) ? gn_cli_text(member, "state") : "not reached",
-                     *reason ? ": " : "", reason);
-    }
+    print_members(cli, folder);
     print_problems(folder);
 }
 
@@ -182,7 +207,7 @@ static int cmd_folder_status(struct gn_cli *cli)
     if (!code && cli->json)
         gn_cli_print_json(answer);
     else if (!code)
-        print_status(answer);
+        print_status(cli, answer);
     gn_cli_sanitize(text, sizeof text, gn_cli_text(answer, "detail"));
     if (!code && waits && strcmp(gn_cli_text(answer, "state"), "synced") != 0)
         code = gn_cli_fail(is_progressing(answer) ? GN_EXIT_TIMEOUT : GN_EXIT_FAILED,

@@ -157,6 +157,25 @@ static void report_own_state(void *data, struct gn_probe_report *out)
     *out = make_report(&l, l.is_settling ? GN_FOLDERS_SYNCING : l.state);
 }
 
+/* Gets the name from the member's ticket, which is "" for a reader. */
+static void name_member(const struct gn_synced_folder *f, char out[GN_KV_GRANT_NAME_MAX + 1U], const struct gn_id *id)
+{
+    const struct gn_member *m = gn_members_find(gn_attachment_members(f->space), id);
+    const struct gn_slice name = !m                             ? gn_slice_str("")
+                                 : gn_id_eq(&m->writer, &f->id) ? gn_slice_str("owner")
+                                                                : gn_attachment_writer_name(f->space, &m->writer);
+    (void)snprintf(out, GN_KV_GRANT_NAME_MAX + 1U, "%.*s", (int)name.len, (const char *)name.data);
+}
+
+/* Describes a member for a sentence, as "ID" or "ID (NAME)". */
+static void label_member(const struct gn_synced_folder *f, char out[GN_ID_TEXT_LEN + 1], const struct gn_id *id)
+{
+    char name[GN_KV_GRANT_NAME_MAX + 1U];
+    name_member(f, name, id);
+    gn_id_print(out, id);
+    (void)snprintf(out + 8, GN_ID_TEXT_LEN + 1 - 8, "%s%s%s", *name ? " (" : "", name, *name ? ")" : "");
+}
+
 /* Combines the local state with the members' reports, and explains the result in `detail`. */
 static enum gn_folders_state decide_state(const struct gn_synced_folder *f, const struct local *l, gn_time_us since,
                                           struct gn_synced_folder_texts *texts, struct gn_id *blocked_by)
@@ -165,7 +184,7 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
     char member[GN_ID_TEXT_LEN + 1], *detail = texts->detail;
     const size_t cap = sizeof texts->detail;
     gn_probes_summarize(f->probes, &members, l->space.mark, since);
-    gn_id_print(member, members.waiting ? &members.waiting_for : &members.stuck);
+    label_member(f, member, members.waiting ? &members.waiting_for : &members.stuck);
     const bool is_idle = l->state == GN_FOLDERS_SYNCED;
     const bool is_alone = (is_idle || (l->state == GN_FOLDERS_SYNCING && !l->is_settling && f->last.pending == 0)) &&
                           members.reached == 0 && !members.waiting;
@@ -185,14 +204,14 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
                            ? "this member is read-only, so its local changes are not sent"
                            : "some paths cannot be synced");
     else if (is_held_up)
-        (void)snprintf(detail, cap, "the member %.8s is not in sync, because %s", member, members.stuck_reason);
+        (void)snprintf(detail, cap, "the member %s is not in sync, because %s", member, members.stuck_reason);
     else if (is_alone)
         (void)snprintf(detail, cap, "%s",
                        members.known > 0   ? "no other member is reachable"
                        : l->space.is_owner ? "no other member has joined yet"
                                            : "no other member was found yet");
     else if (is_idle && members.waiting)
-        (void)snprintf(detail, cap, "waiting for the member %.8s", member);
+        (void)snprintf(detail, cap, "waiting for the member %s", member);
     else if (f->last.polling)
         (void)snprintf(detail, cap, "some directories cannot be watched, so the folder is scanned once a minute");
     if (is_held_up)
@@ -257,6 +276,10 @@ static enum gn_folders_state describe_folder(struct gn_synced_folder *f, struct 
                                   .problems_len = l.worker.problems ? l.worker.problems->len : 0,
                                   .members = texts->members,
                                   .members_len = gn_probes_list(f->probes, texts->members)};
+    for (size_t i = 0; i < out->members_len; i++) {
+        name_member(f, texts->names[i], &texts->members[i].id);
+        texts->members[i].name = texts->names[i];
+    }
     gn_folders_contents_count(f->contents, &out->received_bytes, &out->sent_bytes);
     return state;
 }

@@ -49,6 +49,7 @@ struct gn_synced_folder_texts {
     struct gn_api_folder_member members[GN_MEMBERS_MAX];
     char detail[GN_API_DETAIL_MAX + 64U];
     const char *only[GN_API_FOLDER_ONLY_MAX];
+    char names[GN_MEMBERS_MAX][GN_KV_GRANT_NAME_MAX + 1U];
 };
 /* Describes the folder from the members' last reports, and returns its state. `out` is valid until the next call. */
 enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, struct gn_api_folder *out,

@@ -35,6 +35,8 @@ struct member {
     gn_time_us asked_at;    /* When the last probe began. */
     gn_time_us reported_at; /* When the last probe that got a response began, or 0. */
     gn_time_us failed_at;   /* When the member was found to be unreachable, or 0 if it has responded since. */
+    gn_time_us contact_at;  /* When the member last sent a report, or 0. */
+    bool has_left;          /* True if the node is running, but no longer has the folder. */
     gn_time_us interval;
     bool ask_again;  /* True if the probe in flight is too old for a caller that wants a new report. */
     bool wants_scan; /* True until the member has responded to a probe that requests a scan. */
@@ -150,6 +152,8 @@ static void on_response_data(void *user, struct gn_slice data, bool fin)
         m->report = report;
         m->reported_at = m->asked_at;
         m->wants_scan &= !m->sent_scan;
+        m->contact_at = gn_os_clock_now();
+        m->has_left = false;
         p->owner.report(p->owner.data, &own);
         if (own.mark != report.mark && (same || !has_work(&report))) /* Gossip has probably lost an entry. */
             gn_members_want(p->table, &m->id, false);
@@ -161,6 +165,7 @@ static void on_response_closed(void *user, enum gn_err err)
 {
     struct member *m = user;
     (void)err;
+    m->has_left |= gn_link_was_bad_request(m->stream);
     m->stream = NULL;
     m->failed_at = gn_os_clock_now();
     m->ask_again = false;
@@ -260,7 +265,7 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         const struct member *m = find_member(p, &entry->id);
-        if (entry->candidate)
+        if (entry->candidate || (m && m->has_left))
             continue;
         out->known++;
         out->reached += is_fresh(m, 0);
@@ -282,10 +287,14 @@ size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         const struct member *m = find_member(p, &entry->id);
-        if (entry->candidate)
+        if (entry->candidate || (m && m->has_left))
             continue;
+        const gn_time_us contact_at = gn_time_max(entry->heard_at, m ? m->contact_at : 0);
         struct gn_api_folder_member *member = &out[len++];
-        *member = (struct gn_api_folder_member){.id = entry->id, .reached = is_fresh(m, 0)};
+        *member = (struct gn_api_folder_member){.id = entry->id,
+                                                .reached = is_fresh(m, 0),
+                                                .silent_us = contact_at ? gn_time_sub(gn_os_clock_now(), contact_at)
+                                                                        : GN_TIME_NEVER};
         if (member->reached) {
             member->state = gn_folders_state_name(m->report.state);
             member->reason = gn_folders_state_reason(m->report.state, m->report.cause);
@@ -331,6 +340,8 @@ static void respond_to_member(struct gn_probes *p, struct inbound *in, const str
         gn_members_want(p->table, &peer.id, true);
     }
     m->report = *theirs;
+    m->contact_at = gn_os_clock_now();
+    m->has_left = false;
     if (!has_work(&own))
         m->sent = own;
     p->owner.changed(p->owner.data);

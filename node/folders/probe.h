@@ -50,7 +50,7 @@ struct gn_probe_summary {
 };
 /* Compares the members' reports with this node's `mark`. Reports that were requested before `since` do not count. */
 void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark, gn_time_us since);
-/* Lists the known members, and returns their number. */
+/* Lists the known members that have not left, without their names, and returns their number. */
 size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out[GN_MEMBERS_MAX]);
 
 #endif

@@ -263,3 +263,9 @@ enum gn_err gn_attachment_find_writer(const struct gn_attachment *a, struct gn_i
     }
     return matches == 0 ? GN_E_NOT_FOUND : matches > 1 ? GN_E_INVALID : GN_OK;
 }
+
+struct gn_slice gn_attachment_writer_name(const struct gn_attachment *a, const struct gn_id *writer)
+{
+    const struct gn_kv_grant *g = gn_kv_writers_find(gn_replica_writers(a->parts.replica), writer);
+    return g ? gn_slice_of(g->name, g->name_len) : gn_slice_str("");
+}

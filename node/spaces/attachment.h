@@ -62,4 +62,8 @@ struct gn_members *gn_attachment_members(const struct gn_attachment *a);
 GN_MUST_CHECK enum gn_err gn_attachment_find_writer(const struct gn_attachment *a, struct gn_id *out,
                                                     struct gn_slice text);
 
+/* Returns the name in the grant of a writer key, which is empty if there is none. The text is valid until the next
+ * event. */
+struct gn_slice gn_attachment_writer_name(const struct gn_attachment *a, const struct gn_id *writer);
+
 #endif

@@ -23,6 +23,8 @@ struct gn_api_folder_problem {
 
 struct gn_api_folder_member {
     struct gn_id id;
+    const char *name;     /* The name in the member's ticket, "owner", or "". */
+    gn_time_us silent_us; /* Time since the last contact, or GN_TIME_NEVER if there was none since the node started. */
     bool reached;
     const char *state;  /* The state that the member last reported, or NULL if the member is not reached. */
     const char *reason; /* Why the member cannot sync or lacks files, or NULL. */

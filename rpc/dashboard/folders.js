@@ -2,7 +2,7 @@
 
 import * as api from "./api.js";
 import { h, text, attribute, act, copyButton, field, sentence, toast, confirm } from "./dom.js";
-import { bytes, count } from "./format.js";
+import { ago, bytes, count } from "./format.js";
 import { peerName } from "./names.js";
 import { qrButton } from "./qr.js";
 import { repeat } from "./state.js";
@@ -124,7 +124,9 @@ function details(folder, refresh) {
   ], (p) => p.path, "cards");
   const members = new Table("Members", [
     { name: "Member", sort: (m) => m.id, stamp: (m) => m.id, cell: (m) => peerName(m.id) },
+    { name: "Ticket", kind: "extra", cell: (m) => m.name ?? "" },
     { name: "State", kind: "most wrap", cell: (m) => (m.reached ? [m.state ?? "reachable", m.reason].filter(Boolean).join(": ") : "not reachable") },
+    { name: "Last contact", cell: (m) => (m.last_contact_ms === null ? "not since the start" : ago(m.last_contact_ms)) },
   ], (m) => m.id);
   const detail = h("p", { role: "status" }), more = h("p", { class: "note" });
   const problemList = h("div", {}, h("h2", {}, "Paths that need attention"), problems.element, more);

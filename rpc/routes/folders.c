@@ -9,7 +9,8 @@
 static GN_JSON_TABLE(problem_json, struct gn_api_folder_problem, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
                      GN_FIELD(reason));
 
-static GN_JSON_TABLE(member_json, struct gn_api_folder_member, NULL, GN_FIELD(id), GN_FIELD(reached),
+static GN_JSON_TABLE(member_json, struct gn_api_folder_member, NULL, GN_FIELD(id), GN_FIELD(name, GN_NULL_IF_ZERO),
+                     GN_FIELD_AS("last_contact_ms", silent_us, GN_AS_MS, GN_NULLABLE), GN_FIELD(reached),
                      GN_FIELD(state, GN_NULLABLE), GN_FIELD(reason, GN_NULLABLE));
 
 static GN_JSON_TABLE(check_json, struct gn_api_folder_check, NULL, GN_FIELD(state, .choices = "none|running|done"),

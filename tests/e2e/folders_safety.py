@@ -253,6 +253,19 @@ def a_member_keeps_only_the_selected_paths_and_deletes_nothing_else():
         swarm.drain()
 
 
+def members_have_names_and_disappear_when_they_leave():
+    with Swarm() as swarm:
+        a, b, c = start(swarm, "write", "write")
+        wait_for("the names", lambda: sorted(m["name"] or "" for m in b.status()["members"]) == ["n2", "owner"])
+        wait_for("the members", lambda: a.folder("status").count("  synced") == 3 and "n1  synced" in a.folder("status"))
+        b.folder("leave")
+        c.node.stop()
+        wait_for("the list", lambda: [(m["name"], m["reached"]) for m in a.status()["members"]] == [("n2", False)], 30)
+        check("last contact" in a.folder("status"), a.folder("status"))
+        say(b.node, "folder", "join", a.folder("invite"), b.root)
+        wait_for("the return", lambda: len(a.status()["members"]) == 2)
+
+
 if __name__ == "__main__":
     enter_namespace()
     tests = [test for test in (
@@ -266,6 +279,7 @@ if __name__ == "__main__":
         conflicts_are_shown_and_either_side_can_be_kept,
         restore_at_undoes_a_bad_hour_on_all_members,
         a_member_keeps_only_the_selected_paths_and_deletes_nothing_else,
+        members_have_names_and_disappear_when_they_leave,
     ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
         main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])
