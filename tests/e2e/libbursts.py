@@ -63,6 +63,9 @@ def subscription(node, topic, read=True):
 
 
 class BurstSwarm(Swarm):
+    # Each node has its own session, as with `swarm up`. Linux otherwise gives all nodes together the CPU share of one process.
+    own_sessions = True
+
     def __exit__(self, *error):
         signal.alarm(0)  # The time limit must not interrupt the removal of the nodes.
         for node in self.made:

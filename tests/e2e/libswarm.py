@@ -44,6 +44,7 @@ class Node:
         self.index = index
         self.options = list(options)
         self.env = env
+        self.own_session = getattr(swarm, "own_sessions", False)
         self.process = None
         self.id = self.listen = self.api = self.api_tls = None
         self.conn = None
@@ -54,7 +55,8 @@ class Node:
         command = [PROGRAM, "run", "--data-dir", self.dir]
         if "--listen" not in self.options:
             command += ["--listen", "127.0.0.1:0"]
-        self.process = subprocess.Popen(command + self.options, stdout=subprocess.PIPE, stderr=self.log, env=self.env)
+        self.process = subprocess.Popen(command + self.options, stdout=subprocess.PIPE, stderr=self.log, env=self.env,
+                                        start_new_session=self.own_session)
         return self
 
     def wait_ready(self, seconds=15):
