@@ -70,7 +70,7 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
     struct gn_api_health health;
     gn_health_sample(n->health, &health, n->host, n->topics);
     gn_health_verify(n->health, n->host);
-    if (health.isolated) /* A node whose only peer has stopped is not broken, unless it was told to join a network. */
+    if (health.isolated) /* A node whose only peer has stopped is not broken, unless it has a bootstrap peer. */
         gn_machine_say(r, "peers", peers > 1 || gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "fail" : "warn",
                        "check this machine's network connection and firewall, and that the other nodes are running",
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");

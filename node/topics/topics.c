@@ -380,7 +380,7 @@ static void topics_search(struct gn_topics *t, const struct gn_id *target)
 /* Maximum time that a message waits to be published. It must be less than the 20 s timeout of `ghostnet publish`. */
 #define POST_TIMEOUT GN_SECONDS(18)
 #define PUBLISH_RETRY GN_MS(20) /* The retry interval while neighbours are congested or the rate limit is reached. */
-/* The interval at which a waiting message checks whether its topic can be joined, or the first search has ended. */
+/* The interval at which a waiting message checks whether its topic can be joined, or the joining has ended. */
 #define POST_POLL GN_MS(250)
 #define POSTS_MAX 1024U
 
@@ -392,6 +392,15 @@ static void end_post(struct gn_topics_post *p, enum gn_err err, size_t neighbour
     gn_topics_post_cancel(p);
     topics_arm(t);
     fn(user, err, neighbours);
+}
+
+/* Returns true if the first search is running, or a member that it found has neither responded nor failed yet. */
+static bool is_still_joining(const struct gn_topics_topic *topic)
+{
+    for (size_t i = 0; i < topic->found_len; i++)
+        if (!topic->found[i].responded && !topic->found[i].silent)
+            return true;
+    return !topic->searched;
 }
 
 /* Tries to publish a waiting message. Returns true if the post has finished, successfully or not, and false if it
@@ -419,7 +428,7 @@ static bool publish_if_due(struct gn_topics_post *p)
         p->due = alone_until;
         return false;
     }
-    if (neighbours == 0 && !topic->searched && now < p->until) {
+    if (neighbours == 0 && is_still_joining(topic) && now < gn_time_min(p->until, topic->joined_at + POST_TIMEOUT)) {
         p->due = gn_time_add(now, POST_POLL);
         return false;
     }

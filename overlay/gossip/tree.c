@@ -30,6 +30,10 @@
 #define SESSIONS_AHEAD 60U
 /* After this long, all messages from the minute in which a member joined have expired. */
 #define CATCH_UP_FOR GN_SECONDS(GN_GOSSIP_KEPT_S + 60U)
+/* A message that is published this soon after joining may have reached no subscriber, so it counts as recent for
+ * JOINING_PUSH_S. */
+#define JOINING_FOR GN_SECONDS(20)
+#define JOINING_PUSH_S 60U
 #define CATCH_UP_SKEW_S 5U    /* Allowance for the publisher's clock when a catch-up request is answered. */
 #define CATCH_UP_PUSH_MAX 64U /* Maximum number of this node's own messages that are sent in reply to one request. */
 
@@ -597,14 +601,16 @@ void gn_gossip_tree_catch_up(struct gn_gossip_tree *t, unsigned link, const stru
 static bool is_own_and_recent(const struct gn_gossip_tree *t, const struct gn_gossip_kept *m)
 {
     struct gn_gossip_frame f;
-    return gn_time_sub(t->core->now, m->arrived) <= UNSENT_S * t->core->second &&
+    const bool while_joining = gn_time_sub(m->arrived, t->joined) <= JOINING_FOR;
+    const gn_time_us age_max = (while_joining ? JOINING_PUSH_S : UNSENT_S) * t->core->second;
+    return gn_time_sub(t->core->now, m->arrived) <= age_max &&
            gn_gossip_frame_read(&f, gn_slice_of(m->frame, m->len)) == GN_OK &&
            gn_id_eq(&f.publisher, &t->core->config.self);
 }
 
 /* Answers the catch-up request of a neighbour that joined `age` ago, by announcing the messages from the rest of that
- * minute. This node's own recent messages are sent at once, because a neighbour that many publishers contact together
- * drops each link before it could request them. */
+ * minute. This node's own recent messages are sent immediately, because a neighbour that many publishers contact
+ * together drops each link before it could request them. */
 static void answer_catch_up(struct gn_gossip_tree *t, struct branch *b, gn_time_us age)
 {
     const gn_time_us joined = gn_time_sub(t->core->now, age);
