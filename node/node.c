@@ -418,6 +418,7 @@ static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
                                      .path = path,
                                      .limits = n->limits,
                                      .budget = n->budget,
+                                     .trace = gn_traversal_trace(n->reach),
                                      .never = n->dir.path,
                                      .guard = n->guard,
                                      .alloc = n->alloc,
@@ -448,6 +449,7 @@ static enum gn_err open_streams(struct gn_node *n, char why[GN_WHY_MAX])
                                                   .host = n->host,
                                                   .store = n->store,
                                                   .names = n->names,
+                                                  .trace = gn_traversal_trace(n->reach),
                                                   .alloc = n->alloc,
                                                   .log = &n->log,
                                                   .data_dir = n->dir.path};

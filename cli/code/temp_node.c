@@ -12,6 +12,8 @@
 
 #include "base/os_clock.h"
 #include "base/units.h"
+#include "node/traversal/traversal.h"
+#include "transport/traversal/relay_limit.h"
 
 #define TICK_MS 100U
 #define YIELD_INTERVAL GN_MS(5)
@@ -65,10 +67,22 @@ static void block_stop_signals(void)
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
+static void warn_of_relay_limit(struct gn_temp_node *t)
+{
+    const char *limit =
+        t->node->reach ? gn_traversal_relay_limit(gn_traversal_trace(t->node->reach), NULL, gn_os_clock_now()) : NULL;
+    if (!limit || limit == t->relay_limit)
+        return;
+    t->relay_limit = limit;
+    gn_progress_end(&t->bar);
+    gn_cli_say(t->cli, "warning: %s", limit);
+}
+
 static void on_signal_tick(uv_timer_t *timer)
 {
     struct gn_temp_node *t = timer->data;
     sigset_t set;
+    warn_of_relay_limit(t);
     t->interrupted = sigpending(&set) == 0 && (sigismember(&set, SIGINT) == 1 || sigismember(&set, SIGTERM) == 1 ||
                                                sigismember(&set, SIGHUP) == 1);
 }
@@ -247,6 +261,8 @@ static int fail_search(const struct gn_temp_node *t, gn_time_us timeout)
     enum gn_err err = GN_OK;
     const char *via = gn_bootstrap_failure(t->node->bootstrap, &err);
     gn_units_print_duration(waited, timeout);
+    if (t->relay_limit)
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s: %s", t->peer_role, waited, t->relay_limit);
     if (t->is_host)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "the code has expired, because nobody used it within %s", waited);
     if (gn_rendezvous_status(t->rendezvous)->has_unreachable)

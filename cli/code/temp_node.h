@@ -28,8 +28,9 @@ struct gn_temp_node {
     /* True if the guest fails for a reason that its user can correct, so that the host keeps the code valid. */
     bool is_retry;
     bool is_host, interrupted;
-    bool peer_has_ended;   /* The peer has reported an error or has disconnected. */
-    const char *peer_role; /* The name of the other side in messages, such as "the sender". */
+    bool peer_has_ended;     /* The peer has reported an error or has disconnected. */
+    const char *relay_limit; /* The limit of a relay that the user was last warned of, or NULL. */
+    const char *peer_role;   /* The name of the other side in messages, such as "the sender". */
 };
 
 /* Reads the code from the command's first argument, or else from stdin. */

@@ -9,6 +9,7 @@
 #include "node/traversal/traversal.h"
 #include "overlay/files/link.h"
 #include "transport/link/link_info.h"
+#include "transport/traversal/relay_limit.h"
 
 #define TIMEOUT_S 25U
 #define TIMEOUT_S_MAX 60U
@@ -80,7 +81,7 @@ static void on_cancel(struct gn_api_call *call)
 static void report_reach_step(struct attempt *c, const struct gn_traversal_step *s)
 {
     const bool by_relay = s->what == GN_TRAVERSAL_RELAY_ASKED || s->what == GN_TRAVERSAL_RELAY_READY ||
-                          s->what == GN_TRAVERSAL_RELAY_FAILED;
+                          s->what == GN_TRAVERSAL_RELAY_FAILED || s->what == GN_TRAVERSAL_RELAY_LIMITED;
     const struct gn_api_reach_step step = {
         .at_us = (int64_t)s->at - (int64_t)c->started,
         .what = gn_traversal_what_name(s->what),
@@ -151,7 +152,10 @@ static void report_connected(struct attempt *c, const struct gn_link_info *link)
 static void report_unreachable(struct attempt *c, enum gn_err err)
 {
     char detail[GN_API_DETAIL_MAX];
-    if (c->relay)
+    const char *limit = gn_traversal_relay_limit(gn_traversal_trace(c->node->reach), &c->peer, gn_os_clock_now());
+    if (limit)
+        (void)snprintf(detail, sizeof detail, "the peer does not respond at any address, and %s", limit);
+    else if (c->relay)
         (void)snprintf(detail, sizeof detail,
                        "the peer is registered at a relay but does not respond. Try again in a minute");
     else if (c->record && c->relay_error)

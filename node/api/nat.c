@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/units.h"
 #include "node/api/api.h"
+#include "node/api/relay.h"
 #include "node/host/advice.h"
 #include "overlay/reachable.h"
 
@@ -238,6 +239,7 @@ void gn_api_describe_nat(struct gn_node *n, struct gn_api_nat *out, struct gn_ap
     w->observed = gn_overlay_observed(gn_host_overlay(n->host));
     check_nat(w, r);
     check_relaying(&w->reach, r);
+    gn_api_check_relay_limits(gn_traversal_relay_book(n->reach), r, gn_links_now(gn_host_links(n->host)));
     *out = (struct gn_api_nat){.reachability = gn_api_reachability(n),
                                .mapping = mapping_of(n, &w->observed),
                                .external = &w->observed,

@@ -27,6 +27,7 @@ static const struct {
     {"files.announce.failed",
      "the node retries automatically. If the error repeats, see the 'peers' line of 'ghostnet doctor'"},
     {"files.", "free some space, or check the disk that holds the data folder"},
+    {"reach.relay.limited", "ask the relay's operator to run 'ghostnet doctor', or open a direct path"},
     {"journal.write.failed", "the recording (--record) has stopped. Free some disk space and restart the node"},
     {"udp.open.failed", "another program may be using the port, or the address was removed. The node keeps trying"},
     {"udp.receive.failed", "check the network device"},

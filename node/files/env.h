@@ -20,17 +20,20 @@ struct gn_blob_guard;
 struct gn_budget;
 struct gn_limits;
 
+struct gn_traversal_trace;
+
 struct gn_files_env {
     uv_loop_t *loop;
     struct gn_host *host;
     struct gn_links *links; /* The QUIC connection manager, or NULL if QUIC is disabled on the host. */
     struct gn_store *store; /* The store may be used only on the event loop's thread. */
     struct gn_blob_dir *dir;
-    const char *path;            /* Absolute path of `dir`, without symbolic links. */
-    struct gn_limits *limits;    /* The node's resource limits, or NULL if it has none. */
-    struct gn_budget *budget;    /* The bandwidth budget of the connections, or NULL. */
-    const char *never;           /* A folder that must never be shared, or NULL. */
-    struct gn_blob_guard *guard; /* The node's own files, or NULL. */
+    const char *path;                       /* Absolute path of `dir`, without symbolic links. */
+    struct gn_limits *limits;               /* The node's resource limits, or NULL if it has none. */
+    struct gn_budget *budget;               /* The bandwidth budget of the connections, or NULL. */
+    const struct gn_traversal_trace *trace; /* Explains failed connections. May be NULL. */
+    const char *never;                      /* A folder that must never be shared, or NULL. */
+    struct gn_blob_guard *guard;            /* The node's own files, or NULL. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
 };

@@ -236,6 +236,7 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
                                    .store = config->store,
                                    .limits = config->limits,
                                    .budget = config->budget,
+                                   .trace = config->trace,
                                    .never = config->never,
                                    .guard = config->guard,
                                    .alloc = config->alloc,

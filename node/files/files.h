@@ -24,6 +24,8 @@ struct gn_budget;
 struct gn_files;
 struct gn_limits;
 
+struct gn_traversal_trace;
+
 struct gn_files_config {
     uv_loop_t *loop;
     struct gn_host *host;   /* The host must have QUIC connections enabled. */
@@ -35,6 +37,7 @@ struct gn_files_config {
     const struct gn_log *log;
     struct gn_limits *limits; /* The node's resource limits. This pointer and `budget` may be NULL. */
     struct gn_budget *budget;
+    const struct gn_traversal_trace *trace; /* Explains failed connections. May be NULL. */
     /* If a transfer receives no data for this long, its status explains why it has stalled. 0 means five seconds. */
     gn_time_us stuck_after;
 };

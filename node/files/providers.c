@@ -11,6 +11,7 @@
 #include "node/limits/limits.h"
 #include "overlay/files/discovery.h"
 #include "overlay/msg/record.h"
+#include "transport/traversal/relay_limit.h"
 
 /* Special file number for the INFO request that checks whether a provider knows the content id. */
 #define PROOF_FILE (UINT32_MAX - 1U)
@@ -150,13 +151,16 @@ void gn_files_providers_explain(const struct gn_files_providers *all, char out[G
     gn_id_print(peer, b.peer);
     gn_addr_print(addr, &b.addr);
     const bool others = b.why != STALL_OFFLINE && b.offline > 0;
-    const char *advice = b.why == STALL_GONE && all->config.link->restricted
+    const char *limit =
+        b.why <= STALL_SILENT ? gn_traversal_relay_limit(all->config.env->trace, b.peer, gn_os_clock_now()) : NULL;
+    const char *advice = limit ? limit
+                         : b.why == STALL_GONE && all->config.link->restricted
                              ? "the content was unshared, or is not shared with this node's id"
                          : b.why == STALL_OFFLINE ? gn_advice_unreachable(all->config.env->host, &b.addr)
                                                   : stall_texts[b.why].advice;
     (void)snprintf(out, GN_FILES_DETAIL, "peer %.*s at %s %s%s%s: %s", PEER_SHOWN, peer, addr,
                    stall_texts[b.why].before, name, stall_texts[b.why].after,
-                   others ? "the download continues if an offline peer that has the file returns" : advice);
+                   others && !limit ? "the download continues if an offline peer that has the file returns" : advice);
 }
 
 /* ---- finding providers ---- */

@@ -371,8 +371,7 @@ enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_limits_config 
                                                 .host = config->host,
                                                 .store = config->store,
                                                 .relay = config->relay};
-    if (config->relay && gn_relay_month_bucket(config->relay)->burst > 0 &&
-        gn_relay_month_new(&l->relay_month, &relay)) {
+    if (config->relay && gn_relay_month(config->relay) > 0 && gn_relay_month_new(&l->relay_month, &relay)) {
         gn_alloc_free(config->alloc, l);
         *out = NULL;
         return GN_E_NO_MEMORY;

@@ -1,14 +1,14 @@
-/* node/limits/relay_month.c - saves and restores the token bucket that enforces `relay-month`. */
+/* node/limits/relay_month.c - keeps the daily counters of relayed traffic, and passes their sum to the relay. */
 #include "node/limits/relay_month.h"
 
 #include "base/os_clock.h"
 #include "node/limits/saved.h"
 
-/* Metadata key under which the usage is saved. The value consists of the format version 1 (u8), a Unix time (u64),
- * and the bytes used from the allowance (u64). */
 #define META "limits.relayed"
-#define VERSION 1U
-#define SAVED_BYTES 17U
+#define FORMAT 2U
+#define FORMAT_1_BYTES 17U
+#define COUNT_EVERY_MS 1000U
+#define SAVE_PARTS 2000U
 #define SAVE_DELAY_MS 1000U
 
 struct gn_relay_month {
@@ -16,32 +16,51 @@ struct gn_relay_month {
     uv_check_t check; /* Checks the usage after each loop iteration. Unlike a timer, it does not wake an idle node. */
     uv_timer_t timer;
     unsigned handles;
-    uint64_t saved_bytes; /* The relay's byte counter when the usage was last saved. */
+    struct gn_usage usage;
+    uint64_t counted_at_ms;
+    uint64_t counted_bytes, saved_bytes; /* The relay's byte counter when `usage` was last updated, and last saved. */
 };
+
+void gn_relay_month_encode(uint8_t out[GN_RELAY_MONTH_BYTES], const struct gn_usage *usage)
+{
+    out[0] = FORMAT;
+    gn_usage_encode(out + 1, usage);
+}
+
+void gn_relay_month_decode(struct gn_usage *out, struct gn_slice saved)
+{
+    *out = (struct gn_usage){0};
+    if (saved.len == GN_RELAY_MONTH_BYTES && saved.data[0] == FORMAT)
+        gn_usage_decode(out, gn_slice_of(saved.data + 1, saved.len - 1));
+    else if (saved.len == FORMAT_1_BYTES && saved.data[0] == 1)
+        gn_usage_add(out, gn_load_u64(saved.data + 9), gn_load_u64(saved.data + 1));
+}
+
+static void count_relay_usage(struct gn_relay_month *m)
+{
+    const uint64_t bytes = gn_relay_counters(m->config.relay)->bytes;
+    const gn_wall_s now = gn_os_clock_wall();
+    gn_usage_add(&m->usage, bytes - m->counted_bytes, now);
+    gn_relay_set_month_used(m->config.relay, gn_usage_month(&m->usage, now));
+    m->counted_bytes = bytes;
+    m->counted_at_ms = uv_now(m->config.loop);
+}
 
 static void save_relay_usage(struct gn_relay_month *m)
 {
-    uint8_t bytes[SAVED_BYTES] = {VERSION};
-    struct gn_ratelimit *bucket = gn_relay_month_bucket(m->config.relay);
-    gn_store_u64(bytes + 1, gn_os_clock_wall());
-    gn_store_u64(bytes + 9, bucket->burst - gn_ratelimit_level(bucket, gn_links_now(gn_host_links(m->config.host))));
-    m->saved_bytes = gn_relay_counters(m->config.relay)->bytes;
+    uint8_t bytes[GN_RELAY_MONTH_BYTES];
+    count_relay_usage(m);
+    gn_relay_month_encode(bytes, &m->usage);
+    m->saved_bytes = m->counted_bytes;
     gn_saved_put(m->config.host, m->config.store, m->config.log, META, gn_slice_of(bytes, sizeof bytes));
 }
 
-static void restore_relay_usage(const struct gn_relay_month *m)
+static void restore_relay_usage(struct gn_relay_month *m)
 {
     struct gn_slice saved;
-    struct gn_ratelimit *bucket = gn_relay_month_bucket(m->config.relay);
-    if (gn_store_meta_get(m->config.store, &saved, META) || saved.len != SAVED_BYTES || saved.data[0] != VERSION)
-        return;
-    const gn_wall_s saved_at = gn_load_u64(saved.data + 1), now = gn_os_clock_wall();
-    const uint64_t stopped_s = now > saved_at ? now - saved_at : 0, used = gn_load_u64(saved.data + 9);
-    if (bucket->rate > 0 && stopped_s > used / bucket->rate)
-        return;
-    const uint64_t owed = used - stopped_s * bucket->rate;
-    (void)gn_ratelimit_take(bucket, owed < bucket->burst ? owed : bucket->burst,
-                            gn_links_now(gn_host_links(m->config.host)));
+    if (gn_store_meta_get(m->config.store, &saved, META) == GN_OK)
+        gn_relay_month_decode(&m->usage, saved);
+    count_relay_usage(m);
 }
 
 static void on_save_due(uv_timer_t *timer)
@@ -53,7 +72,9 @@ static void on_loop_iteration(uv_check_t *check)
 {
     struct gn_relay_month *m = check->data;
     const uint64_t unsaved = gn_relay_counters(m->config.relay)->bytes - m->saved_bytes;
-    if (unsaved > gn_relay_month_bucket(m->config.relay)->burst / 100U && !uv_is_active((uv_handle_t *)&m->timer))
+    if (uv_now(m->config.loop) - m->counted_at_ms >= COUNT_EVERY_MS)
+        count_relay_usage(m);
+    if (unsaved > gn_relay_month(m->config.relay) / SAVE_PARTS && !uv_is_active((uv_handle_t *)&m->timer))
         (void)uv_timer_start(&m->timer, on_save_due, SAVE_DELAY_MS, 0);
 }
 

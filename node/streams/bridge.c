@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 
 #include "base/os_clock.h"
+#include "transport/traversal/relay_limit.h"
 
 #define TICK_MS 1000U
 #define FAST_TICK_MS 10U /* The interval while a bridge waits for a state that causes no event. */
@@ -43,6 +44,13 @@ static void notify(const struct gn_bridge *b, enum gn_bridge_event_type type)
 static void schedule_tick(struct gn_bridges *all)
 {
     (void)uv_timer_start(&all->timer, on_tick, 0, TICK_MS);
+}
+
+/* Returns the limit that a relay has reported for the peer, or else `why`. */
+static const char *blame_relay(const struct gn_bridge *b, const char *why)
+{
+    const char *limit = gn_traversal_relay_limit(b->all->trace, &b->peer, gn_os_clock_now());
+    return limit ? limit : why;
 }
 
 static void end_bridge(struct gn_bridge *b, enum gn_err err, const char *why)
@@ -385,9 +393,10 @@ static void on_link_closed(void *user, enum gn_err err)
     else if (!err || err == GN_E_REFUSED)
         fail_peer(b, GN_E_IO, "the other side aborted the stream");
     else if (err == GN_E_TIMEOUT)
-        fail_peer(b, err, "the connection to the peer timed out");
+        fail_peer(b, err, blame_relay(b, "the connection to the peer timed out"));
     else if (err == GN_E_UNREACHABLE || err == GN_E_AUTH)
-        end_bridge(b, GN_E_UNREACHABLE, "cannot reach the peer. 'ghostnet connect PEER --explain' shows the reason");
+        end_bridge(b, GN_E_UNREACHABLE,
+                   blame_relay(b, "cannot reach the peer. 'ghostnet connect PEER --explain' shows the reason"));
     else
         fail_peer(b, GN_E_IO, "the connection to the peer was closed");
 }
@@ -620,7 +629,7 @@ static bool check_bridge(struct gn_bridge *b, gn_time_us now, gn_wall_s wall)
     if (b->expires <= wall)
         end_bridge(b, GN_E_PERMISSION, "the caller's ticket has expired");
     else if (!b->open && gn_time_sub(now, b->started) > OPEN_TIMEOUT)
-        end_bridge(b, GN_E_TIMEOUT, "the peer did not respond within 60 s");
+        end_bridge(b, GN_E_TIMEOUT, blame_relay(b, "the peer did not respond within 60 s"));
     else if (!b->open && b->inbound && !queued && gn_time_sub(now, b->started) > CONNECT_TIMEOUT)
         gn_bridge_respond(b, "timed out");
     else if (b->failure && b->open && !b->ended)

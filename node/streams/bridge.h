@@ -109,6 +109,8 @@ struct gn_bridge {
     char why[GN_BRIDGE_WHY_MAX];
 };
 
+struct gn_traversal_trace;
+
 struct gn_bridge_counters {
     uint64_t sent, received;    /* Total payload bytes sent to peers and received from peers. */
     uint64_t completed, failed; /* Number of streams that ended successfully, and number that ended with an error. */
@@ -121,6 +123,7 @@ struct gn_bridges {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     struct gn_links *links;
+    const struct gn_traversal_trace *trace; /* Explains failed connections. May be NULL. */
     struct gn_id self;
     void (*on_capacity)(void *data); /* Called when gn_bridges_has_capacity may have become true. */
     void *data;

@@ -169,6 +169,7 @@ enum gn_err gn_node_streams_new(struct gn_node_streams **out, const struct gn_no
                                      .alloc = config->alloc,
                                      .log = config->log,
                                      .links = gn_host_links(config->host),
+                                     .trace = config->trace,
                                      .self = *gn_host_id(config->host),
                                      .on_capacity = on_capacity,
                                      .data = &s->forwards};

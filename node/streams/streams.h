@@ -21,6 +21,8 @@ struct gn_node_streams {
 };
 
 /* Every pointer must stay valid until gn_node_streams_close. */
+struct gn_traversal_trace;
+
 struct gn_node_streams_config {
     uv_loop_t *loop;
     struct gn_host *host;
@@ -28,6 +30,7 @@ struct gn_node_streams_config {
     const struct gn_names *names;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
+    const struct gn_traversal_trace *trace; /* Explains failed connections. May be NULL. */
     const char *data_dir;
 };
 

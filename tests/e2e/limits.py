@@ -231,10 +231,10 @@ def a_relay_passes_on_no_more_than_relay_rate():
     return f"asked 200 kB/s, measured {(after - before) / took / 1000:.0f}"
 
 
-def a_relay_passes_on_no_more_than_a_day_of_relay_month_at_once():
-    _, passed, took = relay("--relay-month", "30MB", 4)
-    check(500000 < passed < 1.1 * MB, f"{passed} bytes in {took:.1f} s")
-    return f"asked 30 MB, 1 MB of it at once, measured {passed / MB:.2f}"
+def a_relay_passes_on_all_of_relay_month_and_no_more():
+    _, passed, took = relay("--relay-month", "1MB", 4)
+    check(990000 < passed <= 1000000, f"{passed} bytes in {took:.1f} s")
+    return f"asked 1 MB, measured {passed / MB:.2f}"
 
 
 def what_is_no_limit_is_refused_with_the_reason():
@@ -250,7 +250,7 @@ def what_is_no_limit_is_refused_with_the_reason():
 RATES = (a_node_sends_no_faster_than_up, a_node_receives_no_faster_than_down, a_peer_gets_no_more_than_peer_up,
          a_peer_sends_no_more_than_peer_down, a_schedule_sets_rates_at_its_hours,
          the_gentle_profile_spares_the_line, new_peers_come_one_after_the_other,
-         a_relay_passes_on_no_more_than_relay_rate, a_relay_passes_on_no_more_than_a_day_of_relay_month_at_once)
+         a_relay_passes_on_no_more_than_relay_rate, a_relay_passes_on_all_of_relay_month_and_no_more)
 
 TABLE = {"up": a_node_sends_no_faster_than_up, "down": a_node_receives_no_faster_than_down,
          "peer-up": a_peer_gets_no_more_than_peer_up, "peer-down": a_peer_sends_no_more_than_peer_down,
@@ -259,7 +259,7 @@ TABLE = {"up": a_node_sends_no_faster_than_up, "down": a_node_receives_no_faster
          "memory": memory_keeps_to_its_limit_and_transfers_end, "fetched": kept.fetched_files_keep_to_their_limit,
          "uploaded": kept.uploaded_files_keep_to_their_limit, "store-max": values_of_others_keep_to_their_limit,
          "relay-rate": a_relay_passes_on_no_more_than_relay_rate,
-         "relay-month": a_relay_passes_on_no_more_than_a_day_of_relay_month_at_once,
+         "relay-month": a_relay_passes_on_all_of_relay_month_and_no_more,
          "profile": the_gentle_profile_spares_the_line}
 
 

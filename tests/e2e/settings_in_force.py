@@ -1,6 +1,5 @@
 """A node uses the settings that its user believes are in force, or says that it does not."""
 import os
-import re
 import subprocess
 
 from libswarm import PROGRAM, SANITIZED, Node, Swarm, check, main, run, wait_for
@@ -29,11 +28,6 @@ def saved_in_store(node, name):
     return True
 
 
-def dropped_by_relay(node):
-    text = node.ask("GET", "/metrics")[2].decode()
-    return float(re.search(r"^ghostnet_relay_dropped_total\S*limit\S* (\S+)", text, re.M).group(1))
-
-
 def month_usage_survives_a_kill():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)
@@ -51,19 +45,19 @@ def relay_month_usage_survives_a_kill():
         command = [os.path.join(os.path.dirname(PROGRAM), "bench_relay"), node.address, "--homes", "2", "--askers", "4", "--kib", "4096", "--seconds", "2"]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL) as others:
             try:
-                wait_for("the relay to drop packets", lambda: dropped_by_relay(node) > 0)
+                wait_for("the allowance to be used up", lambda: b"relay-month is used up" in node.cli("doctor").stdout)
             finally:
                 others.kill()
         return relayed(node)
 
-    with Swarm(["--mode", "server", "--relay", "on", "--relay-month", "6MB"]) as swarm:
+    with Swarm(["--mode", "server", "--relay", "on", "--relay-month", "200kB"]) as swarm:
         (node,) = swarm.start(1)
         first = load(node)
         check(first > 100000, f"the load relayed only {first} bytes")
         wait_for("the usage to be saved", lambda: saved_in_store(node, b"limits.relayed"))
         node.kill()
         second = load(node.start().wait_ready())
-        check(first + second < 220000, f"{first} and {second} bytes were relayed, but a day's allowance is 200,000")
+        check(first + second < 220000, f"{first} and {second} bytes were relayed, but the allowance is 200,000")
 
 
 def fetch_names_the_local_limit_that_stops_it():

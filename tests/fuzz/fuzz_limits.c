@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "node/config/schedule.h"
+#include "node/limits/relay_month.h"
 #include "node/limits/usage.h"
 #include "tests/support/fuzz.h"
 
@@ -26,5 +27,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     gn_usage_add(&usage, 1, 1000000000);
     GN_CHECK(gn_usage_month(&usage, 1000000000) > 0);
     (void)gn_usage_idle_month(&usage);
+    gn_relay_month_decode(&usage, gn_slice_of(data, size));
+    gn_usage_add(&usage, 1, 1000000000);
+    GN_CHECK(gn_usage_month(&usage, 1000000000) > 0);
     return 0;
 }

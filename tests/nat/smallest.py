@@ -97,6 +97,17 @@ def an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server():
         transfer(swarm, six, home, b"content" * 1000)
 
 
+def both_ends_and_the_relay_name_a_used_up_allowance():
+    with Lab("symmetric/symmetric", pubs=1) as lab, NatSwarm(lab) as swarm:
+        hub = start(swarm, "pub1", "--relay-month", "1MB")
+        a, b = (start(swarm, host, "--bootstrap", hub.address) for host in "ab")
+        transfer(swarm, a, b, os.urandom(700000))
+        b.json("POST", "/v1/transfers", {"link": share(swarm, a, os.urandom(700001)), "path": os.path.join(swarm.dir, "copy")})
+        for node in (a, b, hub):
+            wait_for("doctor to name the limit", lambda node=node: b"relay-month" in node.cli("doctor").stdout, 20)
+        wait_for("the download to name the limit", lambda: "relay-month" in str(b.json("GET", "/v1/transfers")), 20)
+
+
 enter()
 main(a_default_server_relays_from_its_start_and_after_a_crash, a_configured_server_learns_from_its_first_home_that_it_is_public,
-     an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server)
+     an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server, both_ends_and_the_relay_name_a_used_up_allowance)

@@ -8,6 +8,7 @@
 #include "transport/nat/candidates.h"
 #include "transport/nat/relay/relay_wire.h"
 #include "transport/traversal/io.h"
+#include "transport/traversal/relay_limit.h"
 
 #define SEARCHES_MAX 256U
 /* Maximum number of addresses that one search probes. It is enough for the cached addresses, the addresses in the
@@ -159,11 +160,14 @@ static void on_call_data(void *user, struct gn_slice data, bool fin)
     while ((err = gn_relay_frame_read(&c->reader, &frame, &data)) == GN_OK) {
         if (frame.type == GN_RELAY_LIMIT)
             gn_circuits_set_limit(c->dial->env->circuits, &c->relay.id, frame.token, frame.rate, frame.burst);
+        else if (frame.type == GN_RELAY_LIMITED)
+            gn_traversal_relay_limit_note(c->dial->env, &c->peer, &c->relay, frame.reason);
         else if (frame.type != GN_RELAY_CONNECTED || !on_connected(c, &frame))
             break;
     }
     if (err == GN_OK && frame.type == GN_RELAY_REFUSED) {
         c->refused = gn_relay_reason_text(frame.reason);
+        gn_traversal_relay_limit_note(c->dial->env, &c->peer, &c->relay, frame.reason);
         GN_LOG(c->dial->env->log, GN_LOG_DEBUG, "reach.circuit.refused", GN_F_ID("peer", &c->peer),
                GN_F_ID("relay", &c->relay.id), GN_F_STR("reason", c->refused));
     }

@@ -5,6 +5,7 @@
 
 #include "transport/nat/relay/relay_wire.h"
 #include "transport/traversal/io.h"
+#include "transport/traversal/relay_limit.h"
 
 #define REFUSED_MAX 64U
 /* Time limit for obtaining a reservation. The probe, the QUIC handshake and the request together take up to five
@@ -207,6 +208,8 @@ static void on_frame(struct slot *p, const struct gn_relay_frame *f)
         on_incoming(p, f);
     else if (f->type == GN_RELAY_LIMIT)
         gn_circuits_set_limit(p->client->config.env->circuits, &p->relay.id, f->token, f->rate, f->burst);
+    else if (f->type == GN_RELAY_LIMITED)
+        gn_traversal_relay_limit_note(p->client->config.env, &f->id, &p->relay, f->reason);
     else if (f->type == GN_RELAY_ENDED &&
              gn_circuits_find(p->client->config.env->circuits, &name, &p->relay.id, f->token))
         gn_circuits_remove(p->client->config.env->circuits, &name);
@@ -216,11 +219,14 @@ static void on_data(void *user, struct gn_slice data, bool fin)
 {
     struct slot *p = user;
     struct gn_relay_frame f;
+    struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX];
     enum gn_err err = GN_OK;
 
     while ((err = gn_relay_frame_read(&p->reader, &f, &data)) == GN_OK && f.type != GN_RELAY_REFUSED)
         on_frame(p, &f);
     p->refused = err == GN_OK;
+    if (p->refused && gn_traversal_relay_client_relays(p->client, relays) == 0)
+        gn_traversal_relay_limit_note(p->client->config.env, &p->client->config.env->self, &p->relay, f.reason);
     if (fin || err != GN_E_NOT_FOUND) /* The relay refused, or sent a malformed frame. */
         gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
 }

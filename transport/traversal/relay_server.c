@@ -14,8 +14,9 @@ struct client {
     struct gn_traversal_relay_server *server;
     struct gn_traversal_stream *stream;
     struct gn_relay_reader reader;
-    gn_time_us until; /* Expiry time of the reservation, or 0 if there is none. */
-    uint64_t token;   /* The token of the initiator's end of the circuit. */
+    gn_time_us until;     /* Expiry time of the reservation, or 0 if there is none. */
+    uint64_t token;       /* The token of the initiator's end of the circuit. */
+    gn_time_us notice_at; /* The earliest time at which this client learns of another refused circuit. */
     bool has_circuit;
     bool write_failed; /* True if a write failed, usually because the client is not reading. */
 };
@@ -40,6 +41,28 @@ static void refuse_client(struct client *v, enum gn_relay_reason reason)
     send_client_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_REFUSED, .reason = (uint8_t)reason});
 }
 
+static void notify_limit(struct client *v, const struct gn_id *peer, enum gn_relay_reason reason)
+{
+    if (v)
+        send_client_frame(v,
+                          &(struct gn_relay_frame){.type = GN_RELAY_LIMITED, .id = *peer, .reason = (uint8_t)reason});
+}
+
+/* Refuses a circuit because of a limit. The target is notified too, because its user may be waiting for the peer. */
+static void refuse_circuit(struct client *v, const struct gn_id *target, enum gn_relay_reason reason)
+{
+    struct gn_traversal_relay_server *s = v->server;
+    struct client *other = gn_relay_user_of(s->relay, target);
+    const gn_time_us now = gn_traversal_io_now(s->config.env->io);
+
+    gn_relay_note_limit(s->relay, reason, now);
+    refuse_client(v, reason);
+    if (other && now >= other->notice_at) {
+        other->notice_at = gn_time_add(now, GN_RELAY_NOTICE_EVERY);
+        notify_limit(other, gn_traversal_stream_peer(v->stream), reason);
+    }
+}
+
 static void on_reserve(struct client *v)
 {
     struct gn_traversal_relay_server *s = v->server;
@@ -53,6 +76,8 @@ static void on_reserve(struct client *v)
     if (gn_addr_is_relayed(&peer.addr) || gn_relay_reserve(s->relay, &peer, v)) {
         /* Either the reservation failed, or the client is itself connected through a relay. Relays cannot be
          * chained. */
+        if (!gn_addr_is_relayed(&peer.addr))
+            gn_relay_note_limit(s->relay, GN_RELAY_FULL, gn_traversal_io_now(s->config.env->io));
         refuse_client(v, GN_RELAY_FULL);
         return;
     }
@@ -88,8 +113,12 @@ static void on_connect(struct client *v, const struct gn_id *target)
     const enum gn_err err =
         gn_relay_connect(s->relay, ends, &initiator, v, target, gn_traversal_io_now(s->config.env->io));
 
+    if (err == GN_E_NOT_FOUND) {
+        refuse_client(v, GN_RELAY_UNKNOWN);
+        return;
+    }
     if (err) {
-        refuse_client(v, err == GN_E_NOT_FOUND ? GN_RELAY_UNKNOWN : GN_RELAY_BUSY);
+        refuse_circuit(v, target, err == GN_E_LIMIT ? GN_RELAY_MONTH : GN_RELAY_BUSY);
         return;
     }
     v->has_circuit = true;
@@ -209,9 +238,13 @@ void gn_traversal_relay_server_tick(struct gn_traversal_relay_server *s)
 {
     const gn_time_us now = gn_traversal_io_now(s->config.env->io);
     struct gn_relay_end ends[2];
+    enum gn_relay_reason reason = GN_RELAY_RATE;
 
     notify_moved_peers(s);
-
+    while (gn_relay_next_limited(s->relay, ends, &reason, now)) {
+        notify_limit(ends[0].user, &ends[1].peer.id, reason);
+        notify_limit(ends[1].user, &ends[0].peer.id, reason);
+    }
     while (gn_relay_ended(s->relay, ends, now)) {
         notify_circuit_ended(&ends[0]);
         notify_circuit_ended(&ends[1]);

@@ -25,6 +25,7 @@ static const struct {
     [GN_TRAVERSAL_RELAY_ASKED] = {"relay-asked", "asking this relay for a connection to the peer"},
     [GN_TRAVERSAL_RELAY_READY] = {"relay-ready", "the relay connected to the peer, and sees the peer at this address"},
     [GN_TRAVERSAL_RELAY_FAILED] = {"relay-failed", "cannot reach the peer through this relay"},
+    [GN_TRAVERSAL_RELAY_LIMITED] = {"relay-limited", "this relay limits the traffic with the peer"},
     [GN_TRAVERSAL_PROBED] = {"probed", "hole punching: sending probes to this address"},
     [GN_TRAVERSAL_SEARCH] = {"search",
                              "one NAT uses a different port for each peer; trying random ports for up to 15 s"},

@@ -28,9 +28,10 @@ enum gn_traversal_what {
     GN_TRAVERSAL_RECORD_ASKED, /* A DHT lookup of the peer's signed record started. */
     GN_TRAVERSAL_RECORD_FOUND,
     GN_TRAVERSAL_RECORD_NONE,
-    GN_TRAVERSAL_RELAY_ASKED,  /* A circuit to the peer was requested from a relay. */
-    GN_TRAVERSAL_RELAY_READY,  /* The relay created the circuit and reported the peer's address. */
-    GN_TRAVERSAL_RELAY_FAILED, /* The relay did not create a circuit, and `why` gives the reason. */
+    GN_TRAVERSAL_RELAY_ASKED,   /* A circuit to the peer was requested from a relay. */
+    GN_TRAVERSAL_RELAY_READY,   /* The relay created the circuit and reported the peer's address. */
+    GN_TRAVERSAL_RELAY_FAILED,  /* The relay did not create a circuit, and `why` gives the reason. */
+    GN_TRAVERSAL_RELAY_LIMITED, /* A limit of the relay refuses or slows the traffic, and `why` names that limit. */
     /* Steps of hole punching. */
     GN_TRAVERSAL_PROBED, /* Hole punching probes are being sent to this address. */
     /* Probing of random ports started, because one of the two NATs uses a different port for each destination. */

@@ -4,6 +4,7 @@
 #include "node/config/config.h"
 #include "node/config/schedule.h"
 #include "node/limits/memory.h"
+#include "node/limits/relay_month.h"
 #include "node/limits/usage.h"
 #include "tests/support/gn_cmocka.h"
 
@@ -197,6 +198,22 @@ static void no_more_memory_is_given_than_was_set(void **state)
     gn_memory_free(m);
 }
 
+static void relayed_bytes_of_both_saved_formats_count_for_thirty_days(void **state)
+{
+    uint8_t first[17] = {1}, second[GN_RELAY_MONTH_BYTES];
+    struct gn_usage u;
+
+    (void)state;
+    gn_store_u64(first + 1, 100 * DAY + 5);
+    gn_store_u64(first + 9, 7000);
+    gn_relay_month_decode(&u, gn_slice_of(first, sizeof first));
+    gn_usage_add(&u, 50, 110 * DAY);
+    gn_relay_month_encode(second, &u);
+    gn_relay_month_decode(&u, gn_slice_of(second, sizeof second));
+    assert_int_equal(gn_usage_month(&u, 129 * DAY), 7050);
+    assert_int_equal(gn_usage_month(&u, 130 * DAY), 50);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +221,7 @@ int main(void)
         cmocka_unit_test(a_schedule_has_the_rates_that_it_names),
         cmocka_unit_test(what_is_no_schedule_is_refused),
         cmocka_unit_test(a_month_is_thirty_days),
+        cmocka_unit_test(relayed_bytes_of_both_saved_formats_count_for_thirty_days),
         cmocka_unit_test(a_clock_that_stood_wrong_spoils_no_month),
         cmocka_unit_test(only_quiet_intervals_count_as_idle),
         cmocka_unit_test(usage_is_saved_sooner_when_a_crash_would_lose_much),

@@ -137,6 +137,55 @@ static void no_thirty_days_see_more_than_a_months_bytes(void **state)
     end(r);
 }
 
+static void each_limit_is_reported_by_its_name(void **state)
+{
+    static const struct {
+        struct gn_relay_config config;
+        enum gn_relay_reason reason;
+    } cases[] = {{{.month = 20000}, GN_RELAY_MONTH},
+                 {{.rate = 10000}, GN_RELAY_RATE},
+                 {{.circuit_rate = 100, .circuit_burst = 20000}, GN_RELAY_CIRCUIT_RATE}};
+    const struct gn_contact home = node(1), asker = node(2);
+    const gn_time_us now = GN_SECONDS(1);
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct gn_relay *r = begin(cases[i].config);
+        struct gn_relay_end ends[2], notified[2], to;
+        enum gn_relay_reason reason = GN_RELAY_UNKNOWN;
+
+        assert_int_equal(gn_relay_reserve(r, &home, NULL), GN_OK);
+        assert_int_equal(gn_relay_connect(r, ends, &asker, NULL, &home.id, now), GN_OK);
+        assert_int_equal(gn_relay_pass(r, &to, ends[0].token, &asker.addr, 15000, now), GN_OK);
+        assert_false(gn_relay_next_limited(r, notified, &reason, now));
+        assert_int_equal(gn_relay_pass(r, &to, ends[0].token, &asker.addr, 15000, now), GN_E_FULL);
+        assert_true(gn_relay_next_limited(r, notified, &reason, now));
+        assert_int_equal(reason, cases[i].reason);
+        assert_int_equal(gn_relay_counters(r)->limited_at[reason], now);
+        assert_int_equal(gn_relay_pass(r, &to, ends[0].token, &asker.addr, 15000, now), GN_E_FULL);
+        assert_false(gn_relay_next_limited(r, notified, &reason, now + GN_RELAY_NOTICE_EVERY - 1));
+        assert_true(gn_relay_next_limited(r, notified, &reason, now + GN_RELAY_NOTICE_EVERY));
+        end(r);
+    }
+}
+
+static void circuits_are_refused_until_the_monthly_allowance_returns(void **state)
+{
+    struct gn_relay *r = begin((struct gn_relay_config){.month = 1000000});
+    const struct gn_contact home = node(1), asker = node(2);
+    struct gn_relay_end ends[2];
+
+    (void)state;
+    assert_int_equal(gn_relay_reserve(r, &home, NULL), GN_OK);
+    assert_true(gn_relay_spend(r, 1000000, 0));
+    assert_int_equal(gn_relay_connect(r, ends, &asker, NULL, &home.id, 0), GN_E_LIMIT);
+    gn_relay_set_month_used(r, 2000000); /* The operator has lowered the allowance. */
+    assert_false(gn_relay_spend(r, 1, 0));
+    gn_relay_set_month_used(r, 900000);
+    assert_int_equal(gn_relay_connect(r, ends, &asker, NULL, &home.id, 0), GN_OK);
+    end(r);
+}
+
 static void one_address_has_eight_reservations_and_the_book_its_limit(void **state)
 {
     struct gn_relay *r = begin((struct gn_relay_config){.reservations_max = 20});
@@ -232,6 +281,8 @@ int main(void)
         cmocka_unit_test(a_token_is_worth_nothing_at_another_address),
         cmocka_unit_test(a_circuit_is_cut_to_its_rate_after_a_burst_and_others_are_not),
         cmocka_unit_test(all_circuits_together_keep_to_the_relays_rate),
+        cmocka_unit_test(each_limit_is_reported_by_its_name),
+        cmocka_unit_test(circuits_are_refused_until_the_monthly_allowance_returns),
         cmocka_unit_test(no_thirty_days_see_more_than_a_months_bytes),
         cmocka_unit_test(one_address_has_eight_reservations_and_the_book_its_limit),
         cmocka_unit_test(one_group_of_addresses_cannot_take_all_circuits_to_a_node),

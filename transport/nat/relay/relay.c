@@ -8,7 +8,8 @@
 #include "base/ratelimit.h"
 #include "base/rng.h"
 
-#define MONTH_DAYS 30U
+#define PACKET_BYTES 1500U
+#define NO_REASON GN_RELAY_REASONS
 
 struct reservation {
     struct gn_contact peer;
@@ -24,6 +25,8 @@ struct gn_relay_circuit {
     uint64_t group; /* The subnet (/24 or /48) of the node that requested the circuit. */
     gn_time_us used_at;
     struct gn_ratelimit bytes;
+    enum gn_relay_reason limit; /* The limit that the ends have yet to learn of, or NO_REASON. */
+    gn_time_us notice_at;       /* The earliest time of the next notice. */
 };
 
 struct gn_relay {
@@ -33,7 +36,7 @@ struct gn_relay {
     struct gn_list circuits;
     size_t circuits_len;
     struct gn_rng rng;
-    struct gn_ratelimit bytes, month;
+    struct gn_ratelimit bytes;
     struct gn_relay_counters counters;
 };
 
@@ -59,10 +62,6 @@ enum gn_err gn_relay_new(struct gn_relay **out, const struct gn_relay_config *co
     gn_map_set_hash_key(&r->reservations, hash_key);
     gn_list_init(&r->circuits);
     gn_ratelimit_init(&r->bytes, config->rate, 2U * config->rate, now);
-    /* The token bucket holds one day's share of the monthly limit. Its refill rate is chosen so that no period of 30
-     * days exceeds that limit. */
-    const uint64_t day = config->month / MONTH_DAYS;
-    gn_ratelimit_init(&r->month, (config->month - day) / (MONTH_DAYS * 24U * 3600U), day, now);
     return GN_OK;
 }
 
@@ -107,6 +106,13 @@ enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, 
         }
     }
     return GN_OK;
+}
+
+void *gn_relay_user_of(const struct gn_relay *r, const struct gn_id *id)
+{
+    const struct reservation *v = gn_map_get(&r->reservations, id);
+
+    return v ? v->user : NULL;
 }
 
 void gn_relay_forget(struct gn_relay *r, const void *user)
@@ -199,9 +205,9 @@ enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], co
     if (!v || gn_id_eq(&initiator->id, target)) {
         return GN_E_NOT_FOUND;
     }
-    if (!has_circuit_room(r, v, group)) {
+    if (gn_relay_is_month_used_up(r) || !has_circuit_room(r, v, group)) {
         r->counters.refused_busy++;
-        return GN_E_FULL;
+        return gn_relay_is_month_used_up(r) ? GN_E_LIMIT : GN_E_FULL;
     }
     struct gn_relay_circuit *c = gn_alloc_zeroed(r->config.alloc, 1, sizeof *c);
 
@@ -215,6 +221,7 @@ enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], co
     c->reported[0] = initiator->addr;
     c->reported[1] = v->peer.addr;
     c->group = group;
+    c->limit = NO_REASON;
     c->used_at = now;
     gn_ratelimit_init(&c->bytes, r->config.circuit_rate, r->config.circuit_burst, now);
     if (!add_token(r, c, 0) || !add_token(r, c, 1)) {
@@ -261,16 +268,47 @@ bool gn_relay_ended(struct gn_relay *r, struct gn_relay_end ends[2], gn_time_us 
 
 /* ---- Packets ---- */
 
-bool gn_relay_spend(struct gn_relay *r, size_t len, gn_time_us now)
+void gn_relay_note_limit(struct gn_relay *r, enum gn_relay_reason reason, gn_time_us now)
 {
-    if ((r->config.rate > 0 && !gn_ratelimit_take(&r->bytes, len, now)) ||
-        (r->config.month > 0 && !gn_ratelimit_take(&r->month, len, now))) {
+    r->counters.limited_at[reason] = now;
+}
+
+/* Returns the limit that forbids `len` more bytes. Otherwise counts the bytes and returns NO_REASON. */
+static enum gn_relay_reason charge_bytes(struct gn_relay *r, size_t len, gn_time_us now)
+{
+    const bool is_over =
+        r->config.month > 0 && (gn_relay_is_month_used_up(r) || len > r->config.month - r->counters.month_used);
+
+    if (is_over || (r->config.rate > 0 && !gn_ratelimit_take(&r->bytes, len, now))) {
+        const enum gn_relay_reason reason = is_over ? GN_RELAY_MONTH : GN_RELAY_RATE;
+
         r->counters.dropped_limit++;
-        return false;
+        gn_relay_note_limit(r, reason, now);
+        return reason;
     }
     r->counters.packets++;
     r->counters.bytes += len;
-    return true;
+    r->counters.month_used += len;
+    return NO_REASON;
+}
+
+bool gn_relay_spend(struct gn_relay *r, size_t len, gn_time_us now)
+{
+    return charge_bytes(r, len, now) == NO_REASON;
+}
+
+/* Takes `len` bytes from the circuit's own bucket. A sender that knows the limit leaves a twentieth of the burst
+ * unused, and later a twentieth of the rate, so a bucket that is nearly empty already slows the circuit. */
+static bool charge_circuit(struct gn_relay *r, struct gn_relay_circuit *c, size_t len, gn_time_us now)
+{
+    const bool fits = gn_ratelimit_take(&c->bytes, len, now);
+
+    if (!fits || gn_ratelimit_level(&c->bytes, now) < r->config.circuit_burst / 8U) {
+        c->limit = GN_RELAY_CIRCUIT_RATE;
+        gn_relay_note_limit(r, c->limit, now);
+    }
+    r->counters.dropped_limit += !fits;
+    return fits;
 }
 
 enum gn_err gn_relay_pass(struct gn_relay *r, struct gn_relay_end *to, uint64_t token, const struct gn_addr *from,
@@ -289,11 +327,13 @@ enum gn_err gn_relay_pass(struct gn_relay *r, struct gn_relay_end *to, uint64_t 
         *to = c->ends[side];
         return GN_E_CHANGED;
     }
-    if (r->config.circuit_rate > 0 && !gn_ratelimit_take(&c->bytes, len, now)) {
-        r->counters.dropped_limit++;
+    if (r->config.circuit_rate > 0 && !charge_circuit(r, c, len, now)) {
         return GN_E_FULL;
     }
-    if (!gn_relay_spend(r, len, now)) {
+    const enum gn_relay_reason limit = charge_bytes(r, len, now);
+
+    if (limit != NO_REASON) {
+        c->limit = limit;
         return GN_E_FULL;
     }
     c->used_at = now;
@@ -329,11 +369,40 @@ bool gn_relay_news(struct gn_relay *r, struct gn_relay_end *to, struct gn_relay_
     return false;
 }
 
+bool gn_relay_next_limited(struct gn_relay *r, struct gn_relay_end ends[2], enum gn_relay_reason *reason,
+                           gn_time_us now)
+{
+    GN_LIST_FOR (n, &r->circuits) {
+        struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
+
+        if (c->limit != NO_REASON && now >= c->notice_at) {
+            memcpy(ends, c->ends, sizeof c->ends);
+            *reason = c->limit;
+            c->limit = NO_REASON;
+            c->notice_at = gn_time_add(now, GN_RELAY_NOTICE_EVERY);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- Statistics and destruction ---- */
 
-struct gn_ratelimit *gn_relay_month_bucket(struct gn_relay *r)
+void gn_relay_set_month_used(struct gn_relay *r, uint64_t bytes)
 {
-    return &r->month;
+    r->counters.month_used = bytes;
+}
+
+uint64_t gn_relay_month(const struct gn_relay *r)
+{
+    return r->config.month;
+}
+
+bool gn_relay_is_month_used_up(const struct gn_relay *r)
+{
+    const uint64_t month = r->config.month, used = r->counters.month_used;
+
+    return month > 0 && (used >= month || month - used < PACKET_BYTES);
 }
 
 size_t gn_relay_reservations(const struct gn_relay *r)

@@ -38,6 +38,10 @@ size_t gn_relay_frame_write(uint8_t out[GN_RELAY_FRAME_MAX], const struct gn_rel
         gn_writer_u32(&w, f->rate);
         gn_writer_u32(&w, f->burst);
         break;
+    case GN_RELAY_LIMITED:
+        gn_writer_bytes(&w, f->id.b, sizeof f->id.b);
+        gn_writer_u8(&w, f->reason);
+        break;
     case GN_RELAY_REFUSED:
         gn_writer_u8(&w, f->reason);
         break;
@@ -92,6 +96,10 @@ static enum gn_err decode_relay_frame(struct gn_relay_frame *out, const uint8_t 
         out->rate = gn_reader_u32(&r);
         out->burst = gn_reader_u32(&r);
         break;
+    case GN_RELAY_LIMITED:
+        gn_reader_copy(&r, out->id.b, sizeof out->id.b);
+        out->reason = gn_reader_u8(&r);
+        break;
     case GN_RELAY_REFUSED:
         out->reason = gn_reader_u8(&r);
         break;
@@ -141,6 +149,12 @@ const char *gn_relay_reason_text(unsigned reason)
         return "the peer is not registered at this relay";
     case GN_RELAY_BUSY:
         return "the relay has reached its limit on relayed connections";
+    case GN_RELAY_MONTH:
+        return "the relay has used up its monthly allowance (relay-month)";
+    case GN_RELAY_RATE:
+        return "the relay slows traffic to stay within its rate limit (relay-rate)";
+    case GN_RELAY_CIRCUIT_RATE:
+        return "the relay slows each connection, because the network has no key";
     default:
         return "the relay refused the request";
     }

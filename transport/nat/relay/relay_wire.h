@@ -10,6 +10,7 @@
  *   ENDED      token u64                           reports that the circuit has ended
  *   REFUSED    reason u8                           rejects a request
  *   LIMIT      token u64 | rate u32 | burst u32    describes the circuit's token bucket
+ *   LIMITED    id 32 | reason u8                   reports that a limit refuses or slows the traffic with this node
  *
  * An address has 6 or 18 bytes. A relayed datagram is 0x08 | token u64 | QUIC packet.
  */
@@ -38,13 +39,18 @@ enum gn_relay_frame_type {
     GN_RELAY_ENDED = 6,
     GN_RELAY_REFUSED = 7,
     GN_RELAY_LIMIT = 8,
+    GN_RELAY_LIMITED = 9,
 };
 
 enum gn_relay_reason {
-    GN_RELAY_NO_RELAY = 1, /* The node does not offer to relay. */
-    GN_RELAY_FULL = 2,     /* The relay cannot accept the reservation at present. */
-    GN_RELAY_UNKNOWN = 3,  /* The target has no reservation at this relay. */
-    GN_RELAY_BUSY = 4,     /* A limit on circuits has been reached. */
+    GN_RELAY_NO_RELAY = 1,     /* The node does not offer to relay. */
+    GN_RELAY_FULL = 2,         /* The relay cannot accept the reservation at present. */
+    GN_RELAY_UNKNOWN = 3,      /* The target has no reservation at this relay. */
+    GN_RELAY_BUSY = 4,         /* A limit on circuits has been reached. */
+    GN_RELAY_MONTH = 5,        /* The monthly allowance is used up. */
+    GN_RELAY_RATE = 6,         /* The rate limit of all circuits together has been reached. */
+    GN_RELAY_CIRCUIT_RATE = 7, /* The circuit has used its burst. */
+    GN_RELAY_REASONS,
 };
 
 struct gn_relay_frame {
@@ -69,7 +75,8 @@ struct gn_relay_reader {
 GN_MUST_CHECK enum gn_err gn_relay_frame_read(struct gn_relay_reader *r, struct gn_relay_frame *out,
                                               struct gn_slice *data);
 
-/* Returns a human-readable description of the reason for which a relay refused a request. Never returns NULL. */
+/* Returns a human-readable description of the reason for which a relay refused a request or limits traffic. Never
+ * returns NULL. */
 const char *gn_relay_reason_text(unsigned reason);
 
 #endif
