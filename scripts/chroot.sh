@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# chroot.sh deb13 | bare 12|13 - builds and tests the project in a Debian chroot. See `./dev help`.
+# chroot.sh deb13 | bare 12|13|testing - builds and tests the project in a Debian chroot. See `./dev help`.
 set -euo pipefail
 # shellcheck source=../dev
 . "$(dirname "${BASH_SOURCE[0]}")/../dev"
@@ -17,12 +17,14 @@ cmd_bare() {
     case ${1:-} in
     12) suite=bookworm ;;
     13) suite=trixie ;;
-    *) die "invalid Debian version '${1:-}': expected 12 or 13" ;;
+    testing) suite=testing ;;
+    *) die "invalid Debian version '${1:-}': expected 12, 13 or testing" ;;
     esac
     [ "$(id -u)" = 0 ] || die "creating a Debian chroot requires root. Run: sudo ./dev bare $1"
     rm -rf "$tree"
     make_tree "$suite" "$tree"
-    in_tree "$tree" sh -c 'apt-get update -qq && apt-get install -y -qq --no-install-recommends git' >/dev/null 2>&1
+    in_tree "$tree" sh -c 'apt-get update -qq && apt-get install -y -qq --no-install-recommends git' >"$(log_of "bare-$1")" 2>&1 ||
+        die "apt-get failed in the chroot: see build/log/bare-$1.log"
     say "fresh clone of $(git rev-parse --short HEAD) into $tree/src"
     git clone -q --no-hardlinks "file://$root" "$tree/src"
     in_tree "$tree" /src/dev demo
@@ -33,5 +35,5 @@ cmd_bare() {
 case ${1:-} in
 deb13) cmd_deb13 ;;
 bare) cmd_bare "${2:-}" ;;
-*) die "usage: scripts/chroot.sh deb13 | bare 12|13" ;;
+*) die "usage: scripts/chroot.sh deb13 | bare 12|13|testing" ;;
 esac
