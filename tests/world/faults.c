@@ -77,7 +77,7 @@ void faults_init(const struct users *const *users)
 static void run_network(struct action *a)
 {
     if (a->at_ms == 0)
-        nodes_set_network((enum network_kind)a->args[0]);
+        nodes_set_network((enum network_kind)a->args[0], a->args[1] != 0);
 }
 
 /* The NAT of a site is fixed once a machine has used the site. Site 0 therefore never has one. */
@@ -331,7 +331,7 @@ void faults_heal(void)
 /* clang-format on */
 
 const struct verb fault_verbs[] = {
-    {"network", run_network, {{"kind", 0, "open|key"}}},
+    {"network", run_network, {{"kind", 0, "open|key"}, {"server", 0, "configured|default"}}},
     {"site",
      run_site,
      {SITE_PARAMETER,

@@ -23,6 +23,7 @@ struct generator {
     struct plan *plan;
     struct gn_rng rng;
     unsigned nodes, sites, duration_ms;
+    bool is_smallest; /* The network has one public node with default settings, and two homes behind NAT. */
     unsigned site_of[MACHINES_MAX], start_ms[MACHINES_MAX];
     /* The times at which a node does something that a fault could disturb. */
     struct moment {
@@ -85,8 +86,10 @@ static unsigned time_for(struct generator *g, unsigned node, unsigned earliest_m
 
 static void add_site(struct generator *g, unsigned site)
 {
-    const char *nat =
-        site == 0 ? "none" : PICK_WORD(g, "none", "full-cone", "address", "port", "port", "symmetric", "carrier");
+    const char *nat = site == 0 ? "none"
+                      : g->is_smallest
+                          ? PICK_WORD(g, "port", "port", "symmetric", "carrier")
+                          : PICK_WORD(g, "none", "full-cone", "address", "port", "port", "symmetric", "carrier");
     const unsigned delay_ms = PICK(g, 2, 5, 10, 10, 20, 40, 80, 150);
     const unsigned kbit = site == 0 ? PICK(g, 20000, 100000) : PICK(g, 2000, 5000, 20000, 100000);
     add(g, 0, "site site=%u nat=%s delay-ms=%u kbit=%u nat-timeout-s=%u", site, nat, delay_ms, kbit,
@@ -96,17 +99,18 @@ static void add_site(struct generator *g, unsigned site)
 /* The last two sites are empty at first, so that machines can move to new networks. */
 static void add_topology(struct generator *g)
 {
-    const unsigned homes = 1 + g->nodes / 8 + below(g, g->nodes < 36 ? g->nodes : 36);
+    g->is_smallest = g->nodes == 3 && chance(g, 85);
+    const unsigned homes = g->is_smallest ? 2 : 1 + g->nodes / 8 + below(g, g->nodes < 36 ? g->nodes : 36);
     const bool mixed_families = chance(g, 40), wrong_clocks = chance(g, 20);
     const char *usual_family = PICK_WORD(g, "v4", "v4", "both");
     g->sites = 1 + homes + 2;
-    add(g, 0, "network kind=%s", PICK_WORD(g, "open", "key"));
+    add(g, 0, "network kind=%s server=%s", PICK_WORD(g, "open", "key"), g->is_smallest ? "default" : "configured");
     for (unsigned site = 0; site < g->sites; site++)
         add_site(g, site);
     for (unsigned node = 1; node < g->nodes; node++) {
         const char *family = mixed_families ? PICK_WORD(g, "v4", "v6", "both", "both") : usual_family;
         const char *bootstrap = PICK_WORD(g, "name", "name", "name", "name", "address", "address", "none");
-        g->site_of[node] = 1 + below(g, homes);
+        g->site_of[node] = g->is_smallest ? node : 1 + below(g, homes);
         add(g, 0, "machine node=%u site=%u ip=%s bootstrap=%s clock-ahead-s=%u", node, g->site_of[node], family,
             bootstrap, wrong_clocks ? below(g, 100) : 0);
     }
@@ -114,6 +118,11 @@ static void add_topology(struct generator *g)
         g->start_ms[node] = node == SEED_NODE && chance(g, 85) ? 1 : delay(g, 20000);
         add(g, g->start_ms[node], "start node=%u", node);
         add_moment(g, g->start_ms[node], node);
+    }
+    if (g->is_smallest && chance(g, 50)) {
+        const unsigned crash_ms = g->start_ms[SEED_NODE] + below(g, g->duration_ms);
+        add(g, crash_ms, "stop node=%u by=crash", SEED_NODE);
+        add(g, crash_ms + delay(g, 20000), "start node=%u", SEED_NODE);
     }
 }
 

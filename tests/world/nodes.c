@@ -31,6 +31,7 @@ static struct {
     const char *root;
     bool debug_log;
     enum network_kind network;
+    bool has_default_server;
     struct instance instances[MACHINES_MAX];
 } nodes;
 
@@ -40,8 +41,9 @@ void nodes_init(const char *root, bool debug_log)
     nodes.debug_log = debug_log;
 }
 
-void nodes_set_network(enum network_kind kind)
+void nodes_set_network(enum network_kind kind, bool has_default_server)
 {
+    nodes.has_default_server = has_default_server;
     nodes.network = kind;
 }
 
@@ -91,9 +93,9 @@ static void configure(struct instance *n, unsigned node)
         set(n, GN_CONF_NETWORK_KEY, text);
     }
     n->bootstrap_in_use = n->bootstrap;
-    if (node == SEED_NODE) { /* These are the settings of docs/recipes/public-node.md. */
-        set(n, GN_CONF_MODE, "server");
-        set(n, GN_CONF_RELAY, "on");
+    if (node == SEED_NODE) { /* A configured server has the settings of docs/recipes/public-node.md. */
+        set(n, GN_CONF_MODE, nodes.has_default_server ? "auto" : "server");
+        set(n, GN_CONF_RELAY, nodes.has_default_server ? "auto" : "on");
     } else if (n->bootstrap == BOOTSTRAP_NAME) {
         set(n, GN_CONF_BOOTSTRAP, NETWORK_SEED_NAME ":4747");
     } else if (n->bootstrap == BOOTSTRAP_ADDRESS) {

@@ -15,7 +15,8 @@ enum network_kind { NETWORK_OPEN, NETWORK_KEY };
 
 /* Borrows `root`, the folder that receives a subfolder for each machine. */
 void nodes_init(const char *root, bool debug_log);
-void nodes_set_network(enum network_kind kind);
+/* With `has_default_server`, the seed node must find out by itself that it can serve and relay. */
+void nodes_set_network(enum network_kind kind, bool has_default_server);
 /* The setting takes effect at the node's next start. */
 void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap);
 /* Returns true if the node's bootstrap setting leads to the seed node's present address. */
