@@ -112,7 +112,7 @@ static bool is_proof_enough(struct gn_kad *k, unsigned at, const struct gn_obser
     if (is_nat_mapping(k->probe, at)) {
         return a->groups_len == GN_PROBE_GROUPS && is_stable(k, seen, a->addr.family);
     }
-    /* Contacts of the other address family cannot send a second dial-back, so they are no reason to wait for one. */
+    /* Contacts of the other address family cannot send a second dial-back, so the node does not wait for them. */
     const uint8_t family = a->dialled_back && !is_own_group(k->probe, a->groups[0]) ? a->addr.family : GN_ADDR_NONE;
 
     return a->groups_len == GN_PROBE_GROUPS ||

@@ -19,7 +19,7 @@ static _Thread_local struct gn_quic_link *reading;
 
 /* The effect that a packet would have. */
 struct survey {
-    uint32_t gaps;   /* The most gaps of any stream in which the packet would open another one. */
+    uint32_t gaps;   /* The most gaps of any stream in which the packet would open another gap. */
     bool has_data;   /* The packet has stream data. */
     bool advances;   /* The packet has the next bytes of a stream. */
     bool retires;    /* The packet asks this endpoint to retire connection ids. */
