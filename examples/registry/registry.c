@@ -12,10 +12,12 @@
 static void run_registry(struct gn_peer *peer, char *why, const char *space, char **pairs, size_t len)
 {
     struct gn_peer_op *holds[SERVICES_MAX] = {NULL}, *watch = NULL;
+    const char *ttl = getenv("TTL");
+    const unsigned ttl_s = ttl ? (unsigned)strtoul(ttl, NULL, 10) : 4U;
     enum gn_err err = GN_OK;
     for (size_t i = 0; i < len && !err; i++) {
         const char *name = pairs[2 * i], *address = pairs[2 * i + 1];
-        const struct gn_peer_write service = {.key = name, .value = address, .len = strlen(address), .ttl_s = 4};
+        const struct gn_peer_write service = {.key = name, .value = address, .len = strlen(address), .ttl_s = ttl_s};
         err = gn_peer_kv_hold(peer, why, &holds[i], space, &service);
     }
     if (!err)

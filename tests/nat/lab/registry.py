@@ -21,7 +21,7 @@ from libswarm import PROGRAM, check, wait_for  # noqa: E402
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(PROGRAM).resolve().parent
 COMMANDS = {"c": [str(BUILD / "registry")], "python": [sys.executable, str(SOURCE / "examples/registry/registry.py")]}
-HOSTS, SERVICES, TTL, GRACE, RETURN_LIMIT = "abc", 200, 4, 5, 60
+HOSTS, SERVICES, GRACE, RETURN_LIMIT = "abc", 200, 5, 60
 CUT = """table inet cable {
     chain in { type filter hook input priority 0; iif != lo drop; }
     chain out { type filter hook output priority 0; oif != lo drop; }
@@ -82,7 +82,7 @@ def run_fault(lab, programs, fault, victim):
     for program in victims if fault != "cable" else ():
         program.kill()
     gone = seconds_until("the end of the dead services", lambda: not any(p.listed & dead for p in others) and (
-        fault != "cable" or not any(p.listed & alive for p in victims)), TTL + GRACE)
+        fault != "cable" or not any(p.listed & alive for p in victims)), int(os.environ["TTL"]) + GRACE)
     time.sleep(random.uniform(0, 20))  # The length of the outage.
     ended = time.monotonic()
     if fault == "reboot":
@@ -111,7 +111,7 @@ def run(topology, rounds):
         try:
             print(f"all {SERVICES} services were listed everywhere after {await_all_services(programs):.1f} s", flush=True)
             for fault in random.sample(["kill", "cable", "reboot"] * -(-rounds // 3), rounds):
-                time.sleep(2 * TTL)  # The members that have returned settle on their paths.
+                time.sleep(8)  # The members that have returned settle on their paths.
                 victim = random.choice(programs)
                 print(f"{fault} of {victim.label if fault == 'kill' else victim.host}: ", end="", flush=True)
                 print("gone after %.1f s, back after %.1f s" % run_fault(lab, programs, fault, victim), flush=True)
@@ -125,7 +125,9 @@ if __name__ == "__main__":
     parser.add_argument("--routers", default="portres/portres/symmetric", help="the types of the three routers")
     parser.add_argument("--rounds", type=int, default=9)
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--ttl", type=int, default=15, help="the time to live in seconds; 4 needs an idle machine")
     options = parser.parse_args()
+    os.environ["TTL"] = str(options.ttl)
     enter()
     random.seed(options.seed)
     run(options.routers, options.rounds)
