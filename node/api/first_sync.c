@@ -103,7 +103,7 @@ static struct delayed *new_delayed(struct gn_node *n, struct gn_api_call *call, 
 
 static void copy_text(struct delayed *d, struct gn_slice *text)
 {
-    if (text->len > 0)
+    if (text->data)
         memcpy(d->text, text->data, text->len);
     text->data = d->text;
     d->text += text->len;

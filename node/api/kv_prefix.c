@@ -32,12 +32,17 @@ struct deletion {
 
 static void run_deletion(struct deletion *d);
 
+static void set_error(struct deletion *d, enum gn_err err, const char *detail)
+{
+    d->err = err;
+    (void)snprintf(d->detail, sizeof d->detail, "%s", detail ? detail : gn_err_text(err));
+}
+
 static void end_step(struct deletion *d, enum gn_err err, const char *detail)
 {
     d->step.cancel = NULL;
-    d->err = err;
     if (err)
-        (void)snprintf(d->detail, sizeof d->detail, "%s", detail ? detail : gn_err_text(err));
+        set_error(d, err, detail);
     if (d->phase == STARTING)
         d->phase = FINISHED_EARLY;
     else
@@ -127,10 +132,12 @@ static void finish_deletion(struct deletion *d)
 static void run_deletion(struct deletion *d)
 {
     while (!d->err && (d->page_done < d->page_len || d->more)) {
+        if (d->call->gone || d->node->closing) {
+            set_error(d, d->call->gone ? GN_E_CANCELLED : GN_E_CLOSED, NULL);
+            break;
+        }
         d->phase = STARTING;
-        if (d->call->gone || d->node->closing)
-            end_step(d, d->call->gone ? GN_E_CANCELLED : GN_E_CLOSED, NULL);
-        else if (d->page_done < d->page_len)
+        if (d->page_done < d->page_len)
             delete_listed_keys(d);
         else
             list_next_page(d);
