@@ -589,7 +589,7 @@ static int cmd_kv_watch(struct gn_cli *cli)
 static const struct gn_cli_option kv_watch_options[] = {
     {"space", 0, "SPACE", "watch this replicated space instead of this node's own keys"},
     {"after", 0, "CURSOR", "resume after this cursor; 0 prints all existing keys first"},
-    {"mark", 0, NULL, "print the line 'CURSOR  caught up' when all earlier changes have been printed"},
+    {"mark", 0, NULL, "print a cursor and 'caught up' when all earlier changes have been printed"},
     {0},
 };
 
