@@ -21,6 +21,7 @@ COMMANDS = {
     "NEEDS_OPTION": "run, expose, pipe",
     "LOCAL": """stop, status, limits, id, peers, ping, connect, find, crawl, get, republish, kv get, kv del, kv list, kv watch, kv export,
         receive, ls, files, folder list, folder status, folder pause, folder resume, folder confirm, folder restore, folder revoke,
+        folder conflicts, folder revert,
         folder check, folder trash, folder set, folder leave, dashboard, token *, subscribe, topics, forward, streams, doctor, top, logs, backup, restore,
         demo, swarm *, network *, config *, version, help, sim *""",
 }
@@ -34,7 +35,8 @@ ROUTES = {
         post /v1/forwards, post /v1/tokens, post /v1/spaces/{space}/offline, post /v1/holders/{holder},
         post /v1/folders/{folder}/pause, post /v1/folders/{folder}/resume,
         post /v1/folders/{folder}/confirm, post /v1/folders/{folder}/restore, post /v1/folders/{folder}/scan,
-        post /v1/folders/{folder}/check, post /v1/folders/{folder}/settings""",
+        post /v1/folders/{folder}/check, post /v1/folders/{folder}/settings, post /v1/folders/{folder}/revert,
+        post /v1/folders/{folder}/conflicts""",
 }
 FUNCTIONS = {
     "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, space_create, space_ticket, share, fetch, publish, listen, service_ticket""",
@@ -52,7 +54,7 @@ METHODS = {
         Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.delete_prefix, Space.entries,
         Space.entry, Space.get, Space.keys, Space.leave, Space.forget, Space.members, Space.mirror, Space.revoke, Space.wait_synced, Space.watch, Space.work_offline,
         Space.writers, Folder.check, Folder.configure, Folder.confirm, Folder.empty_trash,
-        Folder.scan, Folder.leave,
+        Folder.conflicts, Folder.resolve, Folder.revert, Folder.scan, Folder.leave,
         Folder.pause, Folder.restore, Folder.resume, Folder.revoke, Folder.status, Folder.trash, Folder.writers""",
 }
 

@@ -290,6 +290,8 @@ def a_folder_is_synced_and_a_deleted_file_is_restored():
         wait_for("the trashed file", lambda: [file.path for file in joined.trash()] == ["100% done"], 20)
         check(joined.restore("100% done") == 1 and (theirs / "100% done").read_text() == "text", "the restored file")
         check(joined.configure(trash_age=3599.5).settings["trash_age_s"] == 3600 and joined.empty_trash("100% done") == 0, "the trash")
+        check(joined.conflicts() == {}, "the folder has a conflict")
+        raises(ghostnet.Error, joined.resolve, "100% done", "copy")
         check(joined.scan().id == joined.check().id == folder.id, "a scan and a check")
         check([member.id for member in joined.status().members] == [swarm.nodes[0].id], "the members")
         check(joined.pause().state == "paused", "the state")

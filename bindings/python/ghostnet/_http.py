@@ -59,6 +59,11 @@ class Waiter(Protocol):
         """Returns when `fd` is ready or the time has passed."""
 
 
+def _set_all(events: set[asyncio.Event]) -> None:
+    for event in events:
+        event.set()
+
+
 class AsyncioWaiter:
     def __init__(self) -> None:
         self._slots = asyncio.Semaphore(REQUESTS_MAX)
@@ -73,7 +78,7 @@ class AsyncioWaiter:
         ready = asyncio.Event()
         events = self._events.setdefault((fd, write), set())
         if not events:
-            (loop.add_writer if write else loop.add_reader)(fd, lambda: [event.set() for event in events])
+            (loop.add_writer if write else loop.add_reader)(fd, _set_all, events)
         events.add(ready)
         timer = None if seconds is None else loop.call_later(seconds, ready.set)
         try:

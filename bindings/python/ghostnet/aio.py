@@ -47,6 +47,10 @@ def _path_fields(path: Path) -> dict[str, Any]:
     return {"path": urllib.parse.quote(os.fsencode(os.path.abspath(path))), "escaped": True}
 
 
+def _relative_path_fields(path: Path | None) -> dict[str, Any]:
+    return {} if path is None else {"path": urllib.parse.quote(os.fsencode(path)), "escaped": True}
+
+
 def _peer_list(peers: Iterable[str]) -> list[str]:
     result = [peers] if isinstance(peers, str) else list(peers)
     if not result:
@@ -405,8 +409,23 @@ class Folder:
 
         Without `path`, cancels the held deletions, so that the files are downloaded again.
         """
-        body = {} if path is None else {"path": urllib.parse.quote(os.fsencode(path)), "escaped": True}
-        return int((await self._http.call(Request("POST", "/v1/folders/{folder}/restore", self.id, body=body)))["files"])
+        request = Request("POST", "/v1/folders/{folder}/restore", self.id, body=_relative_path_fields(path))
+        return int((await self._http.call(request))["files"])
+
+    async def revert(self, path: Path | None = None) -> int:
+        """Undoes a read-only member's local changes, or those at or below `path`. Returns their number."""
+        request = Request("POST", "/v1/folders/{folder}/revert", self.id, body=_relative_path_fields(path))
+        return int((await self._http.call(request))["files"])
+
+    async def conflicts(self) -> dict[str, str]:
+        """Maps the paths of up to 1,000 conflict copies to the paths of their originals."""
+        response = await self._http.call(Request("GET", "/v1/folders/{folder}/conflicts", self.id))
+        return {item["path"]: item["original"] for item in response["conflicts"]}
+
+    async def resolve(self, path: Path, keep: Literal["original", "copy"]) -> FolderInfo:
+        """Keeps one side of the conflict whose copy is at `path`, and moves the other side to the trash."""
+        request = Request("POST", "/v1/folders/{folder}/conflicts", self.id, body={**_relative_path_fields(path), "keep": keep})
+        return _folder_info(await self._http.call(request))
 
     async def leave(self) -> None:
         """Stops syncing the folder. Its files stay on the disk."""

@@ -239,6 +239,8 @@ class FolderMember:
     reached: bool
     state: str | None
     reason: str | None = None
+    name: str | None = None
+    last_contact_ms: float | None = None
 
 
 @dataclass(frozen=True)
@@ -268,8 +270,8 @@ class FolderInfo:
     blocked_by: str | None = None
     damaged: int = 0
     check: dict[str, Any] | None = None
-    settings: dict[str, int] | None = None
-    warning: str | None = None
+    settings: dict[str, Any] | None = None
+    conflicts: int = 0
 
 
 @dataclass(frozen=True)
