@@ -196,7 +196,7 @@ static bool can_be_synced(void)
     return members > 1;
 }
 
-/* Does what the guide tells a user to do in each state. Returns false if the member is not ready yet. */
+/* Follows the guide's advice for the folder's state. Returns false if the member is not ready yet. */
 static bool attend(struct member *m, struct problem *out)
 {
     struct member observer = {.node = m->node, .scanned_at = scheduler_now()};

@@ -1,4 +1,4 @@
-/* tests/world/users/records.c - users who write and read many DHT records at once.
+/* tests/world/users/records.c - users who write and read many DHT records concurrently.
  *
  * Each action runs the world until its requests have finished, so no fault of the plan falls into the action. */
 #include <string.h>

@@ -14,7 +14,7 @@ const char *spaces_id(unsigned space);
 unsigned spaces_count_invited(unsigned space);
 /* Returns the time at which the node last joined with a ticket that can read, or 0 if the node may not be a member. */
 gn_time_us spaces_joined_at(unsigned space, unsigned node);
-/* Returns true if the node has joined as a writer, and nobody has tried to revoke it. */
+/* Returns true if the node has joined as a writer, and the owner has not tried to revoke it. */
 bool spaces_may_write(unsigned space, unsigned node);
 
 #endif

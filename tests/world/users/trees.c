@@ -291,7 +291,7 @@ bool trees_check_versions(struct problem *out, unsigned author, unsigned holder)
 
 /* ---- Editing ---- */
 
-/* Returns false if nobody can use the node's machine. Otherwise fills `out`, and creates the parents of that path. */
+/* Returns false if the node's machine is suspended. Otherwise fills `out`, and creates the parents of that path. */
 static bool begin_edit(char out[DISK_PATH_MAX], unsigned node, const char *name)
 {
     if (machine_at(node)->suspended || !trees_root(out, node))
@@ -510,7 +510,7 @@ static void lose_unsynced_versions(unsigned node)
             versions[i].is_retired = true;
 }
 
-/* A restored node has lost its index, so it cannot tell its damaged files from its user's files. */
+/* A restored node has lost its index, so it cannot distinguish its damaged files from its user's files. */
 static void forget_index(unsigned node, gn_time_us backup_at)
 {
     (void)backup_at;
