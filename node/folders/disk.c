@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "overlay/folder/path.h"
 #include "storage/blob/merkle.h"
 #include "storage/blob/sha256_pair.h"
 
@@ -95,7 +96,8 @@ static enum gn_err disk_stat(void *ctx, const char *path, struct gn_folder_stat 
     const enum gn_err err = gn_os_tree_stat(&d->tree, &st, &is_mount, path);
     if (!err)
         *out = convert_stat(&st);
-    if (!err && gn_blob_guard_is_secret(d->guard, &st))
+    /* The engine's own files are not published, and the guard makes several system calls for each new file. */
+    if (!err && !gn_folder_path_within(path, GN_FOLDER_OWN_DIR) && gn_blob_guard_is_secret(d->guard, &st))
         out->kind = GN_FOLDER_SPECIAL;
     if (!err && is_mount)
         out->kind = GN_FOLDER_MOUNT;

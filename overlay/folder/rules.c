@@ -240,7 +240,7 @@ void gn_folder_rules_update(struct gn_folder_rules *r)
         r->state = GN_FOLDER_RULES_SETTLING;
         return;
     }
-    /* The length tells the shared rules from equal local rules. */
+    /* The length distinguishes shared rules from equal local rules. */
     const uint64_t parsed_hash = hash + reading.texts[SHARED].len;
     const bool is_new = r->files_len == 0 || parsed_hash != r->parsed_hash;
     if (is_new && !parse_files(r, &reading))

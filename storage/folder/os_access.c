@@ -60,7 +60,7 @@ static bool write_acl(int fd, const struct gn_os_access *like)
 
 /* ---- Modes ---- */
 
-/* Whoever may read an executable file may also run it. */
+/* A class of users that may read an executable file may also run it. */
 static mode_t apply_bits(mode_t mode, struct gn_os_access_bits bits, bool is_dir)
 {
     if (!is_dir && bits.is_executable != ((mode & S_IXUSR) != 0))
