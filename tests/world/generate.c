@@ -545,6 +545,16 @@ static void add_swarm(struct generator *g)
     }
 }
 
+static void add_services(struct generator *g)
+{
+    for (unsigned i = 0, count = PICK(g, 0, 1, 1, 1, 2); i < count; i++)
+        add_space(g, i);
+    for (unsigned i = 0, count = PICK(g, 0, 0, 1, 1, 2); i < count; i++)
+        add_file(g, i);
+    for (unsigned i = 0, count = PICK(g, 0, 0, 0, 1, 1, 2); i < count; i++)
+        add_topic(g, i);
+}
+
 void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
 {
     struct generator generator = {.plan = out}, *g = &generator;
@@ -552,7 +562,7 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
     out->len = 0;
     gn_rng_init_test(&g->rng, seed, 0);
     const unsigned size = below(g, 200);
-    const bool is_swarm = size >= 192;
+    const bool is_swarm = size >= 196;
     g->nodes = is_swarm ? 10 + below(g, 11) : 3 + below(g, size == 0 ? MACHINES_MAX - 2 : size < 12 ? 12 : 4);
     g->nodes = nodes > 0 ? nodes : g->nodes;
     if (is_swarm) {
@@ -561,14 +571,10 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
     }
     g->duration_ms = PICK(g, 20000, 60000, 60000, 120000);
     add_topology(g);
-    for (unsigned i = 0, count = PICK(g, 0, 1, 1, 1, 2); i < count; i++)
-        add_space(g, i);
-    for (unsigned i = 0, count = PICK(g, 0, 0, 1, 1, 2); i < count; i++)
-        add_file(g, i);
-    for (unsigned i = 0, count = PICK(g, 0, 0, 0, 1, 1, 2); i < count; i++)
-        add_topic(g, i);
-    if (chance(g, 35))
+    if (chance(g, 25)) /* A synced folder is expensive, so it replaces the other services. */
         add_folder(g);
+    else
+        add_services(g);
     for (unsigned count = PICK(g, 0, 0, 3, 10); count > 0; count--)
         add_operator_action(g);
     add_faults(g);
