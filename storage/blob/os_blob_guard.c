@@ -23,6 +23,7 @@
 struct used_file {
     struct used_file *next;
     bool is_secret;
+    bool is_own;                /* The node keeps the file in its data folder under a reserved name. */
     struct stat first, current; /* The status when the file was added, and the latest. st_mode is 0 if it is missing. */
     char path[];
 };
@@ -95,6 +96,18 @@ static void stat_used_file(struct stat *out, const char *path)
         *out = (struct stat){.st_mode = 0};
 }
 
+static bool is_own_file(const struct gn_blob_guard *g, const char *path)
+{
+    const size_t len = strlen(g->data_folder);
+    struct stat st;
+    if (strncmp(path, g->data_folder, len) != 0 || path[len] != '/' || (lstat(path, &st) == 0 && S_ISLNK(st.st_mode)))
+        return false;
+    for (size_t i = 0; i < g->names_len; i++)
+        if (strcmp(path + len + 1U, g->names[i].name) == 0)
+            return true;
+    return false;
+}
+
 enum gn_err gn_blob_guard_add(struct gn_blob_guard *g, const char *path, bool is_secret)
 {
     const size_t size = strlen(path) + 1U;
@@ -106,6 +119,7 @@ enum gn_err gn_blob_guard_add(struct gn_blob_guard *g, const char *path, bool is
         file = file->next;
     if (!file && (file = calloc(1, sizeof *file + size))) {
         memcpy(file->path, path, size);
+        file->is_own = is_own_file(g, path);
         file->next = g->files;
         g->files = file;
     }
@@ -118,7 +132,8 @@ enum gn_err gn_blob_guard_add(struct gn_blob_guard *g, const char *path, bool is
 }
 
 /* To spare a large share most system calls, the paths are examined only once a second. A file that has just been
- * created or renamed may have replaced a secret since then, so it is always compared with the current state. */
+ * created or renamed may have replaced a secret since then, so it is compared with the current state. The node's own
+ * files are exempt unless the file has several links, because no share reaches them by their paths. */
 static bool is_used_file(struct gn_blob_guard *g, const struct stat *st, bool only_secrets)
 {
     const time_t now = time(NULL);
@@ -126,9 +141,10 @@ static bool is_used_file(struct gn_blob_guard *g, const struct stat *st, bool on
     if (!g || !S_ISREG(st->st_mode))
         return false;
     (void)pthread_mutex_lock(&g->lock);
-    const bool is_stale = now != g->refreshed || st->st_ctime >= now - RECENT_S;
+    const bool is_due = now != g->refreshed, is_recent = st->st_ctime >= now - RECENT_S;
     g->refreshed = now;
     for (struct used_file *file = g->files; file; file = file->next) {
+        const bool is_stale = is_due || (is_recent && (!file->is_own || st->st_nlink > 1 || !only_secrets));
         if (is_stale)
             stat_used_file(&file->current, file->path);
         if (is_stale && file->current.st_mode != 0 && is_same_inode(&file->first, &file->current))
