@@ -13,6 +13,7 @@
 #include "cli/commands/ticket.h"
 #include "cli/commands/value.h"
 #include "cli/term/table.h"
+#include "node/names/names.h"
 
 #define TICKET "ghostspace:"
 /* Maximum length in bytes of a key in a response. Each invalid UTF-8 byte of the original key expands to three
@@ -64,6 +65,23 @@ static int find_own_prefix(struct gn_cli *cli, bool *found, const char *prefix)
     return code;
 }
 
+/* Warns if `prefix`, which selects no space, matches no own key and may start with a mistyped name of a space. Returns
+ * an exit code. */
+static int warn_if_unknown_space(struct gn_cli *cli, const char *prefix)
+{
+    const struct gn_slice name = gn_slice_of(prefix, strcspn(prefix, "/"));
+    bool has_spaces = false, has_own_keys = false;
+    int code = gn_names_is_valid(name) ? gn_cli_has_spaces(cli, &has_spaces) : GN_EXIT_DONE;
+    if (!code && has_spaces)
+        code = find_own_prefix(cli, &has_own_keys, prefix);
+    if (!code && has_spaces && !has_own_keys)
+        gn_cli_warn(
+            "no space has the name '%.*s', and none of this node's own keys matches. See 'ghostnet kv space list' "
+            "for the names, or add --space own",
+            (int)name.len, prefix);
+    return code;
+}
+
 /* Works like split_space_argument for a PREFIX argument. The bare name of a space also selects that space, unless it
  * is a prefix of the node's own keys. */
 static int split_prefix_argument(struct gn_cli *cli)
@@ -72,19 +90,18 @@ static int split_prefix_argument(struct gn_cli *cli)
     char id[GN_ID_TEXT_LEN + 1U];
     bool has_own_keys = false;
     int code = split_space_argument(cli, true);
-    if (code || cli->args_len == 0 || !*cli->args[0] || strchr(cli->args[0], '/') || gn_cli_value(cli, "space") ||
+    if (code || cli->args_len == 0 || !*cli->args[0] || gn_cli_value(cli, "space") ||
         cli->given_len == GN_CLI_GIVEN_MAX)
         return code;
     char *name = cli->args[0];
     code = gn_cli_find_name(cli, id, gn_slice_str(name), "space");
     if (code)
-        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+        return code == GN_EXIT_NOT_FOUND ? warn_if_unknown_space(cli, name) : code;
     code = find_own_prefix(cli, &has_own_keys, name);
     if (has_own_keys) {
-        gn_cli_say(cli,
-                   "warning: using this node's own keys that start with '%s', not the space of that name. Write '%s/' "
-                   "for the space, or add --space own",
-                   name, name);
+        gn_cli_warn("using this node's own keys that start with '%s', not the space of that name. Write '%s/' "
+                    "for the space, or add --space own",
+                    name, name);
     } else if (!code) {
         cli->args[0] = name + strlen(name);
         cli->given[cli->given_len].option = &option;
@@ -358,6 +375,19 @@ const struct gn_cli_command gn_cli_cmd_kv_get = {
     .run = cmd_kv_get,
 };
 
+/* Refuses a prefix that is the bare name of a space, because the user may not mean the own keys that start with it. */
+static int refuse_space_name(struct gn_cli *cli, const char *prefix)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    const int code = gn_cli_find_name(cli, id, gn_slice_str(prefix), "space");
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "nothing was deleted, because '%s' is the name of a space. Write '%s/PREFIX' for keys of that "
+                       "space, or add --space own for this node's own keys",
+                       prefix, prefix);
+}
+
 static int delete_prefix(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
@@ -366,6 +396,8 @@ static int delete_prefix(struct gn_cli *cli)
     if (gn_cli_value(cli, "if-version"))
         return gn_cli_fail(GN_EXIT_USAGE, "--prefix cannot be combined with --if-version");
     int code = split_space_argument(cli, false);
+    if (!code && !gn_cli_value(cli, "space"))
+        code = refuse_space_name(cli, cli->args[0]);
     if (!code)
         code = kv_target(cli, &target, NULL);
     if (code)
@@ -478,7 +510,7 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
         }
         more = json_is_true(json_object_get(answer, "more"));
         if (!*after && json_is_true(json_object_get(answer, "incomplete")))
-            gn_cli_say(cli, "warning: this replica is incomplete, because it has never synced. Keys may be missing");
+            gn_cli_warn("this replica is incomplete, because it has never synced. Keys may be missing");
         json_decref(answer);
         if (more && strcmp(last, after) <= 0) /* A key that is not valid UTF-8 cannot serve as the page cursor. */
             return gn_cli_fail(

@@ -96,7 +96,7 @@ static int report_export(const struct export *ex)
                            "%zu key%s. Wait for the others with 'ghostnet kv space wait'",
                            ex->printed, gn_cli_plural((double)ex->printed));
     if (ex->is_incomplete)
-        gn_cli_say(ex->cli, "warning: this replica is incomplete, because it has never synced. Keys may be missing");
+        gn_cli_warn("this replica is incomplete, because it has never synced. Keys may be missing");
     gn_cli_say(ex->cli, "%zu key%s exported", ex->printed, gn_cli_plural((double)ex->printed));
     return GN_EXIT_DONE;
 }

@@ -13,6 +13,8 @@
 /* The escape sequences inside double quotes. A backslash followed by ESCAPES[i] is decoded to ESCAPED[i]. */
 #define ESCAPES "nrt\"\\$`"
 #define ESCAPED "\n\r\t\"\\$`"
+/* The punctuation that an exported value can have without quotes. Earlier releases used the same set for keys. */
+#define UNQUOTED "_./:@,+-"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define NO_BREAK_SPACE "\xc2\xa0"
 
@@ -80,6 +82,21 @@ static bool contains_any(struct gn_slice text, const char *set)
     return span_until(text, set) < text.len;
 }
 
+/* Returns true if `word` has only letters, digits and the characters of `punctuation`. */
+static bool is_plain(struct gn_slice word, const char *punctuation)
+{
+    for (size_t i = 0; i < word.len; i++)
+        if (!is_alnum(word.data[i]) && !is_one_of(word.data[i], punctuation))
+            return false;
+    return true;
+}
+
+/* Returns true if `key` and a following '=' form an operator of the shell or of make, such as "+=". */
+static bool ends_with_operator(struct gn_slice key)
+{
+    return key.len > 0 && is_one_of(key.data[key.len - 1U], "+:?");
+}
+
 /* Returns true if `word` is in the space-separated list `words`, ignoring case. */
 static bool is_listed(struct gn_slice word, const char *words)
 {
@@ -118,7 +135,7 @@ static const char *foreign_syntax(struct gn_slice key)
          is_listed(word, "set @set setx setenv rem :: // -- env arg local alias declare typeset")))
         return "the line looks like a command or a comment of another language: expected KEY=VALUE, with at most "
                "'export' or 'declare -x' before the key";
-    if (word.len < key.len && (is_one_of(end[-1], ":+?") || contains_any(key, "(") != contains_any(key, ")")))
+    if (word.len < key.len && (ends_with_operator(key) || contains_any(key, "(") != contains_any(key, ")")))
         return "the text before '=' looks like a title or an expression: expected KEY=VALUE";
     return NULL;
 }
@@ -133,11 +150,17 @@ static bool has_invisible_character(struct gn_slice key)
 
 static enum gn_err check_plain_key(struct gn_kv_file *f, struct gn_kv_file_item *out, bool is_table)
 {
-    const char *problem = out->key.len && !is_table ? foreign_syntax(out->key) : NULL;
+    /* A key that an earlier release exported without quotes must never be refused. */
+    const char *problem = !is_table && !is_plain(out->key, UNQUOTED) ? foreign_syntax(out->key) : NULL;
     if (problem)
         return suspect(f, out, problem);
     if (!is_table && contains_any(out->key, " "))
         out->warning = "the key contains a space. If this line is a title, start it with '#'";
+    else if (!is_table && contains_any(out->key, ","))
+        out->warning =
+            "the key includes the comma, because CSV is not supported. Put the key in quotes if that is intended";
+    else if (!is_table && ends_with_operator(out->key))
+        out->warning = "the key includes the sign before '=', because '+=', ':=' and '?=' are not supported";
     else if (has_invisible_character(out->key))
         out->warning = "the key contains an invisible character or an unusual space";
     return GN_OK;
@@ -159,7 +182,9 @@ static enum gn_err check_plain_value(struct gn_kv_file *f, struct gn_kv_file_ite
     if (has_prefix(start, end, "\xe2\x80\x9c") || has_prefix(start, end, "\xe2\x80\x98") ||
         has_prefix(start, end, "\xe2\x80\x9e"))
         out->warning = "the value includes its typographic quotes. Only \" and ' are removed";
-    else if (out->value.len > 1 && has_prefix(end - 2, end, " \\"))
+    else if (has_prefix(start, end, "`"))
+        out->warning = "the value includes the backtick and ends on this line. Only \" and ' are quotes";
+    else if (start < end && end[-1] == '\\')
         out->warning = "the value includes the final backslash. Put a value in quotes to continue it on the next line";
     return GN_OK;
 }
@@ -250,11 +275,11 @@ static enum gn_err parse_key(struct gn_kv_file *f, struct gn_kv_file_item *out)
     return check_plain_key(f, out, *sign == '\t');
 }
 
-/* Returns true if the quoted text from `open` to `close` contains \n, \r or \t. */
-static bool has_control_escape(const uint8_t *open, const uint8_t *close)
+/* Returns true if the quoted text from `open` to `close` has a backslash before a character of `set`. */
+static bool has_escape(const uint8_t *open, const uint8_t *close, const char *set)
 {
     for (const uint8_t *at = open; *open == '"' && at < close; at++)
-        if (*at == '\\' && is_one_of(*++at, "nrt"))
+        if (*at == '\\' && is_one_of(*++at, set))
             return true;
     return false;
 }
@@ -266,9 +291,11 @@ static enum gn_err parse_quoted_value(struct gn_kv_file *f, struct gn_kv_file_it
     if (after && (after == f->end || is_one_of(*after, "\n#"))) {
         const bool is_path =
             has_prefix(open + 1, close, ".\\") || (close - open > 3 && has_prefix(open + 2, close, ":\\"));
-        if ((is_table || is_path) && has_control_escape(open, close))
+        if ((is_table || is_path) && has_escape(open, close, "nrt"))
             out->warning =
                 "\\n, \\r and \\t in double quotes are read as escapes. Use single quotes to keep a backslash";
+        else if (has_escape(open, close, "\n"))
+            out->warning = "the value includes the backslash at the end of a line, and the line break after it";
         out->value = unquote(f, open, close);
         f->at = after;
         return GN_OK;
@@ -469,13 +496,8 @@ json_t *gn_kv_file_json(struct gn_slice key, struct gn_slice value)
     return object;
 }
 
-/* Prints `word`, in quotes unless it has only letters, digits and the characters of `plain`. */
-static void print_word(FILE *out, struct gn_slice word, const char *plain)
+static void print_word(FILE *out, struct gn_slice word, bool quoted)
 {
-    bool quoted = false;
-    for (size_t i = 0; i < word.len && !quoted; i++) {
-        quoted = !is_alnum(word.data[i]) && !is_one_of(word.data[i], plain);
-    }
     if (quoted)
         (void)fputc('"', out);
     for (size_t i = 0; i < word.len; i++) {
@@ -490,8 +512,8 @@ static void print_word(FILE *out, struct gn_slice word, const char *plain)
 
 void gn_kv_file_print_pair(FILE *out, struct gn_slice key, struct gn_slice value)
 {
-    print_word(out, key, "_./:@+-");
+    print_word(out, key, !is_plain(key, UNQUOTED) || contains_any(key, ",") || ends_with_operator(key));
     (void)fputc('=', out);
-    print_word(out, value, "_./:@,+-");
+    print_word(out, value, !is_plain(value, UNQUOTED));
     (void)fputc('\n', out);
 }

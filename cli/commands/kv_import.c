@@ -142,15 +142,15 @@ static int parse_file(struct import *im, struct gn_kv_file *f)
             return gn_cli_fail(GN_EXIT_USAGE, "%s:%s: %s. No keys were stored", im->file, position_of(position, &item),
                                f->problem);
         if (item.warning && warnings++ < WARNINGS_SHOWN)
-            gn_cli_say(im->cli, "%s:%s: warning: %s", im->file, position_of(position, &item), item.warning);
+            gn_cli_warn("%s:%s: %s", im->file, position_of(position, &item), item.warning);
         if (item.expires && item.expires <= gn_os_clock_wall())
             expired++;
         else if (item.key.len && !add_item(im, &item))
             return fail_for_memory(im);
     }
     if (warnings > WARNINGS_SHOWN)
-        gn_cli_say(im->cli, "%s: %zu more warning%s not shown", im->file, warnings - WARNINGS_SHOWN,
-                   gn_cli_plural((double)(warnings - WARNINGS_SHOWN)));
+        gn_cli_warn("%s: %zu more warning%s not shown", im->file, warnings - WARNINGS_SHOWN,
+                    gn_cli_plural((double)(warnings - WARNINGS_SHOWN)));
     if (expired)
         gn_cli_say(im->cli, "skipping %zu expired key%s", expired, gn_cli_plural((double)expired));
     return GN_EXIT_DONE;
@@ -190,8 +190,8 @@ static void drop_repeated_keys(struct import *im)
         }
     }
     if (dropped)
-        gn_cli_say(im->cli, "%s:%u: this key is also on line %u. The last value of a repeated key is stored", im->file,
-                   replacement, dropped);
+        gn_cli_warn("%s:%u: this key is also on line %u. The last value of a repeated key is stored", im->file,
+                    replacement, dropped);
     im->len = kept;
     qsort(im->items, im->len, sizeof *im->items, compare_positions);
 }

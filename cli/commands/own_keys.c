@@ -41,16 +41,23 @@ static int confirm(const char *risk, const char *advice)
     return gn_cli_fail(GN_EXIT_REFUSED, "nothing was stored. %s", advice);
 }
 
+int gn_cli_has_spaces(struct gn_cli *cli, bool *has_spaces)
+{
+    json_t *response = NULL;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"},
+                                    REQUEST_TIMEOUT, NULL, &response);
+    *has_spaces = json_array_size(json_object_get(response, "spaces")) > 0;
+    json_decref(response);
+    return code;
+}
+
 int gn_cli_confirm_own_key(struct gn_cli *cli, const char *key)
 {
     char typed[64], prefix[64], risk[256];
-    json_t *response = NULL;
+    bool has_spaces = false;
     if (gn_cli_value(cli, "space") || !strchr(key, '/'))
         return GN_EXIT_DONE;
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"},
-                                    REQUEST_TIMEOUT, NULL, &response);
-    const bool has_spaces = json_array_size(json_object_get(response, "spaces")) > 0;
-    json_decref(response);
+    const int code = gn_cli_has_spaces(cli, &has_spaces);
     if (code || !has_spaces)
         return code;
     (void)snprintf(typed, sizeof typed, "%.*s", (int)strcspn(key, "/"), key);

@@ -19,4 +19,7 @@ int gn_cli_confirm_own_import(struct gn_cli *cli);
  * phrase such as "this key". */
 void gn_cli_print_readers(const struct gn_cli *cli, const json_t *response, const char *subject);
 
+/* Sets `*has_spaces` to true if the node has at least one replicated space. Returns an exit code. */
+int gn_cli_has_spaces(struct gn_cli *cli, bool *has_spaces);
+
 #endif

@@ -1,6 +1,8 @@
 """Key files as other programs write them: each file gives the intended keys, or an error that names the line and the cause."""
 import base64
 import json
+import re
+import string
 
 from kv_batches import batch, exported
 from libswarm import Swarm, check, main
@@ -21,7 +23,7 @@ class Importer:
     def reads(self, text, expected, *command, warned=()):
         code, messages, keys = self.run(text, *command)
         check(code == 0 and keys == expected, f"{text[:200]!r}: exit {code}, {messages}, {keys}")
-        lines = [int(line.split(":")[1]) for line in messages.splitlines() if "warning" in line]
+        lines = [int(line.split(":")[2]) for line in messages.splitlines() if line.startswith("warning: stdin:")]
         check(lines == list(warned), f"{text[:200]!r}: {messages}")
 
 
@@ -50,6 +52,31 @@ def import_reads_shells_and_spreadsheets():
         importer.reads('declare -x A="1 \\$x"\ndeclare -x OLDPWD\ndeclare -rx B=""\n', {"A": "1 $x", "B": ""})
         importer.reads("A= #later\nB = #ask the owner\nC = #fff\nD = #general\n", {"A": "", "B": "", "C": "#fff", "D": "#general"}, warned=[1, 2, 4])
         importer.reads('full name=Ann\nDIR="C:\\temp"\n', {"full name": "Ann", "DIR": "C:\temp"}, warned=[1, 2])
+
+
+def import_reads_every_line_that_earlier_releases_exported():
+    def word(text):
+        escaped = text.translate(str.maketrans({c: "\\" + e for c, e in zip('\n\r\t"\\$`', 'nrt"\\$`')}))
+        return text if re.fullmatch(r"[A-Za-z0-9_./:@,+-]*", text) else f'"{escaped}"'
+
+    words = ["key", "value", "export", "set", "export a", "declare -x a", "a: b", "- a", "a,b", "a # b", "$env:a", '{"a": 1}', "C:\\a\n"]
+    words += [form.format(c) for c in string.punctuation + " \t\n\r\u00a0\ufeff\u201c" for form in ("{}", "{}a", "a{}", "a{}b")]
+    with Swarm() as swarm:
+        importer = Importer(*swarm.start(1))
+        for keys in ({text: text for text in words}, {text: "" for text in words}, {"key": "value"}):
+            code, messages, stored = importer.run("".join(f"{word(key)}={word(value)}\n" for key, value in keys.items()))
+            check(code == 0 and stored == keys, f"exit {code}, {messages}, {set(stored.items()) ^ set(keys.items())}")
+        importer.reads('a,b=1\n"c,d"=2\n', {"a,b": "1", "c,d": "2"}, warned=[1])
+
+
+def import_warns_about_doubtful_lines_even_if_it_is_quiet():
+    text = 'A=`one\nB=two`\nC=one\\\nJ+=1\n"K+"=1\nD="one\\\ntwo"\nroom\tRoom # 5\n'
+    keys = {"A": "`one", "B": "two`", "C": "one\\", "J+": "1", "K+": "1", "D": "one\\\ntwo", "room": "Room"}
+    with Swarm() as swarm:
+        importer = Importer(*swarm.start(1))
+        for command in (("import",), ("import", "-q")):
+            importer.reads(text, keys, *command, warned=[1, 3, 4, 6, 8])
+            importer.reads("a=1\na=2\n", {"a": "2"}, *command, warned=[2])
 
 
 def import_refuses_other_formats_and_names_the_cause():
@@ -83,7 +110,7 @@ def import_reads_the_exports_of_etcd_and_consul():
         consul = [{"key": "app/", "flags": 0, "value": ""}, {"key": "app/port", "flags": 2**64 - 1, "value": b64("80")}]
         importer.reads(json.dumps(consul, indent="\t"), {"app/": "", "app/port": "80"}, warned=[7])
         importer.reads(json.dumps([{"Key": "a", "Flags": 0, "Value": None}, {"Key": "b", "Flags": 0, "Value": b64("1")}]), {"a": "", "b": "1"})
-        importer.reads(json.dumps([{"key": "a", "value": "MQ=="}, {"key": "b", "value": "1"}, {"key": "b", "value": "2"}]), {"a": "MQ==", "b": "2"})
+        importer.reads(json.dumps([{"key": "a", "value": "MQ=="}, {"key": "b", "value": "1"}, {"key": "b", "value": "2"}]), {"a": "MQ==", "b": "2"}, warned=[1])
 
 
 def the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name():
@@ -95,8 +122,16 @@ def the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name():
             check(b"shared" in node.cli("kv", command, "team").stdout, f"kv {command} ignores the space")
         check(b"shared" in node.cli("kv", "watch", "team", "--after", "0", "--timeout", "1s").stdout, "kv watch ignores the space")
         node.ask("PUT", "/v1/kv/own/teamwork", b"2")
-        done = node.cli("kv", "export", "team")
+        done = node.cli("-q", "kv", "export", "team")
         check(b"teamwork" in done.stdout and b"shared" not in done.stdout and b"warning" in done.stderr, f"{done}")
+        for command in ("list", "export"):
+            for prefix, warns in (("tema", True), ("tema/a", True), ("teamw", False)):
+                done = node.cli("-q", "kv", command, prefix)
+                check(done.returncode == 0 and (b"no space has the name 'tema'" in done.stderr if warns else not done.stderr), f"{done}")
+        done = node.cli("kv", "del", "--prefix", "team")
+        check(done.returncode == 2 and exported(node, "own") and exported(node, "team"), f"{done}")
+        done = node.cli("kv", "del", "--prefix", "team", "--space", "own")
+        check(done.returncode == 0 and not exported(node, "own"), f"{done}")
 
 
 def a_batch_with_too_many_values_is_refused_before_it_is_parsed():
@@ -111,5 +146,6 @@ def a_batch_with_too_many_values_is_refused_before_it_is_parsed():
 
 if __name__ == "__main__":
     main(put_from_keeps_values_that_are_not_simply_quoted_or_commented, import_reads_shells_and_spreadsheets,
+         import_reads_every_line_that_earlier_releases_exported, import_warns_about_doubtful_lines_even_if_it_is_quiet,
          import_refuses_other_formats_and_names_the_cause, import_reads_the_exports_of_etcd_and_consul,
          the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name, a_batch_with_too_many_values_is_refused_before_it_is_parsed)
