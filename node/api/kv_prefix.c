@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "node/api/api.h"
+#include "node/spaces/service.h"
 #include "overlay/spaces/entry.h"
 
 extern const struct gn_api_ops gn_api_kv_batch_ops;
@@ -23,6 +24,7 @@ struct deletion {
     struct gn_api_kv_operation *page; /* The listed keys, followed by their text. */
     size_t page_len, page_done, writing;
     bool more;
+    bool must_confirm; /* True if the caller waits for other replicas, and no step has done so yet. */
     uint64_t deleted;
     enum { RUNNING, STARTING, FINISHED_EARLY } phase; /* Says whether a step has finished inside its own start. */
     enum gn_err err;
@@ -101,6 +103,7 @@ static void delete_listed_keys(struct deletion *d)
 {
     const struct gn_api_kv_prefix *req = &d->req;
     const struct gn_api_kv_operation *first = &d->page[d->page_done];
+    d->must_confirm = false;
     d->step = (struct gn_api_call){.finish = on_keys_deleted, .asker = d};
     if (gn_spaces_has(d->node->spaces, &req->space)) {
         d->writing = d->page_len - d->page_done;
@@ -112,6 +115,19 @@ static void delete_listed_keys(struct deletion *d)
         gn_api_kv_write(d->node, &d->step,
                         &(struct gn_api_kv_write){.space = req->space, .key = first->key, .wait = req->wait}, true);
     }
+}
+
+/* Handles a request that waits for replicas and finds no key. An earlier attempt may have deleted the keys on this node
+ * only, so their absence proves nothing about the other replicas. */
+static void confirm_earlier_deletion(struct deletion *d)
+{
+    const struct gn_api_kv_write wait = {.space = d->req.space, .wait = d->req.wait, .timeout_s = d->req.timeout_s};
+    d->must_confirm = false;
+    d->step = (struct gn_api_call){.finish = on_keys_deleted, .asker = d};
+    if (gn_spaces_has(d->node->spaces, &d->req.space))
+        gn_spaces_confirm_writes(d->node->spaces, &d->step, &wait);
+    else
+        end_step(d, GN_E_NOT_FOUND, "no own key has this prefix, so no deletion was sent to other nodes");
 }
 
 static void finish_deletion(struct deletion *d)
@@ -131,7 +147,7 @@ static void finish_deletion(struct deletion *d)
 /* Starts steps until one of them is pending. The loop avoids a recursion that is as deep as the number of keys. */
 static void run_deletion(struct deletion *d)
 {
-    while (!d->err && (d->page_done < d->page_len || d->more)) {
+    while (!d->err && (d->page_done < d->page_len || d->more || d->must_confirm)) {
         if (d->call->gone || d->node->closing) {
             set_error(d, d->call->gone ? GN_E_CANCELLED : GN_E_CLOSED, NULL);
             break;
@@ -139,8 +155,10 @@ static void run_deletion(struct deletion *d)
         d->phase = STARTING;
         if (d->page_done < d->page_len)
             delete_listed_keys(d);
-        else
+        else if (d->more)
             list_next_page(d);
+        else
+            confirm_earlier_deletion(d);
         if (d->phase == STARTING) {
             d->phase = RUNNING;
             return;
@@ -170,7 +188,7 @@ static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    *d = (struct deletion){.node = node, .call = call, .req = *req, .more = true};
+    *d = (struct deletion){.node = node, .call = call, .req = *req, .more = true, .must_confirm = req->wait > 1U};
     d->req.prefix.data = memcpy(d->prefix, req->prefix.data, req->prefix.len);
     call->work = d;
     call->cancel = on_deletion_cancel;

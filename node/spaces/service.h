@@ -36,4 +36,8 @@ void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const s
  */
 void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data);
 
+/* Writes nothing, and finishes `call` like a write when `req->wait` replicas have stored all earlier writes of this
+ * node. */
+void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req);
+
 #endif

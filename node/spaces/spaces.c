@@ -572,6 +572,37 @@ void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const s
     write_one(s, call, req, del, true);
 }
 
+void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    const enum gn_err err = gn_spaces_store_commit(s->store);
+    struct space *sp = need_writable_space(s, call, &req->space, req->wait, false);
+    if (!sp)
+        return;
+    if (err) {
+        fail_call(s, call, err);
+        return;
+    }
+    if (s->awaiting_len >= AWAITING_MAX) {
+        gn_api_fail(call, GN_E_FULL, "too many writes are already waiting for replicas. Try again");
+        return;
+    }
+    struct write *w = gn_alloc_zeroed(s->env.alloc, 1, sizeof *w);
+    if (!w) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    const uint64_t change = gn_spaces_store_last_durable(s->store);
+    *w = (struct write){.space = sp,
+                        .call = call,
+                        .first_change = change + 1U,
+                        .change = change,
+                        .wanted = req->wait,
+                        .within_s = req->timeout_s};
+    await_members(w);
+    deliver_writes(sp, w->first_change, change);
+    gn_alarm_within(s->env.tick, 0); /* Enough members may have the writes already. */
+}
+
 static void on_batch_signed(void *data)
 {
     struct write *w = data;

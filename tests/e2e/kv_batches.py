@@ -193,6 +193,13 @@ def deleting_a_prefix_removes_exactly_its_keys_on_all_members():
         check(done.returncode == 0 and json.loads(done.stdout) == {"deleted": 4098}, f"{done}")
         check(set(exported(b, space)) == {"filler", "filler0"}, "the other member has other keys")
         check(a.json("DELETE", "/v1/kv/own?prefix=mine/") == {"deleted": 2} and set(exported(a, "own")) == {"mined"}, "own keys")
+        check(a.cli("kv", "del", "--prefix", "mine/", "--wait", "9").returncode == 3, "a deletion of no own keys is confirmed")
+        for attempt in (1, 2):
+            done = a.cli("kv", "del", "--prefix", f"{space}/filler0", "--wait", "9", "--timeout", "1s")
+            check(done.returncode == 5, f"attempt {attempt}: {done}")
+        put(a, a.json("POST", "/v1/spaces", {})["id"], "unrelated", "")
+        done = a.cli("kv", "del", "--prefix", f"{space}/filler0", "--wait", "2", "--timeout", "60s", "--json")
+        check(done.returncode == 0 and json.loads(done.stdout) == {"deleted": 0} and set(exported(b, space)) == {"filler"}, f"{done}")
 
 
 def exported(node, space):
