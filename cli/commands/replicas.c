@@ -64,14 +64,15 @@ json_t *gn_cli_replicas(struct gn_cli *cli)
 
 static void print_member(const char *indent, int id_len, const json_t *member)
 {
-    char name[160], lag[GN_UNITS_TEXT_MAX], ago[GN_UNITS_TEXT_MAX] = "never";
+    char name[160], lag[GN_UNITS_TEXT_MAX], ago[GN_UNITS_TEXT_MAX];
     const bool has_contact = json_is_number(json_object_get(member, "contact_ago_ms"));
     gn_cli_sanitize(name, sizeof name, gn_cli_text(member, "name"));
     gn_units_show_duration(lag, (gn_time_us)(gn_cli_number(member, "lag_ms") * 1000));
     if (has_contact)
         gn_units_show_duration(ago, (gn_time_us)(gn_cli_number(member, "contact_ago_ms") * 1000));
     (void)printf("%s%.*s%s%s: %s, lag %s, last contact %s%s\n", indent, id_len, gn_cli_text(member, "id"),
-                 *name ? " " : "", name, gn_cli_text(member, "state"), lag, ago, has_contact ? " ago" : "");
+                 *name ? " " : "", name, gn_cli_text(member, "state"), lag, has_contact ? ago : "not since the start",
+                 has_contact ? " ago" : "");
 }
 
 int gn_cli_replica_members(struct gn_cli *cli)

@@ -89,7 +89,7 @@ function members(space) {
     { name: "Member", kind: "most", sort: (m) => m.name ?? m.id, stamp: (m) => m.id + m.name, cell: (m) => h("code", { title: m.id }, m.name ?? short(m.id)) },
     { name: "State", sort: (m) => m.state, cell: (m) => m.state },
     { name: "Lag", kind: "number extra", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : "none") },
-    { name: "Last contact", kind: "number extra", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => ago(m.contact_ago_ms) },
+    { name: "Last contact", kind: "number extra", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => (m.contact_ago_ms == null ? "not since the start" : ago(m.contact_ago_ms)) },
     { name: "", stamp: (m) => m.state, cell: (member) => {
       const forget = h("button", { type: "button", class: "quiet", "aria-label": `Forget ${member.name ?? short(member.id)}` }, "Forget");
       forget.addEventListener("click", act(forget, async () => {
