@@ -14,7 +14,7 @@ static void run_registry(struct gn_peer *peer, char *why, const char *space, cha
     struct gn_peer_op *holds[SERVICES_MAX] = {NULL}, *watch = NULL;
     const char *ttl = getenv("TTL");
     const unsigned ttl_s = ttl ? (unsigned)strtoul(ttl, NULL, 10) : 4U;
-    enum gn_err err = GN_OK;
+    enum gn_err err = gn_peer_space_wait(peer, why, space, 3600); /* A hold requires the first sync. */
     for (size_t i = 0; i < len && !err; i++) {
         const char *name = pairs[2 * i], *address = pairs[2 * i + 1];
         const struct gn_peer_write service = {.key = name, .value = address, .len = strlen(address), .ttl_s = ttl_s};

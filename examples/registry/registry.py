@@ -9,9 +9,9 @@ ttl = int(os.environ.get("TTL", 4))
 known: dict[str, bytes] = {}
 with ghostnet.Peer(folder, listen=os.environ.get("LISTEN"), options={"bootstrap": os.environ.get("BOOTSTRAP", [])}) as peer:
     space = peer.join_space(ticket)
+    space.wait_synced(timeout=3600)
     # Each key exists for as long as this process runs, and expires within `ttl` seconds after a crash.
     holds = [space.hold(name, address, ttl=ttl) for name, address in zip(pairs[::2], pairs[1::2], strict=True)]
-    space.wait_synced(timeout=3600)
     with space.mirror() as mirror:
         while True:
             services = mirror.changed()

@@ -150,12 +150,9 @@ bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct 
     return true;
 }
 
-bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
+static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
                         gn_api_write_fn resume)
 {
-    if (!gn_api_awaits_first_sync(n, &req->space) ||
-        (req->cond == GN_API_KV_ALWAYS && !(del && is_missing(n, &req->space, req->key))))
-        return false;
     struct delayed *d = new_delayed(n, call, 0, req->key.len + (del ? 0 : req->value.len));
     if (!d)
         return true;
@@ -167,6 +164,20 @@ bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struc
     copy_text(d, &d->req.write.value);
     start_waiting(d, &req->space, req->timeout_s);
     return true;
+}
+
+bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
+                        gn_api_write_fn resume)
+{
+    return gn_api_awaits_first_sync(n, &req->space) &&
+           (req->cond != GN_API_KV_ALWAYS || (del && is_missing(n, &req->space, req->key))) &&
+           delay_write(n, call, req, del, resume);
+}
+
+bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
+                       gn_api_write_fn resume)
+{
+    return gn_api_awaits_first_sync(n, &req->space) && delay_write(n, call, req, false, resume);
 }
 
 bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_batch *req,

@@ -20,6 +20,9 @@ bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct 
 /* Delays a conditional write, or the deletion of a key that the replica does not have. */
 bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
                         gn_api_write_fn resume);
+/* Delays any hold, because its final deletion would remove a value that the replica has not received. */
+bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
+                       gn_api_write_fn resume);
 /* Delays a batch that contains a write for which gn_api_delay_write would return true. */
 bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_batch *req,
                         gn_api_batch_fn resume);

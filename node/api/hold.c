@@ -177,7 +177,7 @@ static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv
                     n->closing ? NULL : "this node already holds 16384 keys, which is the limit");
         return;
     }
-    if (gn_api_delay_write(n, call, req, false, kv_hold))
+    if (gn_api_delay_hold(n, call, req, kv_hold))
         return;
     struct hold *h = calloc(1, sizeof *h + req->key.len + req->value.len);
     if (!h) {

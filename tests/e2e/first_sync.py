@@ -39,6 +39,8 @@ def a_replica_stays_incomplete_until_it_meets_a_complete_replica():
         for node in (b, c):
             check("incomplete" in put(node, space, "k", "default", 502, ABSENT)["detail"], "the error has no reason")
             check(node.ask("GET", f"/v1/kv/{space}/k")[0] == 502, "the key is reported as missing")
+        held = b.cli("kv", "put", "k", "mine", "--hold", "--space", space)
+        check(held.returncode != 0 and b"incomplete" in held.stderr, f"{held}")
         check(b"never synced" in b.cli("doctor").stdout and b"never synced" in b.cli("status").stdout, "the operator is not told")
         listed, exported = b.cli("kv", "list", "--space", space), b.cli("kv", "export", "--space", space)
         check(listed.returncode == 0 and b"plain" in listed.stdout and b"incomplete" in listed.stderr, f"{listed}")
@@ -46,6 +48,7 @@ def a_replica_stays_incomplete_until_it_meets_a_complete_replica():
         check(b.cli("kv", "space", "wait", space, "--timeout", "1s").returncode == 5, "the wait did not time out")
         check(b.cli("kv", "space", "offline", space).returncode == 0, "offline")
         put(b, space, "new", "2", headers=ABSENT)
+        check(b.ask("PUT", f"/v1/kv/{space}/new?hold=1", b"3", ABSENT)[0] == 412, "a hold does not use the offline replica")
         check(b.json("GET", f"/v1/kv/{space}")["incomplete"], "working offline has completed the replica")
         owner.start().wait_ready()
         owner.json("POST", "/v1/spaces", {"ticket": c.json("POST", f"/v1/spaces/{space}/tickets", {})["ticket"]})
@@ -55,6 +58,7 @@ def a_replica_stays_incomplete_until_it_meets_a_complete_replica():
         c.stop()
         b.stop()
         check(b.start().wait_ready().ask("GET", f"/v1/kv/{space}/missing")[0] == 404, "the first sync was forgotten")
+        check(b"last contact not since the start" in b.cli("kv", "space", "members", space).stdout, "the contact after a restart")
 
 
 if __name__ == "__main__":
