@@ -375,7 +375,7 @@ const struct gn_cli_command gn_cli_cmd_kv_get = {
     .run = cmd_kv_get,
 };
 
-/* Refuses a prefix that is the bare name of a space, because the user may not mean the own keys that start with it. */
+/* Refuses a prefix that is the bare name of a space, because the user may mean that space. */
 static int refuse_space_name(struct gn_cli *cli, const char *prefix)
 {
     char id[GN_ID_TEXT_LEN + 1U];
