@@ -186,7 +186,7 @@ static void curl_compares_and_sets(void **state)
         run(&r,
             CURL "-X PUT --data-binary one -H 'Content-Type: application/octet-stream' http://localhost/v1/kv/own/k"),
         0);
-    assert_string_equal(r.out, "{\"version\":11,\"expires\":77,\"replicas\":1}\n");
+    assert_string_equal(r.out, "{\"version\":11,\"expires\":77,\"replicas\":1,\"readable_by\":null}\n");
     assert_int_equal(run(&r, CURL "-f -T - -H 'If-Match: \"5\"' http://localhost/v1/kv/own/k </dev/null 2>/dev/null"),
                      22);
     assert_int_equal(run(&r, CURL "http://localhost/v1/kv/own/k"), 0);

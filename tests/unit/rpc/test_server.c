@@ -110,7 +110,8 @@ static void values_are_bytes_in_and_out(void **state)
     (void)state;
     gn_api_rig_begin(&r, &gn_fake_api_ops);
     gn_api_rig_ask(&r, "POST /v1/records?ttl=60 HTTP/1.1" BYTES, "\x01\xff{}", "Location: /v1/records/" KEY "\r\n");
-    gn_api_rig_must_hold(&r, "{\"key\":\"" KEY "\",\"seq\":0,\"expires\":99,\"replicas\":2}");
+    gn_api_rig_must_hold(&r,
+                         "{\"key\":\"" KEY "\",\"seq\":0,\"expires\":99,\"replicas\":2,\"readable_by\":\"network\"}");
     assert_int_equal(r.node.last_ttl, 60);
     gn_api_rig_ask(&r, "GET /v1/records/" KEY " HTTP/1.1", "", "\r\n\r\n\x01\xff{}");
     gn_api_rig_must_hold(&r, "X-Ghost-Kind: immutable\r\n");
@@ -138,7 +139,7 @@ static void keys_have_versions_and_compare_and_set(void **state)
     gn_api_rig_must_hold(&r, "\"code\":\"CONFLICT\"");
     gn_api_rig_ask(&r, "PUT /v1/kv/own/a%2Fb HTTP/1.1\r\nIf-Match: \"10\"", "two", "HTTP/1.1 412 ");
     gn_api_rig_ask(&r, "PUT /v1/kv/own/a%2Fb HTTP/1.1\r\nIf-Match: \"11\"", "two",
-                   "{\"version\":12,\"expires\":77,\"replicas\":1}");
+                   "{\"version\":12,\"expires\":77,\"replicas\":1,\"readable_by\":null}");
     gn_api_rig_ask(&r, "PUT /v1/kv/own/a%2Fb HTTP/1.1\r\nIf-Match: W/\"12\"", "x", "HTTP/1.1 400 ");
     gn_api_rig_ask(&r, "PUT /v1/kv/own/a%2Fb HTTP/1.1\r\nIf-Match: \"12\", \"13\"", "x", "HTTP/1.1 400 ");
     gn_api_rig_ask(&r, "GET /v1/kv/own/a%2Fb HTTP/1.1", "", "\r\n\r\ntwo");
