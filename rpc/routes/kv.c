@@ -215,6 +215,6 @@ const struct gn_rpc_route gn_rpc_kv_routes[] = {
     {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_del),
      .request = delete_json, .response = written_json, .begin = begin_write, .on_result = on_written},
     {GN_HTTP_POST, "/v1/holders/{holder}", "Send a heartbeat for the keys that are held with this holder number",
-     .right = GN_RPC_RIGHT_ANY, .request = heartbeat_json, .status = 204, .begin = begin_heartbeat},
+     .right = GN_RPC_RIGHT_HOLD, .request = heartbeat_json, .status = 204, .begin = begin_heartbeat},
     {.pattern = NULL},
 };

@@ -84,6 +84,8 @@ bool gn_rpc_access_allows(const struct gn_rpc_task *t, enum gn_rpc_right right)
         return reads_everything(token) || lists_path_topic(t, token);
     case GN_RPC_RIGHT_TOPIC_WRITE:
         return !token->read_only && lists_path_topic(t, token);
+    case GN_RPC_RIGHT_HOLD:
+        return !token->read_only && token->spaces_len > 0;
     }
     return false;
 }

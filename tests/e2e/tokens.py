@@ -12,7 +12,7 @@ LINES = {"Accept": "application/x-ndjson"}
 READING = {"read", "space-read", "topic-read"}
 KINDS = {
     "reader": (["--read-only"], READING, READING),
-    "space": (["--space", "in"], {"space-read", "space-write"}, set()),
+    "space": (["--space", "in"], {"space-read", "space-write", "hold"}, {"hold"}),
     "topic": (["--topic", "in"], {"topic-read", "topic-write"}, set()),
     "both-read": (["--read-only", "--space", "in", "--topic", "in"], {"space-read", "topic-read"}, set()),
 }
@@ -50,7 +50,7 @@ def every_route_checks_every_kind_of_token():
         routes = {(method.upper(), path): operation["x-permission"]
                   for path, methods in node.json("GET", "/openapi.json")["paths"].items() for method, operation in methods.items()}
         for (method, path), permission in routes.items():
-            check(method == "GET" or permission in ("full", "space-write", "topic-write") or path == "/v1/passes",
+            check(method == "GET" or permission in ("full", "space-write", "topic-write", "hold") or path == "/v1/passes",
                   f"{method} {path} is open to read-only tokens")
             check(permission == "full" or not re.search("ticket|token|config|backup", path), f"{path} reveals secrets")
             check(permission not in ("none", "any", "login") or not path.startswith("/v1/") or path in ("/v1/spaces", "/v1/passes"),
