@@ -53,8 +53,8 @@ def every_route_checks_every_kind_of_token():
             check(method == "GET" or permission in ("full", "space-write", "topic-write", "hold") or path == "/v1/passes",
                   f"{method} {path} is open to read-only tokens")
             check(permission == "full" or not re.search("ticket|token|config|backup", path), f"{path} reveals secrets")
-            check(permission not in ("none", "any", "login") or not path.startswith("/v1/") or path in ("/v1/spaces", "/v1/passes"),
-                  f"{method} {path} is open to all tokens")
+            check(permission not in ("none", "any", "login") or not path.startswith("/v1/")
+                  or path in ("/v1/spaces", "/v1/replicas", "/v1/passes"), f"{method} {path} is open to all tokens")
         for name, (options, inside, outside) in KINDS.items():
             token = new_token(node, name, *options)
             session = new_pass(node, new_pass(node, token, "login"), "session")
@@ -67,6 +67,8 @@ def every_route_checks_every_kind_of_token():
                     check(status not in (401, 403) if allowed else status == 403, f"{name}: {method} {target}: {status}")
             listed = {space["name"] for space in json.load(request(node, token, "GET", "/v1/spaces"))["spaces"]}
             check(listed == {scope for scope, granted in (("in", inside), ("out", outside)) if "space-read" in granted}, listed)
+            replicas = {replica["name"] for replica in json.load(request(node, token, "GET", "/v1/replicas"))["replicas"]}
+            check(replicas == listed, f"{name}: the members of {replicas} are listed")
             root = node.ask("POST", "/v1/files?name=f", b"secret", {"Content-Type": "application/octet-stream"})[2]
             path = "/v1/files/" + json.loads(root)["root"]
             status = request(node, None, "GET", f"{path}?pass={new_pass(node, token, 'path', path=path)}").status
