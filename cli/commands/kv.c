@@ -285,7 +285,7 @@ const struct gn_cli_command gn_cli_cmd_kv_put = {
             "With --space, the key is stored in a replicated space (see 'ghostnet help kv space') and never\n"
             "expires unless you pass --ttl. It can be up to 255 bytes long. You can also write SPACE/KEY. If\n"
             "this node has spaces and SPACE is not one of them, the command asks on a terminal, and warns in a\n"
-            "script. Pass --space own for an own key that contains a slash.\n\n"
+            "script. Pass --space own if one of this node's keys contains a slash.\n\n"
             "With --hold, the key exists for as long as the command runs. If the node crashes or loses its\n"
             "connection, the other members see the key expire after --ttl. A held key is not a lock: another\n"
             "write can replace it, and the command then exits with 6.",

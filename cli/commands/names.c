@@ -68,10 +68,11 @@ int gn_cli_find_prefix(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], struct g
     if (!code && !find_entry(id, names, prefix, NULL))
         code = !find_entry(id, json_object_get(response, "former"), prefix, NULL)
                    ? GN_EXIT_NOT_FOUND
-                   : gn_cli_fail(GN_EXIT_USAGE,
-                                 "'%.*s' is the former name of the space %s. Use the space's current name or id, or "
-                                 "pass --space own if you mean an own key, which any node of the network can read",
-                                 (int)prefix.len, (const char *)prefix.data, name_or_id(names, id));
+                   : gn_cli_fail(
+                         GN_EXIT_USAGE,
+                         "'%.*s' is the former name of the space %s. Use the space's current name or id, or "
+                         "pass --space own if you mean one of this node's keys, which any node of the network can read",
+                         (int)prefix.len, (const char *)prefix.data, name_or_id(names, id));
     json_decref(response);
     return code;
 }

@@ -66,7 +66,7 @@ int gn_cli_confirm_own_key(struct gn_cli *cli, const char *key)
                    "'%s' is not the name of a space, so the value becomes one of this node's own keys, "
                    "which " GN_CLI_NETWORK_READS,
                    prefix);
-    return confirm(risk, "See 'ghostnet kv space list' for the names, or pass --space own if you mean an own key");
+    return confirm(risk, "See 'ghostnet kv space list' for the names, or pass --space own to store the key anyway");
 }
 
 int gn_cli_confirm_own_import(struct gn_cli *cli)
