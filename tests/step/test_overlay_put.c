@@ -266,7 +266,7 @@ static void record_that_few_could_take_is_published_again_soon(void **state)
         for (size_t i = stores; i < s.stores_len; i++) {
             loads += s.stores[i].op == GN_STORE_GET;
         }
-        assert_int_equal(loads > 0, busy);
+        assert_int_equal(loads, busy ? 2 : 0); /* The first retries follow within seconds. */
         script_end(&s);
     }
 }
