@@ -133,7 +133,8 @@ enum gn_err gn_blob_guard_add(struct gn_blob_guard *g, const char *path, bool is
 
 /* To spare a large share most system calls, the paths are examined only once a second. A file that has just been
  * created or renamed may have replaced a secret since then, so it is compared with the current state. The node's own
- * files are exempt unless the file has several links, because no share reaches them by their paths. */
+ * files are exempt unless the file has several links, because no share reaches them by their paths. A match is always
+ * examined again, because the node may have replaced its file, and a new file may have got the free inode. */
 static bool is_used_file(struct gn_blob_guard *g, const struct stat *st, bool only_secrets)
 {
     const time_t now = time(NULL);
@@ -144,7 +145,8 @@ static bool is_used_file(struct gn_blob_guard *g, const struct stat *st, bool on
     const bool is_due = now != g->refreshed, is_recent = st->st_ctime >= now - RECENT_S;
     g->refreshed = now;
     for (struct used_file *file = g->files; file; file = file->next) {
-        const bool is_stale = is_due || (is_recent && (!file->is_own || st->st_nlink > 1 || !only_secrets));
+        const bool is_stale = is_due || is_same_inode(&file->current, st) ||
+                              (is_recent && (!file->is_own || st->st_nlink > 1 || !only_secrets));
         if (is_stale)
             stat_used_file(&file->current, file->path);
         if (is_stale && file->current.st_mode != 0 && is_same_inode(&file->first, &file->current))

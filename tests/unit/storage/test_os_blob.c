@@ -552,9 +552,31 @@ static void a_secret_is_neither_hashed_nor_served_through_a_symbolic_link(void *
     gn_blob_guard_free(guard);
 }
 
+static void a_new_file_with_the_inode_of_a_replaced_secret_is_not_a_secret(void **state)
+{
+    struct world *w = *state;
+    char secret[512];
+    struct stat st;
+    struct gn_blob_guard *guard = NULL;
+    free(make_file(w, 65));
+    assert_int_equal(rename(w->path, temp_dir_join(&w->dir, secret, "tokens.json")), 0);
+    assert_int_equal(gn_blob_guard_new(&guard, w->dir.path), GN_OK);
+    gn_blob_guard_reserve(guard, "tokens.json", GN_BLOB_ZONE_TOP);
+    assert_int_equal(gn_blob_guard_add(guard, secret, true), GN_OK);
+    assert_int_equal(stat(secret, &st), 0);
+    assert_true(gn_blob_guard_is_secret(guard, &st));
+
+    free(make_file(w, 66));
+    assert_int_equal(rename(w->path, secret), 0);
+    st.st_size = 6; /* The status of a new file that has got the free inode. */
+    assert_false(gn_blob_guard_is_secret(guard, &st));
+    gn_blob_guard_free(guard);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_new_file_with_the_inode_of_a_replaced_secret_is_not_a_secret, start, end),
         cmocka_unit_test_setup_teardown(a_secret_is_neither_hashed_nor_served_through_a_symbolic_link, start, end),
         TEST(a_hashed_file_has_the_root_of_the_plain_builder),
         TEST(several_threads_hash_one_file_together),
