@@ -149,7 +149,7 @@ function(gn_scripts kind timeout)
 endfunction()
 
 # The test helpers form a static library, so a test links only the helpers that it uses.
-file(GLOB support CONFIGURE_DEPENDS ${tests_dir}/support/*.c)
+file(GLOB_RECURSE support CONFIGURE_DEPENDS ${tests_dir}/support/*.c)
 list(FILTER support EXCLUDE REGEX "/fuzz_main\\.c$")
 if(support)
     add_library(gn_test_support STATIC ${support})

@@ -7,8 +7,8 @@
 #include "cli/args/service.h"
 #include "cli/commands/cmd.h"
 #include "node/config/saved_limits.h"
+#include "node/config/service_spec.h"
 #include "node/config/validate.h"
-#include "node/streams/spec.h"
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 

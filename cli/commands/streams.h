@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "cli/commands/cmd.h"
-#include "node/streams/spec.h"
+#include "node/config/service_spec.h"
 
 /* Copies the command-line argument `peer` to `out`. If the argument is file:PATH, reads an access ticket from that
  * file instead. `service` may be NULL only if the result is a ticket. Returns an exit code. */

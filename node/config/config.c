@@ -13,7 +13,7 @@
 #include "base/units.h"
 #include "node/config/addr_defaults.h"
 #include "node/config/schedule.h"
-#include "node/streams/spec.h"
+#include "node/config/service_spec.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define TIB (UINT64_C(1) << 40)

@@ -78,8 +78,8 @@ enum gn_config_type {
     GN_CONF_COUNT,
     GN_CONF_BOOL,     /* One of yes, no, true, false, on, off, 1 and 0. */
     GN_CONF_SCHEDULE, /* The value is a time period with rate limits, as defined in node/config/schedule.h. */
-    GN_CONF_SERVICE,  /* A service with its target and access rules, as defined in node/streams/spec.h. */
-    GN_CONF_PORT,     /* A forwarded port with its remote service, as defined in node/streams/spec.h. */
+    GN_CONF_SERVICE,  /* A service with its target and access rules, as defined in node/config/service_spec.h. */
+    GN_CONF_PORT,     /* A forwarded port with its remote service, as defined in node/config/service_spec.h. */
 };
 
 /* The origin of a value, in order of increasing precedence. */

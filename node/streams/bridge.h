@@ -18,7 +18,7 @@
 
 #include "base/buffer.h"
 #include "base/list.h"
-#include "node/streams/spec.h"
+#include "node/config/service_spec.h"
 #include "transport/link/links.h"
 
 /* Maximum number of service streams per node. The node uses a lower maximum if its limit on open files is low. */

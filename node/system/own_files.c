@@ -8,7 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/os_file.h"
-#include "node/streams/spec.h"
+#include "node/config/service_spec.h"
 #include "node/system/layout.h"
 #include "node/system/os_datadir.h"
 

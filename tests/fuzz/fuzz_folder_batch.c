@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "overlay/folder/record.h"
-#include "sim/folder/swarm.h"
+#include "tests/support/folder/swarm.h"
 #include "tests/support/fuzz.h"
 
 #define ACTORS 3U

@@ -5,7 +5,7 @@
 
 #include "base/base32.h"
 #include "base/check.h"
-#include "node/streams/spec.h"
+#include "node/config/service_spec.h"
 #include "tests/support/fuzz.h"
 
 static void check_request(struct gn_slice input)

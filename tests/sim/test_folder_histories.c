@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "sim/folder/history.h"
+#include "tests/support/folder/history.h"
 
 /* Sanitizers make a history five times slower. */
 #if defined(__has_feature)

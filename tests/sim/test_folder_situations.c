@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "overlay/folder/path.h"
-#include "sim/folder/oracle.h"
 #include "tests/support/failing_alloc.h"
+#include "tests/support/folder/oracle.h"
 
 #define SECOND_NS INT64_C(1000000000)
 #define DAY_NS (86400 * SECOND_NS)

@@ -1,9 +1,10 @@
-/* sim/folder/model_disk.c - a file system in memory, with the faults and quirks that a synced folder must survive.
+/* tests/support/folder/model_disk.c - a file system in memory, with the faults and quirks that a synced folder must
+ * survive.
  *
  * The state has three kinds of keys. 'i' and a number give an inode. 'e', a directory's number and a name give an
  * entry's number. 'u' and a number give the durable inode of a file that has unsynced bytes.
  */
-#include "sim/folder/model_disk.h"
+#include "tests/support/folder/model_disk.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,16 +1,17 @@
-/* sim/folder/model_disk.h - a file system in memory, with the faults and quirks that a synced folder must survive.
+/* tests/support/folder/model_disk.h - a file system in memory, with the faults and quirks that a synced folder must
+ * survive.
  *
  * Changes of names and attributes become durable in order, at any sync. A file's bytes become durable only when that
  * file is synced. Simulated users change the disk through the same interface as the engine.
  */
-#ifndef GN_SIM_FOLDER_MODEL_DISK_H
-#define GN_SIM_FOLDER_MODEL_DISK_H
+#ifndef GN_TESTS_SUPPORT_FOLDER_MODEL_DISK_H
+#define GN_TESTS_SUPPORT_FOLDER_MODEL_DISK_H
 
 #include "base/map.h"
 #include "base/rng.h"
 #include "base/time.h"
 #include "overlay/folder/disk.h"
-#include "sim/folder/model_db.h"
+#include "tests/support/folder/model_db.h"
 
 #define GN_FDISK_DATA_MAX 127U /* Maximum size of a file, or of a link's target. */
 

@@ -1,5 +1,5 @@
-/* sim/folder/user.c - makes random changes to a member's tree, and reports them to the oracle. */
-#include "sim/folder/user.h"
+/* tests/support/folder/user.c - makes random changes to a member's tree, and reports them to the oracle. */
+#include "tests/support/folder/user.h"
 
 #include <stdio.h>
 #include <string.h>

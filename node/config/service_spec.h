@@ -1,10 +1,10 @@
-/* node/streams/spec.h - describes services and forwards, and parses their text forms.
+/* node/config/service_spec.h - describes services and forwards, and parses their text forms.
  *
  * The command line, the API and config.ini share these parsers. After an error, a parser returns GN_E_INVALID and
  * explains the error in `why`.
  */
-#ifndef GN_NODE_STREAMS_SPEC_H
-#define GN_NODE_STREAMS_SPEC_H
+#ifndef GN_NODE_CONFIG_SERVICE_SPEC_H
+#define GN_NODE_CONFIG_SERVICE_SPEC_H
 
 #include "base/addr.h"
 #include "transport/link/link_service.h"

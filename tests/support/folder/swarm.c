@@ -1,5 +1,6 @@
-/* sim/folder/swarm.c - several members of a synced folder, each with a real engine on a model disk and database. */
-#include "sim/folder/swarm.h"
+/* tests/support/folder/swarm.c - several members of a synced folder, each with a real engine on a model disk and
+ * database. */
+#include "tests/support/folder/swarm.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,11 +1,11 @@
-/* sim/folder/oracle.h - knows which contents the users wrote and gave up, and judges the members' trees.
+/* tests/support/folder/oracle.h - knows which contents the users wrote and gave up, and judges the members' trees.
  *
  * Every write has a unique text. The oracle looks only at the disks, and knows nothing about records or versions.
  */
-#ifndef GN_SIM_FOLDER_ORACLE_H
-#define GN_SIM_FOLDER_ORACLE_H
+#ifndef GN_TESTS_SUPPORT_FOLDER_ORACLE_H
+#define GN_TESTS_SUPPORT_FOLDER_ORACLE_H
 
-#include "sim/folder/swarm.h"
+#include "tests/support/folder/swarm.h"
 
 #define GN_FORACLE_TEXTS_MAX 2048U
 #define GN_FORACLE_TEXT_SIZE 16U

@@ -1,13 +1,14 @@
-/* sim/folder/history.h - runs a random history of edits and faults on a synced folder, and checks its outcome.
+/* tests/support/folder/history.h - runs a random history of edits and faults on a synced folder, and checks its
+ * outcome.
  *
  * After the history, all faults end and the members settle. Then every engine must be idle, the trees must be equal,
  * every content that no user replaced must be in the tree, and no content may be invented. If only one user edited,
  * that user's tree must win exactly. A restart of the settled members must publish nothing.
  */
-#ifndef GN_SIM_FOLDER_HISTORY_H
-#define GN_SIM_FOLDER_HISTORY_H
+#ifndef GN_TESTS_SUPPORT_FOLDER_HISTORY_H
+#define GN_TESTS_SUPPORT_FOLDER_HISTORY_H
 
-#include "sim/folder/oracle.h"
+#include "tests/support/folder/oracle.h"
 
 #define GN_FHISTORY_EVENTS 120U
 

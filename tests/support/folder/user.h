@@ -1,8 +1,8 @@
-/* sim/folder/user.h - makes random changes to a member's tree, and reports them to the oracle. */
-#ifndef GN_SIM_FOLDER_USER_H
-#define GN_SIM_FOLDER_USER_H
+/* tests/support/folder/user.h - makes random changes to a member's tree, and reports them to the oracle. */
+#ifndef GN_TESTS_SUPPORT_FOLDER_USER_H
+#define GN_TESTS_SUPPORT_FOLDER_USER_H
 
-#include "sim/folder/oracle.h"
+#include "tests/support/folder/oracle.h"
 
 #define GN_FUSER_NOTE_SIZE 700U
 

@@ -1,5 +1,5 @@
-/* sim/folder/model_db.c - an ordered key-value store in memory, with a log that can undo recent changes. */
-#include "sim/folder/model_db.h"
+/* tests/support/folder/model_db.c - an ordered key-value store in memory, with a log that can undo recent changes. */
+#include "tests/support/folder/model_db.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
-/* sim/folder/model_db.h - an ordered key-value store in memory, with a log that can undo recent changes.
+/* tests/support/folder/model_db.h - an ordered key-value store in memory, with a log that can undo recent changes.
  *
  * A zeroed struct is an empty store. The models in this folder abort if there is no memory.
  */
-#ifndef GN_SIM_FOLDER_MODEL_DB_H
-#define GN_SIM_FOLDER_MODEL_DB_H
+#ifndef GN_TESTS_SUPPORT_FOLDER_MODEL_DB_H
+#define GN_TESTS_SUPPORT_FOLDER_MODEL_DB_H
 
 #include "base/buffer.h"
 #include "overlay/folder/db.h"

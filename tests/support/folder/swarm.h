@@ -1,12 +1,13 @@
-/* sim/folder/swarm.h - several members of a synced folder, each with a real engine on a model disk and database.
+/* tests/support/folder/swarm.h - several members of a synced folder, each with a real engine on a model disk and
+ * database.
  *
  * The space is modelled as one set of batches per member, and a transfer as a copy between two disks.
  */
-#ifndef GN_SIM_FOLDER_SWARM_H
-#define GN_SIM_FOLDER_SWARM_H
+#ifndef GN_TESTS_SUPPORT_FOLDER_SWARM_H
+#define GN_TESTS_SUPPORT_FOLDER_SWARM_H
 
 #include "overlay/folder/engine.h"
-#include "sim/folder/model_disk.h"
+#include "tests/support/folder/model_disk.h"
 
 #define GN_FSWARM_MEMBERS_MAX 5U
 

@@ -1,12 +1,13 @@
-/* sim/folder/history.c - runs a random history of edits and faults on a synced folder, and checks its outcome. */
-#include "sim/folder/history.h"
+/* tests/support/folder/history.c - runs a random history of edits and faults on a synced folder, and checks its
+ * outcome. */
+#include "tests/support/folder/history.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "sim/folder/user.h"
+#include "tests/support/folder/user.h"
 
 #define REPAIR_ROUNDS 12U
 #define HOUR_NS (INT64_C(3600) * 1000000000)

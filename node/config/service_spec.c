@@ -1,5 +1,5 @@
-/* node/streams/spec.c - parses service names, targets, tickets and the settings in [expose] and [forward]. */
-#include "node/streams/spec.h"
+/* node/config/service_spec.c - parses service names, targets, tickets and the settings in [expose] and [forward]. */
+#include "node/config/service_spec.h"
 
 #include <sodium.h>
 #include <stdio.h>

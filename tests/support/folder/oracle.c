@@ -1,5 +1,5 @@
-/* sim/folder/oracle.c - knows which contents the users wrote and gave up, and judges the members' trees. */
-#include "sim/folder/oracle.h"
+/* tests/support/folder/oracle.c - knows which contents the users wrote and gave up, and judges the members' trees. */
+#include "tests/support/folder/oracle.h"
 
 #include <stdarg.h>
 #include <stdio.h>
