@@ -638,6 +638,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     n->hooks = config->hooks;
     n->dir.lock_fd = -1;
     gn_list_init(&n->activities);
+    gn_workers_init(&n->workers);
     n->started = gn_os_clock_now();
     n->output = config->log;
     n->log = (struct gn_log){.sink = on_log, .sink_data = n};

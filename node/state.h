@@ -15,6 +15,7 @@
 #include "node/files/files.h"
 #include "node/host/bootstrap.h"
 #include "node/host/host.h"
+#include "node/loop/loop.h"
 #include "node/names/names.h"
 #include "node/node.h"
 #include "node/spaces/spaces.h"
@@ -32,6 +33,7 @@ struct gn_node_activity {
 
 struct gn_node {
     uv_loop_t loop;
+    struct gn_workers workers; /* The job queues that all services share. */
     uv_timer_t upkeep;
     struct gn_node_hooks hooks;
     const struct gn_config *config; /* The settings in effect. A reload replaces this pointer. */

@@ -19,11 +19,11 @@ struct gn_announce {
     struct gn_list spaces, puts;
     struct gn_watches_shared watches;
     struct gn_watches *own_watches;
-    struct gn_alarm *push; /* Timer that resumes work that did not fit into one loop iteration. */
-    uint64_t own_changes;  /* Number of changes in the node's own space since the node started. */
+    struct gn_alarm push; /* Timer that resumes work that did not fit into one loop iteration. */
+    uint64_t own_changes; /* Number of changes in the node's own space since the node started. */
     /* Expiry time of each key that was written to the node's own space since the node started. */
     struct gn_map own_expiries;
-    struct gn_alarm *own; /* Timer for the earliest time in `own_expiries`. */
+    struct gn_alarm own; /* Timer for the earliest time in `own_expiries`. */
 };
 
 struct gn_announce_space {
@@ -296,7 +296,7 @@ static void put_free(struct put *p)
     p->space->puts--;
     gn_list_remove(&p->node);
     gn_alloc_free(a->env->alloc, p);
-    gn_alarms_release(a->env->alarms);
+    gn_group_release(a->env->group);
 }
 
 static void on_put_event(void *data, const struct gn_op_event *event)
@@ -306,11 +306,11 @@ static void on_put_event(void *data, const struct gn_op_event *event)
     if (event->type != GN_OPEV_DONE)
         return;
     p->op = 0;
-    if (event->err == GN_E_FULL && !gn_alarms_are_closing(a->env->alarms))
+    if (event->err == GN_E_FULL && !gn_group_is_closing(a->env->group))
         /* The overlay was too busy to start the put, so keep it for retry_record_puts. The overlay itself retries
          * other failures. */
         return;
-    gn_alarm_within(a->push, 1);
+    gn_alarm_within(&a->push, GN_MS(1));
     put_free(p);
 }
 
@@ -385,7 +385,7 @@ static enum gn_err put_entry_record(struct gn_announce_space *sp, const struct g
     }
     gn_list_push_back(&sp->announce->puts, &p->node);
     sp->puts++;
-    gn_alarms_hold(env->alarms);
+    gn_group_hold(env->group);
     return GN_OK;
 }
 
@@ -494,7 +494,7 @@ static void arm_own_alarm(struct gn_announce *a, gn_wall_s expires)
 {
     const gn_wall_s wall = gn_host_wall(a->env->host);
     const uint64_t left_s = expires > wall ? expires - wall : 0;
-    gn_alarm_within(a->own, (left_s < OWN_RECHECK_S ? left_s : OWN_RECHECK_S) * 1000U + 1U);
+    gn_alarm_within(&a->own, GN_SECONDS(left_s < OWN_RECHECK_S ? left_s : OWN_RECHECK_S) + GN_MS(1));
 }
 
 static void on_own_alarm(void *owner)
@@ -631,14 +631,15 @@ struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_s
     gn_list_init(&a->spaces);
     gn_list_init(&a->puts);
     gn_map_init(&a->own_expiries, env->alloc, sizeof(struct own_key), sizeof(struct own_expiry), OWN_EXPIRIES_MAX);
-    a->push = a->watches.resume = gn_alarms_add(env->alarms, on_announce_push, a);
-    a->own = gn_alarms_add(env->alarms, on_own_alarm, a);
+    a->watches.resume = &a->push;
+    gn_alarm_init(&a->push, env->group, on_announce_push, a);
+    gn_alarm_init(&a->own, env->group, on_own_alarm, a);
     return a;
 }
 
 void gn_announce_close(struct gn_announce *a)
 {
-    GN_CHECK(gn_alarms_are_closing(a->env->alarms));
+    GN_CHECK(gn_group_is_closing(a->env->group));
     gn_watches_end(a->own_watches);
     GN_LIST_FOR (n, &a->spaces)
         gn_watches_end(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);

@@ -24,7 +24,7 @@ struct item {
 };
 
 struct signer {
-    uv_work_t work;
+    struct gn_job job;
     struct gn_batch *batch;
     size_t first, end;
 };
@@ -227,20 +227,17 @@ static void sign_entries(struct gn_batch *b, size_t first, size_t end)
     }
 }
 
-static void on_sign_work(uv_work_t *work)
+static void on_sign_work(struct gn_job *job)
 {
-    const struct signer *s = work->data;
+    const struct signer *s = GN_CONTAINER_OF(job, struct signer, job);
     sign_entries(s->batch, s->first, s->end);
 }
 
-static void on_sign_done(uv_work_t *work, int status)
+static void on_sign_done(struct gn_job *job)
 {
-    struct gn_batch *b = ((struct signer *)work->data)->batch;
-    struct gn_alarms *alarms = b->env->alarms;
-    (void)status; /* The status is ignored, because the work is never cancelled. */
+    struct gn_batch *b = GN_CONTAINER_OF(job, struct signer, job)->batch;
     if (--b->signing == 0)
         b->done(b->data);
-    gn_alarms_release(alarms);
 }
 
 void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data)
@@ -257,9 +254,7 @@ void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data)
     for (size_t i = 0; i < signers; i++) {
         struct signer *s = &b->signers[i];
         *s = (struct signer){.batch = b, .first = b->len * i / signers, .end = b->len * (i + 1U) / signers};
-        s->work.data = s;
-        gn_alarms_hold(b->env->alarms);
-        GN_CHECK(uv_queue_work(b->env->loop, &s->work, on_sign_work, on_sign_done) == 0);
+        gn_job_start(&s->job, b->env->group, GN_JOB_NORMAL, on_sign_work, on_sign_done);
     }
 }
 

@@ -117,7 +117,7 @@ static void add_member(struct gn_members *ms, const struct gn_contact *contact, 
             return;
         *m = (struct gn_member){
             .id = contact->id, .behind = true, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
-        gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+        gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
     }
     const bool changed = m->candidate || (has_addr && !gn_addr_eq(&m->addr, &contact->addr));
     m->candidate &= candidate;
@@ -145,7 +145,7 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
         return false;
     *m = ms->items[--ms->len];
     ms->unsaved = true;
-    gn_alarm_within(ms->env->tick, 0);
+    gn_alarm_soon(ms->env->tick);
     return true;
 }
 
@@ -156,7 +156,7 @@ void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const 
         return;
     m->writer = *writer;
     ms->writers_unsaved = true;
-    gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+    gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but)
@@ -250,7 +250,7 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
         m->behind = true;
     }
     if (!by)
-        gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+        gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
 void gn_members_note_mark(struct gn_members *ms, uint64_t mark)
@@ -281,7 +281,7 @@ void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once
     m->forward_by = 0;
     if (at_once)
         m->after = 0;
-    gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+    gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
 void gn_members_retry(struct gn_members *ms)
@@ -293,7 +293,7 @@ void gn_members_retry(struct gn_members *ms)
         m->failures = m->failures > 0;
         m->lost_at = gn_os_clock_now();
     }
-    gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+    gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
 void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change)
@@ -305,7 +305,7 @@ void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t ch
     m->forward_by = 0;
     if (m->failures == 0)
         m->after = 0;
-    gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+    gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
 void gn_members_pushing(struct gn_members *ms, const struct gn_id *id)
@@ -393,7 +393,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     struct gn_member *m = find_member(ms, id);
     if (!ms->has_completed && !sync->cut && !sync->is_incomplete && sync->refused_here == GN_KV_REFUSALS) {
         ms->has_completed = true;
-        gn_alarm_within(ms->env->tick, 0); /* Requests may be waiting for the first sync. */
+        gn_alarm_soon(ms->env->tick); /* Requests may be waiting for the first sync. */
     }
     if (!m)
         return;
@@ -412,7 +412,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
         m->active_at = now;
     m->after = now + PAUSE;
     if (m->behind)
-        gn_alarm_within(ms->env->tick, GN_ALARM_SOON_MS);
+        gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err)
@@ -458,7 +458,7 @@ void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t
     if (!m || change <= m->has)
         return;
     m->has = change;
-    gn_alarm_within(ms->env->tick, 0); /* A write may be waiting for this acknowledgement. */
+    gn_alarm_soon(ms->env->tick); /* A write may be waiting for this acknowledgement. */
 }
 
 /* ---- The first sync ---- */

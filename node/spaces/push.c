@@ -61,7 +61,7 @@ static void report_push(struct push *p, enum gn_err err)
     }
     if (p->partial || p->followed) {
         all->ready = true;
-        gn_alarm_within(all->env->tick, 0);
+        gn_alarm_soon(all->env->tick);
     }
 }
 
@@ -222,7 +222,7 @@ static enum gn_err push_to_member(struct gn_pushes *all, size_t index, uint64_t 
 
 void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
 {
-    for (size_t i = 0; i < gn_members_len(all->members) && !gn_alarms_are_closing(all->env->alarms); i++) {
+    for (size_t i = 0; i < gn_members_len(all->members) && !gn_group_is_closing(all->env->group); i++) {
         const struct gn_member *m = gn_members_at(all->members, i);
         if (m->has < last && (!may_push(m) || push_to_member(all, i, first, last)))
             gn_members_hurry(all->members, &m->id, last);

@@ -75,7 +75,7 @@ static void begin_step(struct revocation *r, enum step step)
 {
     r->step = step;
     r->step_at = r->progress_at = gn_os_clock_now();
-    gn_alarm_within(r->all->env->tick, GN_ALARM_SOON_MS);
+    gn_alarm_within(r->all->env->tick, GN_SPACES_SOON);
 }
 
 static struct revocation *add_revocation(struct gn_revocations *all, const struct gn_id *writer, enum step step)
@@ -370,7 +370,7 @@ void gn_revocations_synced(struct gn_revocations *all, const struct gn_id *membe
     GN_LIST_FOR (n, &all->list) {
         struct revocation *r = GN_CONTAINER_OF(n, struct revocation, node);
         const size_t i = pending_index(r, member);
-        gn_alarm_within(all->env->tick, GN_ALARM_SOON_MS);
+        gn_alarm_within(all->env->tick, GN_SPACES_SOON);
         if (i == r->pending_len || !r->signed_at)
             continue;
         if (!sync->initiated || sync->began_at < r->signed_at || sync->adopted > 0 || sync->cut)

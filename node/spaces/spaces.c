@@ -65,6 +65,8 @@ struct space {
 
 struct gn_spaces {
     struct gn_spaces_env env;
+    struct gn_group group;
+    struct gn_alarm tick;
     struct gn_rng rng;
     char *path; /* Folder of the store. */
     struct gn_spaces_store *store;
@@ -80,8 +82,7 @@ struct gn_spaces {
     uint64_t lost_delivered; /* Value of gn_spaces_store_lost when writes were last pushed. */
     gn_time_us flush_until;
     void (*flushed)(void *data); /* The callback of gn_spaces_flush while that function waits, otherwise NULL. */
-    void (*closed)(void *data);
-    void *closed_data; /* The argument of `flushed` or `closed`. */
+    void *flushed_data;
 };
 
 /* ---- Finding a space ---- */
@@ -121,7 +122,7 @@ static bool refuse_reserved(const struct space *sp, struct gn_api_call *call)
 /* Returns the space with this id. If there is none, fails the call and returns NULL. */
 static struct space *need_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id)
 {
-    const bool closing = gn_alarms_are_closing(s->env.alarms); /* A call accepted during shutdown would never finish. */
+    const bool closing = gn_group_is_closing(s->env.group); /* A call accepted during shutdown would never finish. */
     struct space *sp = closing ? NULL : find_space(s, id);
     if (closing)
         gn_api_fail(call, GN_E_CLOSED, NULL);
@@ -406,7 +407,7 @@ static void check_awaiting(struct gn_spaces *s, const struct space *leaving)
         struct write *w = GN_CONTAINER_OF(n, struct write, waiter.node);
         if (count_holders(w) >= w->wanted)
             end_write(w, GN_OK);
-        else if (gn_alarms_are_closing(s->env.alarms) || w->space == leaving)
+        else if (gn_group_is_closing(s->env.group) || w->space == leaving)
             end_write(w, GN_E_CLOSED);
         else if (now >= w->until)
             end_write(w, GN_E_TIMEOUT);
@@ -600,7 +601,7 @@ void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, con
                         .within_s = req->timeout_s};
     await_members(w);
     deliver_writes(sp, w->first_change, change);
-    gn_alarm_within(s->env.tick, 0); /* Enough members may have the writes already. */
+    gn_alarm_soon(s->env.tick); /* Enough members may have the writes already. */
 }
 
 static void on_batch_signed(void *data)
@@ -917,7 +918,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
         gn_members_load(sp->members, members);
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
         gn_members_load_writers(sp->members, members);
-    gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
+    gn_alarm_within(s->env.tick, GN_SPACES_SOON);
     *out = sp;
     return GN_OK;
 }
@@ -1207,7 +1208,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     gn_revocations_close(sp->revocations);
     gn_pushes_close(sp->pushes);
     gn_sync_leave(sp->sync);
-    gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
+    gn_alarm_within(s->env.tick, GN_SPACES_SOON);
 }
 
 /* Deletes the next part of a space that the node is leaving, and finishes the call after the last part. */
@@ -1220,7 +1221,7 @@ static void remove_space(struct space *sp)
         return;
     enum gn_err err = gn_replica_drop(sp->replica, &done);
     if (!err && !done) {
-        gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
+        gn_alarm_within(s->env.tick, GN_SPACES_SOON);
         return;
     }
     free_space(sp);
@@ -1255,11 +1256,11 @@ static void check_flush(struct gn_spaces *s)
     GN_LIST_FOR (n, &s->spaces)
         must_wait = must_wait || has_unconfirmed_write(GN_CONTAINER_OF(n, struct space, node));
     if (must_wait && gn_os_clock_now() < s->flush_until) {
-        gn_alarm_within(s->env.tick, GN_ALARM_SOON_MS);
+        gn_alarm_within(s->env.tick, GN_SPACES_SOON);
         return;
     }
     s->flushed = NULL;
-    done(s->closed_data);
+    done(s->flushed_data);
 }
 
 void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)
@@ -1269,7 +1270,7 @@ void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)
         return;
     }
     s->flushed = done;
-    s->closed_data = data;
+    s->flushed_data = data;
     s->flush_until = gn_os_clock_now() + GN_MS(FLUSH_MS);
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
@@ -1309,7 +1310,7 @@ static void check_space(struct space *sp)
         more = gn_replica_check(sp->replica, &removed, true);
     }
     if (more != GN_REPLICA_CHECKED)
-        gn_alarm_within(sp->spaces->env.tick, GN_ALARM_SOON_MS);
+        gn_alarm_within(sp->spaces->env.tick, GN_SPACES_SOON);
 }
 
 static void save_members(struct space *sp)
@@ -1365,12 +1366,12 @@ static void on_tick_alarm(void *owner)
 {
     struct gn_spaces *s = owner;
     check_flush(s);
-    if (gn_list_is_empty(&s->spaces) || gn_alarms_are_closing(s->env.alarms))
+    if (gn_list_is_empty(&s->spaces) || gn_group_is_closing(s->env.group))
         return;
     const bool clock_was_set = was_clock_set(s);
     const bool batch_was_lost = s->lost != gn_spaces_store_lost(s->store);
     s->lost = gn_spaces_store_lost(s->store);
-    gn_alarm_within(s->env.tick, TICK_MS);
+    gn_alarm_within(s->env.tick, GN_MS(TICK_MS));
     check_awaiting(s, NULL);
     GN_LIST_FOR_SAFE (n, after, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
@@ -1409,8 +1410,9 @@ void gn_spaces_trim(struct gn_spaces *s)
 /* ---- Startup and shutdown ---- */
 
 /* Frees the service, which may be only partly initialized. */
-static void free_spaces(struct gn_spaces *s)
+static void free_spaces(void *data)
 {
+    struct gn_spaces *s = data;
     GN_LIST_FOR_SAFE (n, after, &s->spaces)
         free_space(GN_CONTAINER_OF(n, struct space, node));
     gn_announce_free(s->announce);
@@ -1426,24 +1428,23 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
 {
     struct gn_spaces *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
     char *path = strdup(config->path);
-    struct gn_alarms *alarms = gn_alarms_new(config->alloc, config->loop);
     const struct gn_lmdb_store_options options = {.path = path, .limit_bytes = config->limit_bytes};
     *out = NULL;
     why[0] = '\0';
-    if (!s || !path || !alarms || gn_os_random_seed(&s->rng)) {
-        gn_alloc_free(config->alloc, alarms);
+    if (!s || !path || gn_os_random_seed(&s->rng)) {
         gn_alloc_free(config->alloc, s);
         free(path);
         return GN_E_NO_MEMORY;
     }
-    s->env = (struct gn_spaces_env){.loop = config->loop,
-                                    .alloc = config->alloc,
+    gn_group_init(&s->group, config->loop, NULL, free_spaces, s);
+    gn_alarm_init(&s->tick, &s->group, on_tick_alarm, s);
+    s->env = (struct gn_spaces_env){.alloc = config->alloc,
                                     .log = config->log,
                                     .host = config->host,
                                     .topics = config->topics,
                                     .rng = &s->rng,
-                                    .alarms = alarms,
-                                    .tick = gn_alarms_add(alarms, on_tick_alarm, s)};
+                                    .group = &s->group,
+                                    .tick = &s->tick};
     s->path = path;
     gn_list_init(&s->spaces);
     gn_list_init(&s->awaiting);
@@ -1460,24 +1461,13 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     return access(path, F_OK) == 0 ? load_spaces(s, why) : GN_OK;
 }
 
-static void on_alarms_closed(void *data)
-{
-    struct gn_spaces *s = data;
-    void (*closed)(void *data) = s->closed;
-    void *closed_data = s->closed_data;
-    free_spaces(s);
-    closed(closed_data);
-}
-
 void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data)
 {
     if (!s) {
         closed(data);
         return;
     }
-    s->closed = closed;
-    s->closed_data = data;
-    gn_alarms_close(s->env.alarms, on_alarms_closed, s);
+    gn_group_close(&s->group, closed, data);
     if (s->announce)
         gn_announce_close(s->announce);
     if (s->sync)

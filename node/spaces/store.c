@@ -62,8 +62,8 @@ struct gn_spaces_store {
     struct gn_space_store *db; /* The database, or NULL until the store is opened. */
     struct gn_list replicas;
     size_t replicas_len;
-    struct gn_alarm *commit; /* Timer that commits the open batch. */
-    struct gn_list waiting;  /* Waiters for the open batch. They move to `decided` when the batch finishes. */
+    struct gn_alarm commit; /* Timer that commits the open batch. */
+    struct gn_list waiting; /* Waiters for the open batch. They move to `decided` when the batch finishes. */
     struct gn_list decided;
     size_t batch_len;        /* Number of writes in the open batch. */
     size_t batch_bytes;      /* Total size of the entries in the open batch. */
@@ -95,15 +95,15 @@ static void on_commit_alarm(void *owner)
         s->why_last == GN_OK && !gn_lmdb_space_is_tight(s->db))
         s->listener.committing(s->listener.owner);
     (void)gn_spaces_store_commit(s);
-    gn_alarm_stop(s->commit);
+    gn_alarm_stop(&s->commit);
     GN_CHECK(!gn_spaces_store_in_batch(s));
     s->listener.committed(s->listener.owner);
 }
 
 static void arm_commit(struct gn_spaces_store *s, bool has_waiters)
 {
-    gn_alarm_within(s->commit,
-                    has_waiters ? gn_time_sub(s->commit_after, gn_os_clock_now()) / GN_MS(1) : REPLICATED_MS);
+    const uint64_t ms = has_waiters ? gn_time_sub(s->commit_after, gn_os_clock_now()) / GN_MS(1) : REPLICATED_MS;
+    gn_alarm_within(&s->commit, GN_MS(ms));
 }
 
 /* Gives the result `err` to all waiters of the open batch, and moves them to the `decided` list. */
@@ -735,7 +735,7 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
 static void request_sync(struct gn_replica *r)
 {
     r->news = true;
-    gn_alarm_within(r->store->env->tick, GN_ALARM_SOON_MS);
+    gn_alarm_within(r->store->env->tick, GN_SPACES_SOON);
 }
 
 bool gn_replica_take_news(struct gn_replica *r)
@@ -1149,7 +1149,7 @@ static enum gn_err renumber_expired_keys(struct gn_spaces_store *s, gn_wall_s wa
             err = renumber_entry(s, &row, due.space);
     }
     if (!err) /* The limit was reached, so more keys may be waiting. */
-        gn_alarm_within(s->env->tick, GN_ALARM_SOON_MS);
+        gn_alarm_within(s->env->tick, GN_SPACES_SOON);
     if (!err || err == GN_E_NOT_FOUND)
         err = save_expiry_cursor(s, &due);
     if (!err)
@@ -1179,7 +1179,7 @@ static void report_expired_keys(struct gn_spaces_store *s)
     if (!err)
         err = renumber_expired_keys(s, wall);
     if (!err) {
-        gn_alarm_within(s->commit, 0); /* The alarm's callback notifies the watches. */
+        gn_alarm_soon(&s->commit); /* The alarm's callback notifies the watches. */
         return;
     }
     s->expiry_retry_at = gn_os_clock_now() + RENUMBER_RETRY;
@@ -1407,7 +1407,7 @@ struct gn_spaces_store *gn_spaces_store_new(const struct gn_spaces_env *env,
     gn_list_init(&s->replicas);
     gn_list_init(&s->waiting);
     gn_list_init(&s->decided);
-    s->commit = gn_alarms_add(env->alarms, on_commit_alarm, s);
+    gn_alarm_init(&s->commit, env->group, on_commit_alarm, s);
     return s;
 }
 

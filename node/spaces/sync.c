@@ -36,7 +36,7 @@ struct gn_sync {
     struct gn_list spaces, exchanges;
     size_t exchanges_len;    /* Number of sync streams whose space is known. */
     size_t unidentified_len; /* Number of incoming sync streams that have not identified their space yet. */
-    struct gn_alarm *push;   /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
+    struct gn_alarm push;    /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
     struct gn_list pings;
     size_t pings_len;
     struct gn_list verify_queue; /* Batches of entries that are waiting for a worker thread. */
@@ -108,7 +108,7 @@ static void set_space_problem(struct gn_sync_space *sp, const char *event, const
 
 struct verify_batch {
     struct gn_list_node node;
-    uv_work_t work;
+    struct gn_job job;
     struct exchange *exchange;
     struct gn_id space;
     const struct gn_crypto *crypto;
@@ -155,33 +155,29 @@ static void verify_signatures(struct verify_batch *p)
     }
 }
 
-static void on_verify_work(uv_work_t *work)
+static void on_verify_work(struct gn_job *job)
 {
-    verify_signatures(work->data);
+    verify_signatures(GN_CONTAINER_OF(job, struct verify_batch, job));
 }
 
 static void start_verify_workers(struct gn_sync *s);
 
-static void on_verify_done(uv_work_t *work, int status)
+static void on_verify_done(struct gn_job *job)
 {
-    struct verify_batch *p = work->data;
+    struct verify_batch *p = GN_CONTAINER_OF(job, struct verify_batch, job);
     struct gn_sync *s = p->exchange->sync;
-    (void)status; /* The status is ignored, because the work is never cancelled. */
     GN_CHECK(s->verify_running > 0);
     s->verify_running--;
     start_verify_workers(s);
     on_batch_verified(p);
-    gn_alarms_release(s->env->alarms);
 }
 
 static void start_verify_workers(struct gn_sync *s)
 {
     for (struct gn_list_node *n; s->verify_running < VERIFY_RUNNING_MAX && (n = gn_list_pop_front(&s->verify_queue));) {
         struct verify_batch *p = GN_CONTAINER_OF(n, struct verify_batch, node);
-        p->work.data = p;
         s->verify_running++;
-        gn_alarms_hold(s->env->alarms);
-        GN_CHECK(uv_queue_work(s->env->loop, &p->work, on_verify_work, on_verify_done) == 0);
+        gn_job_start(&p->job, s->env->group, GN_JOB_NORMAL, on_verify_work, on_verify_done);
     }
 }
 
@@ -573,7 +569,7 @@ static void on_batch_verified(struct verify_batch *p)
     struct exchange *m = p->exchange;
     GN_CHECK(m->verifying > 0 && m->space);
     m->verifying--;
-    const bool may = !gn_alarms_are_closing(m->sync->env->alarms) && !m->space->leaving;
+    const bool may = !gn_group_is_closing(m->sync->env->group) && !m->space->leaving;
     for (size_t i = 0; i < p->len; i++)
         record_entry_result(m, !p->items[i].good ? GN_E_AUTH : may ? store_entry(m, p->items[i].entry) : GN_E_CLOSED);
     if (m->stream)
@@ -741,7 +737,7 @@ static void write_exchange(struct exchange *m)
     if (written >= TURN_BYTES) {
         m->more = true;
         /* Older libuv versions would run a 0 ms timer again in the same loop iteration. */
-        gn_alarm_within(m->sync->push, 1);
+        gn_alarm_within(&m->sync->push, GN_MS(1));
     }
     if (!m->fin_sent && gn_kv_session_is_over(m->session)) {
         m->fin_sent = true;
@@ -808,7 +804,7 @@ static const struct gn_link_stream_ops stream_ops = {
 
 static struct exchange *exchange_new(struct gn_sync *s, const struct gn_contact *peer)
 {
-    struct exchange *m = gn_alarms_are_closing(s->env->alarms) ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *m);
+    struct exchange *m = gn_group_is_closing(s->env->group) ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *m);
     if (!m)
         return NULL;
     m->sync = s;
@@ -1036,14 +1032,14 @@ struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_st
     gn_list_init(&s->exchanges);
     gn_list_init(&s->pings);
     gn_list_init(&s->verify_queue);
-    s->push = gn_alarms_add(env->alarms, on_sync_push, s);
+    gn_alarm_init(&s->push, env->group, on_sync_push, s);
     gn_links_serve(gn_host_links(env->host), GN_LINK_SPACE, accept_exchange, s);
     return s;
 }
 
 void gn_sync_close(struct gn_sync *s)
 {
-    GN_CHECK(gn_alarms_are_closing(s->env->alarms));
+    GN_CHECK(gn_group_is_closing(s->env->group));
     gn_links_serve(gn_host_links(s->env->host), GN_LINK_SPACE, NULL, s);
     end_exchanges(s, NULL, true);
     /* Finish the batches that no worker has started. */

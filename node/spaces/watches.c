@@ -146,7 +146,7 @@ static void fall_behind(struct watch *w)
     if (w->call->full)
         return;
     gn_list_push_back(&w->all->behind, &w->queue_node);
-    gn_alarm_within(w->all->shared->resume, 1);
+    gn_alarm_within(w->all->shared->resume, GN_MS(1));
 }
 
 static void on_watch_writable(struct gn_api_call *call)
@@ -222,7 +222,7 @@ static void serve_current_watches(struct gn_watches *all, uint64_t last)
         all->work = 0;
     }
     if (all->work >= WORK_TURN)
-        gn_alarm_within(all->shared->resume, 1);
+        gn_alarm_within(all->shared->resume, GN_MS(1));
     else if (all->delivered < last)
         all->delivered = last;
 }
@@ -279,7 +279,7 @@ static void catch_up(struct watch *w, uint64_t last, struct gn_list *waiting)
         gn_list_push_back(w->marks ? waiting : bucket_of(w->all, hash), &w->queue_node);
     } else if (!w->call->full) {
         gn_list_push_back(waiting, &w->queue_node);
-        gn_alarm_within(w->all->shared->resume, 1);
+        gn_alarm_within(w->all->shared->resume, GN_MS(1));
     }
 }
 
@@ -299,7 +299,7 @@ void gn_watches_report(struct gn_watches *all)
     for (struct gn_list_node *n; all->work < WORK_TURN && (n = gn_list_first(&all->behind));)
         catch_up(GN_CONTAINER_OF(n, struct watch, queue_node), last, &waiting);
     if (!gn_list_is_empty(&all->behind))
-        gn_alarm_within(all->shared->resume, 1);
+        gn_alarm_within(all->shared->resume, GN_MS(1));
     for (struct gn_list_node *n; (n = gn_list_first(&waiting));) {
         gn_list_remove(n);
         gn_list_push_back(&all->behind, n);
@@ -349,7 +349,7 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
         return;
     }
     uint64_t horizon = 0;
-    enum gn_err err = gn_alarms_are_closing(shared->env->alarms) ? GN_E_CLOSED : GN_OK;
+    enum gn_err err = gn_group_is_closing(shared->env->group) ? GN_E_CLOSED : GN_OK;
     if (!err && all->replica)
         err = prepare_replica(all, &horizon, req);
     struct watch *w = err ? NULL : gn_alloc_zeroed(shared->env->alloc, 1, sizeof *w + req->prefix.len);
