@@ -14,6 +14,9 @@
 #include "transport/quic/state.h"
 #include "transport/tls/tls_cred.h"
 
+#define UNANSWERED_AFTER GN_SECONDS(1)
+#define GRANTED_EARLY_MAX 64U /* A peer must not gain any number of streams by staying silent. */
+
 /* ---- Closing a connection ---- */
 
 #define CLOSING_PTOS 3U /* The closing or draining period lasts three probe timeouts (RFC 9000 section 10.2). */
@@ -400,6 +403,7 @@ static int on_new_id(ngtcp2_conn *conn, ngtcp2_cid *cid, uint8_t *token, size_t 
         ngtcp2_crypto_generate_stateless_reset_token(token, q->cid_keys.reset, sizeof q->cid_keys.reset, cid) != 0) {
         return NGTCP2_ERR_CALLBACK_FAILURE;
     }
+    link->has_issued_id = true;
     return 0;
 }
 
@@ -496,10 +500,29 @@ static void follow_fallback(struct gn_quic_link *link, const ngtcp2_path *path, 
     }
 }
 
+/* ngtcp2 has no function that sends a reliable PING. Instead, the peer is allowed one more stream, which causes a
+ * MAX_STREAMS frame. */
+static void send_reliable_frame(struct gn_quic_link *link)
+{
+    ngtcp2_conn_extend_max_streams_bidi(link->conn, 1);
+    link->streams_granted_early++;
+}
+
+void gn_qconn_timer_expired(struct gn_quic_link *link, gn_time_us now)
+{
+    if (link->inbound || !link->connected || !link->has_issued_id || link->awaited_at == 0 ||
+        gn_time_sub(now, link->awaited_at) < UNANSWERED_AFTER || link->streams_granted_early >= GRANTED_EARLY_MAX) {
+        return;
+    }
+    link->has_issued_id = false;
+    send_reliable_frame(link);
+}
+
 static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
 {
     struct gn_quic_link *link = user;
 
+    (void)conn;
     (void)flags;
     link->path.is_lost = false; /* If the path is still lost, the next write reports that again. */
     if (GN_COMPAT_REPORTS_PATH_EARLY && link->inbound) {
@@ -512,10 +535,8 @@ static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
     }
     if (!link->inbound) {
         /* ngtcp2 stops its loss timer after a migration, so data that was lost on the old path would not be resent
-         * until the next write. ngtcp2 has no function that sends a reliable PING. Instead, allow the peer one more
-         * stream, because the resulting MAX_STREAMS frame restarts the timer. */
-        ngtcp2_conn_extend_max_streams_bidi(conn, 1);
-        link->streams_granted_early++;
+         * until the next write. A reliable frame restarts the timer. */
+        send_reliable_frame(link);
     }
     adopt_path(link, path);
     return 0;

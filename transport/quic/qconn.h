@@ -10,6 +10,11 @@
  * failed. */
 void gn_qconn_received_on(struct gn_quic_link *link, const ngtcp2_path *path);
 
+/* Call when the connection's timer has expired. A server follows a client to a new address only after a packet with a
+ * non-probing frame (RFC 9000 section 9.1). A client that retransmits nothing but NEW_CONNECTION_ID would never be
+ * followed, so this function adds another frame. */
+void gn_qconn_timer_expired(struct gn_quic_link *link, gn_time_us now);
+
 /* The target of a dial: a node id, or the host name of a server. */
 struct gn_qconn_target {
     const struct gn_id *id;

@@ -251,6 +251,7 @@ void gn_quic_expire(struct gn_quic *q, gn_time_us now)
             gn_qend_by(link, rv, now);
         } else {
             end_hold(link, now);
+            gn_qconn_timer_expired(link, now);
             gn_qconn_wake(link);
         }
     }
