@@ -133,10 +133,14 @@ static void cancel_listed(void *context, const struct response *r)
 {
     struct file *f = context;
     const json_t *list = json_object_get(r->json, "transfers");
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(text_field(json_array_get(list, i), "root"), f->root) == 0)
-            client_send(&(struct call){.node = r->node}, "DELETE /v1/transfers/%llu",
-                        (unsigned long long)number_field(json_array_get(list, i), "id"));
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (strcmp(text_field(json_array_get(list, i), "root"), f->root) != 0)
+            continue;
+        if (r->node != f->source) /* The user may have fetched the file again since the request for the list. */
+            withdraw(f, r->node);
+        client_send(&(struct call){.node = r->node}, "DELETE /v1/transfers/%llu",
+                    (unsigned long long)number_field(json_array_get(list, i), "id"));
+    }
 }
 
 static void run_manage(struct action *a)

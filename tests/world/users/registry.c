@@ -114,13 +114,13 @@ static void expect_absent(void *context, const struct response *r)
 }
 
 /* The holder's own node must remove the key in time. So must the other members, unless a fault may have delayed the
- * deletion. */
+ * deletion. A node whose right to write has been revoked cannot delete the key, which then expires. */
 static void on_deadline(struct event *e)
 {
     struct holder *h = GN_CONTAINER_OF(e, struct holder, deadline);
     const bool is_first = scheduler_now() < h->vanished_at + GN_SECONDS(h->ttl_s) + SPREAD_TIME;
     const gn_time_us calm_since = gn_time_max(faults_latest(), h->joined_at);
-    if (faults_latest() >= h->vanished_at)
+    if (faults_latest() >= h->vanished_at || (is_first && !spaces_may_write(h->space, h->node)))
         return;
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
         const gn_time_us joined_at = spaces_joined_at(h->space, node);
