@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/addr.h"
+#include "base/hex.h"
 
 struct cursor {
     const char *at;
@@ -53,25 +54,14 @@ static bool read_v4(struct cursor *c, uint8_t ip[4])
     return true;
 }
 
-static int hex_value(char ch)
-{
-    if (ch >= '0' && ch <= '9') {
-        return ch - '0';
-    }
-    if (ch >= 'a' && ch <= 'f') {
-        return ch - 'a' + 10;
-    }
-    return ch >= 'A' && ch <= 'F' ? ch - 'A' + 10 : -1;
-}
-
 /* Reads one IPv6 group of one to four hexadecimal digits. */
 static bool read_group(struct cursor *c, uint8_t out[2])
 {
     unsigned v = 0;
     unsigned digits = 0;
 
-    while (c->at < c->end && digits < 4 && hex_value(*c->at) >= 0) {
-        v = v << 4 | (unsigned)hex_value(*c->at);
+    while (c->at < c->end && digits < 4 && gn_hex_digit(*c->at) >= 0) {
+        v = v << 4 | (unsigned)gn_hex_digit(*c->at);
         c->at++;
         digits++;
     }

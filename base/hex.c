@@ -15,7 +15,7 @@ void gn_hex_encode(char *out, size_t out_cap, const uint8_t *data, size_t len)
     out[2U * len] = '\0';
 }
 
-static int hex_digit(char c)
+int gn_hex_digit(int c)
 {
     if (c >= '0' && c <= '9') {
         return c - '0';
@@ -36,8 +36,8 @@ enum gn_err gn_hex_decode(uint8_t *out, size_t out_cap, size_t *out_len, const c
         return GN_E_LIMIT;
     }
     for (size_t i = 0; i < len / 2U; i++) {
-        int high = hex_digit(text[2U * i]);
-        int low = hex_digit(text[2U * i + 1U]);
+        int high = gn_hex_digit(text[2U * i]);
+        int low = gn_hex_digit(text[2U * i + 1U]);
 
         if (high < 0 || low < 0) {
             return GN_E_INVALID;

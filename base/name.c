@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/utf8.h"
 
 static const char digits[] = "0123456789ABCDEF";
@@ -144,17 +145,6 @@ enum gn_err gn_name_escape(char *out, size_t cap, struct gn_slice name, bool kee
     return GN_OK;
 }
 
-static int hex_value(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return -1;
-}
-
 enum gn_err gn_name_unescape(uint8_t *out, size_t *out_len, size_t cap, struct gn_slice text)
 {
     size_t n = 0;
@@ -164,8 +154,8 @@ enum gn_err gn_name_unescape(uint8_t *out, size_t *out_len, size_t cap, struct g
         if (c == '%') {
             if (text.len - i < 3U)
                 return GN_E_INVALID;
-            int high = hex_value(text.data[i + 1U]);
-            int low = hex_value(text.data[i + 2U]);
+            int high = gn_hex_digit(text.data[i + 1U]);
+            int low = gn_hex_digit(text.data[i + 2U]);
             if (high < 0 || low < 0)
                 return GN_E_INVALID;
             c = (uint8_t)(high * 16 + low);

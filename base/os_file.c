@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "base/plain.h"
 
 /* A buffer that grows while a file is read. One of its `cap` bytes is reserved for the NUL. */
@@ -115,27 +116,10 @@ enum gn_err gn_os_file_read_text(const struct gn_alloc *alloc, uint8_t **data, s
     return err;
 }
 
-static enum gn_err write_all(int fd, const uint8_t *data, size_t len)
-{
-    while (len > 0) {
-        ssize_t n = write(fd, data, len);
-
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n <= 0) {
-            return n < 0 ? gn_err_from_errno(errno) : GN_E_IO;
-        }
-        data += n;
-        len -= (size_t)n;
-    }
-    return GN_OK;
-}
-
 /* Writes the data, sets the mode and syncs the file. Always closes `fd`. */
 static enum gn_err fill_and_close(int fd, const void *data, size_t len, mode_t mode)
 {
-    enum gn_err err = write_all(fd, (const uint8_t *)data, len);
+    enum gn_err err = gn_os_io_write(fd, (const uint8_t *)data, len);
 
     if (!err && (fchmod(fd, mode) != 0 || fsync(fd) != 0)) {
         err = gn_err_from_errno(errno);

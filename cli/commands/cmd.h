@@ -89,8 +89,6 @@ GN_MUST_CHECK enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char
 /* Prints why the first `len` bytes of `text` are not an id, and returns GN_EXIT_USAGE. `what` names the argument, such
  * as "space id". `advice` is a sentence to append, or "". */
 int gn_cli_reject_id(const char *what, const char *text, size_t len, const char *advice);
-/* Calls gn_cli_read_id, and then gn_cli_reject_id if `text` is not an id. Returns an exit code. */
-int gn_cli_require_id(char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what);
 /* Fills `id` from `text`, which is an id or a name. `what` describes the argument in errors, such as "space id". */
 int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what);
 /* Removes surrounding whitespace, quotes and punctuation from `text` in place, and returns the start of the result. */

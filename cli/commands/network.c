@@ -9,25 +9,12 @@
 
 #include "base/id.h"
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "base/os_random.h"
 #include "cli/commands/cmd.h"
 
 #define DEFAULT_FILE "network.key"
 #define KEY_LEN (GN_ID_TEXT_LEN + 1U) /* The key is 256 random bits in base32, followed by a newline. */
-
-static bool write_all(int fd, const char *text, size_t len)
-{
-    while (len > 0) {
-        ssize_t n = write(fd, text, len);
-        if (n < 0 && errno != EINTR)
-            return false;
-        if (n > 0) {
-            text += n;
-            len -= (size_t)n;
-        }
-    }
-    return true;
-}
 
 /* Writes the key to a new file with mode 0600. Never overwrites a file, because losing a key cuts a node off from
  * its network. */
@@ -38,7 +25,7 @@ static int write_file(const char *path, const char key[KEY_LEN])
         return gn_cli_fail(GN_EXIT_FAILED, "refusing to overwrite the existing file %s. Choose another name", path);
     if (fd < 0)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot create %s: %s", path, strerror(errno));
-    bool good = fchmod(fd, 0600) == 0 && write_all(fd, key, KEY_LEN) && fsync(fd) == 0;
+    bool good = fchmod(fd, 0600) == 0 && gn_os_io_write(fd, key, KEY_LEN) == GN_OK && fsync(fd) == 0;
     int why = errno;
     if (close(fd) != 0 && good) {
         good = false;
@@ -55,7 +42,7 @@ static int write_stdout(const char key[KEY_LEN])
     if (isatty(STDOUT_FILENO))
         return gn_cli_fail(GN_EXIT_REFUSED,
                            "refusing to print a secret key to a terminal. Pass a file name, or use a pipe");
-    return write_all(STDOUT_FILENO, key, KEY_LEN)
+    return gn_os_io_write(STDOUT_FILENO, key, KEY_LEN) == GN_OK
                ? GN_EXIT_DONE
                : gn_cli_fail(GN_EXIT_FAILED, "cannot write the key: %s", strerror(errno));
 }

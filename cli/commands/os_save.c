@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "storage/blob/os_blob_folder.h"
-#include "storage/blob/os_blob_tree.h"
 
 static enum gn_err hash_rest(struct gn_merkle_builder *hash, int fd)
 {
@@ -131,7 +131,7 @@ enum gn_err gn_os_save_open(struct gn_save *s, const struct gn_save_target *targ
 
 enum gn_err gn_os_save_write(struct gn_save *s, struct gn_slice bytes)
 {
-    const enum gn_err err = gn_blob_tree_pwrite(s->fd, bytes.data, bytes.len, s->hash.length);
+    const enum gn_err err = gn_os_io_write_at(s->fd, bytes.data, bytes.len, s->hash.length);
     return err ? err : gn_merkle_builder_add(&s->hash, bytes.data, bytes.len);
 }
 

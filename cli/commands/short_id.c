@@ -88,11 +88,6 @@ int gn_cli_reject_id(const char *what, const char *text, size_t len, const char 
                        what, shown, text, stop, advice);
 }
 
-int gn_cli_require_id(char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what)
-{
-    return gn_cli_read_id(id, text) ? gn_cli_reject_id(what, text, strlen(text), "") : GN_EXIT_DONE;
-}
-
 int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what)
 {
     if (gn_cli_read_id(id, text) == GN_OK)

@@ -12,6 +12,7 @@
 
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
+#include "base/os_io.h"
 #include "node/backup/entries.h"
 #include "node/backup/os_saved.h"
 #include "node/backup/os_sealed.h"
@@ -45,18 +46,6 @@ static enum gn_err sync_folder_of(const char *path)
     (void)snprintf(folder, sizeof folder, "%.*s", slash ? (int)(slash - path) + 1 : 1, slash ? path : ".");
     const enum gn_err err = gn_os_file_sync_dir(folder);
     return err == GN_E_PERMISSION ? GN_OK : err;
-}
-
-static enum gn_err write_whole(int fd, const uint8_t *data, size_t len)
-{
-    while (len > 0) {
-        const ssize_t n = write(fd, data, len);
-        if (n < 0 && errno != EINTR)
-            return gn_err_from_errno(errno);
-        data += n > 0 ? n : 0;
-        len -= n > 0 ? (size_t)n : 0;
-    }
-    return GN_OK;
 }
 
 static enum gn_err make_parent_folders(char *path)
@@ -104,7 +93,7 @@ static enum gn_err copy_bytes(int to, int from)
     for (ssize_t n = 1; !err && n != 0;) {
         n = read(from, buffer, piece);
         if (n > 0)
-            err = write_whole(to, buffer, (size_t)n);
+            err = gn_os_io_write(to, buffer, (size_t)n);
         else if (n < 0 && errno != EINTR)
             err = gn_err_from_errno(errno);
         note_copied(&copied, n);
@@ -428,7 +417,7 @@ static enum gn_err write_part(struct restoring *r, const struct gn_entries_part 
     }
     enum gn_err err = part->begins ? begin_file(r) : GN_OK;
     if (!err)
-        err = write_whole(r->fd, part->bytes.data, part->bytes.len);
+        err = gn_os_io_write(r->fd, part->bytes.data, part->bytes.len);
     return !err && part->ends ? end_file(r) : err;
 }
 

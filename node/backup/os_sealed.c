@@ -8,6 +8,8 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/os_io.h"
+
 #define MAGIC "ghostnet backup\n"
 #define MAGIC_LEN 16U
 #define FORMAT_AT MAGIC_LEN
@@ -35,37 +37,6 @@ struct gn_sealed {
     uint8_t plain[GN_SEALED_PIECE];
     uint8_t sealed[GN_SEALED_PIECE + CHUNK_OVERHEAD];
 };
-
-static enum gn_err write_all(int fd, const uint8_t *data, size_t len)
-{
-    while (len > 0) {
-        const ssize_t n = write(fd, data, len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return n < 0 ? gn_err_from_errno(errno) : GN_E_IO;
-        data += n;
-        len -= (size_t)n;
-    }
-    return GN_OK;
-}
-
-/* Reads `cap` bytes, or fewer at the end of the file, and stores their number in *len. */
-static enum gn_err read_all(int fd, uint8_t *out, size_t *len, size_t cap)
-{
-    *len = 0;
-    while (*len < cap) {
-        const ssize_t n = read(fd, out + *len, cap - *len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return gn_err_from_errno(errno);
-        if (n == 0)
-            break;
-        *len += (size_t)n;
-    }
-    return GN_OK;
-}
 
 static enum gn_err make_key(const struct gn_sealed *s, uint8_t key[crypto_secretstream_xchacha20poly1305_KEYBYTES],
                             struct gn_slice passphrase)
@@ -107,7 +78,7 @@ enum gn_err gn_sealed_create(struct gn_sealed **out, int fd, enum gn_sealed_form
         err = GN_E_SYSTEM;
     sodium_memzero(key, sizeof key);
     if (!err)
-        err = write_all(fd, s->head, HEAD_LEN);
+        err = gn_os_io_write(fd, s->head, HEAD_LEN);
     if (err) {
         gn_sealed_close(s);
         *out = NULL;
@@ -123,7 +94,7 @@ static enum gn_err push_piece(struct gn_sealed *s, unsigned char tag)
     const size_t len = s->len + CHUNK_OVERHEAD;
     s->first = false;
     s->len = 0;
-    return write_all(s->fd, s->sealed, len);
+    return gn_os_io_write(s->fd, s->sealed, len);
 }
 
 enum gn_err gn_sealed_write(struct gn_sealed *s, struct gn_slice bytes)
@@ -169,7 +140,7 @@ enum gn_err gn_sealed_open(struct gn_sealed **out, int fd, struct gn_slice passp
     struct gn_sealed *s = *out = new_sealed(fd);
     if (!s)
         return GN_E_NO_MEMORY;
-    enum gn_err err = read_all(fd, s->head, &len, HEAD_LEN);
+    enum gn_err err = gn_os_io_read(fd, s->head, HEAD_LEN, &len);
     if (!err)
         err = check_head(s, len);
     if (!err)
@@ -189,7 +160,7 @@ enum gn_err gn_sealed_read(struct gn_sealed *s, struct gn_slice *piece, bool *la
     unsigned long long plain_len = 0;
     unsigned char tag = 0;
     size_t len = 0;
-    enum gn_err err = read_all(s->fd, s->sealed, &len, sizeof s->sealed);
+    enum gn_err err = gn_os_io_read(s->fd, s->sealed, sizeof s->sealed, &len);
     if (err)
         return err;
     if (len < CHUNK_OVERHEAD)

@@ -14,11 +14,11 @@
 #include "base/check.h"
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
+#include "base/os_io.h"
 #include "node/files/os_unpack.h"
 #include "node/files/os_walk.h"
 #include "node/limits/limits.h"
 #include "overlay/files/manifest.h"
-#include "storage/blob/os_blob_tree.h"
 
 struct gn_files_import {
     const struct gn_files_env *env;
@@ -942,7 +942,7 @@ static void run_write_upload(struct gn_files_work *w)
 {
     struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
     u->err = u->unpack ? gn_os_unpack_write(u->unpack, &u->problem, u->data)
-                       : gn_blob_tree_pwrite(u->fd, u->data.data, u->data.len, u->at);
+                       : gn_os_io_write_at(u->fd, u->data.data, u->data.len, u->at);
 }
 
 static void on_upload_written(struct gn_files_work *w)

@@ -6,9 +6,9 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/os_io.h"
 #include "overlay/files/bundle.h"
 #include "storage/blob/os_blob_sync.h"
-#include "storage/blob/os_blob_tree.h"
 
 struct gn_unpack {
     const struct gn_files_env *env;
@@ -71,7 +71,7 @@ enum gn_err gn_os_unpack_write(struct gn_unpack *u, const char **problem, struct
         else if (event == GN_BUNDLE_RECORD)
             err = open_record(u);
         else if (event == GN_BUNDLE_DATA)
-            err = gn_blob_tree_pwrite(u->fd, data.data, data.len, u->reader.record.size - u->reader.left - data.len);
+            err = gn_os_io_write_at(u->fd, data.data, data.len, u->reader.record.size - u->reader.left - data.len);
         if (!err && u->fd >= 0 && u->reader.left == 0)
             err = close_record(u);
     }

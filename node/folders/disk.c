@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "overlay/folder/path.h"
 #include "storage/blob/merkle.h"
 #include "storage/blob/sha256_pair.h"
@@ -156,15 +157,9 @@ static enum gn_err open_regular(struct gn_folders_disk *d, int *fd, struct stat 
 /* Reads until `out` is full or the file ends. */
 static enum gn_err read_fully(int fd, uint8_t *out, size_t cap, size_t *len)
 {
-    for (*len = 0; *len < cap;) {
-        const ssize_t got = read(fd, out + *len, cap - *len);
-        if (got == 0)
-            break;
-        if (got < 0 && errno != EINTR)
-            return errno == ENOENT ? GN_E_IO : gn_os_tree_error(errno);
-        *len += got > 0 ? (size_t)got : 0;
-    }
-    return GN_OK;
+    if (gn_os_io_read(fd, out, cap, len) == GN_OK)
+        return GN_OK;
+    return errno == ENOENT ? GN_E_IO : gn_os_tree_error(errno);
 }
 
 static enum gn_err hash_bytes(struct gn_folders_disk *d, struct gn_folder_root *root, int fd, uint64_t length)
@@ -253,13 +248,7 @@ static enum gn_err disk_read_link(void *ctx, const char *path, char out[GN_FOLDE
 
 static enum gn_err write_fully(int fd, struct gn_slice bytes)
 {
-    for (size_t at = 0; at < bytes.len;) {
-        const ssize_t put = write(fd, bytes.data + at, bytes.len - at);
-        if (put < 0 && errno != EINTR)
-            return gn_os_tree_error(errno);
-        at += put > 0 ? (size_t)put : 0;
-    }
-    return GN_OK;
+    return gn_os_io_write(fd, bytes.data, bytes.len) ? gn_os_tree_error(errno) : GN_OK;
 }
 
 /* Closes a file that was written, because a remote file system may report a failed write only then. */

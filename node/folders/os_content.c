@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
 
@@ -109,7 +110,7 @@ enum gn_err gn_folder_content_hash_leaves(struct gn_folder_content_source *sourc
             return err;
         gn_merkle_leaf_hashes(out + done, gn_slice_of(buf, len), source->pairs);
         if (source->copy_fd >= 0)
-            source->copy_err = gn_blob_tree_pwrite(source->copy_fd, buf, len, offset);
+            source->copy_err = gn_os_io_write_at(source->copy_fd, buf, len, offset);
         if (source->copy_err)
             return source->copy_err;
     }

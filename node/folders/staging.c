@@ -12,9 +12,9 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 
+#include "base/os_io.h"
 #include "node/folders/os_content.h"
 #include "storage/blob/os_blob_folder.h"
-#include "storage/blob/os_blob_tree.h"
 
 #define OPEN_GROUPS_MAX 16U /* Maximum number of unfinished groups of a file. */
 #define PREFILLS_MAX 2U     /* Maximum number of concurrent jobs that prefill groups of a file. */
@@ -375,7 +375,7 @@ static void run_write(struct gn_files_work *w)
     int fd;
     enum gn_err err = open_staging(s, &fd, O_WRONLY | (p->group ? 0 : O_CREAT | O_TRUNC));
     if (!err)
-        err = gn_blob_tree_pwrite(fd, p->reply.body, p->reply.len, (uint64_t)r->first * GN_MERKLE_LEAF);
+        err = gn_os_io_write_at(fd, p->reply.body, p->reply.len, (uint64_t)r->first * GN_MERKLE_LEAF);
     p->err = gn_folder_content_close(fd, err);
 }
 

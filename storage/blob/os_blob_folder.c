@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_tree.h"
 
@@ -251,7 +252,7 @@ static enum gn_err copy_through_buffer(int to, int from, uint64_t at, uint64_t e
         const size_t n = (size_t)(end - at < COPY_BYTES ? end - at : COPY_BYTES);
         e = gn_blob_tree_pread(from, buf, n, at);
         if (e == GN_OK)
-            e = gn_blob_tree_pwrite(to, buf, n, at);
+            e = gn_os_io_write_at(to, buf, n, at);
     }
     free(buf);
     return e;

@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/name.h"
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "base/utf8.h"
 #include "storage/blob/blob_state.h"
 #include "storage/blob/os_blob_folder.h"
@@ -234,7 +235,7 @@ static enum gn_err write_leaves(struct gn_blob_part *p, struct gn_slice data, ui
         }
         end = end < data.len ? end : data.len;
         if (!zero || !make_hole(p, offset + at, end - at))
-            e = gn_blob_tree_pwrite(p->fd, data.data + at, end - at, offset + at);
+            e = gn_os_io_write_at(p->fd, data.data + at, end - at, offset + at);
     }
     return e;
 }
@@ -389,8 +390,8 @@ static enum gn_err save_snapshot(struct gn_blob_part *p, const struct snapshot *
     }
     mark_synced(p, s);
     for (size_t i = 0; e == GN_OK && i < s->len; i++)
-        e = gn_blob_tree_pwrite(p->state_fd, s->page[i], GN_BLOB_STATE_PAGE,
-                                GN_BLOB_STATE_HEADER + s->index[i] * GN_BLOB_STATE_PAGE);
+        e = gn_os_io_write_at(p->state_fd, s->page[i], GN_BLOB_STATE_PAGE,
+                              GN_BLOB_STATE_HEADER + s->index[i] * GN_BLOB_STATE_PAGE);
     if (e == GN_OK && fdatasync(p->state_fd) != 0)
         e = gn_err_from_errno(errno);
     return e;
@@ -726,7 +727,7 @@ static enum gn_err write_small_file(struct gn_blob_part *p)
     if (e == GN_OK)
         e = open_new_part(p);
     if (e == GN_OK && p->what.length > 0)
-        e = gn_blob_tree_pwrite(p->fd, p->small, (size_t)p->what.length, 0);
+        e = gn_os_io_write_at(p->fd, p->small, (size_t)p->what.length, 0);
     if (e == GN_OK || p->fd < 0)
         return e;
     (void)unlinkat(p->folder, gn_blob_folder_name(p->path), 0);
@@ -1059,10 +1060,10 @@ static enum gn_err make_state(struct gn_blob_part *p)
     p->state_fd = openat(p->dir->fd, tmp, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (p->state_fd < 0)
         return gn_err_from_errno(errno);
-    e = gn_blob_tree_pwrite(p->state_fd, block, sizeof block, 0);
+    e = gn_os_io_write_at(p->state_fd, block, sizeof block, 0);
     for (uint64_t i = 0; e == GN_OK && i < p->pages; i++) {
         gn_blob_state_seal(page, &p->what.id, i);
-        e = gn_blob_tree_pwrite(p->state_fd, page, sizeof page, sizeof block + i * sizeof page);
+        e = gn_os_io_write_at(p->state_fd, page, sizeof page, sizeof block + i * sizeof page);
     }
     if (e == GN_OK && fsync(p->state_fd) != 0)
         e = gn_err_from_errno(errno);

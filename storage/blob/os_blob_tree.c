@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "base/os_compat_file.h"
+#include "base/os_io.h"
 #include "base/slice.h"
 
 /* Format of the header: "GNTREE" | version u8 | complete u8 | length u64 | id 32 | root 32 | checksum u64 | zeros. */
@@ -27,36 +28,9 @@ void gn_blob_tree_name(char out[GN_BLOB_NAME_MAX], const struct gn_id *id, const
 
 enum gn_err gn_blob_tree_pread(int fd, void *buf, size_t len, uint64_t offset)
 {
-    uint8_t *p = buf;
-    while (len > 0) {
-        ssize_t n = pread(fd, p, len, (off_t)offset);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return gn_err_from_errno(errno);
-        if (n == 0)
-            return GN_E_CHANGED;
-        p += n;
-        len -= (size_t)n;
-        offset += (uint64_t)n;
-    }
-    return GN_OK;
-}
-
-enum gn_err gn_blob_tree_pwrite(int fd, const void *buf, size_t len, uint64_t offset)
-{
-    const uint8_t *p = buf;
-    while (len > 0) {
-        ssize_t n = pwrite(fd, p, len, (off_t)offset);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return n < 0 ? gn_err_from_errno(errno) : GN_E_IO;
-        p += n;
-        len -= (size_t)n;
-        offset += (uint64_t)n;
-    }
-    return GN_OK;
+    size_t got;
+    const enum gn_err err = gn_os_io_read_at(fd, buf, len, &got, offset);
+    return err == GN_OK && got < len ? GN_E_CHANGED : err;
 }
 
 /* ---- Opening and closing ---- */
@@ -130,30 +104,18 @@ void gn_blob_tree_close(struct gn_blob_tree *t)
 
 enum gn_err gn_blob_tree_read(const struct gn_blob_tree *t, uint64_t pos, struct gn_merkle_hash *out, size_t count)
 {
-    uint8_t *p = out->b;
-    size_t len = count * sizeof *out;
-    uint64_t offset = HEADER_BYTES + pos * sizeof *out;
-    while (len > 0) {
-        ssize_t n = pread(t->fd, p, len, (off_t)offset);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return gn_err_from_errno(errno);
-        if (n == 0) {
-            memset(p, 0, len);
-            return GN_OK;
-        }
-        p += n;
-        len -= (size_t)n;
-        offset += (uint64_t)n;
-    }
-    return GN_OK;
+    const size_t len = count * sizeof *out;
+    size_t got;
+    const enum gn_err err = gn_os_io_read_at(t->fd, out, len, &got, HEADER_BYTES + pos * sizeof *out);
+    if (err == GN_OK && got < len)
+        memset((uint8_t *)out + got, 0, len - got);
+    return err;
 }
 
 enum gn_err gn_blob_tree_write(const struct gn_blob_tree *t, uint64_t pos, const struct gn_merkle_hash *in,
                                size_t count)
 {
-    return gn_blob_tree_pwrite(t->fd, in->b, count * sizeof *in, HEADER_BYTES + pos * sizeof *in);
+    return gn_os_io_write_at(t->fd, in->b, count * sizeof *in, HEADER_BYTES + pos * sizeof *in);
 }
 
 enum gn_err gn_blob_tree_group(const struct gn_blob_tree *t, struct gn_merkle_hash *out, uint64_t index)
@@ -234,7 +196,7 @@ enum gn_err gn_blob_tree_seal(const struct gn_blob_tree *t, const struct gn_id *
 {
     uint8_t header[HEADER_BYTES];
     header_of(header, t->length, id, root, complete);
-    return gn_blob_tree_pwrite(t->fd, header, sizeof header, 0);
+    return gn_os_io_write_at(t->fd, header, sizeof header, 0);
 }
 
 enum gn_err gn_blob_tree_sync(const struct gn_blob_tree *t)

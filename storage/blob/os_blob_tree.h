@@ -44,10 +44,9 @@ struct gn_blob_dir {
 /* Writes the file name "<id><suffix>" to `out`. An example of `suffix` is ".tree". */
 void gn_blob_tree_name(char out[GN_BLOB_NAME_MAX], const struct gn_id *id, const char *suffix);
 
-/* These two functions read or write exactly `len` bytes at `offset`, and retry after EINTR or a short transfer.
- * Reading returns GN_E_CHANGED if the file ends early. Other errors are converted from errno. */
+/* Reads exactly `len` bytes at `offset`. Returns GN_E_CHANGED if the file ends early. Other errors are converted from
+ * errno. */
 GN_MUST_CHECK enum gn_err gn_blob_tree_pread(int fd, void *buf, size_t len, uint64_t offset);
-GN_MUST_CHECK enum gn_err gn_blob_tree_pwrite(int fd, const void *buf, size_t len, uint64_t offset);
 
 struct gn_blob_tree {
     int fd;          /* Descriptor of the tree file, or -1 if it is closed. */

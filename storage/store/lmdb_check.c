@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/os_io.h"
+
 #define META_MAGIC 0xBEEFC0DEU
 #define META_VERSION 1U
 #define META_PAGE_LEN 152U /* Size of the page header and the meta data with 8-byte words. */
@@ -82,22 +84,11 @@ static enum gn_err report_corrupt(struct check *c, const char *why)
 
 static enum gn_err read_at(struct check *c, void *buf, size_t len, uint64_t offset)
 {
-    uint8_t *p = buf;
-    while (len > 0) {
-        ssize_t n = pread(c->fd, p, len, (off_t)offset);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0) {
-            c->why = "the file cannot be read";
-            return gn_err_from_errno(errno);
-        }
-        if (n == 0)
-            return report_corrupt(c, "the file is truncated");
-        p += n;
-        len -= (size_t)n;
-        offset += (uint64_t)n;
-    }
-    return GN_OK;
+    size_t got;
+    const enum gn_err err = gn_os_io_read_at(c->fd, buf, len, &got, offset);
+    if (err)
+        c->why = "the file cannot be read";
+    return err == GN_OK && got < len ? report_corrupt(c, "the file is truncated") : err;
 }
 
 static uint64_t load_word(const struct check *c, const uint8_t *at)

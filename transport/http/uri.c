@@ -3,19 +3,9 @@
 
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/utf8.h"
 #include "transport/http/http.h"
-
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
 
 static inline bool is_in(const uint64_t set[4], uint8_t c)
 {
@@ -30,7 +20,7 @@ static bool is_unreserved(uint8_t c)
 
 static bool is_escape(struct gn_slice s, size_t at)
 {
-    return s.len - at >= 3 && hex_digit(s.data[at + 1]) >= 0 && hex_digit(s.data[at + 2]) >= 0;
+    return s.len - at >= 3 && gn_hex_digit(s.data[at + 1]) >= 0 && gn_hex_digit(s.data[at + 2]) >= 0;
 }
 
 /* Returns true if the target `s` contains no space, control character or '#'. In the path, every '%' must start an
@@ -106,7 +96,7 @@ enum gn_err gn_uri_decode(uint8_t *out, size_t *len, size_t cap, struct gn_slice
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
         if (c == '%' && is_escape(text, i)) {
-            c = (uint8_t)(hex_digit(text.data[i + 1]) * 16 + hex_digit(text.data[i + 2]));
+            c = (uint8_t)(gn_hex_digit(text.data[i + 1]) * 16 + gn_hex_digit(text.data[i + 2]));
             i += 2;
         } else if (c == '%' && !plus_is_blank) {
             return GN_E_INVALID;
@@ -164,7 +154,7 @@ static size_t host_length(struct gn_slice a)
         const uint8_t *end = memchr(a.data, ']', a.len);
         size_t len = end ? (size_t)(end - a.data) + 1 : 0;
         for (size_t i = 1; i + 1 < len; i++)
-            if (hex_digit(a.data[i]) < 0 && a.data[i] != ':' && a.data[i] != '.')
+            if (gn_hex_digit(a.data[i]) < 0 && a.data[i] != ':' && a.data[i] != '.')
                 return 0;
         return len > 2 ? len : 0;
     }

@@ -2,27 +2,17 @@
 #include "transport/http/h1/h1_chunk.h"
 
 #include "base/check.h"
+#include "base/hex.h"
 
 void gn_h1_chunk_init(struct gn_h1_chunk *c)
 {
     *c = (struct gn_h1_chunk){.state = GN_H1_CHUNK_SIZE_FIRST};
 }
 
-static int hex_digit(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
-
 /* Parses one byte of the chunk-size line after its first digit. Returns false if the byte is invalid. */
 static bool in_size(struct gn_h1_chunk *c, uint8_t byte)
 {
-    int digit = hex_digit(byte);
+    int digit = gn_hex_digit(byte);
     if (c->state == GN_H1_CHUNK_SIZE && digit >= 0) {
         c->left = c->left << 4 | (uint64_t)digit;
         return ++c->digits <= 16 && c->left <= INT64_MAX;
@@ -47,9 +37,10 @@ static bool step_chunk_byte(struct gn_h1_chunk *c, uint8_t byte)
 {
     switch (c->state) {
     case GN_H1_CHUNK_SIZE_FIRST:
-        if (hex_digit(byte) < 0)
+        if (gn_hex_digit(byte) < 0)
             return false;
-        *c = (struct gn_h1_chunk){.state = GN_H1_CHUNK_SIZE, .left = (uint64_t)hex_digit(byte), .digits = 1, .line = 1};
+        *c = (struct gn_h1_chunk){
+            .state = GN_H1_CHUNK_SIZE, .left = (uint64_t)gn_hex_digit(byte), .digits = 1, .line = 1};
         return true;
     case GN_H1_CHUNK_SIZE:
     case GN_H1_CHUNK_BLANK:
