@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "base/plain.h"
@@ -22,46 +23,23 @@ struct content {
     size_t cap;
 };
 
-static enum gn_err grow_content(struct content *c, size_t cap)
-{
-    uint8_t *data = (uint8_t *)gn_alloc_resize(c->alloc, c->data, cap);
-
-    if (!data) {
-        return GN_E_NO_MEMORY;
-    }
-    c->data = data;
-    c->cap = cap;
-    return GN_OK;
-}
-
 /* Reads until end of file. The size from fstat is only a guess, because files in /proc report 0 and other files can
  * grow. */
 static enum gn_err read_all(struct content *c, int fd, size_t guess, size_t max_len)
 {
-    enum gn_err err = grow_content(c, guess + 2U); /* Add one byte for the NUL and one for detecting end of file. */
+    do {
+        size_t n = 0;
+        /* Add one byte for the NUL and one for detecting end of file. */
+        enum gn_err err = GN_ARRAY_RESERVE(c->alloc, &c->data, &c->cap, c->len + 2U, guess + 2U, SIZE_MAX);
 
-    while (!err) {
-        ssize_t n = read(fd, c->data + c->len, c->cap - 1U - c->len);
-
-        if (n < 0 && errno == EINTR) {
-            continue;
+        err = err ? err : gn_os_io_read(fd, c->data + c->len, c->cap - 1U - c->len, &n);
+        c->len += n;
+        if (err || c->len > max_len) {
+            return err ? err : GN_E_LIMIT;
         }
-        if (n < 0) {
-            return gn_err_from_errno(errno);
-        }
-        if (n == 0) {
-            c->data[c->len] = '\0';
-            return GN_OK;
-        }
-        c->len += (size_t)n;
-        if (c->len > max_len) {
-            return GN_E_LIMIT;
-        }
-        if (c->len == c->cap - 1U) {
-            err = grow_content(c, c->cap * 2U);
-        }
-    }
-    return err;
+    } while (c->len == c->cap - 1U);
+    c->data[c->len] = '\0';
+    return GN_OK;
 }
 
 enum gn_err gn_os_file_read(const struct gn_alloc *alloc, uint8_t **data, size_t *len, const char *path, size_t max_len)

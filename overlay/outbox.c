@@ -1,4 +1,5 @@
 /* overlay/outbox.c - an ordered list of effects, with an arena for the bytes that they point to. */
+#include "base/array.h"
 #include "overlay/io.h"
 
 #include <string.h>
@@ -159,22 +160,6 @@ static enum gn_err copy_contacts(struct gn_outbox *box, const struct gn_contact 
     return err;
 }
 
-static enum gn_err grow_effects(struct gn_outbox *box)
-{
-    size_t cap = box->cap ? box->cap * 2U : 16U;
-
-    if (box->len == EFFECTS_MAX) {
-        return GN_E_FULL;
-    }
-    struct gn_effect *grown = gn_alloc_resize(box->alloc, box->effects, cap * sizeof *grown);
-    if (!grown) {
-        return GN_E_NO_MEMORY;
-    }
-    box->effects = grown;
-    box->cap = cap;
-    return GN_OK;
-}
-
 /* Copies the data that an effect points to into the arena, and updates the effect's pointers. */
 static enum gn_err copy_parts(struct gn_outbox *box, struct gn_effect *e)
 {
@@ -197,11 +182,8 @@ static enum gn_err copy_parts(struct gn_outbox *box, struct gn_effect *e)
 
 enum gn_err gn_outbox_push(struct gn_outbox *box, const struct gn_effect *effect)
 {
-    enum gn_err err = GN_OK;
+    enum gn_err err = GN_ARRAY_RESERVE(box->alloc, &box->effects, &box->cap, box->len + 1U, 16U, EFFECTS_MAX);
 
-    if (box->len == box->cap) {
-        err = grow_effects(box);
-    }
     if (err == GN_OK) {
         box->effects[box->len] = *effect;
         err = copy_parts(box, &box->effects[box->len]);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/name.h"
 #include "overlay/files/manifest.h"
@@ -82,14 +83,8 @@ enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *code
         return fail_limit(w, path, "the path exceeds the limit of 128 levels");
     if (w->len == GN_MANIFEST_ENTRIES_MAX)
         return fail_limit(w, path, "the folder exceeds the limit of 1000000 entries");
-    if (w->len == w->cap) {
-        size_t cap = w->cap ? w->cap * 2U : 64U;
-        struct gn_walk_file *files = gn_alloc_resize(w->alloc, w->files, cap * sizeof *files);
-        if (!files)
-            return GN_E_NO_MEMORY;
-        w->files = files;
-        w->cap = cap;
-    }
+    if (GN_ARRAY_RESERVE(w->alloc, &w->files, &w->cap, w->len + 1U, 64U, SIZE_MAX))
+        return GN_E_NO_MEMORY;
     struct gn_walk_file file = {.path = copy_walk_text(w->alloc, path), .folder = folder, .size = size};
     if (strcmp(path, coded) != 0)
         file.coded = copy_walk_text(w->alloc, coded);
@@ -104,14 +99,8 @@ enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *code
 
 static enum gn_err push_folder(const struct gn_walk *w, struct todo *t, const char *path)
 {
-    if (t->len == t->cap) {
-        size_t cap = t->cap ? t->cap * 2U : 16U;
-        char **paths = gn_alloc_resize(w->alloc, t->paths, cap * sizeof *paths);
-        if (!paths)
-            return GN_E_NO_MEMORY;
-        t->paths = paths;
-        t->cap = cap;
-    }
+    if (GN_ARRAY_RESERVE(w->alloc, &t->paths, &t->cap, t->len + 1U, 16U, SIZE_MAX))
+        return GN_E_NO_MEMORY;
     char *copy = copy_walk_text(w->alloc, path);
     if (!copy)
         return GN_E_NO_MEMORY;

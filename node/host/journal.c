@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/array.h"
+
 #define BUFFER_INITIAL ((size_t)64 << 10)
 /* Maximum size of the encoding buffer. It is twice the size of the largest journal item, which is a list of 512
  * records. */
@@ -60,13 +62,7 @@ enum gn_err gn_host_journal_open(struct gn_host_journal **out, const char *path,
 
 static bool grow_buffer(struct gn_host_journal *j)
 {
-    uint8_t *buffer = j->buffer_len < BUFFER_MAX ? gn_alloc_resize(j->alloc, j->buffer, 2U * j->buffer_len) : NULL;
-
-    if (buffer) {
-        j->buffer = buffer;
-        j->buffer_len *= 2U;
-    }
-    return buffer != NULL;
+    return !GN_ARRAY_RESERVE(j->alloc, &j->buffer, &j->buffer_len, j->buffer_len + 1U, BUFFER_INITIAL, BUFFER_MAX);
 }
 
 void gn_host_journal_item(struct gn_host_journal *j, const struct gn_journal_item *item)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/os_clock.h"
 #include "storage/store/commit_pace.h"
 
@@ -52,14 +53,8 @@ struct collected {
 static bool collect_record(void *data, const struct gn_store_record *record)
 {
     struct collected *c = data;
-    if (c->len == c->cap) {
-        size_t cap = c->cap ? c->cap * 2 : 16;
-        struct gn_store_entry *entries = gn_alloc_resize(c->alloc, c->entries, cap * sizeof *entries);
-        if (!entries)
-            return c->no_memory = true, false;
-        c->entries = entries;
-        c->cap = cap;
-    }
+    if (GN_ARRAY_RESERVE(c->alloc, &c->entries, &c->cap, c->len + 1U, 16, SIZE_MAX))
+        return c->no_memory = true, false;
     if (c->bytes_cap - c->bytes_len < record->data.len) {
         size_t cap = (c->bytes_cap + record->data.len) * 2;
         uint8_t *bytes = gn_alloc_resize(c->alloc, c->bytes, cap);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/slice.h"
 
@@ -41,17 +42,7 @@ static bool reserve_stream_bytes(struct stream *s, size_t more)
         s->len -= s->at;
         s->at = 0;
     }
-    if (s->len + more <= s->cap)
-        return true;
-    size_t cap = s->cap ? s->cap : 1024U;
-    while (cap < s->len + more)
-        cap *= 2U;
-    uint8_t *bytes = gn_alloc_resize(s->set->config.alloc, s->bytes, cap);
-    if (!bytes)
-        return false;
-    s->bytes = bytes;
-    s->cap = cap;
-    return true;
+    return GN_ARRAY_RESERVE(s->set->config.alloc, &s->bytes, &s->cap, s->len + more, 1024U, SIZE_MAX) == GN_OK;
 }
 
 static void free_buffer(struct stream *s)

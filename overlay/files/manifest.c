@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/name.h"
 
 #define MAGIC "GNMF"
@@ -153,18 +154,7 @@ static enum gn_err reserve_manifest(struct gn_manifest_builder *b, size_t more)
     size_t want = b->len > 0 ? b->len : HEADER;
     if (more > GN_MANIFEST_BYTES_MAX - want)
         return GN_E_LIMIT;
-    want += more;
-    if (want <= b->cap)
-        return GN_OK;
-    size_t cap = b->cap > 0 ? b->cap : CAP_FIRST;
-    while (cap < want)
-        cap *= 2U;
-    uint8_t *bytes = gn_alloc_resize(b->alloc, b->bytes, cap);
-    if (!bytes)
-        return GN_E_NO_MEMORY;
-    b->bytes = bytes;
-    b->cap = cap;
-    return GN_OK;
+    return GN_ARRAY_RESERVE(b->alloc, &b->bytes, &b->cap, want + more, CAP_FIRST, GN_MANIFEST_BYTES_MAX);
 }
 
 static void write_header(struct gn_manifest_builder *b)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "overlay/gossip/frame.h"
 
@@ -89,32 +90,10 @@ uint8_t *gn_gossip_outbox_ids(struct gn_gossip_outbox *box)
     return box->ids;
 }
 
-/* Grows an array to hold `need` elements of `size` bytes. Returns false if `need` exceeds `limit` or memory runs
- * out. */
-static bool grow_outbox_array(const struct gn_alloc *alloc, void **array, size_t *cap, size_t need, size_t size,
-                              size_t limit)
-{
-    size_t wanted = *cap ? *cap : 16U;
-    if (need <= *cap)
-        return true;
-    if (need > limit)
-        return false;
-    while (wanted < need)
-        wanted *= 2U;
-    void *grown = gn_alloc_resize(alloc, *array, wanted * size);
-    if (!grown)
-        return false;
-    *array = grown;
-    *cap = wanted;
-    return true;
-}
-
 bool gn_gossip_outbox_bytes(struct gn_gossip_outbox *box, size_t *at, struct gn_slice bytes)
 {
-    void *array = box->bytes;
     *at = box->bytes_len;
-    bool ok = grow_outbox_array(box->alloc, &array, &box->bytes_cap, box->bytes_len + bytes.len, 1, BYTES_MAX);
-    box->bytes = array;
+    bool ok = !GN_ARRAY_RESERVE(box->alloc, &box->bytes, &box->bytes_cap, box->bytes_len + bytes.len, 16U, BYTES_MAX);
     if (ok && bytes.len > 0) {
         memcpy(box->bytes + box->bytes_len, bytes.data, bytes.len);
         box->bytes_len += bytes.len;
@@ -124,9 +103,7 @@ bool gn_gossip_outbox_bytes(struct gn_gossip_outbox *box, size_t *at, struct gn_
 
 bool gn_gossip_outbox_push(struct gn_gossip_outbox *box, const struct gn_gossip_effect *fx, size_t at)
 {
-    void *array = box->entries;
-    bool ok = grow_outbox_array(box->alloc, &array, &box->cap, box->len + 1U, sizeof *box->entries, EFFECTS_MAX);
-    box->entries = array;
+    bool ok = !GN_ARRAY_RESERVE(box->alloc, &box->entries, &box->cap, box->len + 1U, 16U, EFFECTS_MAX);
     if (ok)
         box->entries[box->len++] = (struct entry){.fx = *fx, .at = at};
     return ok;

@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/utf8.h"
@@ -118,19 +119,6 @@ static bool is_newer(const struct gn_kv_grant *a, const struct gn_kv_grant *b)
     return memcmp(a->sig, b->sig, SIG) > 0;
 }
 
-static enum gn_err grow_grants(struct gn_kv_writers *w)
-{
-    if (w->len < w->cap)
-        return GN_OK;
-    const size_t cap = w->cap ? w->cap * 2U : 4U;
-    struct gn_kv_grant *items = gn_alloc_resize(w->alloc, w->items, cap * sizeof *items);
-    if (!items)
-        return GN_E_NO_MEMORY;
-    w->items = items;
-    w->cap = cap;
-    return GN_OK;
-}
-
 enum gn_err gn_kv_writers_take(struct gn_kv_writers *w, const struct gn_kv_grant *g, const struct gn_crypto *crypto)
 {
     uint8_t message[12U + 2U * GN_ID_BYTES];
@@ -142,9 +130,7 @@ enum gn_err gn_kv_writers_take(struct gn_kv_writers *w, const struct gn_kv_grant
     if (!crypto->verify(crypto->ctx, g->sig, gn_slice_of(message, sizeof message), &w->space))
         return GN_E_AUTH;
     if (!found) {
-        if (w->len == GN_KV_WRITERS_MAX)
-            return GN_E_FULL;
-        enum gn_err err = grow_grants(w);
+        enum gn_err err = GN_ARRAY_RESERVE(w->alloc, &w->items, &w->cap, w->len + 1U, 4U, GN_KV_WRITERS_MAX);
         if (err)
             return err;
         memmove(w->items + i + 1U, w->items + i, (w->len - i) * sizeof *w->items);

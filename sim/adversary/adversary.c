@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "overlay/msg/msg.h"
 #include "sim/engine/draw.h"
@@ -33,7 +34,7 @@ struct gn_adversary {
     uint64_t seed;
     struct gn_adversary_member *members;
     uint32_t len;
-    uint32_t cap;
+    size_t cap;
     struct gn_adversary_capture *captures; /* Ring of captured requests, or NULL if no hostile node replays. */
     uint32_t capture_at;
     struct gn_adversary_totals totals;
@@ -229,24 +230,11 @@ void gn_adversary_free(struct gn_adversary *a)
     gn_alloc_free(a->alloc, a);
 }
 
-static bool grow_adversary(struct gn_adversary *a)
-{
-    uint32_t cap = a->cap ? a->cap * 2U : 64U;
-    struct gn_adversary_member *members = gn_alloc_resize(a->alloc, a->members, cap * sizeof *members);
-
-    if (!members) {
-        return false;
-    }
-    a->members = members;
-    a->cap = cap;
-    return true;
-}
-
 enum gn_err gn_adversary_add(struct gn_adversary *a, uint32_t place, enum gn_adversary_kind kind,
                              const struct gn_id *id)
 {
     GN_CHECK(kind < GN_ADVERSARY_KINDS);
-    if (a->len == a->cap && !grow_adversary(a)) {
+    if (GN_ARRAY_RESERVE(a->alloc, &a->members, &a->cap, a->len + 1U, 64U, UINT32_MAX)) {
         return GN_E_NO_MEMORY;
     }
     if (kind == GN_ADVERSARY_REPLAY && !a->captures) {

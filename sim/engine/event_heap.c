@@ -1,6 +1,7 @@
 /* sim/engine/event_heap.c - a binary min-heap in an array. The children of index i are at 2i + 1 and 2i + 2. */
 #include "sim/engine/event_heap.h"
 
+#include "base/array.h"
 #include "base/check.h"
 
 void gn_event_heap_init(struct gn_event_heap *h, const struct gn_alloc *alloc)
@@ -16,14 +17,8 @@ void gn_event_heap_fini(struct gn_event_heap *h)
 
 enum gn_err gn_event_heap_push(struct gn_event_heap *h, const struct gn_event *e)
 {
-    if (h->len == h->cap) {
-        size_t cap = h->cap ? h->cap * 2U : 64U;
-        struct gn_event *events = gn_alloc_resize(h->alloc, h->events, cap * sizeof *events);
-        if (!events) {
-            return GN_E_NO_MEMORY;
-        }
-        h->events = events;
-        h->cap = cap;
+    if (GN_ARRAY_RESERVE(h->alloc, &h->events, &h->cap, h->len + 1U, 64U, SIZE_MAX)) {
+        return GN_E_NO_MEMORY;
     }
     size_t i = h->len++;
     while (i > 0 && gn_event_before(e, &h->events[(i - 1U) / 2U])) {

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/hex.h"
 
 #define MAGIC "ghostnet ladder 1"
@@ -14,15 +15,9 @@
 
 static bool add_second(struct gn_digest *l, uint64_t sum, uint64_t events)
 {
-    if (l->seconds_len == l->seconds_cap) {
-        size_t cap = l->seconds_cap ? l->seconds_cap * 2U : 256U;
-        struct gn_digest_second *seconds = gn_alloc_resize(l->alloc, l->seconds, cap * sizeof *seconds);
-        if (!seconds) {
-            l->no_memory = true;
-            return false;
-        }
-        l->seconds = seconds;
-        l->seconds_cap = cap;
+    if (GN_ARRAY_RESERVE(l->alloc, &l->seconds, &l->seconds_cap, l->seconds_len + 1U, 256U, SIZE_MAX)) {
+        l->no_memory = true;
+        return false;
     }
     l->seconds[l->seconds_len++] = (struct gn_digest_second){.sum = sum, .events = events};
     return true;
@@ -33,15 +28,9 @@ static bool add_event(struct gn_digest *l, const struct gn_world_event *e)
     if (l->events_len == GN_DIGEST_EVENTS_MAX) {
         return true;
     }
-    if (l->events_len == l->events_cap) {
-        size_t cap = l->events_cap ? l->events_cap * 2U : 256U;
-        struct gn_world_event *events = gn_alloc_resize(l->alloc, l->events, cap * sizeof *events);
-        if (!events) {
-            l->no_memory = true;
-            return false;
-        }
-        l->events = events;
-        l->events_cap = cap;
+    if (GN_ARRAY_RESERVE(l->alloc, &l->events, &l->events_cap, l->events_len + 1U, 256U, SIZE_MAX)) {
+        l->no_memory = true;
+        return false;
     }
     l->events[l->events_len++] = *e;
     return true;

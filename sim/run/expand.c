@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "sim/engine/draw.h"
 #include "sim/run/action.h"
@@ -65,14 +66,8 @@ static void peek_entry(const struct gn_expand *x, struct cursor *c, struct gn_pl
 
 static enum gn_err add_due_entry(struct gn_expand *x, const struct gn_plan_entry *e, size_t source, uint32_t number)
 {
-    if (x->due_len == x->due_cap) {
-        size_t cap = x->due_cap ? x->due_cap * 2U : 256U;
-        struct due *due = gn_alloc_resize(x->alloc, x->due, cap * sizeof *due);
-        if (!due) {
-            return GN_E_NO_MEMORY;
-        }
-        x->due = due;
-        x->due_cap = cap;
+    if (GN_ARRAY_RESERVE(x->alloc, &x->due, &x->due_cap, x->due_len + 1U, 256U, SIZE_MAX)) {
+        return GN_E_NO_MEMORY;
     }
     x->due[x->due_len++] = (struct due){.entry = *e, .source = (uint32_t)source, .number = number};
     return GN_OK;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "sim/run/action.h"
 #include "sim/world/latency.h"
@@ -80,14 +81,8 @@ void gn_plan_fini(struct gn_plan *p)
 enum gn_err gn_plan_add(struct gn_plan *p, const struct gn_plan_entry *e)
 {
     GN_CHECK(p->len == 0 || p->entries[p->len - 1U].at <= e->at);
-    if (p->len == p->cap) {
-        size_t cap = p->cap ? p->cap * 2U : 64U;
-        struct gn_plan_entry *entries = gn_alloc_resize(p->alloc, p->entries, cap * sizeof *entries);
-        if (!entries) {
-            return GN_E_NO_MEMORY;
-        }
-        p->entries = entries;
-        p->cap = cap;
+    if (GN_ARRAY_RESERVE(p->alloc, &p->entries, &p->cap, p->len + 1U, 64U, SIZE_MAX)) {
+        return GN_E_NO_MEMORY;
     }
     p->entries[p->len++] = *e;
     return GN_OK;

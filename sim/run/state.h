@@ -84,7 +84,7 @@ struct gn_sim_op {
     struct gn_id nearest; /* The node that was closest to `target` at the start, or zero if there was none. */
     /* Number of this operation's queries that are recorded in `asked`, at most GN_SIM_REQUESTS_MAX. */
     uint32_t asked_len;
-    uint32_t asked_cap;
+    size_t asked_cap;
     struct gn_sim_request *asked;
     /* Receives the result of a GN_SIM_OP_JOIN operation. */
     void (*on_joined)(struct gn_sim *s, uint32_t place, enum gn_err err);
@@ -186,7 +186,7 @@ struct gn_sim {
     struct gn_sim_place *places;
     struct gn_sim_op **ops; /* Operations by number. The id that the overlay sees is the number plus 1. */
     uint32_t ops_len;
-    uint32_t ops_cap;
+    size_t ops_cap;
     uint32_t op_free; /* Number of the first free operation plus 1, or 0 if none is free. */
     struct gn_sim_value *values;
     uint32_t values_len;

@@ -1,6 +1,7 @@
 /* sim/run/workload.c - runs lookups, puts and gets on the nodes, and checks their results. */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/slice.h"
 #include "overlay/msg/record.h"
@@ -24,19 +25,6 @@ static gn_time_us deadline_of_op(const struct gn_sim *s, const struct gn_sim_op 
     return gn_time_add(op->deadline, has_bursts(s, op->place) ? BURST_DELAY_MAX : 0);
 }
 
-static bool grow_ops(struct gn_sim *s)
-{
-    uint32_t cap = s->ops_cap ? s->ops_cap * 2U : 64U;
-    struct gn_sim_op **ops = gn_alloc_resize(&s->meter.alloc, s->ops, cap * sizeof(struct gn_sim_op *));
-
-    if (!ops) {
-        return false;
-    }
-    s->ops = ops;
-    s->ops_cap = cap;
-    return true;
-}
-
 struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uint32_t place, gn_time_us timeout)
 {
     struct gn_sim_op *op;
@@ -45,7 +33,7 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
         op = s->ops[s->op_free - 1U];
         s->op_free = op->next_free;
     } else {
-        if (s->ops_len == s->ops_cap && !grow_ops(s)) {
+        if (GN_ARRAY_RESERVE(&s->meter.alloc, &s->ops, &s->ops_cap, s->ops_len + 1U, 64U, UINT32_MAX)) {
             return NULL;
         }
         op = gn_alloc_zeroed(&s->meter.alloc, 1, sizeof *op);
@@ -186,21 +174,6 @@ void gn_sim_op_excuse(struct gn_sim *s, uint32_t place)
     }
 }
 
-/* Grows the list of queried nodes. The initial capacity covers a typical lookup of about twenty queries. */
-static bool grow_asked(struct gn_sim *s, struct gn_sim_op *op)
-{
-    uint32_t cap = op->asked_cap ? op->asked_cap * 2U : GN_SIM_REQUESTS_MAX / 8U;
-    struct gn_sim_request *asked = gn_alloc_resize(&s->meter.alloc, op->asked, cap * sizeof *asked);
-
-    if (!asked) {
-        s->err = GN_E_NO_MEMORY;
-        return false;
-    }
-    op->asked = asked;
-    op->asked_cap = cap;
-    return true;
-}
-
 static void note_hop(struct gn_sim *s, struct gn_sim_op *op, const struct gn_hop *hop)
 {
     uint64_t mark = gn_sim_id_hash(&hop->contact.id);
@@ -213,7 +186,12 @@ static void note_hop(struct gn_sim *s, struct gn_sim_op *op, const struct gn_hop
         twice |= op->asked[i].mark == mark && gn_addr_eq(&op->asked[i].addr, &hop->contact.addr);
     }
     (void)gn_sim_holds(s, !twice, "lookup.asks_once", "node %u queried the same peer twice in one lookup", op->place);
-    if (op->asked_len < GN_SIM_REQUESTS_MAX && (op->asked_len < op->asked_cap || grow_asked(s, op))) {
+    /* The initial capacity covers a typical lookup of about twenty queries. */
+    const enum gn_err err = GN_ARRAY_RESERVE(&s->meter.alloc, &op->asked, &op->asked_cap, op->asked_len + 1U,
+                                             GN_SIM_REQUESTS_MAX / 8U, GN_SIM_REQUESTS_MAX);
+    if (err == GN_E_NO_MEMORY) {
+        s->err = err;
+    } else if (err == GN_OK) {
         op->asked[op->asked_len++] =
             (struct gn_sim_request){.mark = mark, .addr = hop->contact.addr, .depth = hop->depth};
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "sim/scenario/distribution.h"
 #include "sim/text/csv.h"
 
@@ -186,14 +187,8 @@ static enum gn_err add_row(struct reader *r, struct gn_slice name, gn_time_us at
         return gn_text_fail(r->e, GN_E_LIMIT, r->table.line,
                             "the trace has more than the maximum of %u starts and stops", GN_CHURN_TRACE_MAX);
     }
-    if (r->len == r->cap) {
-        size_t cap = r->cap ? r->cap * 2U : 256U;
-        struct row *rows = gn_alloc_resize(r->trace->alloc, r->rows, cap * sizeof *rows);
-        if (!rows) {
-            return fail_without_memory(r);
-        }
-        r->rows = rows;
-        r->cap = cap;
+    if (GN_ARRAY_RESERVE(r->trace->alloc, &r->rows, &r->cap, r->len + 1U, 256U, SIZE_MAX)) {
+        return fail_without_memory(r);
     }
     r->rows[r->len++] = (struct row){.name = name, .at = at, .line = r->table.line, .act = act};
     return GN_OK;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "storage/store/mem_store.h"
 #include "storage/store/store.h"
@@ -52,25 +53,8 @@ bool gn_disk_is_read(enum gn_store_op op)
 
 static bool reserve_scratch(struct gn_disk_scratch *s, size_t more)
 {
-    if (s->entries_len == s->entries_cap) {
-        size_t cap = s->entries_cap ? s->entries_cap * 2U : 16U;
-        struct gn_store_entry *entries = gn_alloc_resize(s->alloc, s->entries, cap * sizeof *entries);
-        if (!entries) {
-            return false;
-        }
-        s->entries = entries;
-        s->entries_cap = cap;
-    }
-    if (s->bytes_cap - s->bytes_len < more) {
-        size_t cap = (s->bytes_cap + more) * 2U;
-        uint8_t *bytes = gn_alloc_resize(s->alloc, s->bytes, cap);
-        if (!bytes) {
-            return false;
-        }
-        s->bytes = bytes;
-        s->bytes_cap = cap;
-    }
-    return true;
+    return !GN_ARRAY_RESERVE(s->alloc, &s->entries, &s->entries_cap, s->entries_len + 1U, 16U, SIZE_MAX) &&
+           !GN_ARRAY_RESERVE(s->alloc, &s->bytes, &s->bytes_cap, s->bytes_len + more, 256U, SIZE_MAX);
 }
 
 static bool collect_record(void *data, const struct gn_store_record *record)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/slice.h"
 
@@ -39,14 +40,8 @@ enum gn_err gn_oracle_add(struct gn_oracle *o, const struct gn_id *id, uint32_t 
     uint64_t head = gn_load_u64(id->b);
     size_t at = o->cluster ? o->len : find_by_head(o, head);
 
-    if (o->len == o->cap) {
-        size_t cap = o->cap ? o->cap * 2U : 64U;
-        struct gn_oracle_entry *entries = gn_alloc_resize(o->alloc, o->entries, cap * sizeof *entries);
-        if (!entries) {
-            return GN_E_NO_MEMORY;
-        }
-        o->entries = entries;
-        o->cap = cap;
+    if (GN_ARRAY_RESERVE(o->alloc, &o->entries, &o->cap, o->len + 1U, 64U, SIZE_MAX)) {
+        return GN_E_NO_MEMORY;
     }
     memmove(&o->entries[at + 1U], &o->entries[at], (o->len - at) * sizeof *o->entries);
     o->entries[at] = (struct gn_oracle_entry){.head = head, .place = place};

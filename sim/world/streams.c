@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "transport/link/link_query.h"
 #include "transport/udp/demux.h"
@@ -94,15 +95,9 @@ static void on_failed(void *owner, uint64_t txid, enum gn_err err)
 {
     struct streams_node *s = owner;
 
-    if (s->failed_len == s->failed_cap) {
-        size_t cap = s->failed_cap > 0 ? s->failed_cap * 2U : 8U;
-        struct failed *grown = gn_alloc_resize(&s->shard->meter.alloc, s->failed, cap * sizeof *grown);
-        if (!grown) {
-            gn_world_fail(s->shard, GN_E_NO_MEMORY);
-            return;
-        }
-        s->failed = grown;
-        s->failed_cap = cap;
+    if (GN_ARRAY_RESERVE(&s->shard->meter.alloc, &s->failed, &s->failed_cap, s->failed_len + 1U, 8U, SIZE_MAX)) {
+        gn_world_fail(s->shard, GN_E_NO_MEMORY);
+        return;
     }
     s->failed[s->failed_len++] = (struct failed){.txid = txid, .err = err};
     s->awake = true;

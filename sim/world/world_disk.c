@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "sim/engine/draw.h"
 #include "sim/world/world_state.h"
@@ -119,15 +120,9 @@ static bool keep_unsynced(struct gn_shard *l, struct gn_world_node *n, const str
 {
     struct gn_world_unsynced u = {.place = gn_world_place(l->world, n), .was = *key};
 
-    if (l->unsynced_len == l->unsynced_cap) {
-        size_t cap = l->unsynced_cap ? l->unsynced_cap * 2U : 16U;
-        struct gn_world_unsynced *list = gn_alloc_resize(&l->meter.alloc, l->unsynced, cap * sizeof *list);
-        if (!list) {
-            gn_world_fail(l, GN_E_NO_MEMORY);
-            return false;
-        }
-        l->unsynced = list;
-        l->unsynced_cap = cap;
+    if (GN_ARRAY_RESERVE(&l->meter.alloc, &l->unsynced, &l->unsynced_cap, l->unsynced_len + 1U, 16U, SIZE_MAX)) {
+        gn_world_fail(l, GN_E_NO_MEMORY);
+        return false;
     }
     if (gn_disk_fetch(&n->disk, &u.was)) {
         u.copy = gn_alloc_zeroed(&l->meter.alloc, u.was.record.len, 1);
@@ -211,15 +206,9 @@ static uint32_t queue_stored(struct gn_shard *l, struct gn_world_node *n, const 
 
 static void keep_read(struct gn_shard *l, const struct gn_store_request *r)
 {
-    if (l->reads_len == l->reads_cap) {
-        size_t cap = l->reads_cap ? l->reads_cap * 2U : READS_MAX;
-        struct gn_store_request *reads = gn_alloc_resize(&l->meter.alloc, l->reads, cap * sizeof *reads);
-        if (!reads) {
-            gn_world_fail(l, GN_E_NO_MEMORY);
-            return;
-        }
-        l->reads = reads;
-        l->reads_cap = cap;
+    if (GN_ARRAY_RESERVE(&l->meter.alloc, &l->reads, &l->reads_cap, l->reads_len + 1U, READS_MAX, SIZE_MAX)) {
+        gn_world_fail(l, GN_E_NO_MEMORY);
+        return;
     }
     l->reads[l->reads_len++] = *r;
 }

@@ -1,6 +1,7 @@
 /* sim/world/world_mail.c - queues events within and between shards, and defers hook calls to the end of a window. */
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "sim/world/world_state.h"
@@ -148,15 +149,9 @@ void gn_world_empty_mail(struct gn_shard *l)
 
 static void queue_report(struct gn_shard *l, const struct gn_shard_report *report)
 {
-    if (l->reports_len == l->reports_cap) {
-        size_t cap = l->reports_cap ? l->reports_cap * 2U : 16U;
-        struct gn_shard_report *grown = gn_alloc_resize(&l->meter.alloc, l->reports, cap * sizeof *grown);
-        if (!grown) {
-            gn_world_fail(l, GN_E_NO_MEMORY);
-            return;
-        }
-        l->reports = grown;
-        l->reports_cap = cap;
+    if (GN_ARRAY_RESERVE(&l->meter.alloc, &l->reports, &l->reports_cap, l->reports_len + 1U, 16U, SIZE_MAX)) {
+        gn_world_fail(l, GN_E_NO_MEMORY);
+        return;
     }
     l->reports[l->reports_len++] = *report;
 }

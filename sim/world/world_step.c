@@ -1,4 +1,5 @@
 /* sim/world/world_step.c - passes one input to a node's overlay, and executes the network and disk effects. */
+#include "base/array.h"
 #include "base/check.h"
 #include "sim/world/sealed.h"
 #include "sim/world/streams.h"
@@ -26,15 +27,9 @@ struct gn_crypto gn_world_crypto(const struct gn_world *w, uint32_t place)
 /* Remembers a query that was not sent, so that the overlay is notified after its step, as it is in a real node. */
 static void note_unsent(struct gn_shard *l, uint64_t txid, enum gn_err err)
 {
-    if (l->unsent_len == l->unsent_cap) {
-        size_t cap = l->unsent_cap ? l->unsent_cap * 2U : 16U;
-        struct gn_world_unsent *unsent = gn_alloc_resize(&l->meter.alloc, l->unsent, cap * sizeof *unsent);
-        if (!unsent) {
-            gn_world_fail(l, GN_E_NO_MEMORY);
-            return;
-        }
-        l->unsent = unsent;
-        l->unsent_cap = cap;
+    if (GN_ARRAY_RESERVE(&l->meter.alloc, &l->unsent, &l->unsent_cap, l->unsent_len + 1U, 16U, SIZE_MAX)) {
+        gn_world_fail(l, GN_E_NO_MEMORY);
+        return;
     }
     l->unsent[l->unsent_len++] = (struct gn_world_unsent){.txid = txid, .err = err};
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/addr.h"
+#include "base/array.h"
 #include "base/check.h"
 #include "base/heap.h"
 #include "base/map.h"
@@ -143,15 +144,7 @@ static void unlink_entry(struct mem_store *m, struct entry *e)
 
 static enum gn_err undo_reserve(struct mem_store *m)
 {
-    if (m->undo_len < m->undo_cap)
-        return GN_OK;
-    size_t cap = m->undo_cap ? m->undo_cap * 2U : UNDO_KEEP;
-    struct undo *p = gn_alloc_resize(m->alloc, m->undo, cap * sizeof *p);
-    if (!p)
-        return GN_E_NO_MEMORY;
-    m->undo = p;
-    m->undo_cap = cap;
-    return GN_OK;
+    return GN_ARRAY_RESERVE(m->alloc, &m->undo, &m->undo_cap, m->undo_len + 1U, UNDO_KEEP, SIZE_MAX);
 }
 
 static void end_undo(struct mem_store *m)

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/array.h"
+
 #define TEXT_FIRST 512U
 #define ITEMS_FIRST 16U
 
@@ -30,19 +32,6 @@ static bool grow_text(struct gn_http_fields *f, const struct gn_alloc *alloc, si
     return true;
 }
 
-static bool grow_items(struct gn_http_fields *f, const struct gn_alloc *alloc)
-{
-    if (f->len < f->cap)
-        return true;
-    size_t cap = f->cap ? f->cap * 2 : ITEMS_FIRST;
-    struct gn_http_header *items = gn_alloc_resize(alloc, f->items, cap * sizeof *items);
-    if (!items)
-        return false;
-    f->items = items;
-    f->cap = cap;
-    return true;
-}
-
 static struct gn_slice store_field_text(struct gn_http_fields *f, struct gn_slice s)
 {
     char *at = f->text + f->text_len;
@@ -55,7 +44,8 @@ static struct gn_slice store_field_text(struct gn_http_fields *f, struct gn_slic
 bool gn_http_fields_add(struct gn_http_fields *f, const struct gn_alloc *alloc, struct gn_slice name,
                         struct gn_slice value)
 {
-    if (!grow_text(f, alloc, name.len + value.len + 1) || !grow_items(f, alloc))
+    if (!grow_text(f, alloc, name.len + value.len + 1) ||
+        GN_ARRAY_RESERVE(alloc, &f->items, &f->cap, f->len + 1, ITEMS_FIRST, SIZE_MAX))
         return false;
     struct gn_http_header *h = &f->items[f->len++];
     h->name = store_field_text(f, name);

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/array.h"
+
 #define FIRST_CAP 8U
 
 /* Returns the index of the first range that ends at or after `offset`. */
@@ -28,24 +30,6 @@ bool gn_qgaps_would_grow(const struct gn_qgaps *g, uint64_t complete, struct gn_
     return range.begin > complete && (at == g->len || g->ranges[at].begin > range.end);
 }
 
-static bool reserve_range(struct gn_qgaps *g, const struct gn_alloc *alloc)
-{
-    const uint32_t cap = g->cap == 0 ? FIRST_CAP : 2U * g->cap;
-
-    if (g->len < g->cap) {
-        return true;
-    }
-    struct gn_qgaps_range *ranges =
-        cap <= GN_QGAPS_MAX ? gn_alloc_resize(alloc, g->ranges, cap * sizeof *ranges) : NULL;
-
-    if (!ranges) {
-        return false;
-    }
-    g->ranges = ranges;
-    g->cap = cap;
-    return true;
-}
-
 bool gn_qgaps_add(struct gn_qgaps *g, const struct gn_alloc *alloc, uint64_t complete, struct gn_qgaps_range range)
 {
     const bool is_in_order = range.begin <= complete;
@@ -53,7 +37,8 @@ bool gn_qgaps_add(struct gn_qgaps *g, const struct gn_alloc *alloc, uint64_t com
     if (is_in_order && g->len == 0) {
         return true;
     }
-    if (gn_qgaps_would_grow(g, complete, range) && !reserve_range(g, alloc)) {
+    if (gn_qgaps_would_grow(g, complete, range) &&
+        GN_ARRAY_RESERVE(alloc, &g->ranges, &g->cap, g->len + 1U, FIRST_CAP, GN_QGAPS_MAX)) {
         return false;
     }
     const uint32_t first = is_in_order ? 0 : first_reaching(g, range.begin), kept = is_in_order ? 0U : 1U;

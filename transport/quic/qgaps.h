@@ -18,7 +18,8 @@ struct gn_qgaps_range {
 
 struct gn_qgaps {
     struct gn_qgaps_range *ranges; /* Sorted. No range touches another range or the complete part of the stream. */
-    uint32_t len, cap;
+    uint32_t len;
+    size_t cap;
 };
 
 /* In both functions, all bytes before the offset `complete` have arrived, and `range` is not empty. */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "overlay/gossip/frame.h"
 #include "sim/engine/draw.h"
@@ -196,15 +197,9 @@ static void record_delivery(struct gn_gnet *n, uint32_t place, const struct gn_g
     uint64_t id = gn_load_u64(in->id.b);
     struct gn_gnet_message *m = message_find(n, id);
     if (!m && in->hops == 0) { /* A new message is delivered to its publisher first. */
-        if (n->messages_len == n->messages_cap) {
-            size_t cap = n->messages_cap ? n->messages_cap * 2U : 256U;
-            struct gn_gnet_message *messages = gn_alloc_resize(&n->all.alloc, n->messages, cap * sizeof *messages);
-            if (!messages) {
-                set_net_error(n, GN_E_NO_MEMORY);
-                return;
-            }
-            n->messages = messages;
-            n->messages_cap = cap;
+        if (GN_ARRAY_RESERVE(&n->all.alloc, &n->messages, &n->messages_cap, n->messages_len + 1U, 256U, SIZE_MAX)) {
+            set_net_error(n, GN_E_NO_MEMORY);
+            return;
         }
         m = &n->messages[n->messages_len];
         *m = (struct gn_gnet_message){.id = id,

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 
 enum gn_err gn_khist_init(struct gn_khist *h, const struct gn_alloc *alloc, uint32_t members, uint32_t keys)
@@ -50,14 +51,8 @@ static size_t known_place(const struct gn_khist *h, uint32_t member, uint32_t ke
 enum gn_err gn_khist_wrote(struct gn_khist *h, gn_time_us now, const struct gn_khist_write *w)
 {
     const uint64_t seen = h->shown[known_place(h, w->member, w->key)];
-    if (h->len == h->cap) {
-        const size_t cap = h->cap ? h->cap * 2U : 1024U;
-        struct gn_khist_write *writes = gn_alloc_resize(h->alloc, h->writes, cap * sizeof *writes);
-        if (!writes)
-            return GN_E_NO_MEMORY;
-        h->writes = writes;
-        h->cap = cap;
-    }
+    if (GN_ARRAY_RESERVE(h->alloc, &h->writes, &h->cap, h->len + 1U, 1024U, SIZE_MAX))
+        return GN_E_NO_MEMORY;
     h->writes[h->len++] = *w;
     holds(h, now, w->rank.version > seen, "kv.session",
           "member %u had seen version %" PRIu64 " of key %u but then wrote version %" PRIu64 ", which is not newer",
