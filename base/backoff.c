@@ -2,6 +2,7 @@
 #include "base/backoff.h"
 
 #include "base/check.h"
+#include "base/delay.h"
 
 void gn_backoff_init(struct gn_backoff *b, gn_time_us first_us, gn_time_us cap_us)
 {
@@ -11,10 +12,7 @@ void gn_backoff_init(struct gn_backoff *b, gn_time_us first_us, gn_time_us cap_u
 
 gn_time_us gn_backoff_ceiling(const struct gn_backoff *b)
 {
-    if (b->tries >= 64U || b->first_us > (b->cap_us >> b->tries)) {
-        return b->cap_us;
-    }
-    return b->first_us << b->tries;
+    return gn_delay_doubled(b->first_us, b->tries, b->cap_us);
 }
 
 gn_time_us gn_backoff_next(struct gn_backoff *b, struct gn_rng *rng)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "base/os_clock.h"
 #include "overlay/spaces/version.h"
 
@@ -433,7 +434,7 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     m->failures += m->failures < FAILURES_MAX;
     const bool is_recent = err != GN_E_REFUSED && !m->candidate && now - m->lost_at < RECENT_OUTAGE;
     const gn_time_us first = gn_time_max(GN_SECONDS(1), m->rtt);
-    const gn_time_us pause = gn_time_min(first << (m->failures - 1U), is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
+    const gn_time_us pause = gn_delay_doubled(first, m->failures - 1U, is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
     m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
     GN_CHECK(m->failures > 0 && m->lost_at > 0);
 }

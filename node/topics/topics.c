@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "base/hash.h"
 #include "base/list.h"
 #include "base/os_clock.h"
@@ -193,7 +194,7 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
 
 #define ANNOUNCE_EVERY GN_MINUTES(27)
 #define RETRY_FIRST GN_SECONDS(2)
-#define RETRY_DOUBLED_MAX 7U
+#define RETRY_MAX GN_SECONDS(256)
 
 /* Starts a DHT operation. `fn` receives a struct gn_topics_op, which it must free with topics_end_op. */
 static enum gn_err topics_begin_op(struct gn_topics *t, const struct gn_command *command, gn_host_op_fn fn)
@@ -257,10 +258,10 @@ static void on_announced(void *data, const struct gn_op_event *ev)
     if (!topic || topic->announcement != ANNOUNCED_AS_MEMBER)
         return;
     bool done = !ev->err && ev->stored > 0;
-    unsigned doubled = topic->announce_failed < RETRY_DOUBLED_MAX ? topic->announce_failed : RETRY_DOUBLED_MAX;
+    const gn_time_us retry = gn_delay_doubled(RETRY_FIRST, topic->announce_failed, RETRY_MAX);
     topic->announced_on_lan = done && !reached_beyond_lan(t, ev);
     topic->announce_failed = done ? 0 : topic->announce_failed + 1U;
-    topic->announce_at = gn_time_add(gn_os_clock_now(), done ? ANNOUNCE_EVERY : RETRY_FIRST << doubled);
+    topic->announce_at = gn_time_add(gn_os_clock_now(), done ? ANNOUNCE_EVERY : retry);
     topics_arm(t);
 }
 

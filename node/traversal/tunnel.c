@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/delay.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/traversal/tunnel_server.h"
@@ -67,7 +68,7 @@ struct gn_traversal_tunnel {
     uint64_t lan_groups[2];
     bool lan_heard;
     gn_time_us now; /* The time of the latest tick, which is precise enough to timestamp received packets. */
-    gn_time_us probe_interval;
+    unsigned direct_probes;
     size_t next_host; /* The index of the next server to try in the current round. */
     /* When the next round of attempts starts, and when the next direct UDP probe is due. */
     gn_time_us round_at, udp_at;
@@ -166,7 +167,7 @@ static bool is_blocked(const struct gn_traversal_tunnel *t, gn_time_us now)
 
 static void restart_probes(struct gn_traversal_tunnel *t)
 {
-    t->probe_interval = PROBE_FIRST;
+    t->direct_probes = 0;
     t->udp_at = gn_time_add(gn_os_clock_boot(), PROBE_FIRST);
 }
 
@@ -392,8 +393,7 @@ static void probe_directly(struct gn_traversal_tunnel *t, gn_time_us now)
 {
     struct gn_contact peer;
 
-    t->udp_at = gn_time_add(now, t->probe_interval);
-    t->probe_interval = gn_time_min(PROBE_LAST, 2 * t->probe_interval);
+    t->udp_at = gn_time_add(now, gn_delay_doubled(PROBE_FIRST, t->direct_probes++, PROBE_LAST));
     if (!choose_probe_target(t, &peer))
         return;
     gn_uv_udp_flush(t->udp);
@@ -434,7 +434,7 @@ void gn_traversal_tunnel_tick(struct gn_traversal_tunnel *t)
     } else if (t->internet.sent >= SENT_MIN && gn_time_sub(now, t->internet.since) > PROBE_FIRST && now >= t->udp_at) {
         /* Send a probe before deciding that UDP is blocked, because the unanswered packets may have gone to peers
          * that have left. */
-        t->probe_interval = PROBE_FIRST;
+        t->direct_probes = 0;
         probe_directly(t, now);
     }
 }

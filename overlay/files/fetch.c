@@ -5,6 +5,7 @@
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/delay.h"
 
 #define GN_FETCH_NONE UINT32_MAX
 #define REQUERY_AGE_PARTS 10U
@@ -111,7 +112,8 @@ struct gn_fetch {
     uint64_t orders;
     uint64_t version; /* Incremented whenever a new range may have become available to request. */
     uint64_t in_flight;
-    gn_time_us search_at, search_pause;
+    gn_time_us search_at;
+    unsigned searches;
     uint32_t lied, stalled;
     struct focus focuses[GN_FETCH_FOCUS_MAX]; /* The most recently renewed focus is last. */
     uint32_t focuses_len;
@@ -1295,9 +1297,7 @@ static bool next_search(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us
                       count_providers(f, GN_FETCH_P_IDLE);
     if (now < f->search_at || usable >= PROVIDERS_ENOUGH)
         return false;
-    f->search_pause =
-        f->search_pause == 0 ? GN_FETCH_SEARCH_SOON : gn_time_min(2U * f->search_pause, GN_FETCH_SEARCH_AGAIN);
-    f->search_at = gn_time_add(now, f->search_pause);
+    f->search_at = gn_time_add(now, gn_delay_doubled(GN_FETCH_SEARCH_SOON, f->searches++, GN_FETCH_SEARCH_AGAIN));
     return set_fetch_act(out, GN_FETCH_SEARCH, GN_FETCH_NONE);
 }
 

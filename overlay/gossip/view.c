@@ -6,6 +6,7 @@
 #include "overlay/gossip/view.h"
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "overlay/gossip/passive.h"
 #include "overlay/gossip/peer.h"
 #include "overlay/gossip/tree.h"
@@ -46,14 +47,14 @@
 #define FILL_EVERY GN_MS(500)
 #define FILL_EVERY_MAX GN_SECONDS(30)
 #define SEARCH_EVERY GN_SECONDS(1) /* Initial pause between DHT searches. It doubles after each search. */
-#define SEARCH_DOUBLED_MAX 6U
+#define SEARCH_EVERY_MAX GN_SECONDS(64)
 /* During its first SEARCH_EAGER DHT searches, a member without neighbours waits at most 20 s between searches. */
 #define SEARCH_EAGER 20U
 /* The pause between DHT searches is multiplied by this factor while this node has at least one neighbour. */
 #define SEARCH_FEW 5U
 /* For this long after it has lost its last neighbour, a member pauses for about 4 s between searches. */
 #define CUT_OFF_FOR GN_MINUTES(1)
-#define CUT_OFF_DOUBLED_MAX 3U
+#define CUT_OFF_EVERY_MAX GN_SECONDS(8)
 #define SEARCH_ANSWER GN_SECONDS(30)
 /* In a quiet topic, a search that finds only neighbours is followed by a pause. The pause starts at REST_MIN and
  * doubles up to REST_MAX. */
@@ -547,15 +548,13 @@ static void search_members(struct gn_gossip_view *v)
 static gn_time_us next_search(const struct gn_gossip_view *v)
 {
     unsigned up = count_neighbours(v);
-    unsigned doubled = v->searches < SEARCH_DOUBLED_MAX ? v->searches : SEARCH_DOUBLED_MAX;
     if (up >= ACTIVE_MIN)
         return GN_TIME_NEVER;
-    if (up == 0 && v->searches < SEARCH_EAGER && doubled == SEARCH_DOUBLED_MAX)
-        doubled--;
+    const bool eager = up == 0 && v->searches < SEARCH_EAGER;
     const bool cut_off = up == 0 && v->lost_at != 0 && gn_time_sub(v->core->now, v->lost_at) < CUT_OFF_FOR;
-    if (cut_off && doubled > CUT_OFF_DOUBLED_MAX)
-        doubled = CUT_OFF_DOUBLED_MAX;
-    gn_time_us span = v->searches == 0 ? 0 : (SEARCH_EVERY << doubled) / 2U * (up > 0 ? SEARCH_FEW : 1U);
+    const gn_time_us most = cut_off ? CUT_OFF_EVERY_MAX : eager ? SEARCH_EVERY_MAX / 2U : SEARCH_EVERY_MAX;
+    const gn_time_us every = gn_delay_doubled(SEARCH_EVERY, v->searches, most);
+    gn_time_us span = v->searches == 0 ? 0 : every / 2U * (up > 0 ? SEARCH_FEW : 1U);
     const gn_time_us at = gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, span, 25));
     return up > 0 ? gn_time_max(at, v->rest_until) : at;
 }
@@ -618,7 +617,7 @@ static void fill_active_view(struct gn_gossip_view *v)
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
         asked += v->links[i].state == LINK_PENDING && now < gn_time_add(v->links[i].since, REQUEST_FRESH);
     unsigned doubled = v->refused < 6U && up >= ACTIVE_MIN ? v->refused : 0;
-    v->fill_at = gn_time_add(now, gn_time_min(FILL_EVERY << doubled, FILL_EVERY_MAX));
+    v->fill_at = gn_time_add(now, gn_delay_doubled(FILL_EVERY, doubled, FILL_EVERY_MAX));
     unsigned wanted = up == 0 ? 2U * REQUESTS_MAX : up < ACTIVE_MIN ? REQUESTS_MAX : 1U;
     uint8_t need = request_flags(v);
     /* A member is taken from the passive view only if a link is free, because it would otherwise be lost. */

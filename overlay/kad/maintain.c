@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/op.h"
 #include "overlay/kad/rejoin.h"
@@ -208,7 +209,7 @@ static void look_up_self(struct gn_kad *k, struct gn_maintain *m)
         return;
     }
     if (!m->settled && !gn_table_has_live(&k->table, SETTLED_LIVE, k->now) && m->settle_tries < SETTLE_TRIES) {
-        next = SETTLE_FIRST_US << m->settle_tries++;
+        next = gn_delay_doubled(SETTLE_FIRST_US, m->settle_tries++, GN_TIME_NEVER);
     } else if (!m->settled) {
         m->settled = true;
         m->is_newcomer = true;

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/delay.h"
 #include "overlay/kad/kad.h"
 #include "overlay/kad/observed.h"
 
@@ -212,17 +213,15 @@ static void restart_proof(struct gn_kad *k, struct gn_proof *a)
 
 static gn_time_us next_probe_delay(struct gn_kad *k, const struct gn_proof *a)
 {
-    gn_time_us every = GN_PROBE_FIRST_US;
+    gn_time_us every;
 
     if (a->proved && a->groups_len == 0 && a->tries <= GN_PROBE_FAILURES) {
         every = RECHECK_US;
     } else if (a->proved) {
         every = a->failures > 0 ? AGAIN_US : GN_PROBE_SERVER_EVERY_US;
     } else {
-        for (unsigned i = 0; i < a->tries && every < GN_PROBE_LONGEST_US; i++) {
-            every *= 2U;
-        }
-        every = gn_time_min(every, a->presumed_until != 0 ? RECHECK_US : GN_PROBE_LONGEST_US);
+        every =
+            gn_delay_doubled(GN_PROBE_FIRST_US, a->tries, a->presumed_until != 0 ? RECHECK_US : GN_PROBE_LONGEST_US);
     }
     return gn_rng_jitter(k->env->rng, every, 10);
 }

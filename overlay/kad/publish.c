@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "base/heap.h"
 #include "base/map.h"
 #include "base/slab.h"
@@ -325,11 +326,12 @@ static void publish_keys_set_next(struct gn_publish *p, struct gn_publish_key *k
 /* Schedules a retry after a failure. The delay is 2 s, 8 s and 32 s, and then doubles from 1 to 30 minutes. */
 static void publish_keys_set_retry(struct gn_publish *p, struct gn_publish_key *key, gn_time_us now)
 {
-    gn_time_us wait = key->fails < RETRIES_QUICK ? RETRY_QUICK_US << (2U * key->fails)
-                                                 : RETRY_SLOW_US << gn_time_min(key->fails - RETRIES_QUICK, 5U);
+    gn_time_us wait = key->fails < RETRIES_QUICK
+                          ? gn_delay_doubled(RETRY_QUICK_US, 2U * key->fails, RETRY_MAX_US)
+                          : gn_delay_doubled(RETRY_SLOW_US, key->fails - RETRIES_QUICK, RETRY_MAX_US);
 
     key->fails++;
-    wait = gn_rng_jitter(p->env->rng, gn_time_min(wait, RETRY_MAX_US), JITTER_PERCENT);
+    wait = gn_rng_jitter(p->env->rng, wait, JITTER_PERCENT);
     publish_keys_set_due(p, key, gn_time_add(now, wait));
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/addr_zone.h"
 #include "base/check.h"
+#include "base/delay.h"
 
 #define TTL_S 4500U     /* Lifetime of PTR and TXT records (RFC 6762 section 10). */
 #define HOST_TTL_S 120U /* Lifetime of records that contain a host name or an address. */
@@ -52,7 +53,7 @@ void gn_mdns_begin(struct gn_mdns *m, const struct gn_addr *addrs, size_t len, g
         memcpy(m->addrs, addrs, m->addrs_len * sizeof addrs[0]);
     m->tells = TELL_FIRST;
     m->tell_at = m->ask_at = random_answer_time(m, now);
-    m->ask_wait = BURST;
+    m->asks = 0;
 }
 
 gn_time_us gn_mdns_deadline(const struct gn_mdns *m)
@@ -319,8 +320,7 @@ void gn_mdns_step(struct gn_mdns *m, struct gn_mdns_event *ev, gn_time_us now)
         ev->type = GN_MDNS_SEND;
         ev->len = write_self(m, ev->packet, false);
     } else if (m->ask_at <= now) {
-        m->ask_at = gn_time_add(now, m->ask_wait);
-        m->ask_wait = gn_time_min(2 * m->ask_wait, ASK_MOST);
+        m->ask_at = gn_time_add(now, gn_delay_doubled(BURST, m->asks++, ASK_MOST));
         ev->type = GN_MDNS_SEND;
         ev->len = write_question(m, ev->packet, now);
     }

@@ -71,7 +71,8 @@ struct gn_mdns {
     size_t addrs_len;
     gn_time_us tell_at, told_at;
     unsigned tells; /* Number of initial announcements still to send. */
-    gn_time_us ask_at, ask_wait;
+    gn_time_us ask_at;
+    unsigned asks;
     struct gn_mdns_entry entries[GN_MDNS_NEIGHBOURS_MAX];
 };
 

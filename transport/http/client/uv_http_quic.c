@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 #include "base/os_random.h"
 #include "transport/http/client/rules/alt_svc.h"
 #include "transport/http/client/session/session_h3.h"
@@ -16,7 +17,7 @@
 
 #define HEAD_START GN_MS(250)
 #define BACKOFF_FIRST GN_MINUTES(5)
-#define BACKOFF_DOUBLINGS_MAX 6U
+#define BACKOFF_MAX GN_MINUTES(320)
 #define PING_AFTER GN_SECONDS(15) /* Send a keep-alive after this much silence during a request. */
 
 struct gn_http_quic {
@@ -186,9 +187,8 @@ static void hang_up_quic(struct gn_http_link *l)
 
 void gn_http_quic_failed(struct gn_http_origin *o)
 {
-    const uint32_t doublings = o->quic_failures < BACKOFF_DOUBLINGS_MAX ? o->quic_failures : BACKOFF_DOUBLINGS_MAX;
-    o->quic_failures++;
-    o->quic_retry_at = gn_time_add(gn_http_turns_now(&o->client->turns), BACKOFF_FIRST << doublings);
+    const gn_time_us delay = gn_delay_doubled(BACKOFF_FIRST, o->quic_failures++, BACKOFF_MAX);
+    o->quic_retry_at = gn_time_add(gn_http_turns_now(&o->client->turns), delay);
 }
 
 static void dial_due_quic_addrs(struct gn_http_link *l)

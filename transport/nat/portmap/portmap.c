@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 
 /* Maximum number of times that a PCP request is sent. It is sent after 0, 0.25 and 0.75 s, and times out after 1.75
  * s. */
@@ -108,7 +109,7 @@ static void send_map(struct gn_portmap *p, struct gn_portmap_event *ev, uint32_t
     gn_pcp_write_map(ev->packet, &map);
     ev->type = GN_PORTMAP_SEND;
     ev->len = GN_PCP_MAP;
-    p->due = gn_time_add(now, FIRST_WAIT << p->tries++);
+    p->due = gn_time_add(now, gn_delay_doubled(FIRST_WAIT, p->tries++, GN_TIME_NEVER));
 }
 
 /* Emits an event that asks the caller to send a NAT-PMP or UPnP request. The caller reports the result with

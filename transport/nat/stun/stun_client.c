@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 
 #define FIRST_WAIT GN_MS(500)
 #define TIMES 7U                   /* Maximum number of times that a request is sent (Rc in RFC 8489). */
@@ -38,7 +39,7 @@ static void send_stun_question(struct gn_stun_question *q, struct gn_stun_event 
     ev->len = gn_stun_end(&w);
     GN_CHECK(ev->len > 0);
     q->sent++;
-    q->due = gn_time_add(now, q->sent == TIMES ? LAST_WAIT : FIRST_WAIT << (q->sent - 1U));
+    q->due = gn_time_add(now, q->sent == TIMES ? LAST_WAIT : gn_delay_doubled(FIRST_WAIT, q->sent - 1U, GN_TIME_NEVER));
 }
 
 void gn_stun_client_step(struct gn_stun_client *c, struct gn_stun_event *ev, gn_time_us now)

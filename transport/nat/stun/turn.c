@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/delay.h"
 
 #define FIRST_WAIT GN_MS(500)
 /* Maximum number of times that a request is sent. With this value, a request times out after 39.5 s. */
@@ -118,7 +119,8 @@ static bool schedule_turn_retry(struct gn_turn_request *r, unsigned tries, gn_ti
     if (r->sent == tries)
         return false;
     r->sent++;
-    r->due = gn_time_add(now, r->sent == TRIES ? FIRST_WAIT * LAST_WAIT : FIRST_WAIT << (r->sent - 1U));
+    r->due = gn_time_add(now, r->sent == TRIES ? FIRST_WAIT * LAST_WAIT
+                                               : gn_delay_doubled(FIRST_WAIT, r->sent - 1U, GN_TIME_NEVER));
     return true;
 }
 

@@ -1,0 +1,13 @@
+/* base/delay.h - a delay that doubles with each attempt, without jitter. base/backoff.h adds jitter. */
+#ifndef GN_BASE_DELAY_H
+#define GN_BASE_DELAY_H
+
+#include "base/time.h"
+
+/* Returns `first` doubled `attempt` times, but at most `cap`. The first attempt has the number 0. */
+static inline gn_time_us gn_delay_doubled(gn_time_us first, unsigned attempt, gn_time_us cap)
+{
+    return attempt >= 64U || first > (cap >> attempt) ? cap : first << attempt;
+}
+
+#endif
