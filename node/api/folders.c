@@ -10,97 +10,22 @@ void *gn_api_folders_of(void *node)
     return ((struct gn_node *)node)->folders;
 }
 
-static void list_folders(void *folders, struct gn_api_call *call)
-{
-    gn_folders_list(folders, call);
-}
-
-static void folder_add(void *folders, struct gn_api_call *call, const struct gn_api_folder_add *req)
-{
-    gn_folders_add(folders, call, req);
-}
-
-static void folder_status(void *folders, struct gn_api_call *call, const struct gn_id *id)
-{
-    gn_folders_status(folders, call, id);
-}
-
-static void folder_control(void *folders, struct gn_api_call *call, const struct gn_api_folder_control *req)
-{
-    gn_folders_control(folders, call, req);
-}
-
-static void folder_restore(void *folders, struct gn_api_call *call, const struct gn_api_folder_restore *req)
-{
-    gn_folders_restore(folders, call, req);
-}
-
-static void folder_revert(void *folders, struct gn_api_call *call, const struct gn_api_folder_restore *req)
-{
-    gn_folders_revert(folders, call, req);
-}
-
-static void folder_set(void *folders, struct gn_api_call *call, const struct gn_api_folder_set *req)
-{
-    gn_folders_set(folders, call, req);
-}
-
-static void folder_trash(void *folders, struct gn_api_call *call, const struct gn_api_folder_filter *req)
-{
-    gn_folders_trash(folders, call, req);
-}
-
-static void folder_empty_trash(void *folders, struct gn_api_call *call, const struct gn_api_folder_filter *req)
-{
-    gn_folders_empty_trash(folders, call, req);
-}
-
-static void folder_conflicts(void *folders, struct gn_api_call *call, const struct gn_id *id)
-{
-    gn_folders_conflicts(folders, call, id);
-}
-
-static void folder_resolve(void *folders, struct gn_api_call *call, const struct gn_api_folder_resolve *req)
-{
-    gn_folders_resolve(folders, call, req);
-}
-
-static void folder_invite(void *folders, struct gn_api_call *call, const struct gn_api_folder_invite *req)
-{
-    gn_folders_invite(folders, call, req);
-}
-
-static void folder_writers(void *folders, struct gn_api_call *call, const struct gn_id *id)
-{
-    gn_folders_writers(folders, call, id);
-}
-
-static void folder_revoke(void *folders, struct gn_api_call *call, const struct gn_api_folder_revoke *req)
-{
-    gn_folders_revoke(folders, call, req);
-}
-
-static void folder_leave(void *folders, struct gn_api_call *call, const struct gn_id *id)
-{
-    gn_folders_leave(folders, call, id);
-}
-
 const struct gn_api_ops gn_api_folders_ops = {
-    .folders = list_folders,
-    .folder_add = folder_add,
-    .folder_status = folder_status,
-    .folder_control = folder_control,
-    .folder_restore = folder_restore,
-    .folder_revert = folder_revert,
-    .folder_set = folder_set,
-    .folder_trash = folder_trash,
-    .folder_empty_trash = folder_empty_trash,
-    .folder_conflicts = folder_conflicts,
-    .folder_resolve = folder_resolve,
-    .folder_invite = folder_invite,
-    .folder_writers = folder_writers,
-    .folder_revoke = folder_revoke,
-    .folder_leave = folder_leave,
+    .folders = gn_folders_list,
+    .folder_add = gn_folders_add,
+    .folder_status = gn_folders_status,
+    .folder_control = gn_folders_control,
+    .folder_restore = gn_folders_restore,
+    .folder_revert = gn_folders_revert,
+    .folder_set = gn_folders_set,
+    .folder_trash = gn_folders_trash,
+    .folder_empty_trash = gn_folders_empty_trash,
+    .folder_conflicts = gn_folders_conflicts,
+    .folder_resolve = gn_folders_resolve,
+    .folder_invite = gn_folders_invite,
+    .folder_writers = gn_folders_writers,
+    .folder_revoke = gn_folders_revoke,
+    .folder_leave = gn_folders_leave,
 };
 
 struct totals {

@@ -102,8 +102,9 @@ void gn_folders_visit(struct gn_folders *all,
     }
 }
 
-void gn_folders_list(struct gn_folders *all, struct gn_api_call *call)
+void gn_folders_list(void *service, struct gn_api_call *call)
 {
+    struct gn_folders *all = service;
     struct gn_api_folder items[GN_SPACES_MAX];
     size_t len = 0, cap = 0;
     GN_LIST_FOR (n, &all->slots)
@@ -254,10 +255,10 @@ static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const 
     return err == GN_E_INVALID ? GN_E_MALFORMED : err;
 }
 
-void gn_folders_add(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_add *req)
+void gn_folders_add(void *service, struct gn_api_call *call, const struct gn_api_folder_add *req)
 {
     struct adding a = {0};
-    const enum gn_err err = enter_folder(all, &a, req);
+    const enum gn_err err = enter_folder(service, &a, req);
     sodium_memzero(a.ticket, sizeof a.ticket);
     if (err == GN_E_MALFORMED) {
         gn_api_fail(call, GN_E_INVALID,
@@ -270,8 +271,8 @@ void gn_folders_add(struct gn_folders *all, struct gn_api_call *call, const stru
         gn_api_fail(call, err, a.why);
         return;
     }
-    const struct slot *slot = find_slot(all, &a.id);
-    struct gn_synced_folder *folder = slot ? slot->folder : open_folder(all, &a.id, &a.settings, true);
+    const struct slot *slot = find_slot(service, &a.id);
+    struct gn_synced_folder *folder = slot ? slot->folder : open_folder(service, &a.id, &a.settings, true);
     if (folder)
         gn_synced_folder_configure(folder, call, &a.settings);
     else
@@ -280,9 +281,9 @@ void gn_folders_add(struct gn_folders *all, struct gn_api_call *call, const stru
 
 /* ---- Operations on one folder ---- */
 
-void gn_folders_status(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+void gn_folders_status(void *service, struct gn_api_call *call, const struct gn_id *id)
 {
-    struct gn_synced_folder *folder = need_folder(all, call, id);
+    struct gn_synced_folder *folder = need_folder(service, call, id);
     if (folder)
         gn_synced_folder_status(folder, call, false);
 }
@@ -300,9 +301,9 @@ static void save_settings(struct gn_folders *all, struct gn_api_call *call, cons
         gn_synced_folder_configure(slot->folder, call, settings);
 }
 
-void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req)
+void gn_folders_control(void *service, struct gn_api_call *call, const struct gn_api_folder_control *req)
 {
-    struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
+    struct gn_synced_folder *folder = need_folder(service, call, &req->folder);
     if (!folder)
         return;
     if (req->action == GN_API_FOLDER_SCAN) {
@@ -316,7 +317,7 @@ void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const 
     }
     struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
     settings.paused = req->action == GN_API_FOLDER_PAUSE;
-    save_settings(all, call, &req->folder, &settings);
+    save_settings(service, call, &req->folder, &settings);
 }
 
 /* Runs a command whose `path` comes from the user, and may be NULL. */
@@ -330,17 +331,17 @@ static void run_on_path(struct gn_synced_folder *folder, struct gn_api_call *cal
         gn_synced_folder_command(folder, call, type, normal, number);
 }
 
-void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req)
+void gn_folders_restore(void *service, struct gn_api_call *call, const struct gn_api_folder_restore *req)
 {
     const enum gn_folders_message_type type = req->at != GN_API_FOLDER_NO_TIME ? GN_FOLDERS_REWIND
                                               : req->path                      ? GN_FOLDERS_RESTORE
                                                                                : GN_FOLDERS_UNDELETE;
-    run_on_path(need_folder(all, call, &req->folder), call, type, req->path, req->at);
+    run_on_path(need_folder(service, call, &req->folder), call, type, req->path, req->at);
 }
 
-void gn_folders_revert(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req)
+void gn_folders_revert(void *service, struct gn_api_call *call, const struct gn_api_folder_restore *req)
 {
-    run_on_path(need_folder(all, call, &req->folder), call, GN_FOLDERS_REVERT, req->path, 0);
+    run_on_path(need_folder(service, call, &req->folder), call, GN_FOLDERS_REVERT, req->path, 0);
 }
 
 static void run_on_trash(struct gn_folders *all, struct gn_api_call *call, enum gn_folders_message_type type,
@@ -354,30 +355,30 @@ static void run_on_trash(struct gn_folders *all, struct gn_api_call *call, enum 
         gn_api_fail(call, GN_E_INVALID, "invalid path: expected at most 4000 bytes without a NUL");
 }
 
-void gn_folders_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req)
+void gn_folders_trash(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req)
 {
-    run_on_trash(all, call, GN_FOLDERS_TRASH, req);
+    run_on_trash(service, call, GN_FOLDERS_TRASH, req);
 }
 
-void gn_folders_empty_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req)
+void gn_folders_empty_trash(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req)
 {
-    run_on_trash(all, call, GN_FOLDERS_EMPTY, req);
+    run_on_trash(service, call, GN_FOLDERS_EMPTY, req);
 }
 
-void gn_folders_conflicts(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+void gn_folders_conflicts(void *service, struct gn_api_call *call, const struct gn_id *id)
 {
-    run_on_path(need_folder(all, call, id), call, GN_FOLDERS_CONFLICTS, NULL, 0);
+    run_on_path(need_folder(service, call, id), call, GN_FOLDERS_CONFLICTS, NULL, 0);
 }
 
-void gn_folders_resolve(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_resolve *req)
+void gn_folders_resolve(void *service, struct gn_api_call *call, const struct gn_api_folder_resolve *req)
 {
-    run_on_path(need_folder(all, call, &req->folder), call, GN_FOLDERS_RESOLVE, req->path,
+    run_on_path(need_folder(service, call, &req->folder), call, GN_FOLDERS_RESOLVE, req->path,
                 req->keep == GN_API_FOLDER_KEEP_COPY ? 1U : 0U);
 }
 
-void gn_folders_set(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_set *req)
+void gn_folders_set(void *service, struct gn_api_call *call, const struct gn_api_folder_set *req)
 {
-    const struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
+    const struct gn_synced_folder *folder = need_folder(service, call, &req->folder);
     if (!folder)
         return;
     struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
@@ -392,7 +393,7 @@ void gn_folders_set(struct gn_folders *all, struct gn_api_call *call, const stru
     else if (settings.trash_size > TRASH_SIZE_MAX)
         gn_api_fail(call, GN_E_INVALID, "invalid size of the trash: expected at most 1024 TiB");
     else
-        save_settings(all, call, &req->folder, &settings);
+        save_settings(service, call, &req->folder, &settings);
 }
 
 /* ---- Members ---- */
@@ -412,8 +413,9 @@ static void on_ticket_exported(struct gn_api_call *inner, enum gn_err err, const
     sodium_memzero(text, sizeof text);
 }
 
-void gn_folders_invite(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_invite *req)
+void gn_folders_invite(void *service, struct gn_api_call *call, const struct gn_api_folder_invite *req)
 {
+    struct gn_folders *all = service;
     const struct gn_api_space_export export = {
         .space = req->folder, .right = req->write ? GN_API_SPACE_WRITE : GN_API_SPACE_READ, .name = req->name};
     struct gn_api_call inner = {.finish = on_ticket_exported, .asker = call};
@@ -424,16 +426,18 @@ void gn_folders_invite(struct gn_folders *all, struct gn_api_call *call, const s
         gn_spaces_export(all->env.spaces, proxy, &export);
 }
 
-void gn_folders_writers(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+void gn_folders_writers(void *service, struct gn_api_call *call, const struct gn_id *id)
 {
+    struct gn_folders *all = service;
     struct gn_api_call *proxy =
         need_folder(all, call, id) ? gn_attachment_proxy(all->env.spaces, all->env.alloc, call) : NULL;
     if (proxy)
         gn_spaces_writers(all->env.spaces, proxy, id);
 }
 
-void gn_folders_revoke(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_revoke *req)
+void gn_folders_revoke(void *service, struct gn_api_call *call, const struct gn_api_folder_revoke *req)
 {
+    struct gn_folders *all = service;
     struct gn_api_space_revocation revocation = {.base.space = req->folder, .force = req->force};
     struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
     if (!folder)
@@ -500,11 +504,11 @@ static void on_folder_closed(void *data)
         close_services(all);
 }
 
-void gn_folders_leave(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id)
+void gn_folders_leave(void *service, struct gn_api_call *call, const struct gn_id *id)
 {
-    if (!need_folder(all, call, id))
+    if (!need_folder(service, call, id))
         return;
-    struct slot *slot = find_slot(all, id);
+    struct slot *slot = find_slot(service, id);
     GN_CHECK(slot);
     slot->closing = true;
     slot->leave = call;

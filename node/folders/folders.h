@@ -46,20 +46,21 @@ void gn_folders_visit(struct gn_folders *all,
                       void (*visit)(void *data, const struct gn_api_folder *folder, enum gn_folders_state state),
                       void *data);
 
-void gn_folders_list(struct gn_folders *all, struct gn_api_call *call);
-void gn_folders_add(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_add *req);
-void gn_folders_status(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
-void gn_folders_control(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_control *req);
-void gn_folders_restore(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req);
-void gn_folders_revert(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_restore *req);
-void gn_folders_set(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_set *req);
-void gn_folders_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req);
-void gn_folders_empty_trash(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_filter *req);
-void gn_folders_conflicts(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
-void gn_folders_resolve(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_resolve *req);
-void gn_folders_invite(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_invite *req);
-void gn_folders_writers(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
-void gn_folders_revoke(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_revoke *req);
-void gn_folders_leave(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id);
+/* The operations of rpc/api/ops.h, which node/api registers directly. `service` is the struct gn_folders. */
+void gn_folders_list(void *service, struct gn_api_call *call);
+void gn_folders_add(void *service, struct gn_api_call *call, const struct gn_api_folder_add *req);
+void gn_folders_status(void *service, struct gn_api_call *call, const struct gn_id *id);
+void gn_folders_control(void *service, struct gn_api_call *call, const struct gn_api_folder_control *req);
+void gn_folders_restore(void *service, struct gn_api_call *call, const struct gn_api_folder_restore *req);
+void gn_folders_revert(void *service, struct gn_api_call *call, const struct gn_api_folder_restore *req);
+void gn_folders_set(void *service, struct gn_api_call *call, const struct gn_api_folder_set *req);
+void gn_folders_trash(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req);
+void gn_folders_empty_trash(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req);
+void gn_folders_conflicts(void *service, struct gn_api_call *call, const struct gn_id *id);
+void gn_folders_resolve(void *service, struct gn_api_call *call, const struct gn_api_folder_resolve *req);
+void gn_folders_invite(void *service, struct gn_api_call *call, const struct gn_api_folder_invite *req);
+void gn_folders_writers(void *service, struct gn_api_call *call, const struct gn_id *id);
+void gn_folders_revoke(void *service, struct gn_api_call *call, const struct gn_api_folder_revoke *req);
+void gn_folders_leave(void *service, struct gn_api_call *call, const struct gn_id *id);
 
 #endif
