@@ -1,7 +1,10 @@
 /* tests/unit/base/test_os_file.c - whole files: reading within limits, replacing at once, making folders. */
+#include "base/os_io.h"
 #include "tests/support/gn_cmocka.h"
 
 #include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <ftw.h>
 #include <limits.h>
 #include <signal.h>
@@ -9,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -271,9 +275,37 @@ static void an_absolute_path_is_written_too(void **state)
 
 #define IN_FOLDER(f) cmocka_unit_test_setup_teardown(f, enter_new_folder, leave_folder)
 
+static void short_reads_are_joined_and_offsets_leave_the_position_alone(void **state)
+{
+    char text[8] = {0};
+    size_t len;
+    int ends[2];
+
+    (void)state;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0); /* Each read returns one write. */
+    assert_int_equal(gn_os_io_write(ends[0], "ab", 2), GN_OK);
+    assert_int_equal(gn_os_io_write(ends[0], "cde", 3), GN_OK);
+    assert_int_equal(close(ends[0]), 0);
+    assert_int_equal(gn_os_io_read(ends[1], text, 7, &len), GN_OK);
+    assert_int_equal(len, 5);
+    assert_string_equal(text, "abcde");
+    assert_int_equal(close(ends[1]), 0);
+
+    const int fd = open("file", O_RDWR | O_CREAT, 0600);
+    assert_int_equal(gn_os_io_write_at(fd, "yz", 2, 2), GN_OK);
+    assert_int_equal(gn_os_io_write(fd, "wx", 2), GN_OK);
+    assert_int_equal(gn_os_io_read_at(fd, text, 7, &len, 1), GN_OK);
+    assert_int_equal(len, 3);
+    assert_memory_equal(text, "xyz", 3);
+    assert_int_equal(close(fd), 0);
+    assert_int_not_equal(gn_os_io_write(-1, "a", 1), GN_OK);
+    assert_int_equal(errno, EBADF);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        IN_FOLDER(short_reads_are_joined_and_offsets_leave_the_position_alone),
         IN_FOLDER(a_file_is_written_whole_and_read_back),
         IN_FOLDER(the_mode_is_exact_whatever_the_umask),
         IN_FOLDER(a_file_at_its_limit_is_read_and_one_byte_more_is_not),

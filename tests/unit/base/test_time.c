@@ -1,4 +1,5 @@
 /* tests/unit/base/test_time.c - arithmetic that cannot wrap, and RFC 3339 stamps. */
+#include "base/delay.h"
 #include "tests/support/gn_cmocka.h"
 
 #include <stdio.h>
@@ -83,9 +84,21 @@ static void stamps_agree_with_the_c_library(void **state)
     }
 }
 
+static void a_delay_doubles_up_to_its_cap_without_overflow(void **state)
+{
+    (void)state;
+    assert_int_equal(gn_delay_doubled(3, 0, 25), 3);
+    assert_int_equal(gn_delay_doubled(3, 3, 25), 24);
+    assert_int_equal(gn_delay_doubled(3, 4, 25), 25);
+    assert_int_equal(gn_delay_doubled(30, 0, 25), 25);
+    assert_int_equal(gn_delay_doubled(3, 63, GN_TIME_NEVER), GN_TIME_NEVER);
+    assert_int_equal(gn_delay_doubled(3, 64, 25), 25);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_delay_doubles_up_to_its_cap_without_overflow),
         cmocka_unit_test(sums_and_differences_saturate),
         cmocka_unit_test(time_units_multiply_up),
         cmocka_unit_test(stamps_of_known_moments),
