@@ -536,9 +536,9 @@ static enum gn_err open_nat(struct gn_node *n, char why[GN_WHY_MAX])
 
 /* Periodically updates the traffic statistics, and releases cached database pages and unused packet buffers so that
  * an idle node stays small. */
-static void on_upkeep(uv_timer_t *timer)
+static void on_upkeep(void *data)
 {
-    struct gn_node *n = timer->data;
+    struct gn_node *n = data;
     struct gn_files_stats files = {0};
     if (n->files)
         gn_files_stats(n->files, &files);
@@ -643,8 +643,8 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     n->output = config->log;
     n->log = (struct gn_log){.sink = on_log, .sink_data = n};
     gn_node_set_log_level(n, config->log.level);
-    (void)uv_timer_init(&n->loop, &n->upkeep);
-    n->upkeep.data = n;
+    gn_group_init(&n->group, &n->loop, &n->workers, NULL, NULL);
+    gn_alarm_init(&n->upkeep, &n->group, on_upkeep, n);
     const enum gn_err err = open_services(n, why, config);
     if (err)
         gn_node_free(n);
@@ -683,7 +683,7 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
         .loop = &n->loop, .host = n->host, .log = &n->log, .on_change = on_network_change, .owner = n};
     const struct gn_bootstrap_config bootstrap = {
         .loop = &n->loop, .host = n->host, .log = &n->log, .settings = n->config, .on_ready = report_ready, .owner = n};
-    (void)uv_timer_start(&n->upkeep, on_upkeep, UPKEEP_MS, UPKEEP_MS);
+    gn_alarm_repeat(&n->upkeep, GN_MS(UPKEEP_MS), GN_MS(UPKEEP_MS));
     enum gn_err err = gn_network_monitor_new(&n->monitor, &monitor);
     if (err)
         return gn_why_fail(why, err, "cannot start", "the network monitor",
@@ -713,7 +713,7 @@ static void on_host_closed(void *data)
     n->reach = NULL;
     gn_uv_udp_pool_close(n->pool);
     n->pool = NULL;
-    uv_close((uv_handle_t *)&n->upkeep, NULL);
+    gn_group_close(&n->group, NULL, NULL);
 }
 
 static void on_files_closed(void *data)

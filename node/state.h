@@ -34,7 +34,8 @@ struct gn_node_activity {
 struct gn_node {
     uv_loop_t loop;
     struct gn_workers workers; /* The job queues that all services share. */
-    uv_timer_t upkeep;
+    struct gn_group group;
+    struct gn_alarm upkeep;
     struct gn_node_hooks hooks;
     const struct gn_config *config; /* The settings in effect. A reload replaces this pointer. */
     struct gn_datadir dir;

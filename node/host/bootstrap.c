@@ -9,6 +9,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/config/addr_defaults.h"
+#include "node/loop/loop.h"
 #include "node/traversal/resolve.h"
 
 #define FIRST_WAIT GN_MS(500)
@@ -45,20 +46,19 @@ struct gn_bootstrap {
     struct gn_bootstrap_config config;
     struct configured peers[GN_CONF_VALUES_MAX];
     size_t peers_len;
-    uv_timer_t timer;
+    struct gn_group group; /* Each attempt in progress holds the group. */
+    struct gn_alarm timer;
     struct gn_rng rng;
-    unsigned refs; /* Reference count. The timer and each attempt in progress hold one reference. */
-    bool first_round_done, joined, stopped, closing;
+    bool first_round_done, joined, stopped;
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
     size_t saved;               /* The size of the routing table when it was last saved. */
     uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
     gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
 };
 
-static void release_bootstrap(struct gn_bootstrap *b)
+static void free_bootstrap(void *data)
 {
-    if (--b->refs > 0)
-        return;
+    struct gn_bootstrap *b = data;
     gn_rng_wipe(&b->rng);
     free(b);
 }
@@ -101,7 +101,7 @@ static void end_attempt(struct joining *j)
     if (--j->running > 0)
         return;
     report_join(j, j->err, NULL, 0);
-    release_bootstrap(j->bootstrap);
+    gn_group_release(&j->bootstrap->group);
     free(j);
 }
 
@@ -182,7 +182,7 @@ enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time
     struct joining *j = calloc(1, sizeof *j);
     if (!j)
         return GN_E_NO_MEMORY;
-    b->refs++;
+    gn_group_hold(&b->group);
     j->bootstrap = b;
     j->fn = fn;
     j->data = data;
@@ -209,7 +209,7 @@ enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time
     if (!err)
         err = gn_resolve_begin(&resolve, b->config.loop, gn_alloc_default(), host_port, on_resolved, j);
     if (err) {
-        b->refs--;
+        gn_group_release(&b->group);
         free(j);
     }
     return err;
@@ -292,11 +292,13 @@ static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, 
     struct configured *c = data;
     struct gn_bootstrap *b = c->bootstrap;
     c->joining = false;
-    if (!b->closing && err)
+    if (gn_group_is_closing(&b->group))
+        return;
+    if (err)
         note_failure(c, err);
-    else if (!b->closing)
+    else
         note_success(c, peer, rtt);
-    if (!b->closing && uv_is_active((uv_handle_t *)&b->timer) && !is_any_joining(b))
+    if (gn_alarm_is_set(&b->timer) && !is_any_joining(b))
         end_first_wait(b);
 }
 
@@ -409,9 +411,9 @@ static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
     b->network_changes = changes;
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    struct gn_bootstrap *b = timer->data;
+    struct gn_bootstrap *b = data;
     const gn_time_us now = gn_os_clock_now();
     const size_t peers = gn_overlay_peers_len(gn_host_overlay(b->config.host));
     if (b->stopped)
@@ -437,13 +439,12 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
         return err;
     }
     b->config = *config;
-    b->refs = 1;
     b->first_until = gn_time_add(gn_os_clock_now(), FIRST_ROUND + GN_MS(500));
-    (void)uv_timer_init(config->loop, &b->timer);
-    b->timer.data = b;
+    gn_group_init(&b->group, config->loop, NULL, free_bootstrap, b);
+    gn_alarm_init(&b->timer, &b->group, on_timer, b);
     *out = b;
     check_due_peers(b, gn_os_clock_now());
-    (void)uv_timer_start(&b->timer, on_timer, TICK / GN_MS(1), TICK / GN_MS(1));
+    gn_alarm_repeat(&b->timer, TICK, TICK);
     if (!is_any_joining(b))
         end_first_wait(b);
     return GN_OK;
@@ -499,17 +500,11 @@ const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err)
     return b->peers_len > 0 ? b->peers[0].text : NULL;
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-    release_bootstrap(handle->data);
-}
-
 void gn_bootstrap_close(struct gn_bootstrap *b)
 {
     if (!b)
         return;
-    b->closing = true;
+    gn_group_close(&b->group, NULL, NULL);
     for (size_t i = 0; i < GN_CONF_VALUES_MAX; i++)
         gn_resolve_cancel(b->peers[i].resolve);
-    uv_close((uv_handle_t *)&b->timer, on_closed);
 }

@@ -17,6 +17,7 @@
 #include "node/host/journal.h"
 #include "node/host/replies.h"
 #include "node/host/store.h"
+#include "node/loop/loop.h"
 #include "overlay/kad/recent_sends.h"
 #include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
@@ -43,6 +44,7 @@ struct gn_host_command_entry {
 
 struct gn_host {
     struct gn_host_config config;
+    struct gn_group group;
     struct gn_env env;
     struct gn_crypto crypto;
     struct gn_sodium_identity identity;
@@ -55,7 +57,7 @@ struct gn_host {
     /* The configured addresses with their actual ports, even while a socket is closed. */
     struct gn_addr listen_addrs[2];
     size_t listen_addrs_len;
-    uv_timer_t reopen; /* Timer that tries again to open a listening socket after that has failed. */
+    struct gn_alarm reopen; /* Timer that tries again to open a listening socket after that has failed. */
     struct gn_backoff reopen_wait;
     uint64_t network_changes;
     struct gn_stun_server stun;
@@ -66,7 +68,7 @@ struct gn_host {
     struct gn_uv_links *uv_links;
     struct gn_links *links; /* The QUIC connection manager, which `uv_links` owns. */
     struct gn_link_queries queries;
-    uv_timer_t timer;
+    struct gn_alarm timer;
     uv_idle_t idle; /* Defers host_run to the next loop iteration. */
     gn_time_us timer_due;
     uint64_t hour; /* The current hour, from which a hidden network derives its keys. */
@@ -77,10 +79,7 @@ struct gn_host {
     int64_t lead_s;
     /* Number of Diffie-Hellman computations that had been done when flush_after_agreement last ran. */
     uint64_t agreements;
-    bool stepping, closing;
-    unsigned closing_parts;
-    void (*closed)(void *data);
-    void *closed_data;
+    bool stepping;
 
     struct gn_replies replies;
     struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
@@ -152,18 +151,16 @@ static void announce_network_change(struct gn_host *h)
     host_run(h);
 }
 
-static void on_reopen(uv_timer_t *timer);
-
 /* Schedules another attempt to open the missing sockets. Polling is needed because there is no notification when
  * another program releases a port. */
 static void schedule_reopen(struct gn_host *h)
 {
-    (void)uv_timer_start(&h->reopen, on_reopen, gn_backoff_next(&h->reopen_wait, &h->rng) / 1000 + 100, 0);
+    gn_alarm_after(&h->reopen, GN_MS(gn_backoff_next(&h->reopen_wait, &h->rng) / 1000 + 100));
 }
 
-static void on_reopen(uv_timer_t *timer)
+static void on_reopen(void *data)
 {
-    struct gn_host *h = timer->data;
+    struct gn_host *h = data;
     struct gn_addr bound;
     size_t missing = 0, opened = 0;
     for (size_t i = 0; i < h->listen_addrs_len; i++) {
@@ -190,7 +187,7 @@ void gn_host_network_changed(struct gn_host *h)
     if (missing > 0)
         schedule_reopen(h);
     else
-        (void)uv_timer_stop(&h->reopen);
+        gn_alarm_stop(&h->reopen);
     announce_network_change(h);
 }
 
@@ -208,7 +205,7 @@ static void on_idle(uv_idle_t *idle)
 /* Schedules host_run for the next loop iteration, so that no callback runs inside the current call. */
 static void host_run_soon(struct gn_host *h)
 {
-    if (!h->closing)
+    if (!gn_group_is_closing(&h->group))
         (void)uv_idle_start(&h->idle, on_idle);
 }
 
@@ -313,7 +310,7 @@ enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_com
                             void *data)
 {
     *op = 0;
-    if (h->closing)
+    if (gn_group_is_closing(&h->group))
         return GN_E_CLOSED;
     struct gn_host_command_entry *e = command_new(h, command);
     if (!e)
@@ -339,7 +336,7 @@ enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_com
 void gn_host_cancel(struct gn_host *h, gn_op_id op)
 {
     struct gn_input in = {.type = GN_IN_CANCEL, .u.cancel = op};
-    if (h->closing)
+    if (gn_group_is_closing(&h->group))
         return;
     for (struct gn_host_command_entry *e = h->commands; e; e = e->next) {
         if (e->command.op == op) {
@@ -405,7 +402,7 @@ static void on_stream_reply(void *owner, uint64_t txid, const struct gn_contact 
 static void on_failed(void *owner, uint64_t txid, enum gn_err err)
 {
     struct gn_host *h = owner;
-    if (h->closing)
+    if (gn_group_is_closing(&h->group))
         return;
     struct gn_input in = {.type = GN_IN_QUERY_FAILED, .u.failed = {.txid = txid, .err = err}};
     host_input(h, &in);
@@ -486,7 +483,7 @@ enum gn_err gn_host_offer_addr(struct gn_host *h, const struct gn_addr *addr)
 
 void gn_host_withdraw_addr(struct gn_host *h, const struct gn_addr *addr)
 {
-    if (h->closing || !gn_addrs_withdraw(&h->addrs, addr))
+    if (gn_group_is_closing(&h->group) || !gn_addrs_withdraw(&h->addrs, addr))
         return;
     update_self(h);
     host_run_soon(h);
@@ -640,7 +637,7 @@ static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, uint64_t cookie
     const gn_time_us now = gn_os_clock_now();
     const struct gn_msg_query ping = {.txid = cookie, .method = GN_MSG_PING};
 
-    if (h->closing || gn_msg_query_encode(body, &body_len, sizeof body, &ping))
+    if (gn_group_is_closing(&h->group) || gn_msg_query_encode(body, &body_len, sizeof body, &ping))
         return;
     const struct gn_seal_request request = {.cookie = cookie,
                                             .to = to,
@@ -660,13 +657,13 @@ void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *
 
 void gn_host_probe_aside(struct gn_host *h, uint64_t cookie, const struct gn_contact *to)
 {
-    if (!h->closing)
+    if (!gn_group_is_closing(&h->group))
         send_probe(h, dial_back_socket(h, to->addr.family), cookie, to);
 }
 
 void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet)
 {
-    if (h->links && !h->closing)
+    if (h->links && !gn_group_is_closing(&h->group))
         gn_uv_links_receive(h->uv_links, packet);
 }
 
@@ -788,7 +785,7 @@ static void answer_stun(struct gn_host *h, const struct gn_udp_packet *packet)
 /* Dispatches a datagram that arrived on the socket `by`. */
 static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
 {
-    if (h->closing)
+    if (gn_group_is_closing(&h->group))
         return;
     enum gn_demux_kind kind = gn_demux_count(&h->demux, packet->data, packet->len);
     if (kind == GN_DEMUX_SEALED) {
@@ -816,7 +813,7 @@ static void on_packet(void *owner, const struct gn_udp_packet *packet)
 static void on_received(void *owner)
 {
     struct gn_host *h = owner;
-    if (h->closing)
+    if (gn_group_is_closing(&h->group))
         return;
     if (h->links)
         gn_links_pump(h->links);
@@ -826,7 +823,7 @@ static void on_received(void *owner)
 static void on_writable(void *owner)
 {
     struct gn_host *h = owner;
-    if (h->links && !h->closing)
+    if (h->links && !gn_group_is_closing(&h->group))
         gn_links_pump(h->links);
 }
 
@@ -923,7 +920,7 @@ static void set_timer(struct gn_host *h);
  * does nothing. The number of rounds is limited so that a bug cannot block the event loop. */
 static void host_run(struct gn_host *h)
 {
-    if (h->stepping || h->closing)
+    if (h->stepping || gn_group_is_closing(&h->group))
         return;
     h->stepping = true;
     for (unsigned round = 0; round < 64; round++) {
@@ -943,9 +940,9 @@ static void host_run(struct gn_host *h)
 
 /* ---- Timer ---- */
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    struct gn_host *h = timer->data;
+    struct gn_host *h = data;
     h->timer_due = GN_TIME_NEVER;
     /* Clear the cached last address, so that gn_host_note_sent refreshes the entry of a peer that is still active. */
     h->contacted_last.family = GN_ADDR_NONE;
@@ -965,13 +962,7 @@ static void set_timer(struct gn_host *h)
     if (due == h->timer_due)
         return;
     h->timer_due = due;
-    if (due == GN_TIME_NEVER) {
-        (void)uv_timer_stop(&h->timer);
-        return;
-    }
-    gn_time_us wait = gn_time_sub(due, gn_os_clock_now());
-    uv_update_time(h->config.loop);
-    (void)uv_timer_start(&h->timer, on_timer, (wait + 999) / 1000, 0);
+    gn_alarm_at(&h->timer, due);
 }
 
 void gn_host_flush(struct gn_host *h)
@@ -1116,7 +1107,7 @@ static enum gn_err make_store(struct gn_host *h)
 void gn_host_save_table(struct gn_host *h)
 {
     uint8_t *bytes = gn_alloc_zeroed(h->config.alloc, 1, GN_OVERLAY_TABLE_BYTES);
-    if (!bytes || h->closing) {
+    if (!bytes || gn_group_is_closing(&h->group)) {
         gn_alloc_free(h->config.alloc, bytes);
         return;
     }
@@ -1187,8 +1178,9 @@ static enum gn_err make_links(struct gn_host *h)
     return GN_OK;
 }
 
-static void free_host_parts(struct gn_host *h)
+static void free_host_parts(void *data)
 {
+    struct gn_host *h = data;
     gn_overlay_free(h->overlay);
     gn_outbox_free(h->outbox);
     gn_seal_free(h->seal);
@@ -1208,27 +1200,11 @@ static void free_host_parts(struct gn_host *h)
     gn_alloc_free(alloc, h);
 }
 
-static void on_part_closed(void *data)
-{
-    struct gn_host *h = data;
-    if (--h->closing_parts > 0)
-        return;
-    void (*closed)(void *) = h->closed;
-    void *closed_data = h->closed_data;
-    free_host_parts(h);
-    if (closed)
-        closed(closed_data);
-}
-
-static void on_handle_closed(uv_handle_t *handle)
-{
-    on_part_closed(handle->data);
-}
-
 static void on_links_closed(void *data)
 {
     struct gn_host *h = data;
-    gn_uv_udp_close(h->udp, on_part_closed, h); /* Close the socket only now, after QUIC has queued its last packets. */
+    /* Close the socket only now, after QUIC has queued its last packets. */
+    gn_uv_udp_close(h->udp, gn_group_release, &h->group);
 }
 
 static void end_journal(struct gn_host *h)
@@ -1250,17 +1226,15 @@ void gn_host_close(struct gn_host *h, void (*closed)(void *data), void *data)
     host_run(h);
     while (gn_host_store_commit(h->store))
         gn_outbox_clear(h->outbox);
-    h->closing = true;
+    gn_group_hold(&h->group); /* on_links_closed passes this hold to the socket. */
+    gn_group_close(&h->group, closed, data);
     host_cancel_ops(h);
     end_journal(h);
-    h->closed = closed;
-    h->closed_data = data;
-    h->closing_parts = h->second_port ? 5 : 4;
-    uv_close((uv_handle_t *)&h->timer, on_handle_closed);
-    uv_close((uv_handle_t *)&h->reopen, on_handle_closed);
-    uv_close((uv_handle_t *)&h->idle, on_handle_closed);
-    if (h->second_port)
-        gn_uv_udp_close(h->second_port, on_part_closed, h);
+    gn_group_close_handle(&h->group, &h->idle);
+    if (h->second_port) {
+        gn_group_hold(&h->group);
+        gn_uv_udp_close(h->second_port, gn_group_release, &h->group);
+    }
     if (h->links)
         gn_uv_links_close(h->uv_links, on_links_closed, h);
     else
@@ -1283,11 +1257,10 @@ enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed, const stru
     h->commands_end = &h->commands;
     h->timer_due = GN_TIME_NEVER;
     gn_map_init(&h->ops, config->alloc, sizeof(gn_op_id), sizeof(struct gn_host_op), 4096);
-    (void)uv_timer_init(config->loop, &h->timer); /* These libuv initializations cannot fail. */
-    (void)uv_timer_init(config->loop, &h->reopen);
-    (void)uv_idle_init(config->loop, &h->idle);
-    h->timer.data = h;
-    h->reopen.data = h;
+    gn_group_init(&h->group, config->loop, NULL, free_host_parts, h);
+    gn_alarm_init(&h->timer, &h->group, on_timer, h);
+    gn_alarm_init(&h->reopen, &h->group, on_reopen, h);
+    (void)uv_idle_init(config->loop, &h->idle); /* uv_idle_init cannot fail. */
     h->idle.data = h;
     enum gn_err err = gn_os_random_seed(&h->rng);
     gn_stun_server_init(&h->stun, config->alloc, err ? 0 : gn_rng_u64(&h->rng));
@@ -1303,13 +1276,12 @@ enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed, const stru
         err = make_links(h);
     sodium_memzero(h->config.identity_seed, sizeof h->config.identity_seed);
     if (err) {
-        h->closing = true;
-        h->closing_parts = h->udp ? 4 : 3;
-        uv_close((uv_handle_t *)&h->timer, on_handle_closed);
-        uv_close((uv_handle_t *)&h->reopen, on_handle_closed);
-        uv_close((uv_handle_t *)&h->idle, on_handle_closed);
-        if (h->udp)
-            gn_uv_udp_close(h->udp, on_part_closed, h);
+        gn_group_close_handle(&h->group, &h->idle);
+        gn_group_close(&h->group, NULL, NULL);
+        if (h->udp) {
+            gn_group_hold(&h->group);
+            gn_uv_udp_close(h->udp, gn_group_release, &h->group);
+        }
         return err;
     }
     update_self(h);

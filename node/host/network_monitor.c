@@ -10,6 +10,7 @@
 #include "base/os_compat.h"
 #include "node/host/addrs.h"
 #include "node/host/os_network_events.h"
+#include "node/loop/loop.h"
 #include "transport/nat/os_route.h"
 
 /* Time without netlink messages to wait for before reacting, because one address change causes a burst of messages. */
@@ -24,7 +25,8 @@ struct gn_network_monitor {
     int fd;
     uv_poll_t poll;
     struct gn_os_ticker tick;
-    uv_timer_t settle;
+    struct gn_group group;
+    struct gn_alarm settle;
     uint64_t addrs;                                    /* The result of gn_addrs_digest after the last change. */
     struct gn_os_route routes[2];                      /* The current IPv4 and IPv6 routes to the internet. */
     struct gn_os_route former[GN_UV_UDP_STRANDED_MAX]; /* A ring of the routes that were most recently replaced. */
@@ -34,7 +36,6 @@ struct gn_network_monitor {
     struct gn_addr seen;   /* The address at which peers last saw this node. */
     gn_time_us suspended;  /* The total time spent in suspend, which is boot time minus monotonic time. */
     int64_t wall_ahead_s;  /* Wall-clock time minus boot time. A change indicates that the clock was set. */
-    unsigned open_handles;
 };
 
 static uint64_t digest_addrs(void)
@@ -77,9 +78,9 @@ static bool update_routes(struct gn_network_monitor *w)
 
 /* Checks whether a burst of netlink messages changed anything. For example, the kernel reports each IPv6 router
  * advertisement as a new address, although it only extends the lifetime of an existing address. */
-static void on_settled(uv_timer_t *timer)
+static void on_settled(void *data)
 {
-    struct gn_network_monitor *w = timer->data;
+    struct gn_network_monitor *w = data;
     uint64_t addrs = digest_addrs();
     const bool rerouted = update_routes(w);
     update_stranded_sources(w);
@@ -100,10 +101,10 @@ static void on_netlink(uv_poll_t *poll, int status, int events)
     if (status < 0) /* libuv stops the handle when the socket has an error. The next read clears the error. */
         (void)uv_poll_start(poll, UV_READABLE, on_netlink);
     const bool changed = gn_os_netlink_read(w->fd, &w->overrun);
-    if (!uv_is_active((uv_handle_t *)&w->settle))
+    if (!gn_alarm_is_set(&w->settle))
         w->unsettled_ms = uv_now(poll->loop);
     if (changed && uv_now(poll->loop) - w->unsettled_ms < SETTLE_MAX_MS)
-        (void)uv_timer_start(&w->settle, on_settled, SETTLE_MS, 0);
+        gn_alarm_after(&w->settle, GN_MS(SETTLE_MS));
 }
 
 static int64_t wall_ahead(void)
@@ -128,7 +129,7 @@ static void on_tick(void *data)
 {
     struct gn_network_monitor *w = data;
     if (!GN_LINUX && digest_addrs() != w->addrs) /* Other systems have no netlink, so the addresses are polled. */
-        (void)uv_timer_start(&w->settle, on_settled, SETTLE_MS, 0);
+        gn_alarm_after(&w->settle, GN_MS(SETTLE_MS));
     gn_time_us suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
     gn_time_us slept = gn_time_sub(suspended, w->suspended);
     w->suspended = suspended;
@@ -149,6 +150,16 @@ static void on_tick(void *data)
     w->config.on_change(w->config.owner, GN_NETWORK_CHANGE_PATHS);
 }
 
+static void free_monitor(void *data)
+{
+    struct gn_network_monitor *w = data;
+    if (w->fd >= 0)
+        (void)close(w->fd);
+    if (w->tick.fd >= 0)
+        (void)close(w->tick.fd);
+    free(w);
+}
+
 enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct gn_network_monitor_config *config)
 {
     struct gn_network_monitor *w = calloc(1, sizeof *w);
@@ -166,9 +177,8 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
     (void)update_routes(w);
     w->suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
     w->wall_ahead_s = wall_ahead();
-    w->open_handles = 2;
-    (void)uv_timer_init(config->loop, &w->settle);
-    w->settle.data = w;
+    gn_group_init(&w->group, config->loop, NULL, free_monitor, w);
+    gn_alarm_init(&w->settle, &w->group, on_settled, w);
     w->tick.handle.data = w;
     w->fd = gn_os_netlink_open();
     if (w->fd < 0) {
@@ -179,29 +189,16 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
     }
     (void)uv_poll_init(config->loop, &w->poll, w->fd);
     w->poll.data = w;
-    w->open_handles = 3;
     (void)uv_poll_start(&w->poll, UV_READABLE, on_netlink);
     return GN_OK;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    struct gn_network_monitor *w = handle->data;
-    if (--w->open_handles > 0)
-        return;
-    if (w->fd >= 0)
-        (void)close(w->fd);
-    if (w->tick.fd >= 0)
-        (void)close(w->tick.fd);
-    free(w);
 }
 
 void gn_network_monitor_close(struct gn_network_monitor *w)
 {
     if (!w)
         return;
-    uv_close((uv_handle_t *)&w->settle, on_closed);
-    uv_close(&w->tick.handle, on_closed);
+    gn_group_close_handle(&w->group, &w->tick.handle);
     if (w->fd >= 0)
-        uv_close((uv_handle_t *)&w->poll, on_closed);
+        gn_group_close_handle(&w->group, &w->poll);
+    gn_group_close(&w->group, NULL, NULL);
 }
