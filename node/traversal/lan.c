@@ -9,6 +9,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/ratelimit.h"
+#include "node/loop/loop.h"
 #include "node/traversal/os_multicast.h"
 #include "transport/mdns/txt_record.h"
 
@@ -31,8 +32,8 @@ struct link {
     uint8_t datagram[DATAGRAM_MAX];
     int fds[FAMILIES]; /* One socket per address family, or -1 if that family is not used. */
     uv_poll_t polls[FAMILIES];
-    uv_timer_t timer;
-    unsigned handles; /* The number of libuv handles that are not closed yet. */
+    struct gn_group group;
+    struct gn_alarm timer;
 };
 
 struct neighbour {
@@ -50,15 +51,13 @@ struct gn_traversal_lan {
     struct neighbour neighbours[GN_TRAVERSAL_NEIGHBOURS_MAX];
     size_t neighbours_len;
     struct gn_ratelimit dials;
-    uv_timer_t retry;
-    bool closing;
-    unsigned refs; /* Reference count. The retry timer, each interface and each running query hold one reference. */
+    struct gn_group group; /* Each interface and each running query hold the group. */
+    struct gn_alarm retry;
 };
 
-static void release_lan(struct gn_traversal_lan *l)
+static void free_lan(void *data)
 {
-    if (--l->refs > 0)
-        return;
+    struct gn_traversal_lan *l = data;
     gn_rng_wipe(&l->rng);
     gn_alloc_free(l->config.alloc, l);
 }
@@ -84,7 +83,7 @@ static void on_dialled(void *data, const struct gn_op_event *ev)
     struct gn_traversal_lan *l = d->lan;
     if (ev->type != GN_OPEV_DONE)
         return;
-    struct neighbour *n = l->closing ? NULL : find_neighbour(l, &d->to.id);
+    struct neighbour *n = gn_group_is_closing(&l->group) ? NULL : find_neighbour(l, &d->to.id);
     if (n && gn_addr_eq(&n->contact.addr, &d->to.addr)) {
         if (!ev->err && !n->answered)
             GN_LOG(l->config.log, GN_LOG_INFO, "local.found", GN_F_ID("id", &d->to.id), GN_F_ADDR("addr", &d->to.addr));
@@ -92,7 +91,7 @@ static void on_dialled(void *data, const struct gn_op_event *ev)
         n->tries = ev->err ? n->tries + 1 : 0;
     }
     gn_alloc_free(l->config.alloc, d);
-    release_lan(l);
+    gn_group_release(&l->group);
 }
 
 /* Queries a discovered neighbour. If the routing table is empty, the node joins the network through the neighbour.
@@ -111,12 +110,12 @@ static void dial_neighbour(struct gn_traversal_lan *l, const struct gn_contact *
         gn_alloc_free(l->config.alloc, d);
         return;
     }
-    l->refs++;
+    gn_group_hold(&l->group);
 }
 
-static void on_retry(uv_timer_t *timer)
+static void on_retry(void *data)
 {
-    struct gn_traversal_lan *l = timer->data;
+    struct gn_traversal_lan *l = data;
     const bool alone = gn_overlay_peers_len(gn_host_overlay(l->config.host)) == 0;
     for (size_t i = 0; i < l->neighbours_len; i++) {
         const struct neighbour *n = &l->neighbours[i];
@@ -198,8 +197,6 @@ static void send_all(const struct link *link, const uint8_t *data, size_t len)
                    GN_F_STR("why", strerror(errno)));
 }
 
-static void on_timer(uv_timer_t *timer);
-
 static void step_mdns_link(struct link *link)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -213,12 +210,12 @@ static void step_mdns_link(struct link *link)
             lose_neighbour(link, &ev.who);
     }
     const gn_time_us wait = gn_time_sub(gn_mdns_deadline(&link->engine), now);
-    (void)uv_timer_start(&link->timer, on_timer, wait / GN_MS(1) + 1, 0);
+    gn_alarm_after(&link->timer, GN_MS(wait / GN_MS(1) + 1));
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    step_mdns_link(timer->data);
+    step_mdns_link(data);
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -238,17 +235,15 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     step_mdns_link(link);
 }
 
-static void on_link_closed(uv_handle_t *handle)
+static void free_link(void *data)
 {
-    struct link *link = handle->data;
+    struct link *link = data;
     struct gn_traversal_lan *l = link->lan;
-    if (--link->handles > 0)
-        return;
     for (unsigned f = 0; f < FAMILIES; f++)
         if (link->fds[f] >= 0)
             (void)close(link->fds[f]);
     gn_alloc_free(l->config.alloc, link);
-    release_lan(l);
+    gn_group_release(&l->group);
 }
 
 static void close_link(struct link *link)
@@ -258,8 +253,8 @@ static void close_link(struct link *link)
     remove_neighbours(link->lan, link, NULL);
     for (unsigned f = 0; f < FAMILIES; f++)
         if (link->fds[f] >= 0)
-            uv_close((uv_handle_t *)&link->polls[f], on_link_closed);
-    uv_close((uv_handle_t *)&link->timer, on_link_closed);
+            gn_group_close_handle(&link->group, &link->polls[f]);
+    gn_group_close(&link->group, NULL, NULL);
 }
 
 /* Fills `record` with the addresses on this interface at which the host is listening. */
@@ -342,19 +337,17 @@ static void open_link(struct gn_traversal_lan *l, const struct gn_multicast_link
         gn_alloc_free(l->config.alloc, link);
         return;
     }
-    (void)uv_timer_init(l->config.loop, &link->timer);
-    link->timer.data = link;
-    link->handles = 1;
+    gn_group_init(&link->group, l->config.loop, NULL, free_link, link);
+    gn_alarm_init(&link->timer, &link->group, on_timer, link);
     for (unsigned f = 0; f < FAMILIES; f++) {
         if (link->fds[f] < 0)
             continue;
         (void)uv_poll_init(l->config.loop, &link->polls[f], link->fds[f]);
         link->polls[f].data = link;
-        link->handles++;
         (void)uv_poll_start(&link->polls[f], UV_READABLE, on_readable);
     }
     l->links[l->links_len++] = link;
-    l->refs++;
+    gn_group_hold(&l->group);
     step_mdns_link(link);
 }
 
@@ -402,27 +395,20 @@ enum gn_err gn_traversal_lan_new(struct gn_traversal_lan **out, const struct gn_
     }
     l->config = *config;
     gn_ratelimit_init(&l->dials, DIALS_PER_S, DIALS_BURST, gn_os_clock_now());
-    (void)uv_timer_init(config->loop, &l->retry);
-    l->retry.data = l;
-    l->refs = 1;
-    (void)uv_timer_start(&l->retry, on_retry, RETRY_MS, RETRY_MS);
+    gn_group_init(&l->group, config->loop, NULL, free_lan, l);
+    gn_alarm_init(&l->retry, &l->group, on_retry, l);
+    gn_alarm_repeat(&l->retry, GN_MS(RETRY_MS), GN_MS(RETRY_MS));
     gn_traversal_lan_network_changed(l);
     *out = l;
     return GN_OK;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    release_lan(handle->data);
 }
 
 void gn_traversal_lan_close(struct gn_traversal_lan *l)
 {
     if (!l)
         return;
-    l->closing = true;
+    gn_group_close(&l->group, NULL, NULL);
     for (size_t i = 0; i < l->links_len; i++)
         close_link(l->links[i]);
     l->links_len = 0;
-    uv_close((uv_handle_t *)&l->retry, on_closed);
 }

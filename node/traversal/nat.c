@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "node/loop/loop.h"
 #include "node/traversal/stun.h"
 
 #define POLL_MS 2000U
@@ -14,7 +15,8 @@ struct gn_traversal_nat {
     /* The address at which most peers see this node. The family is GN_ADDR_NONE if it is unknown. */
     struct gn_addr seen;
     enum gn_traversal_nat_kind kind; /* The NAT type at the previous poll, so that only changes are logged. */
-    uv_timer_t timer;
+    struct gn_group group;
+    struct gn_alarm timer;
 };
 
 /* ---- Reporting ---- */
@@ -73,9 +75,9 @@ static void log_nat_kind(struct gn_traversal_nat *n)
 
 /* ---- Startup and shutdown ---- */
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    struct gn_traversal_nat *n = timer->data;
+    struct gn_traversal_nat *n = data;
     const struct gn_addr seen = gn_overlay_observed(gn_host_overlay(n->config.host));
     log_nat_kind(n);
     if (gn_addr_eq(&seen, &n->seen))
@@ -83,6 +85,12 @@ static void on_timer(uv_timer_t *timer)
     n->seen = seen;
     if (n->mapping)
         gn_traversal_mapping_seen(n->mapping, &seen);
+}
+
+static void free_nat(void *data)
+{
+    struct gn_traversal_nat *n = data;
+    gn_alloc_free(n->config.alloc, n);
 }
 
 enum gn_err gn_traversal_nat_new(struct gn_traversal_nat **out, const struct gn_traversal_nat_config *config)
@@ -93,9 +101,9 @@ enum gn_err gn_traversal_nat_new(struct gn_traversal_nat **out, const struct gn_
     if (err)
         return err;
     n->config = *config;
-    (void)uv_timer_init(config->loop, &n->timer);
-    n->timer.data = n;
-    (void)uv_timer_start(&n->timer, on_timer, POLL_MS, POLL_MS);
+    gn_group_init(&n->group, config->loop, NULL, free_nat, n);
+    gn_alarm_init(&n->timer, &n->group, on_timer, n);
+    gn_alarm_repeat(&n->timer, GN_MS(POLL_MS), GN_MS(POLL_MS));
     struct gn_traversal_lan_config lan = {.loop = config->loop,
                                           .host = config->host,
                                           .alloc = config->alloc,
@@ -139,12 +147,6 @@ void gn_traversal_nat_network_changed(struct gn_traversal_nat *n)
         gn_traversal_stun_network_changed(n->stun);
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-    struct gn_traversal_nat *n = handle->data;
-    gn_alloc_free(n->config.alloc, n);
-}
-
 void gn_traversal_nat_close(struct gn_traversal_nat *n)
 {
     if (!n)
@@ -152,5 +154,5 @@ void gn_traversal_nat_close(struct gn_traversal_nat *n)
     gn_traversal_lan_close(n->lan);
     gn_traversal_mapping_close(n->mapping);
     gn_traversal_stun_close(n->stun);
-    uv_close((uv_handle_t *)&n->timer, on_closed);
+    gn_group_close(&n->group, NULL, NULL);
 }

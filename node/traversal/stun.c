@@ -6,6 +6,7 @@
 
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "node/loop/loop.h"
 #include "node/traversal/resolve.h"
 #include "transport/nat/stun/stun_client.h"
 
@@ -31,18 +32,16 @@ struct gn_traversal_stun {
     gn_time_us round_at; /* When the next round of requests starts. */
     gn_time_us warn_at;  /* When to warn that only one server has responded, or 0 if no warning is pending. */
     bool warned;
-    uv_timer_t timer;
+    struct gn_group group;
+    struct gn_alarm timer;
 };
-
-static void on_timer(uv_timer_t *timer);
 
 static void arm_stun_timer(struct gn_traversal_stun *s)
 {
     const gn_time_us due = gn_time_min(gn_time_min(s->round_at, s->warn_at ? s->warn_at : GN_TIME_NEVER),
                                        gn_stun_client_deadline(&s->client));
 
-    uv_update_time(s->config.loop);
-    (void)uv_timer_start(&s->timer, on_timer, (gn_time_sub(due, gn_os_clock_now()) + 999) / 1000, 0);
+    gn_alarm_at(&s->timer, due);
 }
 
 static void query_stun_server(struct gn_traversal_stun *s, const struct gn_addr *addr)
@@ -106,9 +105,9 @@ static void warn_of_single_server(struct gn_traversal_stun *s)
            GN_F_STR("hint", "to learn the NAT type, add a second STUN server with a different IP address"));
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    struct gn_traversal_stun *s = timer->data;
+    struct gn_traversal_stun *s = data;
     const gn_time_us now = gn_os_clock_now();
     struct gn_stun_event ev;
 
@@ -162,6 +161,14 @@ static void on_answer(void *owner, const struct gn_udp_packet *packet)
 
 /* ---- Startup and shutdown ---- */
 
+static void free_stun(void *data)
+{
+    struct gn_traversal_stun *s = data;
+
+    gn_rng_wipe(&s->rng);
+    gn_alloc_free(s->config.alloc, s);
+}
+
 enum gn_err gn_traversal_stun_new(struct gn_traversal_stun **out, const struct gn_traversal_stun_config *config)
 {
     *out = NULL;
@@ -182,8 +189,8 @@ enum gn_err gn_traversal_stun_new(struct gn_traversal_stun **out, const struct g
     for (size_t i = 0; i < config->servers_len; i++)
         s->servers[i] = (struct server){.stun = s, .name = config->servers[i]};
     gn_stun_client_init(&s->client, &s->rng);
-    (void)uv_timer_init(config->loop, &s->timer); /* uv_timer_init cannot fail. */
-    s->timer.data = s;
+    gn_group_init(&s->group, config->loop, NULL, free_stun, s);
+    gn_alarm_init(&s->timer, &s->group, on_timer, s);
     gn_host_set_stun_client(config->host, on_answer, s);
     arm_stun_timer(s);
     *out = s;
@@ -201,14 +208,6 @@ bool gn_traversal_stun_needs_second_server(const struct gn_traversal_stun *s)
     return s->warned && gn_host_nat_type(s->config.host)->mapping == GN_NAT_UNKNOWN;
 }
 
-static void on_closed(uv_handle_t *handle)
-{
-    struct gn_traversal_stun *s = handle->data;
-
-    gn_rng_wipe(&s->rng);
-    gn_alloc_free(s->config.alloc, s);
-}
-
 void gn_traversal_stun_close(struct gn_traversal_stun *s)
 {
     if (!s)
@@ -216,5 +215,5 @@ void gn_traversal_stun_close(struct gn_traversal_stun *s)
     gn_host_set_stun_client(s->config.host, NULL, NULL);
     for (size_t i = 0; i < s->config.servers_len; i++)
         gn_resolve_cancel(s->servers[i].resolve);
-    uv_close((uv_handle_t *)&s->timer, on_closed);
+    gn_group_close(&s->group, NULL, NULL);
 }

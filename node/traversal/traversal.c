@@ -7,6 +7,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/host/journal.h"
+#include "node/loop/loop.h"
 #include "node/traversal/dual_stack.h"
 #include "node/traversal/ports.h"
 #include "node/traversal/tunnel.h"
@@ -33,32 +34,21 @@ struct gn_traversal {
     struct gn_traversal_ports ports;
     struct gn_dual_stack dual_stack;
     struct gn_host_paths paths;
-    uv_timer_t timer;
+    struct gn_group group; /* The owner, each closing tunnel component and each DHT operation hold the group. */
+    struct gn_alarm timer;
     gn_time_us ticked_at;
     uint64_t seq; /* The sequence number of the last published address record. */
     /* `copies` counts the copies of this node's address record that other nodes can reach (see count_copy).
      * `repeats` counts how often the record was published again because there were too few copies. */
     unsigned copies, repeats;
-    bool closing;
-    /* Reference count. The owner, the timer, each closing tunnel component and each DHT operation hold one
-     * reference. */
-    unsigned refs;
 };
 
 /* ---- Timer ---- */
 
-static void on_timer(uv_timer_t *timer);
-
 static void arm_timer(struct gn_traversal *r, gn_time_us at)
 {
-    const gn_time_us now = gn_links_now(r->links), wait = at > now ? at - now : 0;
-
-    if (r->closing)
-        return;
     uv_update_time(r->config.loop);
-    if (uv_is_active((uv_handle_t *)&r->timer) && uv_timer_get_due_in(&r->timer) <= (wait + 999) / 1000)
-        return;
-    (void)uv_timer_start(&r->timer, on_timer, (wait + 999) / 1000, 0);
+    gn_alarm_within(&r->timer, gn_time_sub(at, gn_links_now(r->links)));
 }
 
 static void tick_dual_stack(struct gn_traversal *r, gn_time_us now)
@@ -69,9 +59,9 @@ static void tick_dual_stack(struct gn_traversal *r, gn_time_us now)
     gn_dual_stack_tick(&r->dual_stack, r->config.relay != GN_TRAVERSAL_RELAY_OFF, status.relays_len > 0, now);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    struct gn_traversal *r = timer->data;
+    struct gn_traversal *r = data;
     const gn_time_us now = gn_links_now(r->links);
 
     if (gn_time_sub(now, r->ticked_at) >= TICK) {
@@ -94,8 +84,6 @@ static void wake_engine(void *ctx)
 
 /* ---- Address records in the DHT ---- */
 
-static void release_traversal(void *data);
-
 struct lookup {
     struct gn_traversal *reach;
     struct gn_id peer;
@@ -107,14 +95,15 @@ static void on_record(void *data, const struct gn_op_event *ev)
     struct gn_traversal *r = l->reach;
     struct gn_record record;
 
-    if (ev->type == GN_OPEV_RECORD && !r->closing && !gn_record_decode(&record, ev->record, r->config.crypto))
+    if (ev->type == GN_OPEV_RECORD && !gn_group_is_closing(&r->group) &&
+        !gn_record_decode(&record, ev->record, r->config.crypto))
         gn_traversal_engine_record(r->engine, &l->peer, record.value);
     if (ev->type != GN_OPEV_DONE)
         return;
-    if (!r->closing)
+    if (!gn_group_is_closing(&r->group))
         gn_traversal_engine_record_over(r->engine, &l->peer);
     gn_alloc_free(r->config.alloc, l);
-    release_traversal(r);
+    gn_group_release(&r->group);
 }
 
 static bool start_lookup(struct gn_traversal *r, const struct gn_id *peer, const struct gn_command *command,
@@ -130,7 +119,7 @@ static bool start_lookup(struct gn_traversal *r, const struct gn_id *peer, const
         gn_alloc_free(r->config.alloc, l);
         return false;
     }
-    r->refs++;
+    gn_group_hold(&r->group);
     return true;
 }
 
@@ -155,12 +144,12 @@ static void on_node_found(void *data, const struct gn_op_event *ev)
     struct gn_traversal *r = l->reach;
 
     /* Use the peer's address as soon as a step of the DHT lookup reveals it, without waiting for the lookup to end. */
-    if (ev->type == GN_OPEV_HOP && !r->closing && gn_id_eq(&ev->hop.contact.id, &l->peer))
+    if (ev->type == GN_OPEV_HOP && !gn_group_is_closing(&r->group) && gn_id_eq(&ev->hop.contact.id, &l->peer))
         gn_links_hint(r->links, &ev->hop.contact);
     if (ev->type != GN_OPEV_DONE)
         return;
     gn_alloc_free(r->config.alloc, l);
-    release_traversal(r);
+    gn_group_release(&r->group);
 }
 
 static void find_node(void *ctx, const struct gn_id *peer)
@@ -198,16 +187,16 @@ static void on_published(void *data, const struct gn_op_event *ev)
 {
     struct gn_traversal *r = data;
 
-    if (ev->type == GN_OPEV_STORED && !r->closing)
+    if (ev->type == GN_OPEV_STORED && !gn_group_is_closing(&r->group))
         count_copy(r, &ev->stored_by);
     if (ev->type != GN_OPEV_DONE)
         return;
-    if (!r->closing) {
+    if (!gn_group_is_closing(&r->group)) {
         gn_traversal_engine_published(r->engine, publication_result(r, ev->err));
         GN_LOG(r->config.log, GN_LOG_DEBUG, "reach.published", GN_F_ERR("err", ev->err), GN_F_U64("nodes", ev->stored));
         arm_timer(r, gn_links_now(r->links));
     }
-    release_traversal(r);
+    gn_group_release(&r->group);
 }
 
 static bool publish_candidates(void *ctx, struct gn_slice candidates)
@@ -235,7 +224,7 @@ static bool publish_candidates(void *ctx, struct gn_slice candidates)
     r->copies = 0;
     if (gn_host_command(r->config.host, &op, &command, on_published, r))
         return false;
-    r->refs++;
+    gn_group_hold(&r->group);
     return true;
 }
 
@@ -380,7 +369,7 @@ static void on_packet(void *data, enum gn_demux_kind kind, const struct gn_udp_p
 {
     struct gn_traversal *r = data;
 
-    if (!r->closing)
+    if (!gn_group_is_closing(&r->group))
         (void)gn_traversal_engine_packet(r->engine, kind, packet);
 }
 
@@ -388,7 +377,7 @@ static bool on_probe_answered(void *data, uint64_t cookie, const struct gn_conta
 {
     struct gn_traversal *r = data;
 
-    return !r->closing &&
+    return !gn_group_is_closing(&r->group) &&
            (gn_traversal_engine_answered(r->engine, cookie, from) || gn_traversal_tunnel_answered(r->tunnel, cookie));
 }
 
@@ -527,27 +516,25 @@ static enum gn_err open_tunnel(struct gn_traversal *r)
     return gn_traversal_tunnel_new(&r->tunnel, &config);
 }
 
-static void release_traversal(void *data)
+static void free_traversal(void *data)
 {
     struct gn_traversal *r = data;
 
-    if (--r->refs > 0)
-        return;
     gn_traversal_engine_free(r->engine);
     gn_alloc_free(r->config.alloc, r);
 }
 
-/* Starts to close the tunnel client and the tunnel server. Each holds a reference to `r` until its handles are
+/* Starts to close the tunnel client and the tunnel server. Each holds the group until its handles are
  * closed. */
 static void close_tunnels(struct gn_traversal *r)
 {
     if (r->tunnel) {
-        r->refs++;
-        gn_traversal_tunnel_close(r->tunnel, release_traversal, r);
+        gn_group_hold(&r->group);
+        gn_traversal_tunnel_close(r->tunnel, gn_group_release, &r->group);
     }
     if (r->exits) {
-        r->refs++;
-        gn_tunnel_server_close(r->exits, release_traversal, r);
+        gn_group_hold(&r->group);
+        gn_tunnel_server_close(r->exits, gn_group_release, &r->group);
     }
     r->tunnel = NULL;
     r->exits = NULL;
@@ -555,9 +542,6 @@ static void close_tunnels(struct gn_traversal *r)
 
 static void start_traversal(struct gn_traversal *r)
 {
-    (void)uv_timer_init(r->config.loop, &r->timer); /* uv_timer_init cannot fail. */
-    r->timer.data = r;
-    r->refs++;
     r->paths = (struct gn_host_paths){
         .receive = on_packet, .answered = on_probe_answered, .relay = on_relayed_batch, .data = r};
     gn_host_set_paths(r->config.host, &r->paths);
@@ -575,7 +559,9 @@ enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversa
         return GN_E_NO_MEMORY;
     r->config = *config;
     r->links = gn_host_links(config->host);
-    r->refs = 1;
+    gn_group_init(&r->group, config->loop, NULL, free_traversal, r);
+    gn_group_hold(&r->group);
+    gn_alarm_init(&r->timer, &r->group, on_timer, r);
     const struct gn_traversal_ports_config ports = {.alloc = config->alloc,
                                                     .log = config->log,
                                                     .pool = config->pool,
@@ -593,8 +579,9 @@ enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversa
     if (err) {
         if (r->engine)
             gn_traversal_engine_stop(r->engine);
+        gn_group_close(&r->group, NULL, NULL);
         close_tunnels(r);
-        release_traversal(r);
+        gn_group_release(&r->group);
         return err;
     }
     start_traversal(r);
@@ -602,26 +589,20 @@ enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversa
     return GN_OK;
 }
 
-static void on_timer_closed(uv_handle_t *handle)
-{
-    release_traversal(handle->data);
-}
-
 void gn_traversal_close(struct gn_traversal *r)
 {
-    if (!r || r->closing)
+    if (!r || gn_group_is_closing(&r->group))
         return;
-    r->closing = true;
+    gn_group_close(&r->group, NULL, NULL);
     gn_traversal_engine_stop(r->engine);
     gn_links_set_directory(r->links, NULL, NULL);
     gn_uv_udp_set_outlet(gn_host_udp(r->config.host), NULL, NULL);
     gn_traversal_ports_close(&r->ports);
     close_tunnels(r);
-    uv_close((uv_handle_t *)&r->timer, on_timer_closed);
 }
 
 void gn_traversal_free(struct gn_traversal *r)
 {
     if (r)
-        release_traversal(r);
+        gn_group_release(&r->group);
 }

@@ -8,6 +8,7 @@
 #include "base/delay.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "node/loop/loop.h"
 #include "node/traversal/tunnel_server.h"
 #include "node/traversal/turn.h"
 #include "transport/nat/relay/tunnel.h"
@@ -61,7 +62,7 @@ struct gn_traversal_tunnel {
     struct attempt attempts[TRIES_AT_ONCE];
     struct gn_uv_ws *ws;            /* The open WebSocket tunnel, or NULL. */
     struct gn_traversal_turn *turn; /* The TURN client, or NULL if no TURN server is configured. */
-    unsigned refs; /* Reference count. The owner and each TURN or HTTP client that is closing hold one reference. */
+    struct gn_group group;          /* Each TURN or HTTP client that is closing holds the group. */
     char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
     struct silence anyone, internet;
     /* The IPv4 and IPv6 subnets that this machine is in. Each is set when a packet arrives from that subnet. */
@@ -74,8 +75,6 @@ struct gn_traversal_tunnel {
     gn_time_us round_at, udp_at;
     uint64_t cookie; /* The cookie of the latest direct UDP probe. */
     bool bypass;     /* True while a direct probe is being sent, so that it bypasses the tunnel. */
-    void (*closed)(void *data);
-    void *closed_data;
 };
 
 /* ---- Datagrams ---- */
@@ -137,7 +136,7 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
     struct gn_udp_packet packet = {.ecn = 0};
     struct gn_slice datagram;
 
-    if (t->closed || message->text || gn_tunnel_read(&packet.remote, &datagram, message->data) ||
+    if (gn_group_is_closing(&t->group) || message->text || gn_tunnel_read(&packet.remote, &datagram, message->data) ||
         gn_uv_udp_bound(t->udp, &packet.local, packet.remote.family))
         return;
     packet.data = datagram.data;
@@ -175,7 +174,7 @@ static void on_turn(void *owner)
 {
     struct gn_traversal_tunnel *t = owner;
 
-    if (t->closed)
+    if (gn_group_is_closing(&t->group))
         return;
     if (!gn_traversal_turn_url(t->turn)) {
         restart_search(t);
@@ -195,7 +194,7 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
     if (ws != t->ws)
         return;
     t->ws = NULL;
-    if (t->closed)
+    if (gn_group_is_closing(&t->group))
         return;
     GN_LOG(t->config.log, GN_LOG_INFO, "reach.tunnel.lost", GN_F_STR("url", t->url), GN_F_U64("code", code));
     if (code == GN_WS_CODE_POLICY) { /* The tunnel server belongs to a different ghostnet network. */
@@ -215,7 +214,7 @@ static void on_open(struct gn_uv_ws *ws)
 
     a->client = NULL;
     gn_uv_ws_handle(ws, &handler, t);
-    if (gn_traversal_tunnel_url(t) || t->closed || !is_blocked(t, gn_os_clock_boot())) {
+    if (gn_traversal_tunnel_url(t) || gn_group_is_closing(&t->group) || !is_blocked(t, gn_os_clock_boot())) {
         gn_uv_ws_close(ws, GN_WS_CODE_NORMAL, "the tunnel is no longer needed");
         return;
     }
@@ -407,7 +406,7 @@ bool gn_traversal_tunnel_answered(struct gn_traversal_tunnel *t, uint64_t cookie
 {
     if (cookie != t->cookie)
         return false;
-    if (!gn_traversal_tunnel_url(t) || t->closed || is_blocked(t, gn_os_clock_boot()))
+    if (!gn_traversal_tunnel_url(t) || gn_group_is_closing(&t->group) || is_blocked(t, gn_os_clock_boot()))
         return true;
     GN_LOG_PLAIN(t->config.log, GN_LOG_INFO, "reach.tunnel.over");
     if (t->ws)
@@ -464,6 +463,15 @@ static enum gn_err open_turn(struct gn_traversal_tunnel *t)
     return t->config.turn ? gn_traversal_turn_new(&t->turn, &config) : GN_OK;
 }
 
+static void free_tunnel(void *data)
+{
+    struct gn_traversal_tunnel *t = data;
+
+    for (size_t i = 0; i < ROUTES; i++)
+        gn_http_client_free(t->http[i]);
+    gn_alloc_free(t->config.alloc, t);
+}
+
 enum gn_err gn_traversal_tunnel_new(struct gn_traversal_tunnel **out, const struct gn_traversal_tunnel_config *config)
 {
     struct gn_traversal_tunnel *t = gn_alloc_zeroed(config->alloc, 1, sizeof *t);
@@ -479,7 +487,6 @@ enum gn_err gn_traversal_tunnel_new(struct gn_traversal_tunnel **out, const stru
     t->udp = gn_host_udp(config->host);
     restart_search(t);
     choose_next_route(t);
-    t->refs = 1;
     enum gn_err err = gn_os_random_fill(&t->cookie, sizeof t->cookie);
 
     if (!err)
@@ -488,40 +495,26 @@ enum gn_err gn_traversal_tunnel_new(struct gn_traversal_tunnel **out, const stru
         gn_alloc_free(config->alloc, t);
         return err;
     }
+    gn_group_init(&t->group, config->loop, NULL, free_tunnel, t);
     gn_uv_udp_set_observer(t->udp, on_direct_packet, t);
     *out = t;
     return GN_OK;
 }
 
-static void release_tunnel(void *data)
-{
-    struct gn_traversal_tunnel *t = data;
-
-    if (--t->refs > 0)
-        return;
-    void (*closed)(void *) = t->closed;
-    void *closed_data = t->closed_data;
-
-    for (size_t i = 0; i < ROUTES; i++)
-        gn_http_client_free(t->http[i]);
-    gn_alloc_free(t->config.alloc, t);
-    closed(closed_data);
-}
-
 void gn_traversal_tunnel_close(struct gn_traversal_tunnel *t, void (*closed)(void *data), void *data)
 {
-    t->closed = closed;
-    t->closed_data = data;
+    gn_group_hold(&t->group);
+    gn_group_close(&t->group, closed, data);
     gn_uv_udp_set_observer(t->udp, NULL, NULL);
     if (t->turn) {
-        t->refs++;
-        gn_traversal_turn_close(t->turn, release_tunnel, t);
+        gn_group_hold(&t->group);
+        gn_traversal_turn_close(t->turn, gn_group_release, &t->group);
     }
     for (size_t i = 0; i < ROUTES; i++) {
         if (!t->http[i])
             continue;
-        t->refs++;
-        gn_http_client_close(t->http[i], release_tunnel, t);
+        gn_group_hold(&t->group);
+        gn_http_client_close(t->http[i], gn_group_release, &t->group);
     }
-    release_tunnel(t);
+    gn_group_release(&t->group);
 }

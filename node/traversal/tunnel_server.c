@@ -6,6 +6,7 @@
 #include "base/list.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "node/loop/loop.h"
 #include "transport/http/server/uv_http_base.h"
 #include "transport/tls/tls_cred.h"
 #include "transport/ws/uv_ws.h"
@@ -35,9 +36,8 @@ struct gn_tunnel_server {
     struct gn_tunnel_server_config config;
     struct gn_uv_http_server *server;
     struct gn_list clients;
-    uv_timer_t proof_timer;
-    void (*closed)(void *data);
-    void *closed_data;
+    struct gn_group group;
+    struct gn_alarm proof_timer;
 };
 
 static bool may_carry(struct client *g, size_t len, gn_time_us now)
@@ -118,7 +118,7 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
     struct gn_addr to;
     const gn_time_us now = gn_os_clock_boot();
 
-    if (g->dismissed || g->parent->closed)
+    if (g->dismissed || gn_group_is_closing(&g->parent->group))
         return;
     if (message->text || gn_tunnel_read(&to, &datagram, message->data)) {
         dismiss_client(g, GN_WS_CODE_POLICY, "expected one datagram in each binary message");
@@ -154,14 +154,14 @@ static struct client *oldest_unproved(const struct gn_tunnel_server *e, const ui
     return NULL;
 }
 
-static void dismiss_overdue_clients(uv_timer_t *timer)
+static void dismiss_overdue_clients(void *data)
 {
-    struct gn_tunnel_server *e = timer->data;
+    struct gn_tunnel_server *e = data;
 
     for (struct client *g = oldest_unproved(e, NULL); g; g = oldest_unproved(e, NULL)) {
         const uint64_t age_ms = uv_now(e->config.loop) - g->opened_ms;
         if (age_ms < PROOF_TIMEOUT_MS) {
-            (void)uv_timer_start(timer, dismiss_overdue_clients, PROOF_TIMEOUT_MS - age_ms, 0);
+            gn_alarm_after(&e->proof_timer, GN_MS(PROOF_TIMEOUT_MS - age_ms));
             return;
         }
         dismiss_client(g, GN_WS_CODE_POLICY, "not a member of this network");
@@ -207,8 +207,8 @@ static struct client *add_client(struct gn_tunnel_server *e, uint64_t group)
     gn_tunnel_init(&g->filter, &tunnel, now);
     gn_ratelimit_init(&g->bytes, e->config.rate, e->config.burst, now);
     gn_list_push_back(&e->clients, &g->node);
-    if (!uv_is_active((uv_handle_t *)&e->proof_timer))
-        (void)uv_timer_start(&e->proof_timer, dismiss_overdue_clients, PROOF_TIMEOUT_MS, 0);
+    if (!gn_alarm_is_set(&e->proof_timer))
+        gn_alarm_after(&e->proof_timer, GN_MS(PROOF_TIMEOUT_MS));
     return g;
 }
 
@@ -226,7 +226,7 @@ static void on_request(struct gn_exchange *x)
                                            .out_max = QUEUE_MAX};
 
     x->handler = &refuse;
-    struct client *g = !e->closed && make_room(e, group) ? add_client(e, group) : NULL;
+    struct client *g = !gn_group_is_closing(&e->group) && make_room(e, group) ? add_client(e, group) : NULL;
 
     if (!g) {
         gn_exchange_refuse(x, 503, "this node has too many tunnels, in total or from your network. Try another node");
@@ -263,6 +263,14 @@ static enum gn_err set_cert(struct gn_tunnel_server *e)
     return GN_OK;
 }
 
+static void free_tunnel_server(void *data)
+{
+    struct gn_tunnel_server *e = data;
+
+    gn_uv_http_server_free(e->server);
+    gn_alloc_free(e->config.alloc, e);
+}
+
 enum gn_err gn_tunnel_server_new(struct gn_tunnel_server **out, const struct gn_tunnel_server_config *config)
 {
     struct gn_tunnel_server *e = gn_alloc_zeroed(config->alloc, 1, sizeof *e);
@@ -286,13 +294,12 @@ enum gn_err gn_tunnel_server_new(struct gn_tunnel_server **out, const struct gn_
     if (!err)
         err = gn_uv_http_server_listen_tls(e->server, &bound, &config->listen);
     if (err) {
-        gn_uv_http_server_free(e->server);
-        gn_alloc_free(config->alloc, e);
+        free_tunnel_server(e);
         return err;
     }
     gn_uv_http_server_limit_clients(e->server, GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT);
-    (void)uv_timer_init(config->loop, &e->proof_timer);
-    e->proof_timer.data = e;
+    gn_group_init(&e->group, config->loop, NULL, free_tunnel_server, e);
+    gn_alarm_init(&e->proof_timer, &e->group, dismiss_overdue_clients, e);
     GN_LOG(config->log, GN_LOG_INFO, "reach.exits", GN_F_ADDR("addr", &bound));
     *out = e;
     return GN_OK;
@@ -309,34 +316,15 @@ size_t gn_tunnel_server_len(const struct gn_tunnel_server *e)
     return len;
 }
 
-static void on_timer_closed(uv_handle_t *handle)
-{
-    struct gn_tunnel_server *e = handle->data;
-    void (*closed)(void *) = e->closed;
-    void *closed_data = e->closed_data;
-
-    gn_uv_http_server_free(e->server);
-    gn_alloc_free(e->config.alloc, e);
-    closed(closed_data);
-}
-
-static void on_drained(void *data)
-{
-    struct gn_tunnel_server *e = data;
-
-    uv_close((uv_handle_t *)&e->proof_timer, on_timer_closed);
-}
-
 void gn_tunnel_server_close(struct gn_tunnel_server *e, void (*closed)(void *data), void *data)
 {
-    e->closed = closed;
-    e->closed_data = data;
-    (void)uv_timer_stop(&e->proof_timer);
+    gn_group_hold(&e->group);
+    gn_group_close(&e->group, closed, data);
     GN_LIST_FOR (n, &e->clients) {
         /* Close the UDP sockets now, because the pool may be closed before the WebSockets. */
         struct client *g = GN_CONTAINER_OF(n, struct client, node);
         gn_uv_udp_close(g->udp, NULL, NULL);
         g->udp = NULL;
     }
-    gn_uv_http_server_drain(e->server, DRAIN, on_drained, e);
+    gn_uv_http_server_drain(e->server, DRAIN, gn_group_release, &e->group);
 }

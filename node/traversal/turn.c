@@ -8,6 +8,7 @@
 
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "node/loop/loop.h"
 #include "node/traversal/resolve.h"
 #include "transport/nat/relay/tunnel.h"
 #include "transport/nat/stun/turn.h"
@@ -54,26 +55,18 @@ struct gn_traversal_turn {
     struct use uses[GN_TURN_PEERS_MAX];
     size_t uses_len;
     struct waiting waiting[QUEUE_LEN];
-    unsigned next; /* Selects the entry of `waiting` in which the next datagram is queued. */
-    uv_timer_t timer;
+    unsigned next;         /* Selects the entry of `waiting` in which the next datagram is queued. */
+    struct gn_group group; /* Each socket holds the group. */
+    struct gn_alarm timer;
     struct gn_resolve *resolve; /* The DNS lookup that is in progress, or NULL. */
-    unsigned refs;              /* Reference count. The timer and each socket hold one reference. */
-    void (*closed)(void *data);
-    void *closed_data;
 };
 
-static void release_turn(void *data)
+static void free_turn(void *data)
 {
     struct gn_traversal_turn *t = data;
 
-    if (--t->refs > 0 || !t->closed) /* The timer keeps a reference until gn_traversal_turn_close. */
-        return;
-    void (*closed)(void *) = t->closed;
-    void *closed_data = t->closed_data;
-
     sodium_memzero(&t->password, sizeof t->password);
     gn_alloc_free(t->config.alloc, t);
-    closed(closed_data);
 }
 
 /* ---- The allocation ---- */
@@ -90,8 +83,8 @@ static void drop_socket(struct gn_traversal_turn *t)
     t->uses_len = 0;
     memset(t->waiting, 0, sizeof t->waiting);
     gn_turn_wipe(&t->turn);
-    gn_uv_udp_close(udp, release_turn, t);
-    if (was_ready && !t->closed)
+    gn_uv_udp_close(udp, gn_group_release, &t->group);
+    if (was_ready && !gn_group_is_closing(&t->group))
         t->config.changed(t->config.owner);
 }
 
@@ -194,8 +187,6 @@ static void unbind_unused_peers(struct gn_traversal_turn *t, gn_time_us now)
     }
 }
 
-static void on_timer(uv_timer_t *timer);
-
 static void step_turn(struct gn_traversal_turn *t)
 {
     const gn_time_us now = gn_os_clock_boot();
@@ -207,15 +198,15 @@ static void step_turn(struct gn_traversal_turn *t)
     do
         gn_turn_step(&t->turn, &ev, now);
     while (handle_turn_event(t, &ev));
-    if (!t->udp || t->closed)
+    if (!t->udp)
         return;
     uv_update_time(t->config.loop);
-    (void)uv_timer_start(&t->timer, on_timer, gn_time_sub(gn_turn_deadline(&t->turn), now) / GN_MS(1) + 1U, 0);
+    gn_alarm_after(&t->timer, GN_MS(gn_time_sub(gn_turn_deadline(&t->turn), now) / GN_MS(1) + 1U));
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    step_turn(timer->data);
+    step_turn(data);
 }
 
 static void on_packet(void *owner, const struct gn_udp_packet *packet)
@@ -250,12 +241,12 @@ static enum gn_err open_socket(struct gn_traversal_turn *t)
         err = gn_uv_udp_new(&t->udp, &config);
     if (err)
         return err;
-    t->refs++;
+    gn_group_hold(&t->group);
     err = gn_uv_udp_open(t->udp, &any);
     if (err)
         drop_socket(t);
     else
-        (void)uv_timer_start(&t->timer, on_timer, 0, 0);
+        gn_alarm_soon(&t->timer);
     return err;
 }
 
@@ -283,7 +274,7 @@ void gn_traversal_turn_begin(struct gn_traversal_turn *t)
         fail_turn(t, GN_E_TIMEOUT, 0);
         drop_socket(t);
     }
-    if (t->udp || t->resolve || t->closed || gn_os_clock_boot() < t->retry_at)
+    if (t->udp || t->resolve || gn_group_is_closing(&t->group) || gn_os_clock_boot() < t->retry_at)
         return;
     const enum gn_err err =
         gn_resolve_begin(&t->resolve, t->config.loop, t->config.alloc, t->url + SCHEME_LEN, on_resolved, t);
@@ -359,7 +350,7 @@ bool gn_traversal_turn_send(struct gn_traversal_turn *t, const struct gn_udp_pac
         wait_for_channel(t, packet);
     verify_when_silent(t, now);
     if (gn_turn_deadline(&t->turn) <= now)
-        (void)uv_timer_start(&t->timer, on_timer, 0, 0);
+        gn_alarm_soon(&t->timer);
     return true;
 }
 
@@ -401,9 +392,8 @@ enum gn_err gn_traversal_turn_new(struct gn_traversal_turn **out, const struct g
         gn_alloc_free(config->alloc, t);
         return err;
     }
-    (void)uv_timer_init(config->loop, &t->timer); /* uv_timer_init cannot fail. */
-    t->timer.data = t;
-    t->refs = 1;
+    gn_group_init(&t->group, config->loop, NULL, free_turn, t);
+    gn_alarm_init(&t->timer, &t->group, on_timer, t);
     *out = t;
     return GN_OK;
 }
@@ -417,22 +407,15 @@ void gn_traversal_turn_end(struct gn_traversal_turn *t)
     t->ready = false;
     gn_turn_close(&t->turn, gn_os_clock_boot());
     step_turn(t);
-    if (was_ready && !t->closed)
+    if (was_ready && !gn_group_is_closing(&t->group))
         t->config.changed(t->config.owner);
-}
-
-static void on_timer_closed(uv_handle_t *handle)
-{
-    release_turn(handle->data);
 }
 
 void gn_traversal_turn_close(struct gn_traversal_turn *t, void (*closed)(void *data), void *data)
 {
-    t->closed = closed;
-    t->closed_data = data;
+    gn_group_close(&t->group, closed, data);
     gn_traversal_turn_end(t); /* The request to release the allocation is sent once and is not retransmitted. */
     drop_socket(t);
     gn_resolve_cancel(t->resolve);
     t->resolve = NULL;
-    uv_close((uv_handle_t *)&t->timer, on_timer_closed);
 }
