@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
+#include "node/loop/loop.h"
 #include "node/traversal/traversal.h"
 #include "overlay/files/link.h"
 #include "transport/link/link_info.h"
@@ -27,8 +28,8 @@
 struct attempt {
     struct gn_node *node;
     struct gn_api_call *call; /* The API call, or NULL after it has finished. */
-    uv_timer_t timer;
-    unsigned refs; /* Reference count. The timer, the DHT lookup and the name resolution each hold one reference. */
+    struct gn_group group;    /* The DHT lookup and the name resolution each hold the group. */
+    struct gn_alarm timer;
     struct gn_id peer;
     struct gn_addr addrs[GN_FILE_LINK_PEERS_MAX]; /* Addresses of the peer from the request or the routing table. */
     size_t addrs_len;
@@ -45,17 +46,6 @@ struct attempt {
     bool searches;      /* Hole punching is trying many ports. */
 };
 
-static void release_attempt(struct attempt *c)
-{
-    if (--c->refs == 0)
-        free(c);
-}
-
-static void on_timer_closed(uv_handle_t *timer)
-{
-    release_attempt(timer->data);
-}
-
 /* Stops all work of the attempt, and returns the call, which the caller must finish. */
 static struct gn_api_call *end_attempt(struct attempt *c)
 {
@@ -67,7 +57,7 @@ static struct gn_api_call *end_attempt(struct attempt *c)
         gn_link_drop(c->stream, GN_LINK_DONE);
     if (c->lookup)
         gn_host_cancel(c->node->host, c->lookup);
-    uv_close((uv_handle_t *)&c->timer, on_timer_closed);
+    gn_group_close(&c->group, NULL, NULL);
     return call;
 }
 
@@ -202,9 +192,9 @@ static bool is_settled(const struct attempt *c, const struct gn_link_info *link,
            now >= c->deadline || now - c->started > wait;
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    struct attempt *c = timer->data;
+    struct attempt *c = data;
     const gn_time_us now = gn_os_clock_now();
     struct gn_link_info link;
     const bool established = gn_link_info_find(gn_host_links(c->node->host), &link, &c->peer) && !link.small;
@@ -233,7 +223,7 @@ static void on_found(void *data, const struct gn_op_event *ev)
         else if (open_stream(c, &ev->closest[i].addr))
             c->stream = NULL; /* on_timer reports the failure. */
     }
-    release_attempt(c);
+    gn_group_release(&c->group);
 }
 
 /* Looks up the peer's id in the DHT, which finds the peer if it is a DHT server. */
@@ -241,7 +231,7 @@ static void look_up_peer(struct attempt *c)
 {
     const struct gn_command command = {.type = GN_CMD_FIND, .target = c->peer};
     if (gn_host_command(c->node->host, &c->lookup, &command, on_found, c) == GN_OK)
-        c->refs++;
+        gn_group_hold(&c->group);
     else
         c->lookup = 0;
 }
@@ -270,7 +260,7 @@ static void start_attempt(struct attempt *c)
     }
     if (!established && c->addrs_len == 0)
         look_up_peer(c);
-    (void)uv_timer_start(&c->timer, on_timer, 0, POLL_MS);
+    gn_alarm_repeat(&c->timer, 0, GN_MS(POLL_MS));
 }
 
 static void on_joined(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
@@ -285,7 +275,7 @@ static void on_joined(void *data, enum gn_err err, const struct gn_contact *peer
         gn_api_fail(end_attempt(c), err, "no response from this address. Use ID@HOST:PORT to try relays as well");
     else if (c->call)
         start_attempt(c);
-    release_attempt(c);
+    gn_group_release(&c->group);
 }
 
 /* Resolves and queries an address that has a host name or lacks an id. */
@@ -296,7 +286,7 @@ static enum gn_err resolve_peer_address(struct attempt *c, const char *text)
         return GN_E_INVALID;
     const enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, text, RESOLVE_TIMEOUT, on_joined, c);
     if (!err)
-        c->refs++;
+        gn_group_hold(&c->group);
     return err;
 }
 
@@ -341,10 +331,10 @@ void gn_api_reach(void *node, struct gn_api_call *call, const struct gn_api_reac
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    *c = (struct attempt){.node = n, .call = call, .refs = 1, .started = gn_os_clock_now()};
+    *c = (struct attempt){.node = n, .call = call, .started = gn_os_clock_now()};
     c->deadline = gn_time_add(c->started, GN_SECONDS(req->timeout_s ? req->timeout_s : TIMEOUT_S));
-    (void)uv_timer_init(&n->loop, &c->timer);
-    c->timer.data = c;
+    gn_group_init(&c->group, &n->loop, NULL, free, c);
+    gn_alarm_init(&c->timer, &c->group, on_timer, c);
     call->work = c;
     call->cancel = on_cancel;
     char expanded[GN_NAMES_ADDRESS_MAX];

@@ -1,5 +1,6 @@
 /* node/api/crawl.c - runs the operations of a crawl (node/observe/crawl.h) at a limited rate. */
 #include "node/observe/crawl.h"
+#include "node/loop/loop.h"
 
 #include <stdlib.h>
 
@@ -21,33 +22,25 @@ struct crawl_slot {
     bool busy;
 };
 
-/* A run is freed when its timer has closed and all of its operations have finished. */
+/* A run is freed when it has been stopped and all of its operations have finished. */
 struct crawl_run {
     struct gn_node_activity activity;
     struct gn_node *node;
     struct gn_api_call *call; /* NULL after the call has finished. */
     struct gn_crawl *crawl;
-    uv_timer_t timer;
-    bool timer_closed;
+    struct gn_group group;
+    struct gn_alarm timer;
     gn_time_us began, deadline, progress_at;
-    unsigned running, lookups_running;
+    unsigned lookups_running;
     struct crawl_slot slots[CRAWL_SLOTS];
 };
 
-static void free_run_if_idle(struct crawl_run *run)
+static void free_run(void *data)
 {
-    if (!run->timer_closed || run->running > 0)
-        return;
+    struct crawl_run *run = data;
+
     gn_crawl_free(run->crawl);
     free(run);
-}
-
-static void on_crawl_timer_closed(uv_handle_t *timer)
-{
-    struct crawl_run *run = timer->data;
-
-    run->timer_closed = true;
-    free_run_if_idle(run);
 }
 
 /* Stops the run, and returns its call for the caller to finish. */
@@ -58,7 +51,7 @@ static struct gn_api_call *stop_run(struct crawl_run *run)
     run->call = NULL;
     call->cancel = NULL;
     gn_list_remove(&run->activity.node);
-    uv_close((uv_handle_t *)&run->timer, on_crawl_timer_closed);
+    gn_group_close(&run->group, NULL, NULL);
     for (size_t i = 0; i < CRAWL_SLOTS; i++)
         if (run->slots[i].busy)
             gn_host_cancel(run->node->host, run->slots[i].op);
@@ -99,9 +92,8 @@ static void on_crawl_event(void *data, const struct gn_op_event *event)
     if (event->type != GN_OPEV_DONE)
         return;
     slot->busy = false;
-    run->running--;
     run->lookups_running -= slot->task.command.type == GN_CMD_FIND;
-    free_run_if_idle(run);
+    gn_group_release(&run->group);
 }
 
 /* Starts the operations of one tick. */
@@ -120,7 +112,7 @@ static enum gn_err start_tasks(struct crawl_run *run)
             return err;
         slot->run = run;
         slot->busy = true;
-        run->running++;
+        gn_group_hold(&run->group);
         started++;
         if (slot->task.command.type == GN_CMD_FIND) {
             run->lookups_running++;
@@ -130,9 +122,9 @@ static enum gn_err start_tasks(struct crawl_run *run)
     return GN_OK;
 }
 
-static void on_crawl_tick(uv_timer_t *timer)
+static void on_crawl_tick(void *data)
 {
-    struct crawl_run *run = timer->data;
+    struct crawl_run *run = data;
     const gn_time_us now = gn_os_clock_now();
 
     if (gn_crawl_is_finished(run->crawl) || now >= run->deadline) {
@@ -193,9 +185,9 @@ static void start_run(struct gn_node *n, struct gn_api_call *call, const struct 
     run->call = call;
     run->began = gn_os_clock_now();
     run->deadline = run->began + GN_SECONDS(req->timeout_s);
-    (void)uv_timer_init(&n->loop, &run->timer);
-    run->timer.data = run;
-    (void)uv_timer_start(&run->timer, on_crawl_tick, 0, CRAWL_TICK_MS);
+    gn_group_init(&run->group, &n->loop, NULL, free_run, run);
+    gn_alarm_init(&run->timer, &run->group, on_crawl_tick, run);
+    gn_alarm_repeat(&run->timer, 0, GN_MS(CRAWL_TICK_MS));
     gn_list_push_back(&n->activities, &run->activity.node);
     call->work = run;
     call->cancel = on_crawl_cancel;

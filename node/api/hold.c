@@ -9,6 +9,7 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/api/first_sync.h"
+#include "node/loop/loop.h"
 
 #define HOLDS_MAX 16384U
 /* Number of renewals within one time to live, chosen so that the key survives one failed renewal. */
@@ -20,7 +21,8 @@ struct hold {
     struct gn_api_call *call;
     struct gn_api_call write; /* The pending put or delete, if `writing` is true. */
     struct gn_api_kv_write req;
-    uv_timer_t timer;
+    struct gn_group group;
+    struct gn_alarm timer;
     uint64_t write_began_ms; /* The event loop's time at the start of the last put. */
     uint64_t version; /* The version of the key that this call wrote most recently, or 0 before the first write. */
     gn_wall_s expires;
@@ -33,17 +35,12 @@ struct hold {
 
 typedef void (*finish_fn)(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result);
 
-static void free_hold(uv_handle_t *timer)
-{
-    free(timer->data);
-}
-
 static void end_hold(struct hold *h, enum gn_err err, const char *detail)
 {
     gn_list_remove(&h->activity.node);
     h->node->holds_len--;
     h->call->cancel = NULL;
-    uv_close((uv_handle_t *)&h->timer, free_hold);
+    gn_group_close(&h->group, NULL, NULL);
     gn_api_fail(h->call, err, detail);
 }
 
@@ -67,7 +64,7 @@ static void on_released(struct gn_api_call *write, enum gn_err err, const char *
 
 static void release_key(struct hold *h)
 {
-    (void)uv_timer_stop(&h->timer);
+    gn_alarm_stop(&h->timer);
     h->req.cond = GN_API_KV_IF_VERSION;
     h->req.version = h->version;
     if (h->version && h->node->spaces)
@@ -102,13 +99,11 @@ static void on_node_close(struct gn_node_activity *activity)
     stop_hold(GN_CONTAINER_OF(activity, struct hold, activity), GN_E_CLOSED);
 }
 
-static void on_renewal_due(uv_timer_t *timer);
-
 static void schedule_renewal(struct hold *h)
 {
     const uint64_t due_ms = h->write_began_ms + h->req.ttl_s * 1000U / RENEWALS_PER_TTL;
     const uint64_t now_ms = uv_now(&h->node->loop);
-    (void)uv_timer_start(&h->timer, on_renewal_due, due_ms > now_ms ? due_ms - now_ms : 1U, 0);
+    gn_alarm_after(&h->timer, GN_MS(due_ms > now_ms ? due_ms - now_ms : 1U));
 }
 
 /* Handles a failed renewal of the key. The key can expire between renewals if the machine was suspended or its clock
@@ -118,7 +113,7 @@ static void retry_or_end(struct hold *h, enum gn_err err, const char *detail)
     const bool expired = h->expires <= gn_os_clock_wall();
     if (err == GN_E_CONFLICT && expired && h->req.cond == GN_API_KV_IF_VERSION) {
         h->req.cond = GN_API_KV_IF_ABSENT;
-        (void)uv_timer_start(&h->timer, on_renewal_due, 1, 0);
+        gn_alarm_after(&h->timer, GN_MS(1));
     } else if (err == GN_E_FULL && !expired) {
         schedule_renewal(h);
     } else {
@@ -159,9 +154,9 @@ static void store_key(struct hold *h)
     start_write(h, false, on_stored);
 }
 
-static void on_renewal_due(uv_timer_t *timer)
+static void on_renewal_due(void *data)
 {
-    store_key(timer->data);
+    store_key(data);
 }
 
 static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
@@ -195,8 +190,8 @@ static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv
         memcpy(h->bytes, req->key.data, req->key.len);
     if (req->value.len > 0)
         memcpy(h->bytes + req->key.len, req->value.data, req->value.len);
-    (void)uv_timer_init(&n->loop, &h->timer);
-    h->timer.data = h;
+    gn_group_init(&h->group, &n->loop, NULL, free, h);
+    gn_alarm_init(&h->timer, &h->group, on_renewal_due, h);
     gn_list_push_back(&n->activities, &h->activity.node);
     n->holds_len++;
     call->work = h;

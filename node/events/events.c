@@ -9,6 +9,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/os_clock.h"
+#include "node/loop/loop.h"
 #include "overlay/msg/record.h"
 #include "rpc/api/events.h"
 
@@ -38,10 +39,10 @@ struct gn_events_transfer {
 struct gn_events {
     struct gn_events_config config;
     struct gn_list listeners;
-    uv_timer_t tick;       /* Polls for changes. Runs only while there is a listener. */
-    uv_timer_t sampler;    /* Adds a sample to the history. Runs with or without listeners. */
-    uv_async_t lines;      /* Signalled from any thread when a log line was added. */
-    unsigned open_handles; /* The number of libuv handles that are not closed yet. */
+    struct gn_group group;
+    struct gn_alarm tick;    /* Polls for changes. Runs only while there is a listener. */
+    struct gn_alarm sampler; /* Adds a sample to the history. Runs with or without listeners. */
+    uv_async_t lines;        /* Signalled from any thread when a log line was added. */
     struct gn_host_watcher watcher;
 
     struct gn_api_sample samples[GN_EVENTS_SAMPLES]; /* The history, as a ring buffer. */
@@ -530,18 +531,18 @@ static void wake_log_listeners(void *data)
     (void)uv_async_send(&e->lines);
 }
 
-static void on_tick(uv_timer_t *timer)
+static void on_tick(void *data)
 {
-    struct gn_events *e = timer->data;
+    struct gn_events *e = data;
     if (has_listeners(e))
         compare_state(e, false);
     else
-        (void)uv_timer_stop(timer);
+        gn_alarm_stop(&e->tick);
 }
 
-static void on_sample(uv_timer_t *timer)
+static void on_sample(void *data)
 {
-    struct gn_events *e = timer->data;
+    struct gn_events *e = data;
     struct gn_api_sample *sample = &e->samples[e->samples_len++ % GN_EVENTS_SAMPLES];
     events_take_sample(e, sample);
     notify_listeners(e, &(struct gn_api_event){.type = GN_API_SAMPLE, .u.sample = *sample});
@@ -579,7 +580,7 @@ void gn_events_subscribe(struct gn_events *e, struct gn_api_call *call)
     if (!has_listeners(e)) {
         forget_state(e);
         compare_state(e, true);
-        (void)uv_timer_start(&e->tick, on_tick, TICK_MS, TICK_MS);
+        gn_alarm_repeat(&e->tick, GN_MS(TICK_MS), GN_MS(TICK_MS));
     }
     gn_list_push_back(&e->listeners, &l->node);
     send_log_lines(e, l);
@@ -614,28 +615,19 @@ enum gn_err gn_events_new(struct gn_events **out, const struct gn_events_config 
         return GN_E_SYSTEM;
     }
     e->config = *config;
-    e->open_handles = 3;
     gn_list_init(&e->listeners);
     gn_map_init(&e->peers, gn_alloc_default(), sizeof(struct gn_id), sizeof(struct gn_events_peer), 0);
     gn_map_init(&e->first_seen, gn_alloc_default(), sizeof(struct gn_id), sizeof(struct gn_events_first_seen), 0);
     gn_map_init(&e->transfers, gn_alloc_default(), sizeof(uint64_t), sizeof(struct gn_events_transfer), 0);
-    (void)uv_timer_init(config->loop, &e->tick);
-    (void)uv_timer_init(config->loop, &e->sampler);
+    gn_group_init(&e->group, config->loop, NULL, free, e);
+    gn_alarm_init(&e->tick, &e->group, on_tick, e);
+    gn_alarm_init(&e->sampler, &e->group, on_sample, e);
     e->lines.data = e;
-    e->tick.data = e;
-    e->sampler.data = e;
-    (void)uv_timer_start(&e->sampler, on_sample, 0, GN_API_SAMPLE_S * 1000U);
+    gn_alarm_repeat(&e->sampler, 0, GN_SECONDS(GN_API_SAMPLE_S));
     events_watch_host(e);
     gn_log_tail_wake(config->log_tail, wake_log_listeners, e);
     *out = e;
     return GN_OK;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    struct gn_events *e = handle->data;
-    if (--e->open_handles == 0)
-        free(e);
 }
 
 void gn_events_close(struct gn_events *e)
@@ -648,7 +640,6 @@ void gn_events_close(struct gn_events *e)
         end_listener(GN_CONTAINER_OF(at, struct listener, node), GN_OK);
     forget_state(e);
     gn_map_fini(&e->first_seen);
-    uv_close((uv_handle_t *)&e->lines, on_closed);
-    uv_close((uv_handle_t *)&e->tick, on_closed);
-    uv_close((uv_handle_t *)&e->sampler, on_closed);
+    gn_group_close_handle(&e->group, &e->lines);
+    gn_group_close(&e->group, NULL, NULL);
 }

@@ -12,6 +12,7 @@
 #include "node/limits/relay_month.h"
 #include "node/limits/saved.h"
 #include "node/limits/usage.h"
+#include "node/loop/loop.h"
 
 #define TICK_MS 1000U
 #define LOG_EVERY GN_MINUTES(10)
@@ -22,7 +23,8 @@
 struct gn_limits {
     struct gn_limits_config config;
     struct gn_schedule_slot slots[GN_LIMITS_SLOTS_MAX];
-    uv_timer_t timer; /* Ticks once a second while a traffic limit or a schedule is set. */
+    struct gn_group group;
+    struct gn_alarm timer; /* Ticks once a second while a traffic limit or a schedule is set. */
     struct gn_usage usage;
     uint64_t wire,
         /* The host's byte counters when traffic was last counted. `wire` is all traffic including headers, and
@@ -223,9 +225,9 @@ void gn_limits_count(struct gn_limits *l, uint64_t transferred)
     l->idle_wire = l->wire;
 }
 
-static void on_limits_timer(uv_timer_t *timer)
+static void on_limits_timer(void *data)
 {
-    count_wire(timer->data);
+    count_wire(data);
 }
 
 /* Runs the timer only if a traffic limit or a schedule is set, so that an idle node without limits is not woken. */
@@ -235,9 +237,9 @@ static void set_limits_timer(struct gn_limits *l)
     for (unsigned i = 0; i <= GN_LIMIT_MONTH; i++)
         any = any || l->config.values[i] > 0;
     if (any)
-        (void)uv_timer_start(&l->timer, on_limits_timer, TICK_MS, TICK_MS);
+        gn_alarm_repeat(&l->timer, GN_MS(TICK_MS), GN_MS(TICK_MS));
     else
-        (void)uv_timer_stop(&l->timer);
+        gn_alarm_stop(&l->timer);
 }
 
 /* ---- Reading and changing limits ---- */
@@ -358,6 +360,12 @@ uint64_t gn_limits_idle_month(const struct gn_limits *l)
 
 /* ---- Startup and shutdown ---- */
 
+static void free_limits(void *data)
+{
+    struct gn_limits *l = data;
+    gn_alloc_free(l->config.alloc, l);
+}
+
 enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_limits_config *config)
 {
     struct gn_limits *l = gn_alloc_zeroed(config->alloc, 1, sizeof *l);
@@ -383,17 +391,11 @@ enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_limits_config 
     if (gn_store_meta_get(config->store, &saved, META) == GN_OK)
         gn_usage_decode(&l->usage, saved);
     l->saved_at = gn_os_clock_now();
-    (void)uv_timer_init(config->loop, &l->timer); /* uv_timer_init cannot fail. */
-    l->timer.data = l;
+    gn_group_init(&l->group, config->loop, NULL, free_limits, l);
+    gn_alarm_init(&l->timer, &l->group, on_limits_timer, l);
     count_wire(l);
     set_limits_timer(l);
     return GN_OK;
-}
-
-static void on_timer_closed(uv_handle_t *handle)
-{
-    struct gn_limits *l = handle->data;
-    gn_alloc_free(l->config.alloc, l);
 }
 
 void gn_limits_close(struct gn_limits *l)
@@ -403,7 +405,7 @@ void gn_limits_close(struct gn_limits *l)
     count_wire(l);
     save_usage(l, gn_os_clock_now());
     gn_relay_month_close(l->relay_month);
-    uv_close((uv_handle_t *)&l->timer, on_timer_closed);
+    gn_group_close(&l->group, NULL, NULL);
 }
 
 /* ---- Settings ---- */

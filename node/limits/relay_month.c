@@ -3,6 +3,7 @@
 
 #include "base/os_clock.h"
 #include "node/limits/saved.h"
+#include "node/loop/loop.h"
 
 #define META "limits.relayed"
 #define FORMAT 2U
@@ -14,8 +15,8 @@
 struct gn_relay_month {
     struct gn_relay_month_config config;
     uv_check_t check; /* Checks the usage after each loop iteration. Unlike a timer, it does not wake an idle node. */
-    uv_timer_t timer;
-    unsigned handles;
+    struct gn_group group;
+    struct gn_alarm timer;
     struct gn_usage usage;
     uint64_t counted_at_ms;
     uint64_t counted_bytes, saved_bytes; /* The relay's byte counter when `usage` was last updated, and last saved. */
@@ -63,9 +64,9 @@ static void restore_relay_usage(struct gn_relay_month *m)
     count_relay_usage(m);
 }
 
-static void on_save_due(uv_timer_t *timer)
+static void on_save_due(void *data)
 {
-    save_relay_usage(timer->data);
+    save_relay_usage(data);
 }
 
 static void on_loop_iteration(uv_check_t *check)
@@ -74,8 +75,14 @@ static void on_loop_iteration(uv_check_t *check)
     const uint64_t unsaved = gn_relay_counters(m->config.relay)->bytes - m->saved_bytes;
     if (uv_now(m->config.loop) - m->counted_at_ms >= COUNT_EVERY_MS)
         count_relay_usage(m);
-    if (unsaved > gn_relay_month(m->config.relay) / SAVE_PARTS && !uv_is_active((uv_handle_t *)&m->timer))
-        (void)uv_timer_start(&m->timer, on_save_due, SAVE_DELAY_MS, 0);
+    if (unsaved > gn_relay_month(m->config.relay) / SAVE_PARTS && !gn_alarm_is_set(&m->timer))
+        gn_alarm_after(&m->timer, GN_MS(SAVE_DELAY_MS));
+}
+
+static void free_relay_month(void *data)
+{
+    struct gn_relay_month *m = data;
+    gn_alloc_free(m->config.alloc, m);
 }
 
 enum gn_err gn_relay_month_new(struct gn_relay_month **out, const struct gn_relay_month_config *config)
@@ -86,19 +93,12 @@ enum gn_err gn_relay_month_new(struct gn_relay_month **out, const struct gn_rela
         return GN_E_NO_MEMORY;
     m->config = *config;
     restore_relay_usage(m);
-    (void)uv_timer_init(config->loop, &m->timer); /* These calls cannot fail. */
-    (void)uv_check_init(config->loop, &m->check);
-    m->timer.data = m->check.data = m;
-    m->handles = 2;
+    gn_group_init(&m->group, config->loop, NULL, free_relay_month, m);
+    gn_alarm_init(&m->timer, &m->group, on_save_due, m);
+    (void)uv_check_init(config->loop, &m->check); /* These calls cannot fail. */
+    m->check.data = m;
     (void)uv_check_start(&m->check, on_loop_iteration);
     return GN_OK;
-}
-
-static void on_handle_closed(uv_handle_t *handle)
-{
-    struct gn_relay_month *m = handle->data;
-    if (--m->handles == 0)
-        gn_alloc_free(m->config.alloc, m);
 }
 
 void gn_relay_month_close(struct gn_relay_month *m)
@@ -107,6 +107,6 @@ void gn_relay_month_close(struct gn_relay_month *m)
         return;
     if (gn_relay_counters(m->config.relay)->bytes != m->saved_bytes)
         save_relay_usage(m);
-    uv_close((uv_handle_t *)&m->check, on_handle_closed);
-    uv_close((uv_handle_t *)&m->timer, on_handle_closed);
+    gn_group_close_handle(&m->group, &m->check);
+    gn_group_close(&m->group, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "node/loop/loop.h"
 #include "node/rendezvous/messages.h"
 #include "overlay/msg/record.h"
 
@@ -41,17 +42,17 @@ struct gn_rendezvous {
     struct attempt attempts[ATTEMPTS_MAX];
     struct attempt *connected; /* The handshake that has succeeded, or NULL. */
     struct gn_messages inbox;
-    uv_timer_t timer;
+    struct gn_group group;
+    struct gn_alarm timer;
     gn_op_id op; /* The announcement or lookup in flight. */
-    bool has_op, closing, timer_closed;
+    bool has_op;
     gn_time_us next_op_at, pause;
     gn_time_us rejected_at; /* The time of the first failed handshake. */
 };
 
-static void free_if_closed(struct gn_rendezvous *r)
+static void free_rendezvous(void *data)
 {
-    if (!r->timer_closed || r->has_op)
-        return;
+    struct gn_rendezvous *r = data;
     gn_messages_fini(&r->inbox);
     sodium_memzero(r, sizeof *r);
     free(r);
@@ -240,14 +241,15 @@ static void schedule_next_op(struct gn_rendezvous *r)
 static void on_channel_event(void *data, const struct gn_op_event *ev)
 {
     struct gn_rendezvous *r = data;
-    if (ev->type == GN_OPEV_RECORD && !r->closing && !r->party.is_host && r->status.state == GN_RENDEZVOUS_SEARCHING)
+    if (ev->type == GN_OPEV_RECORD && !gn_group_is_closing(&r->group) && !r->party.is_host &&
+        r->status.state == GN_RENDEZVOUS_SEARCHING)
         add_announced_host(r, ev->record);
     if (ev->type != GN_OPEV_DONE)
         return;
     r->has_op = false;
     r->status.is_announced = r->party.is_host && ev->stored > 0;
     schedule_next_op(r);
-    free_if_closed(r);
+    gn_group_release(&r->group);
 }
 
 static void start_channel_op(struct gn_rendezvous *r)
@@ -257,7 +259,9 @@ static void start_channel_op(struct gn_rendezvous *r)
                                  .ttl_s = RECORD_TTL_S};
     gn_handshake_channel_key(&command.target, &r->party);
     r->has_op = gn_host_command(r->config.host, &r->op, &command, on_channel_event, r) == GN_OK;
-    if (!r->has_op)
+    if (r->has_op)
+        gn_group_hold(&r->group);
+    else
         schedule_next_op(r);
 }
 
@@ -270,13 +274,13 @@ static bool is_rejected(const struct gn_rendezvous *r, size_t running, gn_time_u
     return (running == 0 && !r->has_op) || now - r->rejected_at >= REJECTED_GRACE;
 }
 
-static void on_rendezvous_tick(uv_timer_t *timer)
+static void on_rendezvous_tick(void *data)
 {
-    struct gn_rendezvous *r = timer->data;
+    struct gn_rendezvous *r = data;
     const gn_time_us now = gn_os_clock_now();
     size_t running = 0;
     if (r->status.state != GN_RENDEZVOUS_SEARCHING) {
-        (void)uv_timer_stop(timer);
+        gn_alarm_stop(&r->timer);
         return;
     }
     if (!r->party.is_host)
@@ -318,9 +322,9 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
         gn_links_serve(gn_host_links(config->host), GN_LINK_CODE, accept_guest, r);
     }
     r->status.code = r->party.code;
-    (void)uv_timer_init(config->loop, &r->timer);
-    r->timer.data = r;
-    (void)uv_timer_start(&r->timer, on_rendezvous_tick, 0, TICK_MS);
+    gn_group_init(&r->group, config->loop, NULL, free_rendezvous, r);
+    gn_alarm_init(&r->timer, &r->group, on_rendezvous_tick, r);
+    gn_alarm_repeat(&r->timer, 0, GN_MS(TICK_MS));
     *out = r;
     return GN_OK;
 }
@@ -368,7 +372,7 @@ void gn_rendezvous_restart(struct gn_rendezvous *r)
     r->connected = NULL;
     gn_messages_fini(&r->inbox);
     r->status.state = GN_RENDEZVOUS_SEARCHING;
-    (void)uv_timer_start(&r->timer, on_rendezvous_tick, 0, TICK_MS);
+    gn_alarm_repeat(&r->timer, 0, GN_MS(TICK_MS));
 }
 
 void gn_rendezvous_binding(const struct gn_rendezvous *r, uint8_t out[GN_HANDSHAKE_BINDING_BYTES], bool of_host)
@@ -376,22 +380,14 @@ void gn_rendezvous_binding(const struct gn_rendezvous *r, uint8_t out[GN_HANDSHA
     gn_handshake_binding(&r->connected->handshake, out, of_host);
 }
 
-static void on_rendezvous_timer_closed(uv_handle_t *timer)
-{
-    struct gn_rendezvous *r = timer->data;
-    r->timer_closed = true;
-    free_if_closed(r);
-}
-
 void gn_rendezvous_close(struct gn_rendezvous *r)
 {
     if (!r)
         return;
-    r->closing = true;
+    gn_group_close(&r->group, NULL, NULL);
     gn_links_serve(gn_host_links(r->config.host), GN_LINK_CODE, NULL, NULL);
     for (size_t i = 0; i < ATTEMPTS_MAX; i++)
         abort_attempt(&r->attempts[i], GN_LINK_SHUTDOWN);
     if (r->has_op)
         gn_host_cancel(r->config.host, r->op);
-    uv_close((uv_handle_t *)&r->timer, on_rendezvous_timer_closed);
 }

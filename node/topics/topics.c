@@ -1,6 +1,7 @@
 /* node/topics/topics.c - drives the gossip engine, finds topic members through the DHT, and notifies subscribers. */
 #include "node/topics/topics.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -11,6 +12,7 @@
 #include "base/os_random.h"
 #include "base/ratelimit.h"
 #include "base/rng.h"
+#include "node/loop/loop.h"
 #include "node/topics/streams.h"
 #include "overlay/msg/record.h"
 
@@ -117,9 +119,9 @@ struct gn_topics {
     struct gn_addr own_addrs[16]; /* A ring of the addresses that this node has advertised since it started. */
     size_t own_addrs_next;
     gn_time_us duplicate_at; /* When another node with this node's identity last responded, or 0 if none has. */
-    /* The timer. It is allocated separately, because libuv closes it after the service has been freed. */
-    uv_timer_t *timer;
-    bool closing;
+    /* The group is allocated separately, because it ends after the service has been freed. */
+    struct gn_group *group;
+    struct gn_alarm timer;
 };
 
 static void topics_note_addrs(struct gn_topics *t);
@@ -462,7 +464,7 @@ enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, st
     *post = NULL;
     if (data.len > GN_GOSSIP_MESSAGE_MAX || name.len > GN_TOPICS_NAME_MAX)
         return GN_E_LIMIT;
-    if (t->closing)
+    if (gn_group_is_closing(t->group))
         return GN_E_CLOSED;
     if (t->posts_len == POSTS_MAX)
         return GN_E_FULL;
@@ -721,9 +723,9 @@ static void check_isolation(struct gn_topics *t, struct gn_topics_topic *topic)
     deliver_notifications(t);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *data)
 {
-    struct gn_topics *t = timer->data;
+    struct gn_topics *t = data;
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_TIMER};
     gn_time_us now = gn_os_clock_now();
     if (gn_gossip_deadline(t->gossip) <= now)
@@ -747,7 +749,7 @@ static void on_timer(uv_timer_t *timer)
 
 static void topics_arm(struct gn_topics *t)
 {
-    gn_time_us due = gn_gossip_deadline(t->gossip), now = gn_os_clock_now();
+    gn_time_us due = gn_gossip_deadline(t->gossip);
     GN_LIST_FOR (n, &t->topics) {
         const struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
         due = gn_time_min(due, gn_time_min(topic->announce_at, topic->check_at));
@@ -756,12 +758,7 @@ static void topics_arm(struct gn_topics *t)
     }
     GN_LIST_FOR (n, &t->posts)
         due = gn_time_min(due, GN_CONTAINER_OF(n, struct gn_topics_post, node)->due);
-    if (due == GN_TIME_NEVER || t->closing) {
-        (void)uv_timer_stop(t->timer);
-        return;
-    }
-    uv_update_time(t->config.loop);
-    (void)uv_timer_start(t->timer, on_timer, (gn_time_sub(due, now) + 999U) / 1000U, 0);
+    gn_alarm_at(&t->timer, due);
 }
 
 /* ---- Topics and subscribers ------------------------------------------------------------------------------------ */
@@ -843,7 +840,7 @@ static enum gn_err ensure_topic(struct gn_topics *t, struct gn_topics_topic **ou
     *out = topics_find(t, target);
     if (*out)
         return GN_OK;
-    if (t->closing)
+    if (gn_group_is_closing(t->group))
         return GN_E_CLOSED;
     if (name.len > GN_TOPICS_NAME_MAX)
         return GN_E_LIMIT;
@@ -962,6 +959,15 @@ static enum gn_err on_stream_input(void *owner, struct gn_gossip_input *in)
     return topics_step(owner, in);
 }
 
+static void free_topics(struct gn_topics *t)
+{
+    gn_gossip_outbox_free(t->outboxes[0]);
+    gn_gossip_outbox_free(t->outboxes[1]);
+    gn_gossip_free(t->gossip);
+    gn_rng_wipe(&t->rng);
+    gn_alloc_free(t->config.alloc, t);
+}
+
 enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config *config)
 {
     struct gn_topics *t = gn_alloc_zeroed(config->alloc, 1, sizeof *t);
@@ -983,16 +989,13 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
         err = gn_gossip_new(&t->gossip, &gossip, &t->env, gn_os_clock_now());
     for (size_t i = 0; i < 2 && !err; i++)
         err = gn_gossip_outbox_new(&t->outboxes[i], config->alloc);
-    t->timer = err ? NULL : gn_alloc_zeroed(gn_alloc_default(), 1, sizeof *t->timer);
-    if (!t->timer) {
-        gn_gossip_outbox_free(t->outboxes[0]);
-        gn_gossip_outbox_free(t->outboxes[1]);
-        gn_gossip_free(t->gossip);
-        gn_alloc_free(config->alloc, t);
+    t->group = err ? NULL : malloc(sizeof *t->group);
+    if (!t->group) {
+        free_topics(t);
         return GN_E_NO_MEMORY;
     }
-    (void)uv_timer_init(config->loop, t->timer); /* uv_timer_init cannot fail. */
-    t->timer->data = t;
+    gn_group_init(t->group, config->loop, NULL, free, t->group);
+    gn_alarm_init(&t->timer, t->group, on_timer, t);
     const struct gn_topic_streams_config streams = {.alloc = config->alloc,
                                                     .log = config->log,
                                                     .links = gn_host_links(config->host),
@@ -1002,11 +1005,6 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     gn_topic_streams_init(&t->streams, &streams);
     *out = t;
     return GN_OK;
-}
-
-static void on_timer_closed(uv_handle_t *handle)
-{
-    gn_alloc_free(gn_alloc_default(), handle);
 }
 
 void gn_topics_close(struct gn_topics *t)
@@ -1022,15 +1020,10 @@ void gn_topics_close(struct gn_topics *t)
     }
     while (!gn_list_is_empty(&t->topics))
         topic_leave(t, GN_CONTAINER_OF(gn_list_first(&t->topics), struct gn_topics_topic, node));
-    t->closing = true;
+    gn_group_close(t->group, NULL, NULL);
     topics_forget_ops(t);
     gn_topic_streams_close(&t->streams);
-    uv_close((uv_handle_t *)t->timer, on_timer_closed);
-    gn_gossip_outbox_free(t->outboxes[0]);
-    gn_gossip_outbox_free(t->outboxes[1]);
-    gn_gossip_free(t->gossip);
-    gn_rng_wipe(&t->rng);
-    gn_alloc_free(t->config.alloc, t);
+    free_topics(t);
 }
 
 /* ---- Accessors ---- */
