@@ -57,6 +57,10 @@ if(GN_SHARED)
         DEPENDS ${headers} ${PROJECT_SOURCE_DIR}/cmake/write_exports.cmake ${PROJECT_SOURCE_DIR}/cmake/deprecated_symbols.txt)
     add_library(ghostnet_shared SHARED ${objects} ${map})
     target_link_libraries(ghostnet_shared PRIVATE gn_flags ${third})
+    # Only the program uses link-time optimisation. A second such link would add two CPU minutes to the build.
+    if(GN_LTO)
+        target_link_options(ghostnet_shared PRIVATE -fno-lto)
+    endif()
     # The real version script does not exist until the build, so the check uses a minimal script.
     file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/check.map CONTENT "{ global: *; };\n")
     check_linker_flag(C -Wl,--version-script=${PROJECT_BINARY_DIR}/check.map GN_HAS_VERSION_SCRIPT)
