@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/heirs.h"
 #include "rpc/api/spaces.h"
 
 /* A revocation step stops waiting when none of the members that it waits for has sent anything for this long. */

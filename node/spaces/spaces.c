@@ -18,11 +18,14 @@
 #include "node/spaces/announce.h"
 #include "node/spaces/batch.h"
 #include "node/spaces/cipher.h"
+#include "node/spaces/expiry.h"
 #include "node/spaces/first_sync.h"
 #include "node/spaces/health.h"
+#include "node/spaces/heirs.h"
 #include "node/spaces/members.h"
 #include "node/spaces/page.h"
 #include "node/spaces/push.h"
+#include "node/spaces/recheck.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/revoke.h"
 #include "node/spaces/service.h"
@@ -70,6 +73,7 @@ struct gn_spaces {
     struct gn_rng rng;
     char *path; /* Folder of the store. */
     struct gn_spaces_store *store;
+    struct gn_spaces_expiry expiry;
     struct gn_sync *sync;
     struct gn_announce *announce;
     struct gn_list spaces;
@@ -1380,7 +1384,7 @@ static void on_tick_alarm(void *owner)
         else
             tick_space(sp, clock_was_set, batch_was_lost);
     }
-    gn_spaces_store_tick(s->store);
+    gn_spaces_expiry_tick(&s->expiry);
     gn_announce_tick(s->announce);
     gn_sync_tick(s->sync);
 }
@@ -1453,6 +1457,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
         gn_spaces_store_new(&s->env, &options,
                             &(struct gn_spaces_store_listener){
                                 .committing = on_spaces_committing, .committed = on_spaces_committed, .owner = s});
+    s->expiry = (struct gn_spaces_expiry){.env = &s->env, .store = s->store};
     s->sync = gn_sync_new(&s->env, s->store);
     s->announce = gn_announce_new(&s->env, s->store);
     if (!s->store || !s->sync || !s->announce)

@@ -1,4 +1,4 @@
-/* node/spaces/store.c - batching, encryption, signing, permissions and expiry for the replicas on disk. */
+/* node/spaces/store.c - batching, encryption, signing and permissions for the replicas on disk. */
 #include "node/spaces/store.h"
 
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "node/spaces/cipher.h"
-#include "overlay/sodium_crypto.h"
+#include "node/spaces/source.h"
 #include "overlay/spaces/validate.h"
 
 #define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
@@ -19,11 +19,6 @@
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
 #define BATCH_BYTES_MAX ((size_t)16 << 20U)
 #define SMALL_BATCH_BYTES 65536U /* The `committing` callback is called only for batches of up to this size. */
-#define CHECK_BUDGET 2000U       /* Number of intact entries that one call of gn_replica_check examines. */
-#define REPAIR_COST 16U          /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
-#define CHECK_DELAY_MAX GN_SECONDS(10)
-#define EXPIRY_CHECK GN_SECONDS(60)
-#define EXPIRY_MAX 1000U /* Maximum number of expired entries that are removed in one batch. */
 
 /* Names of the metadata values that are stored for each space. */
 #define NOTE_TICKET "ticket" /* This node's ticket. An empty value means that the node is leaving the space. */
@@ -40,19 +35,11 @@ struct gn_replica {
     struct gn_kv_writers writers;
     struct gn_sodium_identity writer; /* Key pair that signs local writes. It is zero if this node is read-only. */
     struct gn_crypto crypto;
-    struct gn_kv_source source;
+    struct gn_spaces_source source;
     uint64_t seen; /* The highest entry version seen so far. */
-    /* Cached replacement key (heir key) with which the owner re-signs the entries of the revoked writer `heir_of`. */
-    struct gn_sodium_identity heir;
-    struct gn_id heir_of;
-    /* True if the write permission for a revoked writer's replacement key (heir key) may not be on disk yet. */
-    bool heirs_unsaved;
-    bool checking; /* True while a check of all entries is in progress. It resumes at `check_from`. */
-    bool repaired; /* True if the current check has changed or removed an entry. */
+    struct gn_replica_heirs heirs;
+    struct gn_replica_recheck check;
     bool news;
-    gn_time_us check_began;
-    uint8_t check_from[GN_KV_PLACE];
-    uint64_t check_lost; /* Value of store->lost when the current check began. */
 };
 
 struct gn_spaces_store {
@@ -76,11 +63,6 @@ struct gn_spaces_store {
     /* Earliest time at which the timer commits a batch that callers are waiting for. This limits the rate of commits
      * on a slow disk. */
     gn_time_us commit_after;
-    gn_time_us next_expiry;
-    /* Position in the expiry index of the last key whose expiry was reported to watches. It is zero until it has
-     * been loaded. */
-    struct gn_space_due expiry_cursor;
-    gn_time_us expiry_retry_at;
     uint8_t name[GN_KV_ENTRY_KEY_MAX];   /* Scratch buffer for the name that is being written. */
     uint8_t text[GN_KV_ENTRY_VALUE_MAX]; /* Scratch buffer for encrypting or decrypting a value. */
     uint8_t entry[GN_KV_ENTRY_MAX];      /* Scratch buffer for the entry that is being signed or copied. */
@@ -149,8 +131,7 @@ void gn_spaces_store_commit_soon(struct gn_spaces_store *s)
     arm_commit(s, true);
 }
 
-/* Rolls back the open batch after one of its writes has failed. */
-static void fail_batch(struct gn_spaces_store *s, enum gn_err err)
+void gn_spaces_store_fail(struct gn_spaces_store *s, enum gn_err err)
 {
     decide_batch(s, err);
     gn_lmdb_space_rollback(s->db);
@@ -292,74 +273,7 @@ enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct 
     return err ? err : seal_value(r, e);
 }
 
-/* ---- Callbacks through which a sync session reads the replica ---- */
-
-static enum gn_err read_replica_sums(void *ctx, struct gn_set_sum out[16], const struct gn_sync_range *range)
-{
-    const struct gn_replica *r = ctx;
-    return gn_lmdb_space_sums(r->store->db, out, r->number, range->place, range->depth);
-}
-
-struct items {
-    struct gn_sync_item *items;
-    size_t len, cap;
-};
-
-static bool collect_item(void *data, const struct gn_space_entry *e)
-{
-    struct items *c = data;
-    struct gn_sync_item *item = &c->items[c->len++];
-    memcpy(item->place, e->place, sizeof item->place);
-    item->version = e->version;
-    item->hash = e->hash;
-    return c->len < c->cap;
-}
-
-static enum gn_err read_replica_items(void *ctx, struct gn_sync_item *out, size_t *len, size_t cap,
-                                      const struct gn_sync_range *range)
-{
-    const struct gn_replica *r = ctx;
-    struct items c = {.items = out, .cap = cap};
-    enum gn_err err = gn_lmdb_space_range(r->store->db, r->number, range->place, range->depth, collect_item, &c);
-    *len = c.len;
-    return err;
-}
-
-static bool is_inside(const uint8_t place[GN_KV_PLACE], const struct gn_sync_range *range)
-{
-    const unsigned whole = range->depth / 2U;
-    return memcmp(place, range->place, whole) == 0 &&
-           (range->depth % 2U == 0 || ((place[whole] ^ range->place[whole]) & 0xf0U) == 0);
-}
-
-/* Returns false for an entry that its writer's permission no longer covers. The entry is about to be removed, and no
- * member would accept it. */
-static bool may_send_entry(const struct gn_replica *r, struct gn_slice bytes)
-{
-    struct gn_kv_entry e;
-    return gn_kv_entry_decode(&e, bytes) || gn_kv_writers_may_keep(&r->writers, &e.writer, e.version);
-}
-
-static enum gn_err read_replica_next(void *ctx, struct gn_slice *entry, uint8_t place[GN_KV_PLACE],
-                                     const struct gn_sync_range *range, const uint8_t from[GN_KV_PLACE])
-{
-    const struct gn_replica *r = ctx;
-    struct gn_space_entry e;
-    memcpy(place, from, GN_KV_PLACE);
-    do {
-        enum gn_err err = gn_lmdb_space_next(r->store->db, &e, r->number, place);
-        if (err)
-            return err;
-        if (!is_inside(e.place, range))
-            return GN_E_NOT_FOUND;
-        memcpy(place, e.place, GN_KV_PLACE);
-        if (may_send_entry(r, e.bytes)) {
-            *entry = e.bytes;
-            return GN_OK;
-        }
-    } while (gn_sync_next_place(place));
-    return GN_E_NOT_FOUND;
-}
+/* ---- Reading ---- */
 
 uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
 {
@@ -374,8 +288,6 @@ uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
     *mark = gn_hash_table(bytes, sizeof bytes);
     return all.count;
 }
-
-/* ---- Reading ---- */
 
 /* Reads the stored entry for `key`. Unless `rank` is NULL, it also fills `rank` with the values that decide
  * conflicts. The entry is valid until the next call on the store. Returns GN_E_NOT_FOUND if there is no entry. */
@@ -454,7 +366,7 @@ static enum gn_err put_row(struct gn_replica *r, const struct gn_kv_entry *e, co
     r->store->batch_bytes += e->bytes.len;
     enum gn_err err = gn_lmdb_space_put(r->store->db, r->number, &row);
     if (err)
-        fail_batch(r->store, err);
+        gn_spaces_store_fail(r->store, err);
     else
         gn_replica_see(r, e->version);
     return err;
@@ -500,9 +412,7 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
     gn_kv_write_stamp(e, &r->seen, change, stored, gn_os_clock_wall_ms());
 }
 
-/* Signs `e` with `crypto`, which must hold the key of e->writer, and writes it to the open batch. Afterwards `e`
- * points into the store's scratch buffer. */
-static enum gn_err sign_entry(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_crypto *crypto)
+enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_crypto *crypto)
 {
     struct gn_kv_rank rank = {.version = e->version};
     enum gn_err err = gn_kv_entry_sign(e, r->store->entry, sizeof r->store->entry, &r->ticket.space, crypto);
@@ -525,7 +435,7 @@ enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const 
         return err;
     e->writer = r->writer.id;
     err = gn_kv_write_decide(e, &r->seen, change, err ? NULL : &old, gn_os_clock_wall_ms());
-    return err ? err : sign_entry(r, e, &r->crypto);
+    return err ? err : gn_replica_sign(r, e, &r->crypto);
 }
 
 void gn_replica_see(struct gn_replica *r, uint64_t version)
@@ -578,7 +488,7 @@ static enum gn_err write_note(struct gn_replica *r, const char *name, struct gn_
 {
     enum gn_err err = gn_lmdb_space_set_info(r->store->db, r->number, name, value);
     if (err)
-        fail_batch(r->store, err);
+        gn_spaces_store_fail(r->store, err);
     return err;
 }
 
@@ -610,11 +520,11 @@ static enum gn_err save_rights(struct gn_replica *r)
         err = gn_lmdb_space_set_info(s->db, r->number, NOTE_WRITERS,
                                      gn_slice_of(grants, gn_kv_writers_encode(&r->writers, grants, cap)));
     if (!err)
-        err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_str(r->checking ? "1" : ""));
+        err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_str(r->check.active ? "1" : ""));
     memset(text, 0, sizeof text);
     gn_alloc_free(s->env->alloc, grants);
     if (err)
-        fail_batch(s, err);
+        gn_spaces_store_fail(s, err);
     return err;
 }
 
@@ -631,7 +541,7 @@ enum gn_err gn_replica_save_new(struct gn_replica *r)
         return err;
     err = gn_lmdb_space_forget(r->store->db, r->number);
     if (err)
-        fail_batch(r->store, err);
+        gn_spaces_store_fail(r->store, err);
     return err;
 }
 
@@ -672,7 +582,7 @@ const struct gn_crypto *gn_replica_crypto(const struct gn_replica *r)
 
 const struct gn_kv_source *gn_replica_source(const struct gn_replica *r)
 {
-    return &r->source;
+    return &r->source.calls;
 }
 
 /* Derives the signing and encryption keys from r->ticket. */
@@ -731,8 +641,7 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
     return err;
 }
 
-/* Requests a sync with all members, for a change that gossip does not carry. */
-static void request_sync(struct gn_replica *r)
+void gn_replica_request_sync(struct gn_replica *r)
 {
     r->news = true;
     gn_alarm_within(r->store->env->tick, GN_SPACES_SOON);
@@ -756,13 +665,12 @@ enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant
     const bool revokes = grant->until < until || (old && gn_kv_grant_is_frozen(grant));
     if (revokes)
         gn_replica_check_again(r);
-    request_sync(r);
+    gn_replica_request_sync(r);
     err = revokes ? open_reserve_batch(r->store) : open_batch(r->store);
     return err ? err : save_rights(r);
 }
 
-/* Signs a write permission (grant) with the owner's key and adds it to the open batch. */
-static enum gn_err issue_grant(struct gn_replica *r, struct gn_kv_grant *grant)
+enum gn_err gn_replica_issue_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 {
     GN_CHECK(r->ticket.is_owner);
     enum gn_err err = gn_kv_grant_sign(grant, &r->ticket.space, &r->crypto);
@@ -771,186 +679,77 @@ static enum gn_err issue_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 
 enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant)
 {
-    enum gn_err err = issue_grant(r, grant);
+    enum gn_err err = gn_replica_issue_grant(r, grant);
     return err ? err : gn_spaces_store_commit(r->store);
-}
-
-/* ---- Entries of revoked writers ---- */
-
-/* A writer chooses the versions of its entries, so a revoked writer could backdate new entries. An owner therefore
- * signs the writer's existing entries again with a replacement key, called the heir key, which only an owner can
- * derive. revoke.h describes when this happens. */
-
-/* Returns the replacement key (heir key) that re-signs the entries of the revoked `writer`. Every owner derives the
- * same key. The result is valid until the next call. */
-static struct gn_sodium_identity *heir_of(struct gn_replica *r, const struct gn_id *writer)
-{
-    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 x"), gn_slice_of(writer->b, GN_ID_BYTES)};
-    uint8_t seed[32];
-    if (gn_id_eq(&r->heir_of, writer)) /* The key is cached, because consecutive entries often have the same writer. */
-        return &r->heir;
-    gn_hash_pieces(seed, sizeof seed, r->ticket.owner_seed, sizeof r->ticket.owner_seed, pieces, GN_ARRAY_LEN(pieces));
-    gn_sodium_crypto_identity(&r->heir, seed);
-    memset(seed, 0, sizeof seed);
-    r->heir_of = *writer;
-    return &r->heir;
-}
-
-static const struct gn_kv_grant *grant_of_heir(struct gn_replica *r, const struct gn_id *writer)
-{
-    return gn_kv_writers_find(&r->writers, &heir_of(r, writer)->id);
-}
-
-/* Returns true if this node must sign the revoked writer's entries again. A second owner that was offline may learn
- * of a revocation only after it has been completed. That owner's entries are as trustworthy as those of the first
- * owner, so it still signs them. */
-static bool inherits_from(struct gn_replica *r, const struct gn_id *writer)
-{
-    const struct gn_kv_grant *g = r->ticket.is_owner ? gn_kv_writers_find(&r->writers, writer) : NULL;
-    if (!g || (g->seq & (GN_KV_SEQ_FROZEN | GN_KV_SEQ_ERASED)) != GN_KV_SEQ_FROZEN)
-        return false;
-    const struct gn_kv_grant *heir = grant_of_heir(r, writer);
-    return heir ? heir->until == GN_KV_UNTIL_HEIR : gn_kv_grant_is_frozen(g);
-}
-
-/* Grants write permission to the revoked writer's replacement key (heir key) if that has not been done. The grant
- * must be on disk before any entry with that key, or the entry would have an unknown writer after a restart. Returns
- * GN_E_AGAIN if a batch was committed, which invalidates everything that was read from the store. */
-static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer)
-{
-    if (!grant_of_heir(r, writer) && r->writers.len < GN_KV_WRITERS_MAX) {
-        struct gn_kv_grant g = *gn_kv_writers_find(&r->writers, writer);
-        g.writer = heir_of(r, writer)->id;
-        g.seq = 1;
-        g.until = GN_KV_UNTIL_HEIR;
-        enum gn_err err = gn_kv_grant_sign(&g, &r->ticket.space, &r->crypto);
-        if (!err)
-            err = gn_kv_writers_take(&r->writers, &g, &r->crypto);
-        if (err)
-            return err;
-        r->heirs_unsaved = true;
-        request_sync(r);
-    }
-    if (!r->heirs_unsaved)
-        return GN_OK;
-    enum gn_err err = gn_replica_commit_rights(r);
-    r->heirs_unsaved = err != GN_OK;
-    return err ? err : GN_E_AGAIN;
-}
-
-/* Re-signs a revoked writer's entry with the writer's replacement key, or with the owner's key if the list of
- * writers is full. Returns GN_E_AGAIN if a batch was committed first, in which case the caller must read the entry
- * again and retry. */
-static enum gn_err inherit_entry(struct gn_replica *r, struct gn_kv_entry *e)
-{
-    struct gn_crypto crypto = r->crypto;
-    enum gn_err err = prepare_heir(r, &e->writer);
-    if (err)
-        return err;
-    const bool has_heir = grant_of_heir(r, &e->writer) != NULL;
-    if (has_heir)
-        gn_sodium_crypto_init(&crypto, &r->heir);
-    e->writer = has_heir ? r->heir.id : r->writer.id;
-    return sign_entry(r, e, &crypto);
-}
-
-enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct gn_slice entry)
-{
-    struct gn_kv_entry e;
-    struct gn_kv_rank rank;
-    enum gn_err err = validate_entry(r, &e, &rank, entry);
-    return err == GN_E_PERMISSION && inherits_from(r, &e.writer) ? GN_OK : err;
-}
-
-enum gn_err gn_replica_adopt(struct gn_replica *r, struct gn_slice entry)
-{
-    struct gn_kv_entry e;
-    enum gn_err err = gn_replica_weigh_adoption(r, entry);
-    if (!err)
-        err = gn_kv_entry_decode(&e, entry);
-    if (err)
-        return err;
-    err = inherit_entry(r, &e);
-    return err == GN_E_AGAIN ? inherit_entry(r, &e) : err;
-}
-
-/* Replaces the writer's grant in the open batch. */
-static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer, uint64_t seq_bits, uint64_t until)
-{
-    const struct gn_kv_grant *old = gn_kv_writers_find(&r->writers, writer);
-    GN_CHECK(old != NULL);
-    struct gn_kv_grant g = *old;
-    g.seq = (g.seq + 1U) | seq_bits;
-    g.until = until < g.until ? until : g.until;
-    return issue_grant(r, &g);
-}
-
-enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer)
-{
-    /* Set `until` above every version seen so far. Members with an older release remove the writer's entries above
-     * `until`, and the writer's clock may be ahead of the local clock. */
-    const uint64_t until = gn_kv_version_next(&r->seen, gn_os_clock_wall_ms());
-    enum gn_err err = change_grant(r, writer, GN_KV_SEQ_FROZEN, until);
-    return err ? err : gn_spaces_store_commit(r->store);
-}
-
-enum gn_err gn_replica_end_grant(struct gn_replica *r, const struct gn_id *writer)
-{
-    enum gn_err err = change_grant(r, writer, 0, 0);
-    return err ? err : gn_spaces_store_commit(r->store);
-}
-
-static enum gn_err erase_heir(struct gn_replica *r, const struct gn_id *writer)
-{
-    const struct gn_kv_grant *heir = grant_of_heir(r, writer);
-    return heir && heir->until > 0 ? change_grant(r, &r->heir.id, GN_KV_SEQ_ERASED, 0) : GN_OK;
-}
-
-enum gn_err gn_replica_erase(struct gn_replica *r, const struct gn_id *writer)
-{
-    enum gn_err err = erase_heir(r, writer);
-    if (!err)
-        err = change_grant(r, writer, GN_KV_SEQ_ERASED, 0);
-    return err ? err : gn_spaces_store_commit(r->store);
-}
-
-void gn_replica_erase_orphans(struct gn_replica *r)
-{
-    for (size_t i = 0; i < r->writers.len && r->ticket.is_owner; i++) {
-        const struct gn_kv_grant g = r->writers.items[i];
-        if (g.seq & GN_KV_SEQ_ERASED)
-            /* An error is ignored, because the store logs it and the change is saved together with the next change
-             * to the writers. */
-            (void)!erase_heir(r, &g.writer);
-    }
 }
 
 /* ---- Rechecking all entries ---- */
 
 void gn_replica_check_again(struct gn_replica *r)
 {
-    r->checking = true;
-    r->check_began = gn_os_clock_now();
-    r->repaired = false;
-    r->check_lost = r->store->lost;
-    memset(r->check_from, 0, sizeof r->check_from);
+    r->check.active = true;
+    r->check.began = gn_os_clock_now();
+    r->check.repaired = false;
+    r->check.lost = r->store->lost;
+    memset(r->check.from, 0, sizeof r->check.from);
 }
 
 bool gn_replica_is_checking(const struct gn_replica *r)
 {
-    return r->checking;
+    return r->check.active;
 }
 
-bool gn_replica_can_wait(const struct gn_replica *r)
+void gn_replica_end_check(struct gn_replica *r)
 {
-    for (size_t i = 0; i < r->writers.len && r->ticket.is_owner; i++)
-        if (gn_kv_grant_is_frozen(&r->writers.items[i]))
-            return false; /* Do not postpone the check of the entries, because a revocation is waiting for it. */
-    return gn_os_clock_now() - r->check_began <= CHECK_DELAY_MAX;
+    struct gn_spaces_store *s = r->store;
+    r->check.active = false;
+    enum gn_err err = open_reserve_batch(s);
+    if (!err)
+        err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_of(NULL, 0));
+    if (err)
+        gn_spaces_store_fail(s, err);
 }
 
-/* Stores an entry again, so that it is indexed under its decrypted name. On entry, `e` points into the database. */
-static enum gn_err rename_entry(struct gn_replica *r, struct gn_kv_entry *e)
+/* ---- Operations for heirs.c, recheck.c and expiry.c ---- */
+
+struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r)
+{
+    return &r->heirs;
+}
+
+struct gn_replica_recheck *gn_replica_recheck(struct gn_replica *r)
+{
+    return &r->check;
+}
+
+struct gn_spaces_store *gn_replica_store(const struct gn_replica *r)
+{
+    return r->store;
+}
+
+uint64_t gn_replica_next_version(struct gn_replica *r)
+{
+    return gn_kv_version_next(&r->seen, gn_os_clock_wall_ms());
+}
+
+enum gn_err gn_replica_add_unsaved_grant(struct gn_replica *r, struct gn_kv_grant *grant)
+{
+    const enum gn_err err = gn_kv_grant_sign(grant, &r->ticket.space, &r->crypto);
+    return err ? err : gn_kv_writers_take(&r->writers, grant, &r->crypto);
+}
+
+enum gn_err gn_replica_next_row(struct gn_replica *r, struct gn_space_entry *out, const uint8_t from[GN_KV_PLACE])
+{
+    return gn_lmdb_space_next(r->store->db, out, r->number, from);
+}
+
+bool gn_replica_is_indexed(const struct gn_replica *r, const struct gn_space_entry *row, struct gn_slice key)
+{
+    uint8_t name[GN_KV_ENTRY_KEY_MAX];
+    return gn_slice_eq(unseal_name(r, name, key, row->place), row->key);
+}
+
+enum gn_err gn_replica_reindex(struct gn_replica *r, struct gn_kv_entry *e)
 {
     struct gn_spaces_store *s = r->store;
     struct gn_kv_rank rank = {.version = e->version, .writer = e->writer};
@@ -960,173 +759,13 @@ static enum gn_err rename_entry(struct gn_replica *r, struct gn_kv_entry *e)
     return err ? err : put_entry(r, e, &rank);
 }
 
-static enum gn_err remove_entry(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], const struct gn_id *writer)
+enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], const struct gn_id *writer)
 {
     enum gn_err err = open_reserve_batch(r->store);
     return err ? err : gn_lmdb_space_retract(r->store->db, r->number, place, writer, gn_os_clock_wall() + GN_KV_MARK_S);
 }
 
-enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD };
-
-static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry *row, const struct gn_kv_entry *e)
-{
-    uint8_t name[GN_KV_ENTRY_KEY_MAX];
-    if (inherits_from(r, &e->writer))
-        return INHERITED;
-    if (!gn_kv_writers_may_keep(&r->writers, &e->writer, e->version))
-        return REVOKED;
-    const bool is_ours = gn_id_eq(&e->writer, &r->writer.id) && !gn_kv_writers_is_frozen(&r->writers, &e->writer);
-    if (!gn_slice_eq(unseal_name(r, name, e->key, row->place), row->key))
-        return RENAMED;
-    return is_ours && gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()) ? AHEAD : INTACT;
-}
-
-/* Applies the repair that `fault` calls for. `e` points into the database. */
-static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct gn_kv_entry *e,
-                                const uint8_t place[GN_KV_PLACE])
-{
-    r->repaired |= fault != INTACT;
-    switch (fault) {
-    case INTACT:
-        return GN_OK;
-    case REVOKED:
-        return remove_entry(r, place, &e->writer);
-    case INHERITED:
-        return inherit_entry(r, e);
-    case RENAMED:
-        return rename_entry(r, e);
-    case AHEAD:
-        e->version = gn_kv_version_next(&r->seen, gn_os_clock_wall_ms());
-        return sign_entry(r, e, &r->crypto);
-    }
-    return GN_OK;
-}
-
-/* Finishes a check of all entries. The saved flag that restarts the check at the next start is cleared only after
- * all repairs are on disk. */
-static void end_check(struct gn_replica *r)
-{
-    struct gn_spaces_store *s = r->store;
-    if (r->repaired)
-        (void)gn_spaces_store_commit(s);
-    if (r->repaired && s->lost != r->check_lost) {
-        gn_replica_check_again(r);
-        return;
-    }
-    if (r->repaired)
-        /* Sync again, because a member may still have an older entry for a key whose entry was just removed. */
-        request_sync(r);
-    r->checking = false;
-    enum gn_err err = open_reserve_batch(s);
-    if (!err)
-        err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_of(NULL, 0));
-    if (err)
-        fail_batch(s, err);
-}
-
-enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove)
-{
-    GN_CHECK(r->checking);
-    for (unsigned i = 0; i < CHECK_BUDGET;) {
-        struct gn_space_entry row;
-        struct gn_kv_entry e;
-        uint8_t place[GN_KV_PLACE];
-        enum gn_err err = gn_lmdb_space_next(r->store->db, &row, r->number, r->check_from);
-        if (err) {
-            r->checking = false; /* If the store is damaged, the check is retried at the next start. */
-            if (err == GN_E_NOT_FOUND)
-                end_check(r);
-            return GN_REPLICA_CHECKED;
-        }
-        memcpy(place, row.place, sizeof place);
-        const enum fault fault = gn_kv_entry_decode(&e, row.bytes) ? INTACT : entry_fault(r, &row, &e);
-        if (fault == REVOKED && !may_remove) {
-            *removed = e;
-            return GN_REPLICA_REMOVES;
-        }
-        may_remove &= fault != REVOKED; /* `may_remove` allows only one removal, so clear it after a revoked entry. */
-        err = repair_entry(r, fault, &e, place);
-        i += fault == INTACT ? 1U : REPAIR_COST;
-        if (err == GN_E_AGAIN)
-            return GN_REPLICA_CHECKS;
-        if (err) {
-            fail_batch(r->store, err);
-            gn_replica_check_again(r); /* The rollback also undid earlier repairs, so start over. */
-            return GN_REPLICA_CHECKED;
-        }
-        memcpy(r->check_from, place, sizeof place);
-        if (!gn_sync_next_place(r->check_from)) {
-            end_check(r);
-            return GN_REPLICA_CHECKED;
-        }
-    }
-    return GN_REPLICA_CHECKS;
-}
-
-/* ---- Expiring keys ---- */
-
-/* A watch must report an expired key as a change, although no node has written the key. The unchanged entry
- * therefore gets a new change number in this replica. A watcher that resumes from an older cursor then sees the
- * expiry, too. */
-
-#define RENUMBER_MAX 500U /* Maximum number of expired keys that are renumbered in one batch. */
-#define RENUMBER_RETRY GN_SECONDS(60)
-#define NOTE_EXPIRY_CURSOR \
-    "lapsed" /* Name of the metadata value that holds `expiry_cursor`. It applies to the entire store, and is saved \
-                under space number 0. */
-#define EXPIRY_CURSOR_BYTES (8U + 4U + GN_SPACE_PLACE)
-
-/* Returns the position in the expiry index that follows all keys that have expired by the time `wall`. */
-static struct gn_space_due due_end(gn_wall_s wall)
-{
-    struct gn_space_due due = {.ends = wall + GN_KV_MARK_S, .space = UINT32_MAX};
-    memset(due.place, 0xff, sizeof due.place);
-    return due;
-}
-
-static enum gn_err load_expiry_cursor(struct gn_spaces_store *s, gn_wall_s wall)
-{
-    struct gn_slice info;
-    struct gn_reader r;
-    enum gn_err err = gn_lmdb_space_info(s->db, &info, 0, NOTE_EXPIRY_CURSOR);
-    s->expiry_cursor = due_end(wall);
-    if (err)
-        return err;
-    gn_reader_init(&r, info);
-    s->expiry_cursor.ends = gn_reader_u64(&r);
-    s->expiry_cursor.space = gn_reader_u32(&r);
-    gn_reader_copy(&r, s->expiry_cursor.place, GN_SPACE_PLACE);
-    return r.failed ? GN_E_CORRUPT : GN_OK;
-}
-
-static enum gn_err save_expiry_cursor(struct gn_spaces_store *s, const struct gn_space_due *due)
-{
-    uint8_t bytes[EXPIRY_CURSOR_BYTES];
-    gn_store_u64(bytes, due->ends);
-    gn_store_u32(bytes + 8, due->space);
-    memcpy(bytes + 12, due->place, GN_SPACE_PLACE);
-    return gn_lmdb_space_set_info(s->db, 0, NOTE_EXPIRY_CURSOR, gn_slice_of(bytes, sizeof bytes));
-}
-
-/* Finds the next expired key after `*due`, and moves `*due` to it. Returns GN_E_NOT_FOUND if there is none. */
-static enum gn_err next_expired_key(struct gn_spaces_store *s, struct gn_space_entry *row, struct gn_space_due *due,
-                                    gn_wall_s wall)
-{
-    struct gn_space_due at = *due;
-    struct gn_kv_entry e;
-    enum gn_err err = GN_OK;
-    do {
-        err = gn_lmdb_space_ending(s->db, row, &at);
-        if (!err && row->ends > wall + GN_KV_MARK_S)
-            err = GN_E_NOT_FOUND;
-    } while (!err && (gn_kv_entry_decode(&e, row->bytes) || (e.flags & GN_KV_TOMBSTONE)));
-    if (!err)
-        *due = at;
-    return err;
-}
-
-/* Stores `row` again with a new change number. The row is copied first, because it points into the database. */
-static enum gn_err renumber_entry(struct gn_spaces_store *s, struct gn_space_entry *row, uint32_t space)
+enum gn_err gn_spaces_store_renumber(struct gn_spaces_store *s, struct gn_space_entry *row, uint32_t space)
 {
     memcpy(s->name, row->key.data, row->key.len);
     memcpy(s->entry, row->bytes.data, row->bytes.len);
@@ -1135,82 +774,14 @@ static enum gn_err renumber_entry(struct gn_spaces_store *s, struct gn_space_ent
     return gn_lmdb_space_put(s->db, space, row);
 }
 
-/* Gives new change numbers to expired keys. This uses a separate batch, so that a failure in a full store does not
- * roll back other writes. */
-static enum gn_err renumber_expired_keys(struct gn_spaces_store *s, gn_wall_s wall)
+struct gn_space_store *gn_spaces_store_db(const struct gn_spaces_store *s)
 {
-    struct gn_space_due due = s->expiry_cursor;
-    struct gn_space_entry row;
-    (void)gn_spaces_store_commit(s);
-    enum gn_err err = gn_lmdb_space_begin(s->db, true);
-    for (unsigned i = 0; i < RENUMBER_MAX && !err; i++) {
-        err = next_expired_key(s, &row, &due, wall);
-        if (!err)
-            err = renumber_entry(s, &row, due.space);
-    }
-    if (!err) /* The limit was reached, so more keys may be waiting. */
-        gn_alarm_within(s->env->tick, GN_SPACES_SOON);
-    if (!err || err == GN_E_NOT_FOUND)
-        err = save_expiry_cursor(s, &due);
-    if (!err)
-        err = gn_lmdb_space_commit(s->db);
-    gn_lmdb_space_rollback(s->db); /* The rollback does nothing after a successful commit. */
-    if (!err)
-        s->expiry_cursor = due;
-    return err;
+    return s->db;
 }
 
-static void report_expired_keys(struct gn_spaces_store *s)
+void gn_spaces_store_notify(struct gn_spaces_store *s)
 {
-    const gn_wall_s wall = gn_os_clock_wall();
-    const struct gn_space_due end = due_end(wall);
-    enum gn_err known = s->expiry_cursor.ends ? GN_OK : load_expiry_cursor(s, wall);
-    if (gn_os_clock_now() < s->expiry_retry_at)
-        return;
-    if (s->expiry_cursor.ends > end.ends) /* The wall clock was set back. */
-        s->expiry_cursor = end;
-    struct gn_space_due due = s->expiry_cursor;
-    struct gn_space_entry row;
-    enum gn_err err = known ? GN_OK : next_expired_key(s, &row, &due, wall);
-    if (err == GN_E_NOT_FOUND) {
-        s->expiry_cursor = end;
-        return;
-    }
-    if (!err)
-        err = renumber_expired_keys(s, wall);
-    if (!err) {
-        gn_alarm_soon(&s->commit); /* The alarm's callback notifies the watches. */
-        return;
-    }
-    s->expiry_retry_at = gn_os_clock_now() + RENUMBER_RETRY;
-    GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.lapse.failed", GN_F_ERR("err", err));
-}
-
-/* Removes the tombstones and expired entries whose retention time (GN_KV_MARK_S) has passed. */
-static void remove_expired(struct gn_spaces_store *s)
-{
-    const gn_time_us now = gn_os_clock_now();
-    size_t removed = 0;
-    if (now < s->next_expiry)
-        return;
-    s->next_expiry = now + EXPIRY_CHECK;
-    (void)gn_spaces_store_commit(s);
-    enum gn_err err = gn_lmdb_space_begin(s->db, true);
-    if (!err)
-        err = gn_lmdb_space_expire(s->db, &removed, gn_host_wall_past(s->env->host), EXPIRY_MAX);
-    if (!err && removed > 0)
-        err = gn_lmdb_space_commit(s->db);
-    gn_lmdb_space_rollback(s->db); /* The rollback does nothing after a successful commit. */
-    if (err)
-        GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.expire.failed", GN_F_ERR("err", err));
-    if (removed == EXPIRY_MAX)
-        s->next_expiry = now;
-}
-
-void gn_spaces_store_tick(struct gn_spaces_store *s)
-{
-    remove_expired(s);
-    report_expired_keys(s);
+    gn_alarm_soon(&s->commit);
 }
 
 /* ---- Creating, loading and removing replicas ---- */
@@ -1231,8 +802,7 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     use_ticket(r);
     gn_sodium_crypto_init(&r->crypto, &r->writer);
     gn_kv_writers_init(&r->writers, s->env->alloc, &ticket->space);
-    r->source = (struct gn_kv_source){
-        .set = {.sums = read_replica_sums, .items = read_replica_items, .ctx = r}, .next = read_replica_next, .ctx = r};
+    gn_spaces_source_init(&r->source, s->db, number, &r->writers);
     gn_list_push_back(&s->replicas, &r->node);
     s->replicas_len++;
     *out = r;
@@ -1267,7 +837,7 @@ void gn_replica_free(struct gn_replica *r)
     gn_kv_writers_fini(&r->writers);
     gn_kv_ticket_wipe(&r->ticket);
     gn_sodium_crypto_wipe(&r->writer);
-    gn_sodium_crypto_wipe(&r->heir);
+    gn_sodium_crypto_wipe(&r->heirs.key);
     gn_cipher_wipe(&r->cipher);
     gn_alloc_free(s->env->alloc, r);
 }
@@ -1279,7 +849,7 @@ enum gn_err gn_replica_leave(struct gn_replica *r)
         return err;
     err = gn_lmdb_space_set_info(r->store->db, r->number, NOTE_TICKET, gn_slice_of(NULL, 0));
     if (err)
-        fail_batch(r->store, err);
+        gn_spaces_store_fail(r->store, err);
     return err ? err : gn_spaces_store_commit(r->store);
 }
 

@@ -18,6 +18,7 @@
 
 #include "base/list.h"
 #include "node/spaces/env.h"
+#include "overlay/sodium_crypto.h"
 #include "overlay/spaces/session.h"
 #include "overlay/spaces/ticket.h"
 #include "overlay/spaces/write.h"
@@ -27,7 +28,6 @@
 
 struct gn_spaces_store;
 struct gn_replica;
-struct gn_sodium_identity;
 
 /* ---- The store ---- */
 
@@ -54,8 +54,6 @@ void gn_spaces_store_trim(struct gn_spaces_store *s);
 /* Returns the replica that follows `after`, or the first replica if `after` is NULL. Returns NULL after the last
  * replica. */
 struct gn_replica *gn_spaces_store_next(const struct gn_spaces_store *s, const struct gn_replica *after);
-/* Discards entries whose retention time has passed, and records newly expired keys as changes. */
-void gn_spaces_store_tick(struct gn_spaces_store *s);
 
 /* Commits the open batch now, if there is one. Call this before a read that must see only durable data, and before
  * acknowledging an entry. After an error, the entire batch has been rolled back. */
@@ -135,22 +133,6 @@ GN_MUST_CHECK enum gn_err gn_replica_take_grant(struct gn_replica *r, const stru
 /* Signs a write permission (grant) with the owner's key, adds it to the replica and commits it. */
 GN_MUST_CHECK enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant);
 
-/* The next three functions require that this node is an owner and that `writer` has a grant. When they return GN_OK,
- * the new grant is on disk. */
-
-/* Starts to revoke the writer by freezing its grant, so that members other than the owner accept no new entries from
- * it. Also starts a pass that signs the writer's entries again with a replacement key (the heir key, see writers.h). */
-GN_MUST_CHECK enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer);
-/* Completes a revocation that gn_replica_freeze has started. Members then remove the entries that still carry the
- * writer's own signature. */
-GN_MUST_CHECK enum gn_err gn_replica_end_grant(struct gn_replica *r, const struct gn_id *writer);
-/* Ends the write permission of the writer and of its replacement key (heir key), so that members remove everything
- * that the writer wrote. */
-GN_MUST_CHECK enum gn_err gn_replica_erase(struct gn_replica *r, const struct gn_id *writer);
-/* Erases the replacement key (heir key) of every erased writer, if this node is an owner. Such a key is left over
- * when one owner creates it while another owner erases the writer. */
-void gn_replica_erase_orphans(struct gn_replica *r);
-
 /* ---- Entries. Data that is read stays valid until the next call on the store. ---- */
 
 /* Returns the number of entries, including tombstones. Sets `*mark` to a fingerprint that is the same for equal
@@ -215,15 +197,9 @@ GN_MUST_CHECK enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice 
 /* Returns GN_OK if gn_replica_take would accept the entry, assuming that its signature is valid. Stores nothing. */
 GN_MUST_CHECK enum gn_err gn_replica_weigh(struct gn_replica *r, struct gn_slice entry);
 
-/* These two functions correspond to gn_replica_take and gn_replica_weigh, for an owner that receives an entry of a
- * writer whose revocation is in progress. The caller verifies the signature. The entry is re-signed with the
- * writer's replacement key (heir key) and stored. `entry` must not point into the store. */
-GN_MUST_CHECK enum gn_err gn_replica_adopt(struct gn_replica *r, struct gn_slice entry);
-GN_MUST_CHECK enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct gn_slice entry);
-
 /* ---- Rechecking all entries ---- */
 
-/* Starts a check of all entries, which gn_replica_check then performs in steps. An interrupted check starts again
+/* Starts a check of all entries, which recheck.h then performs in steps. An interrupted check starts again
  * after a restart. The check:
  * - removes entries whose writer's grant no longer covers them,
  * - gives a new version to this node's entries that are dated in the future,
@@ -231,20 +207,61 @@ GN_MUST_CHECK enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct
  * - on an owner's node, signs the entries of revoked writers again. */
 void gn_replica_check_again(struct gn_replica *r);
 bool gn_replica_is_checking(const struct gn_replica *r);
-/* Returns true if the pending check of all entries may still be postponed. Waiting is useful because a running sync
- * may be about to deliver replacements for the entries that the check would remove. */
-bool gn_replica_can_wait(const struct gn_replica *r);
-
-enum gn_replica_check {
-    GN_REPLICA_CHECKED, /* The check has finished, or it has failed and should not be retried immediately. */
-    GN_REPLICA_CHECKS,  /* More entries remain to be checked. */
-    /* The check has found the entry `*removed`, which must be removed. The next call removes it if `may_remove` is
-     * true. */
-    GN_REPLICA_REMOVES,
-};
-/* Checks the next group of entries, and returns whether the caller should continue. */
-enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove);
 /* Returns true if the replica has had a change since the last call that members can receive only through a sync. */
 bool gn_replica_take_news(struct gn_replica *r);
+
+/* ---- Operations for heirs.c, recheck.c and expiry.c ---- */
+
+/* The state of heirs.c for one replica. */
+struct gn_replica_heirs {
+    /* Cached replacement key (heir key) with which the owner re-signs the entries of the revoked writer `of`. */
+    struct gn_sodium_identity key;
+    struct gn_id of;
+    /* True if the write permission for a revoked writer's replacement key (heir key) may not be on disk yet. */
+    bool unsaved;
+};
+/* The progress of recheck.c through one replica. gn_replica_check_again resets it. */
+struct gn_replica_recheck {
+    bool active;   /* True while a check of all entries is in progress. It resumes at `from`. */
+    bool repaired; /* True if the current check has changed or removed an entry. */
+    gn_time_us began;
+    uint8_t from[GN_KV_PLACE];
+    uint64_t lost; /* Value of gn_spaces_store_lost when the current check began. */
+};
+struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r);
+struct gn_replica_recheck *gn_replica_recheck(struct gn_replica *r);
+struct gn_spaces_store *gn_replica_store(const struct gn_replica *r);
+/* Returns a version that is higher than every version seen so far. */
+uint64_t gn_replica_next_version(struct gn_replica *r);
+/* Requests a sync with all members, for a change that gossip does not carry. */
+void gn_replica_request_sync(struct gn_replica *r);
+/* Signs `e` with `crypto`, which must hold the key of e->writer, and writes it to the open batch. Afterwards `e`
+ * points into the store's scratch buffer. */
+GN_MUST_CHECK enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_crypto *crypto);
+/* Signs a write permission (grant) with the owner's key and adds it to the open batch. */
+GN_MUST_CHECK enum gn_err gn_replica_issue_grant(struct gn_replica *r, struct gn_kv_grant *grant);
+/* Signs a grant with the owner's key and adds it in memory only. gn_replica_commit_rights saves the grant. */
+GN_MUST_CHECK enum gn_err gn_replica_add_unsaved_grant(struct gn_replica *r, struct gn_kv_grant *grant);
+/* Reads the first row at or after the position `from`. Returns GN_E_NOT_FOUND if there is none. */
+GN_MUST_CHECK enum gn_err gn_replica_next_row(struct gn_replica *r, struct gn_space_entry *out,
+                                              const uint8_t from[GN_KV_PLACE]);
+/* Returns true if `row` is indexed under the name that the entry's `key` decrypts to. */
+bool gn_replica_is_indexed(const struct gn_replica *r, const struct gn_space_entry *row, struct gn_slice key);
+/* Stores an entry again, so that it is indexed under its decrypted name. On entry, `e` points into the database. */
+GN_MUST_CHECK enum gn_err gn_replica_reindex(struct gn_replica *r, struct gn_kv_entry *e);
+/* Removes a revoked writer's entry in the open batch, and records the removal for the watches. */
+GN_MUST_CHECK enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                             const struct gn_id *writer);
+/* Marks the check of all entries as finished, in memory and in the open batch. */
+void gn_replica_end_check(struct gn_replica *r);
+/* Rolls back the open batch after one of its writes has failed. */
+void gn_spaces_store_fail(struct gn_spaces_store *s, enum gn_err err);
+/* Stores `row` again with a new change number. The row is copied first, because it points into the database. */
+GN_MUST_CHECK enum gn_err gn_spaces_store_renumber(struct gn_spaces_store *s, struct gn_space_entry *row,
+                                                   uint32_t space);
+/* Returns the database, for a transaction of its own. The caller must commit the open batch before it begins one. */
+struct gn_space_store *gn_spaces_store_db(const struct gn_spaces_store *s);
+/* Schedules the `committed` callback after such a transaction, so that the watches are notified. */
+void gn_spaces_store_notify(struct gn_spaces_store *s);
 
 #endif

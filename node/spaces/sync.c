@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/heirs.h"
 #include "rpc/api/spaces.h"
 
 #define EXCHANGES_MAX 16U    /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */

@@ -1,0 +1,149 @@
+/* node/spaces/heirs.c - derives the replacement keys (heir keys) of revoked writers, and manages their grants. */
+#include "node/spaces/heirs.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/hash.h"
+
+/* Returns the replacement key (heir key) that re-signs the entries of the revoked `writer`. Every owner derives the
+ * same key. The result is valid until the next call. */
+static struct gn_sodium_identity *heir_of(struct gn_replica *r, const struct gn_id *writer)
+{
+    struct gn_replica_heirs *heirs = gn_replica_heirs(r);
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 x"), gn_slice_of(writer->b, GN_ID_BYTES)};
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(r);
+    uint8_t seed[32];
+    if (gn_id_eq(&heirs->of, writer)) /* The key is cached, because consecutive entries often have the same writer. */
+        return &heirs->key;
+    gn_hash_pieces(seed, sizeof seed, ticket->owner_seed, sizeof ticket->owner_seed, pieces, GN_ARRAY_LEN(pieces));
+    gn_sodium_crypto_identity(&heirs->key, seed);
+    memset(seed, 0, sizeof seed);
+    heirs->of = *writer;
+    return &heirs->key;
+}
+
+static const struct gn_kv_grant *grant_of_heir(struct gn_replica *r, const struct gn_id *writer)
+{
+    return gn_kv_writers_find(gn_replica_writers(r), &heir_of(r, writer)->id);
+}
+
+bool gn_replica_inherits_from(struct gn_replica *r, const struct gn_id *writer)
+{
+    const struct gn_kv_grant *g =
+        gn_replica_ticket(r)->is_owner ? gn_kv_writers_find(gn_replica_writers(r), writer) : NULL;
+    if (!g || (g->seq & (GN_KV_SEQ_FROZEN | GN_KV_SEQ_ERASED)) != GN_KV_SEQ_FROZEN)
+        return false;
+    const struct gn_kv_grant *heir = grant_of_heir(r, writer);
+    return heir ? heir->until == GN_KV_UNTIL_HEIR : gn_kv_grant_is_frozen(g);
+}
+
+/* Grants write permission to the revoked writer's replacement key (heir key) if that has not been done. The grant
+ * must be on disk before any entry with that key, or the entry would have an unknown writer after a restart. Returns
+ * GN_E_AGAIN if a batch was committed, which invalidates everything that was read from the store. */
+static enum gn_err prepare_heir(struct gn_replica *r, const struct gn_id *writer)
+{
+    struct gn_replica_heirs *heirs = gn_replica_heirs(r);
+    if (!grant_of_heir(r, writer) && gn_replica_writers(r)->len < GN_KV_WRITERS_MAX) {
+        struct gn_kv_grant g = *gn_kv_writers_find(gn_replica_writers(r), writer);
+        g.writer = heir_of(r, writer)->id;
+        g.seq = 1;
+        g.until = GN_KV_UNTIL_HEIR;
+        enum gn_err err = gn_replica_add_unsaved_grant(r, &g);
+        if (err)
+            return err;
+        heirs->unsaved = true;
+        gn_replica_request_sync(r);
+    }
+    if (!heirs->unsaved)
+        return GN_OK;
+    enum gn_err err = gn_replica_commit_rights(r);
+    heirs->unsaved = err != GN_OK;
+    return err ? err : GN_E_AGAIN;
+}
+
+enum gn_err gn_replica_inherit(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    struct gn_replica_heirs *heirs = gn_replica_heirs(r);
+    struct gn_crypto crypto = *gn_replica_crypto(r);
+    enum gn_err err = prepare_heir(r, &e->writer);
+    if (err)
+        return err;
+    const bool has_heir = grant_of_heir(r, &e->writer) != NULL;
+    if (has_heir)
+        gn_sodium_crypto_init(&crypto, &heirs->key);
+    e->writer = has_heir ? heirs->key.id : *gn_replica_writer(r);
+    return gn_replica_sign(r, e, &crypto);
+}
+
+enum gn_err gn_replica_weigh_adoption(struct gn_replica *r, struct gn_slice entry)
+{
+    struct gn_kv_entry e;
+    enum gn_err err = gn_replica_weigh(r, entry);
+    return err == GN_E_PERMISSION && gn_kv_entry_decode(&e, entry) == GN_OK && gn_replica_inherits_from(r, &e.writer)
+               ? GN_OK
+               : err;
+}
+
+enum gn_err gn_replica_adopt(struct gn_replica *r, struct gn_slice entry)
+{
+    struct gn_kv_entry e;
+    enum gn_err err = gn_replica_weigh_adoption(r, entry);
+    if (!err)
+        err = gn_kv_entry_decode(&e, entry);
+    if (err)
+        return err;
+    err = gn_replica_inherit(r, &e);
+    return err == GN_E_AGAIN ? gn_replica_inherit(r, &e) : err;
+}
+
+/* Replaces the writer's grant in the open batch. */
+static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer, uint64_t seq_bits, uint64_t until)
+{
+    const struct gn_kv_grant *old = gn_kv_writers_find(gn_replica_writers(r), writer);
+    GN_CHECK(old != NULL);
+    struct gn_kv_grant g = *old;
+    g.seq = (g.seq + 1U) | seq_bits;
+    g.until = until < g.until ? until : g.until;
+    return gn_replica_issue_grant(r, &g);
+}
+
+enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer)
+{
+    /* Set `until` above every version seen so far. Members with an older release remove the writer's entries above
+     * `until`, and the writer's clock may be ahead of the local clock. */
+    const uint64_t until = gn_replica_next_version(r);
+    enum gn_err err = change_grant(r, writer, GN_KV_SEQ_FROZEN, until);
+    return err ? err : gn_spaces_store_commit(gn_replica_store(r));
+}
+
+enum gn_err gn_replica_end_grant(struct gn_replica *r, const struct gn_id *writer)
+{
+    enum gn_err err = change_grant(r, writer, 0, 0);
+    return err ? err : gn_spaces_store_commit(gn_replica_store(r));
+}
+
+static enum gn_err erase_heir(struct gn_replica *r, const struct gn_id *writer)
+{
+    const struct gn_kv_grant *heir = grant_of_heir(r, writer);
+    return heir && heir->until > 0 ? change_grant(r, &heir_of(r, writer)->id, GN_KV_SEQ_ERASED, 0) : GN_OK;
+}
+
+enum gn_err gn_replica_erase(struct gn_replica *r, const struct gn_id *writer)
+{
+    enum gn_err err = erase_heir(r, writer);
+    if (!err)
+        err = change_grant(r, writer, GN_KV_SEQ_ERASED, 0);
+    return err ? err : gn_spaces_store_commit(gn_replica_store(r));
+}
+
+void gn_replica_erase_orphans(struct gn_replica *r)
+{
+    for (size_t i = 0; i < gn_replica_writers(r)->len && gn_replica_ticket(r)->is_owner; i++) {
+        const struct gn_kv_grant g = gn_replica_writers(r)->items[i];
+        if (g.seq & GN_KV_SEQ_ERASED)
+            /* An error is ignored, because the store logs it and the change is saved together with the next change
+             * to the writers. */
+            (void)!erase_heir(r, &g.writer);
+    }
+}

@@ -1,0 +1,117 @@
+/* node/spaces/recheck.c - finds the entries that no longer match a replica's keys or grants, and repairs them. */
+#include "node/spaces/recheck.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/spaces/heirs.h"
+#include "overlay/spaces/validate.h"
+
+#define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
+#define REPAIR_COST 16U    /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
+#define CHECK_DELAY_MAX GN_SECONDS(10)
+
+bool gn_replica_can_wait(struct gn_replica *r)
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    for (size_t i = 0; i < gn_replica_writers(r)->len && gn_replica_ticket(r)->is_owner; i++)
+        if (gn_kv_grant_is_frozen(&gn_replica_writers(r)->items[i]))
+            return false; /* Do not postpone the check of the entries, because a revocation is waiting for it. */
+    return gn_os_clock_now() - check->began <= CHECK_DELAY_MAX;
+}
+
+enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD };
+
+static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry *row, const struct gn_kv_entry *e)
+{
+    if (gn_replica_inherits_from(r, &e->writer))
+        return INHERITED;
+    if (!gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
+        return REVOKED;
+    const bool is_ours =
+        gn_id_eq(&e->writer, gn_replica_writer(r)) && !gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer);
+    if (!gn_replica_is_indexed(r, row, e->key))
+        return RENAMED;
+    return is_ours && gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()) ? AHEAD : INTACT;
+}
+
+/* Applies the repair that `fault` calls for. `e` points into the database. */
+static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct gn_kv_entry *e,
+                                const uint8_t place[GN_KV_PLACE])
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    check->repaired |= fault != INTACT;
+    switch (fault) {
+    case INTACT:
+        return GN_OK;
+    case REVOKED:
+        return gn_replica_retract(r, place, &e->writer);
+    case INHERITED:
+        return gn_replica_inherit(r, e);
+    case RENAMED:
+        return gn_replica_reindex(r, e);
+    case AHEAD:
+        e->version = gn_replica_next_version(r);
+        return gn_replica_sign(r, e, gn_replica_crypto(r));
+    }
+    return GN_OK;
+}
+
+/* Finishes a check of all entries. The saved flag that restarts the check at the next start is cleared only after
+ * all repairs are on disk. */
+static void end_check(struct gn_replica *r)
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    struct gn_spaces_store *s = gn_replica_store(r);
+    if (check->repaired)
+        (void)gn_spaces_store_commit(s);
+    if (check->repaired && gn_spaces_store_lost(s) != check->lost) {
+        gn_replica_check_again(r);
+        return;
+    }
+    if (check->repaired)
+        /* Sync again, because a member may still have an older entry for a key whose entry was just removed. */
+        gn_replica_request_sync(r);
+    gn_replica_end_check(r);
+}
+
+enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove)
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    GN_CHECK(check->active);
+    for (unsigned i = 0; i < CHECK_BUDGET;) {
+        struct gn_space_entry row;
+        struct gn_kv_entry e;
+        uint8_t place[GN_KV_PLACE];
+        enum gn_err err = gn_replica_next_row(r, &row, check->from);
+        if (err) {
+            check->active = false; /* If the store is damaged, the check is retried at the next start. */
+            if (err == GN_E_NOT_FOUND)
+                end_check(r);
+            return GN_REPLICA_CHECKED;
+        }
+        memcpy(place, row.place, sizeof place);
+        const enum fault fault = gn_kv_entry_decode(&e, row.bytes) ? INTACT : entry_fault(r, &row, &e);
+        if (fault == REVOKED && !may_remove) {
+            *removed = e;
+            return GN_REPLICA_REMOVES;
+        }
+        may_remove &= fault != REVOKED; /* `may_remove` allows only one removal, so clear it after a revoked entry. */
+        err = repair_entry(r, fault, &e, place);
+        i += fault == INTACT ? 1U : REPAIR_COST;
+        if (err == GN_E_AGAIN)
+            return GN_REPLICA_CHECKS;
+        if (err) {
+            gn_spaces_store_fail(gn_replica_store(r), err);
+            gn_replica_check_again(r); /* The rollback also undid earlier repairs, so start over. */
+            return GN_REPLICA_CHECKED;
+        }
+        memcpy(check->from, place, sizeof place);
+        if (!gn_sync_next_place(check->from)) {
+            end_check(r);
+            return GN_REPLICA_CHECKED;
+        }
+    }
+    return GN_REPLICA_CHECKS;
+}

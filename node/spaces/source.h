@@ -1,0 +1,19 @@
+/* node/spaces/source.h - the callbacks through which a sync session reads a replica. */
+#ifndef GN_NODE_SPACES_SOURCE_H
+#define GN_NODE_SPACES_SOURCE_H
+
+#include "overlay/spaces/session.h"
+#include "storage/spaces/lmdb_space.h"
+
+struct gn_spaces_source {
+    struct gn_kv_source calls;
+    struct gn_space_store *db;
+    uint32_t number; /* The number that identifies the space in `db`. */
+    const struct gn_kv_writers *writers;
+};
+
+/* Borrows `db` and `writers`. `s` must not move afterwards, because s->calls points to it. */
+void gn_spaces_source_init(struct gn_spaces_source *s, struct gn_space_store *db, uint32_t number,
+                           const struct gn_kv_writers *writers);
+
+#endif
