@@ -117,7 +117,7 @@ struct gn_files_channel {
     struct expect expects[GN_FILE_WIRE_BLIND_PENDING_MAX];
     unsigned expects_first, expects_len;
     struct gn_file_wire_reply reply;
-    struct gn_file_wire_part part;
+    struct gn_collect part;
     uint8_t small[GN_FILE_WIRE_CONTACT_MAX];
     uint8_t *info;
     struct range *range;
@@ -403,7 +403,7 @@ static void await_next_reply(struct gn_files_channel *c)
     c->expects_first = (c->expects_first + 1U) % GN_FILE_WIRE_BLIND_PENDING_MAX;
     c->expects_len--;
     c->step = STEP_REPLY;
-    gn_file_wire_part_begin(&c->part, c->small, GN_FILE_WIRE_REPLY);
+    gn_collect_begin(&c->part, c->small, GN_FILE_WIRE_REPLY);
 }
 
 static bool is_same_group(const struct group *group, const struct expect *e)
@@ -433,7 +433,7 @@ static enum gn_err begin_info(struct gn_files_channel *c)
     if (!c->info)
         return GN_E_NO_MEMORY;
     c->step = STEP_INFO;
-    gn_file_wire_part_begin(&c->part, c->info, c->reply.len);
+    gn_collect_begin(&c->part, c->info, c->reply.len);
     return GN_OK;
 }
 
@@ -522,7 +522,7 @@ static enum gn_err begin_range_reply(struct gn_files_channel *c)
         return GN_OK;
     }
     c->step = STEP_PROOF;
-    gn_file_wire_part_begin(&c->part, c->small, GN_FILE_WIRE_PROOF);
+    gn_collect_begin(&c->part, c->small, GN_FILE_WIRE_PROOF);
     return GN_OK;
 }
 
@@ -536,7 +536,7 @@ static enum gn_err begin_hashes(struct gn_files_channel *c)
     if (uncles != r->uncles || leaves != r->group_count)
         return GN_E_MALFORMED;
     c->step = STEP_HASHES;
-    gn_file_wire_part_begin(&c->part, r->hashes[0].b, 32U * (uncles + leaves));
+    gn_collect_begin(&c->part, r->hashes[0].b, 32U * (uncles + leaves));
     return GN_OK;
 }
 
@@ -551,7 +551,7 @@ static enum gn_err begin_reply(struct gn_files_channel *c)
         return GN_E_MALFORMED;
     if (c->reply.status == GN_FILE_WIRE_ELSEWHERE) {
         c->step = STEP_REFERRAL;
-        gn_file_wire_part_begin(&c->part, c->small, c->reply.len);
+        gn_collect_begin(&c->part, c->small, c->reply.len);
         return expected_reply(c)->flags & GN_FILE_WIRE_MAY_REFER ? GN_OK : GN_E_MALFORMED;
     }
     if (c->reply.status != GN_FILE_WIRE_OK) {
@@ -645,7 +645,7 @@ static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice dat
             skip_leaves(c, &data, consumed);
         } else {
             size_t before = data.len;
-            bool whole = gn_file_wire_part_feed(&c->part, &data);
+            bool whole = gn_collect_feed(&c->part, &data);
             *consumed += before - data.len;
             if (whole)
                 err = receive_part(c);
@@ -859,7 +859,7 @@ enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_
     c->provider = provider;
     c->fn = fn;
     c->owner = owner;
-    gn_file_wire_part_begin(&c->part, c->small, GN_FILE_WIRE_REPLY);
+    gn_collect_begin(&c->part, c->small, GN_FILE_WIRE_REPLY);
     enum gn_err err = gn_links_open(all->env->links, &c->stream, peer, GN_LINK_FILE, &stream_ops, c);
     if (err) {
         gn_alloc_free(all->env->alloc, c);

@@ -60,7 +60,7 @@ struct stream {
     struct bundle *bundle; /* The batch of small files that is being read. Its requests are still in the queue. */
     unsigned lent;
     uint8_t in_bytes[GN_FILE_WIRE_BLIND];
-    struct gn_file_wire_part in;
+    struct gn_collect in;
     /* A ring buffer of pending requests. It points to first_queue or to a larger allocation. */
     struct gn_file_wire_request *queue;
     struct gn_file_wire_request first_queue[GN_FILE_WIRE_PENDING_MAX];
@@ -919,7 +919,7 @@ static bool reserve_queue_slot(struct stream *s)
 /* Queues the requests in `data`. Resets the stream and returns false if a request is malformed or the queue is full. */
 static bool receive_requests(struct stream *s, struct gn_slice data)
 {
-    while (data.len > 0 && gn_file_wire_part_feed_request(&s->in, &data)) {
+    while (data.len > 0 && gn_file_wire_collect_request(&s->in, &data)) {
         struct gn_file_wire_request r;
         if (!reserve_queue_slot(s) || read_request(s, &r)) {
             /* If the queue is full and the request has a hashed content id, send BUSY. BAD_REQUEST would make the
@@ -929,7 +929,7 @@ static bool receive_requests(struct stream *s, struct gn_slice data)
             return false;
         }
         s->queue[(s->queue_first + s->queue_len++) % s->queue_cap] = r;
-        gn_file_wire_part_begin(&s->in, s->in_bytes, sizeof s->in_bytes);
+        gn_collect_begin(&s->in, s->in_bytes, sizeof s->in_bytes);
     }
     return true;
 }
@@ -981,7 +981,7 @@ static void *on_stream_accept(void *owner, struct gn_link_stream *stream, const 
     s->peer = peer->id;
     s->queue = s->first_queue;
     s->queue_cap = GN_FILE_WIRE_PENDING_MAX;
-    gn_file_wire_part_begin(&s->in, s->in_bytes, sizeof s->in_bytes);
+    gn_collect_begin(&s->in, s->in_bytes, sizeof s->in_bytes);
     gn_list_push_back(&server->streams, &s->node);
     gn_files_begun(server->pool);
     note_progress(s);

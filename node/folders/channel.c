@@ -28,7 +28,7 @@ struct gn_folder_channel {
     struct gn_folder_channel_owner owner;
     struct gn_link_stream *link; /* NULL after the stream has closed. */
     struct gn_folder_wire_session session;
-    struct gn_file_wire_part in;
+    struct gn_collect in;
     uint8_t header[GN_FOLDER_WIRE_REPLY];
     struct gn_folder_reply *reply; /* The reply whose body is arriving, or NULL. */
     uint64_t withheld;             /* Received bytes for which the member has no new flow-control credit yet. */
@@ -106,7 +106,7 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     enum gn_err err = GN_OK;
     c->withheld += data.len;
     c->progress_bytes += data.len;
-    while (!err && data.len > 0 && gn_file_wire_part_feed(&c->in, &data)) {
+    while (!err && data.len > 0 && gn_collect_feed(&c->in, &data)) {
         struct gn_folder_reply *complete = c->reply;
         c->reply = NULL;
         if (complete)
@@ -114,9 +114,9 @@ static void on_data(void *user, struct gn_slice data, bool fin)
         else
             err = parse_header(c);
         if (c->reply)
-            gn_file_wire_part_begin(&c->in, c->reply->body, c->reply->len);
+            gn_collect_begin(&c->in, c->reply->body, c->reply->len);
         else
-            gn_file_wire_part_begin(&c->in, c->header, sizeof c->header);
+            gn_collect_begin(&c->in, c->header, sizeof c->header);
     }
     if (err || fin)
         gn_link_abort(c->link, GN_LINK_BAD_REQUEST);
@@ -158,7 +158,7 @@ enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, struct gn_fold
     struct gn_folder_channel *c = gn_alloc_zeroed(env->alloc, 1, sizeof *c);
     if (!c)
         return GN_E_NO_MEMORY;
-    const enum gn_err err = gn_links_open(env->links, &c->link, peer, (enum gn_link_kind)GN_FOLDER_WIRE_KIND, &ops, c);
+    const enum gn_err err = gn_links_open(env->links, &c->link, peer, GN_LINK_FOLDER, &ops, c);
     if (err) {
         gn_alloc_free(env->alloc, c);
         return err;
@@ -168,7 +168,7 @@ enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, struct gn_fold
     c->shared = shared;
     c->owner = *owner;
     c->progress_at = gn_os_clock_now();
-    gn_file_wire_part_begin(&c->in, c->header, sizeof c->header);
+    gn_collect_begin(&c->in, c->header, sizeof c->header);
     gn_folder_wire_greet(greeting, &c->session, &parties, nonce);
     write_or_abort(c, greeting, sizeof greeting);
     *out = c;

@@ -5,11 +5,10 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/list.h"
+#include "base/collect.h"
 #include "base/os_clock.h"
+#include "transport/link/link_admission.h"
 
-#define LINK_FOLDER_STATE ((enum gn_link_kind)10)
-#define INBOUND_MAX 256U            /* If more requests are incomplete, the oldest request is dropped. */
 #define RESPONSE_WAIT GN_SECONDS(5) /* A member that is silent for this long counts as unreachable. */
 #define STREAM_LIFE GN_SECONDS(45)  /* A probe keeps dialling for this long. */
 #define INTERVAL_MIN GN_MS(200)     /* The pause between probes grows while a member's report is the same. */
@@ -18,20 +17,16 @@
 struct gn_probe_server {
     struct gn_host *host;
     const struct gn_alloc *alloc;
-    struct gn_list folders, inbound;
-    size_t inbound_len;
-};
-
-struct message {
-    uint8_t bytes[GN_PROBE_REPORT_BYTES];
-    size_t len;
+    struct gn_list folders;
+    struct gn_link_admission admission;
 };
 
 struct member {
     struct gn_probes *probes; /* NULL if the slot is free. */
     struct gn_id id;
     struct gn_link_stream *stream; /* The probe in flight, or NULL. */
-    struct message response;
+    struct gn_collect in;
+    uint8_t response[GN_PROBE_REPORT_BYTES];
     gn_time_us asked_at;    /* When the last probe began. */
     gn_time_us reported_at; /* When the last probe that got a response began, or 0. */
     gn_time_us failed_at;   /* When the member was found to be unreachable, or 0 if it has responded since. */
@@ -54,13 +49,6 @@ struct gn_probes {
     struct member members[GN_MEMBERS_MAX];
 };
 
-struct inbound {
-    struct gn_list_node node;
-    struct gn_probe_server *server;
-    struct gn_link_stream *stream;
-    struct message request;
-};
-
 /* ---- Messages ---- */
 
 static enum gn_err send_report(const struct gn_probes *p, struct gn_link_stream *stream, const struct gn_id *to,
@@ -72,23 +60,11 @@ static enum gn_err send_report(const struct gn_probes *p, struct gn_link_stream 
 }
 
 /* Returns false if the message does not prove that `from` is a member of the folder. */
-static bool read_report(const struct gn_probes *p, struct gn_probe_report *out, const struct message *m,
+static bool read_report(const struct gn_probes *p, struct gn_probe_report *out, struct gn_slice message,
                         const struct gn_id *from)
 {
     const struct gn_probe_parties parties = {p->key, from, gn_host_id(p->server->host)};
-    return gn_probe_report_decode(out, &parties, gn_slice_of(m->bytes, m->len));
-}
-
-/* Appends received bytes, and returns true if they complete the message. Further bytes are ignored. */
-static bool collect_message(struct message *m, struct gn_link_stream *stream, struct gn_slice data)
-{
-    const size_t len = data.len < GN_PROBE_REPORT_BYTES - m->len ? data.len : GN_PROBE_REPORT_BYTES - m->len;
-    if (len == 0)
-        return false;
-    memcpy(m->bytes + m->len, data.data, len);
-    m->len += len;
-    gn_link_consume(stream, len);
-    return m->len == GN_PROBE_REPORT_BYTES;
+    return gn_probe_report_decode(out, &parties, message);
 }
 
 /* ---- The members ---- */
@@ -141,11 +117,11 @@ static void on_response_data(void *user, struct gn_slice data, bool fin)
     struct member *m = user;
     struct gn_probes *p = m->probes;
     struct gn_probe_report report, own;
-    if (!collect_message(&m->response, m->stream, data) && !fin)
+    if (!gn_collect_feed(&m->in, &data) && !fin)
         return;
     gn_link_drop(m->stream, GN_LINK_DONE);
     m->stream = NULL;
-    m->failed_at = read_report(p, &report, &m->response, &m->id) ? 0 : gn_os_clock_now();
+    m->failed_at = read_report(p, &report, gn_slice_of(m->response, m->in.got), &m->id) ? 0 : gn_os_clock_now();
     if (!m->failed_at) {
         const bool same = m->reported_at && report.mark == m->report.mark && report.state == m->report.state;
         m->interval = same ? gn_time_min(m->interval + m->interval / 4U, INTERVAL_MAX) : INTERVAL_MIN;
@@ -178,10 +154,10 @@ static void ask_member(struct member *m, const struct gn_member *entry, const st
     const struct gn_contact peer = {.id = entry->id, .addr = entry->addr};
     m->asked_at = gn_os_clock_now();
     m->ask_again = false;
-    m->response.len = 0;
+    gn_collect_begin(&m->in, m->response, sizeof m->response);
     m->sent = *own;
     m->sent.wants_scan = m->sent_scan = m->wants_scan;
-    if (gn_links_open(gn_host_links(m->probes->server->host), &m->stream, &peer, LINK_FOLDER_STATE, &ops, m)) {
+    if (gn_links_open(gn_host_links(m->probes->server->host), &m->stream, &peer, GN_LINK_FOLDER_STATE, &ops, m)) {
         m->stream = NULL;
     } else if (send_report(m->probes, m->stream, &m->id, &m->sent)) {
         gn_link_drop(m->stream, GN_LINK_INTERNAL);
@@ -305,28 +281,15 @@ size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out
 
 /* ---- Responding ---- */
 
-static void free_inbound(struct inbound *in)
+static void respond_to_member(struct gn_probes *p, struct gn_link_stream *stream, const struct gn_probe_report *theirs)
 {
-    gn_list_remove(&in->node);
-    in->server->inbound_len--;
-    gn_alloc_free(in->server->alloc, in);
-}
-
-static void drop_inbound(struct inbound *in, enum gn_link_code code)
-{
-    gn_link_drop(in->stream, code);
-    free_inbound(in);
-}
-
-static void respond_to_member(struct gn_probes *p, struct inbound *in, const struct gn_probe_report *theirs)
-{
-    const struct gn_contact peer = *gn_link_peer(in->stream);
+    const struct gn_contact peer = *gn_link_peer(stream);
     struct gn_probe_report own;
     if (theirs->wants_scan)
         p->owner.scan(p->owner.data);
     p->owner.report(p->owner.data, &own);
-    if (send_report(p, in->stream, &peer.id, &own))
-        drop_inbound(in, GN_LINK_INTERNAL);
+    if (send_report(p, stream, &peer.id, &own))
+        gn_link_abort(stream, GN_LINK_INTERNAL);
     gn_members_add(p->table, &peer);
     if (!gn_members_find(p->table, &peer.id))
         return;
@@ -347,46 +310,22 @@ static void respond_to_member(struct gn_probes *p, struct inbound *in, const str
     p->owner.changed(p->owner.data);
 }
 
-static void on_request_data(void *user, struct gn_slice data, bool fin)
+static void admit_probe(void *owner, struct gn_link_stream *stream, struct gn_slice request)
 {
-    struct inbound *in = user;
+    const struct gn_probe_server *server = owner;
     struct gn_probe_report theirs;
-    if (in->request.len == GN_PROBE_REPORT_BYTES || (!collect_message(&in->request, in->stream, data) && !fin))
-        return;
-    GN_LIST_FOR (n, &in->server->folders) {
+    GN_LIST_FOR (n, &server->folders) {
         struct gn_probes *p = GN_CONTAINER_OF(n, struct gn_probes, node);
-        if (read_report(p, &theirs, &in->request, &gn_link_peer(in->stream)->id)) {
-            respond_to_member(p, in, &theirs);
+        if (read_report(p, &theirs, request, &gn_link_peer(stream)->id)) {
+            respond_to_member(p, stream, &theirs);
             return;
         }
     }
-    drop_inbound(in, GN_LINK_BAD_REQUEST);
+    gn_link_abort(stream, GN_LINK_BAD_REQUEST);
 }
 
-static void on_request_closed(void *user, enum gn_err err)
-{
-    (void)err;
-    free_inbound(user);
-}
-
-static void *accept_probe(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
-                          const struct gn_link_stream_ops **ops)
-{
-    static const struct gn_link_stream_ops request_ops = {.data = on_request_data, .closed = on_request_closed};
-    struct gn_probe_server *server = owner;
-    (void)peer;
-    struct gn_list_node *oldest = gn_list_first(&server->inbound);
-    if (oldest && server->inbound_len == INBOUND_MAX)
-        drop_inbound(GN_CONTAINER_OF(oldest, struct inbound, node), GN_LINK_BUSY);
-    struct inbound *in = gn_alloc_zeroed(server->alloc, 1, sizeof *in);
-    if (!in)
-        return NULL;
-    *in = (struct inbound){.server = server, .stream = stream};
-    gn_list_push_back(&server->inbound, &in->node);
-    server->inbound_len++;
-    *ops = &request_ops;
-    return in;
-}
+static const struct gn_link_protocol protocol = {
+    .kind = GN_LINK_FOLDER_STATE, .message_max = GN_PROBE_REPORT_BYTES, .admit = admit_probe};
 
 /* ---- Life cycle ---- */
 
@@ -397,8 +336,7 @@ struct gn_probe_server *gn_probe_server_new(struct gn_host *host, const struct g
         return NULL;
     *server = (struct gn_probe_server){.host = host, .alloc = alloc};
     gn_list_init(&server->folders);
-    gn_list_init(&server->inbound);
-    gn_links_serve(gn_host_links(host), LINK_FOLDER_STATE, accept_probe, server);
+    gn_link_admission_start(&server->admission, gn_host_links(host), &protocol, server);
     return server;
 }
 
@@ -407,9 +345,7 @@ void gn_probe_server_free(struct gn_probe_server *server)
     if (!server)
         return;
     GN_CHECK(gn_list_is_empty(&server->folders));
-    gn_links_serve(gn_host_links(server->host), LINK_FOLDER_STATE, NULL, NULL);
-    GN_LIST_FOR_SAFE (n, after, &server->inbound)
-        drop_inbound(GN_CONTAINER_OF(n, struct inbound, node), GN_LINK_SHUTDOWN);
+    gn_link_admission_stop(&server->admission);
     gn_alloc_free(server->alloc, server);
 }
 

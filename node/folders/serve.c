@@ -13,8 +13,9 @@
 #include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"
 #include "storage/blob/sha256_pair.h"
+#include "transport/link/link_admission.h"
 
-#define STREAMS_MAX 128U /* Beyond this number, a new stream replaces one that has not sent its greeting. */
+#define STREAMS_MAX 128U /* Maximum number of admitted streams. */
 #define BLOCK_BYTES GN_QUIC_WRITE_MAX
 #define BLOCKS_MAX 64U           /* Maximum number of blocks of all streams, apart from BLOCKS_ALWAYS. */
 #define BLOCKS_ALWAYS 2U         /* Number of blocks that a stream gets even if other streams hold all blocks. */
@@ -25,8 +26,7 @@
 #define TREES_MAX 16U               /* Maximum number of contents whose group hashes are cached. */
 #define TREES_GROUPS_MAX 131072U    /* Maximum number of cached hashes (4 MiB), apart from those of the newest tree. */
 #define WAIT_INTERVAL GN_SECONDS(2) /* Interval of WAIT messages while a reply is being prepared. */
-#define GREETING_TIMEOUT GN_SECONDS(10)
-#define IDLE_TIMEOUT GN_MINUTES(5) /* A stream that neither requests nor reads for this long is reset. */
+#define IDLE_TIMEOUT GN_MINUTES(5)  /* A stream that neither requests nor reads for this long is reset. */
 
 _Static_assert(GN_FOLDER_WIRE_REPLY + GN_FOLDER_WIRE_BODY_MAX <= BLOCK_BYTES, "a reply must fit into a block");
 
@@ -70,8 +70,8 @@ struct stream {
     struct gn_folder_served *folder; /* NULL before the greeting, and after the stream has ended. */
     struct gn_link_stream *link;     /* NULL after the stream has ended. */
     struct gn_folder_wire_session session;
-    struct gn_file_wire_part in;
-    uint8_t in_bytes[GN_FOLDER_WIRE_GREETING];
+    struct gn_collect in;
+    uint8_t in_bytes[GN_FOLDER_WIRE_REQUEST];
     struct requests *requests;
     struct gn_files_work work;
     bool busy;           /* A worker thread is using `requests`, and `block` or `tree`. */
@@ -94,6 +94,7 @@ struct gn_folder_server {
     struct gn_folder_transfer_env env;
     struct gn_files_env pool_env;
     struct gn_files_pool *pool;
+    struct gn_link_admission admission;
     bool pairs;
     struct gn_list folders, streams;
     struct gn_list trees; /* The cache of complete trees, with the most recently used tree first. */
@@ -438,14 +439,14 @@ static void pump_stream(struct stream *s)
 /* ---- requests ---- */
 
 /* Attaches the stream to the folder whose seal key the greeting proves. */
-static enum gn_err accept_greeting(struct stream *s)
+static enum gn_err accept_greeting(struct stream *s, const uint8_t *greeting)
 {
     struct gn_folder_server *server = s->server;
     GN_LIST_FOR (n, &server->folders) {
         struct gn_folder_served *folder = GN_CONTAINER_OF(n, struct gn_folder_served, node);
         const struct gn_folder_wire_parties parties = {
             .seal_key = folder->copies.seal_key, .client = &gn_link_peer(s->link)->id, .server = &server->env.self};
-        if (!gn_folder_wire_accept(&s->session, &parties, s->in_bytes))
+        if (!gn_folder_wire_accept(&s->session, &parties, greeting))
             continue;
         const size_t path_size = strlen(folder->path) + 1U;
         s->requests = gn_alloc_zeroed(server->env.alloc, 1, sizeof *s->requests + path_size);
@@ -484,9 +485,9 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     struct stream *s = user;
     enum gn_err err = GN_OK;
     gn_link_consume(s->link, data.len);
-    while (!err && data.len > 0 && gn_file_wire_part_feed(&s->in, &data)) {
-        err = s->folder ? accept_request(s) : accept_greeting(s);
-        gn_file_wire_part_begin(&s->in, s->in_bytes, GN_FOLDER_WIRE_REQUEST);
+    while (!err && data.len > 0 && gn_collect_feed(&s->in, &data)) {
+        err = accept_request(s);
+        gn_collect_begin(&s->in, s->in_bytes, GN_FOLDER_WIRE_REQUEST);
         s->active_at = gn_os_clock_now();
     }
     if (err || fin)
@@ -499,40 +500,29 @@ static void on_writable(void *user)
     pump_stream(user);
 }
 
-static void drop_oldest_without_greeting(struct gn_folder_server *server)
-{
-    GN_LIST_FOR (n, &server->streams) {
-        struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
-        if (!s->requests) {
-            drop_stream(s, GN_LINK_BUSY);
-            return;
-        }
-    }
-}
-
-static void *on_accept(void *owner, struct gn_link_stream *link, const struct gn_contact *peer,
-                       const struct gn_link_stream_ops **ops)
+static void admit_stream(void *owner, struct gn_link_stream *link, struct gn_slice greeting)
 {
     static const struct gn_link_stream_ops stream_ops = {.data = on_data, .writable = on_writable, .closed = on_closed};
     struct gn_folder_server *server = owner;
-    (void)peer;
-    if (server->streams_len >= STREAMS_MAX)
-        drop_oldest_without_greeting(server);
-    if (server->streams_len >= STREAMS_MAX || gn_list_is_empty(&server->folders))
-        return NULL;
-    struct stream *s = gn_alloc_zeroed(server->env.alloc, 1, sizeof *s);
-    if (!s)
-        return NULL;
+    struct stream *s = server->streams_len < STREAMS_MAX ? gn_alloc_zeroed(server->env.alloc, 1, sizeof *s) : NULL;
+    if (!s) {
+        gn_link_abort(link, GN_LINK_BUSY);
+        return;
+    }
     *s = (struct stream){.server = server, .link = link, .active_at = gn_os_clock_now()};
     gn_list_init(&s->lent);
     gn_list_init(&s->spare);
-    gn_file_wire_part_begin(&s->in, s->in_bytes, GN_FOLDER_WIRE_GREETING);
+    gn_collect_begin(&s->in, s->in_bytes, sizeof s->in_bytes);
     gn_list_push_back(&server->streams, &s->node);
     server->streams_len++;
     gn_files_tick_start(server->pool);
-    *ops = &stream_ops;
-    return s;
+    gn_link_hand_over(link, &stream_ops, s);
+    if (accept_greeting(s, greeting.data))
+        gn_link_abort(link, GN_LINK_BAD_REQUEST);
 }
+
+static const struct gn_link_protocol protocol = {
+    .kind = GN_LINK_FOLDER, .message_max = GN_FOLDER_WIRE_GREETING, .admit = admit_stream};
 
 /* ---- timeouts ---- */
 
@@ -553,7 +543,7 @@ static void on_tick(void *data, bool rested)
     GN_LIST_FOR_SAFE (n, after, &server->streams) {
         struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
         const gn_time_us quiet = gn_time_sub(now, s->active_at);
-        if (quiet >= (s->requests ? IDLE_TIMEOUT : GREETING_TIMEOUT))
+        if (quiet >= IDLE_TIMEOUT)
             drop_stream(s, GN_LINK_BUSY);
         else if (is_serving(s) && s->busy && quiet >= WAIT_INTERVAL)
             send_wait(s, now);
@@ -606,7 +596,7 @@ enum gn_err gn_folder_server_new(struct gn_folder_server **out, const struct gn_
     gn_list_init(&server->trees);
     gn_files_pool_start(server->pool);
     if (env->links)
-        gn_links_serve(env->links, (enum gn_link_kind)GN_FOLDER_WIRE_KIND, on_accept, server);
+        gn_link_admission_start(&server->admission, env->links, &protocol, server);
     *out = server;
     return GN_OK;
 }
@@ -614,8 +604,7 @@ enum gn_err gn_folder_server_new(struct gn_folder_server **out, const struct gn_
 void gn_folder_server_close(struct gn_folder_server *server, void (*closed)(void *data), void *data)
 {
     GN_CHECK(gn_list_is_empty(&server->folders));
-    if (server->env.links)
-        gn_links_serve(server->env.links, (enum gn_link_kind)GN_FOLDER_WIRE_KIND, NULL, NULL);
+    gn_link_admission_stop(&server->admission);
     GN_LIST_FOR_SAFE (n, after, &server->streams)
         drop_stream(GN_CONTAINER_OF(n, struct stream, node), GN_LINK_SHUTDOWN);
     server->closing = true;

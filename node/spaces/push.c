@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/collect.h"
 #include "base/os_clock.h"
 
 /* Maximum size of a small push, chosen so that the largest entry fits. */
@@ -44,7 +45,7 @@ struct push {
     size_t len;
     gn_time_us began_at;
     bool reported;
-    size_t reply_len;
+    struct gn_collect in;
     uint8_t reply[GN_KV_PUSH_REPLY];
 };
 
@@ -81,14 +82,9 @@ static void drop_push(struct push *p, enum gn_err err)
 static void on_push_data(void *user, struct gn_slice data, bool fin)
 {
     struct push *p = user;
-    const size_t missing = sizeof p->reply - p->reply_len, len = data.len < missing ? data.len : missing;
     (void)fin;
-    if (len == 0)
-        return;
-    memcpy(p->reply + p->reply_len, data.data, len);
-    p->reply_len += len;
-    gn_link_consume(p->stream, len);
-    if (p->reply_len == sizeof p->reply)
+    gn_link_consume(p->stream, data.len);
+    if (gn_collect_feed(&p->in, &data))
         report_push(p, gn_kv_push_succeeded(p->reply) ? GN_OK : GN_E_AGAIN);
 }
 
@@ -163,6 +159,7 @@ static enum gn_err send_push(struct gn_pushes *all, size_t index, const struct c
                        .partial = c->partial,
                        .len = c->out.len,
                        .began_at = gn_os_clock_now()};
+    gn_collect_begin(&p->in, p->reply, sizeof p->reply);
     enum gn_err err = gn_links_open(gn_host_links(all->env->host), &p->stream, &peer, GN_LINK_SPACE, &ops, p);
     if (err) {
         gn_alloc_free(all->env->alloc, p);

@@ -13,9 +13,9 @@
 #include "base/os_clock.h"
 #include "node/spaces/heirs.h"
 #include "rpc/api/spaces.h"
+#include "transport/link/link_admission.h"
 
-#define EXCHANGES_MAX 16U    /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
-#define UNIDENTIFIED_MAX 64U /* Limit on incoming streams that have not identified their space yet. */
+#define EXCHANGES_MAX 16U /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
 #define OUT_BYTES (2U * GN_KV_FRAME_MAX)
 #define KEEPALIVE_INTERVAL GN_SECONDS(2)
 /* A sync that receives nothing for this long counts as stalled. The value must exceed KEEPALIVE_INTERVAL. */
@@ -35,9 +35,9 @@ struct gn_sync {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
     struct gn_list spaces, exchanges;
-    size_t exchanges_len;    /* Number of sync streams whose space is known. */
-    size_t unidentified_len; /* Number of incoming sync streams that have not identified their space yet. */
-    struct gn_alarm push;    /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
+    size_t exchanges_len; /* Number of sync streams whose space is known. */
+    struct gn_link_admission admission;
+    struct gn_alarm push; /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
     struct gn_list pings;
     size_t pings_len;
     struct gn_list verify_queue; /* Batches of entries that are waiting for a worker thread. */
@@ -61,7 +61,7 @@ struct gn_sync_space {
 struct exchange {
     struct gn_list_node node;
     struct gn_sync *sync;
-    /* The space that is being synced. It is NULL until the peer's first frame has identified the space. */
+    /* The space that is being synced. It is NULL if no session could be opened. */
     struct gn_sync_space *space;
     struct gn_link_stream *stream; /* The QUIC stream, or NULL after it has closed. */
     struct gn_kv_session *session;
@@ -83,8 +83,7 @@ struct exchange {
     gn_time_us authenticated_at; /* When the peer proved its membership, or 0 if it has not done so. */
     gn_time_us heard_at, sent_at;
     struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
-    size_t hello_len, out_len;
-    uint8_t hello[GN_KV_HELLO];
+    size_t out_len;
     /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
      * non-member uses little memory. */
     uint8_t *out;
@@ -342,9 +341,6 @@ static void free_ended_exchange(struct exchange *m)
         GN_CHECK(s->exchanges_len > 0 && m->space->held > 0);
         s->exchanges_len--;
         m->space->held--;
-    } else {
-        GN_CHECK(s->unidentified_len > 0);
-        s->unidentified_len--;
     }
     gn_kv_session_free(m->session);
     gn_alloc_free(s->env->alloc, m->out);
@@ -461,7 +457,6 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     enum gn_err err = m->out ? gn_kv_session_new(&m->session, config) : GN_E_NO_MEMORY;
     if (err)
         return err;
-    s->unidentified_len--;
     s->exchanges_len++;
     m->space = sp;
     m->change = gn_spaces_store_last_durable(s->store);
@@ -472,14 +467,14 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
 
 /* Finds the space for which the peer's first frame proves membership, and opens a session for it. Returns GN_OK
  * without a session if the sync is refused as a duplicate of one that this node started. */
-static enum gn_err identify_space(struct exchange *m)
+static enum gn_err identify_space(struct exchange *m, const uint8_t hello[GN_KV_HELLO])
 {
     GN_LIST_FOR (n, &m->sync->spaces) {
         struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
         struct gn_kv_session_config config = config_of(sp, &m->peer.id, false);
-        if (sp->leaving || !gn_kv_session_knows(m->hello, &config))
+        if (sp->leaving || !gn_kv_session_knows(hello, &config))
             continue;
-        m->is_push = gn_kv_session_is_push(m->hello);
+        m->is_push = gn_kv_session_is_push(hello);
         if (m->is_push)
             return open_session(m, sp, &config);
         if (is_answered(sp, &m->peer.id)) {
@@ -668,27 +663,6 @@ static enum gn_err feed_session(struct exchange *m, struct gn_slice in)
     return err;
 }
 
-/* Passes received data to the session. If there is no session yet, first collects the initial frame, which
- * identifies the space. */
-static enum gn_err read_exchange(struct exchange *m, struct gn_slice data)
-{
-    if (!m->session) {
-        const size_t more = GN_KV_HELLO - m->hello_len < data.len ? GN_KV_HELLO - m->hello_len : data.len;
-        if (more > 0)
-            memcpy(m->hello + m->hello_len, data.data, more);
-        m->hello_len += more;
-        if (m->hello_len < GN_KV_HELLO)
-            return GN_OK;
-        enum gn_err err = identify_space(m);
-        if (!err && m->session)
-            err = feed_session(m, gn_slice_of(m->hello, GN_KV_HELLO));
-        if (err || !m->session)
-            return err;
-        data = gn_slice_of(data.data + more, data.len - more);
-    }
-    return feed_session(m, data);
-}
-
 /* ---- Sending ---- */
 
 /* Commits before RESULT is sent, because the peer treats RESULT as an acknowledgement. This includes entries that
@@ -782,9 +756,8 @@ static void on_exchange_data(void *user, struct gn_slice data, bool fin)
 {
     struct exchange *m = user;
     (void)fin; /* The end of the stream is ignored, because the protocol's own frames mark the end of the session. */
-    enum gn_err err = read_exchange(m, data);
-    if (m->session) /* Data from a peer that has not proved its membership does not extend the timeout. */
-        m->heard_at = gn_os_clock_now();
+    enum gn_err err = feed_session(m, data);
+    m->heard_at = gn_os_clock_now();
     if (m->authenticated_at)
         gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
     if (m->batch)
@@ -812,7 +785,6 @@ static struct exchange *exchange_new(struct gn_sync *s, const struct gn_contact 
     m->peer = *peer;
     m->began_at = m->heard_at = m->sent_at = gn_os_clock_now();
     gn_list_push_back(&s->exchanges, &m->node);
-    s->unidentified_len++;
     return m;
 }
 
@@ -833,32 +805,24 @@ static enum gn_err begin_exchange(struct gn_sync_space *sp, const struct gn_cont
     return err;
 }
 
-/* Closes the oldest stream that has not identified its space. A real member identifies the space in its first
- * packet. */
-static void evict_unidentified(struct gn_sync *s)
+static void admit_exchange(void *owner, struct gn_link_stream *stream, struct gn_slice hello)
 {
-    GN_LIST_FOR (n, &s->exchanges) {
-        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
-        if (m->space || !m->stream)
-            continue;
-        end_exchange(m, GN_LINK_BUSY);
+    struct exchange *m = exchange_new(owner, gn_link_peer(stream));
+    if (!m) {
+        gn_link_abort(stream, GN_LINK_BUSY);
         return;
     }
+    m->stream = stream;
+    gn_link_hand_over(stream, &stream_ops, m);
+    enum gn_err err = identify_space(m, hello.data);
+    if (!err && m->session)
+        err = feed_session(m, hello);
+    if (err)
+        abort_exchange(m, err);
 }
 
-static void *accept_exchange(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
-                             const struct gn_link_stream_ops **out)
-{
-    struct gn_sync *s = owner;
-    if (s->unidentified_len >= UNIDENTIFIED_MAX)
-        evict_unidentified(s);
-    struct exchange *m = s->unidentified_len < UNIDENTIFIED_MAX ? exchange_new(s, peer) : NULL;
-    if (!m)
-        return NULL;
-    m->stream = stream;
-    *out = &stream_ops;
-    return m;
-}
+static const struct gn_link_protocol protocol = {
+    .kind = GN_LINK_SPACE, .message_max = GN_KV_HELLO, .admit = admit_exchange};
 
 /* Closes the exchanges that have timed out, or all exchanges if `all` is true. If `of` is not NULL, only that space
  * is affected. */
@@ -1034,14 +998,14 @@ struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_st
     gn_list_init(&s->pings);
     gn_list_init(&s->verify_queue);
     gn_alarm_init(&s->push, env->group, on_sync_push, s);
-    gn_links_serve(gn_host_links(env->host), GN_LINK_SPACE, accept_exchange, s);
+    gn_link_admission_start(&s->admission, gn_host_links(env->host), &protocol, s);
     return s;
 }
 
 void gn_sync_close(struct gn_sync *s)
 {
     GN_CHECK(gn_group_is_closing(s->env->group));
-    gn_links_serve(gn_host_links(s->env->host), GN_LINK_SPACE, NULL, s);
+    gn_link_admission_stop(&s->admission);
     end_exchanges(s, NULL, true);
     /* Finish the batches that no worker has started. */
     for (struct gn_list_node *n; (n = gn_list_pop_front(&s->verify_queue));)

@@ -316,7 +316,7 @@ static void receive_frames(struct gn_bridge *b, struct gn_slice data, bool fin)
     b->confirmed = fin && b->fin_sent;
 }
 
-void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin)
+static void receive_data(struct gn_bridge *b, struct gn_slice data, bool fin)
 {
     if (b->ended || b->declined)
         return;
@@ -333,7 +333,7 @@ static void on_link_data(void *user, struct gn_slice data, bool fin)
 {
     struct gn_bridge *b = user;
     if (b->inbound || b->open) {
-        gn_bridge_receive(b, data, fin);
+        receive_data(b, data, fin);
     } else if (data.len == 0) {
         end_bridge(b, GN_E_MALFORMED, "the peer ended the stream without a response");
     } else if (data.data[0] == GN_SERVICE_UNSUPPORTED && b->request.framed) {
@@ -342,7 +342,7 @@ static void on_link_data(void *user, struct gn_slice data, bool fin)
         redial(b);
     } else {
         handle_response(b, data.data[0]);
-        gn_bridge_receive(b, gn_slice_of(data.data + 1, data.len - 1), fin);
+        receive_data(b, gn_slice_of(data.data + 1, data.len - 1), fin);
     }
 }
 

@@ -166,9 +166,6 @@ GN_MUST_CHECK enum gn_err gn_bridge_accept(struct gn_bridges *all, struct gn_bri
 /* Attaches the local endpoint `end` and its callbacks to the bridge. `ops` is not copied, so it must outlive the
  * bridge. */
 void gn_bridge_attach(struct gn_bridge *b, const struct gn_bridge_end *ops, void *end);
-/* Passes data from the peer to the bridge. Use this function for data that arrived together with the peer's
- * request, before the bridge existed. */
-void gn_bridge_receive(struct gn_bridge *b, struct gn_slice data, bool fin);
 /* Sends the response to the peer that opened the stream. `failure` is NULL if the node has connected to the
  * service's local socket. Otherwise it describes why connecting failed. */
 void gn_bridge_respond(struct gn_bridge *b, const char *failure);

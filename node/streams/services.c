@@ -15,22 +15,6 @@
 #include "node/streams/socket.h"
 #include "transport/udp/os_sockaddr.h"
 
-#define TICK_MS 1000U
-/* Time limit for a peer to send its service request and, if the request is rejected, to receive the response. */
-#define CALLER_TIMEOUT GN_SECONDS(10)
-
-/* An inbound stream whose service request is incomplete or was rejected. QUIC's limits on connections and streams
- * bound the number of these structs. */
-struct caller {
-    struct gn_list_node node;
-    struct gn_services *all;
-    struct gn_link_stream *link;
-    gn_time_us started;
-    bool rejected;
-    uint8_t request[GN_SERVICE_REQUEST_MAX];
-    size_t len;
-};
-
 /* ---- Access ---- */
 
 struct gn_service *gn_services_find(const struct gn_services *all, const char *name)
@@ -139,26 +123,17 @@ void gn_services_protect_port(struct gn_services *all, uint16_t port)
 
 /* ---- Callers ---- */
 
-static void free_caller(struct caller *c)
-{
-    gn_list_remove(&c->node);
-    gn_alloc_free(c->all->bridges->alloc, c);
-}
-
-static void reject_caller(struct caller *c, enum gn_service_status status)
+static void reject_caller(struct gn_link_stream *link, enum gn_service_status status)
 {
     const uint8_t response = (uint8_t)status;
-    c->rejected = true;
-    if (gn_link_write(c->link, gn_slice_of(&response, 1), true))
-        gn_link_abort(c->link, GN_LINK_INTERNAL);
+    if (gn_link_write(link, gn_slice_of(&response, 1), true))
+        gn_link_abort(link, GN_LINK_INTERNAL);
 }
 
-/* Checks that the peer may use the requested service. If it may, connects its stream to the service's local socket.
- * `payload` holds the data that followed the request. */
-static void admit_caller(struct caller *c, const struct gn_service_request *request, struct gn_slice payload, bool fin)
+/* Checks that the peer may use the requested service. If it may, connects its stream to the service's local socket. */
+static void admit_caller(struct gn_services *all, struct gn_link_stream *link, const struct gn_service_request *request)
 {
-    struct gn_services *all = c->all;
-    const struct gn_id *peer = &gn_link_peer(c->link)->id;
+    const struct gn_id *peer = &gn_link_peer(link)->id;
     struct gn_service *service = gn_services_find(all, request->name);
     const gn_wall_s until = access_until(all, service, peer, request);
     struct gn_bridge *b = NULL;
@@ -166,7 +141,7 @@ static void admit_caller(struct caller *c, const struct gn_service_request *requ
         all->denied++;
         GN_LOG(all->bridges->log, GN_LOG_DEBUG, "stream.denied", GN_F_STR("service", request->name),
                GN_F_ID("peer", peer));
-        reject_caller(c, GN_SERVICE_DENIED);
+        reject_caller(link, GN_SERVICE_DENIED);
         if (service && service->observer.notify)
             service->observer.notify(service->observer.data, GN_BRIDGE_DENIED, peer, "access denied");
         return;
@@ -176,12 +151,11 @@ static void admit_caller(struct caller *c, const struct gn_service_request *requ
     const bool crowded = service->spec.anyone && all->bridges->len >= all->bridges->max / 2;
     const enum gn_err err = crowded || (service->once && service->used)
                                 ? GN_E_FULL
-                                : gn_bridge_accept(all->bridges, &b, c->link, request, &service->observer);
+                                : gn_bridge_accept(all->bridges, &b, link, request, &service->observer);
     if (err) {
-        reject_caller(c, err == GN_E_EXISTS ? GN_SERVICE_REPEATED : GN_SERVICE_BUSY);
+        reject_caller(link, err == GN_E_EXISTS ? GN_SERVICE_REPEATED : GN_SERVICE_BUSY);
         return;
     }
-    free_caller(c);
     b->expires = until;
     service->used = true;
     /* The target is checked again for each stream, because its address or path may have come to refer to the control
@@ -192,76 +166,28 @@ static void admit_caller(struct caller *c, const struct gn_service_request *requ
         gn_bridge_respond(b, "the target is the node's control API");
     else
         gn_bridge_socket_connect(b, &service->spec.target);
-    gn_bridge_receive(b, payload, fin);
 }
 
-static void on_caller_data(void *user, struct gn_slice data, bool fin)
+static size_t measure_request(struct gn_slice data)
 {
-    struct caller *c = user;
     struct gn_service_request request;
-    const size_t earlier = c->len, space = sizeof c->request - earlier;
     size_t len = 0;
-    if (c->rejected)
-        return;
-    c->len += data.len < space ? data.len : space;
-    if (c->len > earlier)
-        memcpy(c->request + earlier, data.data, c->len - earlier);
-    const enum gn_err err = gn_link_service_decode(&request, &len, gn_slice_of(c->request, c->len));
-    if (err == GN_E_AGAIN && !fin)
-        return;
-    if (err) {
-        reject_caller(c, GN_SERVICE_UNSUPPORTED);
-        return;
-    }
-    gn_link_consume(c->link, len);
-    admit_caller(c, &request, gn_slice_of(data.data + (len - earlier), data.len - (len - earlier)), fin);
+    const enum gn_err err = gn_link_service_decode(&request, &len, data);
+    return err && err != GN_E_AGAIN ? data.len : len;
 }
 
-static void on_caller_closed(void *user, enum gn_err err)
+static void on_request(void *owner, struct gn_link_stream *link, struct gn_slice message)
 {
-    (void)err;
-    free_caller(user);
+    struct gn_service_request request;
+    size_t len = 0;
+    if (gn_link_service_decode(&request, &len, message))
+        reject_caller(link, GN_SERVICE_UNSUPPORTED);
+    else
+        admit_caller(owner, link, &request);
 }
 
-static void drop_callers(struct gn_services *all, gn_time_us started_before)
-{
-    GN_LIST_FOR_SAFE (n, after, &all->callers) {
-        struct caller *c = GN_CONTAINER_OF(n, struct caller, node);
-        if (c->started >= started_before)
-            return;
-        gn_link_drop(c->link, GN_LINK_BUSY);
-        free_caller(c);
-    }
-}
-
-static void on_tick(uv_timer_t *timer)
-{
-    struct gn_services *all = timer->data;
-    drop_callers(all, gn_time_sub(gn_os_clock_now(), CALLER_TIMEOUT));
-    if (gn_list_is_empty(&all->callers))
-        (void)uv_timer_stop(timer);
-}
-
-static void *accept_caller(void *owner, struct gn_link_stream *link, const struct gn_contact *peer,
-                           const struct gn_link_stream_ops **ops)
-{
-    static const struct gn_link_stream_ops caller_ops = {.data = on_caller_data, .closed = on_caller_closed};
-    struct gn_services *all = owner;
-    struct caller *c = gn_alloc_zeroed(all->bridges->alloc, 1, sizeof *c);
-    (void)peer;
-    if (!c) {
-        /* Abort with an explicit error code, because the peer would interpret the default code as "this node does
-         * not support services". */
-        gn_link_abort(link, GN_LINK_BUSY);
-        return NULL;
-    }
-    *c = (struct caller){.all = all, .link = link, .started = gn_os_clock_now()};
-    gn_list_push_back(&all->callers, &c->node);
-    if (!uv_is_active((uv_handle_t *)&all->timer))
-        (void)uv_timer_start(&all->timer, on_tick, TICK_MS, TICK_MS);
-    *ops = &caller_ops;
-    return c;
-}
+static const struct gn_link_protocol protocol = {
+    .kind = GN_LINK_SERVICE, .message_max = GN_SERVICE_REQUEST_MAX, .measure = measure_request, .admit = on_request};
 
 /* ---- Services ---- */
 
@@ -387,18 +313,13 @@ enum gn_err gn_services_revoke_peer(struct gn_services *all, char why[GN_SPEC_WH
 void gn_services_init(struct gn_services *all)
 {
     gn_list_init(&all->list);
-    gn_list_init(&all->callers);
-    (void)uv_timer_init(all->bridges->loop, &all->timer);
-    all->timer.data = all;
-    gn_links_serve(all->bridges->links, GN_LINK_SERVICE, accept_caller, all);
+    gn_link_admission_start(&all->admission, all->bridges->links, &protocol, all);
 }
 
-void gn_services_close(struct gn_services *all, uv_close_cb closed)
+void gn_services_close(struct gn_services *all)
 {
-    gn_links_serve(all->bridges->links, GN_LINK_SERVICE, NULL, NULL);
-    drop_callers(all, GN_TIME_NEVER);
+    gn_link_admission_stop(&all->admission);
     for (struct gn_list_node *n; (n = gn_list_first(&all->list));)
         gn_services_remove(all, GN_CONTAINER_OF(n, struct gn_service, node));
     gn_service_tickets_fini(&all->tickets);
-    uv_close((uv_handle_t *)&all->timer, closed);
 }

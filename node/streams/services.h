@@ -10,6 +10,7 @@
 
 #include "node/streams/bridge.h"
 #include "node/streams/tickets.h"
+#include "transport/link/link_admission.h"
 
 #define GN_SERVICES_MAX 128U
 #define GN_SERVICES_API_LISTENERS 2U
@@ -38,16 +39,14 @@ struct gn_services {
     struct gn_service_tickets tickets;
     struct gn_list list;
     size_t len;
-    struct gn_list callers; /* Inbound streams that are still sending their request, or were rejected. */
-    uv_timer_t timer;
+    struct gn_link_admission admission;
     uint16_t api_ports[GN_SERVICES_API_LISTENERS];
     size_t api_ports_len;
     uint64_t denied; /* Number of requests that failed the access check. */
 };
 
 void gn_services_init(struct gn_services *all);
-/* Removes all services and closes the timer. The struct must stay valid until `closed` has run. */
-void gn_services_close(struct gn_services *all, uv_close_cb closed);
+void gn_services_close(struct gn_services *all); /* Removes all services. */
 /* Records that the control API listens on the TCP port `port`, so that this local port cannot be exposed as a
  * service. */
 void gn_services_protect_port(struct gn_services *all, uint16_t port);

@@ -190,21 +190,10 @@ enum gn_err gn_node_streams_new(struct gn_node_streams **out, const struct gn_no
     return GN_OK;
 }
 
-/* Frees the module when the second of its two timers has closed. */
-static void count_closed(struct gn_node_streams *s)
-{
-    if (++s->timers_closed == 2)
-        gn_alloc_free(s->bridges.alloc, s);
-}
-
 static void on_bridges_closed(uv_handle_t *timer)
 {
-    count_closed(GN_CONTAINER_OF(timer->data, struct gn_node_streams, bridges));
-}
-
-static void on_services_closed(uv_handle_t *timer)
-{
-    count_closed(GN_CONTAINER_OF(timer->data, struct gn_node_streams, services));
+    struct gn_node_streams *s = GN_CONTAINER_OF(timer->data, struct gn_node_streams, bridges);
+    gn_alloc_free(s->bridges.alloc, s);
 }
 
 void gn_node_streams_close(struct gn_node_streams *s)
@@ -214,5 +203,5 @@ void gn_node_streams_close(struct gn_node_streams *s)
     gn_bridges_close(&s->bridges, on_bridges_closed);
     for (struct gn_list_node *n; (n = gn_list_first(&s->forwards.list));)
         gn_forwards_remove(&s->forwards, GN_CONTAINER_OF(n, struct gn_forward, node));
-    gn_services_close(&s->services, on_services_closed);
+    gn_services_close(&s->services);
 }

@@ -17,7 +17,6 @@ struct gn_node_streams {
     struct gn_services services;
     struct gn_forwards forwards;
     struct gn_spec_names names;
-    unsigned timers_closed;
 };
 
 /* Every pointer must stay valid until gn_node_streams_close. */

@@ -199,27 +199,9 @@ enum gn_err gn_file_wire_proof_read(size_t *uncles, size_t *leaves, const uint8_
 
 /* ---- incremental reading ---- */
 
-void gn_file_wire_part_begin(struct gn_file_wire_part *p, uint8_t *buf, size_t want)
-{
-    *p = (struct gn_file_wire_part){.buf = buf, .want = want};
-}
-
-bool gn_file_wire_part_feed(struct gn_file_wire_part *p, struct gn_slice *data)
-{
-    size_t n = p->want - p->got;
-    if (n > data->len)
-        n = data->len;
-    if (n > 0) {
-        memcpy(p->buf + p->got, data->data, n);
-        p->got += n;
-        *data = gn_slice_of(data->data + n, data->len - n);
-    }
-    return p->got == p->want;
-}
-
-bool gn_file_wire_part_feed_request(struct gn_file_wire_part *p, struct gn_slice *data)
+bool gn_file_wire_collect_request(struct gn_collect *p, struct gn_slice *data)
 {
     if (p->got == 0 && data->len > 0)
         p->want = data->data[0] == GN_FILE_WIRE_BLIND_VERSION ? GN_FILE_WIRE_BLIND : GN_FILE_WIRE_REQUEST;
-    return gn_file_wire_part_feed(p, data);
+    return gn_collect_feed(p, data);
 }

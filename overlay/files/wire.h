@@ -25,6 +25,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/collect.h"
 #include "base/err.h"
 #include "base/id.h"
 #include "base/slice.h"
@@ -146,16 +147,7 @@ void gn_file_wire_proof_write(uint8_t out[GN_FILE_WIRE_PROOF], size_t uncles, si
 /* Decodes the fixed part of a proof. Returns GN_E_MALFORMED if it has no leaves, or too many leaves or uncles. */
 GN_MUST_CHECK enum gn_err gn_file_wire_proof_read(size_t *uncles, size_t *leaves, const uint8_t in[GN_FILE_WIRE_PROOF]);
 
-/* ---- collecting a fixed number of bytes from a stream ---- */
-
-struct gn_file_wire_part {
-    uint8_t *buf; /* The destination buffer, which the caller owns. */
-    size_t want, got;
-};
-void gn_file_wire_part_begin(struct gn_file_wire_part *p, uint8_t *buf, size_t want);
-/* Like gn_file_wire_part_feed, for a request of either version. The buffer must hold GN_FILE_WIRE_BLIND bytes. */
-bool gn_file_wire_part_feed_request(struct gn_file_wire_part *p, struct gn_slice *data);
-/* Moves the missing bytes from the front of *data to the buffer. Returns true once the buffer has all `want` bytes. */
-bool gn_file_wire_part_feed(struct gn_file_wire_part *p, struct gn_slice *data);
+/* Like gn_collect_feed, for a request of either version. The buffer must hold GN_FILE_WIRE_BLIND bytes. */
+bool gn_file_wire_collect_request(struct gn_collect *p, struct gn_slice *data);
 
 #endif

@@ -15,7 +15,6 @@
 
 #include "overlay/files/wire.h"
 
-#define GN_FOLDER_WIRE_KIND 8 /* The first byte of the stream (enum gn_link_kind). */
 #define GN_FOLDER_WIRE_NONCE 16U
 #define GN_FOLDER_WIRE_GREETING 49U
 #define GN_FOLDER_WIRE_REQUEST 48U

@@ -9,15 +9,15 @@ static void check_request(struct gn_slice in)
 {
     uint8_t bytes[GN_FILE_WIRE_REQUEST], again[GN_FILE_WIRE_REQUEST];
     struct gn_file_wire_request r;
-    struct gn_file_wire_part p;
-    gn_file_wire_part_begin(&p, bytes, sizeof bytes);
-    while (gn_file_wire_part_feed(&p, &in)) {
+    struct gn_collect p;
+    gn_collect_begin(&p, bytes, sizeof bytes);
+    while (gn_collect_feed(&p, &in)) {
         if (gn_file_wire_request_read(&r, bytes) == GN_OK) {
             gn_file_wire_request_write(again, &r);
             GN_CHECK(memcmp(bytes, again, sizeof bytes) == 0);
             GN_CHECK(r.count <= GN_FILE_WIRE_GROUP);
         }
-        gn_file_wire_part_begin(&p, bytes, sizeof bytes);
+        gn_collect_begin(&p, bytes, sizeof bytes);
     }
 }
 
@@ -25,14 +25,14 @@ static void check_blind_request(struct gn_slice in)
 {
     uint8_t bytes[GN_FILE_WIRE_BLIND], again[GN_FILE_WIRE_REQUEST];
     struct gn_file_wire_request r;
-    struct gn_file_wire_part p;
-    gn_file_wire_part_begin(&p, bytes, sizeof bytes);
-    while (gn_file_wire_part_feed_request(&p, &in)) {
+    struct gn_collect p;
+    gn_collect_begin(&p, bytes, sizeof bytes);
+    while (gn_file_wire_collect_request(&p, &in)) {
         if (p.got == GN_FILE_WIRE_BLIND && gn_file_wire_blind_read(&r, bytes) == GN_OK) {
             gn_file_wire_request_write(again, &r);
             GN_CHECK(bytes[0] == GN_FILE_WIRE_BLIND_VERSION && memcmp(bytes + 1, again + 1, sizeof again - 1U) == 0);
         }
-        gn_file_wire_part_begin(&p, bytes, sizeof bytes);
+        gn_collect_begin(&p, bytes, sizeof bytes);
     }
 }
 

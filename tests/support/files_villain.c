@@ -13,7 +13,7 @@ struct stream {
     struct villain *villain;
     struct gn_link_stream *stream;
     uint8_t in[GN_FILE_WIRE_BLIND];
-    struct gn_file_wire_part part;
+    struct gn_collect part;
     uint8_t *out; /* what could not be written yet */
     size_t out_len, out_at;
 };
@@ -122,11 +122,11 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     struct stream *s = user;
     size_t len = data.len;
     (void)fin;
-    while (gn_file_wire_part_feed_request(&s->part, &data)) {
+    while (gn_file_wire_collect_request(&s->part, &data)) {
         struct gn_file_wire_request r;
         GN_CHECK(gn_file_wire_blind_read(&r, s->in) == GN_OK);
         answer(s, &r);
-        gn_file_wire_part_begin(&s->part, s->in, sizeof s->in);
+        gn_collect_begin(&s->part, s->in, sizeof s->in);
     }
     gn_link_consume(s->stream, len);
     flush(s);
@@ -161,7 +161,7 @@ static void *on_accept(void *owner, struct gn_link_stream *stream, const struct 
     GN_CHECK(s != NULL);
     s->villain = v;
     s->stream = stream;
-    gn_file_wire_part_begin(&s->part, s->in, sizeof s->in);
+    gn_collect_begin(&s->part, s->in, sizeof s->in);
     gn_list_push_back(&v->streams, &s->node);
     *out = &ops;
     return s;

@@ -11,7 +11,6 @@
 /* Maximum number of bytes that a stream buffers before it opens. This is enough for one DHT query that carries a
  * value. */
 #define GN_LINK_EARLY_MAX (80U * 1024U)
-#define GN_LINK_KINDS_ALL 11U /* The kinds of enum gn_link_kind, and those from GN_LINK_SERVICE upwards. */
 
 struct gn_links {
     const struct gn_alloc *alloc;
@@ -76,10 +75,11 @@ struct gn_link_stream {
     int64_t id; /* The QUIC stream id, or -1 if the stream is not open yet. */
     const struct gn_link_stream_ops *ops;
     void *user;
-    bool ended;         /* True if the stream is in links->ended and waits for its `closed` callback. */
-    enum gn_err why;    /* The reason that the `closed` callback will report. */
-    bool bad_request;   /* True if the peer reset or stopped the stream with GN_LINK_BAD_REQUEST. */
-    uint64_t peer_code; /* The code with which the peer aborted the stream, or 0. */
+    bool ended;            /* True if the stream is in links->ended and waits for its `closed` callback. */
+    enum gn_err why;       /* The reason that the `closed` callback will report. */
+    bool bad_request;      /* True if the peer reset or stopped the stream with GN_LINK_BAD_REQUEST. */
+    uint64_t peer_code;    /* The code with which the peer aborted the stream, or 0. */
+    gn_time_us expires_at; /* Time after which gn_links_sweep resets the stream, or 0. */
     bool held;
     bool inbound;
     bool kind_known; /* True if the first byte of an inbound stream has arrived. */

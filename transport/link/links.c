@@ -905,6 +905,15 @@ static void keep_relays_alive(struct gn_links *l)
     }
 }
 
+static void end_expired_streams(struct gn_link_conn *c, gn_time_us now)
+{
+    GN_LIST_FOR_SAFE (n, after, &c->streams) {
+        struct gn_link_stream *s = GN_CONTAINER_OF(n, struct gn_link_stream, node);
+        if (s->expires_at && now >= s->expires_at)
+            gn_link_abort(s, GN_LINK_BUSY);
+    }
+}
+
 void gn_links_sweep(struct gn_links *l)
 {
     keep_relays_alive(l);
@@ -913,6 +922,7 @@ void gn_links_sweep(struct gn_links *l)
         time_out_conn(dead);
     GN_LIST_FOR (n, &l->conns) {
         struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        end_expired_streams(c, now);
         if (c->connected && !c->closing && gn_list_is_empty(&c->streams) &&
             gn_time_sub(now, c->idle_since) >= GN_LINKS_IDLE) {
             c->closing = true;

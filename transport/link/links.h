@@ -45,11 +45,13 @@ enum gn_link_kind {
     GN_LINK_PUNCH = 6, /* Coordination of hole punching. See docs/reference/protocol.md, "Opening a direct path". */
     GN_LINK_KINDS = 7
 };
-/* Bytes to and from a named service. See docs/reference/protocol.md, "Services". This kind is outside the enum
- * because the value of GN_LINK_KINDS is part of the library's binary interface. */
-#define GN_LINK_SERVICE ((enum gn_link_kind)7)
-/* The handshake and the messages of `send` and `pair`. See docs/reference/protocol.md, "Codes". */
-#define GN_LINK_CODE ((enum gn_link_kind)9)
+/* The following kinds are outside the enum because the value of GN_LINK_KINDS is part of the library's binary
+ * interface. Each comment names a section of docs/reference/protocol.md. */
+#define GN_LINK_SERVICE ((enum gn_link_kind)7)       /* Bytes to and from a named service. See "Services". */
+#define GN_LINK_FOLDER ((enum gn_link_kind)8)        /* The files of a synced folder. See "Folder contents". */
+#define GN_LINK_CODE ((enum gn_link_kind)9)          /* The messages of `send` and `pair`. See "Codes". */
+#define GN_LINK_FOLDER_STATE ((enum gn_link_kind)10) /* A member's report on a synced folder. See section 14.1. */
+#define GN_LINK_KINDS_ALL 11U                        /* One more than the highest kind. */
 
 /* Application error codes for the QUIC frames RESET_STREAM, STOP_SENDING and CONNECTION_CLOSE. */
 enum gn_link_code {
@@ -120,7 +122,8 @@ void gn_links_event(struct gn_links *l, const struct gn_quic_event *ev);
 /* Calls `closed` for the streams that have ended. The driver calls this function soon after each `wake`, when no
  * callback is running. */
 void gn_links_rest(struct gn_links *l);
-/* Closes idle and dead connections. The driver calls this function every GN_LINKS_SWEEP while connections exist. */
+/* Closes idle and dead connections, and expired streams. The driver calls this function every GN_LINKS_SWEEP while
+ * connections exist. */
 void gn_links_sweep(struct gn_links *l);
 
 /* Opens a stream to the peer with the id peer->id and sends the kind byte. Borrows `ops`, and calls no callback

@@ -436,7 +436,7 @@ static void *accept_silently(void *owner, struct gn_link_stream *stream, const s
 
 static void a_silent_author_is_replaced_and_then_asked_last(void **state)
 {
-    const enum gn_link_kind kind = (enum gn_link_kind)GN_FOLDER_WIRE_KIND;
+    const enum gn_link_kind kind = GN_LINK_FOLDER;
     (void)state;
     add_three_sizes(true);
     gn_folder_pull_detach(t.pull);

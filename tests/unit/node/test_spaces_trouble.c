@@ -349,10 +349,13 @@ static void strangers_that_say_nothing_stop_no_meeting(void **state)
     }
     world_run_for(&sw.w, 300);
     assert_int_equal(closed, 0);
+    assert_int_equal(
+        gn_links_open(gn_host_links(sw.w.nodes[STRANGER].host), &streams[0], &victim, GN_LINK_SPACE, &ops, &closed),
+        GN_OK);
     assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
     assert_int_equal(spaces_join(&sw, 1, &a, a.ticket), GN_OK);
     assert_true(world_run_until(&sw.w, have_met, NULL));
-    assert_in_range(closed, 1, 2); /* the first to come made room for the one that was invited */
+    assert_int_equal(closed, 1); /* The stranger's last stream has replaced its first stream. */
 }
 
 /* ---- watchers ---- */

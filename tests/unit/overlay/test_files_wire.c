@@ -172,13 +172,13 @@ static void pieces_are_collected_however_they_come(void **state)
     (void)state;
     for (size_t step = 1; step <= 16; step++) {
         uint8_t out[10];
-        struct gn_file_wire_part p;
+        struct gn_collect p;
         size_t at = 0;
-        gn_file_wire_part_begin(&p, out, sizeof out);
+        gn_collect_begin(&p, out, sizeof out);
         for (bool done = false; !done;) {
             struct gn_slice piece = gn_slice_of(bytes + at, step < 16U - at ? step : 16U - at);
             size_t before = piece.len;
-            done = gn_file_wire_part_feed(&p, &piece);
+            done = gn_collect_feed(&p, &piece);
             at += before - piece.len;
             assert_int_equal(done, at == 10);
         }
