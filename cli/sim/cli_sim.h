@@ -227,21 +227,6 @@ size_t gn_cli_sim_changes(const struct gn_cli *cli, const char *out[GN_CLI_GIVEN
 /* Adds the field "set" to the JSON result of a run, if --set was given. */
 void gn_cli_sim_add_changes(json_t *document, const struct gn_cli *cli);
 
-/* ---- gossip.c ---- */
-
-/* Implements `sim run` for a topic scenario. Returns the exit code. */
-int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_scenario *scenario);
-
-/* ---- spaces.c ---- */
-
-/* Implements `sim run kv-history`. Returns the exit code. */
-int gn_cli_sim_kv(struct gn_cli *cli);
-
-/* ---- traversal.c ---- */
-
-/* Implements `sim run home-files`. Returns the exit code. */
-int gn_cli_sim_reach(struct gn_cli *cli);
-
 /* ---- scenario.c ---- */
 
 /* A scenario, together with the contents of the files that it refers to. */

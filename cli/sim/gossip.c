@@ -1,44 +1,54 @@
-/* cli/sim/gossip.c - runs a topic scenario and prints its results. */
+/* cli/sim/gossip.c - connects the topic scenarios to the driver in model.c, and formats the results. */
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
-#include "base/os_clock.h"
-#include "base/units.h"
-#include "cli/sim/cli_sim.h"
+#include "cli/sim/model.h"
 #include "sim/models/gossip/trial.h"
 
-#define SHOW_EVERY GN_MS(200)
-
-static int parse_options(const struct gn_cli *cli, struct gn_gtrial_options *o)
+static int check_topic(const struct gn_cli_sim_model_options *o)
 {
-    const char *duration = gn_cli_value(cli, "duration");
-    uint64_t nodes = 0;
-    if (!gn_cli_sim_has_no_dht_options(cli, o->scenario->name))
-        return GN_EXIT_USAGE;
-    o->seed = 1;
-    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_GNET_PLACES_MAX) ||
-        !gn_cli_sim_parse_number(cli, "seed", &o->seed, 0, INT64_MAX) || !gn_cli_sim_parse_limits(cli, &o->memory_max))
-        return GN_EXIT_USAGE;
-    o->nodes = (uint32_t)nodes;
-    if (duration && (gn_units_parse_duration(&o->duration, duration, strlen(duration)) != GN_OK ||
-                     o->duration < GN_SIM_DURATION_MIN || o->duration > GN_HOURS(168)))
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid --duration '%.40s': expected a time from 1m to 168h", duration);
-    nodes = nodes > 0 ? nodes : o->scenario->nodes;
-    if (nodes > GN_GNET_PLACES_MAX || (!duration && o->scenario->duration > GN_HOURS(168)))
+    const uint64_t nodes = o->nodes > 0 ? o->nodes : o->topic->nodes;
+    if (nodes > GN_GNET_PLACES_MAX || (o->duration == 0 && o->topic->duration > GN_HOURS(168)))
         return gn_cli_fail(GN_EXIT_USAGE,
                            "%s is too large: a topic scenario has at most %u nodes and lasts at most 168h",
-                           o->scenario->name, GN_GNET_PLACES_MAX);
-    if (o->scenario->subscribers > nodes)
+                           o->topic->name, GN_GNET_PLACES_MAX);
+    if (o->topic->subscribers > nodes)
         return gn_cli_fail(GN_EXIT_USAGE, "[topic] subscribers is %u, but the run has only %" PRIu64 " nodes",
-                           o->scenario->subscribers, nodes);
+                           o->topic->subscribers, nodes);
     return -1;
 }
 
-/* ---- Output ---- */
+static void read_progress(const void *trial, gn_time_us *now, gn_time_us *end)
+{
+    *now = gn_gtrial_now(trial);
+    *end = gn_gtrial_end(trial);
+}
+
+static enum gn_err start_gossip(void **trial, const struct gn_cli_sim_model_options *o)
+{
+    const struct gn_gtrial_options options = {.nodes = o->nodes,
+                                              .duration = o->duration,
+                                              .seed = o->seed,
+                                              .memory_max = o->memory_max,
+                                              .scenario = o->topic,
+                                              .observer = o->observer};
+    struct gn_gtrial *t = NULL;
+    const enum gn_err err = gn_gtrial_new(&t, &options);
+    *trial = t;
+    return err;
+}
+
+static enum gn_err step_gossip(void *trial, bool *is_over)
+{
+    const enum gn_err err = gn_gtrial_run(trial);
+    *is_over = gn_gtrial_is_over(trial);
+    return err;
+}
+
+static void end_gossip(void *trial)
+{
+    gn_gtrial_free(trial);
+}
 
 static void print_report(const struct gn_gtrial_report *r, double wall)
 {
@@ -60,103 +70,37 @@ static void print_report(const struct gn_gtrial_report *r, double wall)
                  (double)r->ldh_mean_milli / 1e3, (double)r->last_mean_us / 1e3, (double)r->last_max_us / 1e3);
     (void)printf("  redundancy  %.4f redundant copies per delivery\n", (double)r->rmr_ppm / 1e6);
     (void)printf("  traffic     %" PRIu64 " bytes per member per second\n", r->traffic_bytes_per_node_s);
-    (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
 }
 
-/* Prints the result as JSON. It includes the fields that all scenarios share, so the lookup fields are present but
- * zero. */
-static int print_json(const struct gn_cli *cli, const struct gn_gtrial_report *r, double wall)
+static void report_gossip(void *trial, struct gn_cli_sim_model_result *out, double wall, bool print)
 {
-    char hash[17];
-    (void)snprintf(hash, sizeof hash, "%016" PRIx64, r->trace_hash);
-    json_t *doc = json_pack(
-        "{s:s,s:I,s:I,s:f,s:f,s:I,s:f,s:s,s:I,s:o,s:{s:i,s:i,s:i,s:i,s:i},s:I,s:{s:i,s:i}}", "scenario", r->scenario,
-        "seed", (json_int_t)r->seed, "nodes", (json_int_t)r->nodes, "virtual_s", (double)r->virtual_us / 1e6, "wall_s",
-        wall, "events", (json_int_t)r->events, "events_per_s", (double)r->events / wall, "trace_hash", hash,
-        "bytes_per_node", (json_int_t)r->bytes_per_node, "invariants", gn_cli_sim_invariants_json(&r->claims),
-        "lookups", "started", 0, "succeeded", 0, "p50_ms", 0, "p95_ms", 0, "mean_hops", 0, "traffic_bytes_per_node_s",
-        (json_int_t)r->traffic_bytes_per_node_s, "values", "acknowledged", 0, "lost", 0);
-    json_t *more = json_pack(
-        "{s:s,s:{s:I},s:I,s:f,s:f,s:f,s:f,s:f,s:f,s:f,s:I,s:I,s:I,s:I}", "build", gn_cli_sim_build(), "churn", "up",
-        (json_int_t)r->nodes_up, "messages", (json_int_t)r->messages, "reach_mean", (double)r->reach_mean_ppm / 1e6,
-        "reach_min", (double)r->reach_min_ppm / 1e6, "rmr", (double)r->rmr_ppm / 1e6, "ldh_mean",
-        (double)r->ldh_mean_milli / 1e3, "last_mean_ms", (double)r->last_mean_us / 1e3, "last_max_ms",
-        (double)r->last_max_us / 1e3, "neighbours", (double)r->neighbours_milli / 1e3, "searches",
-        (json_int_t)r->searches, "banned", (json_int_t)r->banned, "incomplete", (json_int_t)r->incomplete,
-        "retransmitted", (json_int_t)r->retransmitted);
-    const bool whole = doc && more && json_object_update(doc, more) == 0;
-    gn_cli_sim_add_changes(doc, cli);
-    int code = gn_cli_sim_put_json(whole ? doc : NULL);
-    json_decref(doc);
-    json_decref(more);
-    return code;
+    struct gn_gtrial_report r;
+    gn_gtrial_report(trial, &r);
+    if (print)
+        print_report(&r, wall);
+    *out = (struct gn_cli_sim_model_result){.nodes = r.nodes,
+                                            .nodes_up = r.nodes_up,
+                                            .bytes_per_node = r.bytes_per_node,
+                                            .traffic_bytes_per_node_s = r.traffic_bytes_per_node_s,
+                                            .virtual_us = r.virtual_us,
+                                            .events = r.events,
+                                            .trace_hash = r.trace_hash,
+                                            .claims = r.claims};
+    out->fields = json_pack(
+        "{s:f,s:I,s:f,s:f,s:f,s:f,s:f,s:f,s:f,s:I,s:I,s:I,s:I}", "events_per_s", (double)r.events / wall, "messages",
+        (json_int_t)r.messages, "reach_mean", (double)r.reach_mean_ppm / 1e6, "reach_min",
+        (double)r.reach_min_ppm / 1e6, "rmr", (double)r.rmr_ppm / 1e6, "ldh_mean", (double)r.ldh_mean_milli / 1e3,
+        "last_mean_ms", (double)r.last_mean_us / 1e3, "last_max_ms", (double)r.last_max_us / 1e3, "neighbours",
+        (double)r.neighbours_milli / 1e3, "searches", (json_int_t)r.searches, "banned", (json_int_t)r.banned,
+        "incomplete", (json_int_t)r.incomplete, "retransmitted", (json_int_t)r.retransmitted);
 }
 
-/* ---- Running ---- */
-
-static enum gn_err run_gossip_trial(struct gn_gtrial *t, const struct gn_gtrial_scenario *s, bool show,
-                                    bool *interrupted)
-{
-    gn_time_us shown = gn_os_clock_now();
-    enum gn_err err = GN_OK;
-    gn_cli_sim_hold_interrupts();
-    while (!err && !gn_gtrial_is_over(t) && !*interrupted) {
-        err = gn_gtrial_run(t);
-        *interrupted = gn_cli_sim_is_interrupted();
-        if (show && gn_os_clock_now() - shown >= SHOW_EVERY) {
-            shown = gn_os_clock_now();
-            (void)fprintf(stderr, "\r\033[K%s: %.0f of %.0f s", s->name, (double)gn_gtrial_now(t) / 1e6,
-                          (double)gn_gtrial_end(t) / 1e6);
-            (void)fflush(stderr);
-        }
-    }
-    if (show)
-        (void)fputs("\r\033[K", stderr);
-    return err;
-}
-
-/* Runs a topic scenario, prints its results, and returns the exit code. *has_run is set if there are results. */
-static int run_and_print(const struct gn_cli *cli, const struct gn_gtrial_options *options, bool *has_run)
-{
-    const struct gn_gtrial_scenario *scenario = options->scenario;
-    struct gn_gtrial_report report;
-    struct gn_gtrial *t = NULL;
-    bool interrupted = false;
-    int code = -1;
-    gn_time_us began = gn_os_clock_now();
-    enum gn_err err = gn_gtrial_new(&t, options);
-    if (!err)
-        err = run_gossip_trial(t, scenario, !cli->quiet && isatty(STDERR_FILENO), &interrupted);
-    if (err) {
-        gn_gtrial_free(t);
-        return gn_cli_fail(GN_EXIT_FAILED, "the %s run failed: %s. Use fewer --nodes, or raise --memory",
-                           scenario->name, gn_err_text(err));
-    }
-    gn_gtrial_report(t, &report);
-    gn_gtrial_free(t);
-    *has_run = true;
-    double wall = (double)(gn_os_clock_now() - began + 1U) / 1e6;
-    if (cli->json)
-        code = print_json(cli, &report, wall);
-    else
-        print_report(&report, wall);
-    gn_cli_sim_print_violations(&report.claims);
-    if (report.claims.violated > 0)
-        return gn_cli_fail(GN_EXIT_FAILED, "%" PRIu64 " invariant checks failed. Repeat the run with --seed %" PRIu64,
-                           report.claims.violated, report.seed);
-    return interrupted ? GN_EXIT_INTERRUPTED : code > 0 ? code : GN_EXIT_DONE;
-}
-
-int gn_cli_sim_gossip(struct gn_cli *cli, const struct gn_scenario *scenario)
-{
-    const struct gn_gtrial_scenario topic = gn_scenario_topic(scenario);
-    struct gn_gtrial_options options = {.scenario = &topic};
-    struct gn_cli_sim_raw_data raw = {0};
-    bool has_run = false;
-    int code = parse_options(cli, &options);
-    code = code < 0 ? gn_cli_sim_open_raw_data(cli, &raw) : code;
-    options.observer = raw.observer;
-    code = code < 0 ? run_and_print(cli, &options, &has_run) : code;
-    int closed = gn_cli_sim_close_raw_data(&raw, has_run);
-    return code == GN_EXIT_DONE && closed > 0 ? closed : code;
-}
+const struct gn_cli_sim_model gn_cli_sim_gossip = {.nodes_min = GN_SIM_NODES_MIN,
+                                                   .nodes_max = GN_GNET_PLACES_MAX,
+                                                   .minutes_min = 1,
+                                                   .check = check_topic,
+                                                   .progress = read_progress,
+                                                   .start = start_gossip,
+                                                   .step = step_gossip,
+                                                   .report = report_gossip,
+                                                   .end = end_gossip};

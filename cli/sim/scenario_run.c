@@ -5,6 +5,7 @@
 
 #include "base/units.h"
 #include "cli/sim/cli_sim.h"
+#include "cli/sim/model.h"
 #include "sim/models/spaces/trial.h"
 #include "sim/models/traversal/trial.h"
 
@@ -170,15 +171,18 @@ int gn_cli_sim_run(struct gn_cli *cli)
         return gn_cli_fail(GN_EXIT_USAGE, "--set does not apply to %s, which has no settings", cli->args[0]);
     }
     if (strcmp(cli->args[0], GN_KTRIAL_NAME) == 0) {
-        return gn_cli_sim_kv(cli);
+        return gn_cli_sim_run_model(cli, &gn_cli_sim_spaces, GN_KTRIAL_NAME, NULL);
     }
     if (strcmp(cli->args[0], GN_RTRIAL_NAME) == 0) {
-        return gn_cli_sim_reach(cli);
+        return gn_cli_sim_run_model(cli, &gn_cli_sim_traversal, GN_RTRIAL_NAME, NULL);
     }
     int code = gn_cli_sim_load_scenario(cli, &in, cli->args[0]);
 
-    if (code < 0) {
-        code = in.scenario.is_topic ? gn_cli_sim_gossip(cli, &in.scenario) : parse_options(cli, &options, &in);
+    if (code < 0 && in.scenario.is_topic) {
+        const struct gn_gtrial_scenario topic = gn_scenario_topic(&in.scenario);
+        code = gn_cli_sim_run_model(cli, &gn_cli_sim_gossip, topic.name, &topic);
+    } else if (code < 0) {
+        code = parse_options(cli, &options, &in);
     }
     if (code < 0) {
         print_notes(cli, &options);
