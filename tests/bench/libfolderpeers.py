@@ -2,11 +2,10 @@
 import json
 import os
 import pathlib
-import subprocess
 from functools import partial
 from typing import Any
 
-from liblines import BUILD, Lab, read_line, wait_for
+from liblines import PROGRAM, Lab, wait_for
 
 SIDES = ("a", "b")
 LIMIT_S = 400  # of one wait
@@ -67,7 +66,7 @@ class Pair:
 
 class Ghostnet(Pair):
     own_files = ".ghostnet"
-    program = os.path.abspath(os.environ.get("GN_PROGRAM", BUILD / "ghostnet"))
+    program = PROGRAM
 
     def command(self, side: str, *words: object) -> str:
         return self.lab.run(self.host[side], self.program, "--data-dir", self.folder / f"node-{side}", "folder", *words).strip()
@@ -75,10 +74,10 @@ class Ghostnet(Pair):
     def start(self) -> None:
         bootstrap: list[str] = []
         for port, side in enumerate(SIDES, 4747):
-            node = self.lab.spawn(self.host[side], self.program, "run", "--data-dir", self.folder / f"node-{side}", "--listen",
-                                  f"{self.ip[side]}:{port}", "--no-mdns", "--no-portmap", *bootstrap, stdout=subprocess.PIPE)
-            self.sessions.append(node.pid)
-            bootstrap = ["--bootstrap", read_line(node).split()[1].removeprefix("id=") + f"@{self.ip[side]}:{port}"]
+            node = self.lab.start_node(self.host[side], self.folder / f"node-{side}", f"{self.ip[side]}:{port}",
+                                       "--no-mdns", "--no-portmap", *bootstrap)
+            self.sessions.append(node.process.pid)
+            bootstrap = ["--bootstrap", node.address]
         folder = self.command("a", "add", self.root["a"])
         self.command("b", "join", self.command("a", "invite", folder, "--write"), self.root["b"])
         wait_for(lambda: all(json.loads(self.command(side, "status", folder, "--json"))["state"] == "synced" for side in SIDES),

@@ -10,7 +10,7 @@ import time
 from functools import partial
 from typing import Any, Callable
 
-from liblines import BUILD, Lab, read_line, wait_for
+from liblines import PROGRAM, Lab, read_line, wait_for
 
 Fetch = Callable[[str], float | None]
 LIMIT_S = 120  # of one transfer
@@ -18,12 +18,10 @@ LIMIT_S = 120  # of one transfer
 
 def ghostnet(lab: Lab, fetchers: list[str], cold: bool = False) -> Fetch:
     """With `cold`, the fetchers have never met the provider."""
-    program = os.path.abspath(os.environ.get("GN_PROGRAM", BUILD / "ghostnet"))
+    program = PROGRAM
 
     def start(host: str, *options: str) -> str:
-        node = lab.spawn(host, program, "run", "--data-dir", lab.folder / f"node-{host}", "--listen", f"{lab.ip[host]}:4747",
-                         "--no-mdns", "--no-portmap", *options, stdout=subprocess.PIPE)
-        return dict(word.split("=", 1) for word in read_line(node).split()[1:])["id"] + f"@{lab.ip[host]}:4747"
+        return lab.start_node(host, lab.folder / f"node-{host}", f"{lab.ip[host]}:4747", "--no-mdns", "--no-portmap", *options).address
 
     def fetch(host: str) -> None:
         lab.run(host, program, "fetch", link, "-o", lab.folder / host / "data", "--timeout", f"{LIMIT_S}s", "--data-dir", lab.folder / f"node-{host}")

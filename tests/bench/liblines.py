@@ -5,12 +5,17 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from dataclasses import dataclass
 from typing import Any, Callable
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+from libswarm import Failure, Node  # noqa: E402 - the path comes first
+
 BUILD = pathlib.Path(os.environ.get("GN_BUILD_DIR", "build/release")).resolve()
+PROGRAM = os.path.abspath(os.environ.get("GN_PROGRAM", BUILD / "ghostnet"))
 TOOLS = BUILD.parent / "tools"
 LIFE_S = 600  # no command of a laboratory runs for longer
 
@@ -44,6 +49,7 @@ class Lab:
         self.ip = {host: f"81.{61 + i}.45.1" for i, host in enumerate(lines)}
         self.namespace: dict[str, str] = {}
         self.processes: list[subprocess.Popen[str]] = []
+        self.made: list[Node] = []
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="lines-", dir="/dev/shm"))
         self.env = {"HOME": str(self.folder), "PATH": f"{TOOLS}/usr/sbin:{TOOLS}/usr/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 
@@ -61,6 +67,8 @@ class Lab:
                 with contextlib.suppress(ProcessLookupError):
                     os.killpg(process.pid, signal.SIGKILL)
             process.wait()
+        for node in self.made:
+            node.log.close()
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def _start(self, command: list[str], **options: Any) -> "subprocess.Popen[str]":
@@ -105,6 +113,17 @@ class Lab:
     def spawn(self, host: str, *command: object, **options: Any) -> "subprocess.Popen[str]":
         quiet = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
         return self._start(self._inside(host, command), **(quiet | options))
+
+    def start_node(self, host: str, directory: pathlib.Path, listen: str, *options: str, wait: bool = True) -> Node:
+        """Starts a node of PROGRAM in the laboratory's environment. With `wait`, returns when the node is ready."""
+        def launch(_program: str, *arguments: str, stdout: int, stderr: Any, **_: Any) -> "subprocess.Popen[str]":
+            return self.spawn(host, PROGRAM, *arguments, stdout=stdout, stderr=stderr)
+
+        node = Node(self, directory.name, ["--listen", listen, *options], launcher=launch, directory=directory).start()
+        try:
+            return node.wait_ready() if wait else node
+        except Failure as error:
+            raise RuntimeError(str(error)) from None
 
     def wait_for_port(self, host: str, port: int) -> None:
         wait_for(lambda: f":{port} " in self.run(host, "ss", "-ltn"), f"a server on port {port}")

@@ -5,7 +5,6 @@ The sender and the rendezvous server have unlimited lines, and the receiver has 
 receiver's command to its exit. Every copy is compared with its source."""
 import argparse
 import json
-import os
 import shutil
 import signal
 import subprocess
@@ -13,7 +12,7 @@ import sys
 import time
 from typing import Any, Callable
 
-from liblines import BUILD, Lab, Line, read_line, wait_for
+from liblines import PROGRAM, Lab, Line, read_line, wait_for
 from lines import DSL, FAR, create_data
 from libtable import rows_of
 
@@ -25,9 +24,9 @@ Prepared = tuple["subprocess.Popen[str]", list[str]]  # the running sender, and 
 
 
 def ghostnet(lab: Lab, _is_folder: bool) -> Prepared:
-    program = os.path.abspath(os.environ.get("GN_PROGRAM", BUILD / "ghostnet"))
+    program = PROGRAM
     via = f"{lab.ip['c']}:4747"
-    read_line(lab.spawn("c", program, "run", "--data-dir", lab.folder / "node", "--listen", via, "--mode", "server", stdout=subprocess.PIPE))
+    lab.start_node("c", lab.folder / "node", via, "--mode", "server")
     sender = lab.spawn("a", program, "send", "data", "--via", via, cwd=lab.folder / "src", stdout=subprocess.PIPE)
     return sender, [program, "receive", read_line(sender), "--yes", "--via", via]
 

@@ -14,11 +14,10 @@ import sys
 import time
 from typing import Any, Callable
 
-from liblines import BUILD, TOOLS, Lab, Line, read_line
+from liblines import PROGRAM, TOOLS, Lab, Line, read_line
 from libtable import rows_of
 
 HERE = pathlib.Path(__file__).resolve().parent
-PROGRAM = os.path.abspath(os.environ.get("GN_PROGRAM", BUILD / "ghostnet"))
 TARGET_PORT, FORWARD_PORT = 7000, 7001
 LINES = {"loopback": None, "40ms": Line(100, 100, 40, 100)}
 
@@ -51,8 +50,7 @@ def ghostnet(site: Site) -> Started:
     def start(name: str, host: str, port: int, settings: str) -> Process:
         (site.folder / name).mkdir(mode=0o700, exist_ok=True)
         (site.folder / name / "config.ini").write_text(settings)
-        return site.lab.spawn(host, PROGRAM, "run", "--data-dir", site.folder / name, "--listen", f"{site.ip[host]}:{port}", "--no-mdns",
-                              "--no-portmap", stdout=subprocess.PIPE)
+        return site.lab.start_node(host, site.folder / name, f"{site.ip[host]}:{port}", "--no-mdns", "--no-portmap", wait=False).process
 
     def id_of(node: Process) -> str:
         return read_line(node).split()[1].removeprefix("id=")

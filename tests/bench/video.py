@@ -12,10 +12,9 @@ import subprocess
 import sys
 import time
 
-from liblines import BUILD, Lab, Line, read_line
+from liblines import PROGRAM, Lab, Line
 from lines import DSL
 
-PROGRAM = os.path.abspath(os.environ.get("GN_PROGRAM", BUILD / "ghostnet"))
 FFMPEG = ["ffmpeg", "-v", "error", "-nostdin"]
 CLIP_S = 2
 
@@ -32,9 +31,8 @@ def create_video(lab: Lab, path: pathlib.Path, mib: int) -> int:
 
 def start_node(lab: Lab, host: str, name: str, port: int) -> tuple["subprocess.Popen[str]", str]:
     """Returns the node's process and the URL of its API."""
-    node = lab.spawn(host, PROGRAM, "run", "--data-dir", lab.folder / name, "--listen", f"{lab.ip[host]}:{port}", "--no-mdns", "--no-portmap",
-                     stdout=subprocess.PIPE)
-    return node, dict(word.split("=", 1) for word in read_line(node).split()[1:])["api"]
+    node = lab.start_node(host, lab.folder / name, f"{lab.ip[host]}:{port}", "--no-mdns", "--no-portmap")
+    return node.process, node.api
 
 
 def frame_at(lab: Lab, host: str, second: float, *source: object) -> str:

@@ -37,10 +37,16 @@ class Unix(http.client.HTTPConnection):
         self.sock.connect(self.path)
 
 
+def launch_here(*command, **options):
+    return subprocess.Popen(command, **options)
+
+
 class Node:
-    def __init__(self, swarm, index, options=(), env=None):
+    def __init__(self, swarm, index, options=(), env=None, launcher=launch_here, directory=None):
+        """`launcher` starts the process, for example in a network namespace. It is called like launch_here."""
         swarm.made.append(self)
-        self.dir = os.path.join(swarm.dir, f"n{index}")
+        self.dir = str(directory or os.path.join(swarm.dir, f"n{index}"))
+        self.launcher = launcher
         self.index = index
         self.options = list(options)
         self.env = env
@@ -49,14 +55,14 @@ class Node:
         self.id = self.listen = self.api = self.api_tls = None
         self.conn = None
 
+    def default_options(self):
+        return [] if "--listen" in self.options else ["--listen", "127.0.0.1:0"]
+
     def start(self):
         os.makedirs(self.dir, mode=0o700, exist_ok=True)
         self.log = open(self.dir + ".log", "ab")
-        command = [PROGRAM, "run", "--data-dir", self.dir]
-        if "--listen" not in self.options:
-            command += ["--listen", "127.0.0.1:0"]
-        self.process = subprocess.Popen(command + self.options, stdout=subprocess.PIPE, stderr=self.log, env=self.env,
-                                        start_new_session=self.own_session)
+        self.process = self.launcher(PROGRAM, "run", "--data-dir", self.dir, *self.default_options(), *self.options,
+                                     stdout=subprocess.PIPE, stderr=self.log, env=self.env, start_new_session=self.own_session)
         return self
 
     def wait_ready(self, seconds=15):

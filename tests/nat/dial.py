@@ -3,7 +3,7 @@
 import os
 import subprocess
 
-from libnat import PROGRAM, HomeNode, Lab, NatSwarm, enter
+from libnat import DefaultNode, Lab, NatSwarm, enter
 from libswarm import check, main, wait_for
 
 
@@ -66,21 +66,10 @@ def a_hint_does_not_spoil_the_hole_punch_between_clash_routers():
         check(reached["path"] == "direct", f"{reached}")
 
 
-class DualStackNode(HomeNode):
-    """Listens on the default addresses of both families."""
-
-    def start(self):
-        os.makedirs(self.dir, mode=0o700, exist_ok=True)
-        self.log = open(self.dir + ".log", "ab")
-        self.process = self.lab.popen(self.host, PROGRAM, "run", "--data-dir", self.dir, *self.options,
-                                      stdout=subprocess.PIPE, stderr=self.log)
-        return self
-
-
 def servers_of_different_address_families_meet_at_a_dual_stack_relay():
     with Lab("portres", pubs=3) as lab, NatSwarm(lab) as swarm:
         def start(host, *options):
-            swarm.nodes.append(DualStackNode(swarm, len(swarm.nodes), lab, host, ["--mode", "server", *options]).start())
+            swarm.nodes.append(DefaultNode(swarm, len(swarm.nodes), lab, host, ["--mode", "server", *options]).start())
             return swarm.nodes[-1].wait_ready()
 
         shell(lab, "inet", "sysctl -qw net.ipv6.conf.all.forwarding=1")

@@ -1,5 +1,6 @@
 """libnat.py - real nodes in the hosts of the NAT laboratory (lab/natlab.sh): behind home routers, carriers, firewalls."""
 import atexit
+import functools
 import itertools
 import os
 import pathlib
@@ -14,7 +15,7 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "e2e"))
 
-from libswarm import Failure, Node, PROGRAM, Swarm, check  # noqa: E402 - the path comes first
+from libswarm import Failure, Node, Swarm, check  # noqa: E402 - the path comes first
 
 # what ./dev unpacks instead of installing it
 os.environ["PATH"] += "".join(f":{HERE.parents[1]}/build/tools/usr/{folder}" for folder in ("bin", "sbin"))
@@ -108,21 +109,25 @@ class Lab:
 
 class HomeNode(Node):
     """A node in a host of the laboratory. It listens on the port that real ones use."""
+    any_address = "0.0.0.0"
 
     def __init__(self, swarm, index, lab, host, options=()):
-        super().__init__(swarm, index, options)
+        super().__init__(swarm, index, options, launcher=functools.partial(lab.popen, host))
         self.lab, self.host = lab, host
 
-    def start(self):
-        os.makedirs(self.dir, mode=0o700, exist_ok=True)
-        self.log = open(self.dir + ".log", "ab")
-        command = [PROGRAM, "run", "--data-dir", self.dir, "--listen", f"0.0.0.0:{PORT}", "--log-level", os.environ.get("GN_NAT_LOG", "info")]
-        self.process = self.lab.popen(self.host, *command, *self.options, stdout=subprocess.PIPE, stderr=self.log, env=self.env)
-        return self
+    def default_options(self):
+        return ["--listen", f"{self.any_address}:{PORT}", "--log-level", os.environ.get("GN_NAT_LOG", "info")]
 
     @property
     def address(self):
         return f"{self.id}@{self.lab.address(self.host)}:{PORT}"
+
+
+class DefaultNode(HomeNode):
+    """Listens on the default addresses of both families, unless its options name others."""
+
+    def default_options(self):
+        return []
 
 
 class NatSwarm(Swarm):

@@ -8,8 +8,8 @@ import sys
 import tempfile
 import time
 
-from libnat import PORT, Lab, NatSwarm, enter
-from libswarm import PROGRAM, check, main, wait_for
+from libnat import PORT, DefaultNode, Lab, NatSwarm, enter
+from libswarm import check, main, wait_for
 
 # avahi-daemon wants a bus, a user and places in /run: all of them in a mount namespace that ends with it
 BROWSE = """
@@ -141,13 +141,9 @@ def a_network_with_a_key_is_found_by_members_and_tells_others_nothing():
 def two_nodes_of_one_machine_find_each_other():
     with lan(1) as (lab, swarm):
         node = swarm.start_in("a")[0]
-        folder = os.path.join(swarm.dir, "other")
-        with lab.popen("a", PROGRAM, "run", "--data-dir", folder, "--listen", "0.0.0.0:0", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as other:
-            ready = re.match(r"ready id=(\w+)", other.stdout.readline().decode())
-            check(ready, "it does not start")
-            wait_for("the other", lambda: f"local.found id={ready.group(1)}" in open(node.dir + ".log", errors="replace").read(), 15)
-            other.terminate()
-            check(other.wait(6) == 0, "it ended badly")
+        other = DefaultNode(swarm, 1, lab, "a", ["--listen", "0.0.0.0:0"]).start().wait_ready()
+        wait_for("the other", lambda: f"local.found id={other.id}" in open(node.dir + ".log", errors="replace").read(), 15)
+        other.stop()
 
 
 def silent(*options):
@@ -156,11 +152,9 @@ def silent(*options):
         subprocess.run(lab.inside("a") + ["sysctl", "-qw", "net.ipv6.conf.eth0.disable_ipv6=1"], check=True)
         rules = "table inet sent { chain out { type filter hook output priority 0; oifname != lo counter; }; }"
         subprocess.run(lab.inside("a") + ["nft", rules], check=True)
-        with lab.popen("a", PROGRAM, "run", "--data-dir", swarm.dir, *options, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as node:
-            check(node.stdout.readline().startswith(b"ready"), "it does not start")
-            time.sleep(3)
-            node.terminate()
-            check(node.wait(6) == 0, "it ended badly")
+        node = DefaultNode(swarm, 0, lab, "a", options).start().wait_ready()
+        time.sleep(3)
+        node.stop()
         told = subprocess.run(lab.inside("a") + ["nft", "list", "table", "inet", "sent"], capture_output=True, text=True, check=True).stdout
         check("packets 0 " in told, told)
 

@@ -2,7 +2,7 @@
 import os
 import subprocess
 
-from libnat import HomeNode, Lab, NatSwarm, PORT, PROGRAM, enter
+from libnat import HomeNode, Lab, NatSwarm, PORT, enter
 from libswarm import check, main, wait_for
 
 # A /32 of its own for each, as providers have.
@@ -46,13 +46,7 @@ def add_ipv6(lab):
 
 class SixNode(HomeNode):
     """Listens on IPv6 alone."""
-
-    def start(self):
-        os.makedirs(self.dir, mode=0o700, exist_ok=True)
-        self.log = open(self.dir + ".log", "ab")
-        command = [PROGRAM, "run", "--data-dir", self.dir, "--listen", f"[::]:{PORT}", "--log-level", os.environ.get("GN_NAT_LOG", "info")]
-        self.process = self.lab.popen(self.host, *command, *self.options, stdout=subprocess.PIPE, stderr=self.log)
-        return self
+    any_address = "[::]"
 
     @property
     def address(self):

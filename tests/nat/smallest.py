@@ -6,19 +6,8 @@ import subprocess
 import sys
 import time
 
-from libnat import PORT, PROGRAM, HomeNode, Lab, NatSwarm, enter
+from libnat import PORT, DefaultNode, Lab, NatSwarm, enter
 from libswarm import check, main, wait_for
-
-
-class DefaultNode(HomeNode):
-    """Listens on the default addresses of both families."""
-
-    def start(self):
-        os.makedirs(self.dir, mode=0o700, exist_ok=True)
-        self.log = open(self.dir + ".log", "ab")
-        self.process = self.lab.popen(self.host, PROGRAM, "run", "--data-dir", self.dir, *self.options,
-                                      stdout=subprocess.PIPE, stderr=self.log)
-        return self
 
 
 def start(swarm, host, *options):

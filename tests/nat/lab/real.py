@@ -22,7 +22,8 @@ import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from libnat import PROGRAM, Lab, NatSwarm, enter  # noqa: E402 - the path comes first
+from libnat import Lab, NatSwarm, enter  # noqa: E402 - the path comes first
+from libswarm import PROGRAM  # noqa: E402
 
 EVERY_S = 10.0  # between two lookups of a node
 SETTLE_S = 60

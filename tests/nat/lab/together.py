@@ -18,8 +18,8 @@ import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from libnat import PROGRAM, Failure, Lab, NatSwarm, enter  # noqa: E402 - the path comes first
-from libswarm import wait_for  # noqa: E402
+from libnat import Failure, Lab, NatSwarm, enter  # noqa: E402 - the path comes first
+from libswarm import PROGRAM, wait_for  # noqa: E402
 from matrix import settle  # noqa: E402
 
 PAIRS = ("none/portres", "portres/portres", "clash/restricted", "portrand/adm", "portres/symmetric", "symmetric/symmetric", "cgnat/cgnat",
