@@ -46,13 +46,6 @@ int gn_id_closer(const struct gn_id *target, const struct gn_id *a, const struct
     return 0;
 }
 
-void gn_id_xor(struct gn_id *out, const struct gn_id *a, const struct gn_id *b)
-{
-    for (size_t i = 0; i < GN_ID_BYTES; i++) {
-        out->b[i] = (uint8_t)(a->b[i] ^ b->b[i]);
-    }
-}
-
 unsigned gn_id_common_bits(const struct gn_id *a, const struct gn_id *b)
 {
     for (unsigned i = 0; i < WORDS; i++) {

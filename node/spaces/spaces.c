@@ -692,11 +692,6 @@ void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *chan
     gn_announce_own(s->announce, change);
 }
 
-size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, bool sealed)
-{
-    return gn_cipher_salt(salt, key, sealed);
-}
-
 /* ---- Explaining to the user why no other member has been reached ---- */
 
 /* Time after which a member that has not responded is reported as unreachable. Waiting for the QUIC timeout would
@@ -1161,11 +1156,6 @@ void gn_spaces_writers(struct gn_spaces *s, struct gn_api_call *call, const stru
                 .id = g->writer, .name = gn_slice_of(g->name, g->name_len), .revoked = g->until != GN_KV_VERSION_MAX};
     }
     gn_api_done(call, &(struct gn_api_writers){.items = items, .len = len});
-}
-
-void gn_spaces_revoke(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_revoke *req)
-{
-    gn_spaces_revoke_with(s, call, &(struct gn_api_space_revocation){.base = *req});
 }
 
 void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,

@@ -2,7 +2,8 @@
 """exports.py - a .c file exports only names of its own, libghostnet.so exports only gn_*, and nothing keeps state.
 
 Names of its own: gn_, then the file's name or its leading words (os_, uv_, lmdb_ may be left out) or its folder's
-name; or any gn_ name that the header of the same name or a public header declares. State: writable variables that outlive a call, which
+name; or any gn_ name that the header of the same name or a public header declares. A deprecated.c may also export the
+names in cmake/deprecated_symbols.txt. State: writable variables that outlive a call, which
 would keep two nodes from sharing a process."""
 import pathlib
 import re
@@ -48,7 +49,7 @@ public = "".join(re.findall(r"^GN_EXPORT [^(]+\(", "".join(p.read_text() for p i
 problems, states = [], tables_of("objdump", "-t")
 for source, table in tables_of("nm", "-g", "--defined-only").items():
     defined = [line.split()[-1] for line in table.splitlines() if line.strip()]
-    header = (ROOT / source).with_suffix(".h")
+    header = ROOT / "cmake/deprecated_symbols.txt" if source.name == "deprecated.c" else (ROOT / source).with_suffix(".h")
     problems += export_problems(source.as_posix(), defined, (header.read_text() if header.exists() else "") + public)
     problems += state_problems(source.as_posix(), states[source])
 

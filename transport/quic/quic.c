@@ -186,11 +186,6 @@ static gn_time_us advance_clock(struct gn_quic *q, gn_time_us now)
     return q->now;
 }
 
-bool gn_quic_claims(const struct gn_quic *q, const uint8_t *data, size_t len)
-{
-    return gn_qreceive_claims(q, data, len);
-}
-
 void gn_quic_receive(struct gn_quic *q, const struct gn_udp_packet *packet, gn_time_us now)
 {
     gn_qreceive_packet(q, packet, advance_clock(q, now));
@@ -428,11 +423,6 @@ enum gn_err gn_quic_restart_path(struct gn_quic *q, gn_quic_conn conn, const str
     struct gn_quic_link *link = find_live_link(q, conn);
 
     return link ? start_migration(link, remote, local ? local : &any, true, now) : GN_E_CLOSED;
-}
-
-uint32_t gn_quic_conns(const struct gn_quic *q)
-{
-    return q->live;
 }
 
 enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out, gn_quic_conn conn)

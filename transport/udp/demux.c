@@ -86,13 +86,3 @@ enum gn_demux_kind gn_demux_count(struct gn_demux_counters *counters, const uint
     counters->reasons[why]++;
     return kind;
 }
-
-const char *gn_demux_reason_name(enum gn_demux_reason reason)
-{
-    static const char *const names[GN_DEMUX_REASONS] = {
-        [GN_DEMUX_ACCEPTED] = "accepted", [GN_DEMUX_EMPTY] = "empty",         [GN_DEMUX_BAD_STUN] = "bad_stun",
-        [GN_DEMUX_SHORT] = "short",       [GN_DEMUX_FIXED_BIT] = "fixed_bit", [GN_DEMUX_UNKNOWN] = "unknown",
-    };
-
-    return (unsigned)reason < GN_DEMUX_REASONS ? names[reason] : "unknown";
-}

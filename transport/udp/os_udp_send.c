@@ -290,9 +290,3 @@ void gn_os_udp_send_now_from(const struct gn_os_udp *s, const struct gn_addr *to
         (void)send_single(s, &o, ttl);
     }
 }
-
-void gn_os_udp_send_now(const struct gn_os_udp *s, const struct gn_addr *to, uint8_t ttl, const uint8_t *data,
-                        size_t len)
-{
-    gn_os_udp_send_now_from(s, to, NULL, ttl, data, len);
-}
