@@ -28,7 +28,6 @@
 /* Data that is shorter than this did not fill a packet. More data is unlikely to follow, so it ends a batch. */
 #define FULL_PACKET_MIN 1000U
 
-static void on_tick(uv_timer_t *timer);
 static void redial(struct gn_bridge *b);
 
 /* ---- Closing ---- */
@@ -43,7 +42,7 @@ static void notify(const struct gn_bridge *b, enum gn_bridge_event_type type)
  * accept connections again. */
 static void schedule_tick(struct gn_bridges *all)
 {
-    (void)uv_timer_start(&all->timer, on_tick, 0, TICK_MS);
+    gn_alarm_repeat(&all->timer, 0, GN_MS(TICK_MS));
 }
 
 /* Returns the limit that a relay has reported for the peer, or else `why`. */
@@ -637,9 +636,9 @@ static bool check_bridge(struct gn_bridge *b, gn_time_us now, gn_wall_s wall)
     return queued || (b->failure && gn_time_sub(now, b->failed_at) < GN_MS(TICK_MS));
 }
 
-static void on_tick(uv_timer_t *timer)
+static void on_tick(void *data)
 {
-    struct gn_bridges *all = timer->data;
+    struct gn_bridges *all = data;
     const gn_time_us now = gn_os_clock_now();
     const gn_wall_s wall = gn_os_clock_wall();
     bool soon = false;
@@ -650,9 +649,9 @@ static void on_tick(uv_timer_t *timer)
             free_bridge(b);
     }
     if (all->len == 0)
-        (void)uv_timer_stop(timer);
+        gn_alarm_stop(&all->timer);
     else if (soon)
-        (void)uv_timer_start(timer, on_tick, FAST_TICK_MS, TICK_MS);
+        gn_alarm_repeat(&all->timer, GN_MS(FAST_TICK_MS), GN_MS(TICK_MS));
     all->on_capacity(all->data);
 }
 
@@ -662,25 +661,19 @@ void gn_bridges_init(struct gn_bridges *all)
     const bool low = getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 2 < GN_BRIDGES_MAX;
     all->max = low ? (size_t)files.rlim_cur / 2 : GN_BRIDGES_MAX;
     gn_list_init(&all->list);
-    (void)uv_timer_init(all->loop, &all->timer);
+    gn_group_init(&all->group, all->loop, NULL, NULL, NULL);
+    gn_alarm_init(&all->timer, &all->group, on_tick, all);
     (void)uv_idle_init(all->loop, &all->flusher);
-    all->timer.data = all->flusher.data = all;
+    all->flusher.data = all;
 }
 
-static void on_flusher_closed(uv_handle_t *flusher)
-{
-    struct gn_bridges *all = flusher->data;
-    uv_close((uv_handle_t *)&all->timer, all->closed);
-}
-
-void gn_bridges_close(struct gn_bridges *all, uv_close_cb closed)
+void gn_bridges_close(struct gn_bridges *all, void (*closed)(void *data), void *data)
 {
     for (struct gn_list_node *n; (n = gn_list_first(&all->list));) {
         struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
         end_bridge(b, GN_E_CLOSED, "the node is stopping");
         free_bridge(b);
     }
-    (void)uv_timer_stop(&all->timer);
-    all->closed = closed;
-    uv_close((uv_handle_t *)&all->flusher, on_flusher_closed);
+    gn_group_close_handle(&all->group, &all->flusher);
+    gn_group_close(&all->group, closed, data);
 }

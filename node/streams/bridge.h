@@ -19,6 +19,7 @@
 #include "base/buffer.h"
 #include "base/list.h"
 #include "node/config/service_spec.h"
+#include "node/loop/loop.h"
 #include "transport/link/links.h"
 
 /* Maximum number of service streams per node. The node uses a lower maximum if its limit on open files is low. */
@@ -133,18 +134,18 @@ struct gn_bridges {
     struct gn_bridge_counters counters;
     uint8_t nonces[GN_BRIDGES_NONCES][GN_SERVICE_NONCE_BYTES];
     size_t nonces_added;
-    uv_timer_t timer;
+    struct gn_group group;
+    struct gn_alarm timer;
     /* Consecutive packets of one stream are collected in `batch`, because a write to the local endpoint for each packet
      * is the largest cost of a download. `flusher` writes the batch before the event loop next waits. */
     struct gn_buffer batch;
     struct gn_bridge *batched; /* The bridge that the data in `batch` belongs to, or NULL if `batch` is empty. */
     uv_idle_t flusher;
-    uv_close_cb closed;
 };
 
 void gn_bridges_init(struct gn_bridges *all);
-/* Aborts and frees all bridges, and closes the timer. The struct must stay valid until `closed` has run. */
-void gn_bridges_close(struct gn_bridges *all, uv_close_cb closed);
+/* Aborts and frees all bridges, and closes the group. The struct must stay valid until `closed` has run. */
+void gn_bridges_close(struct gn_bridges *all, void (*closed)(void *data), void *data);
 /* Returns true if another stream with `peer` for `service` would stay within the limits per node and per peer. */
 bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, const char *service, bool inbound);
 /* Aborts all streams that report their events to the observer `owner`. The observer receives no further

@@ -18,9 +18,9 @@
 
 static void on_connection(uv_poll_t *poll, int status, int events);
 
-static void on_retry(uv_timer_t *timer)
+static void on_retry(void *data)
 {
-    struct gn_forward *f = timer->data;
+    struct gn_forward *f = data;
     (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
 }
 
@@ -55,7 +55,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
     const int fd = accept4(f->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (status < 0 || (fd < 0 && errno != EAGAIN && errno != EINTR && errno != ECONNABORTED)) {
         (void)uv_poll_stop(poll);
-        (void)uv_timer_start(&f->retry, on_retry, RETRY_MS, 0);
+        gn_alarm_after(&f->retry, GN_MS(RETRY_MS));
     }
     if (fd < 0)
         return;
@@ -99,8 +99,9 @@ static int open_listener(struct gn_forward *f)
     return error;
 }
 
-static void free_forward(struct gn_forward *f)
+static void free_forward(void *data)
 {
+    struct gn_forward *f = data;
     sodium_memzero(&f->spec, sizeof f->spec);
     gn_alloc_free(f->alloc, f);
 }
@@ -128,8 +129,9 @@ enum gn_err gn_forwards_add(struct gn_forwards *all, struct gn_forward **out, ch
             free_forward(f);
         return gn_err_from_errno(error);
     }
-    (void)uv_timer_init(all->bridges->loop, &f->retry);
-    f->poll.data = f->retry.data = f;
+    gn_group_init(&f->group, all->bridges->loop, NULL, free_forward, f);
+    gn_alarm_init(&f->retry, &f->group, on_retry, f);
+    f->poll.data = f;
     (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
     gn_list_push_back(&all->list, &f->node);
     all->len++;
@@ -137,23 +139,12 @@ enum gn_err gn_forwards_add(struct gn_forwards *all, struct gn_forward **out, ch
     return GN_OK;
 }
 
-static void on_retry_closed(uv_handle_t *handle)
-{
-    free_forward(handle->data);
-}
-
-static void on_poll_closed(uv_handle_t *handle)
-{
-    struct gn_forward *f = handle->data;
-    uv_close((uv_handle_t *)&f->retry, on_retry_closed);
-}
-
 void gn_forwards_remove(struct gn_forwards *all, struct gn_forward *f)
 {
     gn_bridges_abort_owned(all->bridges, &f->observer, "the forward was closed");
     gn_list_remove(&f->node);
     all->len--;
-    (void)uv_timer_stop(&f->retry);
-    uv_close((uv_handle_t *)&f->poll, on_poll_closed);
+    gn_group_close_handle(&f->group, &f->poll);
+    gn_group_close(&f->group, NULL, NULL);
     (void)close(f->fd);
 }

@@ -8,6 +8,7 @@
 #ifndef GN_NODE_STREAMS_FORWARDS_H
 #define GN_NODE_STREAMS_FORWARDS_H
 
+#include "node/loop/loop.h"
 #include "node/streams/bridge.h"
 
 #define GN_FORWARDS_MAX 128U
@@ -26,7 +27,8 @@ struct gn_forward {
     /* The time at which waiting connections are reported. It is 0 if none is waiting, and GN_TIME_NEVER after the
      * report. */
     gn_time_us report_at;
-    uv_timer_t retry; /* Resumes accepting after the process has run out of file descriptors. */
+    struct gn_group group;
+    struct gn_alarm retry; /* Resumes accepting after the process has run out of file descriptors. */
 };
 
 /* All port forwards of a node. Set `bridges` and initialize `list` before use. */

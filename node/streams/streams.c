@@ -190,9 +190,9 @@ enum gn_err gn_node_streams_new(struct gn_node_streams **out, const struct gn_no
     return GN_OK;
 }
 
-static void on_bridges_closed(uv_handle_t *timer)
+static void free_streams(void *data)
 {
-    struct gn_node_streams *s = GN_CONTAINER_OF(timer->data, struct gn_node_streams, bridges);
+    struct gn_node_streams *s = data;
     gn_alloc_free(s->bridges.alloc, s);
 }
 
@@ -200,7 +200,7 @@ void gn_node_streams_close(struct gn_node_streams *s)
 {
     if (!s)
         return;
-    gn_bridges_close(&s->bridges, on_bridges_closed);
+    gn_bridges_close(&s->bridges, free_streams, s);
     for (struct gn_list_node *n; (n = gn_list_first(&s->forwards.list));)
         gn_forwards_remove(&s->forwards, GN_CONTAINER_OF(n, struct gn_forward, node));
     gn_services_close(&s->services);
