@@ -74,7 +74,8 @@ struct gn_mainline_event {
     enum gn_mainline_op op;
     /* For GN_MAINLINE_DONE, this is the newest version that the target has seen or stored, or all zeros. */
     struct gn_mainline_item item;
-    /* GN_OK, GN_E_UNREACHABLE if no suitable node responded, or an error that the operation's function documents. */
+    /* GN_OK, GN_E_UNREACHABLE if no suitable node responded, GN_E_TIMEOUT after 30 s, or an error that the
+     * operation's function documents. */
     enum gn_err err;
     unsigned nodes;              /* Number of storing nodes that responded to a read, or that accepted a write. */
     const struct gn_addr *peers; /* The distinct public addresses that a get_peers or an announce has found. */
@@ -151,7 +152,8 @@ struct gn_mainline_put {
     /* The sequence number is one more than the highest that the target has seen, but at least `seq_min`. Pass the wall
      * clock's seconds, so that the number still increases after the storing nodes have dropped the item. */
     int64_t seq_min;
-    /* If true, a node accepts the value only if its version has not changed since this target last read it. */
+    /* If true, the put fails if the item has changed since this target last read it. Otherwise it replaces any version.
+     */
     bool cas;
 };
 

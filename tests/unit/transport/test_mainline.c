@@ -1,0 +1,520 @@
+/* tests/unit/transport/test_mainline.c - Mainline clients against a model of the DHT, in virtual time.
+ *
+ * Every query is also checked against the rate limits, and against the rule that no private address is queried. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/support/gn_cmocka.h"
+#include "tests/support/mainline_model.h"
+#include "transport/mainline/bencode.h"
+
+#define CLIENTS 3U
+#define FLIGHTS_MAX 256U
+#define HISTORY 64U
+
+static const uint8_t SEED[32] = {42};
+
+struct client {
+    struct gn_mainline *m;
+    struct gn_mainline_target *item;
+    struct gn_rng rng;
+    struct gn_addr addrs[2]; /* The public addresses. Packets are lost in a family whose address is zero. */
+    bool ports_vary;
+    struct {
+        struct gn_addr to;
+        gn_time_us at;
+    } history[HISTORY];
+    size_t sent;
+    unsigned versions, results, addresses, bootstraps; /* Numbers of events. */
+    struct gn_mainline_event result;
+};
+
+struct flight {
+    struct client *client;
+    struct gn_addr from;
+    gn_time_us at;
+    size_t len;
+    uint8_t data[GN_KRPC_RESPONSE_MAX];
+};
+
+static struct {
+    struct mainline_model *model;
+    struct client clients[CLIENTS];
+    struct flight flights[FLIGHTS_MAX];
+    size_t flights_len;
+    gn_time_us now, rtt;
+    unsigned loss_percent;
+    struct gn_rng rng;
+    uint8_t target[GN_MAINLINE_ID];
+} net;
+
+static struct client *const a = &net.clients[0], *const b = &net.clients[1], *const c = &net.clients[2];
+
+static int close_net(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < CLIENTS; i++)
+        gn_mainline_free(net.clients[i].m);
+    if (net.model)
+        mainline_model_free(net.model);
+    memset(&net, 0, sizeof net);
+    return 0;
+}
+
+/* Creates the DHT, and clients that have only IPv4. */
+static void open_net(uint64_t seed, unsigned nodes, struct mainline_mix mix)
+{
+    struct gn_mainline_versions keys;
+    close_net(NULL);
+    net.model = mainline_model_new(seed, nodes, mix);
+    net.now = GN_SECONDS(1000);
+    net.rtt = GN_MS(100);
+    gn_rng_init_test(&net.rng, seed, CLIENTS);
+    gn_mainline_item_init(&keys, SEED);
+    gn_mainline_item_target(net.target, keys.key);
+    for (uint8_t i = 0; i < CLIENTS; i++) {
+        struct client *cl = &net.clients[i];
+        gn_rng_init_test(&cl->rng, seed, i);
+        cl->m = gn_mainline_new(NULL, &cl->rng);
+        cl->item = gn_mainline_open_item(cl->m, SEED, cl);
+        cl->addrs[0] = (struct gn_addr){.family = GN_ADDR_V4, .ip = {50, i, 1, 1}, .port = 4747};
+        gn_mainline_set_families(cl->m, true, false);
+    }
+}
+
+static void add_ipv6(struct client *cl)
+{
+    cl->addrs[1] = (struct gn_addr){.family = GN_ADDR_V6, .ip = {0x2a, cl->addrs[0].ip[1], [15] = 1}, .port = 4747};
+    gn_mainline_set_families(cl->m, true, true);
+}
+
+static void check_limits(struct client *cl, const struct gn_addr *to)
+{
+    unsigned later = 1;
+    assert_false(gn_addr_is_private(to));
+    assert_true(cl->sent < 20 || cl->history[(cl->sent - 20) % HISTORY].at + GN_SECONDS(1) <= net.now);
+    for (size_t i = 1; i <= HISTORY && i <= cl->sent; i++)
+        if (gn_addr_eq(&cl->history[(cl->sent - i) % HISTORY].to, to) && ++later > 3)
+            assert_true(cl->history[(cl->sent - i) % HISTORY].at + GN_SECONDS(later - 3) <= net.now);
+    cl->history[cl->sent % HISTORY].to = *to;
+    cl->history[cl->sent++ % HISTORY].at = net.now;
+}
+
+static void send_query(struct client *cl, const struct gn_mainline_event *ev)
+{
+    struct gn_addr from = cl->addrs[ev->to.family == GN_ADDR_V6];
+    struct flight *f = &net.flights[net.flights_len];
+    check_limits(cl, &ev->to);
+    if (from.family == GN_ADDR_NONE || gn_rng_below(&net.rng, 100) < net.loss_percent)
+        return;
+    if (cl->ports_vary)
+        from.port = (uint16_t)(10000 + mainline_model_node_at(net.model, &ev->to));
+    *f = (struct flight){.client = cl, .from = ev->to, .at = net.now + gn_rng_jitter(&net.rng, net.rtt, 30)};
+    f->len = mainline_model_respond(net.model, f->data, ev->packet, &from, &ev->to, net.now);
+    net.flights_len += f->len > 0 && gn_rng_below(&net.rng, 100) >= net.loss_percent;
+    assert_true(net.flights_len < FLIGHTS_MAX);
+}
+
+static void handle(struct client *cl, const struct gn_mainline_event *ev)
+{
+    cl->versions += ev->type == GN_MAINLINE_ITEM;
+    cl->addresses += ev->type == GN_MAINLINE_ADDRESS;
+    if (ev->type == GN_MAINLINE_SEND) {
+        send_query(cl, ev);
+    } else if (ev->type == GN_MAINLINE_DONE) {
+        cl->results++;
+        cl->result = *ev;
+    } else if (ev->type == GN_MAINLINE_BOOTSTRAP) {
+        const struct gn_addr hosts[] = {mainline_model_addr(0, GN_ADDR_V4), mainline_model_addr(1, GN_ADDR_V4)};
+        cl->bootstraps++;
+        gn_mainline_set_bootstrap(cl->m, hosts, 2);
+    }
+}
+
+/* Handles everything that is due, and returns the time of the next event. Clients step only at their deadlines. */
+static gn_time_us turn(void)
+{
+    struct gn_mainline_event ev;
+    gn_time_us next = GN_TIME_NEVER;
+    for (size_t i = 0; i < net.flights_len;) {
+        struct flight *f = &net.flights[i];
+        if (f->at > net.now) {
+            i++;
+            continue;
+        }
+        if (gn_mainline_receive(f->client->m, &ev, gn_slice_of(f->data, f->len), &f->from, net.now))
+            handle(f->client, &ev);
+        *f = net.flights[--net.flights_len];
+    }
+    for (struct client *cl = net.clients; cl < net.clients + CLIENTS; cl++) {
+        for (unsigned steps = 0; gn_mainline_deadline(cl->m) <= net.now; steps++) {
+            assert_true(steps < 200);
+            gn_mainline_step(cl->m, &ev, net.now);
+            handle(cl, &ev);
+        }
+        next = gn_time_min(next, gn_mainline_deadline(cl->m));
+    }
+    for (size_t i = 0; i < net.flights_len; i++)
+        next = gn_time_min(next, net.flights[i].at);
+    return next;
+}
+
+static void pass(gn_time_us duration)
+{
+    const gn_time_us end = net.now + duration;
+    for (gn_time_us next = turn(); next <= end; next = turn())
+        net.now = next;
+    net.now = end;
+}
+
+static enum gn_err finish(struct client *cl, const struct gn_mainline_target *t)
+{
+    for (gn_time_us next = turn(); gn_mainline_is_busy(t); next = turn()) {
+        assert_true(next != GN_TIME_NEVER);
+        net.now = next;
+    }
+    return cl->result.err;
+}
+
+static enum gn_err get(struct client *cl)
+{
+    gn_mainline_get(cl->m, cl->item, net.now);
+    return finish(cl, cl->item);
+}
+
+static enum gn_err poll_once(struct client *cl)
+{
+    gn_mainline_poll(cl->m, cl->item, 1, net.now);
+    return finish(cl, cl->item);
+}
+
+static void start_put(struct client *cl, const char *value, bool cas)
+{
+    gn_mainline_put(cl->m, cl->item, &(struct gn_mainline_put){.value = gn_slice_str(value), .cas = cas}, net.now);
+}
+
+static enum gn_err put(struct client *cl, const char *value, bool cas)
+{
+    start_put(cl, value, cas);
+    return finish(cl, cl->item);
+}
+
+static bool has_value(const struct client *cl, const char *value)
+{
+    return gn_slice_eq(cl->result.item.value, gn_slice_str(value));
+}
+
+static unsigned nearest(unsigned rank)
+{
+    return mainline_model_nearest(net.model, net.target, GN_ADDR_V4, rank);
+}
+
+static uint64_t bytes_of(const struct client *cl)
+{
+    const struct gn_mainline_stats stats = gn_mainline_stats(cl->m);
+    return stats.bytes_sent + stats.bytes_received;
+}
+
+static void an_item_is_stored_at_the_eight_nearest_suitable_nodes(void **state)
+{
+    static const enum mainline_behaviour unsuitable[] = {MAINLINE_INVALID_ID, MAINLINE_ROUTES_GET};
+    (void)state;
+    open_net(1, 2000, (struct mainline_mix){0});
+    pass(GN_SECONDS(60));
+    assert_int_equal(a->sent, 0);
+    for (unsigned i = 0; i < 2; i++)
+        mainline_model_set(net.model, nearest(i), unsuitable[i]);
+    assert_int_equal(get(b), GN_E_NOT_FOUND);
+    assert_int_equal(put(a, "one", false), GN_OK);
+    assert_int_equal(a->result.nodes, 8);
+    for (unsigned rank = 0; rank < 9; rank++)
+        assert_int_equal(mainline_model_has(net.model, nearest(rank), GN_ADDR_V4, net.target), rank >= 2);
+    for (unsigned round = 1; round <= 2; round++) {
+        assert_int_equal(get(b), GN_OK);
+        assert_true(has_value(b, "one"));
+        assert_int_equal(b->versions, round);
+    }
+    pass(GN_SECONDS(5));
+    assert_true(gn_mainline_deadline(a->m) == GN_TIME_NEVER);
+}
+
+static void items_are_found_among_dead_old_and_lying_nodes(void **state)
+{
+    uint64_t invalid = 0;
+    (void)state;
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        open_net(seed, seed % 2 ? 1000 : 100, (struct mainline_mix){.dead = 30, .old = 15, .lying = 10});
+        net.rtt = seed % 4 == 0 ? GN_MS(900) : GN_MS(300);
+        net.loss_percent = 2;
+        assert_int_equal(put(a, "one", false), GN_OK);
+        assert_int_equal(put(a, "two", false), GN_OK);
+        assert_int_equal(get(b), GN_OK);
+        assert_true(has_value(b, "two"));
+        const struct gn_addr seen = gn_mainline_address(b->m, GN_ADDR_V4).addr;
+        assert_true(gn_addr_eq(&seen, &b->addrs[0]));
+        invalid += gn_mainline_stats(b->m).invalid;
+    }
+    assert_true(invalid > 0);
+}
+
+static void nodes_without_bep_44_still_route_a_lookup(void **state)
+{
+    (void)state;
+    for (enum mainline_behaviour old = MAINLINE_REJECTS_GET; old <= MAINLINE_ROUTES_GET; old++) {
+        open_net(2, 500, (struct mainline_mix){0});
+        for (unsigned i = 0; i < 500; i++)
+            mainline_model_set(net.model, i, old);
+        for (unsigned rank = 0; rank < 4; rank++)
+            mainline_model_set(net.model, nearest(rank), MAINLINE_HONEST);
+        assert_int_equal(put(a, "one", false), GN_OK);
+        assert_int_equal(a->result.nodes, 4);
+    }
+}
+
+static void of_two_concurrent_writers_one_gets_a_conflict(void **state)
+{
+    (void)state;
+    open_net(3, 200, (struct mainline_mix){0});
+    mainline_model_set(net.model, nearest(0), MAINLINE_CLAIMS_CONFLICT);
+    for (unsigned round = 0; round < 2; round++) {
+        assert_int_equal(get(a), round ? GN_OK : GN_E_NOT_FOUND);
+        assert_int_equal(get(b), round ? GN_OK : GN_E_NOT_FOUND);
+        pass(GN_SECONDS(5));
+        start_put(a, "from a", true);
+        assert_int_equal(put(b, "from b", true), GN_E_CONFLICT);
+        assert_int_equal(finish(a, a->item), GN_OK);
+        assert_int_equal(get(b), GN_OK);
+        assert_true(has_value(b, "from a"));
+        assert_int_equal(put(b, "from both", true), GN_OK);
+    }
+    assert_int_equal(put(c, "blind", true), GN_E_CONFLICT);
+    assert_true(has_value(c, "from both"));
+    assert_int_equal(put(a, "overwritten", false), GN_OK);
+    assert_int_equal(get(c), GN_OK);
+    assert_true(has_value(c, "overwritten"));
+}
+
+static void polling_every_five_seconds_costs_under_nine_megabytes_a_day(void **state)
+{
+    (void)state;
+    open_net(4, 300, (struct mainline_mix){.dead = 40});
+    add_ipv6(a);
+    assert_int_equal(put(b, "one", false), GN_OK);
+    assert_int_equal(poll_once(a), GN_OK);
+    const uint64_t before = bytes_of(a);
+    for (const gn_time_us end = net.now + GN_SECONDS(3600); net.now < end; pass(GN_SECONDS(5)))
+        gn_mainline_poll(a->m, a->item, 1, net.now);
+    print_message("%llu bytes a day\n", (unsigned long long)(bytes_of(a) - before) * 24);
+    assert_in_range((bytes_of(a) - before) * 24, 1, 9000000);
+    assert_int_equal(a->versions, 1);
+}
+
+static void a_poll_sees_a_new_version_after_the_old_one_has_expired(void **state)
+{
+    (void)state;
+    open_net(5, 200, (struct mainline_mix){0});
+    assert_int_equal(put(b, "one", false), GN_OK);
+    assert_int_equal(put(b, "two", false), GN_OK);
+    for (const gn_time_us end = net.now + GN_SECONDS(7300); net.now < end; pass(GN_SECONDS(20)))
+        assert_int_equal(poll_once(a), GN_OK);
+    assert_int_equal(put(c, "again the first", true), GN_OK);
+    assert_int_equal(poll_once(a), GN_OK);
+    assert_int_equal(a->versions, 2);
+}
+
+static void a_poll_replaces_storing_nodes_that_die(void **state)
+{
+    (void)state;
+    open_net(6, 200, (struct mainline_mix){0});
+    assert_int_equal(poll_once(a), GN_OK);
+    for (unsigned rank = 0; rank < 4; rank++)
+        mainline_model_set(net.model, nearest(rank), MAINLINE_DEAD);
+    assert_int_equal(put(b, "one", false), GN_OK);
+    for (unsigned i = 0; i < 3 && a->versions == 0; i++)
+        (void)poll_once(a);
+    assert_int_equal(a->versions, 1);
+}
+
+static void a_client_recovers_from_an_outage_without_much_traffic(void **state)
+{
+    (void)state;
+    open_net(7, 200, (struct mainline_mix){.dead = 30});
+    assert_int_equal(poll_once(a), GN_OK);
+    const struct gn_addr addr = a->addrs[0];
+    const uint64_t before = bytes_of(a);
+    a->addrs[0] = (struct gn_addr){0};
+    for (const gn_time_us end = net.now + GN_SECONDS(600); net.now < end; pass(GN_SECONDS(5)))
+        assert_int_equal(poll_once(a), GN_E_UNREACHABLE);
+    assert_in_range((bytes_of(a) - before) * 144, 1, 15000000);
+    assert_in_range(a->bootstraps, 2, 11);
+    assert_int_equal(put(b, "one", false), GN_OK);
+    a->addrs[0] = addr;
+    for (const gn_time_us end = net.now + GN_SECONDS(20); net.now < end; pass(GN_SECONDS(5)))
+        (void)poll_once(a);
+    assert_int_equal(a->versions, 1);
+}
+
+static void the_first_poll_after_an_address_change_reveals_the_new_address(void **state)
+{
+    (void)state;
+    open_net(8, 200, (struct mainline_mix){.dead = 30});
+    assert_int_equal(put(a, "one", false), GN_OK);
+    for (unsigned change = 1; change <= 3; change++) {
+        pass(GN_SECONDS(5));
+        assert_int_equal(a->addresses, change);
+        a->addrs[0].ip[3] = 2;
+        a->addrs[0].port = change == 1 ? 4747 : 5000;
+        a->ports_vary = change == 3;
+        assert_int_equal(poll_once(a), GN_OK);
+        pass(GN_SECONDS(3));
+        const struct gn_mainline_address seen = gn_mainline_address(a->m, GN_ADDR_V4);
+        assert_int_equal(seen.ports_vary, a->ports_vary);
+        assert_true(a->ports_vary || gn_addr_eq(&seen.addr, &a->addrs[0]));
+    }
+    assert_int_equal(get(a), GN_OK);
+    assert_int_equal(a->addresses, 4);
+    a->addrs[0].ip[3]++; /* This change voids the tokens. */
+    assert_int_equal(put(a, "two", true), GN_OK);
+}
+
+static void three_networks_cannot_decide_the_address(void **state)
+{
+    (void)state;
+    open_net(9, 3, (struct mainline_mix){0});
+    assert_int_equal(put(a, "one", false), GN_OK);
+    assert_int_equal(a->result.nodes, 3);
+    assert_int_equal(gn_mainline_address(a->m, GN_ADDR_V4).addr.family, GN_ADDR_NONE);
+}
+
+static void ipv6_is_bootstrapped_through_ipv4_and_works_alone(void **state)
+{
+    (void)state;
+    open_net(10, 300, (struct mainline_mix){.dead = 20});
+    add_ipv6(a);
+    add_ipv6(b);
+    assert_int_equal(put(a, "one", false), GN_OK);
+    assert_int_equal(a->result.nodes, 16);
+    const struct gn_addr host = mainline_model_addr(0, GN_ADDR_V6), seen = gn_mainline_address(a->m, GN_ADDR_V6).addr;
+    assert_true(gn_addr_eq(&seen, &a->addrs[1]));
+    gn_mainline_set_families(b->m, false, true);
+    gn_mainline_set_bootstrap(b->m, &host, 1);
+    assert_int_equal(get(b), GN_OK);
+    assert_int_equal(b->bootstraps, 0);
+    gn_mainline_set_families(c->m, true, true); /* IPv6 is enabled, but has no route. */
+    const gn_time_us start = net.now;
+    assert_int_equal(get(c), GN_OK);
+    assert_in_range(net.now - start, 0, GN_SECONDS(2));
+}
+
+static void announced_peers_are_found_with_their_public_port(void **state)
+{
+    struct gn_mainline_target *swarms[CLIENTS];
+    (void)state;
+    open_net(11, 200, (struct mainline_mix){.dead = 30, .old = 30});
+    for (size_t i = 0; i < CLIENTS; i++) {
+        struct client *cl = &net.clients[i];
+        swarms[i] = gn_mainline_open_swarm(cl->m, net.target, NULL);
+        gn_mainline_announce(cl->m, swarms[i], 1, net.now);
+        assert_int_equal(finish(cl, swarms[i]), GN_OK);
+        assert_int_equal(cl->result.peers_len, i);
+    }
+    assert_true(gn_addr_eq(&b->result.peers[0], &a->addrs[0]));
+    for (unsigned rank = 0; rank < 3; rank++)
+        mainline_model_set(net.model, nearest(rank), MAINLINE_MISLEADS);
+    gn_mainline_get_peers(a->m, swarms[0], net.now);
+    assert_int_equal(finish(a, swarms[0]), GN_OK);
+    unsigned real = 0;
+    for (size_t i = 0; i < a->result.peers_len; i++) {
+        assert_false(gn_addr_is_private(&a->result.peers[i]));
+        real += a->result.peers[i].port == 4747;
+    }
+    assert_int_equal(real, CLIENTS);
+}
+
+static void saved_nodes_replace_the_bootstrap_hosts_until_they_die(void **state)
+{
+    uint8_t saved[GN_MAINLINE_SAVED_MAX];
+    (void)state;
+    open_net(12, 2000, (struct mainline_mix){0});
+    assert_int_equal(gn_mainline_save(a->m, saved), 0);
+    for (unsigned i = 0; i < 40; i++, pass(GN_SECONDS(2)))
+        gn_mainline_check_address(a->m, net.now);
+    assert_int_equal(a->results, 0);
+    const size_t len = gn_mainline_save(a->m, saved);
+    assert_memory_equal(saved, "GNML\1\144", 6);
+    assert_int_equal(gn_mainline_load(b->m, gn_slice_of(saved, len - 1)), GN_E_MALFORMED);
+    assert_int_equal(gn_mainline_load(b->m, gn_slice_of("GNML\2\0", 6)), GN_E_VERSION);
+    assert_int_equal(gn_mainline_stats(b->m).nodes, 0);
+    for (struct client *cl = b; cl <= c; cl++)
+        assert_int_equal(gn_mainline_load(cl->m, gn_slice_of(saved, len)), GN_OK);
+    assert_int_equal(put(b, "one", false), GN_OK);
+    assert_int_equal(b->bootstraps, 0);
+    for (size_t at = 6; at < len; at += GN_MAINLINE_ID + 7) {
+        struct gn_addr addr;
+        assert_int_equal(gn_addr_from_wire(&addr, saved + at + GN_MAINLINE_ID + 1, 6), GN_OK);
+        mainline_model_set(net.model, (unsigned)mainline_model_node_at(net.model, &addr), MAINLINE_DEAD);
+    }
+    mainline_model_set(net.model, 0, MAINLINE_HONEST);
+    assert_int_equal(get(c), GN_OK);
+    assert_int_equal(c->bootstraps, 1);
+}
+
+static void only_the_response_to_a_pending_query_is_claimed(void **state)
+{
+    struct gn_mainline_event ev;
+    (void)state;
+    open_net(13, 20, (struct mainline_mix){0});
+    gn_mainline_get(a->m, a->item, net.now);
+    (void)turn();
+    struct flight f = net.flights[0];
+    const struct gn_slice response = gn_slice_of(f.data, f.len);
+    f.from.port++;
+    assert_false(gn_mainline_receive(a->m, &ev, response, &f.from, net.now));
+    f.from.port--;
+    f.data[f.len - 8] ^= 1U; /* This is the last byte of the transaction id. */
+    assert_false(gn_mainline_receive(a->m, &ev, response, &f.from, net.now));
+    f.data[f.len - 8] ^= 1U;
+    gn_mainline_close(a->m, a->item);
+    assert_true(gn_mainline_receive(a->m, &ev, response, &f.from, net.now));
+    assert_false(gn_mainline_receive(a->m, &ev, response, &f.from, net.now));
+    pass(GN_SECONDS(40));
+    assert_int_equal(a->results, 0);
+}
+
+static void the_maximum_number_of_operations_ends_within_the_limits(void **state)
+{
+    (void)state;
+    open_net(14, 100, (struct mainline_mix){.dead = 30});
+    for (uint8_t i = 1; i < GN_MAINLINE_TARGETS_MAX; i++) {
+        struct gn_mainline_target *t = gn_mainline_open_item(a->m, (const uint8_t[32]){i, 1}, NULL);
+        gn_mainline_put(a->m, t, &(struct gn_mainline_put){.value = gn_slice_str("x")}, net.now);
+    }
+    assert_null(gn_mainline_open_item(a->m, SEED, NULL));
+    pass(GN_SECONDS(29));
+    assert_in_range(a->results, 10, 40);
+    pass(GN_SECONDS(1));
+    assert_int_equal(a->results, GN_MAINLINE_TARGETS_MAX - 1);
+    assert_int_equal(a->result.err, GN_E_TIMEOUT);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_item_is_stored_at_the_eight_nearest_suitable_nodes),
+        cmocka_unit_test(items_are_found_among_dead_old_and_lying_nodes),
+        cmocka_unit_test(nodes_without_bep_44_still_route_a_lookup),
+        cmocka_unit_test(of_two_concurrent_writers_one_gets_a_conflict),
+        cmocka_unit_test(polling_every_five_seconds_costs_under_nine_megabytes_a_day),
+        cmocka_unit_test(a_poll_sees_a_new_version_after_the_old_one_has_expired),
+        cmocka_unit_test(a_poll_replaces_storing_nodes_that_die),
+        cmocka_unit_test(a_client_recovers_from_an_outage_without_much_traffic),
+        cmocka_unit_test(the_first_poll_after_an_address_change_reveals_the_new_address),
+        cmocka_unit_test(three_networks_cannot_decide_the_address),
+        cmocka_unit_test(ipv6_is_bootstrapped_through_ipv4_and_works_alone),
+        cmocka_unit_test(announced_peers_are_found_with_their_public_port),
+        cmocka_unit_test(saved_nodes_replace_the_bootstrap_hosts_until_they_die),
+        cmocka_unit_test(only_the_response_to_a_pending_query_is_claimed),
+        cmocka_unit_test(the_maximum_number_of_operations_ends_within_the_limits),
+    };
+    return cmocka_run_group_tests(tests, NULL, close_net);
+}

@@ -1,0 +1,370 @@
+/* transport/mainline/mainline_target.c - the operations on one item or swarm. */
+#include "transport/mainline/mainline_target.h"
+
+#include "transport/mainline/bencode.h"
+
+#define OPERATION_TIMEOUT GN_SECONDS(30)
+#define TOKEN_LIFETIME GN_SECONDS(240) /* BEP 5 suggests that nodes change their secret every five minutes. */
+#define REFRESH_AFTER GN_SECONDS(1800)
+#define RETRY_LOOKUP_AFTER GN_SECONDS(15) /* Polls start no lookup for this long after a lookup has failed. */
+#define POLLED_NODES 4U
+#define SPARE_POLLS 2U
+#define IPV6_POLL_PERIOD 8U    /* With both families, one poll query in this many is for writers that lack IPv4. */
+#define PEERS_PER_RESPONSE 16U /* One lying node cannot fill the result. */
+
+static void end(struct gn_mainline_target *t, enum gn_err err)
+{
+    t->current.phase = GN_MAINLINE_ENDED;
+    t->current.err = err;
+}
+
+static void start_lookup(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, gn_time_us now)
+{
+    gn_mainline_rpc_detach(rpc, t);
+    t->current.phase = GN_MAINLINE_LOOKUP;
+    t->current.looked_up = true;
+    t->has_lookup = t->tokens_valid = false;
+    gn_mainline_lookup_start(&t->lookup, rpc, t->method, t->current.request.op == GN_MAINLINE_GET, now);
+}
+
+static void start_task(struct gn_mainline_target *t)
+{
+    t->current.phase = GN_MAINLINE_TASK;
+    t->current.responses = 0;
+    for (size_t f = 0; f < GN_MAINLINE_FAMILIES; f++)
+        for (size_t i = 0; i < t->lookup.sides[f].search.len; i++)
+            t->lookup.sides[f].search.candidates[i].task = GN_MAINLINE_UNUSED;
+}
+
+static void start_write(struct gn_mainline_target *t)
+{
+    if (t->current.request.op == GN_MAINLINE_PUT && !gn_mainline_item_sign(&t->versions, t->current.request.seq_min)) {
+        end(t, GN_E_LIMIT);
+        return;
+    }
+    start_task(t);
+    for (size_t f = 0; f < GN_MAINLINE_FAMILIES; f++) {
+        struct gn_mainline_candidate *storing[GN_MAINLINE_K];
+        for (size_t i = gn_mainline_search_storing(&t->lookup.sides[f].search, storing); i-- > 0;)
+            storing[i]->task = GN_MAINLINE_DUE;
+    }
+}
+
+/* Adds the family's next node in the rotation to the poll. Returns false if all of them have been polled. */
+static bool poll_family(struct gn_mainline_target *t, size_t f)
+{
+    struct gn_mainline_candidate *storing[GN_MAINLINE_K];
+    size_t len = gn_mainline_search_storing(&t->lookup.sides[f].search, storing);
+    if (len > POLLED_NODES)
+        len = POLLED_NODES;
+    for (size_t i = 0; i < len; i++) {
+        struct gn_mainline_candidate *c = storing[t->poll_next[f]++ % len];
+        if (c->task == GN_MAINLINE_UNUSED) {
+            c->task = GN_MAINLINE_DUE;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void poll_next_node(struct gn_mainline_target *t)
+{
+    const size_t f = ++t->polls % IPV6_POLL_PERIOD == 0;
+    if (!poll_family(t, f))
+        (void)poll_family(t, !f);
+}
+
+static void start_poll(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, unsigned count, gn_time_us now)
+{
+    const bool failed_recently = t->has_lookup && t->storing == 0 && now < t->looked_up_at + RETRY_LOOKUP_AFTER;
+    if (failed_recently && rpc->responded_at <= t->looked_up_at) {
+        end(t, GN_E_UNREACHABLE);
+    } else if (!t->has_lookup || t->looked_up_at + REFRESH_AFTER <= now ||
+               2 * gn_mainline_lookup_storing(&t->lookup) <= t->storing) {
+        start_lookup(t, rpc, now);
+    } else {
+        start_task(t);
+        t->current.spare_polls = SPARE_POLLS;
+        for (unsigned i = 0; i < count; i++)
+            poll_next_node(t);
+    }
+}
+
+void gn_mainline_target_reset_family(struct gn_mainline_target *t, size_t f)
+{
+    t->lookup.sides[f].search.len = 0;
+    t->has_lookup = t->tokens_valid = false;
+}
+
+void gn_mainline_target_start(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc,
+                              const struct gn_mainline_request *request, gn_time_us now)
+{
+    gn_mainline_rpc_detach(rpc, t);
+    t->current = (struct gn_mainline_operation){.request = *request, .ends_at = now + OPERATION_TIMEOUT};
+    if (request->op == GN_MAINLINE_GET)
+        gn_mainline_item_report_again(&t->versions);
+    if (request->op == GN_MAINLINE_POLL)
+        start_poll(t, rpc, request->count, now);
+    else if (request->op == GN_MAINLINE_PUT && t->tokens_valid && rpc->moved_at <= t->lookup.started_at &&
+             now < t->lookup.started_at + TOKEN_LIFETIME)
+        start_write(t);
+    else
+        start_lookup(t, rpc, now);
+}
+
+static void lookup_ended(struct gn_mainline_target *t, bool found, gn_time_us now)
+{
+    t->looked_up_at = now;
+    t->storing = gn_mainline_lookup_storing(&t->lookup);
+    t->has_lookup = true;
+    t->tokens_valid = found;
+    if (!found)
+        end(t, GN_E_UNREACHABLE);
+    else if (t->current.request.op == GN_MAINLINE_PUT || t->current.request.op == GN_MAINLINE_ANNOUNCE)
+        start_write(t);
+    else
+        end(t, t->current.request.op == GN_MAINLINE_GET && !t->current.found_item ? GN_E_NOT_FOUND : GN_OK);
+}
+
+static void send_task(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev,
+                      struct gn_mainline_candidate *c, gn_time_us now)
+{
+    const struct gn_mainline_side *side = &t->lookup.sides[gn_mainline_rpc_index(c->contact.addr.family)];
+    struct gn_krpc_query q = {.method = GN_KRPC_GET,
+                              .id = side->own_id,
+                              .target = side->search.target,
+                              .seq = c->seq,
+                              .token = gn_slice_of(c->token, c->token_len),
+                              .port = t->current.request.port};
+    if (t->current.request.op == GN_MAINLINE_ANNOUNCE) {
+        q.method = GN_KRPC_ANNOUNCE_PEER;
+    } else if (t->current.request.op == GN_MAINLINE_PUT) {
+        q.method = GN_KRPC_PUT;
+        q.item = &t->versions.draft;
+        /* Every put has `cas`, because libtorrent confirms a put with another writer's sequence number and discards
+         * the value. BEP 44 advises against the field for a node that had no item, but two first writers would then
+         * both succeed. A node that still has no item ignores the field, and this client never signs version 0. */
+        q.seq = c->seq == GN_KRPC_NO_SEQ ? 0 : c->seq;
+    }
+    c->task = GN_MAINLINE_SENT;
+    c->sent_at = now;
+    const struct gn_mainline_pending pending = {.target = t, .purpose = GN_MAINLINE_FOR_TASK, .to = c->contact.addr};
+    gn_mainline_rpc_send(rpc, ev, &q, pending, now);
+}
+
+static enum gn_err write_result(const struct gn_mainline_operation *op)
+{
+    for (size_t f = 0; f < GN_MAINLINE_FAMILIES; f++)
+        if (op->conflicts[f] > 0 && op->conflicts[f] >= op->accepted[f])
+            return GN_E_CONFLICT;
+    if (op->accepted[0] + op->accepted[1] > 0)
+        return GN_OK;
+    return op->responses > 0 ? GN_E_REFUSED : GN_E_UNREACHABLE;
+}
+
+static void task_ended(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, gn_time_us now)
+{
+    struct gn_mainline_operation *op = &t->current;
+    if (op->request.op == GN_MAINLINE_POLL) {
+        end(t, op->responses > 0 ? GN_OK : GN_E_UNREACHABLE);
+        return;
+    }
+    const enum gn_err err = write_result(op);
+    /* Most nodes refuse old tokens after an address change that has not been noticed yet. A lying node does not. */
+    const bool mostly_failed = 2 * (op->accepted[0] + op->accepted[1]) < t->storing;
+    if (!op->looked_up && (err == GN_E_CONFLICT ? !op->request.cas : mostly_failed)) {
+        for (size_t f = 0; f < GN_MAINLINE_FAMILIES; f++)
+            op->accepted[f] = op->conflicts[f] = 0;
+        start_lookup(t, rpc, now);
+        return;
+    }
+    t->tokens_valid &= err == GN_OK;
+    end(t, err);
+}
+
+static void missed_poll(struct gn_mainline_target *t, struct gn_mainline_candidate *c)
+{
+    c->task = GN_MAINLINE_FAILED;
+    c->misses++;
+    if (t->current.spare_polls > 0) {
+        t->current.spare_polls--;
+        poll_next_node(t);
+    }
+}
+
+/* Sends the task's next query. Otherwise returns the time at which to continue, or GN_TIME_NEVER if the task is
+ * complete. */
+static gn_time_us step_task(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev,
+                            gn_time_us now)
+{
+    const bool is_poll = t->current.request.op == GN_MAINLINE_POLL;
+    /* A write is large and may be slow, so it is not declared lost early unless another node has responded. */
+    const gn_time_us patience =
+        is_poll || t->current.responses > 0 ? gn_mainline_pace_patience(&rpc->pace) : GN_SECONDS(GN_MAINLINE_TIMEOUT_S);
+    gn_time_us wake_at = GN_TIME_NEVER;
+    for (size_t f = 0; f < GN_MAINLINE_FAMILIES; f++) {
+        struct gn_mainline_search *s = &t->lookup.sides[f].search;
+        for (struct gn_mainline_candidate *c = s->candidates; c < s->candidates + s->len; c++) {
+            if (c->task == GN_MAINLINE_DUE) {
+                const gn_time_us ready_at = gn_mainline_pace_ready(&rpc->pace, &c->contact.addr);
+                if (ready_at <= now) {
+                    send_task(t, rpc, ev, c, now);
+                    return now;
+                }
+                wake_at = gn_time_min(wake_at, ready_at);
+            } else if (c->task == GN_MAINLINE_SENT && now < c->sent_at + patience) {
+                wake_at = gn_time_min(wake_at, c->sent_at + patience);
+            } else if (c->task == GN_MAINLINE_SENT && is_poll) {
+                missed_poll(t, c);
+                return now;
+            }
+        }
+    }
+    return wake_at;
+}
+
+static struct gn_mainline_event event_of(struct gn_mainline_target *t, enum gn_mainline_event_type type)
+{
+    return (struct gn_mainline_event){.type = type, .target = t, .user = t->user, .op = t->current.request.op};
+}
+
+static void report_result(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev)
+{
+    const struct gn_mainline_operation *op = &t->current;
+    gn_mainline_rpc_detach(rpc, t);
+    t->current.phase = GN_MAINLINE_IDLE;
+    *ev = event_of(t, GN_MAINLINE_DONE);
+    ev->err = op->err;
+    if (op->request.op == GN_MAINLINE_PUT || op->request.op == GN_MAINLINE_ANNOUNCE)
+        ev->nodes = op->accepted[0] + op->accepted[1];
+    else
+        ev->nodes = op->looked_up ? gn_mainline_lookup_storing(&t->lookup) : op->responses;
+    if (t->method != GN_KRPC_GET) {
+        ev->peers = t->peers;
+        ev->peers_len = op->peers_len;
+    } else if (t->versions.newest_len > 0) {
+        ev->item.seq = t->versions.newest_seq;
+        ev->item.value = gn_slice_of(t->versions.newest, t->versions.newest_len);
+    }
+}
+
+bool gn_mainline_target_step(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev,
+                             gn_time_us *wake_at, gn_time_us now)
+{
+    while (t->current.phase != GN_MAINLINE_IDLE && ev->type == GN_MAINLINE_NOTHING) {
+        if (t->current.phase == GN_MAINLINE_ENDED) {
+            report_result(t, rpc, ev);
+        } else if (t->current.ends_at <= now) {
+            end(t, GN_E_TIMEOUT);
+        } else if (t->current.phase == GN_MAINLINE_LOOKUP) {
+            const enum gn_mainline_lookup_state state = gn_mainline_lookup_step(&t->lookup, rpc, ev, wake_at, t, now);
+            if (state == GN_MAINLINE_LOOKUP_RUNS || state == GN_MAINLINE_LOOKUP_STARVES) {
+                *wake_at = gn_time_min(*wake_at, t->current.ends_at);
+                return state == GN_MAINLINE_LOOKUP_STARVES;
+            }
+            lookup_ended(t, state == GN_MAINLINE_LOOKUP_FOUND, now);
+        } else {
+            const gn_time_us next = step_task(t, rpc, ev, now);
+            if (next == GN_TIME_NEVER) {
+                task_ended(t, rpc, now);
+            } else if (next > now) {
+                *wake_at = gn_time_min(*wake_at, gn_time_min(next, t->current.ends_at));
+                break;
+            }
+        }
+    }
+    return false;
+}
+
+static void receive_peers(struct gn_mainline_target *t, struct gn_slice peers)
+{
+    struct gn_addr addr;
+    size_t *len = &t->current.peers_len;
+    const size_t limit = *len + PEERS_PER_RESPONSE;
+    while (*len < limit && *len < GN_MAINLINE_PEERS_MAX && gn_krpc_next_peer(&peers, &addr)) {
+        bool wanted = gn_mainline_id_is_public(&addr);
+        for (size_t i = 0; i < *len && wanted; i++)
+            wanted = !gn_addr_eq(&t->peers[i], &addr);
+        if (wanted)
+            t->peers[(*len)++] = addr;
+    }
+}
+
+/* Handles the item in a response to `get`. `c` is the responding node, or NULL. */
+static void receive_item(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev,
+                         struct gn_mainline_candidate *c, const struct gn_mainline_signed *item)
+{
+    if (item->encoded.len == 0) {
+        /* The node has the expected version, has dropped the item, or has stored an older version since then. */
+        if (c && item->seq != c->seq)
+            c->seq = GN_KRPC_NO_SEQ;
+        return;
+    }
+    const enum gn_mainline_novelty novelty = gn_mainline_item_accept(&t->versions, item);
+    if (novelty == GN_MAINLINE_FORGED) {
+        rpc->stats.invalid++;
+        if (c)
+            c->lookup = GN_MAINLINE_FAILED;
+        return;
+    }
+    if (c)
+        c->seq = item->seq;
+    if (novelty != GN_MAINLINE_UNREPORTED)
+        return;
+    t->current.found_item = true;
+    *ev = event_of(t, GN_MAINLINE_ITEM);
+    ev->item = (struct gn_mainline_item){.seq = item->seq, .value = gn_bencode_string(item->encoded)};
+    if (t->current.request.cas)
+        end(t, GN_E_CONFLICT);
+}
+
+static void receive_write_result(struct gn_mainline_target *t, struct gn_mainline_candidate *c,
+                                 const struct gn_krpc_response *r)
+{
+    const size_t f = gn_mainline_rpc_index(c->contact.addr.family);
+    if (r->is_error) {
+        t->current.conflicts[f] += r->error_code == GN_KRPC_CAS_MISMATCH || r->error_code == GN_KRPC_OLD_SEQ;
+        return;
+    }
+    t->current.accepted[f]++;
+    if (t->current.request.op == GN_MAINLINE_PUT) {
+        c->seq = t->versions.draft.seq;
+        (void)gn_mainline_item_accept(&t->versions, &t->versions.draft);
+    }
+}
+
+/* Records the response to a poll or a write. Returns the node if the response is the result of a poll. */
+static struct gn_mainline_candidate *receive_task(struct gn_mainline_target *t, const struct gn_addr *from,
+                                                  const struct gn_krpc_response *r)
+{
+    struct gn_mainline_candidate *c =
+        gn_mainline_search_find(&t->lookup.sides[gn_mainline_rpc_index(from->family)].search, from);
+    if (!c)
+        return NULL;
+    if (t->current.request.op == GN_MAINLINE_POLL && r->is_error) {
+        if (c->task == GN_MAINLINE_SENT)
+            missed_poll(t, c);
+        return NULL;
+    }
+    c->task = GN_MAINLINE_RESPONDED;
+    c->misses = 0;
+    t->current.responses++;
+    if (t->current.request.op == GN_MAINLINE_POLL)
+        return c;
+    receive_write_result(t, c, r);
+    return NULL;
+}
+
+void gn_mainline_target_receive(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev,
+                                const struct gn_mainline_pending *query, const struct gn_krpc_response *r)
+{
+    const bool for_task = query->purpose == GN_MAINLINE_FOR_TASK;
+    if (t->current.phase != (for_task ? GN_MAINLINE_TASK : GN_MAINLINE_LOOKUP))
+        return;
+    struct gn_mainline_candidate *c =
+        for_task ? receive_task(t, &query->to, r) : gn_mainline_lookup_receive(&t->lookup, rpc, query, r);
+    if (query->method == GN_KRPC_GET && !r->is_error)
+        receive_item(t, rpc, ev, c, &r->item);
+    else if (query->method == GN_KRPC_GET_PEERS)
+        receive_peers(t, r->peers);
+}

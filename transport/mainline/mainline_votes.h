@@ -1,0 +1,28 @@
+/* transport/mainline/mainline_votes.h - derives this node's public address in one family from the `ip` field of
+ * responses (BEP 42). Each /16 (IPv6: /32) network has one vote. The caller zeroes the struct initially. */
+#ifndef GN_TRANSPORT_MAINLINE_MAINLINE_VOTES_H
+#define GN_TRANSPORT_MAINLINE_MAINLINE_VOTES_H
+
+#include "transport/mainline/mainline.h"
+
+#define GN_MAINLINE_QUORUM 4U
+#define GN_MAINLINE_VOTES_MAX 16U /* The oldest vote is dropped when another network votes. */
+
+struct gn_mainline_vote {
+    uint64_t network;
+    struct gn_addr addr;
+};
+
+struct gn_mainline_votes {
+    struct gn_mainline_address agreed;
+    struct gn_mainline_vote votes[GN_MAINLINE_VOTES_MAX]; /* The newest vote is first. */
+    size_t len;
+    /* A network that starts to contradict `agreed` raises a doubt. This is the number of confirming votes that are
+     * still needed to dispel the doubt. */
+    unsigned doubt;
+};
+
+/* Records that the node at `by` sees this node at `addr`. Returns true if `agreed` has changed. */
+bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_addr *by, const struct gn_addr *addr);
+
+#endif
