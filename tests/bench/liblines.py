@@ -11,7 +11,7 @@ import time
 from dataclasses import dataclass
 from typing import Any, Callable
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))  # Some tests there have the names of benchmarks.
 from libswarm import Failure, Node  # noqa: E402 - the path comes first
 
 BUILD = pathlib.Path(os.environ.get("GN_BUILD_DIR", "build/release")).resolve()
