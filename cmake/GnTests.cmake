@@ -129,8 +129,8 @@ function(gn_register name label timeout)
     set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
         ENVIRONMENT "${environment}")
     # Long tests start first, so that no core is idle at the end. NAT tests reserve two cores, because they depend on timing.
-    if(name STREQUAL "lint_tidy") # clang-tidy runs on all cores.
-        set_tests_properties(${name} PROPERTIES COST 200 PROCESSORS 2)
+    if(name STREQUAL "lint_tidy") # `./dev test` fills this test's cache in the background.
+        set_tests_properties(${name} PROPERTIES COST -1)
     elseif(label STREQUAL "nat")
         set_tests_properties(${name} PROPERTIES COST 100 PROCESSORS 2)
     elseif(label MATCHES "^(e2e|interop|sim)$")
