@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 
 #define PLACE_BITS 24U
@@ -20,7 +21,7 @@ struct gn_slab_objects {
      * follow this struct aligned on 32-bit systems. */
     _Alignas(8) uint8_t **chunks;
     uint32_t chunks_len;
-    uint32_t chunks_cap;
+    size_t chunks_cap;
     uint32_t used; /* Number of slots that have ever been used. */
     uint32_t len;
     uint32_t free_first; /* One plus the number of the slot that has been free for longest, or 0 if no slot is free. */
@@ -78,15 +79,8 @@ static enum gn_err add_chunk(struct gn_slab *s)
 {
     struct gn_slab_objects *o = s->objects;
 
-    if (o->chunks_len == o->chunks_cap) {
-        uint32_t cap = o->chunks_cap ? o->chunks_cap * 2U : 4U;
-        uint8_t **chunks = (uint8_t **)gn_alloc_resize(s->alloc, o->chunks, cap * sizeof *chunks);
-
-        if (!chunks) {
-            return GN_E_NO_MEMORY;
-        }
-        o->chunks = chunks;
-        o->chunks_cap = cap;
+    if (GN_ARRAY_RESERVE(s->alloc, &o->chunks, &o->chunks_cap, o->chunks_len + 1U, 4U, UINT32_MAX)) {
+        return GN_E_NO_MEMORY;
     }
     uint8_t *chunk = (uint8_t *)gn_alloc_zeroed(s->alloc, s->chunk_objects, s->object_len);
     if (!chunk) {

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/os_clock.h"
 #include "cli/commands/kv_bulk.h"
 #include "cli/commands/kv_file.h"
@@ -110,14 +111,8 @@ static bool check_item(const struct import *im, struct gn_kv_file *f, const stru
 
 static bool add_item(struct import *im, const struct gn_kv_file_item *item)
 {
-    if (im->len == im->cap) {
-        const size_t cap = im->cap ? im->cap * 2U : 1024U;
-        struct gn_kv_file_item *items = realloc(im->items, cap * sizeof *items);
-        if (!items)
-            return false;
-        im->items = items;
-        im->cap = cap;
-    }
+    if (GN_ARRAY_RESERVE(NULL, &im->items, &im->cap, im->len + 1U, 1024U, SIZE_MAX))
+        return false;
     im->items[im->len++] = *item;
     return true;
 }

@@ -11,6 +11,7 @@
 
 #include "base/name.h"
 #include "base/os_clock.h"
+#include "base/os_io.h"
 #include "base/plain.h"
 #include "base/units.h"
 #include "base/utf8.h"
@@ -272,17 +273,9 @@ int gn_cli_read_limited(uint8_t **data, size_t *len, const char *argument, size_
     uint8_t *buf = malloc(max + 1);
     if (!buf)
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
-    while (from_stdin && *len <= max) {
-        ssize_t n = read(STDIN_FILENO, buf + *len, max + 1 - *len);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0) {
-            free(buf);
-            return gn_cli_fail(GN_EXIT_FAILED, "cannot read from stdin: %s", strerror(errno));
-        }
-        if (n == 0)
-            break;
-        *len += (size_t)n;
+    if (from_stdin && gn_os_io_read(STDIN_FILENO, buf, max + 1, len)) {
+        free(buf);
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot read from stdin: %s", strerror(errno));
     }
     if (*len > max) {
         free(buf);

@@ -7,6 +7,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/name.h"
 
@@ -41,15 +42,9 @@ void gn_listing_fini(struct gn_listing *l)
 
 void gn_listing_add(struct gn_listing *l, const char *const *cells)
 {
-    if (l->rows == l->cap) {
-        size_t cap = l->cap ? 2 * l->cap : 32;
-        char **more = realloc(l->cells, cap * l->columns_len * sizeof *more);
-        if (!more) {
-            l->incomplete = true;
-            return;
-        }
-        l->cells = more;
-        l->cap = cap;
+    if (GN_ARRAY_RESERVE(NULL, &l->cells, &l->cap, (l->rows + 1U) * l->columns_len, 256U, SIZE_MAX)) {
+        l->incomplete = true;
+        return;
     }
     for (size_t i = 0; i < l->columns_len; i++) {
         char *cell = strdup(cells[i]); /* If strdup fails, the cell is printed as empty. */

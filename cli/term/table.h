@@ -26,9 +26,9 @@ struct gn_listing {
     /* The table's columns. The array is borrowed, and is terminated by a NULL title. */
     const struct gn_listing_column *columns;
     size_t columns_len;
-    char **cells; /* Copies of the cell texts, row by row. */
-    size_t rows, cap;
-    bool incomplete; /* True if rows or cells are missing because memory ran out. */
+    char **cells;     /* Copies of the cell texts, row by row. */
+    size_t rows, cap; /* `cap` counts cells. */
+    bool incomplete;  /* True if rows or cells are missing because memory ran out. */
 };
 
 void gn_listing_init(struct gn_listing *l, const struct gn_listing_column *columns);

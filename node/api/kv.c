@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "node/api/api.h"
 #include "node/api/first_sync.h"
 #include "node/api/op.h"
@@ -176,14 +177,8 @@ static bool list_one(void *data, const struct gn_store_record *stored)
         return true;
     if (l->req->after.len && compare_keys(key.data, key.len, l->req->after.data, l->req->after.len) <= 0)
         return true;
-    if (l->len == l->cap) {
-        size_t cap = l->cap ? l->cap * 2 : 64;
-        struct listed *items = realloc(l->items, cap * sizeof *items);
-        if (!items)
-            return l->no_memory = true, false;
-        l->items = items;
-        l->cap = cap;
-    }
+    if (GN_ARRAY_RESERVE(NULL, &l->items, &l->cap, l->len + 1U, 64, SIZE_MAX))
+        return l->no_memory = true, false;
     struct listed *item = &l->items[l->len++];
     memcpy(item->key, key.data, key.len);
     item->key_len = key.len;

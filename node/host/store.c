@@ -55,14 +55,8 @@ static bool collect_record(void *data, const struct gn_store_record *record)
     struct collected *c = data;
     if (GN_ARRAY_RESERVE(c->alloc, &c->entries, &c->cap, c->len + 1U, 16, SIZE_MAX))
         return c->no_memory = true, false;
-    if (c->bytes_cap - c->bytes_len < record->data.len) {
-        size_t cap = (c->bytes_cap + record->data.len) * 2;
-        uint8_t *bytes = gn_alloc_resize(c->alloc, c->bytes, cap);
-        if (!bytes)
-            return c->no_memory = true, false;
-        c->bytes = bytes;
-        c->bytes_cap = cap;
-    }
+    if (GN_ARRAY_RESERVE(c->alloc, &c->bytes, &c->bytes_cap, c->bytes_len + record->data.len, 256U, SIZE_MAX))
+        return c->no_memory = true, false;
     memcpy(c->bytes + c->bytes_len, record->data.data, record->data.len);
     c->entries[c->len] = store_entry_of(record);
     /* The pointer is set later, because the buffer may still be reallocated. */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/slice.h"
@@ -62,15 +63,8 @@ static struct gn_book_entry *live_entry(const struct gn_book *b, gn_book_handle 
 
 static enum gn_err add_chunk(struct gn_book *b)
 {
-    if (b->chunks_len == b->chunks_cap) {
-        uint32_t cap = b->chunks_cap ? b->chunks_cap * 2U : 4U;
-        struct gn_book_entry **grown = gn_alloc_resize(b->alloc, b->chunks, cap * sizeof *grown);
-
-        if (!grown) {
-            return GN_E_NO_MEMORY;
-        }
-        b->chunks = grown;
-        b->chunks_cap = cap;
+    if (GN_ARRAY_RESERVE(b->alloc, &b->chunks, &b->chunks_cap, b->chunks_len + 1U, 4U, UINT32_MAX)) {
+        return GN_E_NO_MEMORY;
     }
     struct gn_book_entry *entries = gn_alloc_zeroed(b->alloc, (size_t)1 << b->chunk_bits, sizeof *entries);
     if (!entries) {

@@ -35,7 +35,7 @@ struct gn_book {
     uint32_t index_cap;
     uint32_t chunk_bits; /* Base-2 logarithm of the number of entries per chunk. */
     uint32_t chunks_len;
-    uint32_t chunks_cap;
+    size_t chunks_cap;
     uint32_t used; /* Number of entries that have ever been used. */
     uint32_t len;
     uint32_t limit;

@@ -1,4 +1,5 @@
 /* sim/run/queue.c - runs the queued operations of a node, as a program with a fixed number of workers would. */
+#include "base/array.h"
 #include "sim/run/action.h"
 #include "sim/run/state.h"
 
@@ -19,14 +20,8 @@ static bool is_queue_abandoned(const struct gn_sim *s, uint32_t place)
 
 static enum gn_err append_to_queue(struct gn_sim *s, struct gn_sim_queue *q, const struct gn_plan_entry *e)
 {
-    if (q->len == q->cap) {
-        uint32_t cap = q->cap ? q->cap * 2U : 8U;
-        struct gn_plan_entry *entries = gn_alloc_resize(&s->meter.alloc, q->entries, cap * sizeof *entries);
-        if (!entries) {
-            return GN_E_NO_MEMORY;
-        }
-        q->entries = entries;
-        q->cap = cap;
+    if (GN_ARRAY_RESERVE(&s->meter.alloc, &q->entries, &q->cap, q->len + 1U, 8U, UINT32_MAX)) {
+        return GN_E_NO_MEMORY;
     }
     q->entries[q->len++] = *e;
     return GN_OK;

@@ -117,7 +117,8 @@ struct gn_sim_key {
 /* The plan entries that wait on one node. A program on that node runs head.concurrency of them at a time. */
 struct gn_sim_queue {
     struct gn_plan_entry *entries;
-    uint32_t next, len, cap;
+    uint32_t next, len;
+    size_t cap;
     uint32_t running;
     uint32_t life; /* The start count of the node that received the entries. */
     bool is_armed; /* True if a GN_SIM_RUN_QUEUE alarm is pending. */
@@ -190,7 +191,7 @@ struct gn_sim {
     uint32_t op_free; /* Number of the first free operation plus 1, or 0 if none is free. */
     struct gn_sim_value *values;
     uint32_t values_len;
-    uint32_t values_cap;
+    size_t values_cap;
     struct gn_sim_queue *queues; /* One queue per node, or NULL until the first operation is queued. */
     uint64_t not_started;        /* Queued operations that have not started. */
     struct gn_sim_key *keys;     /* GN_PLAN_KEYS_MAX keys, or NULL until the first key is written. */

@@ -333,14 +333,8 @@ enum gn_err gn_sim_add_value(struct gn_sim *s, uint32_t number)
     if (s->values_len > 0 && s->values[s->values_len - 1U].number >= number) {
         return GN_E_EXISTS;
     }
-    if (s->values_len == s->values_cap) {
-        uint32_t cap = s->values_cap ? s->values_cap * 2U : 256U;
-        struct gn_sim_value *values = gn_alloc_resize(&s->meter.alloc, s->values, cap * sizeof *values);
-        if (!values) {
-            return GN_E_NO_MEMORY;
-        }
-        s->values = values;
-        s->values_cap = cap;
+    if (GN_ARRAY_RESERVE(&s->meter.alloc, &s->values, &s->values_cap, s->values_len + 1U, 256U, UINT32_MAX)) {
+        return GN_E_NO_MEMORY;
     }
     s->values[s->values_len++] = (struct gn_sim_value){.number = number};
     return GN_OK;

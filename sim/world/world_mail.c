@@ -31,15 +31,9 @@ static size_t letter_bytes(const struct gn_packet *p)
 
 static struct letter *new_letter(struct gn_shard *l, struct gn_shard_mail *mail, size_t bytes)
 {
-    if (mail->cap - mail->len < bytes) {
-        size_t cap = 2U * mail->cap + bytes;
-        uint8_t *grown = gn_alloc_resize(&l->meter.alloc, mail->bytes, cap);
-        if (!grown) {
-            gn_world_fail(l, GN_E_NO_MEMORY);
-            return NULL;
-        }
-        mail->bytes = grown;
-        mail->cap = cap;
+    if (GN_ARRAY_RESERVE(&l->meter.alloc, &mail->bytes, &mail->cap, mail->len + bytes, bytes, SIZE_MAX)) {
+        gn_world_fail(l, GN_E_NO_MEMORY);
+        return NULL;
     }
     struct letter *letter = (struct letter *)(void *)(mail->bytes + mail->len);
     mail->len += bytes;

@@ -1,5 +1,7 @@
 #include "transport/quic/qmtu.h"
 
+#include "base/delay.h"
+
 /* Minimum and maximum delay before a new MTU search, after a search has ended below the maximum size. The delay
  * doubles each time. */
 #define PAUSE_MIN GN_SECONDS(5)
@@ -30,13 +32,12 @@ static void start_search(struct gn_qmtu *m, gn_time_us at)
 
 static void end_search(struct gn_qmtu *m, gn_time_us now)
 {
-    start_search(m, gn_time_add(now, m->pause));
-    m->pause = gn_time_min(2 * m->pause, PAUSE_MAX);
+    start_search(m, gn_time_add(now, gn_delay_doubled(PAUSE_MIN, m->pauses++, PAUSE_MAX)));
 }
 
 void gn_qmtu_init(struct gn_qmtu *m, size_t size, size_t max)
 {
-    *m = (struct gn_qmtu){.size = size, .max = max, .pause = PAUSE_MIN};
+    *m = (struct gn_qmtu){.size = size, .max = max};
     start_search(m, 0);
 }
 

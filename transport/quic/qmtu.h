@@ -32,7 +32,8 @@ struct gn_qmtu {
     size_t size;      /* Current size of ordinary packets. */
     size_t max;       /* The largest size that is probed. */
     size_t candidate; /* Size of the next probe, or 0 if `size` is already the maximum. */
-    gn_time_us probe_at, pause;
+    gn_time_us probe_at;
+    unsigned pauses; /* Number of searches that have ended. The pause between two searches doubles each time. */
     struct gn_qmtu_packet probe, watched;
 };
 

@@ -61,7 +61,8 @@ struct gn_gnet {
     struct gn_latency latency;
     struct gn_gossip_outbox *out;
     struct frame *frames;
-    uint32_t frames_len, frames_cap, frame_free;
+    uint32_t frames_len, frame_free;
+    size_t frames_cap;
     struct record records[GN_GNET_RECORDS];
     size_t records_next;
     struct gn_gnet_message *messages;
@@ -105,14 +106,8 @@ static uint32_t frame_new(struct gn_gnet *n, struct gn_slice bytes)
     if (i > 0) {
         n->frame_free = n->frames[--i].next_free;
     } else {
-        if (n->frames_len == n->frames_cap) {
-            uint32_t cap = n->frames_cap ? n->frames_cap * 2U : 1024U;
-            struct frame *frames = gn_alloc_resize(&n->meter.alloc, n->frames, cap * sizeof *frames);
-            if (!frames)
-                return 0;
-            n->frames = frames;
-            n->frames_cap = cap;
-        }
+        if (GN_ARRAY_RESERVE(&n->meter.alloc, &n->frames, &n->frames_cap, n->frames_len + 1U, 1024U, UINT32_MAX))
+            return 0;
         i = n->frames_len++;
     }
     struct frame *f = &n->frames[i];

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "sim/engine/draw.h"
 #include "sim/engine/event_heap.h"
@@ -54,7 +55,8 @@ struct gn_lab {
     struct gn_event_heap events;
     struct in_flight *in_flight;
     /* `free` is the index of the first unused entry of the packet array plus 1, or 0 if there is none. */
-    uint32_t in_flight_len, in_flight_cap, free;
+    uint32_t in_flight_len, free;
+    size_t in_flight_cap;
     uint64_t happened, hash;
     enum gn_err err;
 };
@@ -107,16 +109,9 @@ static bool allocate_in_flight(struct gn_lab *l, uint32_t *place)
         l->free = l->in_flight[*place].next_free;
         return true;
     }
-    if (l->in_flight_len == l->in_flight_cap) {
-        const uint32_t cap = l->in_flight_cap > 0 ? 2U * l->in_flight_cap : 256U;
-        struct in_flight *grown = gn_alloc_resize(l->config.alloc, l->in_flight, cap * sizeof *grown);
-
-        if (!grown) {
-            set_lab_error(l, GN_E_NO_MEMORY);
-            return false;
-        }
-        l->in_flight = grown;
-        l->in_flight_cap = cap;
+    if (GN_ARRAY_RESERVE(l->config.alloc, &l->in_flight, &l->in_flight_cap, l->in_flight_len + 1U, 256U, UINT32_MAX)) {
+        set_lab_error(l, GN_E_NO_MEMORY);
+        return false;
     }
     *place = l->in_flight_len++;
     return true;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 
 #define HEAD_MAX_DEFAULT 16384U
@@ -50,16 +51,8 @@ static enum gn_h1_event_type refuse_h1_message(struct gn_h1 *h, unsigned status,
 
 static bool append_h1_bytes(struct gn_h1_buffer *b, const struct gn_alloc *alloc, const uint8_t *bytes, size_t len)
 {
-    if (b->cap - b->len < len) {
-        size_t cap = b->cap ? b->cap : BUF_FIRST;
-        while (cap - b->len < len)
-            cap *= 2;
-        uint8_t *data = gn_alloc_resize(alloc, b->data, cap);
-        if (!data)
-            return false;
-        b->data = data;
-        b->cap = cap;
-    }
+    if (GN_ARRAY_RESERVE(alloc, &b->data, &b->cap, b->len + len, BUF_FIRST, SIZE_MAX))
+        return false;
     memcpy(b->data + b->len, bytes, len);
     b->len += len;
     return true;
