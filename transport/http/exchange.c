@@ -122,17 +122,27 @@ enum gn_err gn_exchange_write(struct gn_exchange *x, struct gn_slice data)
     return write_counted(x, data, true);
 }
 
-enum gn_err gn_exchange_file(struct gn_exchange *x, int fd, uint64_t at, uint64_t len)
+static enum gn_err send_from_file(struct gn_exchange *x, int fd, uint64_t at, uint64_t len, bool is_len_valid)
 {
     GN_CHECK(x->started && !x->ended);
     if (!x->carrier->file || x->bodyless || len == 0)
         return GN_E_UNSUPPORTED;
-    if (len != x->left)
+    if (!is_len_valid)
         return GN_E_LIMIT;
     enum gn_err err = x->carrier->file(x, fd, at, len);
     if (!err)
-        x->left = 0;
+        x->left -= len;
     return err;
+}
+
+enum gn_err gn_exchange_file(struct gn_exchange *x, int fd, uint64_t at, uint64_t len)
+{
+    return send_from_file(x, fd, at, len, len == x->left);
+}
+
+enum gn_err gn_exchange_file_part(struct gn_exchange *x, int fd, uint64_t at, uint64_t len)
+{
+    return send_from_file(x, fd, at, len, len < x->left && x->left != GN_EXCHANGE_UNKNOWN);
 }
 
 size_t gn_exchange_room(const struct gn_exchange *x)

@@ -29,6 +29,10 @@ struct gn_exchange_carrier {
     enum gn_err (*inform)(struct gn_exchange *x, unsigned status, struct gn_http_headers headers);
 };
 
+/* Works like gn_exchange_file, but `len` must be less than the remaining length. The handler must not write or end the
+ * response until on_room reports that this part has been sent. */
+GN_MUST_CHECK enum gn_err gn_exchange_file_part(struct gn_exchange *x, int fd, uint64_t at, uint64_t len);
+
 /* Calls the handler's on_close and then notifies the middleware. Only server implementations call this function,
  * never handlers. */
 void gn_exchange_closed(struct gn_exchange *x, bool complete);

@@ -603,6 +603,10 @@ static enum gn_err carrier_file(struct gn_exchange *x, int fd, uint64_t at, uint
 {
     struct gn_http_stream *s = stream_of(x);
     enum gn_err err = s->all->wire->file ? s->all->wire->file(s, fd, at, len) : GN_E_UNSUPPORTED;
+    if (!err && len < x->left) {
+        set_waiting(s, GN_HTTP_STREAM_FILE_PENDING);
+        s->low = true;
+    }
     if (!err)
         kick_wire(s->all);
     return err;

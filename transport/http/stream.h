@@ -186,6 +186,9 @@ void gn_http_stream_fail(struct gn_http_stream *s, unsigned status, const char *
 /* Closes the handler, if there is one, and responds with an error in its place. */
 void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char *why);
 
+/* The queue length that stands for a pending gn_exchange_file_part. It exceeds every queue, which delays on_room. */
+#define GN_HTTP_STREAM_FILE_PENDING (SIZE_MAX / 4U)
+
 /* Reports that `len` response bytes are still queued. */
 void gn_http_stream_waits(struct gn_http_stream *s, size_t len);
 /* Reports that the entire response was sent. The handler is closed when deferred work next runs, although the stream

@@ -307,7 +307,8 @@ bool gn_h1_server_sent(struct gn_h1_server *h, uint64_t now_ms)
 {
     bool again = false;
     gn_http_streams_enter(&h->streams, now_ms);
-    gn_http_stream_waits(h->s, h->out->bytes.len + h->out->flight);
+    const bool sends_part = h->out->file_left > 0 && gn_http_stream_response(h->s) == GN_RESPONSE_STARTED;
+    gn_http_stream_waits(h->s, sends_part ? GN_HTTP_STREAM_FILE_PENDING : h->out->bytes.len + h->out->flight);
     gn_http_streams_turn(&h->streams);
     if (gn_http_stream_response(h->s) == GN_RESPONSE_ENDED && is_all_sent(h) &&
         (has_read_request(h) || h->disposition != GN_H1_KEEP_OPEN)) {
