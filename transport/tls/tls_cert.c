@@ -207,3 +207,41 @@ enum gn_err gn_tls_cert_read(struct gn_tls_cert *out, const struct gn_alloc *all
     }
     return GN_OK;
 }
+
+static void find_first_host(char out[GN_TLS_CERT_HOST_MAX], gnutls_x509_crt_t crt)
+{
+    static const char host_chars[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-";
+    for (unsigned i = 0; !out[0]; i++) {
+        char name[GN_TLS_CERT_HOST_MAX] = "";
+        size_t len = sizeof name - 1U;
+        struct gn_addr addr;
+        const int type = gnutls_x509_crt_get_subject_alt_name(crt, i, name, &len, NULL);
+        if (type < 0)
+            return;
+        if (type == GNUTLS_SAN_DNSNAME && strspn(name, host_chars) == len)
+            memcpy(out, name, len + 1U);
+        if (type == GNUTLS_SAN_IPADDRESS && gn_addr_from_wire(&addr, (const uint8_t *)name, len + 2U) == GN_OK) {
+            gn_addr_print(name, &addr);
+            (void)snprintf(out, GN_TLS_CERT_HOST_MAX, "%.*s", (int)(strrchr(name, ':') - name), name);
+        }
+    }
+}
+
+enum gn_err gn_tls_cert_summarize(struct gn_tls_cert_summary *out, const struct gn_tls_cert *c)
+{
+    const gnutls_datum_t chain = gn_tls_datum(c->chain);
+    gnutls_x509_crt_t crt;
+    uint8_t hash[32];
+    size_t len = sizeof hash;
+    memset(out, 0, sizeof *out);
+    if (gnutls_x509_crt_init(&crt) < 0)
+        return GN_E_NO_MEMORY;
+    const bool is_valid = gnutls_x509_crt_import(crt, &chain, GNUTLS_X509_FMT_PEM) >= 0 &&
+                          gnutls_x509_crt_get_fingerprint(crt, GNUTLS_DIG_SHA256, hash, &len) >= 0;
+    for (size_t i = 0; is_valid && i < sizeof hash; i++)
+        (void)snprintf(out->fingerprint + 3U * i, sizeof out->fingerprint - 3U * i, "%02X:", hash[i]);
+    if (is_valid)
+        find_first_host(out->host, crt);
+    gnutls_x509_crt_deinit(crt);
+    return is_valid ? GN_OK : GN_E_MALFORMED;
+}

@@ -21,4 +21,16 @@
 /* Returns true if `name` is an IP address such as "::1", and stores it in *out with an arbitrary port. */
 bool gn_tls_cert_address(struct gn_addr *out, const char *name);
 
+#define GN_TLS_CERT_HOST_MAX 256U
+#define GN_TLS_CERT_FINGERPRINT_MAX 96U
+
+struct gn_tls_cert_summary {
+    /* The first host that the certificate is valid for, as a URL writes it. Empty if there are only wildcards. */
+    char host[GN_TLS_CERT_HOST_MAX];
+    char fingerprint[GN_TLS_CERT_FINGERPRINT_MAX]; /* The SHA-256 hash, as hex bytes that colons separate. */
+};
+
+/* Describes the leaf certificate of `c`. Returns GN_E_MALFORMED or GN_E_NO_MEMORY on failure. */
+GN_MUST_CHECK enum gn_err gn_tls_cert_summarize(struct gn_tls_cert_summary *out, const struct gn_tls_cert *c);
+
 #endif
