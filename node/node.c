@@ -18,6 +18,7 @@
 #include "node/events/events.h"
 #include "node/files/overlap.h"
 #include "node/folders/folders.h"
+#include "node/gateway/gateway.h"
 #include "node/host/handover.h"
 #include "node/host/journal.h"
 #include "node/host/network_monitor.h"
@@ -690,6 +691,8 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
                            "check the limit on open files (ulimit -n)");
     err = gn_node_streams_configure(n->streams, why, n->config);
     if (!err)
+        err = gn_gateway_new(&n->gateway, why, &n->streams->services, n->config);
+    if (!err)
         err = open_nat(n, why);
     if (err)
         return err;
@@ -781,6 +784,8 @@ void gn_node_close(struct gn_node *n)
         activity->close(activity);
     }
     stop_joining(n);
+    gn_gateway_close(n->gateway);
+    n->gateway = NULL;
     gn_node_streams_close(n->streams);
     n->streams = NULL;
     gn_network_monitor_close(n->monitor);

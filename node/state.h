@@ -59,6 +59,7 @@ struct gn_node {
     struct gn_names *names;
     struct gn_topics *topics;
     struct gn_node_streams *streams; /* NULL once the node is closing. */
+    struct gn_gateway *gateway;      /* NULL unless the web gateway is running. */
     struct gn_bootstrap *bootstrap;
     struct gn_network_monitor *monitor;
     struct gn_peer_history *peer_history;

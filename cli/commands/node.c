@@ -8,6 +8,7 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/cmd.h"
+#include "cli/commands/gateway.h"
 #include "cli/commands/replicas.h"
 #include "cli/os_compat.h"
 #include "node/daemon/run.h"
@@ -233,6 +234,8 @@ static int cmd_status(struct gn_cli *cli)
     }
     if (!code && cli->json)
         (void)json_object_set_new(info, "replicas", gn_cli_replicas(cli));
+    if (!code && cli->json)
+        (void)json_object_set_new(info, "gateway", gn_cli_gateway(cli));
     if (code || cli->json) {
         if (!code)
             gn_cli_print_json(info);
@@ -261,6 +264,7 @@ static int cmd_status(struct gn_cli *cli)
     print_health(json_object_get(info, "health"));
     gn_cli_print_replicas(cli);
     print_folders(cli);
+    gn_cli_print_gateway(cli);
     gn_cli_print_limits(limits);
     json_decref(limits);
     print_clock(json_object_get(info, "clock"));

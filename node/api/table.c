@@ -22,6 +22,7 @@ extern const struct gn_api_ops gn_api_spaces_ops;
 extern const struct gn_api_ops gn_api_replicas_ops;
 extern const struct gn_api_ops gn_api_topics_ops;
 extern const struct gn_api_ops gn_api_streams_ops;
+extern const struct gn_api_ops gn_api_gateway_ops;
 extern const struct gn_api_ops gn_api_files_ops;
 extern const struct gn_api_ops gn_api_folders_ops;
 extern const struct gn_api_ops gn_api_restricted_ops;
@@ -48,6 +49,7 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_replicas_ops},
     {.ops = &gn_api_topics_ops},
     {.ops = &gn_api_streams_ops},
+    {.ops = &gn_api_gateway_ops},
     {.ops = &gn_api_files_ops, .self = gn_api_files_of},
     {.ops = &gn_api_folders_ops, .self = gn_api_folders_of},
     {.ops = NULL},

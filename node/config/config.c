@@ -348,6 +348,28 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
                          .type = GN_CONF_PORT,
                          .repeatable = true,
                          .help = "local port that leads to a peer's service, such as 2222 ID ssh"},
+    [GN_CONF_WEB_GATEWAY] = {.section = "web",
+                             .name = "gateway",
+                             .flag = "web-gateway",
+                             .metavar = "HOST:PORT",
+                             .type = GN_CONF_ADDR,
+                             .help = "address on which browsers reach 'send --web --via'; requires --api-cert"},
+    [GN_CONF_WEB_URL] = {.section = "web",
+                         .name = "url",
+                         .flag = "web-url",
+                         .metavar = "URL",
+                         .type = GN_CONF_TEXT,
+                         .max = 255,
+                         .help =
+                             "public URL of the web gateway; by default, the certificate's first name and the port"},
+    [GN_CONF_WEB_ALLOW] = {.section = "web",
+                           .name = "allow",
+                           .flag = "web-allow",
+                           .metavar = "ID",
+                           .type = GN_CONF_TEXT,
+                           .max = 255,
+                           .repeatable = true,
+                           .help = "complete id of a peer that may use the web gateway"},
 };
 
 const struct gn_config_row *gn_config_row(enum gn_config_key key)

@@ -62,6 +62,9 @@ enum gn_config_key {
     GN_CONF_LIMIT_UPLOADED,
     GN_CONF_EXPOSE,
     GN_CONF_FORWARD,
+    GN_CONF_WEB_GATEWAY,
+    GN_CONF_WEB_URL,
+    GN_CONF_WEB_ALLOW,
     GN_CONF_KEYS
 };
 

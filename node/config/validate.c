@@ -12,6 +12,7 @@
 #include "base/os_file.h"
 #include "base/utf8.h"
 #include "base/why.h"
+#include "node/gateway/messages.h"
 #include <ghostnet/tls.h>
 
 #define SECRET_MIN 16U
@@ -307,7 +308,8 @@ static enum gn_err check_port_conflicts(char why[GN_WHY_MAX], const struct gn_co
     } listeners[] = {{GN_CONF_LISTEN, false, true},
                      {GN_CONF_API, true, false},
                      {GN_CONF_API_TLS, true, true},
-                     {GN_CONF_RELAY_LISTEN, true, false}};
+                     {GN_CONF_RELAY_LISTEN, true, false},
+                     {GN_CONF_WEB_GATEWAY, true, false}};
     struct gn_addr ours, theirs;
     size_t at = 0;
     while (at < GN_ARRAY_LEN(listeners) && listeners[at].key != key)
@@ -347,6 +349,25 @@ static enum gn_err check_service_names(char why[GN_WHY_MAX], const struct gn_con
     return GN_OK;
 }
 
+static enum gn_err check_web(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
+{
+    for (size_t i = 0; i < gn_config_len(c, key); i++) {
+        const char *text = gn_config_text_at(c, key, i);
+        const size_t len = strlen(text);
+        struct gn_id id;
+        if (len == 0)
+            continue;
+        if (key == GN_CONF_WEB_ALLOW && gn_id_parse(&id, text, len))
+            return reject_value(why, "--web-allow", text, "expected a peer's complete id of 52 characters");
+        if (key == GN_CONF_WEB_URL && !gn_gateway_is_origin(gn_slice_of(text, len - (text[len - 1U] == '/'))))
+            return reject_value(why, "--web-url", text, "expected https://HOST or https://HOST:PORT, without a path");
+        if (key == GN_CONF_WEB_GATEWAY && !*gn_config_text(c, GN_CONF_API_CERT))
+            return reject_value(why, "--web-gateway", text,
+                                "browsers need a certificate. Set --api-cert and --api-key");
+    }
+    return check_port_conflicts(why, c, key);
+}
+
 enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
 {
     if (key == GN_CONF_NETWORK_KEY)
@@ -361,6 +382,8 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
         return check_announce(why, c);
     if (key == GN_CONF_EXPOSE)
         return check_service_names(why, c);
+    if (key == GN_CONF_WEB_GATEWAY || key == GN_CONF_WEB_URL || key == GN_CONF_WEB_ALLOW)
+        return check_web(why, c, key);
     if (key == GN_CONF_RECORD)
         return check_record(why, gn_config_text(c, key));
     if (key == GN_CONF_TURN_LOGIN)
@@ -372,7 +395,8 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
 
 enum gn_err gn_settings_check_start(char why[GN_WHY_MAX], const struct gn_config *c)
 {
-    const bool cert_used = *gn_config_text(c, GN_CONF_API_TLS) || *gn_config_text(c, GN_CONF_RELAY_LISTEN);
+    const bool cert_used = *gn_config_text(c, GN_CONF_API_TLS) || *gn_config_text(c, GN_CONF_RELAY_LISTEN) ||
+                           *gn_config_text(c, GN_CONF_WEB_GATEWAY);
     enum gn_err err = GN_OK;
     for (size_t i = 0; !err && i < GN_CONF_KEYS; i++)
         if (i != GN_CONF_API_CERT || cert_used)

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "node/config/saved_limits.h"
 #include "node/config/validate.h"
+#include "node/gateway/gateway.h"
 #include "node/limits/limits.h"
 #include "node/state.h"
 #include "node/streams/streams.h"
@@ -77,6 +78,8 @@ static const struct {
     {GN_CONF_BOOTSTRAP, apply_bootstrap},
     {GN_CONF_EXPOSE, apply_when_used}, /* apply_streams runs after every reload. */
     {GN_CONF_FORWARD, apply_when_used},
+    {GN_CONF_WEB_URL, apply_when_used},
+    {GN_CONF_WEB_ALLOW, apply_when_used},
     {GN_CONF_RECORD_TTL, apply_when_used},
     /* No action is needed here, because the daemon reads the certificate and its key again after every reload of the
      * settings. */
@@ -226,11 +229,16 @@ static void apply_changes(struct gn_node *n, const struct gn_reload_change *chan
  * have new content. */
 static enum gn_err apply_streams(struct gn_node *n, char why[GN_RELOAD_WHY_MAX])
 {
-    char detail[GN_SPEC_WHY_MAX];
-    const enum gn_err err = n->streams ? gn_node_streams_configure(n->streams, detail, n->config) : GN_OK;
+    char detail[GN_WHY_MAX];
+    const enum gn_err gateway_err = gn_gateway_configure(n->gateway, detail, n->config);
+    char streams_detail[GN_SPEC_WHY_MAX];
+    enum gn_err err = n->streams ? gn_node_streams_configure(n->streams, streams_detail, n->config) : GN_OK;
+    if (err)
+        memcpy(detail, streams_detail, sizeof streams_detail);
+    err = err ? err : gateway_err;
     if (!err)
         return GN_OK;
-    (void)snprintf(why, GN_RELOAD_WHY_MAX, "the settings were reloaded, except for one entry: %s", detail);
+    (void)snprintf(why, GN_RELOAD_WHY_MAX, "the settings were reloaded, except for one entry: %.450s", detail);
     GN_LOG(&n->log, GN_LOG_WARN, "streams.not_applied", GN_F_ERR("err", err), GN_F_STR("why", detail));
     return err;
 }
@@ -279,9 +287,10 @@ enum gn_err gn_reload_settings(struct gn_reload *r, struct gn_node *n, struct gn
         return apply_streams(n, why);
     GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err), GN_F_STR("why", why));
     /* A user who has just removed a peer from the file must learn that the peer still has access. */
-    if (gn_config_len(n->config, GN_CONF_EXPOSE) > 0)
+    if (gn_config_len(n->config, GN_CONF_EXPOSE) > 0 || n->gateway)
         (void)snprintf(why + strlen(why), GN_RELOAD_WHY_MAX - strlen(why),
-                       ". Nothing was changed, and the previous access rules of [expose] still apply");
+                       ". Nothing was changed, and the previous access rules of %s still apply",
+                       n->gateway ? "[expose] and [web]" : "[expose]");
     return err;
 }
 

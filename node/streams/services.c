@@ -57,7 +57,7 @@ static gn_wall_s access_until(const struct gn_services *all, const struct gn_ser
 {
     if (!service)
         return 0;
-    if (service->spec.anyone)
+    if (service->spec.anyone || (service->checks_callers && !request->has_proof))
         return UINT64_MAX;
     for (size_t i = 0; i < service->spec.allow_len; i++)
         if (gn_id_eq(&service->spec.allow[i], peer))
@@ -148,7 +148,8 @@ static void admit_caller(struct gn_services *all, struct gn_link_stream *link, c
     }
     /* A service that is open to anyone accepts streams only while less than half of the node's stream limit is in
      * use, so that unknown peers cannot starve the other services. */
-    const bool crowded = service->spec.anyone && all->bridges->len >= all->bridges->max / 2;
+    const bool crowded =
+        (service->spec.anyone || service->checks_callers) && all->bridges->len >= all->bridges->max / 2;
     const enum gn_err err = crowded || (service->once && service->used)
                                 ? GN_E_FULL
                                 : gn_bridge_accept(all->bridges, &b, link, request, &service->observer);

@@ -23,6 +23,9 @@ struct gn_service {
     /* Set only for a service without a target, whose streams a program accepts. Is called with observer.data for each
      * admitted stream. The stream then waits until the program claims it with gn_services_find_waiting. */
     void (*on_incoming)(void *data, struct gn_bridge *b);
+    /* True for a service of the node itself that also receives every caller without a ticket, and decides about them.
+     */
+    bool checks_callers;
     bool once;      /* If true, the service admits only one stream, and later callers are told that it is busy. */
     bool used;      /* True if the service has admitted a stream. */
     bool permanent; /* True if the service is defined in the configuration file. */

@@ -48,7 +48,7 @@ static void update_existing(struct gn_node_streams *s, const struct gn_config *s
         struct gn_service_spec spec;
         if (service->permanent && find_configured_service(s, &spec, settings, &service->spec))
             gn_services_update(&s->services, service, &spec);
-        else if (service->permanent)
+        else if (service->permanent && !service->checks_callers)
             gn_services_remove(&s->services, service);
     }
     GN_LIST_FOR_SAFE (n, after, &s->forwards.list) {

@@ -286,6 +286,16 @@ enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], 
     return err;
 }
 
+enum gn_err gn_datadir_read_identity(uint8_t seed[32], char why[GN_DATADIR_WHY_MAX], const char *path)
+{
+    struct gn_datadir d = {.lock_fd = -1};
+    char file[PATH_MAX];
+    if (gn_datadir_join(file, path, "identity.key") || (access(file, F_OK) != 0 && errno == ENOENT))
+        return GN_E_NOT_FOUND;
+    (void)snprintf(d.path, sizeof d.path, "%s", path);
+    return load_or_make_secret(&d, why, seed, "identity.key");
+}
+
 enum gn_err gn_datadir_note_settings(const struct gn_datadir *d, const char *file)
 {
     char note[PATH_MAX], own[PATH_MAX], path[PATH_MAX];

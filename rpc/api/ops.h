@@ -172,6 +172,7 @@
     REQUEST(kv_follow, struct gn_api_kv_watch, void) \
     REQUEST(kv_del_prefix, struct gn_api_kv_prefix, struct gn_api_kv_deleted) \
     PLAIN(replicas, struct gn_api_replicas) \
+    PLAIN(gateway, struct gn_api_gateway) \
     REQUEST(space_forget, struct gn_api_space_member, void)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */

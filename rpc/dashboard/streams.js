@@ -3,6 +3,7 @@
 import * as api from "./api.js";
 import { h, act, toast, confirm } from "./dom.js";
 import { bytes, ms, span, until } from "./format.js";
+import { gatewaySection } from "./gateway.js";
 import { nameOf, peerName } from "./names.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
@@ -59,6 +60,8 @@ export default {
     });
     const none = h("p", { class: "empty", hidden: true }, "No services or forwards yet. Run ghostnet expose to offer a local port to a peer, or ghostnet forward to use a peer's service.");
 
+    const gateway = gatewaySection();
+
     async function refresh() {
       const lists = await api.get("/v1/streams");
       for (const { field, table, section } of parts) {
@@ -66,8 +69,9 @@ export default {
         section.hidden = lists[field].length === 0;
       }
       none.hidden = parts.some(({ section }) => !section.hidden);
+      await gateway.refresh();
     }
-    main.append(h("h1", {}, "Streams"), none, ...parts.map(({ section }) => section));
+    main.append(h("h1", {}, "Streams"), none, gateway.section, ...parts.map(({ section }) => section));
     refresh().catch(() => {});
     return repeat(refresh, 2000);
   },

@@ -141,6 +141,7 @@ def ask_about_streams(api, other):
             forward(api.node, "0", other.id, "echo") as port, port.connect() as conn:
         check(echoes(conn), "no echo")
         api.ask("POST", "/v1/services/{service}/tickets", {"name": "bob", "ttl_s": 60}, service="echo")
+        check(api.ask("GET", "/v1/gateway")["url"] is None, "a node runs a web gateway by default")
         lists = api.ask("GET", "/v1/streams")
         check(all(lists.values()), "one of the lists is empty")
         check(lists["streams"][0]["peer_name"] != "", "a peer without a name must have the name null")
