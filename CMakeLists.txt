@@ -5,7 +5,7 @@
 #   cmake/GnFlags.cmake     compiler flags for warnings, sanitizers and hardening
 #   cmake/GnThird.cmake     one target for each third-party library
 #   cmake/GnFolder.cmake    gn_folder(), which builds a folder as a static library
-#   cmake/GnDashboard.cmake embeds the dashboard's files in the program
+#   cmake/GnDashboard.cmake embeds the dashboard's files, and other web pages, in the program
 #   cmake/GnReport.cmake    embeds the simulator's report page in the program
 #   cmake/GnLibrary.cmake   libghostnet (shared and static), its pkg-config and CMake files, and installation
 #   cmake/GnFingerprint.cmake  a hash of the simulated code, which simulation plans record
@@ -58,12 +58,13 @@ gn_folder(node      BELOW base overlay storage transport rpc  THIRD gn_uv gn_sod
 
 if(GN_PROGRAM)
     gn_folder(sim   BELOW base overlay storage transport)
-    gn_folder(cli   BELOW base node sim                       THIRD gn_uv gn_sodium gn_jansson)
+    gn_folder(cli   BELOW base node sim                       THIRD gn_uv gn_sodium gn_jansson gn_qrencode gn_zlib)
     add_executable(ghostnet ${PROJECT_SOURCE_DIR}/cli/main.c)
     target_link_libraries(ghostnet PRIVATE gn_flags gn_cli gn_jansson)
     target_compile_definitions(ghostnet PRIVATE _GNU_SOURCE)
     include(GnFingerprint)
     include(GnReport)
+    gn_embed_assets(gn_cli gn_web_assets web_page.c ${PROJECT_SOURCE_DIR}/cli/web/page/*)
     if(GN_INSTALL)
         install(TARGETS ghostnet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
     endif()

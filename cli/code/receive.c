@@ -12,6 +12,7 @@
 #include "cli/code/spool.h"
 #include "cli/code/target.h"
 #include "cli/code/times.h"
+#include "cli/web/web.h"
 #include "rpc/json/json.h"
 
 #define RUNNING_MAX 32U /* Maximum number of items that are downloaded concurrently. */
@@ -421,6 +422,8 @@ static int run_receiving(struct receiving *r, const struct gn_code *entered)
 
 static int cmd_receive(struct gn_cli *cli)
 {
+    if (gn_web_is_requested(cli))
+        return gn_web_receive(cli);
     struct gn_code entered;
     struct receiving r = {.temp = {.cli = cli, .purpose = GN_CODE_SEND, .peer_role = "the sender"}, .resume.fd = -1};
     int code = gn_temp_node_read_code(&entered, cli);
@@ -447,6 +450,8 @@ static const struct gn_cli_option receive_options[] = {
      "folder to put the files into (default: the current folder), or - to write one file to stdout"},
     {"yes", 'y', NULL, "accept the files without asking"},
     GN_TEMP_NODE_OPTIONS,
+    GN_WEB_OPTIONS,
+    {"max-size", 0, "SIZE", "with --web: refuse uploads beyond this total size"},
     {0},
 };
 
@@ -458,7 +463,9 @@ const struct gn_cli_command gn_cli_cmd_receive = {
             "Prints the path of each item, or the sender's text. Your own files are never overwritten. To resume an\n"
             "interrupted transfer, receive a new code for the files into the same folder.\n"
             "Without CODE, the code is read from stdin, which hides it from the other users of this machine.\n"
-            "With a ghost: link in place of CODE, the command is the same as 'ghostnet fetch'.",
+            "With a ghost: link in place of CODE, the command is the same as 'ghostnet fetch'.\n\n"
+            "With --web, takes no code and prints a secret link to an upload page, as 'ghostnet send --web' does\n"
+            "for downloads. A name that is taken gets a number. The command exits one minute after the last upload.",
     .options = receive_options,
     .args_max = 4,
     .run = cmd_receive,

@@ -10,6 +10,7 @@
 #include "cli/code/offer.h"
 #include "cli/code/spool.h"
 #include "cli/code/times.h"
+#include "cli/web/web.h"
 #include "node/system/own_files.h"
 
 /* An item to send. */
@@ -282,6 +283,8 @@ static int check_arguments(const struct gn_cli *cli, const char *text)
 
 static int cmd_send(struct gn_cli *cli)
 {
+    if (gn_web_is_requested(cli))
+        return gn_web_send(cli);
     struct sending s = {.temp = {.cli = cli, .purpose = GN_CODE_SEND, .peer_role = "the receiver"},
                         .text = gn_cli_value(cli, "text")};
     int code = check_arguments(cli, s.text);
@@ -310,6 +313,7 @@ static int cmd_send(struct gn_cli *cli)
 static const struct gn_cli_option send_options[] = {
     {"text", 0, "TEXT", "send this short text, which 'ghostnet receive' prints"},
     GN_TEMP_NODE_OPTIONS,
+    GN_WEB_OPTIONS,
     {0},
 };
 
@@ -322,7 +326,11 @@ const struct gn_cli_command gn_cli_cmd_send = {
             "the same bootstrap node in their settings, or --via.\n"
             "The code works once, for an hour or until --timeout. The command exits with 0 only after the\n"
             "receiver has verified all files. The path '-' sends stdin, which is first stored under TMPDIR.\n"
-            "Anyone who has the code can fetch the files, so pass it on privately.",
+            "Anyone who has the code can fetch the files, so pass it on privately.\n\n"
+            "With --web, prints a secret link and a QR code instead, and the other side needs only a browser.\n"
+            "The link works in the first browser that opens it. It is plain HTTP, which others in the LAN can read,\n"
+            "unless you pass --tls or --cert. With --via GATEWAY, the link works across the Internet, and the\n"
+            "gateway sees the files. The command exits with 0 one minute after every file has been sent.",
     .options = send_options,
     .args_max = -1,
     .run = cmd_send,

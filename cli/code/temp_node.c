@@ -135,6 +135,8 @@ static int start_node(struct gn_temp_node *t, const struct gn_code *code)
     (void)uv_timer_start(&t->tick, on_signal_tick, TICK_MS, TICK_MS);
     if (gn_node_start(n, why))
         return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
+    if (t->has_no_code)
+        return GN_EXIT_DONE;
     struct gn_rendezvous_config config = {
         .loop = &n->loop, .host = n->host, .nat = n->nat, .crypto = &n->crypto, .purpose = t->purpose, .code = code};
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
@@ -205,7 +207,7 @@ int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const 
         exit_code = create_folder(t, blobs);
     if (!exit_code)
         exit_code = start_node(t, code);
-    return exit_code || code ? exit_code : print_code(t);
+    return exit_code || code || t->has_no_code ? exit_code : print_code(t);
 }
 
 static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *walk)

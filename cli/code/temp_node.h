@@ -27,6 +27,7 @@ struct gn_temp_node {
     unsigned failures_shown; /* Number of wrong codes that have been reported to the user. */
     /* True if the guest fails for a reason that its user can correct, so that the host keeps the code valid. */
     bool is_retry;
+    bool has_no_code; /* Set by a caller that needs only the node, and no search for a peer. */
     bool is_host, interrupted;
     bool peer_has_ended;     /* The peer has reported an error or has disconnected. */
     const char *relay_limit; /* The limit of a relay that the user was last warned of, or NULL. */

@@ -10,11 +10,10 @@ import resource
 import signal
 import socket
 import subprocess
-import tempfile
 import threading
 import time
 
-from libdays import SLOW_NAMES, TWO_ADDRESSES, ip, movable_clock, preloaded, start_inside, two_namespaces
+from libdays import SLOW_NAMES, TWO_ADDRESSES, ip, movable_clock, preloaded, small_disk, start_inside, two_namespaces
 from libswarm import PATIENCE, PROGRAM, SANITIZED, Node, Swarm, Unix, check, main, wait_for
 
 LONELY = 0  # peers that a node with nobody to join has
@@ -46,18 +45,6 @@ def check_all_there(node, stored, when):
 
 
 # ---- the disk --------------------------------------------------------------------------------------------------------
-
-@contextlib.contextmanager
-def small_disk(mib):
-    folder = tempfile.mkdtemp(prefix="gn-disk-")
-    mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mib}m,mode=700", "tmpfs", folder], capture_output=True)
-    try:
-        yield folder if mounted.returncode == 0 else None
-    finally:
-        if mounted.returncode == 0:
-            subprocess.run(["umount", folder], check=True)
-        os.rmdir(folder)
-
 
 def a_full_disk_is_a_clear_error_and_loses_nothing():
     rng = random.Random(1)

@@ -3,6 +3,7 @@ import contextlib
 import os
 import shutil
 import subprocess
+import tempfile
 
 from libswarm import PROGRAM, SANITIZED, Node
 
@@ -145,3 +146,15 @@ def start_inside(swarm, namespace, index, *options):
     node.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=node.log)
     swarm.nodes.append(node)
     return node.wait_ready()
+
+
+@contextlib.contextmanager
+def small_disk(mib):
+    folder = tempfile.mkdtemp(prefix="gn-disk-")
+    mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mib}m,mode=700", "tmpfs", folder], capture_output=True)
+    try:
+        yield folder if mounted.returncode == 0 else None
+    finally:
+        if mounted.returncode == 0:
+            subprocess.run(["umount", folder], check=True)
+        os.rmdir(folder)

@@ -1,0 +1,117 @@
+/* cli/web/destination.c - checks the free space of the destination, and moves finished uploads into place. */
+#include "cli/web/destination.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/os_compat_file.h"
+#include "base/os_file.h"
+#include "storage/blob/os_blob_folder.h"
+
+/* An upload leaves this many bytes free, or a twentieth of a smaller disk. */
+#define RESERVE_BYTES (UINT64_C(64) << 20U)
+#define RESERVE_INODES 16U
+#define NUMBER_MAX 1000000U
+/* After this many taken numbers, a file continues with numbers of its own, so that equal names take linear time. */
+#define CONSECUTIVE_NUMBERS 1000U
+
+static bool is_in_data_folder(const char *path, const struct gn_cli *cli)
+{
+    char folder[PATH_MAX];
+    if (!cli->data_dir[0] || !realpath(cli->data_dir, folder))
+        return false;
+    const size_t len = strlen(folder);
+    return strncmp(path, folder, len) == 0 && (path[len] == '/' || path[len] == '\0');
+}
+
+int gn_web_destination_open(struct gn_web_destination *d, const struct gn_cli *cli)
+{
+    const char *given = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output") : ".";
+    d->fd = -1;
+    if (strcmp(given, "-") == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "--web cannot write to stdout. Choose a folder with -o");
+    enum gn_err err = gn_web_gate_token(d->token);
+    err = err ? err : gn_os_file_mkdirs(given, 0777);
+    if (err)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given,
+                           err == GN_E_EXISTS ? "expected a folder" : gn_err_text(err));
+    if (!realpath(given, d->path) || access(d->path, W_OK | X_OK) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given, strerror(errno));
+    if (is_in_data_folder(d->path, cli))
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "cannot receive into %s, because the node reads its settings and keys from its data folder",
+                           given);
+    d->fd = open(d->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (strcmp(d->path, "/") == 0)
+        d->path[0] = '\0';
+    return d->fd >= 0 ? GN_EXIT_DONE
+                      : gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given, strerror(errno));
+}
+
+enum gn_err gn_web_destination_check_space(const struct gn_web_destination *d, uint64_t bytes, uint64_t entries)
+{
+    struct statvfs fs;
+    if (fstatvfs(d->fd, &fs) != 0 || fs.f_blocks == 0)
+        return GN_OK; /* Some network file systems report no size. A write then reports a full disk. */
+    const uint64_t block = fs.f_frsize, share = fs.f_blocks * block / 20U;
+    const uint64_t reserve = share < RESERVE_BYTES ? share : RESERVE_BYTES;
+    const bool has_inodes = fs.f_files == 0 || entries + RESERVE_INODES <= fs.f_favail;
+    return has_inodes && bytes + entries * block + reserve <= fs.f_bavail * block ? GN_OK : GN_E_NO_SPACE;
+}
+
+void gn_web_destination_name_part(char out[GN_WEB_PART_NAME_MAX], const struct gn_web_destination *d, size_t upload,
+                                  size_t file)
+{
+    (void)snprintf(out, GN_WEB_PART_NAME_MAX, ".%.12s-%zu-%zu.ghostnet-part", d->token, upload, file);
+}
+
+enum gn_err gn_web_destination_create_folder(const struct gn_web_destination *d, uint32_t *number, const char *name)
+{
+    char numbered[GN_WEB_NAME_MAX];
+    for (uint32_t n = 1; n < NUMBER_MAX; n++) {
+        gn_web_name_number(numbered, name, n, true);
+        if (mkdirat(d->fd, numbered, 0777) == 0) {
+            *number = n;
+            return GN_OK;
+        }
+        if (errno != EEXIST)
+            return gn_err_from_errno(errno);
+    }
+    return GN_E_EXISTS;
+}
+
+static enum gn_err rename_part(const struct gn_web_destination *d, struct gn_web_commit *c, int folder)
+{
+    char numbered[GN_WEB_NAME_MAX];
+    char *name = strrchr(c->target, '/') + 1;
+    int error = EEXIST;
+    for (uint32_t n = 1; error == EEXIST && n < NUMBER_MAX; n += n == CONSECUTIVE_NUMBERS ? c->ordinal + 1U : 1U) {
+        gn_web_name_number(numbered, name, n, false);
+        error = gn_blob_folder_rename(d->fd, c->part, folder, numbered);
+    }
+    if (error)
+        return gn_err_from_errno(error);
+    memcpy(name, numbered, strlen(numbered) + 1U);
+    return gn_blob_folder_sync(folder);
+}
+
+enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct gn_web_commit *c)
+{
+    const struct timespec times[2] = {
+        {.tv_nsec = UTIME_OMIT},
+        {.tv_sec = (time_t)(c->modified_ms / 1000U), .tv_nsec = (long)(c->modified_ms % 1000U) * 1000000L}};
+    int folder = -1;
+    if (c->modified_ms > 0)
+        (void)futimens(c->fd, times); /* Some file systems cannot set the time, which does not damage the file. */
+    c->is_synced = fsync(c->fd) == 0;
+    if (!c->is_synced)
+        return gn_err_from_errno(errno);
+    enum gn_err err = gn_blob_folder_open(&folder, c->target, c->root_len, c->root_len > 0);
+    if (err)
+        return err;
+    err = rename_part(d, c, folder);
+    (void)close(folder);
+    return err;
+}

@@ -1,0 +1,45 @@
+/* cli/web/destination.h - the folder into which a browser uploads: its free space, its part files and its new names.
+ *
+ * Nothing that exists is changed. A taken name gets a number, and an uploaded folder is never merged into another one.
+ */
+#ifndef GN_CLI_WEB_DESTINATION_H
+#define GN_CLI_WEB_DESTINATION_H
+
+#include "cli/args/cli.h"
+#include "cli/web/gate.h"
+#include "cli/web/names.h"
+
+#define GN_WEB_PART_NAME_MAX 96U
+#define GN_WEB_TARGET_MAX (PATH_MAX + GN_WEB_PATH_MAX)
+
+struct gn_web_destination {
+    char path[PATH_MAX];               /* The canonical path, without a final slash. The root folder is "". */
+    char token[GN_WEB_TOKEN_LEN + 1U]; /* Tells this command's part files from those of other commands. */
+    int fd;
+};
+
+/* The last step of one upload. */
+struct gn_web_commit {
+    int fd; /* The open part file. */
+    char part[GN_WEB_PART_NAME_MAX];
+    char target[GN_WEB_TARGET_MAX]; /* The absolute path. A successful commit inserts the number that it has chosen. */
+    size_t root_len;                /* The length of the uploaded folder's path in `target`, or 0 for a single file. */
+    uint64_t modified_ms;
+    uint32_t ordinal; /* The file's index in its upload. */
+    bool is_synced;   /* Set by the commit. If this is false after an error, the part file may be damaged. */
+};
+
+/* Creates and opens the folder of the option --output. `d->fd` is -1 after an error. */
+int gn_web_destination_open(struct gn_web_destination *d, const struct gn_cli *cli);
+/* Returns GN_E_NO_SPACE if `bytes` in `entries` new files and folders would leave less than a reserve free. */
+GN_MUST_CHECK enum gn_err gn_web_destination_check_space(const struct gn_web_destination *d, uint64_t bytes,
+                                                         uint64_t entries);
+void gn_web_destination_name_part(char out[GN_WEB_PART_NAME_MAX], const struct gn_web_destination *d, size_t upload,
+                                  size_t file);
+/* Creates a new folder called `name`, and sets `*number` to the number that gn_web_name_number has added to it. */
+GN_MUST_CHECK enum gn_err gn_web_destination_create_folder(const struct gn_web_destination *d, uint32_t *number,
+                                                           const char *name);
+/* Syncs the part file, and renames it to its target. The function blocks, and any thread may call it. */
+GN_MUST_CHECK enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct gn_web_commit *c);
+
+#endif

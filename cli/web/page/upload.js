@@ -1,0 +1,234 @@
+// upload.js - sends the chosen files in slices, and continues from the stored length after every interruption.
+"use strict";
+
+const SLICE_BYTES = 8 * 1024 * 1024;
+const WORKERS = 3;
+const STALL_MS = 30000;
+const POLL_MS = 400;
+const RETRY_MAX_MS = 5000;
+const LISTED_MAX = 200;
+// These statuses come from a busy receiver or from a gateway that has lost it. 0 stands for a network error.
+const TEMPORARY = [0, 404, 408, 502, 503, 504];
+
+const element = (id) => document.getElementById(id);
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+const countFiles = (n) => (n === 1 ? "1 file" : `${n} files`);
+
+// The running or failed upload, or null.
+let upload = null;
+
+function formatSize(bytes) {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  let unit = 0;
+  for (; bytes >= 1024 && unit < units.length - 1; unit++) bytes /= 1024;
+  return `${unit > 0 ? bytes.toFixed(1) : bytes} ${units[unit]}`;
+}
+
+function showStatus(text, isFailure) {
+  if (element("status").textContent !== text) element("status").textContent = text;
+  element("status").className = isFailure ? "failed" : "";
+}
+
+function showProgress(item, position) {
+  upload.position += position - item.position;
+  item.position = position;
+  element("progress").max = upload.total || 1;
+  element("progress").value = upload.position;
+  element("detail").textContent = `${formatSize(upload.position)} of ${formatSize(upload.total)}`;
+}
+
+function listSent(item) {
+  const row = document.createElement("li");
+  for (const [kind, text] of [["name", item.path], ["size", formatSize(item.file.size)]]) {
+    const cell = row.appendChild(document.createElement("span"));
+    cell.className = kind;
+    cell.textContent = text;
+  }
+  const list = element("sent");
+  list.insertBefore(row, list.firstChild);
+  if (list.children.length > LISTED_MAX) list.removeChild(list.lastChild);
+}
+
+// Resolves to the response, or to null if the request should be repeated. Rejects if the receiver has refused it.
+function request(method, url, body, onProgress) {
+  return new Promise((resolve, reject) => {
+    const xhr = new XMLHttpRequest();
+    let timer = 0;
+    const restartTimer = () => {
+      clearTimeout(timer);
+      timer = setTimeout(() => xhr.abort(), STALL_MS);
+    };
+    xhr.upload.onprogress = (event) => {
+      restartTimer();
+      if (onProgress) onProgress(event.loaded);
+    };
+    xhr.onloadend = () => {
+      clearTimeout(timer);
+      const type = xhr.getResponseHeader("Content-Type") || "";
+      if (TEMPORARY.includes(xhr.status)) resolve(null);
+      else if (type === "application/json") resolve(xhr.responseText);
+      else if (type.startsWith("text/plain")) reject(new Error(xhr.responseText));
+      else if (xhr.status === 413) reject(new Error("The list of files is too long. Send fewer files at a time."));
+      else reject(new Error(`The server responded with status ${xhr.status}.`));
+    };
+    xhr.open(method, url);
+    restartTimer();
+    xhr.send(body);
+  }).then((text) => text && JSON.parse(text));
+}
+
+// Repeats a request until it gets a response.
+async function persist(method, url, body) {
+  for (let delay = 250; ; delay = Math.min(2 * delay, RETRY_MAX_MS)) {
+    const response = await request(method, url, body);
+    if (response) return response;
+    showStatus("The other computer is unreachable or busy, or the link has expired. This page keeps trying.");
+    await sleep(delay);
+  }
+}
+
+// A browser reports a file that has changed like a network error, so only reading the file shows the difference.
+function checkReadable(item) {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = resolve;
+    reader.onerror = () => reject(new Error(`${item.path} was changed or cannot be read. Choose it again.`));
+    reader.readAsArrayBuffer(item.file.slice(0, 1));
+  });
+}
+
+async function sendFile(item, url) {
+  // A small file starts at 0 without asking. If the receiver has more, its response says so.
+  let state = item.file.size > SLICE_BYTES / 8 ? await persist("GET", url) : { stored: 0, done: false };
+  while (!state.done && !upload.error) {
+    const offset = state.stored;
+    const slice = item.file.slice(offset, offset + SLICE_BYTES);
+    showStatus(`Sending ${countFiles(upload.items.length)}. Keep this page open.`);
+    state = await request("PUT", `${url}?offset=${offset}`, slice, (sent) => showProgress(item, offset + sent));
+    if (!state) {
+      await checkReadable(item);
+      await sleep(POLL_MS);
+      state = await persist("GET", url);
+    } else if (!state.done && state.stored === offset && slice.size > 0) {
+      throw new Error(`${item.path} was changed or cannot be read. Choose it again.`);
+    }
+  }
+  if (!state.done) return;
+  item.isDone = true;
+  showProgress(item, item.file.size);
+  listSent(item);
+}
+
+// encodeURIComponent rejects an unpaired surrogate, which a name on Windows can contain.
+const encodePath = (path) => encodeURIComponent(new TextDecoder().decode(new TextEncoder().encode(path)));
+
+async function announce() {
+  const lines = upload.items.map(
+    ({ file, path }) => `${file.size} ${Math.max(0, Math.floor(file.lastModified || 0))} ${encodePath(path)}\n`);
+  let batch = await persist("POST", "batches", lines.join(""));
+  while (batch.state === "waiting") {
+    showStatus("Waiting for the other person to accept the files.");
+    await sleep(POLL_MS);
+    batch = await persist("GET", `batches/${batch.batch}`);
+  }
+  if (batch.state === "declined") throw new Error("The other person has declined the files.");
+  return `batches/${batch.batch}`;
+}
+
+async function sendAll() {
+  upload.url = upload.url || (await announce());
+  element("progress").hidden = false;
+  let next = 0;
+  const work = async () => {
+    for (let i = next++; i < upload.items.length && !upload.error; i = next++) {
+      if (!upload.items[i].isDone) await sendFile(upload.items[i], `${upload.url}/${i}`).catch(recordError);
+    }
+  };
+  await Promise.all(Array.from({ length: WORKERS }, work));
+}
+
+function recordError(error) {
+  upload.error = upload.error || error;
+}
+
+function setRunning(isRunning) {
+  element("drop").hidden = isRunning;
+  element("retry").hidden = isRunning || !upload.error || !upload.url;
+  element("progress").hidden = true;
+  element("detail").textContent = "";
+  window.onbeforeunload = isRunning ? () => true : null;
+}
+
+async function run() {
+  upload.error = null;
+  setRunning(true);
+  showStatus("Preparing the upload.");
+  await sendAll().catch(recordError);
+  setRunning(false);
+  if (upload.error) showStatus(`The upload is not complete. ${upload.error.message}`, true);
+  else showStatus(`Sent ${countFiles(upload.items.length)} (${formatSize(upload.total)}). You can close this page.`);
+}
+
+function start(items) {
+  if (items.length === 0) {
+    showStatus("There are no files to send. A browser cannot send an empty folder.", true);
+    return;
+  }
+  // The same choice must give the same list, so that the receiver resumes it after a reload.
+  items.sort((a, b) => (a.path < b.path ? -1 : a.path > b.path ? 1 : 0));
+  upload = { items, position: 0, total: items.reduce((sum, item) => sum + item.file.size, 0) };
+  run();
+}
+
+const itemOf = (file, path) => ({ file, path: path || file.name, position: 0, isDone: false });
+
+async function collectEntry(items, entry, path) {
+  if (entry.isFile) {
+    items.push(itemOf(await new Promise((resolve, reject) => entry.file(resolve, reject)), path));
+    return;
+  }
+  const reader = entry.createReader();
+  const read = () => new Promise((resolve, reject) => reader.readEntries(resolve, reject));
+  for (let children = await read(); children.length > 0; children = await read()) {
+    for (const child of children) await collectEntry(items, child, `${path}/${child.name}`);
+  }
+}
+
+// The browser empties `transfer` when the event ends, so everything is taken from it before the first await.
+async function collectDropped(transfer) {
+  const dropped = Array.from(transfer.items).filter((item) => item.kind === "file")
+    .map((item) => [item.webkitGetAsEntry(), item.getAsFile()]);
+  const items = [];
+  for (const [entry, file] of dropped) {
+    if (entry && entry.isDirectory) await collectEntry(items, entry, entry.name);
+    else items.push(itemOf(file));
+  }
+  return items;
+}
+
+for (const input of [element("files"), element("folder")]) {
+  input.onchange = () => {
+    const items = Array.from(input.files, (file) => itemOf(file, file.webkitRelativePath));
+    input.value = "";
+    start(items);
+  };
+}
+element("retry").onclick = run;
+document.ondragover = (event) => {
+  event.preventDefault();
+  element("drop").classList.add("over");
+};
+document.ondragleave = () => element("drop").classList.remove("over");
+document.ondrop = (event) => {
+  event.preventDefault();
+  element("drop").classList.remove("over");
+  if (element("drop").hidden) return;
+  element("drop").hidden = true;
+  collectDropped(event.dataTransfer).then((items) => {
+    element("drop").hidden = false;
+    start(items);
+  }, (error) => {
+    element("drop").hidden = false;
+    showStatus(`The dropped folder cannot be read. ${error.message}`, true);
+  });
+};

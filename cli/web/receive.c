@@ -1,0 +1,211 @@
+/* cli/web/receive.c - the command `receive --web`: the upload page, the question, and the messages on the terminal. */
+#include <errno.h>
+#include <poll.h>
+#include <strings.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/cmd.h"
+#include "cli/web/inbox.h"
+#include "cli/web/options.h"
+#include "cli/web/page.h"
+#include "cli/web/site.h"
+#include "rpc/json/json.h"
+
+#define STALL_TIMEOUT GN_SECONDS(10) /* An upload without data for this long no longer delays the timeout. */
+#define SHOWN_MAX 512U
+#define FAILURES_SHOWN_MAX 100U
+
+struct web_receiving {
+    struct gn_web_site site;
+    struct gn_web_inbox inbox;
+    unsigned failures_shown;
+    bool is_declined; /* The user has declined, and no other upload or visitor keeps the link open. */
+    bool was_complete;
+};
+
+static void show_upload_page(const struct gn_web_request *r)
+{
+    struct gn_web_page page;
+    gn_web_page_init(&page, "Send files");
+    gn_web_page_markup(&page, "%s\n", r->notice);
+    gn_web_page_markup(
+        &page,
+        "<noscript><p class=\"notice\">Uploading requires JavaScript.</p></noscript>\n"
+        "<div id=\"drop\" class=\"drop\">\n<p>Drop files or a folder here, or choose them.</p>\n"
+        "<label class=\"button\">Choose files<input id=\"files\" type=\"file\" multiple></label>\n"
+        "<label class=\"button second\">Choose a folder<input id=\"folder\" type=\"file\" webkitdirectory></label>\n"
+        "</div>\n<p id=\"status\" role=\"status\"></p>\n"
+        "<progress id=\"progress\" aria-label=\"Upload\" hidden></progress>\n<p id=\"detail\" class=\"size\"></p>\n"
+        "<button id=\"retry\" hidden>Try again</button>\n<ul id=\"sent\" class=\"files\"></ul>\n");
+    gn_web_page_respond(&page, r->x, 200, "<script src=\"upload.js\"></script>");
+}
+
+static void on_receive_request(void *data, const struct gn_web_request *r)
+{
+    struct web_receiving *s = data;
+    if (r->path.len == 1)
+        show_upload_page(r);
+    else
+        gn_web_inbox_respond(&s->inbox, r, !s->site.has_expired && !s->is_declined);
+}
+
+/* ---- The terminal ---- */
+
+static void on_batch_announced(void *data, struct gn_web_batch *b)
+{
+    char size[GN_UNITS_TEXT_MAX], name[GN_WEB_NAME_MAX], shown[SHOWN_MAX], address[GN_ADDR_TEXT_MAX];
+    struct web_receiving *s = data;
+    const struct gn_web_selection *list = &b->selection;
+    const bool asks = !gn_cli_value(s->site.cli, "yes");
+    gn_progress_end(&s->site.bar);
+    for (size_t i = 0; i < list->roots_len && (asks || !s->site.cli->quiet); i++) {
+        const char *path = list->files[list->roots[i].first].path;
+        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(path, "/"), path);
+        gn_cli_sanitize(shown, sizeof shown, name);
+        gn_units_show_size(size, list->roots[i].size);
+        (void)fprintf(stderr, "%10s  %s%s\n", size, shown, list->roots[i].is_folder ? "/" : "");
+    }
+    if (!asks) {
+        gn_web_inbox_decide(&s->inbox, true);
+        return;
+    }
+    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* Input from before the question is not an answer. */
+    gn_units_show_size(size, list->total);
+    gn_cli_sanitize(address, sizeof address, b->address);
+    gn_cli_sanitize(shown, sizeof shown, s->inbox.destination.path);
+    (void)fprintf(stderr, "Receive %zu file%s (%s) from %s into %s/? [y/N] ", list->len,
+                  gn_cli_plural((double)list->len), size, address, shown);
+}
+
+static void read_answer(struct web_receiving *s)
+{
+    char answer[256] = "";
+    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 0) <= 0)
+        return;
+    if (read(STDIN_FILENO, answer, sizeof answer - 1U) <= 0)
+        (void)fputc('\n', stderr);
+    const char *word = gn_cli_trim(answer);
+    const bool is_accepted = strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0;
+    gn_web_inbox_decide(&s->inbox, is_accepted);
+    s->is_declined = !is_accepted && s->inbox.len == 1 && !gn_cli_value(s->site.cli, "many");
+}
+
+static void on_root_stored(void *data, const char *path, const struct gn_web_root *root)
+{
+    char shown[GN_WEB_TARGET_MAX];
+    struct web_receiving *s = data;
+    gn_progress_end(&s->site.bar);
+    gn_cli_sanitize(shown, sizeof shown, path);
+    if (s->site.cli->json) {
+        json_t *item = json_pack("{s:o,s:s,s:I}", "path", gn_json_text(path), "kind",
+                                 root->is_folder ? "folder" : "file", "size", (json_int_t)root->size);
+        gn_cli_print_json(item);
+        json_decref(item);
+    } else {
+        (void)printf("%s\n", shown);
+    }
+    (void)fflush(stdout);
+}
+
+static void on_upload_failed(void *data, const char *name, const char *reason)
+{
+    char shown[SHOWN_MAX];
+    struct web_receiving *s = data;
+    if (s->failures_shown == FAILURES_SHOWN_MAX)
+        return;
+    s->failures_shown++;
+    gn_progress_end(&s->site.bar);
+    gn_cli_sanitize(shown, sizeof shown, name ? name : "");
+    if (name)
+        gn_cli_warn("cannot store '%s': %s. The visitor can try again", shown, reason);
+    else
+        gn_cli_warn("refused an upload. %s", reason);
+}
+
+static void poll_receiving(void *data, struct gn_web_status *out)
+{
+    struct web_receiving *s = data;
+    const struct gn_web_inbox *in = &s->inbox;
+    if (in->waiting)
+        read_answer(s);
+    const struct gn_web_inbox_pending pending = gn_web_inbox_pending(in);
+    *out = (struct gn_web_status){.done = pending.stored,
+                                  .total = pending.total,
+                                  .is_busy = pending.files_left > 0 && in->written_at &&
+                                             gn_os_clock_now() -
+                                                 in->written_at<STALL_TIMEOUT, .is_complete = in->files_done> 0 &&
+                                             pending.files_left == 0 && !in->waiting,
+                                  .is_asking = in->waiting != NULL,
+                                  .code = s->is_declined ? GN_EXIT_REFUSED : GN_EXIT_DONE};
+    if (out->is_complete && !s->was_complete) {
+        gn_progress_end(&s->site.bar);
+        gn_cli_say(s->site.cli, "no upload is running. The link stays open %s, or until you press Ctrl-C",
+                   gn_cli_value(s->site.cli, "many") ? "until the timeout" : "for one more minute");
+    }
+    s->was_complete = out->is_complete;
+}
+
+static int print_receiving_result(const struct web_receiving *s, int code)
+{
+    char size[GN_UNITS_TEXT_MAX];
+    const struct gn_web_inbox *in = &s->inbox;
+    const size_t missing = gn_web_inbox_pending(in).files_left + gn_map_len(&in->missing);
+    gn_units_show_size(size, in->bytes_done);
+    if (in->waiting)
+        (void)fputc('\n', stderr);
+    if (in->files_done > 0)
+        gn_cli_say(s->site.cli, "%s received in %zu file%s", size, in->files_done,
+                   gn_cli_plural((double)in->files_done));
+    if (missing > 0)
+        return gn_cli_fail(code ? code : GN_EXIT_FAILED, "%zu accepted file%s did not arrive before the link %s",
+                           missing, gn_cli_plural((double)missing), code == GN_EXIT_TIMEOUT ? "expired" : "was closed");
+    if (code == GN_EXIT_TIMEOUT)
+        return gn_cli_fail(code, "the link has expired before %s",
+                           in->waiting ? "the question was answered" : "any file was received");
+    return s->is_declined ? gn_cli_fail(code, "the files were declined, so nothing was stored") : code;
+}
+
+static int check_receive_arguments(uint64_t *size_max, const struct gn_cli *cli)
+{
+    char shown[64];
+    const char *limit = gn_cli_value(cli, "max-size");
+    *size_max = UINT64_MAX;
+    gn_cli_sanitize(shown, sizeof shown, limit ? limit : "");
+    if (cli->args_len > 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "receive --web takes no code or path. Choose the folder with -o");
+    if (limit && gn_units_parse_size(size_max, limit, strlen(limit)))
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --max-size: expected a size such as 2GiB, got '%s'", shown);
+    if (!gn_cli_value(cli, "yes") && !isatty(STDIN_FILENO))
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "cannot ask for confirmation, because stdin is not a terminal. Pass --yes to accept the files");
+    return GN_EXIT_DONE;
+}
+
+int gn_web_receive(struct gn_cli *cli)
+{
+    static const struct gn_web_app app = {.title = "Send files",
+                                          .invitation = "Someone asks you to send files.",
+                                          .activity = "receiving",
+                                          .on_request = on_receive_request,
+                                          .poll = poll_receiving};
+    static const struct gn_web_inbox_events events = {
+        .announced = on_batch_announced, .root_stored = on_root_stored, .failed = on_upload_failed};
+    struct web_receiving s = {.site = {.cli = cli, .app = &app, .data = &s},
+                              .inbox = {.group = &s.site.group, .events = &events, .data = &s}};
+    int code = gn_web_options_check(cli);
+    code = code ? code : check_receive_arguments(&s.inbox.size_max, cli);
+    code = code ? code : gn_web_destination_open(&s.inbox.destination, cli);
+    if (code)
+        return code;
+    gn_web_inbox_init(&s.inbox);
+    code = gn_web_site_run(&s.site);
+    if (s.site.has_ended)
+        code = print_receiving_result(&s, code);
+    gn_web_inbox_fini(&s.inbox);
+    (void)close(s.inbox.destination.fd);
+    return code;
+}

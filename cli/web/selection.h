@@ -1,0 +1,53 @@
+/* cli/web/selection.h - decodes the list of files that a browser wants to upload. The module does no I/O.
+ *
+ * The list has one line for each file: the size in bytes, a space, the modification time in milliseconds since 1970 or
+ * 0, a space, and the percent-encoded relative path. Every component of a path is converted with gn_name_sanitize, so
+ * no path can leave the destination.
+ */
+#ifndef GN_CLI_WEB_SELECTION_H
+#define GN_CLI_WEB_SELECTION_H
+
+#include "base/err.h"
+#include "base/slice.h"
+
+#define GN_WEB_SELECTION_BYTES_MAX (8U << 20U)
+#define GN_WEB_SELECTION_FILES_MAX 100000U
+#define GN_WEB_SELECTION_DEPTH_MAX 128U
+#define GN_WEB_SELECTION_TOTAL_MAX (UINT64_C(1) << 53U) /* Larger numbers are not exact in JavaScript. */
+
+struct gn_web_upload;
+
+/* The decoder leaves the fields from `stored` on zero, for the owner's use. */
+struct gn_web_file {
+    char *path;
+    uint64_t size, modified_ms;
+    uint32_t root; /* The index of the first component in `roots`. */
+    uint64_t stored;
+    struct gn_web_upload *upload; /* The request that is writing the file, or NULL. */
+    bool has_part, is_done;
+};
+
+/* A file or a folder that will appear directly in the destination. */
+struct gn_web_root {
+    uint64_t size;
+    uint32_t first, files; /* The index of its first file, and the number of its files. */
+    bool is_folder;
+    uint32_t files_done;
+    uint32_t number; /* The number that makes the folder's name unique, or 0 until the folder exists. */
+};
+
+struct gn_web_selection {
+    struct gn_web_file *files;
+    struct gn_web_root *roots;
+    size_t len, roots_len;
+    uint64_t total;
+    uint64_t folders; /* An upper bound for the number of folders. */
+};
+
+/* Fills `out`, which the caller passes to gn_web_selection_fini even after an error. Returns GN_E_MALFORMED,
+ * GN_E_LIMIT or GN_E_NO_MEMORY, and then points `*why` at a sentence for the visitor. */
+GN_MUST_CHECK enum gn_err gn_web_selection_decode(struct gn_web_selection *out, const char **why, struct gn_slice text);
+/* Frees the lists, and zeroes `s`. */
+void gn_web_selection_fini(struct gn_web_selection *s);
+
+#endif

@@ -1,0 +1,212 @@
+/* cli/web/site.c - runs the event loop and the HTTP server of a link. */
+#include "cli/web/site.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "base/os_clock.h"
+#include "cli/commands/cmd.h"
+#include "cli/term/qr.h"
+#include "cli/web/via.h"
+
+#define TICK GN_MS(100)
+#define LINK_LIFETIME GN_MINUTES(60)
+/* A browser may ask its user where to save a file, and then request the file again. */
+#define LINGER GN_MINUTES(1)
+#define LINGER_FAILED GN_SECONDS(2) /* The page needs this long to learn of a failure. */
+#define HINT_DELAY GN_SECONDS(30)
+#define IDLE_TIMEOUT GN_SECONDS(20)
+#define QUEUE_MAX (128U * 1024U)
+#define VISITORS_SHOWN_MAX 100U
+
+static void on_site_request(struct gn_exchange *x)
+{
+    struct gn_web_site *s = x->server_app;
+    struct gn_web_request request;
+    if (!gn_web_gate_admit(&s->gate, &request, x))
+        return;
+    if (!s->status.code)
+        s->active_at = gn_os_clock_boot();
+    s->app->on_request(s->data, &request);
+}
+
+static void on_visitor(void *data, const char *address, bool is_admitted)
+{
+    char shown[GN_ADDR_TEXT_MAX];
+    struct gn_web_site *s = data;
+    if (s->visitors_shown == VISITORS_SHOWN_MAX)
+        return;
+    s->visitors_shown++;
+    gn_cli_sanitize(shown, sizeof shown, address);
+    gn_progress_end(&s->bar);
+    if (is_admitted)
+        gn_cli_say(s->cli, "a browser at %s has opened the link", shown);
+    else
+        gn_cli_say(s->cli, "refused a second browser, at %s. Pass --many to admit several browsers", shown);
+}
+
+static void end_site(struct gn_web_site *s, int code)
+{
+    s->has_ended = true;
+    s->code = s->status.code ? s->status.code : s->status.is_complete ? GN_EXIT_DONE : code;
+}
+
+static void show_progress(struct gn_web_site *s, gn_time_us now)
+{
+    if (!s->has_hinted && !s->gate.was_reached && !s->via && now - s->began >= HINT_DELAY) {
+        s->has_hinted = true;
+        gn_cli_say(s->cli,
+                   "no browser has connected yet. The other device may be in another Wi-Fi network or in a guest "
+                   "network, or this machine's firewall may block TCP port %u. Use --port or --listen to choose the "
+                   "address",
+                   s->listener.port);
+    }
+    if (s->status.is_busy && !s->status.is_asking)
+        gn_progress_update(&s->bar, s->app->activity, s->status.done, s->status.total, 0);
+    else
+        gn_progress_end(&s->bar);
+}
+
+static void on_site_tick(void *data)
+{
+    struct gn_web_site *s = data;
+    const gn_time_us now = gn_os_clock_boot();
+    s->status = (struct gn_web_status){.code = GN_EXIT_DONE};
+    s->app->poll(s->data, &s->status);
+    const enum gn_web_via_state via = s->via ? gn_web_via_poll(s->via, &s->bar) : GN_WEB_VIA_IDLE;
+    /* A gateway buffers data, so its response to the browser ends later than ours. */
+    const bool is_busy = s->status.is_busy || (via == GN_WEB_VIA_BUSY && s->status.is_complete);
+    if (is_busy)
+        s->active_at = now;
+    s->has_expired = now - s->began >= (s->cli->timeout_us ? s->cli->timeout_us : LINK_LIFETIME);
+    show_progress(s, now);
+    if (s->is_interrupted || via == GN_WEB_VIA_INTERRUPTED)
+        end_site(s, GN_EXIT_INTERRUPTED);
+    else if (via == GN_WEB_VIA_REFUSED)
+        end_site(s, GN_EXIT_REFUSED);
+    else if (s->has_expired && !is_busy)
+        end_site(s, GN_EXIT_TIMEOUT);
+    else if (s->status.code && now - s->active_at >= LINGER_FAILED)
+        end_site(s, s->status.code);
+    else if (s->status.is_complete && !s->gate.admits_many && now - s->active_at >= LINGER)
+        end_site(s, GN_EXIT_DONE);
+}
+
+static int print_link(const struct gn_web_site *s)
+{
+    char url[GN_WEB_ORIGIN_MAX + GN_WEB_TOKEN_LEN + 2U];
+    const struct gn_cli *cli = s->cli;
+    (void)snprintf(url, sizeof url, "%s/%s/", s->gate.origin, s->gate.secret);
+    if (!cli->quiet && !cli->json && isatty(STDERR_FILENO))
+        gn_qr_print(stderr, url);
+    (void)printf(cli->json ? "{\"url\":\"%s\"}\n" : "%s\n", url);
+    if (fflush(stdout) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot write the link to stdout: %s", strerror(errno));
+    if (s->via)
+        gn_cli_warn("the gateway sees the files. Use it only if you trust its operator");
+    else if (!s->listener.is_encrypted)
+        gn_cli_warn("this link is not encrypted, so others in the network can read the files. Use it only on a network "
+                    "that you trust");
+    else if (s->listener.fingerprint[0])
+        gn_cli_say(cli, "the browser will warn about the self-signed certificate, whose SHA-256 fingerprint is\n%s",
+                   s->listener.fingerprint);
+    return GN_EXIT_DONE;
+}
+
+static int serve_link(struct gn_web_site *s)
+{
+    const struct gn_uv_http_server_config config = {.alloc = gn_alloc_default(),
+                                                    .loop = s->loop,
+                                                    .connections_max = GN_WEB_CONNECTIONS_MAX,
+                                                    .write_queue_max = QUEUE_MAX,
+                                                    .idle_timeout_us = IDLE_TIMEOUT,
+                                                    .on_request = on_site_request,
+                                                    .app = s};
+    s->gate = (struct gn_web_gate){.title = s->app->title,
+                                   .invitation = s->app->invitation,
+                                   .admits_many = gn_cli_value(s->cli, "many") != NULL,
+                                   .is_behind_gateway = s->via != NULL,
+                                   .on_visitor = on_visitor,
+                                   .data = s};
+    enum gn_err err = gn_web_gate_token(s->gate.secret);
+    err = err ? err : gn_uv_http_server_new(&s->server, &config);
+    if (err)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot start the web server: %s", gn_err_text(err));
+    int code = s->via ? gn_web_via_register(s->via, s->listener.origin, s->server, s->gate.secret)
+                      : gn_web_listen(&s->listener, s->server, s->cli);
+    memcpy(s->gate.origin, s->listener.origin, sizeof s->gate.origin);
+    code = code ? code : print_link(s);
+    if (code)
+        return code;
+    s->began = s->active_at = gn_os_clock_boot();
+    gn_alarm_init(&s->tick, &s->group, on_site_tick, s);
+    gn_alarm_repeat(&s->tick, TICK, TICK);
+    while (!s->has_ended)
+        (void)uv_run(s->loop, UV_RUN_ONCE);
+    gn_alarm_stop(&s->tick);
+    return s->code;
+}
+
+static void on_site_signal(uv_signal_t *handle, int number)
+{
+    (void)number;
+    ((struct gn_web_site *)handle->data)->is_interrupted = true;
+}
+
+/* With a gateway, the temporary node blocks the signals and reports them instead. */
+static void watch_site_signals(struct gn_web_site *s)
+{
+    static const int numbers[GN_WEB_SITE_SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
+    for (size_t i = 0; i < GN_WEB_SITE_SIGNALS; i++) {
+        struct sigaction action;
+        (void)uv_signal_init(s->loop, &s->signals[i]);
+        s->signals[i].data = s;
+        if (numbers[i] != SIGHUP || (sigaction(SIGHUP, NULL, &action) == 0 && action.sa_handler != SIG_IGN))
+            (void)uv_signal_start(&s->signals[i], on_site_signal, numbers[i]); /* nohup ignores SIGHUP. */
+    }
+}
+
+static void on_site_part_closed(void *data)
+{
+    ((struct gn_web_site *)data)->closing--;
+}
+
+static void close_site(struct gn_web_site *s)
+{
+    gn_progress_end(&s->bar);
+    s->closing = s->server ? 1U : 0U;
+    if (s->server)
+        gn_uv_http_server_drain(s->server, 0, on_site_part_closed, s);
+    while (s->closing > 0)
+        (void)uv_run(s->loop, UV_RUN_ONCE);
+    gn_uv_http_server_free(s->server);
+    for (size_t i = 0; i < GN_WEB_SITE_SIGNALS; i++)
+        gn_group_close_handle(&s->group, &s->signals[i]);
+    s->closing = 1;
+    gn_group_close(&s->group, on_site_part_closed, s);
+    while (s->closing > 0)
+        (void)uv_run(s->loop, UV_RUN_ONCE);
+}
+
+int gn_web_site_run(struct gn_web_site *s)
+{
+    int code = GN_EXIT_DONE;
+    gn_progress_init(&s->bar, !s->cli->quiet && !s->cli->json && isatty(STDERR_FILENO));
+    if (gn_cli_value(s->cli, "via"))
+        code = gn_web_via_open(&s->via, &s->loop, s->cli);
+    else if (uv_loop_init(&s->own_loop) == 0)
+        s->loop = &s->own_loop;
+    else
+        code = gn_cli_fail(GN_EXIT_FAILED, "cannot start the web server: too many open files");
+    if (!code) {
+        gn_group_init(&s->group, s->loop, NULL, NULL, NULL);
+        watch_site_signals(s);
+        code = serve_link(s);
+        close_site(s);
+    }
+    gn_web_via_close(s->via);
+    if (s->loop == &s->own_loop)
+        (void)uv_loop_close(s->loop);
+    return code;
+}

@@ -1,0 +1,61 @@
+/* cli/web/site.h - the web server of one link: starts it, prints the link, and decides when the command ends. */
+#ifndef GN_CLI_WEB_SITE_H
+#define GN_CLI_WEB_SITE_H
+
+#include "cli/term/progress.h"
+#include "cli/web/gate.h"
+#include "cli/web/listen.h"
+#include "node/loop/loop.h"
+
+#define GN_WEB_CONNECTIONS_MAX 256U
+#define GN_WEB_TRANSFERS_MAX 32U /* Maximum number of concurrent downloads or uploads. */
+#define GN_WEB_SITE_SIGNALS 3U
+
+struct gn_web_via;
+
+struct gn_web_status {
+    uint64_t done, total; /* The bytes of the progress bar. */
+    bool is_busy;         /* A transfer is making progress, so the command must not end. */
+    bool is_complete;     /* Every file has been transferred. */
+    bool is_asking;       /* A question is on the terminal, so no progress bar may be drawn. */
+    int code;             /* If this is not 0, the command ends with this exit code as soon as it is not busy. */
+};
+
+/* The part of a site that sends or receives the files. */
+struct gn_web_app {
+    const char *title, *invitation; /* The markup of the first page. */
+    const char *activity;           /* The label of the progress bar. */
+    void (*on_request)(void *data, const struct gn_web_request *r);
+    /* Is called ten times per second, and fills the zeroed `out`. */
+    void (*poll)(void *data, struct gn_web_status *out);
+};
+
+/* The caller zeroes the struct, and sets `cli`, `app` and `data`. The application may use `group`, `bar` and
+ * `has_expired`. */
+struct gn_web_site {
+    struct gn_cli *cli;
+    const struct gn_web_app *app;
+    void *data;
+    struct gn_group group;
+    struct gn_progress bar;
+    bool has_expired; /* The timeout has passed. Running transfers may finish, but no new one may start. */
+    uv_loop_t own_loop, *loop;
+    uv_signal_t signals[GN_WEB_SITE_SIGNALS];
+    struct gn_uv_http_server *server;
+    struct gn_web_gate gate;
+    struct gn_web_listener listener;
+    struct gn_web_via *via; /* NULL without --via. */
+    struct gn_alarm tick;
+    struct gn_web_status status;
+    gn_time_us began, active_at;
+    unsigned visitors_shown, closing;
+    bool is_interrupted, has_hinted, has_ended;
+    int code;
+};
+
+/* Serves the link until the command ends. When the function returns, every request and job has ended. The result is
+ * GN_EXIT_DONE only if the status is complete. GN_EXIT_TIMEOUT and GN_EXIT_INTERRUPTED after the link was printed are
+ * left for the caller to explain, and then `has_ended` is true. */
+int gn_web_site_run(struct gn_web_site *s);
+
+#endif

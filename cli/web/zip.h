@@ -1,0 +1,33 @@
+/* cli/web/zip.h - encodes the records of an uncompressed ZIP archive (PKWARE's APPNOTE 6.3). The module does no I/O.
+ *
+ * An archive is the header, the data and the descriptor of each member, then a directory entry for each member, and
+ * then the end record. The CRC-32 is not part of the header, so a file is read only once. No record's length depends on
+ * the CRC-32, so every offset is known in advance. ZIP64 fields appear only where a value needs them.
+ */
+#ifndef GN_CLI_WEB_ZIP_H
+#define GN_CLI_WEB_ZIP_H
+
+#include "base/slice.h"
+
+#define GN_ZIP_RECORD_MAX 128U /* Maximum length of a record, without the member's name. */
+
+struct gn_zip_member {
+    const char *name; /* A relative path in UTF-8. A folder's name has no final slash. */
+    uint64_t size;
+    uint32_t modified; /* Seconds since 1970. */
+    uint32_t dos_time; /* The result of gn_zip_dos_time. */
+    uint32_t crc;
+    bool is_folder, is_executable;
+};
+
+/* Returns the local date and time of `modified` in the format of MS-DOS, which starts in 1980. */
+uint32_t gn_zip_dos_time(uint32_t modified);
+
+void gn_zip_header(struct gn_writer *w, const struct gn_zip_member *m);
+/* An empty member has no descriptor. */
+void gn_zip_descriptor(struct gn_writer *w, const struct gn_zip_member *m);
+/* `offset` is the position of the member's header. */
+void gn_zip_directory_entry(struct gn_writer *w, const struct gn_zip_member *m, uint64_t offset);
+void gn_zip_end(struct gn_writer *w, uint64_t members, uint64_t directory_offset, uint64_t directory_len);
+
+#endif

@@ -1,0 +1,299 @@
+#!/usr/bin/env python3
+"""web.py - `send --web`, `receive --web` and the web gateway, with an HTTP client. `./dev nat web` uses real browsers."""
+import contextlib
+import hashlib
+import http.client
+import io
+import json
+import os
+import pathlib
+import random
+import socket
+import ssl
+import zipfile
+
+from libdays import small_disk
+from libsend import WAIT, Machine
+from libswarm import Node, Swarm, check, main, wait_for
+from libweb import LOOPBACK, Terminal, Visitor, create_certificate, interrupt, read_tree, write_tree
+
+MIB = 1 << 20
+
+
+@contextlib.contextmanager
+def computer(files=None):
+    with Swarm() as swarm, Machine(swarm, "alice") as machine:
+        machine.swarm = swarm
+        write_tree(machine.home, files or {})
+        yield machine
+
+
+def unpack(data):
+    with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        return {name: archive.read(name) for name in archive.namelist()}
+
+
+def a_preview_does_not_use_up_the_link_and_a_second_browser_is_refused():
+    with computer({"diary.txt": b"secret"}) as alice:
+        process, url = alice.host("send", "--web", "diary.txt", *LOOPBACK)
+        preview, first = Visitor(url), Visitor(url)
+        check(b"diary" not in preview.ask("GET").body, "the first page shows a name")
+        preview.ask("GET", "file/1", expect=403)
+        path = first.url.path
+        wrong = {preview.ask("GET", target, expect=404).body for target in ("/", "/v1/node", "/" + "a" * 26 + "/", path[:-2], path[:-1] + "x")}
+        check(len(wrong) == 1, "wrong paths get different responses")
+        first.ask("POST", headers={"Origin": "http://other.example"}, expect=403)
+        first.ask("GET", headers={"Host": "other.example"}, expect=403)
+        token = "?visitor=" + "a" * 26
+        cookies = [first.ask("POST", token, expect=303).getheader("Set-Cookie") for _ in range(2)]  # The button is pressed twice.
+        check(cookies[0] == cookies[1] and f"Path={path}" in cookies[0] and "HttpOnly" in cookies[0], f"cookies: {cookies}")
+        first.cookie = "other=1; " + cookies[0].split(";")[0]
+        preview.ask("GET", expect=403)
+        preview.ask("POST", expect=403)
+        first.ask("HEAD", "file/1")
+        check(b"not encrypted" in first.ask("GET").body, "the page has no notice")
+        interrupt(alice, process, 130, "after 0 of 1 files were sent")
+
+        process, url = alice.host("send", "--web", "diary.txt", "--many", *LOOPBACK)
+        for visitor in (Visitor(url).enter(), Visitor(url).enter(), Visitor(url)):
+            check(visitor.ask("GET", "file/1").body == b"secret", "wrong content")
+        interrupt(alice, process, 0, "6 B sent")
+
+
+def a_download_resumes_and_counts_only_when_every_byte_was_sent():
+    data = random.randbytes(MIB) * 40  # The kernel sends all but the last 16 MiB directly from the file.
+    with computer({"big.bin": data, 'a "b"\n<i>😀.txt': b""}) as alice:
+        process, url = alice.host("send", "--web", "big.bin", 'a "b"\n<i>😀.txt', *LOOPBACK)
+        visitor = Visitor(url).enter()
+        links = visitor.links()
+        empty = visitor.ask("GET", links["a _b___i_😀.txt"])
+        check(empty.getheader("Content-Disposition").endswith("filename*=UTF-8''a%20_b___i_%F0%9F%98%80.txt"), str(empty.headers))
+        for name, value in (("X-Content-Type-Options", "nosniff"), ("Referrer-Policy", "no-referrer"), ("Cache-Control", "no-store")):
+            check(empty.getheader(name) == value, f"{name} is missing")
+        with visitor.start("GET", links["big.bin"]).getresponse() as response:
+            head, tag = response.read(MIB + 7), response.getheader("ETag")
+        rest = visitor.ask("GET", links["big.bin"], headers={"Range": f"bytes={len(head)}-", "If-Range": tag}, expect=206)
+        check(head + rest.body == data, "the resumed download differs")
+        visitor.ask("GET", links["big.bin"], headers={"Range": f"bytes={len(data)}-"}, expect=416)
+        for target in ("file/0", "file/3", "zip/1", "file/../../big.bin", "big.bin"):
+            visitor.ask("GET", target, expect=404)
+        interrupt(alice, process, 0, "40 MiB sent")
+
+        process, url = alice.host("send", "--web", "big.bin", "--many", *LOOPBACK)
+        check(Visitor(url).ask("GET", "file/1", headers={"Range": "bytes=-9"}, expect=206).body == data[-9:], "wrong range")
+        interrupt(alice, process, 130, "after 0 of 1 files")
+        alice.run("send", "--web", "big.bin", "--timeout", "100ms", *LOOPBACK, code=5, text="the link has expired")
+
+
+def an_archive_unpacks_on_windows_and_can_be_read_from_any_offset():
+    names = {"Readme": "Readme", "readme": "readme (2)", "a:b?.txt": "a_b_.txt", "a\\b*.txt": "a_b_ (2).txt", "nul.txt": "_nul.txt",
+             "dot.": "dot_", "Ärger/x": "Ärger/x", "ärger/x": "ärger (2)/x", "ärger/y": "ärger (2)/y", "&amp;'": "&amp;'",
+             os.fsdecode(b"bad\xff"): "bad_", "\u202egpj.exe": "_gpj.exe", "L" * 251 + ".txt": "L" * 251 + ".txt",
+             "l" * 251 + ".txt": "l" * 247 + " (2).txt"}
+    files = {f"top/{name}": random.randbytes(70000 + i) for i, name in enumerate(names)}
+    with computer({**files, "top/empty": b"", "other/top": b"file"}) as alice:
+        (alice.home / "top/hollow").mkdir()
+        (alice.home / "top/link").symlink_to("/etc/passwd")
+        process, url = alice.host("send", "--web", "top", "other/top", *LOOPBACK)
+        visitor = Visitor(url).enter()
+        check({"top.zip", "top (2)", "&amp;'"} <= set(visitor.links()), f"the page lists {list(visitor.links())}")
+        length = int(visitor.ask("HEAD", "zip/0").getheader("Content-Length"))
+        cuts = sorted({0, 5, length - 3, length - 500, length, *random.sample(range(length), 20)})
+        pieces = [visitor.ask("GET", "zip/0", headers={"Range": f"bytes={first}-{end - 1}"}, expect=206).body
+                  for first, end in reversed(list(zip(cuts, cuts[1:])))]  # The directory is requested before any file.
+        whole = b"".join(reversed(pieces))
+        expected = {**{f"top/{names[path[4:]]}": data for path, data in files.items()}, "top/empty": b"", "top/hollow/": b""}
+        check(unpack(whole) == {**expected, "top (2)": b"file"}, f"the archive has {list(unpack(whole))}")
+        check(unpack(visitor.ask("GET", visitor.links()["top.zip"]).body) == expected, "the folder's archive differs")
+        interrupt(alice, process, 0, "skipped: link: symbolic links")
+
+
+def a_file_that_changes_is_never_sent_completely():
+    for target, change in (("file/1", lambda file: file.write(b"new")), ("zip/1", lambda file: file.truncate(30 * MIB))):
+        with computer({"folder/big.bin": b""}) as alice:
+            os.truncate(alice.home / "folder/big.bin", 64 * MIB)
+            process, url = alice.host("send", "--web", "folder", *LOOPBACK)
+            with Visitor(url).enter().start("GET", target).getresponse() as response, open(alice.home / "folder/big.bin", "r+b", 0) as file:
+                response.read(10)
+                change(file)
+                with contextlib.suppress(http.client.IncompleteRead, ConnectionError):
+                    response.read()
+                    check(False, "the download was completed")
+            interrupt(alice, process, 1, "big.bin: the file was changed")
+
+
+def secrets_stay_out_and_tls_uses_the_stated_certificate():
+    with computer({"work/notes": b"notes", ".local/share/ghostnet/identity.key": b"00" * 32}) as alice:
+        os.link(alice.data / "identity.key", alice.home / "work/copy")
+        cert, key = create_certificate(alice.home / "work")
+        alice.run("send", "--web", "work/copy", *LOOPBACK, code=1, text="secret files are never shared")
+        alice.run("send", "--web", str(alice.data), *LOOPBACK, code=1, text="data folder")
+        alice.run("receive", "--web", "--yes", "-o", str(alice.data), *LOOPBACK, code=6, text="data folder")
+        process, url = alice.host("send", "--web", "work", "--cert", cert, "--key", key, *LOOPBACK)
+        check(url.startswith("https://localhost:"), url)
+        check(set(unpack(Visitor(url, cert).enter().ask("GET", "zip/1").body)) == {"work/notes", "work/web.crt"}, "a secret was sent")
+        interrupt(alice, process, 0, "skipped: web.key")
+
+        process, line = alice.host("send", "--web", "work/notes", "--tls", "--json", *LOOPBACK)
+        visitor = Visitor(json.loads(line)["url"]).enter()
+        shown = ssl.PEM_cert_to_DER_cert(ssl.get_server_certificate((visitor.url.hostname, visitor.url.port)))
+        interrupt(alice, process, 130, hashlib.sha256(shown).digest().hex(":").upper() + "\n")
+
+
+def slips_are_refused_before_a_link_is_printed():
+    with computer({"a": b"a"}) as alice, socket.create_server(("127.0.0.1", 0)) as taken:
+        for args, code, text in ((("send", "a", "--many"), 2, "--many requires --web"),
+                                 (("send", "--web", "--text", "x"), 2, "--text cannot"),
+                                 (("send", "--web", "missing", *LOOPBACK), 3, "cannot send missing"),
+                                 (("send", "--web", "a", "--listen", "8080"), 2, "invalid --listen"),
+                                 (("send", "--web", "a", "--listen", f"127.0.0.1:{taken.getsockname()[1]}"), 1, "cannot listen"),
+                                 (("send", "--web", "a", "--cert", "a", *LOOPBACK), 2, "together"),
+                                 (("send", "--web", "a", "--via", "127.0.0.1:1", "--tls"), 2, "cannot be combined with --via"),
+                                 (("send", "--web", "a", "--via", "127.0.0.1:1"), 6, "no identity"),
+                                 (("receive", "--web", *LOOPBACK), 2, "Pass --yes"),
+                                 (("receive", "--web", "--yes", "Inbox", *LOOPBACK), 2, "-o"),
+                                 (("run", "--web-gateway", "127.0.0.1:0"), 2, "certificate"),
+                                 (("run", "--web-allow", "bob"), 2, "complete id")):
+            check(alice.run(*args, code=code, text=text) == "", f"{args} printed a link")
+
+
+def an_upload_stays_in_its_folder_and_replaces_nothing():
+    with computer({"in/photo.jpg": b"mine", "in/trip/a": b"mine too", "outside/keep": b"keep"}) as alice:
+        (alice.home / "in/exit").symlink_to("../outside")
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
+        visitor = Visitor(url).enter()
+        visitor.upload([("photo.jpg", b"1"), ("photo.jpg", b"2"), ("trip/a", b"3"), ("trip/b/c", b""), ("exit/keep", b"4"),
+                        ("../up", b"5"), ("/root", b"6"), ("..\\x\x1b[2J😀", b"7")])
+        visitor.upload([("photo.jpg", b"8")])
+        for body in ("", "1 2", "-1 0 a\n", "1 0 %zz\n", f"{2 ** 62} 0 a\n"):
+            visitor.ask("POST", "batches", body, expect=400)
+        visitor.announce([("a/" * 200 + "b", 1)], expect=413)
+        printed = interrupt(alice, process, 0, "received in 9 files").splitlines()
+        check(str(alice.home / "in/trip (2)") in printed and len(printed) == 8, f"stdout: {printed}")
+        check(read_tree(alice.home / "in") == {
+            "photo.jpg": b"mine", "photo (2).jpg": b"1", "photo (3).jpg": b"2", "photo (4).jpg": b"8", "trip/a": b"mine too",
+            "trip (2)/a": b"3", "trip (2)/b/c": b"", "exit (2)/keep": b"4", "%2E%2E/up": b"5", "unnamed/root": b"6",
+            "..\\x%1B[2J😀": b"7"}, f"stored: {list(read_tree(alice.home / 'in'))}")
+        check(read_tree(alice.home / "outside") == {"keep": b"keep"}, "a file outside has changed")
+        check((alice.home / "in/photo (2).jpg").stat().st_mtime == 1500000000, "the modification time was lost")
+
+
+def an_upload_resumes_and_cannot_exceed_its_size():
+    data = random.randbytes(300000)
+    with computer() as alice:
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", "400kB", *LOOPBACK)
+        visitor = Visitor(url).enter()
+        check("accepts only" in visitor.announce([("big", 400001)], expect=413), "no reason")
+        batch = visitor.announce([("big", len(data))])["batch"]
+        silent = visitor.start("PUT", f"batches/{batch}/0?offset=0", data[:1000], {"Content-Length": str(len(data))})
+        wait_for("the first bytes", lambda: json.loads(visitor.ask("GET", f"batches/{batch}/0").body)["stored"] == 1000)
+        check(visitor.announce([("big", len(data))])["batch"] == batch, "a reloaded page cannot resume")
+        check(visitor.put(batch, 0, b"x", offset=5, expect=409)["stored"] == 1000, "a wrong offset was accepted")
+        check(visitor.put(batch, 0, data[1000:-10], offset=1000)["stored"] == len(data) - 10, "the slice was not stored")
+        silent.send(b"late bytes of the first connection")
+        visitor.put(batch, 0, b"x" * 11, offset=len(data) - 10, expect=413)
+        check(not (alice.home / "in/big").exists(), "an incomplete file has its final name")
+        check(visitor.put(batch, 0, data[-10:], offset=len(data) - 10)["done"], "the file is not complete")
+        check(visitor.put(batch, 0, data[-10:], offset=len(data) - 10)["done"], "a repeated request fails")
+        visitor.announce([("more", 100001)], expect=413)
+        visitor.put(visitor.announce([("given up", 10)])["batch"], 0, b"half")
+        visitor.upload([("other", b"other")])
+        interrupt(alice, process, 1, "1 accepted file did not arrive")
+        check(read_tree(alice.home / "in") == {"big": data, "other": b"other"}, f"stored: {list(read_tree(alice.home / 'in'))}")
+
+
+def nothing_is_stored_before_the_user_agrees():
+    with computer() as alice:
+        for answer, state, code in (("n\n", "declined", 6), ("y\n", "accepted", 0)):
+            terminal = Terminal(alice, "receive", "--web", "-o", "in", *LOOPBACK)
+            check("▀" in terminal.expect("not encrypted"), "the terminal shows no QR code")
+            terminal.type("y\n")  # This is not an answer, because there is no question yet.
+            terminal.expect("y\r\n")
+            visitor = Visitor(terminal.url).enter()
+            check(visitor.announce([("trip/a", 3)])["state"] == "waiting", "the upload was accepted")
+            check("3 B  trip/" in terminal.expect("from 127.0.0.1 into"), "the question does not list the folder")
+            visitor.put(0, 0, b"abc", expect=403)
+            terminal.type(answer)
+            wait_for("the answer", lambda: json.loads(visitor.ask("GET", "batches/0").body)["state"] == state)
+            visitor.put(0, 0, b"abc", expect=403 if code else 200)
+            terminal.process.terminate()
+            check(terminal.process.wait(WAIT) == code, f"exit code {terminal.process.returncode}")
+            check(read_tree(alice.home / "in") == ({} if code else {"trip/a": b"abc"}), "wrong files")
+
+
+def an_upload_cannot_fill_the_disk():
+    with small_disk(2) as disk, computer() as alice:
+        if not disk:
+            return "SKIPPED: cannot mount a tmpfs"
+        process, url = alice.host("receive", "--web", "--yes", "-o", disk, *LOOPBACK)
+        visitor = Visitor(url).enter()
+        visitor.announce([("big", 2 * MIB - 8192)], expect=507)
+        visitor.announce([(f"small{i}", 1) for i in range(1000)], expect=507)
+        batch, filler = visitor.announce([("fits", 20000)])["batch"], pathlib.Path(disk, "filler")
+        filler.write_bytes(bytes(2 * MIB - 8192))
+        visitor.put(batch, 0, bytes(20000), expect=507)
+        filler.unlink()
+        check(visitor.put(batch, 0, bytes(20000))["done"], "the upload does not continue")
+        interrupt(alice, process, 0, "cannot store 'fits'")
+        return None
+
+
+def a_gateway_serves_only_allowed_peers_and_ticket_holders():
+    data = random.randbytes(3 * MIB)
+    with computer({"big.bin": data}) as alice, Machine(alice.swarm, "bob") as bob:
+        swarm = alice.swarm
+        cert, key = create_certificate(swarm.dir)
+        own = Node(swarm, 0, directory=alice.data).start().wait_ready()  # The sender's own node keeps running.
+        gateway = Node(swarm, 1, ["--web-gateway", "127.0.0.1:0", "--api-cert", cert, "--api-key", key]).start().wait_ready()
+        settings = pathlib.Path(gateway.dir, "config.ini")
+        alice.run("send", "--web", "big.bin", "--via", gateway.address, code=6, text=f"allow = {own.id}")
+        alice.run("send", "--web", "big.bin", "--via", own.address, code=6, text="runs no web gateway")
+        settings.write_text(f"[web]\nallow = {own.id}\n")
+        check(gateway.cli("config", "reload").returncode == 0, gateway.tail())
+        sender, url = alice.host("send", "--web", "big.bin", "--via", gateway.listen)
+        visitor = Visitor(url, cert).enter()
+        check(b"operator can read" in visitor.ask("GET").body, "the page has no notice")
+        check(visitor.ask("GET", "file/1", headers={"Range": "bytes=5-"}, expect=206).body == data[5:], "wrong content")
+        visitor.ask("GET", "/v1/node", expect=404)
+        Visitor(url, cert).ask("GET", expect=403)
+
+        (bob.home / "ticket").write_bytes(gateway.cli("streams", "--invite", "web-gateway", "bob").stdout)
+        receiver, upload_url = bob.host("receive", "--web", "--yes", "-o", "in", "--via", "file:ticket")
+        Visitor(upload_url, cert).enter().upload([("trip/big.bin", data)])
+        check(read_tree(bob.home / "in") == {"trip/big.bin": data}, "the upload differs")
+        state = gateway.json("GET", "/v1/gateway")
+        check([link["owner"] for link in state["links"]] == [own.id, None] and state["denied"] == 1, f"state: {state}")
+        check(b"2 links" in gateway.cli("status").stdout, "status does not show the gateway")
+        check(visitor.url.path.strip("/") not in json.dumps(state) + gateway.tail(), "the gateway reveals a link")
+
+        settings.write_text("")
+        check(gateway.cli("config", "reload").returncode == 0, gateway.tail())
+        check(gateway.cli("streams", "--revoke-ticket", "web-gateway", "bob").returncode == 0, gateway.tail())
+        visitor.ask("GET", expect=404)
+        alice.ends(sender, 6, "the gateway sees the files")
+        bob.ends(receiver, 0, "refuses the ticket")
+        check(gateway.json("GET", "/v1/gateway")["links"] == [] and not alice.leftovers(), "a link or a temporary folder is left")
+        check(gateway.stop() == 0, "the gateway has not stopped cleanly")
+
+
+def a_gateway_forgets_a_closed_link_and_stops_during_a_download():
+    with computer({"big.bin": b""}) as alice:
+        os.truncate(alice.home / "big.bin", 1 << 30)
+        cert, key = create_certificate(alice.swarm.dir)
+        gateway = Node(alice.swarm, 0, ["--web-gateway", "127.0.0.1:0", "--api-cert", cert, "--api-key", key]).start().wait_ready()
+        ticket = gateway.cli("streams", "--invite", "web-gateway", "alice").stdout.decode().strip()
+        for stops_gateway in (False, True):
+            sender, url = alice.host("send", "--web", "big.bin", "--via", ticket)
+            with Visitor(url).enter().start("GET", "file/1").getresponse() as response:
+                response.read(10)
+                check(not stops_gateway or gateway.stop() == 0, "the gateway has not stopped cleanly")
+                interrupt(alice, sender, 130, "0 of 1 files")
+                wait_for("the end of the link", lambda: stops_gateway or not gateway.json("GET", "/v1/gateway")["links"])
+
+
+main(a_preview_does_not_use_up_the_link_and_a_second_browser_is_refused, a_download_resumes_and_counts_only_when_every_byte_was_sent,
+     an_archive_unpacks_on_windows_and_can_be_read_from_any_offset, a_file_that_changes_is_never_sent_completely,
+     secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
+     an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,
+     nothing_is_stored_before_the_user_agrees, an_upload_cannot_fill_the_disk, a_gateway_serves_only_allowed_peers_and_ticket_holders,
+     a_gateway_forgets_a_closed_link_and_stops_during_a_download)
