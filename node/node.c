@@ -414,6 +414,7 @@ static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
     char path[PATH_MAX];
     enum gn_err err = gn_datadir_join(path, n->dir.path, "blobs");
     struct gn_files_config config = {.loop = &n->loop,
+                                     .workers = &n->workers,
                                      .host = n->host,
                                      .store = n->store,
                                      .path = path,
@@ -485,6 +486,7 @@ static void warn_about_synced_path(void *data, char *out, size_t cap, const char
 static enum gn_err open_folders(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_folders_config config = {.loop = &n->loop,
+                                             .workers = &n->workers,
                                              .alloc = n->alloc,
                                              .log = &n->log,
                                              .host = n->host,

@@ -20,7 +20,6 @@ struct announcement {
 
 struct gn_files_announcer {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_map queued; /* The set of keys that wait to be announced. */
     uint32_t cursor;
     /* Content ids that were announced before the node started and must now be withdrawn. The DHT layer can withdraw
@@ -42,7 +41,7 @@ static void log_failure(const struct gn_files_announcer *a, const struct gn_id *
 static void enqueue(struct gn_files_announcer *a, const struct gn_id *key)
 {
     log_failure(a, key, gn_map_set(&a->queued, key, NULL));
-    gn_files_tick_start(a->pool);
+    gn_files_tick_start(a->env);
 }
 
 static void on_announced(void *data, const struct gn_op_event *ev)
@@ -84,7 +83,7 @@ static void start_queued(struct gn_files_announcer *a)
             continue;
         if (!dequeue(a, &command.target))
             return;
-        const enum gn_err err = gn_files_op(a->pool, &command, on_announced, slot);
+        const enum gn_err err = gn_files_op(a->env, &command, on_announced, slot);
         *slot = (struct announcement){.announcer = err ? NULL : a, .key = command.target};
         log_failure(a, &command.target, err);
     }
@@ -102,7 +101,7 @@ static void withdraw_key(struct gn_files_announcer *a, const struct gn_id *key)
     (void)gn_map_remove(&a->queued, key);
     for (size_t i = 0; i < IN_FLIGHT_MAX; i++)
         a->in_flight[i].withdrawn |= gn_id_eq(&a->in_flight[i].key, key);
-    log_failure(a, key, gn_files_op(a->pool, &command, on_withdrawn, a));
+    log_failure(a, key, gn_files_op(a->env, &command, on_withdrawn, a));
 }
 
 static bool has_own_record(const struct gn_files_announcer *a, const struct gn_id *key)
@@ -140,7 +139,7 @@ void gn_files_announce_restore(struct gn_files_announcer *a, const struct gn_id 
     }
     log_failure(a, content, gn_map_set(&a->stale, content, NULL));
     a->stale_until = gn_time_add(gn_os_clock_now(), STALE_PATIENCE);
-    gn_files_tick_start(a->pool);
+    gn_files_tick_start(a->env);
 }
 
 void gn_files_announce_withdraw(struct gn_files_announcer *a, const struct gn_id *content)
@@ -188,15 +187,13 @@ bool gn_files_announcer_tick(struct gn_files_announcer *a)
     return gn_map_len(&a->queued) > 0 || gn_map_len(&a->stale) > 0;
 }
 
-enum gn_err gn_files_announcer_new(struct gn_files_announcer **out, const struct gn_files_env *env,
-                                   struct gn_files_pool *pool)
+enum gn_err gn_files_announcer_new(struct gn_files_announcer **out, const struct gn_files_env *env)
 {
     struct gn_files_announcer *a = gn_alloc_zeroed(env->alloc, 1, sizeof *a);
     *out = a;
     if (!a)
         return GN_E_NO_MEMORY;
     a->env = env;
-    a->pool = pool;
     gn_map_init(&a->queued, env->alloc, GN_ID_BYTES, 0, 0);
     gn_map_init(&a->stale, env->alloc, GN_ID_BYTES, 0, 0);
     return GN_OK;

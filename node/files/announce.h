@@ -8,12 +8,11 @@
 #ifndef GN_NODE_FILES_ANNOUNCE_H
 #define GN_NODE_FILES_ANNOUNCE_H
 
-#include "node/files/pool.h"
+#include "node/files/ops.h"
 
 struct gn_files_announcer;
 
-GN_MUST_CHECK enum gn_err gn_files_announcer_new(struct gn_files_announcer **out, const struct gn_files_env *env,
-                                                 struct gn_files_pool *pool);
+GN_MUST_CHECK enum gn_err gn_files_announcer_new(struct gn_files_announcer **out, const struct gn_files_env *env);
 void gn_files_announcer_free(struct gn_files_announcer *a);
 /* Starts queued announcements. Returns true while any announcement or withdrawal is pending. */
 bool gn_files_announcer_tick(struct gn_files_announcer *a);

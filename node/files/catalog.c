@@ -25,7 +25,6 @@
 
 struct gn_files_catalog {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     bool closing;
     struct gn_files_announcer *announcer;
     struct gn_map items; /* Maps a content's discovery key (a hash of its id) to a struct gn_files_item pointer. */
@@ -337,7 +336,7 @@ static enum gn_err queue_bytes(struct gn_files_catalog *c, const struct gn_blob_
         memcpy(p->bytes + entry_len, meta.data, meta.len);
     gn_list_push_back(&c->pending, &p->node);
     c->pending_len++;
-    gn_files_tick_start(c->pool);
+    gn_files_tick_start(c->env);
     return GN_OK;
 }
 
@@ -735,7 +734,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
         gn_files_discard(c, &item->id, GN_BLOB_OWN_FILE);
     item->spare = false;
     c->manifests += (e.flags & GN_BLOB_MANIFEST) != 0;
-    gn_files_open_forget(c->pool, &item->id);
+    gn_files_open_forget(c->env->opens, &item->id);
     return queue_write(c, &e, item);
 }
 
@@ -758,7 +757,7 @@ static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
     uint32_t flags = item->flags;
     GN_CHECK((!item->name || c->listed > 0) && (!item->lost || c->lost > 0));
     c->lost -= item->lost;
-    gn_files_open_forget(c->pool, &item->id);
+    gn_files_open_forget(c->env->opens, &item->id);
     if (item->name) {
         c->listed--;
         gn_files_provide(c, &item->id, false);
@@ -959,7 +958,7 @@ void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32
     d->id = *id;
     d->flags = flags;
     gn_list_push_back(&c->discards, &d->node);
-    gn_files_tick_start(c->pool);
+    gn_files_tick_start(c->env);
 }
 
 static void delete_discards(struct gn_files_catalog *c, gn_time_us slice)
@@ -987,7 +986,7 @@ static void delete_remaining(struct gn_files_catalog *c)
 }
 
 struct orphans {
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_files_catalog *catalog;
     struct gn_map found, loading;
     enum gn_err err;
@@ -1007,7 +1006,7 @@ static bool note_loading(void *data, const struct gn_id *id)
     return !s->err;
 }
 
-static void run_list_orphans(struct gn_files_work *w)
+static void run_list_orphans(struct gn_job *w)
 {
     static const char *const kinds[] = {".tree", ".state"};
     struct orphans *s = GN_CONTAINER_OF(w, struct orphans, work);
@@ -1017,7 +1016,7 @@ static void run_list_orphans(struct gn_files_work *w)
     }
 }
 
-static void on_orphans_listed(struct gn_files_work *w)
+static void on_orphans_listed(struct gn_job *w)
 {
     struct orphans *s = GN_CONTAINER_OF(w, struct orphans, work);
     struct gn_files_catalog *c = s->catalog;
@@ -1048,7 +1047,7 @@ static void discard_orphans(struct gn_files_catalog *c)
     s->catalog = c;
     gn_map_init(&s->found, c->env->alloc, GN_ID_BYTES, 0, 0);
     gn_map_init(&s->loading, c->env->alloc, GN_ID_BYTES, 0, 0);
-    gn_files_work_heavy(c->pool, &s->work, run_list_orphans, on_orphans_listed);
+    gn_job_start(&s->work, c->env->group, GN_JOB_HEAVY, run_list_orphans, on_orphans_listed);
 }
 
 /* ---- opening files, and reporting changed files ---- */
@@ -1074,7 +1073,7 @@ enum gn_err gn_files_item_open(struct gn_files_catalog *c, struct gn_files_open 
                                const struct gn_id *id)
 {
     struct gn_blob_entry entry;
-    if (gn_files_open_find(c->pool, out, w, id))
+    if (gn_files_open_find(c->env->opens, out, w, id))
         return GN_OK;
     if (c->closing)
         return GN_E_CLOSED;
@@ -1084,7 +1083,7 @@ enum gn_err gn_files_item_open(struct gn_files_catalog *c, struct gn_files_open 
     if (item->state != GN_FILES_SHARED)
         return c->suspect(c->suspect_data, item);
     enum gn_err err = gn_files_item_entry(c, &entry, id);
-    return err ? err : gn_files_open_new(c->pool, w, &entry);
+    return err ? err : gn_files_open_new(c->env->opens, w, &entry);
 }
 
 void gn_files_item_lose(struct gn_files_catalog *c, struct gn_files_item *item)
@@ -1161,14 +1160,13 @@ static enum gn_err load_index(struct gn_files_catalog *c)
 }
 
 enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_files_env *env,
-                                 struct gn_files_pool *pool, gn_files_suspect_fn suspect, void *data)
+                                 gn_files_suspect_fn suspect, void *data)
 {
     struct gn_files_catalog *c = gn_alloc_zeroed(env->alloc, 1, sizeof *c);
     *out = NULL;
     if (!c)
         return GN_E_NO_MEMORY;
     c->env = env;
-    c->pool = pool;
     c->suspect = suspect;
     c->suspect_data = data;
     gn_map_init(&c->items, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_item *), GN_FILES_ITEMS_MAX);
@@ -1176,7 +1174,7 @@ enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_
     gn_list_init(&c->discards);
     gn_list_init(&c->claims);
     gn_list_init(&c->audiences);
-    enum gn_err err = gn_files_announcer_new(&c->announcer, env, pool);
+    enum gn_err err = gn_files_announcer_new(&c->announcer, env);
     if (!err)
         err = load_index(c);
     if (err)

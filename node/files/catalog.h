@@ -7,7 +7,7 @@
 #define GN_NODE_FILES_CATALOG_H
 
 #include "node/files/audience.h"
-#include "node/files/pool.h"
+#include "node/files/opens.h"
 #include "overlay/files/link.h"
 #include "overlay/files/manifest.h"
 #include "rpc/api/api.h"
@@ -71,7 +71,7 @@ typedef enum gn_err (*gn_files_suspect_fn)(void *data, struct gn_files_item *ite
 
 /* Loads the index. Returns the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_files_env *env,
-                                               struct gn_files_pool *pool, gn_files_suspect_fn suspect, void *data);
+                                               gn_files_suspect_fn suspect, void *data);
 /* Restores the DHT announcements of all items, and deletes the Merkle trees that belong to no item. */
 void gn_files_catalog_start(struct gn_files_catalog *c);
 /* Writes the pending entries. No search or announcement starts afterwards. */

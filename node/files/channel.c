@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "transport/budget/budget.h"
+#include "node/transfer/client.h"
 
 /* Minimum interval between runs of the download scheduler while a reply is still arriving. */
 #define PUMP_EVERY GN_MS(5)
@@ -25,7 +25,6 @@
 
 struct gn_files_channels {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_parts *parts;
     size_t len;
     /* Total capacity of the buffers that hold prefetched data which the download has not asked for yet. */
@@ -106,23 +105,20 @@ struct gn_files_channel {
     gn_files_channel_fn fn;
     void *owner;
     uint32_t provider;
-    struct gn_link_stream *stream; /* The stream to the provider, or NULL once it has closed. */
-    unsigned ranges;               /* Number of ranges that are still being received or written. */
+    struct gn_transfer_client client;
+    unsigned ranges; /* Number of ranges that are still being received or written. */
     /* `up` is true once the connection is established. `closed` is true once gn_files_channel_close has been called. */
     bool up, closed;
     bool reveal;      /* True if requests carry the content id itself instead of its hash (the discovery key). */
     uint64_t backlog; /* Received bytes that wait for worker threads. */
-    uint64_t owed;    /* Received bytes for which the provider has not been given flow-control credit. */
     enum step step;
-    struct expect expects[GN_FILE_WIRE_BLIND_PENDING_MAX];
-    unsigned expects_first, expects_len;
+    struct expect expects[GN_FILE_WIRE_BLIND_PENDING_MAX]; /* The storage of client.pending. */
     struct gn_file_wire_reply reply;
-    struct gn_collect part;
     uint8_t small[GN_FILE_WIRE_CONTACT_MAX];
     uint8_t *info;
     struct range *range;
-    struct gn_files_buf *buf; /* The buffer that is being filled with leaves. */
-    uint64_t left;            /* Bytes of the current range's data that have not arrived yet. */
+    struct gn_transfer_buf *buf; /* The buffer that is being filled with leaves. */
+    uint64_t left;               /* Bytes of the current range's data that have not arrived yet. */
     gn_time_us pumped_at;
     struct prefetch prefetch;
     /* The 4 MiB group of leaves whose Merkle proof was last requested, and the group whose proof was last received.
@@ -149,17 +145,17 @@ static struct prefetch take_prefetch(struct gn_files_channel *c)
 static void free_channel_if_over(struct gn_files_channel *c)
 {
     struct gn_files_channels *all = c->all;
-    if (c->stream || c->ranges > 0)
+    if (c->client.link || c->ranges > 0)
         return;
     GN_CHECK(all->len > 0 && c->backlog == 0 && !c->range);
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_FREED});
     all->len--;
-    gn_files_buf_give(all->pool, c->buf);
+    gn_transfer_buf_give(all->env->buffers, c->buf);
     gn_alloc_free(all->env->alloc, take_prefetch(c).bytes);
     gn_alloc_free(all->env->alloc, c->info);
     gn_alloc_free(all->env->alloc, c->proof);
     gn_alloc_free(all->env->alloc, c);
-    gn_files_ended(all->pool);
+    gn_files_ended(all->env);
 }
 
 /* ---- ending a range ---- */
@@ -194,11 +190,7 @@ static void check_range(struct range *r, uint64_t bytes)
 static void give_credit(struct gn_files_channel *c, uint64_t received)
 {
     const uint64_t free = c->all->backlog > BACKLOG_ALL ? 0 : BACKLOG_FREE;
-    const uint64_t most = c->backlog > free ? c->backlog - free : 0;
-    const uint64_t due = c->owed + received;
-    c->owed = due < most ? due : most;
-    if (c->stream)
-        gn_link_consume(c->stream, due - c->owed);
+    gn_transfer_client_credit(&c->client, received, c->backlog > free ? c->backlog - free : 0);
 }
 
 static void free_piece(struct piece *p)
@@ -214,7 +206,7 @@ static void free_piece(struct piece *p)
     GN_CHECK(r->pieces > 0);
     r->pieces--;
     while (p->write.bufs_len > 0)
-        gn_files_buf_give(c->all->pool, p->write.bufs[--p->write.bufs_len]);
+        gn_transfer_buf_give(c->all->env->buffers, p->write.bufs[--p->write.bufs_len]);
     gn_alloc_free(c->all->env->alloc, p);
 }
 
@@ -286,14 +278,12 @@ static unsigned bufs_per_piece(const struct range *r)
 {
     const struct gn_files_channels *all = r->channel->all;
     const struct gn_files_part *g = gn_files_part_find(all->parts, r->serial);
-    return gn_files_bufs_used(all->pool) > CROWDED_BUFS || (g && gn_files_part_is_awaited(g)) ? 1U
-                                                                                              : GN_FILES_WRITE_BUFS;
+    return all->env->buffers->used > CROWDED_BUFS || (g && gn_files_part_is_awaited(g)) ? 1U : GN_FILES_WRITE_BUFS;
 }
 
 /* Adds the range's next leaves to the current piece, and takes ownership of `buf`. */
-static void add_leaves(struct range *r, struct gn_files_buf *buf)
+static void add_leaves(struct range *r, struct gn_transfer_buf *buf)
 {
-    struct gn_files_pool *pool = r->channel->all->pool;
     const uint64_t first = r->next, count = gn_merkle_leaves(buf->len);
     const bool wanted = are_leaves_wanted(r, first, count);
     r->next += count;
@@ -302,7 +292,7 @@ static void add_leaves(struct range *r, struct gn_files_buf *buf)
     if (wanted && !r->filling && !begin_piece(r, first))
         r->err = GN_E_NO_MEMORY;
     if (!r->filling) {
-        gn_files_buf_give(pool, buf);
+        gn_transfer_buf_give(r->channel->all->env->buffers, buf);
         return;
     }
     struct piece *p = r->filling;
@@ -393,17 +383,15 @@ static void accept_proof(struct range *r)
 
 static struct expect *expected_reply(struct gn_files_channel *c)
 {
-    GN_CHECK(c->expects_len > 0);
-    return &c->expects[c->expects_first];
+    GN_CHECK(c->client.pending.len > 0);
+    return gn_transfer_queue_at(&c->client.pending, 0);
 }
 
 static void await_next_reply(struct gn_files_channel *c)
 {
-    GN_CHECK(c->expects_len > 0);
-    c->expects_first = (c->expects_first + 1U) % GN_FILE_WIRE_BLIND_PENDING_MAX;
-    c->expects_len--;
+    gn_transfer_queue_pop(&c->client.pending, 1);
     c->step = STEP_REPLY;
-    gn_collect_begin(&c->part, c->small, GN_FILE_WIRE_REPLY);
+    gn_collect_begin(&c->client.in, c->small, GN_FILE_WIRE_REPLY);
 }
 
 static bool is_same_group(const struct group *group, const struct expect *e)
@@ -433,7 +421,7 @@ static enum gn_err begin_info(struct gn_files_channel *c)
     if (!c->info)
         return GN_E_NO_MEMORY;
     c->step = STEP_INFO;
-    gn_collect_begin(&c->part, c->info, c->reply.len);
+    gn_collect_begin(&c->client.in, c->info, c->reply.len);
     return GN_OK;
 }
 
@@ -522,7 +510,7 @@ static enum gn_err begin_range_reply(struct gn_files_channel *c)
         return GN_OK;
     }
     c->step = STEP_PROOF;
-    gn_collect_begin(&c->part, c->small, GN_FILE_WIRE_PROOF);
+    gn_collect_begin(&c->client.in, c->small, GN_FILE_WIRE_PROOF);
     return GN_OK;
 }
 
@@ -536,13 +524,13 @@ static enum gn_err begin_hashes(struct gn_files_channel *c)
     if (uncles != r->uncles || leaves != r->group_count)
         return GN_E_MALFORMED;
     c->step = STEP_HASHES;
-    gn_collect_begin(&c->part, r->hashes[0].b, 32U * (uncles + leaves));
+    gn_collect_begin(&c->client.in, r->hashes[0].b, 32U * (uncles + leaves));
     return GN_OK;
 }
 
 static enum gn_err begin_reply(struct gn_files_channel *c)
 {
-    if (c->expects_len == 0)
+    if (c->client.pending.len == 0)
         return GN_E_MALFORMED; /* The provider has sent a reply without a request. */
     enum gn_err err = gn_file_wire_reply_read(&c->reply, c->small);
     if (err)
@@ -551,7 +539,7 @@ static enum gn_err begin_reply(struct gn_files_channel *c)
         return GN_E_MALFORMED;
     if (c->reply.status == GN_FILE_WIRE_ELSEWHERE) {
         c->step = STEP_REFERRAL;
-        gn_collect_begin(&c->part, c->small, c->reply.len);
+        gn_collect_begin(&c->client.in, c->small, c->reply.len);
         return expected_reply(c)->flags & GN_FILE_WIRE_MAY_REFER ? GN_OK : GN_E_MALFORMED;
     }
     if (c->reply.status != GN_FILE_WIRE_OK) {
@@ -565,18 +553,18 @@ static enum gn_err begin_reply(struct gn_files_channel *c)
  * as backlog, because they wait for the provider and not for a worker thread. */
 static enum gn_err receive_leaves(struct gn_files_channel *c, struct gn_slice *data, uint64_t *consumed)
 {
-    if (!c->buf && !(c->buf = gn_files_buf_take(c->all->pool)))
+    if (!c->buf && !(c->buf = gn_transfer_buf_take(c->all->env->buffers)))
         return GN_E_NO_MEMORY;
-    size_t room = c->left < GN_FILES_BUF - c->buf->len ? (size_t)c->left : GN_FILES_BUF - c->buf->len;
+    size_t room = c->left < GN_TRANSFER_BUF - c->buf->len ? (size_t)c->left : GN_TRANSFER_BUF - c->buf->len;
     size_t n = data->len < room ? data->len : room;
     memcpy(c->buf->data + c->buf->len, data->data, n);
     c->buf->len += n;
     c->left -= n;
     *data = gn_slice_of(data->data + n, data->len - n);
     *consumed += n;
-    if (c->buf->len < GN_FILES_BUF && c->left > 0)
+    if (c->buf->len < GN_TRANSFER_BUF && c->left > 0)
         return GN_OK;
-    struct gn_files_buf *buf = c->buf;
+    struct gn_transfer_buf *buf = c->buf;
     c->buf = NULL;
     add_leaves(c->range, buf);
     if (c->left == 0) {
@@ -636,8 +624,8 @@ static enum gn_err buffer_prefetched(struct prefetch *p, struct gn_slice data, u
 static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice data, uint64_t *consumed)
 {
     enum gn_err err = GN_OK;
-    while (!err && data.len > 0 && !gn_link_is_over(c->stream)) {
-        if (c->prefetch.bytes && c->expects_len == 1U)
+    while (!err && data.len > 0 && !gn_link_is_over(c->client.link)) {
+        if (c->prefetch.bytes && c->client.pending.len == 1U)
             return buffer_prefetched(&c->prefetch, data, consumed);
         if (c->step == STEP_DATA) {
             err = receive_leaves(c, &data, consumed);
@@ -645,7 +633,7 @@ static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice dat
             skip_leaves(c, &data, consumed);
         } else {
             size_t before = data.len;
-            bool whole = gn_collect_feed(&c->part, &data);
+            bool whole = gn_collect_feed(&c->client.in, &data);
             *consumed += before - data.len;
             if (whole)
                 err = receive_part(c);
@@ -658,7 +646,7 @@ static enum gn_err receive_bytes(struct gn_files_channel *c, struct gn_slice dat
 static void report_read(struct gn_files_channel *c, enum gn_err err, bool idle)
 {
     if (err && gn_err_class(err) != GN_ERR_CLASS_PEER)
-        gn_link_abort(c->stream, GN_LINK_INTERNAL);
+        gn_link_abort(c->client.link, GN_LINK_INTERNAL);
     send_channel_event(c, (struct gn_files_channel_event){
                               .type = GN_FILES_CHANNEL_READ, .err = err, .moving = c->range != NULL, .idle = idle});
 }
@@ -684,19 +672,19 @@ static enum gn_err send_request(struct gn_files_channel *c, const struct expect 
     const struct gn_file_wire_request r = {
         .op = e->op, .flags = flags, .content = *content, .first = e->first, .count = e->count};
     replay_prefetched(c);
-    if (c->expects_len == (c->reveal ? GN_FILE_WIRE_PENDING_MAX : GN_FILE_WIRE_BLIND_PENDING_MAX))
+    if (c->client.pending.len == (c->reveal ? GN_FILE_WIRE_PENDING_MAX : GN_FILE_WIRE_BLIND_PENDING_MAX))
         return GN_E_FULL;
     if (c->reveal)
         gn_file_wire_request_write(bytes, &r);
     else
-        gn_file_wire_blind_write(bytes, &r, gn_host_id(c->all->env->host), &gn_link_peer(c->stream)->id);
+        gn_file_wire_blind_write(bytes, &r, gn_host_id(c->all->env->host), &gn_link_peer(c->client.link)->id);
     const size_t len = c->reveal ? GN_FILE_WIRE_REQUEST : GN_FILE_WIRE_BLIND;
-    enum gn_err err = gn_link_write(c->stream, gn_slice_of(bytes, len), false);
+    enum gn_err err = gn_link_write(c->client.link, gn_slice_of(bytes, len), false);
     if (err)
         return err;
-    struct expect *pending = &c->expects[(c->expects_first + c->expects_len++) % GN_FILE_WIRE_BLIND_PENDING_MAX];
-    *pending = *e;
-    pending->flags = flags;
+    struct expect sent = *e;
+    sent.flags = flags;
+    gn_transfer_queue_push(&c->client.pending, &sent);
     return GN_OK;
 }
 
@@ -723,7 +711,7 @@ void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *c
     const struct expect e = {
         .op = GN_FILE_WIRE_OP_RANGE, .unclaimed = true, .count = (uint32_t)(leaves < block ? leaves : block)};
     const size_t cap = GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF_MAX + (size_t)e.count * GN_MERKLE_LEAF;
-    if (e.count == 0 || c->expects_len != 1U || c->all->prefetch_bytes + cap > PREFETCH_ALL)
+    if (e.count == 0 || c->client.pending.len != 1U || c->all->prefetch_bytes + cap > PREFETCH_ALL)
         return;
     unsigned flags = GN_FILE_WIRE_WANT_PROOF;
     if (!c->reveal)
@@ -741,7 +729,7 @@ void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *c
  * different range. */
 static enum gn_err claim_prefetch(struct gn_files_channel *c, const struct expect *e, const struct gn_id *content)
 {
-    struct expect *sent = &c->expects[(c->expects_first + c->expects_len - 1U) % GN_FILE_WIRE_BLIND_PENDING_MAX];
+    struct expect *sent = gn_transfer_queue_at(&c->client.pending, c->client.pending.len - 1U);
     const uint8_t flags = sent->flags;
     GN_CHECK(sent->unclaimed);
     if (e->first != sent->first || e->count != sent->count || !gn_id_eq(content, &c->prefetch.content))
@@ -788,8 +776,8 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
 
 void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out)
 {
-    *out = (struct gn_fetch_path){.rtt = gn_link_rtt(c->stream),
-                                  .pto = gn_link_pto(c->stream),
+    *out = (struct gn_fetch_path){.rtt = gn_link_rtt(c->client.link),
+                                  .pto = gn_link_pto(c->client.link),
                                   .requests_max = c->reveal ? GN_FETCH_REQUESTS_MAX : GN_FETCH_REQUESTS_MOST};
 }
 
@@ -799,14 +787,14 @@ static void on_replies(void *user, struct gn_slice data, bool fin)
 {
     struct gn_files_channel *c = user;
     uint64_t consumed = 0;
-    const unsigned pending_before = c->expects_len;
+    const unsigned pending_before = c->client.pending.len;
     /* A provider that ends its stream with replies outstanding is handled as a stall or as a closed stream. */
     (void)fin;
     const gn_time_us now = gn_os_clock_now();
     send_channel_event(c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_ARRIVED, .bytes = data.len});
     enum gn_err err = receive_bytes(c, data, &consumed);
     give_credit(c, consumed);
-    const bool idle = !err && c->expects_len == pending_before && gn_time_sub(now, c->pumped_at) < PUMP_EVERY;
+    const bool idle = !err && c->client.pending.len == pending_before && gn_time_sub(now, c->pumped_at) < PUMP_EVERY;
     if (!idle)
         c->pumped_at = now;
     report_read(c, err, idle);
@@ -825,7 +813,7 @@ static void on_channel_closed(void *user, enum gn_err err)
 {
     struct gn_files_channel *c = user;
     struct range *r = c->range;
-    const bool too_old = !c->reveal && gn_link_was_bad_request(c->stream);
+    const bool too_old = !c->reveal && gn_link_was_bad_request(c->client.link);
     if (!c->closed)
         send_channel_event(
             c, (struct gn_files_channel_event){.type = GN_FILES_CHANNEL_LOST, .err = err, .too_old = too_old});
@@ -839,7 +827,7 @@ static void on_channel_closed(void *user, enum gn_err err)
     }
     if (r)
         complete_range(r, GN_E_CANCELLED);
-    c->stream = NULL;
+    c->client.link = NULL;
     free_channel_if_over(c);
 }
 
@@ -859,15 +847,18 @@ enum gn_err gn_files_channel_new(struct gn_files_channel **out, struct gn_files_
     c->provider = provider;
     c->fn = fn;
     c->owner = owner;
-    gn_collect_begin(&c->part, c->small, GN_FILE_WIRE_REPLY);
-    enum gn_err err = gn_links_open(all->env->links, &c->stream, peer, GN_LINK_FILE, &stream_ops, c);
+    c->client = (struct gn_transfer_client){
+        .budget = all->env->budget,
+        .pending = {.items = c->expects, .item_size = sizeof c->expects[0], .cap = GN_ARRAY_LEN(c->expects)}};
+    gn_collect_begin(&c->client.in, c->small, GN_FILE_WIRE_REPLY);
+    enum gn_err err = gn_links_open(all->env->links, &c->client.link, peer, GN_LINK_FILE, &stream_ops, c);
     if (err) {
         gn_alloc_free(all->env->alloc, c);
         return err;
     }
-    c->up = gn_link_stands(c->stream);
+    c->up = gn_link_stands(c->client.link);
     all->len++;
-    gn_files_begun(all->pool);
+    gn_group_hold(all->env->group);
     *out = c;
     return GN_OK;
 }
@@ -879,9 +870,9 @@ void gn_files_channel_reveal(struct gn_files_channel *c)
 
 void gn_files_channel_close(struct gn_files_channel *c)
 {
-    GN_CHECK(c->stream && !c->closed);
+    GN_CHECK(c->client.link && !c->closed);
     c->closed = true;
-    gn_link_abort(c->stream, GN_LINK_DONE);
+    gn_link_abort(c->client.link, GN_LINK_DONE);
 }
 
 bool gn_files_channel_up(const struct gn_files_channel *c)
@@ -891,8 +882,8 @@ bool gn_files_channel_up(const struct gn_files_channel *c)
 
 static bool owes_reply(const struct gn_files_channel *c, bool range_only)
 {
-    for (unsigned i = 0; i < c->expects_len; i++) {
-        const struct expect *e = &c->expects[(c->expects_first + i) % GN_FILE_WIRE_BLIND_PENDING_MAX];
+    for (unsigned i = 0; i < c->client.pending.len; i++) {
+        const struct expect *e = gn_transfer_queue_at(&c->client.pending, i);
         if (!e->unclaimed && (!range_only || e->op == GN_FILE_WIRE_OP_RANGE))
             return true;
     }
@@ -911,22 +902,20 @@ bool gn_files_channel_owes_data(const struct gn_files_channel *c)
 
 bool gn_files_channel_is_excused(const struct gn_files_channel *c, gn_time_us now)
 {
-    if (c->backlog > 0 || (c->all->env->budget && gn_budget_binds(c->all->env->budget, GN_BUDGET_DOWN, now)))
-        return true;
-    const gn_time_us received_at = c->up ? gn_link_brought_at(c->stream) : 0;
-    return received_at > 0 && gn_time_sub(now, received_at) < RECENT;
+    return c->backlog > 0 || gn_transfer_client_is_throttled(&c->client, now) ||
+           (c->up && gn_transfer_client_peer_is_busy(&c->client, RECENT, now));
 }
 
 /* ---- the state that all channels share ---- */
 
 enum gn_err gn_files_channels_new(struct gn_files_channels **out, const struct gn_files_env *env,
-                                  struct gn_files_pool *pool, struct gn_files_parts *parts)
+                                  struct gn_files_parts *parts)
 {
     struct gn_files_channels *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
     *out = all;
     if (!all)
         return GN_E_NO_MEMORY;
-    *all = (struct gn_files_channels){.env = env, .pool = pool, .parts = parts};
+    *all = (struct gn_files_channels){.env = env, .parts = parts};
     return GN_OK;
 }
 

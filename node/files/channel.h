@@ -51,7 +51,7 @@ struct gn_files_channel_event {
 typedef void (*gn_files_channel_fn)(void *owner, const struct gn_files_channel_event *ev);
 
 GN_MUST_CHECK enum gn_err gn_files_channels_new(struct gn_files_channels **out, const struct gn_files_env *env,
-                                                struct gn_files_pool *pool, struct gn_files_parts *parts);
+                                                struct gn_files_parts *parts);
 void gn_files_channels_free(struct gn_files_channels *all); /* Frees the shared state. No channel may be left. */
 
 /* Opens a stream to `peer`. Returns GN_E_UNSUPPORTED if QUIC is disabled on the host. Other errors are

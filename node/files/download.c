@@ -482,7 +482,6 @@ enum gn_err gn_files_download_new(struct gn_files_download **out, const struct g
     if (!d)
         return GN_E_NO_MEMORY;
     d->shared = (struct gn_files_transfer_shared){.env = env,
-                                                  .pool = config->pool,
                                                   .catalog = config->catalog,
                                                   .unsharer = config->unsharer,
                                                   .parts = config->parts,
@@ -496,7 +495,7 @@ enum gn_err gn_files_download_new(struct gn_files_download **out, const struct g
     gn_sodium_crypto_init(&d->shared.crypto, &d->dummy_identity);
     enum gn_err err = gn_os_random_seed(&d->shared.rng);
     if (!err)
-        err = gn_files_channels_new(&d->shared.channels, env, config->pool, config->parts);
+        err = gn_files_channels_new(&d->shared.channels, env, config->parts);
     if (err)
         gn_files_download_free(d);
     else

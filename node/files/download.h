@@ -14,7 +14,6 @@ struct gn_files_download;
 
 struct gn_files_download_config {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
     struct gn_files_parts *parts;

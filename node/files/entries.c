@@ -7,7 +7,7 @@
 #define PAGE_PATH_BYTES ((size_t)2 * 1024U * 1024U)
 
 struct page {
-    struct gn_files_work work;
+    struct gn_job work;
     const struct gn_alloc *alloc;
     struct gn_files_catalog *catalog;
     struct gn_api_call *call;
@@ -32,7 +32,7 @@ static void describe_entry(struct gn_api_entry *out, const struct gn_manifest_en
     gn_files_member_id(&out->id, e);
 }
 
-static void run_read_page(struct gn_files_work *w)
+static void run_read_page(struct gn_job *w)
 {
     struct page *p = GN_CONTAINER_OF(w, struct page, work);
     struct gn_manifest_entry e;
@@ -52,7 +52,7 @@ static void run_read_page(struct gn_files_work *w)
     }
 }
 
-static void on_page_read(struct gn_files_work *w)
+static void on_page_read(struct gn_job *w)
 {
     struct page *p = GN_CONTAINER_OF(w, struct page, work);
     for (size_t i = 0; i < p->len; i++) {
@@ -75,8 +75,8 @@ static void on_page_read(struct gn_files_work *w)
     gn_alloc_free(p->alloc, p);
 }
 
-void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                           struct gn_api_call *call, const struct gn_api_entries_request *req)
+void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_catalog *catalog, struct gn_api_call *call,
+                           const struct gn_api_entries_request *req)
 {
     const struct gn_files_item *item = gn_files_item_get(catalog, &req->root);
     struct page *p = NULL;
@@ -103,5 +103,5 @@ void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_pool 
     p->limit = req->limit;
     if (req->only.len > 0)
         memcpy(p->only, req->only.data, req->only.len);
-    gn_files_work_heavy(pool, &p->work, run_read_page, on_page_read);
+    gn_job_start(&p->work, env->group, GN_JOB_HEAVY, run_read_page, on_page_read);
 }

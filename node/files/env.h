@@ -7,23 +7,31 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <uv.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
 #include "node/host/host.h"
+#include "node/transfer/buffers.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob.h"
 #include "storage/store/store.h"
 
 struct gn_blob_guard;
 struct gn_budget;
+struct gn_files_opens;
 struct gn_limits;
 
 struct gn_traversal_trace;
 
+#define GN_FILES_TICK_MS 100U
+
 struct gn_files_env {
-    uv_loop_t *loop;
+    /* The objects from `group` to `ops` belong to the service, and may be used only on the event loop's thread. */
+    struct gn_group *group;
+    struct gn_alarm *tick, *settle;
+    struct gn_transfer_buffers *buffers;
+    struct gn_files_opens *opens;
+    struct gn_list *ops; /* The running overlay operations (ops.h). */
     struct gn_host *host;
     struct gn_links *links; /* The QUIC connection manager, or NULL if QUIC is disabled on the host. */
     struct gn_store *store; /* The store may be used only on the event loop's thread. */
@@ -37,6 +45,19 @@ struct gn_files_env {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
 };
+
+/* Starts the periodic work of the modules, which continues while any module asks for another tick. */
+static inline void gn_files_tick_start(const struct gn_files_env *env)
+{
+    gn_alarm_within(env->tick, GN_MS(GN_FILES_TICK_MS));
+}
+
+/* Releases a hold on the group, and soon continues the requests that may have waited for the activity. */
+static inline void gn_files_ended(const struct gn_files_env *env)
+{
+    gn_alarm_soon(env->settle);
+    gn_group_release(env->group);
+}
 
 /* Returns a copy of `text` that the caller must free, or NULL if memory has run out. */
 static inline char *gn_files_text(const struct gn_files_env *env, const char *text)

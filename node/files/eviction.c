@@ -19,7 +19,6 @@
 
 struct gn_files_eviction {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
     struct gn_files_channels *channels;
@@ -42,7 +41,7 @@ struct gn_files_eviction {
      * releases. */
     bool is_public;
     bool reveal; /* The current provider runs an earlier release, and needs the content id in its requests. */
-    struct gn_files_work work;
+    struct gn_job work;
     enum gn_err work_err;
     struct gn_id *contents; /* The sorted ids of the item to be evicted and, for a folder, of its files. */
     size_t contents_len, requested, confirmed;
@@ -148,7 +147,7 @@ static void forget_search(struct gn_files_eviction *k)
     if (k->channel)
         gn_files_channel_close(k->channel);
     k->channel = NULL;
-    gn_files_ops_cancel(k->pool, k);
+    gn_files_ops_cancel(k->env, k);
     k->searches = 0;
     if (k->reading)
         return; /* A worker thread is still filling k->contents. */
@@ -301,15 +300,15 @@ static void search_providers(struct gn_files_eviction *k)
     gn_discovery_key(&command.target, &k->id);
     k->is_public = (item && (item->flags & GN_BLOB_PUBLIC)) || gn_files_announce_is_exposed(k->env->store, &k->id);
     k->providers_len = 0;
-    k->searches = !is_held_back(k) && gn_files_op(k->pool, &command, on_provider_record, k) == GN_OK;
+    k->searches = !is_held_back(k) && gn_files_op(k->env, &command, on_provider_record, k) == GN_OK;
     command.target = k->id;
     if (k->searches > 0 && k->is_public)
-        k->searches += gn_files_op(k->pool, &command, on_provider_record, k) == GN_OK;
+        k->searches += gn_files_op(k->env, &command, on_provider_record, k) == GN_OK;
     if (k->searches == 0)
         decide_candidate(k, GN_FILES_ONLY_HERE);
 }
 
-static void run_read_contents(struct gn_files_work *w)
+static void run_read_contents(struct gn_job *w)
 {
     struct gn_files_eviction *k = GN_CONTAINER_OF(w, struct gn_files_eviction, work);
     k->work_err = gn_files_folder_contents(k->catalog, &k->contents, &k->contents_len, &k->id);
@@ -317,7 +316,7 @@ static void run_read_contents(struct gn_files_work *w)
         qsort(k->contents, k->contents_len, sizeof *k->contents, compare_ids);
 }
 
-static void on_contents_read(struct gn_files_work *w)
+static void on_contents_read(struct gn_job *w)
 {
     struct gn_files_eviction *k = GN_CONTAINER_OF(w, struct gn_files_eviction, work);
     k->reading = false;
@@ -344,7 +343,7 @@ static void begin_candidate(struct gn_files_eviction *k, struct gn_files_clean *
     }
     if (item->flags & GN_BLOB_MANIFEST) {
         k->reading = true;
-        gn_files_work_heavy(k->pool, &k->work, run_read_contents, on_contents_read);
+        gn_job_start(&k->work, k->env->group, GN_JOB_HEAVY, run_read_contents, on_contents_read);
         return;
     }
     k->contents = gn_alloc_zeroed(k->env->alloc, 1, sizeof *k->contents);
@@ -380,7 +379,7 @@ static void try_next_candidates(struct gn_files_eviction *k)
 void gn_files_eviction_start(struct gn_files_eviction *k, struct gn_files_clean *c)
 {
     gn_list_push_back(&k->waiting, &c->node);
-    gn_files_tick_start(k->pool); /* The next tick starts the clean-up. */
+    gn_files_tick_start(k->env); /* The next tick starts the clean-up. */
 }
 
 void gn_files_eviction_cancel(struct gn_files_eviction *k, struct gn_files_clean *c)
@@ -412,8 +411,8 @@ bool gn_files_eviction_tick(struct gn_files_eviction *k)
 /* ---- life cycle ---- */
 
 enum gn_err gn_files_eviction_new(struct gn_files_eviction **out, const struct gn_files_env *env,
-                                  struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                  const struct gn_files_unsharer *unsharer, struct gn_files_parts *parts)
+                                  struct gn_files_catalog *catalog, const struct gn_files_unsharer *unsharer,
+                                  struct gn_files_parts *parts)
 {
     static const uint8_t no_seed[32];
     struct gn_files_eviction *k = gn_alloc_zeroed(env->alloc, 1, sizeof *k);
@@ -421,13 +420,12 @@ enum gn_err gn_files_eviction_new(struct gn_files_eviction **out, const struct g
     if (!k)
         return GN_E_NO_MEMORY;
     k->env = env;
-    k->pool = pool;
     k->catalog = catalog;
     k->unsharer = unsharer;
     gn_list_init(&k->waiting);
     gn_sodium_crypto_identity(&k->dummy_identity, no_seed);
     gn_sodium_crypto_init(&k->crypto, &k->dummy_identity);
-    return gn_files_channels_new(&k->channels, env, pool, parts);
+    return gn_files_channels_new(&k->channels, env, parts);
 }
 
 void gn_files_eviction_close(struct gn_files_eviction *k)

@@ -8,6 +8,7 @@
 #define GN_NODE_FILES_EVICTION_H
 
 #include "node/files/channel.h"
+#include "node/files/ops.h"
 #include "node/files/unshare.h"
 
 struct gn_files_eviction;
@@ -33,7 +34,7 @@ struct gn_files_clean {
 };
 
 GN_MUST_CHECK enum gn_err gn_files_eviction_new(struct gn_files_eviction **out, const struct gn_files_env *env,
-                                                struct gn_files_pool *pool, struct gn_files_catalog *catalog,
+                                                struct gn_files_catalog *catalog,
                                                 const struct gn_files_unsharer *unsharer, struct gn_files_parts *parts);
 void gn_files_eviction_close(struct gn_files_eviction *k); /* Ends all clean-ups with GN_E_CLOSED. */
 void gn_files_eviction_free(struct gn_files_eviction *k);

@@ -81,37 +81,42 @@ void gn_files_api_files(void *files, struct gn_api_call *call)
     l->call = call;
     l->asked_at = gn_os_clock_now();
     gn_list_push_back(&f->listings, &l->node);
-    gn_files_tick_start(f->pool);
+    gn_files_tick_start(&f->env);
     if (!gn_files_recheck_is_fresh(f->relocator))
         gn_files_recheck_start(f->relocator);
 }
 
 /* ---- the tick ---- */
 
-static void on_files_tick(void *data, bool rested)
+/* Checks the missing files again, because their disk may have been mounted in the meantime. */
+static void on_recheck_due(void *data)
+{
+    struct gn_files *f = data;
+    gn_files_recheck_start(f->relocator);
+    gn_files_tick_start(&f->env);
+}
+
+static void on_files_tick(void *data)
 {
     struct gn_files *f = data;
     const gn_time_us now = gn_os_clock_now();
-    if (rested) { /* Check the missing files again, because their disk may have been mounted in the meantime. */
-        gn_files_recheck_start(f->relocator);
-        gn_files_tick_start(f->pool);
-        return;
-    }
+    gn_alarm_stop(&f->recheck);
     bool more = gn_files_download_tick(f->download);
     more |= gn_files_parts_tick(f->parts, now);
-    more |= gn_files_server_tick(f->server);
     more |= gn_files_catalog_tick(f->catalog);
     gn_files_quota_tick(f->quota, now);
     more |= gn_files_eviction_tick(f->eviction);
     send_listings_before(f, gn_time_sub(now, LISTING_TIMEOUT));
-    gn_files_buf_trim_idle(f->pool, now);
-    more |= gn_files_open_tick(f->pool);
+    more |= gn_files_open_tick(&f->opens);
     more |= gn_files_reader_tick(f->reader);
     if (more || !gn_list_is_empty(&f->listings))
+        gn_files_tick_start(&f->env);
+    if (gn_alarm_is_set(&f->tick))
         return;
-    gn_files_tick_rest(f->pool, gn_files_recheck_delay_ms(f->relocator));
+    if (gn_files_recheck_delay(f->relocator) > 0)
+        gn_alarm_after(&f->recheck, gn_files_recheck_delay(f->relocator));
     if (gn_files_server_is_idle(f->server))
-        gn_files_buf_trim(f->pool);
+        gn_transfer_buffers_trim(&f->buffers);
 }
 
 /* ---- life cycle ---- */
@@ -129,40 +134,29 @@ static void free_files(struct gn_files *f)
     gn_files_folder_stats_free(f->folder_stats);
     gn_files_relocator_free(f->relocator);
     gn_files_catalog_free(f->catalog);
-    gn_files_pool_free(f->pool);
+    gn_files_opens_fini(&f->opens);
+    gn_transfer_buffers_fini(&f->buffers);
     gn_blob_dir_close(f->env.dir);
     free(f->path);
     gn_alloc_free(f->env.alloc, f);
 }
 
-static void on_pool_closed(void *data)
+static void destroy_files(void *data)
 {
     struct gn_files *f = data;
-    void (*closed)(void *) = f->closed;
-    void *closed_data = f->closed_data;
+    gn_files_catalog_finish(f->catalog);
     free_files(f);
-    if (closed)
-        closed(closed_data);
 }
 
-/* Continues everything that waits for a job, stream or operation to end, including the closing of the service. */
+/* Continues everything that waits for a job or another activity to end. */
 static void on_files_ended(void *data)
 {
     struct gn_files *f = data;
     gn_files_download_settle(f->download);
     gn_files_reader_wake(f->reader);
-    const bool serving = !gn_files_server_is_idle(f->server);
-    if (f->serving && !serving && gn_files_download_running(f->download) == 0)
-        gn_files_buf_trim(f->pool);
-    f->serving = serving;
     if (!gn_list_is_empty(&f->listings) && !gn_files_relocator_is_busy(f->relocator) &&
         !gn_files_folder_stats_is_busy(f->folder_stats))
         send_listings_before(f, GN_TIME_NEVER);
-    if (!f->closing || f->pool_closing || !gn_files_pool_is_idle(f->pool))
-        return;
-    f->pool_closing = true;
-    gn_files_catalog_finish(f->catalog);
-    gn_files_pool_close(f->pool, on_pool_closed, f);
 }
 
 static enum gn_err on_file_lost(void *data, const struct gn_id *id, enum gn_err err)
@@ -185,28 +179,23 @@ static size_t clamp_size(size_t min, size_t n, size_t max)
 static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
 {
     const struct gn_files_env *env = &f->env;
-    const struct gn_files_pool_owner owner = {
-        .data = f, .ended = on_files_ended, .tick = on_files_tick, .lost = on_file_lost};
     struct rlimit limit;
     size_t ours = 1024;
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY &&
         (uint64_t)limit.rlim_cur / 4U < ours)
         ours = (size_t)limit.rlim_cur / 4U;
-    enum gn_err err = gn_files_pool_new(&f->pool, env, &owner, clamp_size(OPENS_MIN, ours / 4U, OPENS_MAX));
+    f->opens.max = clamp_size(OPENS_MIN, ours / 4U, OPENS_MAX);
+    enum gn_err err = gn_files_catalog_new(&f->catalog, env, on_file_suspect, f);
     if (!err)
-        err = gn_files_catalog_new(&f->catalog, env, f->pool, on_file_suspect, f);
+        err = gn_files_relocator_new(&f->relocator, env, f->catalog);
+    f->unsharer = (struct gn_files_unsharer){.env = env, .catalog = f->catalog, .relocator = f->relocator};
     if (!err)
-        err = gn_files_relocator_new(&f->relocator, env, f->pool, f->catalog);
-    f->unsharer =
-        (struct gn_files_unsharer){.env = env, .pool = f->pool, .catalog = f->catalog, .relocator = f->relocator};
+        err = gn_files_folder_stats_new(&f->folder_stats, env, f->catalog);
     if (!err)
-        err = gn_files_folder_stats_new(&f->folder_stats, env, f->pool, f->catalog);
+        err = gn_files_parts_new(&f->parts, env, f->catalog, clamp_size(PARTS_MIN, ours / 6U, PARTS_MAX));
     if (!err)
-        err = gn_files_parts_new(&f->parts, env, f->pool, f->catalog, clamp_size(PARTS_MIN, ours / 6U, PARTS_MAX));
-    if (!err)
-        err = gn_files_eviction_new(&f->eviction, env, f->pool, f->catalog, &f->unsharer, f->parts);
+        err = gn_files_eviction_new(&f->eviction, env, f->catalog, &f->unsharer, f->parts);
     const struct gn_files_download_config download = {.env = env,
-                                                      .pool = f->pool,
                                                       .catalog = f->catalog,
                                                       .unsharer = &f->unsharer,
                                                       .parts = f->parts,
@@ -216,12 +205,12 @@ static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
     if (!err)
         err = gn_files_quota_new(&f->quota, env, f->catalog, f->eviction, f->download);
     if (!err)
-        err = gn_files_verify_new(&f->verify, env, f->pool, f->catalog, f->download);
+        err = gn_files_verify_new(&f->verify, env, f->catalog, f->download);
     if (!err)
-        err = gn_files_server_new(&f->server, env, f->pool, f->catalog, f->parts, f->eviction);
+        err = gn_files_server_new(&f->server, env, f->catalog, f->parts, f->eviction);
     if (!err)
-        err = gn_files_reader_new(&f->reader, env, f->pool, f->catalog, f->parts, f->download);
-    return err ? err : gn_files_import_new(&f->import, env, f->pool, f->catalog, &f->unsharer);
+        err = gn_files_reader_new(&f->reader, env, f->catalog, f->parts, f->download);
+    return err ? err : gn_files_import_new(&f->import, env, f->catalog, &f->unsharer);
 }
 
 enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *config)
@@ -230,7 +219,12 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
     struct gn_files *f = gn_alloc_zeroed(config->alloc, 1, sizeof *f);
     if (!f)
         return GN_E_NO_MEMORY;
-    f->env = (struct gn_files_env){.loop = config->loop,
+    f->env = (struct gn_files_env){.group = &f->group,
+                                   .tick = &f->tick,
+                                   .settle = &f->settle,
+                                   .buffers = &f->buffers,
+                                   .opens = &f->opens,
+                                   .ops = &f->ops,
                                    .host = config->host,
                                    .links = gn_host_links(config->host),
                                    .store = config->store,
@@ -241,7 +235,11 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
                                    .guard = config->guard,
                                    .alloc = config->alloc,
                                    .log = config->log};
+    f->opens = (struct gn_files_opens){.env = &f->env, .lost = on_file_lost, .data = f};
+    gn_list_init(&f->opens.list);
+    gn_list_init(&f->ops);
     gn_list_init(&f->listings);
+    gn_transfer_buffers_init(&f->buffers, &f->group, config->alloc, GN_TRANSFER_BUF);
     enum gn_err err = gn_blob_dir_open(&f->env.dir, config->alloc, config->path);
     if (!err && !(f->path = realpath(config->path, NULL)))
         err = GN_E_NO_MEMORY;
@@ -254,7 +252,11 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
         free_files(f);
         return err;
     }
-    gn_files_pool_start(f->pool);
+    gn_group_init(&f->group, config->loop, config->workers, destroy_files, f);
+    f->group.after_jobs = on_files_ended;
+    gn_alarm_init(&f->tick, &f->group, on_files_tick, f);
+    gn_alarm_init(&f->settle, &f->group, on_files_ended, f);
+    gn_alarm_init(&f->recheck, &f->group, on_recheck_due, f);
     gn_files_server_start(f->server);
     gn_files_catalog_start(f->catalog);
     gn_files_recheck_start(f->relocator);
@@ -266,14 +268,10 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
 
 void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data)
 {
-    GN_CHECK(!f->closing);
-    f->closed = closed;
-    f->closed_data = data;
     f->closing = true;
-    /* Count an extra activity, so that the pool does not become idle before every module has been told to close. */
-    gn_files_begun(f->pool);
+    gn_group_hold(&f->group); /* The modules may start jobs while they close. */
+    gn_group_close(&f->group, closed, data);
     gn_files_catalog_close(f->catalog);
-    gn_files_pool_wind_down(f->pool);
     send_listings_before(f, GN_TIME_NEVER);
     gn_files_eviction_close(f->eviction);
     gn_files_verify_close(f->verify);
@@ -282,10 +280,10 @@ void gn_files_close(struct gn_files *f, void (*closed)(void *data), void *data)
     gn_files_server_close(f->server);
     gn_files_import_close(f->import);
     gn_files_reader_close(f->reader);
-    gn_files_ops_cancel(f->pool, NULL);
+    gn_files_ops_cancel(&f->env, NULL);
     if (f->env.links) /* Closing the connections releases the buffers that a dead peer would never acknowledge. */
         gn_links_drain(f->env.links);
-    gn_files_ended(f->pool);
+    gn_group_release(&f->group);
 }
 
 void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out)
@@ -421,14 +419,14 @@ void gn_files_api_check(void *files, struct gn_api_call *call, const struct gn_a
 
 /* stat(2) runs on a worker thread, because it blocks while a network file system is unreachable. */
 struct path_stat {
-    struct gn_files_work work;
+    struct gn_job work;
     const struct gn_alloc *alloc;
     struct gn_api_call *call;
     struct gn_api_path_stat result;
     char path[];
 };
 
-static void run_path_stat(struct gn_files_work *w)
+static void run_path_stat(struct gn_job *w)
 {
     struct path_stat *p = GN_CONTAINER_OF(w, struct path_stat, work);
     struct stat st;
@@ -443,7 +441,7 @@ static void run_path_stat(struct gn_files_work *w)
                                           .writable = access(p->path, W_OK | search) == 0};
 }
 
-static void on_path_stat(struct gn_files_work *w)
+static void on_path_stat(struct gn_job *w)
 {
     struct path_stat *p = GN_CONTAINER_OF(w, struct path_stat, work);
     gn_api_done(p->call, &p->result);
@@ -467,7 +465,7 @@ void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *p
     p->alloc = f->env.alloc;
     p->call = call;
     memcpy(p->path, path, size);
-    gn_files_work(f->pool, &p->work, run_path_stat, on_path_stat);
+    gn_job_start(&p->work, &f->group, GN_JOB_NORMAL, run_path_stat, on_path_stat);
 }
 
 void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_id *root)
@@ -498,7 +496,7 @@ void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct
 void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req)
 {
     const struct gn_files *f = files;
-    gn_files_entries_list(&f->env, f->pool, f->catalog, call, req);
+    gn_files_entries_list(&f->env, f->catalog, call, req);
 }
 
 void gn_files_api_entry_open(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req)

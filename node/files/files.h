@@ -23,11 +23,13 @@ struct gn_blob_guard;
 struct gn_budget;
 struct gn_files;
 struct gn_limits;
+struct gn_workers;
 
 struct gn_traversal_trace;
 
 struct gn_files_config {
     uv_loop_t *loop;
+    struct gn_workers *workers;
     struct gn_host *host;   /* The host must have QUIC connections enabled. */
     struct gn_store *store; /* The store that holds the index of files. */
     const char *path;       /* The folder for Merkle trees and downloads. The string is copied. */

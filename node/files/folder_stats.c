@@ -18,11 +18,10 @@ struct folder {
 
 struct gn_files_folder_stats {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     uint64_t served; /* The server's total of sent bytes at the last count. */
     bool busy;
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_map sent; /* Maps a content id to a struct sent. */
     struct folder *folders;
     size_t folders_len;
@@ -44,7 +43,7 @@ static void count_folder(struct gn_files_folder_stats *t, struct folder *folder,
     gn_alloc_free(t->env->alloc, contents);
 }
 
-static void run_count(struct gn_files_work *w)
+static void run_count(struct gn_job *w)
 {
     struct gn_files_folder_stats *t = GN_CONTAINER_OF(w, struct gn_files_folder_stats, work);
     for (size_t i = 0; i < t->folders_len; i++)
@@ -59,7 +58,7 @@ static void clear_count(struct gn_files_folder_stats *t)
     t->folders_len = 0;
 }
 
-static void on_counted(struct gn_files_work *w)
+static void on_counted(struct gn_job *w)
 {
     struct gn_files_folder_stats *t = GN_CONTAINER_OF(w, struct gn_files_folder_stats, work);
     for (size_t i = 0; i < t->folders_len; i++)
@@ -94,7 +93,7 @@ void gn_files_folder_stats_start(struct gn_files_folder_stats *t, uint64_t serve
     }
     t->served = served;
     t->busy = true;
-    gn_files_work_heavy(t->pool, &t->work, run_count, on_counted);
+    gn_job_start(&t->work, t->env->group, GN_JOB_HEAVY, run_count, on_counted);
 }
 
 bool gn_files_folder_stats_is_busy(const struct gn_files_folder_stats *t)
@@ -103,14 +102,13 @@ bool gn_files_folder_stats_is_busy(const struct gn_files_folder_stats *t)
 }
 
 enum gn_err gn_files_folder_stats_new(struct gn_files_folder_stats **out, const struct gn_files_env *env,
-                                      struct gn_files_pool *pool, struct gn_files_catalog *catalog)
+                                      struct gn_files_catalog *catalog)
 {
     struct gn_files_folder_stats *t = gn_alloc_zeroed(env->alloc, 1, sizeof *t);
     *out = t;
     if (!t)
         return GN_E_NO_MEMORY;
     t->env = env;
-    t->pool = pool;
     t->catalog = catalog;
     return GN_OK;
 }

@@ -22,7 +22,6 @@
 
 struct gn_files_import {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
     struct gn_list shares; /* The shares that are in progress. */
@@ -56,7 +55,7 @@ struct share;
 
 /* A worker that hashes a file, or helps the other hasher with a large file. */
 struct hasher {
-    struct gn_files_work work;
+    struct gn_job work;
     struct share *share;
     size_t index; /* Index of the current file in the list of files to share. */
     /* Index, in the list of files to share, at which the sequence of small files that this worker handles ends. */
@@ -89,7 +88,7 @@ struct share {
     struct gn_unpack *unpack; /* The temporary files of an uploaded bundle, or NULL if a path is shared in place. */
     atomic_bool stop;
     bool busy; /* A job is walking the folder, building the manifest, or pausing between batches of index writes. */
-    struct gn_files_work work;
+    struct gn_job work;
     struct hasher hashers[HASHERS];
     size_t next;
     size_t left;     /* Number of files that are not hashed yet. */
@@ -161,17 +160,17 @@ static enum gn_err list_root(struct gn_files_import *import, const char **detail
 /* ---- ending a share ---- */
 
 struct cleanup {
-    struct gn_files_work work;
+    struct gn_job work;
     const struct gn_alloc *alloc;
     struct gn_unpack *unpack;
 };
 
-static void run_cleanup(struct gn_files_work *w)
+static void run_cleanup(struct gn_job *w)
 {
     gn_os_unpack_discard(GN_CONTAINER_OF(w, struct cleanup, work)->unpack);
 }
 
-static void on_cleaned_up(struct gn_files_work *w)
+static void on_cleaned_up(struct gn_job *w)
 {
     struct cleanup *c = GN_CONTAINER_OF(w, struct cleanup, work);
     gn_os_unpack_free(c->unpack);
@@ -185,7 +184,7 @@ static void release_unpack(struct gn_files_import *import, struct gn_unpack *unp
     if (c) {
         c->alloc = import->env->alloc;
         c->unpack = unpack;
-        gn_files_work_heavy(import->pool, &c->work, run_cleanup, on_cleaned_up);
+        gn_job_start(&c->work, import->env->group, GN_JOB_HEAVY, run_cleanup, on_cleaned_up);
     } else if (unpack) {
         gn_os_unpack_free(unpack);
     }
@@ -221,7 +220,7 @@ static void free_share(struct share *s)
     release_unpack(import, s->unpack);
     gn_alloc_free(import->env->alloc, s->path);
     gn_alloc_free(import->env->alloc, s);
-    gn_files_ended(import->pool);
+    gn_files_ended(import->env);
 }
 
 static void end_share(struct share *s)
@@ -307,12 +306,12 @@ static const char *base_name(const char *path)
     return slash && slash[1] ? slash + 1 : "root";
 }
 
-static void run_nothing(struct gn_files_work *w)
+static void run_nothing(struct gn_job *w)
 {
     (void)w;
 }
 
-static void on_pause_over(struct gn_files_work *w)
+static void on_pause_over(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     s->busy = false;
@@ -381,7 +380,7 @@ static void index_some_files(struct share *s)
         end_share_if_idle(s);
     } else if (s->walk.folder && s->indexed < s->walk.len) {
         s->busy = true;
-        gn_files_work(s->import->pool, &s->work, run_nothing, on_pause_over);
+        gn_job_start(&s->work, s->import->env->group, GN_JOB_NORMAL, run_nothing, on_pause_over);
     } else {
         list_share(s);
     }
@@ -440,7 +439,7 @@ static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b
     return err;
 }
 
-static void run_keep_manifest(struct gn_files_work *w)
+static void run_keep_manifest(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     struct gn_manifest_builder b;
@@ -456,7 +455,7 @@ static void run_keep_manifest(struct gn_files_work *w)
     s->hashers[0].err = err;
 }
 
-static void on_manifest_kept(struct gn_files_work *w)
+static void on_manifest_kept(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     s->busy = false;
@@ -493,12 +492,12 @@ static void make_root(struct share *s)
         return;
     }
     s->busy = true;
-    gn_files_work_heavy(s->import->pool, &s->work, run_keep_manifest, on_manifest_kept);
+    gn_job_start(&s->work, s->import->env->group, GN_JOB_HEAVY, run_keep_manifest, on_manifest_kept);
 }
 
 /* Gives the uploaded files their final names. Of two files with the same content, the later file replaces the earlier
  * one, as its entry does in the index. */
-static void run_keep_unpacked(struct gn_files_work *w)
+static void run_keep_unpacked(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     struct gn_blob_entry e;
@@ -513,7 +512,7 @@ static void run_keep_unpacked(struct gn_files_work *w)
     s->hashers[0].err = err ? err : gn_os_file_sync_dir(s->import->env->path);
 }
 
-static void on_unpacked_kept(struct gn_files_work *w)
+static void on_unpacked_kept(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     s->busy = false;
@@ -535,7 +534,7 @@ static void finish_hashing(struct share *s)
         return;
     }
     s->busy = true;
-    gn_files_work_heavy(s->import->pool, &s->work, run_keep_unpacked, on_unpacked_kept);
+    gn_job_start(&s->work, s->import->env->group, GN_JOB_HEAVY, run_keep_unpacked, on_unpacked_kept);
 }
 
 /* ---- hashing ---- */
@@ -581,7 +580,7 @@ static void hash_some(struct hasher *h)
 }
 
 /* Hashes a run of small files, or the next HASH_STEP bytes of a large file so that the other hasher can help. */
-static void run_hash_some(struct gn_files_work *w)
+static void run_hash_some(struct gn_job *w)
 {
     struct hasher *h = GN_CONTAINER_OF(w, struct hasher, work);
     h->err = GN_OK;
@@ -605,7 +604,7 @@ static void run_hash_some(struct gn_files_work *w)
     }
 }
 
-static void run_finish_hash(struct gn_files_work *w)
+static void run_finish_hash(struct gn_job *w)
 {
     finish_hash(GN_CONTAINER_OF(w, struct hasher, work));
 }
@@ -654,7 +653,7 @@ static void set_file_aside(struct hasher *h)
     h->unreadable = GN_OK;
 }
 
-static void on_hashed(struct gn_files_work *w)
+static void on_hashed(struct gn_job *w)
 {
     struct hasher *h = GN_CONTAINER_OF(w, struct hasher, work);
     struct share *s = h->share;
@@ -697,7 +696,7 @@ static void on_hashed(struct gn_files_work *w)
 
 static bool is_small(const struct share *s, size_t i)
 {
-    return !s->walk.files[i].folder && s->walk.files[i].size <= GN_FILES_SHORT;
+    return !s->walk.files[i].folder && s->walk.files[i].size <= GN_TRANSFER_SHORT;
 }
 
 static bool choose_next_file(struct hasher *h)
@@ -721,10 +720,10 @@ static bool choose_next_file(struct hasher *h)
     return true;
 }
 
-static void start_hasher(struct hasher *h, void (*run)(struct gn_files_work *))
+static void start_hasher(struct hasher *h, void (*run)(struct gn_job *))
 {
     h->busy = true;
-    gn_files_work_heavy(h->share->import->pool, &h->work, run, on_hashed);
+    gn_job_start(&h->work, h->share->import->env->group, GN_JOB_HEAVY, run, on_hashed);
 }
 
 static void feed_hasher(struct hasher *h)
@@ -763,13 +762,13 @@ static void feed_hashers(struct share *s)
 
 /* ---- walking the folder ---- */
 
-static void run_walk(struct gn_files_work *w)
+static void run_walk(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     s->hashers[0].err = s->unpack ? gn_os_unpack_end(s->unpack, &s->walk) : gn_os_walk(&s->walk, s->path, &s->stop);
 }
 
-static void on_walked(struct gn_files_work *w)
+static void on_walked(struct gn_job *w)
 {
     struct share *s = GN_CONTAINER_OF(w, struct share, work);
     enum gn_err err = s->hashers[0].err;
@@ -825,10 +824,10 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     call->work = s;
     call->cancel = on_share_cancel;
     gn_list_push_back(&import->shares, &s->node);
-    gn_files_begun(import->pool);
+    gn_group_hold(import->env->group);
     gn_files_claim(import->catalog, &s->claim, GN_FILES_CLAIM_HASH, NULL);
     s->busy = true;
-    gn_files_work_heavy(import->pool, &s->work, run_walk, on_walked);
+    gn_job_start(&s->work, import->env->group, GN_JOB_HEAVY, run_walk, on_walked);
     return true;
 }
 
@@ -867,7 +866,7 @@ struct upload {
     uint64_t at;
     struct gn_slice data;
     struct gn_api_call *call; /* The write or commit that is in progress, or NULL. */
-    struct gn_files_work work;
+    struct gn_job work;
     enum gn_err err;
     struct gn_blob_entry entry;
 };
@@ -892,7 +891,7 @@ static void free_upload(struct upload *u)
     release_unpack(import, u->unpack);
     gn_list_remove(&u->node);
     gn_alloc_free(import->env->alloc, u);
-    gn_files_ended(import->pool);
+    gn_files_ended(import->env);
 }
 
 static enum gn_err create_temporary(struct upload *u, bool bundle)
@@ -927,7 +926,7 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
     u->handle = import->next_handle++;
     gn_name_sanitize(u->name, gn_slice_str(req->path ? req->path : ""));
     gn_list_push_back(&import->uploads, &u->node);
-    gn_files_begun(import->pool);
+    gn_group_hold(import->env->group);
     const enum gn_err err = create_temporary(u, req->bundle);
     if (err) {
         free_upload(u);
@@ -938,14 +937,14 @@ void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *ca
     gn_api_done(call, &out);
 }
 
-static void run_write_upload(struct gn_files_work *w)
+static void run_write_upload(struct gn_job *w)
 {
     struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
     u->err = u->unpack ? gn_os_unpack_write(u->unpack, &u->problem, u->data)
                        : gn_os_io_write_at(u->fd, u->data.data, u->data.len, u->at);
 }
 
-static void on_upload_written(struct gn_files_work *w)
+static void on_upload_written(struct gn_job *w)
 {
     struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
     struct gn_api_call *call = u->call;
@@ -996,7 +995,7 @@ void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *c
     }
     u->call = call;
     u->data = req->data;
-    gn_files_work(u->import->pool, &u->work, run_write_upload, on_upload_written);
+    gn_job_start(&u->work, u->import->env->group, GN_JOB_NORMAL, run_write_upload, on_upload_written);
 }
 
 /* ---- committing and aborting an upload ---- */
@@ -1013,7 +1012,7 @@ static enum gn_err hash_upload(struct upload *u)
     return err;
 }
 
-static void run_commit_upload(struct gn_files_work *w)
+static void run_commit_upload(struct gn_job *w)
 {
     struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
     char path[GN_BLOB_PATH_MAX + 1U];
@@ -1031,7 +1030,7 @@ static void run_commit_upload(struct gn_files_work *w)
     u->entry.flags = GN_BLOB_OWN_FILE;
 }
 
-static void on_upload_committed(struct gn_files_work *w)
+static void on_upload_committed(struct gn_job *w)
 {
     struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
     struct gn_files_import *import = u->import;
@@ -1073,7 +1072,7 @@ void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *
     }
     u->call = call;
     gn_files_claim(import->catalog, &u->claim, GN_FILES_CLAIM_HASH, NULL);
-    gn_files_work_heavy(u->import->pool, &u->work, run_commit_upload, on_upload_committed);
+    gn_job_start(&u->work, u->import->env->group, GN_JOB_HEAVY, run_commit_upload, on_upload_committed);
 }
 
 void gn_files_import_abort(struct gn_files_import *import, uint64_t handle)
@@ -1097,15 +1096,13 @@ static void close_uploads(struct gn_files_import *import)
 /* ---- life cycle ---- */
 
 enum gn_err gn_files_import_new(struct gn_files_import **out, const struct gn_files_env *env,
-                                struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                const struct gn_files_unsharer *unsharer)
+                                struct gn_files_catalog *catalog, const struct gn_files_unsharer *unsharer)
 {
     struct gn_files_import *import = gn_alloc_zeroed(env->alloc, 1, sizeof *import);
     *out = import;
     if (!import)
         return GN_E_NO_MEMORY;
-    *import =
-        (struct gn_files_import){.env = env, .pool = pool, .catalog = catalog, .unsharer = unsharer, .next_handle = 1};
+    *import = (struct gn_files_import){.env = env, .catalog = catalog, .unsharer = unsharer, .next_handle = 1};
     gn_list_init(&import->shares);
     gn_list_init(&import->uploads);
     return GN_OK;

@@ -12,7 +12,7 @@
 struct gn_files_import;
 
 GN_MUST_CHECK enum gn_err gn_files_import_new(struct gn_files_import **out, const struct gn_files_env *env,
-                                              struct gn_files_pool *pool, struct gn_files_catalog *catalog,
+                                              struct gn_files_catalog *catalog,
                                               const struct gn_files_unsharer *unsharer);
 void gn_files_import_close(struct gn_files_import *import); /* Cancels all shares and all idle uploads. */
 void gn_files_import_free(struct gn_files_import *import);  /* Frees the module. No share or upload may be left. */

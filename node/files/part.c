@@ -20,7 +20,6 @@
 
 struct gn_files_parts {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_list list;
     /* Number of active file downloads, not counting small files that are held in memory, and the limit on that
@@ -61,19 +60,19 @@ struct gn_files_part {
     gn_time_us awaited_until; /* The time until which a reader counts as waiting, or 0 if none has ever waited. */
     unsigned tries;
     enum gn_err err;
-    struct gn_files_work work, checkpoint_work;
+    struct gn_job work, checkpoint_work;
 };
 
 /* ---- creating parts ---- */
 
-enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env, struct gn_files_pool *pool,
+enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env,
                                struct gn_files_catalog *catalog, size_t max)
 {
     struct gn_files_parts *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
     *out = all;
     if (!all)
         return GN_E_NO_MEMORY;
-    *all = (struct gn_files_parts){.env = env, .pool = pool, .catalog = catalog, .max = max, .next_serial = 1};
+    *all = (struct gn_files_parts){.env = env, .catalog = catalog, .max = max, .next_serial = 1};
     gn_list_init(&all->list);
     gn_map_init(&all->by_key, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_part *), 0);
     return GN_OK;
@@ -121,7 +120,7 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
     gn_list_init(&g->writes);
     gn_list_push_back(&all->list, &g->node);
     all->waiting++;
-    gn_files_begun(all->pool);
+    gn_group_hold(all->env->group);
     return GN_OK;
 }
 
@@ -171,7 +170,7 @@ uint64_t gn_files_part_serial(const struct gn_files_part *g)
 
 bool gn_files_part_is_short(const struct gn_files_part *g)
 {
-    return g->config.folder || (g->config.quick && g->disk.what.length <= GN_FILES_SHORT);
+    return g->config.folder || (g->config.quick && g->disk.what.length <= GN_TRANSFER_SHORT);
 }
 
 void gn_files_part_await(struct gn_files_part *g)
@@ -196,14 +195,13 @@ uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
 
 /* Starts a worker job that opens or finishes the download. For a large file it is queued as a long-running job,
  * because it may read the whole file. */
-static void start_disk_work(struct gn_files_part *g, void (*run)(struct gn_files_work *),
-                            void (*done)(struct gn_files_work *))
+static void start_disk_work(struct gn_files_part *g, void (*run)(struct gn_job *), void (*done)(struct gn_job *))
 {
     g->busy = true;
     if (gn_files_part_is_short(g))
-        gn_files_work_short(g->all->pool, &g->work, run, done);
+        gn_job_start(&g->work, g->all->env->group, GN_JOB_SHORT, run, done);
     else
-        gn_files_work_heavy(g->all->pool, &g->work, run, done);
+        gn_job_start(&g->work, g->all->env->group, GN_JOB_HEAVY, run, done);
 }
 
 struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t serial)
@@ -242,7 +240,7 @@ void *gn_files_part_blocker(const struct gn_files_part *g)
     return other && other->state != GN_FILES_PART_ENDED ? other->config.owner : NULL;
 }
 
-static void run_open_part(struct gn_files_work *w)
+static void run_open_part(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     g->disk.held = w->held;
@@ -275,7 +273,7 @@ void gn_files_part_retry(struct gn_files_part *g, gn_time_us at)
     release_content(g);
 }
 
-static void on_part_opened(struct gn_files_work *w)
+static void on_part_opened(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     g->busy = false;
@@ -360,12 +358,12 @@ static void accept_now(struct gn_files_accept *a)
     a->err = gn_blob_part_accept(a->part->disk.part, a->first, a->count, a->leaves, a->uncles, a->uncles_len);
 }
 
-static void run_accept(struct gn_files_work *w)
+static void run_accept(struct gn_job *w)
 {
     accept_now(GN_CONTAINER_OF(w, struct gn_files_accept, work));
 }
 
-static void on_range_accepted(struct gn_files_work *w)
+static void on_range_accepted(struct gn_job *w)
 {
     struct gn_files_accept *a = GN_CONTAINER_OF(w, struct gn_files_accept, work);
     struct gn_files_part *g = a->part;
@@ -378,11 +376,11 @@ void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a)
     GN_CHECK(g->state == GN_FILES_PART_RUNNING);
     a->part = g;
     g->works++;
-    gn_files_work(g->all->pool, &a->work, run_accept, on_range_accepted);
+    gn_job_start(&a->work, g->all->env->group, GN_JOB_NORMAL, run_accept, on_range_accepted);
 }
 
 /* Verifies and writes one buffer at a time, so that each buffer is still in the CPU cache when it is written. */
-static void run_write(struct gn_files_work *work)
+static void run_write(struct gn_job *work)
 {
     struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
     uint64_t at = 0;
@@ -393,7 +391,7 @@ static void run_write(struct gn_files_work *work)
     }
     struct gn_files_part *g = w->part;
     for (unsigned i = 0; i < w->bufs_len && !w->err; i++) {
-        const struct gn_files_buf *b = w->bufs[i];
+        const struct gn_transfer_buf *b = w->bufs[i];
         const uint64_t count = gn_merkle_leaves(b->len);
         w->err =
             gn_blob_part_write(g->disk.part, NULL, w->first + at, count, w->leaves + at, gn_slice_of(b->data, b->len));
@@ -410,7 +408,7 @@ static void run_write(struct gn_files_work *work)
 
 static void start_write(struct gn_files_write *w);
 
-static void on_leaves_written(struct gn_files_work *work)
+static void on_leaves_written(struct gn_job *work)
 {
     struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
     struct gn_files_part *g = w->part;
@@ -434,9 +432,9 @@ static void start_write(struct gn_files_write *w)
 {
     w->part->writers++;
     if (gn_files_part_is_short(w->part))
-        gn_files_work_short(w->part->all->pool, &w->work, run_write, on_leaves_written);
+        gn_job_start(&w->work, w->part->all->env->group, GN_JOB_SHORT, run_write, on_leaves_written);
     else
-        gn_files_work(w->part->all->pool, &w->work, run_write, on_leaves_written);
+        gn_job_start(&w->work, w->part->all->env->group, GN_JOB_NORMAL, run_write, on_leaves_written);
 }
 
 void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
@@ -452,7 +450,7 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
 
 /* ---- checkpoints ---- */
 
-static void run_checkpoint(struct gn_files_work *w)
+static void run_checkpoint(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, checkpoint_work);
     enum gn_err err = gn_blob_part_checkpoint(g->disk.part);
@@ -460,7 +458,7 @@ static void run_checkpoint(struct gn_files_work *w)
         GN_LOG(g->all->env->log, GN_LOG_WARN, "files.checkpoint", GN_F_ERR("err", err));
 }
 
-static void on_checkpoint(struct gn_files_work *w)
+static void on_checkpoint(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, checkpoint_work);
     g->checkpointing = false;
@@ -473,7 +471,7 @@ static void start_checkpoint(struct gn_files_part *g)
     g->checkpointing = true;
     g->unsaved = 0;
     g->works++;
-    gn_files_work_heavy(g->all->pool, &g->checkpoint_work, run_checkpoint, on_checkpoint);
+    gn_job_start(&g->checkpoint_work, g->all->env->group, GN_JOB_HEAVY, run_checkpoint, on_checkpoint);
 }
 
 bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now)
@@ -493,7 +491,7 @@ bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now)
 
 /* ---- finishing a part ---- */
 
-static void run_finish(struct gn_files_work *w)
+static void run_finish(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     g->disk.held = w->held;
@@ -511,7 +509,7 @@ static void end_finish(struct gn_files_part *g)
         g->state = GN_FILES_PART_RUNNING;
         g->want_finish = true;
         g->retry_at = gn_time_add(gn_os_clock_now(), RETRY_AFTER);
-        gn_files_tick_start(g->all->pool);
+        gn_files_tick_start(g->all->env);
         return;
     }
     g->state = GN_FILES_PART_FINISHING;
@@ -523,7 +521,7 @@ static void end_finish(struct gn_files_part *g)
     g->config.finished(g->config.owner, g, g->err);
 }
 
-static void on_part_finished(struct gn_files_work *w)
+static void on_part_finished(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     g->busy = false;
@@ -550,7 +548,7 @@ void gn_files_part_finish(struct gn_files_part *g)
 
 /* ---- ending a part ---- */
 
-static void run_save(struct gn_files_work *w)
+static void run_save(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     /* An error is ignored. The data written since the last checkpoint is then hashed again when the download
@@ -558,7 +556,7 @@ static void run_save(struct gn_files_work *w)
     (void)!gn_blob_part_checkpoint(g->disk.part);
 }
 
-static void on_saved(struct gn_files_work *w)
+static void on_saved(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
     g->busy = false;
@@ -575,7 +573,7 @@ static void free_if_idle(struct gn_files_part *g)
     if (part && !g->discard && !g->disk.have_entry && !g->saved) {
         g->saved = true;
         g->busy = true;
-        gn_files_work_heavy(all->pool, &g->work, run_save, on_saved);
+        gn_job_start(&g->work, all->env->group, GN_JOB_HEAVY, run_save, on_saved);
         return;
     }
     /* A small file within a folder has no state file, so its download cannot be resumed. */
@@ -586,7 +584,7 @@ static void free_if_idle(struct gn_files_part *g)
     gn_list_remove(&g->node);
     gn_alloc_free(all->env->alloc, g);
     gn_files_parts_start(all, gn_os_clock_now());
-    gn_files_ended(all->pool);
+    gn_files_ended(all->env);
 }
 
 void gn_files_part_end(struct gn_files_part *g, bool discard)

@@ -17,7 +17,7 @@ struct gn_files_parts; /* The set of all files that are being downloaded. */
 struct gn_files_part;
 
 GN_MUST_CHECK enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env,
-                                             struct gn_files_pool *pool, struct gn_files_catalog *catalog, size_t max);
+                                             struct gn_files_catalog *catalog, size_t max);
 void gn_files_parts_free(struct gn_files_parts *all); /* Frees the set, which must be empty. */
 /* Prevents the downloads that are still waiting from being started. */
 void gn_files_parts_close(struct gn_files_parts *all);
@@ -101,7 +101,7 @@ struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t se
 /* A worker job that verifies a Merkle proof. gn_files_part_accept sets `part`, and `err` is set before `done` is
  * called. */
 struct gn_files_accept {
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_files_part *part;
     uint64_t first, count;
     const struct gn_merkle_hash *leaves, *uncles;
@@ -122,7 +122,7 @@ bool gn_files_part_is_short(const struct gn_files_part *g);
           costs as much as hashing half a buffer. */
 /* A worker job that verifies and writes consecutive leaves (16 KiB pieces of a file). */
 struct gn_files_write {
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_list_node node;
     struct gn_files_part *part;
     /* The Merkle proof for the leaf hashes, which this job verifies before it writes any data. The proof's own
@@ -130,7 +130,7 @@ struct gn_files_write {
     struct gn_files_accept *proof;
     uint64_t first;                      /* Index of the first leaf. */
     const struct gn_merkle_hash *leaves; /* The hashes of the leaves, starting with leaf `first`. */
-    struct gn_files_buf *bufs[GN_FILES_WRITE_BUFS];
+    struct gn_transfer_buf *bufs[GN_FILES_WRITE_BUFS];
     unsigned bufs_len;
     size_t written; /* Bytes that the job has written. */
     enum gn_err err;

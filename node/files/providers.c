@@ -212,7 +212,7 @@ static void on_provider_record(void *data, const struct gn_op_event *ev)
 static void look_up_providers(struct gn_files_providers *all, const struct gn_id *key)
 {
     const struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = *key};
-    const enum gn_err err = gn_files_op(all->config.pool, &command, on_provider_record, all);
+    const enum gn_err err = gn_files_op(all->config.env, &command, on_provider_record, all);
     all->searches += !err;
     if (err)
         GN_LOG(all->config.env->log, GN_LOG_DEBUG, "files.search.failed", GN_F_ERR("err", err));
@@ -501,7 +501,7 @@ void gn_files_providers_stop(struct gn_files_providers *all)
     all->fetch = NULL;
     for (uint32_t i = 0; i < GN_FETCH_PROVIDERS_MAX; i++)
         gn_files_providers_close(all, i);
-    gn_files_ops_cancel(all->config.pool, all);
+    gn_files_ops_cancel(all->config.env, all);
 }
 
 bool gn_files_providers_is_idle(const struct gn_files_providers *all)

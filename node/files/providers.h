@@ -8,6 +8,7 @@
 #define GN_NODE_FILES_PROVIDERS_H
 
 #include "node/files/channel.h"
+#include "node/files/ops.h"
 
 #define GN_FILES_DETAIL 320U /* Size of the buffer for a transfer's status message. */
 
@@ -16,7 +17,6 @@ struct gn_files_providers;
 /* The configuration of a transfer's set of providers. The caller keeps ownership of everything that it points to. */
 struct gn_files_providers_config {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_channels *channels;
     const struct gn_crypto *crypto;
     const struct gn_file_link *link;

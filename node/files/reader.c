@@ -17,7 +17,6 @@
 
 struct gn_files_reader {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_files_parts *parts;
     struct gn_files_download *download;
@@ -53,8 +52,8 @@ struct reader {
     struct gn_files_open *open; /* The complete file, or NULL while the file is downloading. */
     struct gn_files_part *part; /* The download that a job is reading from, or NULL. */
     struct gn_blob_part *blob;  /* The data of `part`. */
-    struct gn_files_work work;
-    struct gn_files_buf *buf;
+    struct gn_job work;
+    struct gn_transfer_buf *buf;
     uint64_t offset;
     size_t len;
     enum gn_err err;
@@ -81,7 +80,7 @@ static void free_reader(struct reader *r)
     if (r->open)
         gn_files_open_put(r->open);
     gn_alloc_free(all->env->alloc, r);
-    gn_files_ended(all->pool);
+    gn_files_ended(all->env);
 }
 
 /* Detaches the pending call, which the caller must finish. Frees the reader if it was closed or never opened. */
@@ -122,14 +121,16 @@ static void begin_call(struct reader *r, struct gn_api_call *call)
 static void wait_for(struct reader *r, enum reader_wait wait)
 {
     const gn_time_us waited = gn_time_sub(gn_os_clock_now(), r->requested_at);
-    if (wait == WAIT_RECHECK && waited >= RECHECK_TIMEOUT) {
+    if (r->closed) {
+        fail_call(r, GN_E_CLOSED, NULL);
+    } else if (wait == WAIT_RECHECK && waited >= RECHECK_TIMEOUT) {
         fail_call(r, GN_E_FULL, "the file was modified and is being verified again. Try again in a moment");
     } else if (wait == WAIT_DOWNLOAD && waited >= r->timeout) {
         fail_call(r, GN_E_TIMEOUT, "the requested data did not arrive in time. The download continues");
     } else {
         r->wait = wait;
         r->round = r->all->round;
-        gn_files_tick_start(r->all->pool);
+        gn_files_tick_start(r->all->env);
     }
 }
 
@@ -146,7 +147,7 @@ static void finish_open(struct reader *r, const char *name, bool folder)
     gn_api_done(take_call(r), &out);
 }
 
-static void run_find_entry(struct gn_files_work *w)
+static void run_find_entry(struct gn_job *w)
 {
     struct reader *r = GN_CONTAINER_OF(w, struct reader, work);
     struct gn_manifest manifest;
@@ -162,7 +163,7 @@ static void run_find_entry(struct gn_files_work *w)
     gn_alloc_free(r->all->env->alloc, bytes);
 }
 
-static void on_entry_found(struct gn_files_work *w)
+static void on_entry_found(struct gn_job *w)
 {
     struct reader *r = GN_CONTAINER_OF(w, struct reader, work);
     if (r->found)
@@ -191,18 +192,18 @@ static void on_file_open(struct gn_files_waiter *w, struct gn_files_open *o, enu
 
 /* ---- reading ---- */
 
-static void run_read_some(struct gn_files_work *w)
+static void run_read_some(struct gn_job *w)
 {
     struct reader *r = GN_CONTAINER_OF(w, struct reader, work);
     r->err = r->part ? gn_blob_part_read(r->blob, r->buf->data, r->offset, r->buf->len)
                      : gn_blob_read(gn_files_open_blob(r->open), r->buf->data, r->offset, r->buf->len);
 }
 
-static void on_some_read(struct gn_files_work *w)
+static void on_some_read(struct gn_job *w)
 {
     struct reader *r = GN_CONTAINER_OF(w, struct reader, work);
     struct gn_files_reader *all = r->all;
-    struct gn_files_buf *buf = r->buf;
+    struct gn_transfer_buf *buf = r->buf;
     const struct gn_slice out = gn_slice_of(buf->data, buf->len);
     const bool lost = r->part && r->err == GN_E_AGAIN; /* A failed sync has made the leaves missing again. */
     if (r->part)
@@ -217,16 +218,16 @@ static void on_some_read(struct gn_files_work *w)
         fail_call(r, r->err, r->err == GN_E_CHANGED ? "the file was modified while it was being read" : NULL);
     else
         gn_api_done(take_call(r), &out);
-    gn_files_buf_give(all->pool, buf);
+    gn_transfer_buf_give(all->env->buffers, buf);
 }
 
 static void start_read(struct reader *r, size_t len)
 {
     r->is_patient = true;
-    r->buf = gn_files_buf_take(r->all->pool);
+    r->buf = gn_transfer_buf_take(r->all->env->buffers);
     if (r->buf) {
         r->buf->len = len;
-        gn_files_work(r->all->pool, &r->work, run_read_some, on_some_read);
+        gn_job_start(&r->work, r->all->env->group, GN_JOB_NORMAL, run_read_some, on_some_read);
         return;
     }
     if (r->part)
@@ -335,7 +336,7 @@ static void advance_reader(struct reader *r)
     }
     if (r->path_len > 0 && !r->found) {
         if (item && (item->flags & GN_BLOB_MANIFEST))
-            gn_files_work(r->all->pool, &r->work, run_find_entry, on_entry_found);
+            gn_job_start(&r->work, r->all->env->group, GN_JOB_NORMAL, run_find_entry, on_entry_found);
         else
             fail_call(r, GN_E_INVALID, "this id names a single file, and not a folder");
         return;
@@ -410,14 +411,14 @@ void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call,
     if (req->path.len > 0)
         memcpy(r->path, req->path.data, req->path.len);
     gn_list_push_back(&all->readers, &r->node);
-    gn_files_begun(all->pool);
+    gn_group_hold(all->env->group);
     begin_call(r, call);
 }
 
 void gn_files_reader_read(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_read *req)
 {
     struct reader *r = find_reader(all, req->handle);
-    if (!r || r->call || req->len == 0 || req->len > GN_FILES_BUF || req->offset > r->length ||
+    if (!r || r->call || req->len == 0 || req->len > GN_TRANSFER_BUF || req->offset > r->length ||
         req->len > r->length - req->offset) {
         gn_api_fail(call, r ? GN_E_INVALID : GN_E_NOT_FOUND, NULL);
         return;
@@ -452,15 +453,15 @@ void gn_files_reader_close(struct gn_files_reader *all)
 /* ---- life cycle ---- */
 
 enum gn_err gn_files_reader_new(struct gn_files_reader **out, const struct gn_files_env *env,
-                                struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                struct gn_files_parts *parts, struct gn_files_download *download)
+                                struct gn_files_catalog *catalog, struct gn_files_parts *parts,
+                                struct gn_files_download *download)
 {
     struct gn_files_reader *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
     *out = all;
     if (!all)
         return GN_E_NO_MEMORY;
     *all = (struct gn_files_reader){
-        .env = env, .pool = pool, .catalog = catalog, .parts = parts, .download = download, .next_handle = 1};
+        .env = env, .catalog = catalog, .parts = parts, .download = download, .next_handle = 1};
     gn_list_init(&all->readers);
     return GN_OK;
 }

@@ -12,8 +12,8 @@
 struct gn_files_reader;
 
 GN_MUST_CHECK enum gn_err gn_files_reader_new(struct gn_files_reader **out, const struct gn_files_env *env,
-                                              struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                              struct gn_files_parts *parts, struct gn_files_download *download);
+                                              struct gn_files_catalog *catalog, struct gn_files_parts *parts,
+                                              struct gn_files_download *download);
 /* Continues the calls that are waiting for a download. Call it whenever a worker job has finished. */
 void gn_files_reader_wake(struct gn_files_reader *all);
 /* Retries all waiting calls, and ends those that have timed out. Returns true while any reader exists. */

@@ -17,7 +17,7 @@
  * work for a large file that changes constantly. */
 #define RETRY_FACTOR 20U
 #define FRESH GN_SECONDS(2)
-#define LOST_AGAIN_MS 30000U
+#define LOST_AGAIN GN_SECONDS(30)
 #define SEARCH_AGAIN GN_SECONDS(10)              /* Minimum time between two searches of all folders for a lost file. */
 #define HASH_STEP (UINT64_C(64) * 1024U * 1024U) /* Bytes that one job hashes. */
 /* Maximum number of files that are remembered as not having the wanted content. The set is cleared when it is full. */
@@ -37,7 +37,7 @@ struct wanted {
 enum outcome { UNFINISHED, FOUND, NOT_FOUND };
 
 struct places {
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_files_relocator *relocator;
     struct gn_list wanted;
     bool busy;
@@ -54,7 +54,6 @@ struct places {
 
 struct gn_files_relocator {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct places places;
     /* True if a file has gone missing, was given up as lost or was found again since the shared folders were last
@@ -69,7 +68,7 @@ struct gn_files_relocator {
 struct recheck;
 
 static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *item, bool last);
-static void on_paths_checked(struct gn_files_work *w);
+static void on_paths_checked(struct gn_job *w);
 static bool queue_file(struct gn_files_relocator *r, const struct gn_id *id, const char *paths, bool last);
 static void check_next_entries(struct recheck *check);
 
@@ -77,7 +76,7 @@ void gn_files_relocate_spare(struct gn_files_relocator *r, struct gn_files_item 
 {
     if (!(item->flags & GN_BLOB_OWN_FILE) || (item->flags & GN_BLOB_MANIFEST) || item->state != GN_FILES_SHARED)
         return;
-    gn_files_open_forget(r->pool, &item->id);
+    gn_files_open_forget(r->env->opens, &item->id);
     item->spare = true;
     item->needed = needed;
     item->suspected_at = gn_os_clock_now();
@@ -114,7 +113,7 @@ enum gn_err gn_files_relocate_suspect(struct gn_files_relocator *r, struct gn_fi
         return GN_E_CHANGED;
     item->suspected_at = now;
     item->state = GN_FILES_SUSPECT;
-    gn_files_open_forget(r->pool, &item->id);
+    gn_files_open_forget(r->env->opens, &item->id);
     if (!queue_file(r, &item->id, item->path, false))
         settle_missed(r, item, true);
     return item->state == GN_FILES_CHANGED ? GN_E_CHANGED : GN_E_FULL;
@@ -150,7 +149,7 @@ static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *it
         return;
     }
     if (!last && (!item->lost || now - r->searched_at >= SEARCH_AGAIN)) {
-        gn_files_open_forget(r->pool, &item->id);
+        gn_files_open_forget(r->env->opens, &item->id);
         if (item->state == GN_FILES_SHARED)
             item->suspected_at = now;
         item->state = GN_FILES_MISSED;
@@ -165,7 +164,7 @@ static void settle_missed(struct gn_files_relocator *r, struct gn_files_item *it
            GN_F_STR("path", item->path ? item->path : ""));
     gn_files_item_lose(r->catalog, item);
     r->members_changed = true;
-    gn_files_tick_start(r->pool);
+    gn_files_tick_start(r->env);
 }
 
 /* ---- hashing candidate paths ----
@@ -255,7 +254,7 @@ static enum outcome check_path(struct places *p)
     return FOUND;
 }
 
-static void run_check_paths(struct gn_files_work *w)
+static void run_check_paths(struct gn_job *w)
 {
     struct places *p = GN_CONTAINER_OF(w, struct places, work);
     for (p->outcome = NOT_FOUND; *p->at;) {
@@ -279,7 +278,7 @@ static void start_next_file(struct gn_files_relocator *r)
         if (suspected && !gn_files_item_entry(r->catalog, &p->old, &p->now->id)) {
             p->at = p->now->last ? p->now->paths : p->old.path;
             p->busy = true;
-            gn_files_work_heavy(r->pool, &p->work, run_check_paths, on_paths_checked);
+            gn_job_start(&p->work, r->env->group, GN_JOB_HEAVY, run_check_paths, on_paths_checked);
             return;
         }
         if (suspected)
@@ -289,12 +288,12 @@ static void start_next_file(struct gn_files_relocator *r)
     }
 }
 
-static void on_paths_checked(struct gn_files_work *w)
+static void on_paths_checked(struct gn_job *w)
 {
     struct places *p = GN_CONTAINER_OF(w, struct places, work);
     struct gn_files_relocator *r = p->relocator;
     if (p->outcome == UNFINISHED && !gn_files_catalog_is_closing(r->catalog)) {
-        gn_files_work_heavy(r->pool, &p->work, run_check_paths, on_paths_checked);
+        gn_job_start(&p->work, r->env->group, GN_JOB_HEAVY, run_check_paths, on_paths_checked);
         return;
     }
     struct gn_files_item *item = gn_files_item_edit(r->catalog, &p->now->id);
@@ -351,7 +350,7 @@ struct suspect {
 };
 
 struct search {
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_files_relocator *relocator;
     struct gn_map hits; /* Maps a content id to a struct hit. */
     bool any_missed;
@@ -405,7 +404,7 @@ static void search_folder(const struct search *s, struct suspect *folder, bool f
     gn_alloc_free(s->relocator->env->alloc, bytes);
 }
 
-static void run_search_folders(struct gn_files_work *w)
+static void run_search_folders(struct gn_job *w)
 {
     struct search *s = GN_CONTAINER_OF(w, struct search, work);
     for (size_t i = 0; s->any_missed && i < s->len; i++)
@@ -460,7 +459,7 @@ static void report_changed_folders(struct search *s)
     }
 }
 
-static void on_folders_searched(struct gn_files_work *w)
+static void on_folders_searched(struct gn_job *w)
 {
     struct search *s = GN_CONTAINER_OF(w, struct search, work);
     struct gn_files_relocator *r = s->relocator;
@@ -523,7 +522,7 @@ void gn_files_relocate_search(struct gn_files_relocator *r)
     r->members_changed = false;
     r->searching = true;
     r->searched_at = gn_os_clock_now();
-    gn_files_work_heavy(r->pool, &s->work, run_search_folders, on_folders_searched);
+    gn_job_start(&s->work, r->env->group, GN_JOB_HEAVY, run_search_folders, on_folders_searched);
 }
 
 /* ---- comparing all files with their index entries ---- */
@@ -531,7 +530,7 @@ void gn_files_relocate_search(struct gn_files_relocator *r)
 #define CHECKED_AT_ONCE 64U
 
 struct recheck {
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_files_relocator *relocator;
     uint32_t cursor;
     size_t len, checked, changed;
@@ -540,7 +539,7 @@ struct recheck {
     struct gn_blob_entry entries[CHECKED_AT_ONCE];
 };
 
-static void run_check_entries(struct gn_files_work *w)
+static void run_check_entries(struct gn_job *w)
 {
     struct recheck *check = GN_CONTAINER_OF(w, struct recheck, work);
     for (size_t i = 0; i < check->len; i++) {
@@ -577,7 +576,7 @@ static void apply_check_result(struct recheck *check, size_t i)
         (void)gn_files_relocate_suspect(r, item);
 }
 
-static void on_entries_checked(struct gn_files_work *w)
+static void on_entries_checked(struct gn_job *w)
 {
     struct recheck *check = GN_CONTAINER_OF(w, struct recheck, work);
     for (size_t i = 0; i < check->len; i++)
@@ -599,7 +598,7 @@ static void check_next_entries(struct recheck *check)
             check->len++;
     }
     if (check->len > 0) {
-        gn_files_work_heavy(r->pool, &check->work, run_check_entries, on_entries_checked);
+        gn_job_start(&check->work, r->env->group, GN_JOB_HEAVY, run_check_entries, on_entries_checked);
         return;
     }
     if (check->changed > 0 || r->rechecked_at == 0)
@@ -610,7 +609,7 @@ static void check_next_entries(struct recheck *check)
     r->recheck_took = gn_time_sub(r->rechecked_at, check->began);
     gn_alloc_free(r->env->alloc, check);
     gn_files_relocate_search(r);
-    gn_files_ended(r->pool);
+    gn_files_ended(r->env);
 }
 
 void gn_files_recheck_start(struct gn_files_relocator *r)
@@ -623,7 +622,7 @@ void gn_files_recheck_start(struct gn_files_relocator *r)
     check->relocator = r;
     check->began = gn_os_clock_now();
     r->rechecking = true;
-    gn_files_begun(r->pool);
+    gn_group_hold(r->env->group);
     check_next_entries(check);
 }
 
@@ -641,20 +640,19 @@ bool gn_files_recheck_is_fresh(const struct gn_files_relocator *r)
            now - r->rechecked_at < gn_time_max(FRESH, r->recheck_took * RETRY_FACTOR);
 }
 
-uint64_t gn_files_recheck_delay_ms(const struct gn_files_relocator *r)
+gn_time_us gn_files_recheck_delay(const struct gn_files_relocator *r)
 {
-    return gn_files_catalog_lost(r->catalog) > 0 ? LOST_AGAIN_MS + RETRY_FACTOR * (r->recheck_took / GN_MS(1)) : 0;
+    return gn_files_catalog_lost(r->catalog) > 0 ? LOST_AGAIN + RETRY_FACTOR * r->recheck_took : 0;
 }
 
 enum gn_err gn_files_relocator_new(struct gn_files_relocator **out, const struct gn_files_env *env,
-                                   struct gn_files_pool *pool, struct gn_files_catalog *catalog)
+                                   struct gn_files_catalog *catalog)
 {
     struct gn_files_relocator *r = gn_alloc_zeroed(env->alloc, 1, sizeof *r);
     *out = r;
     if (!r)
         return GN_E_NO_MEMORY;
     r->env = env;
-    r->pool = pool;
     r->catalog = catalog;
     r->places.relocator = r;
     gn_list_init(&r->places.wanted);

@@ -12,7 +12,7 @@
 struct gn_files_relocator;
 
 GN_MUST_CHECK enum gn_err gn_files_relocator_new(struct gn_files_relocator **out, const struct gn_files_env *env,
-                                                 struct gn_files_pool *pool, struct gn_files_catalog *catalog);
+                                                 struct gn_files_catalog *catalog);
 void gn_files_relocator_free(struct gn_files_relocator *r);
 /* Returns true while a worker thread is checking or searching for files. */
 bool gn_files_relocator_is_busy(const struct gn_files_relocator *r);
@@ -36,6 +36,6 @@ void gn_files_recheck_start(struct gn_files_relocator *r);
 bool gn_files_recheck_is_fresh(const struct gn_files_relocator *r);
 /* Returns the delay before lost files are checked again, in case their disk has been mounted. Returns 0 if no file
  * is lost. */
-uint64_t gn_files_recheck_delay_ms(const struct gn_files_relocator *r);
+gn_time_us gn_files_recheck_delay(const struct gn_files_relocator *r);
 
 #endif

@@ -13,11 +13,9 @@
 struct gn_files_server;
 
 GN_MUST_CHECK enum gn_err gn_files_server_new(struct gn_files_server **out, const struct gn_files_env *env,
-                                              struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                              struct gn_files_parts *parts, struct gn_files_eviction *eviction);
+                                              struct gn_files_catalog *catalog, struct gn_files_parts *parts,
+                                              struct gn_files_eviction *eviction);
 void gn_files_server_start(struct gn_files_server *server); /* Starts to accept streams from peers. */
-/* Resets streams whose peers do not read, and continues waiting streams. Returns true if another tick is needed. */
-bool gn_files_server_tick(struct gn_files_server *server);
 void gn_files_server_close(struct gn_files_server *server); /* Resets all streams, and accepts no new streams. */
 bool gn_files_server_is_idle(const struct gn_files_server *server);
 void gn_files_server_free(struct gn_files_server *server); /* Frees the server. No stream may be left. */

@@ -14,8 +14,12 @@
 struct gn_files {
     struct gn_files_env env;
     char *path;
+    struct gn_group group;
+    struct gn_alarm tick, settle, recheck;
+    struct gn_transfer_buffers buffers;
+    struct gn_list ops;
     /* Each module may call only the modules above it in this list. */
-    struct gn_files_pool *pool;
+    struct gn_files_opens opens;
     struct gn_files_catalog *catalog;
     struct gn_files_relocator *relocator;
     struct gn_files_unsharer unsharer;
@@ -30,10 +34,7 @@ struct gn_files {
     struct gn_files_import *import;
 
     struct gn_list listings; /* Listing calls that wait for the files to be rechecked. */
-    bool serving;            /* Peers had open streams the last time that a job finished. */
-    bool closing, pool_closing;
-    void (*closed)(void *data);
-    void *closed_data;
+    bool closing;
 };
 
 #endif

@@ -96,7 +96,7 @@ struct gn_files_transfer {
     struct gn_files_claim claim; /* Marks the folder as being fetched, so that its finished files are kept. */
     uint32_t lost_seen; /* The number of failed fsync calls on the disk that this transfer has already handled. */
     unsigned rounds;    /* Number of times that the small files were fetched again after a failed sync. */
-    struct gn_files_work work;
+    struct gn_job work;
     enum gn_err work_err;
 
     struct file *files; /* The unfinished files, at most GN_FETCH_FILES_MAX. NULL after gn_files_transfer_trim. */
@@ -394,7 +394,7 @@ static void drop_manifest(struct gn_files_transfer *t)
     gn_files_selection_fini(&t->selection);
 }
 
-static void run_read_manifest(struct gn_files_work *w)
+static void run_read_manifest(struct gn_job *w)
 {
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     struct gn_blob_state what = {.id = t->link.root};
@@ -432,7 +432,7 @@ static void complete_partial(struct gn_files_transfer *t)
     end_transfer(t, err ? TRANSFER_FAILED : TRANSFER_DONE, err, NULL);
 }
 
-static void on_manifest_read(struct gn_files_work *w)
+static void on_manifest_read(struct gn_job *w)
 {
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     t->phase = PHASE_ADMISSION;
@@ -457,7 +457,7 @@ static void start_reading_manifest(struct gn_files_transfer *t)
 {
     GN_CHECK(t->fetch && t->phase == PHASE_MANIFEST && t->files_len == 0);
     t->phase = PHASE_READING;
-    gn_files_work_heavy(t->shared->pool, &t->work, run_read_manifest, on_manifest_read);
+    gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_read_manifest, on_manifest_read);
 }
 
 /* A file that is selected for the data folder is listed under its own name, because its folder is not listed. The
@@ -537,7 +537,7 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     return err ? err : gn_files_items_flush(shared->catalog);
 }
 
-static void run_sync_small_files(struct gn_files_work *w)
+static void run_sync_small_files(struct gn_job *w)
 {
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
@@ -560,7 +560,7 @@ static bool write_small_files_again(struct gn_files_transfer *t)
     return true;
 }
 
-static void on_small_files_synced(struct gn_files_work *w)
+static void on_small_files_synced(struct gn_job *w)
 {
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     t->phase = PHASE_SYNCED;
@@ -580,7 +580,7 @@ static void complete_transfer(struct gn_files_transfer *t)
 {
     if (t->link.folder && t->phase != PHASE_SYNCED) {
         t->phase = PHASE_SYNCING;
-        gn_files_work_heavy(t->shared->pool, &t->work, run_sync_small_files, on_small_files_synced);
+        gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_sync_small_files, on_small_files_synced);
         return;
     }
     if (t->only) {
@@ -1279,7 +1279,6 @@ static enum gn_err create_scheduler(struct gn_files_transfer *t)
 {
     struct gn_files_transfer_shared *s = t->shared;
     const struct gn_files_providers_config config = {.env = s->env,
-                                                     .pool = s->pool,
                                                      .channels = s->channels,
                                                      .crypto = &s->crypto,
                                                      .link = &t->link,
@@ -1388,7 +1387,7 @@ static bool is_known_already(struct gn_files_transfer *t)
 
 void gn_files_transfer_start(struct gn_files_transfer *t)
 {
-    gn_files_tick_start(t->shared->pool);
+    gn_files_tick_start(t->shared->env);
     gn_files_providers_add_link(t->providers, &t->link);
     if (is_known_already(t)) {
         begin_wanted_files(t);

@@ -18,7 +18,6 @@ struct gn_files_transfer;
 /* The state that all transfers share. The callbacks receive the `owner` that was passed to gn_files_transfer_new. */
 struct gn_files_transfer_shared {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     const struct gn_files_unsharer *unsharer;
     struct gn_files_parts *parts;

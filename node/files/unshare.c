@@ -6,7 +6,7 @@
 #include "base/map.h"
 
 struct unshare {
-    struct gn_files_work work;
+    struct gn_job work;
     const struct gn_files_unsharer *unsharer;
     struct gn_api_call *call;
     struct gn_id id;
@@ -96,7 +96,7 @@ static enum gn_err find_needed_members(struct unshare *u, const struct gn_id *ot
     return err;
 }
 
-static void run_read_manifests(struct gn_files_work *w)
+static void run_read_manifests(struct gn_job *w)
 {
     struct unshare *u = GN_CONTAINER_OF(w, struct unshare, work);
     struct stat st;
@@ -165,7 +165,7 @@ static void remove_unshared(struct unshare *u, struct gn_files_item *item)
     gn_files_relocate_search(u->unsharer->relocator);
 }
 
-static void on_manifests_read(struct gn_files_work *w)
+static void on_manifests_read(struct gn_job *w)
 {
     struct unshare *u = GN_CONTAINER_OF(w, struct unshare, work);
     struct gn_files_item *item = gn_files_item_edit(u->unsharer->catalog, &u->id);
@@ -229,7 +229,7 @@ static void read_manifests(struct unshare *u)
     if (u->err)
         end_unshare(u);
     else
-        gn_files_work_heavy(u->unsharer->pool, &u->work, run_read_manifests, on_manifests_read);
+        gn_job_start(&u->work, u->unsharer->env->group, GN_JOB_HEAVY, run_read_manifests, on_manifests_read);
 }
 
 void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_call *call, const struct gn_id *id)

@@ -7,7 +7,6 @@
 /* The modules that unsharing uses. The struct must outlive every call that it is passed to. */
 struct gn_files_unsharer {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_files_relocator *relocator;
 };

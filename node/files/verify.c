@@ -19,7 +19,6 @@ struct damaged {
 
 struct gn_files_verify {
     const struct gn_files_env *env;
-    struct gn_files_pool *pool;
     struct gn_files_catalog *catalog;
     struct gn_files_download *download;
     /* The API call that requested the check. It is NULL if no check is running, or if the caller has cancelled it. */
@@ -36,7 +35,7 @@ struct gn_files_verify {
     struct gn_files_damage earlier; /* The damaged files that earlier checks found. These files are read first. */
     struct gn_files_damage found;   /* The damaged files that this check has found. */
     /* The following fields describe the file that is being checked. */
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_blob_entry entry;
     bool indexed; /* The catalog serves the content from this file. */
     struct gn_blob_hash *hash;
@@ -76,7 +75,7 @@ static enum gn_err begin_reading(struct gn_files_verify *v)
 
 /* Hashes the next step of the file. Sets v->err to GN_E_AGAIN if data remains, or to GN_E_CORRUPT if an unmodified
  * file has wrong content. */
-static void run_check_file(struct gn_files_work *w)
+static void run_check_file(struct gn_job *w)
 {
     struct gn_files_verify *v = GN_CONTAINER_OF(w, struct gn_files_verify, work);
     struct gn_blob_entry found;
@@ -199,7 +198,7 @@ static bool is_damaged(const struct gn_files_verify *v, const struct gn_id *id)
 }
 
 /* Removes the folders without damaged files from v->folders. Runs on a worker thread. */
-static void run_find_folders(struct gn_files_work *w)
+static void run_find_folders(struct gn_job *w)
 {
     struct gn_files_verify *v = GN_CONTAINER_OF(w, struct gn_files_verify, work);
     size_t kept = 0;
@@ -216,7 +215,7 @@ static void run_find_folders(struct gn_files_work *w)
     v->folders_len = kept;
 }
 
-static void on_folders_found(struct gn_files_work *w)
+static void on_folders_found(struct gn_job *w)
 {
     struct gn_files_verify *v = GN_CONTAINER_OF(w, struct gn_files_verify, work);
     for (size_t i = 0; !v->closing && i < v->folders_len; i++) {
@@ -243,7 +242,7 @@ static void repair_damaged(struct gn_files_verify *v)
         if (item && item->name && !(item->flags & GN_BLOB_MANIFEST))
             fetch_again(v, item, item->path ? v->damaged[i].path : NULL);
     }
-    gn_files_work_heavy(v->pool, &v->work, run_find_folders, on_folders_found);
+    gn_job_start(&v->work, v->env->group, GN_JOB_HEAVY, run_find_folders, on_folders_found);
 }
 
 /* ---- iterating over the files ---- */
@@ -263,12 +262,12 @@ static void note_damaged(struct gn_files_verify *v)
         gn_files_item_damaged(v->catalog, &v->entry.id);
 }
 
-static void on_file_checked(struct gn_files_work *w)
+static void on_file_checked(struct gn_job *w)
 {
     struct gn_files_verify *v = GN_CONTAINER_OF(w, struct gn_files_verify, work);
     const bool stop = v->closing || !v->call;
     if (v->err == GN_E_AGAIN && !stop) {
-        gn_files_work_heavy(v->pool, &v->work, run_check_file, on_file_checked);
+        gn_job_start(&v->work, v->env->group, GN_JOB_HEAVY, run_check_file, on_file_checked);
         return;
     }
     if (v->err == GN_E_AGAIN) {
@@ -325,7 +324,7 @@ static bool choose_next_file(struct gn_files_verify *v)
 static void check_next_file(struct gn_files_verify *v)
 {
     if (choose_next_file(v))
-        gn_files_work_heavy(v->pool, &v->work, run_check_file, on_file_checked);
+        gn_job_start(&v->work, v->env->group, GN_JOB_HEAVY, run_check_file, on_file_checked);
     else if (v->repair && v->damaged_len > 0)
         repair_damaged(v);
     else
@@ -371,15 +370,13 @@ void gn_files_verify_start(struct gn_files_verify *v, struct gn_api_call *call, 
 /* ---- life cycle ---- */
 
 enum gn_err gn_files_verify_new(struct gn_files_verify **out, const struct gn_files_env *env,
-                                struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                struct gn_files_download *download)
+                                struct gn_files_catalog *catalog, struct gn_files_download *download)
 {
     struct gn_files_verify *v = gn_alloc_zeroed(env->alloc, 1, sizeof *v);
     *out = v;
     if (!v)
         return GN_E_NO_MEMORY;
     v->env = env;
-    v->pool = pool;
     v->catalog = catalog;
     v->download = download;
     return GN_OK;

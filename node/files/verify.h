@@ -11,8 +11,7 @@
 struct gn_files_verify;
 
 GN_MUST_CHECK enum gn_err gn_files_verify_new(struct gn_files_verify **out, const struct gn_files_env *env,
-                                              struct gn_files_pool *pool, struct gn_files_catalog *catalog,
-                                              struct gn_files_download *download);
+                                              struct gn_files_catalog *catalog, struct gn_files_download *download);
 void gn_files_verify_close(struct gn_files_verify *v); /* Makes a running check fail with GN_E_CLOSED. */
 void gn_files_verify_free(struct gn_files_verify *v);
 

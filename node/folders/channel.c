@@ -3,7 +3,7 @@
 
 #include "base/os_clock.h"
 #include "base/os_random.h"
-#include "transport/budget/budget.h"
+#include "node/transfer/client.h"
 
 /* Maximum size of the outstanding replies, which fills a path of 400 Mbit/s with a round trip of 600 ms. */
 #define WINDOW ((size_t)32 * 1024U * 1024U)
@@ -26,23 +26,20 @@ struct pending {
 struct gn_folder_channel {
     struct gn_folder_shared *shared;
     struct gn_folder_channel_owner owner;
-    struct gn_link_stream *link; /* NULL after the stream has closed. */
+    struct gn_transfer_client client;
     struct gn_folder_wire_session session;
-    struct gn_collect in;
     uint8_t header[GN_FOLDER_WIRE_REPLY];
     struct gn_folder_reply *reply; /* The reply whose body is arriving, or NULL. */
-    uint64_t withheld;             /* Received bytes for which the member has no new flow-control credit yet. */
     size_t progress_bytes;         /* Bytes that have arrived since progress_at. */
     gn_time_us progress_at;
     gn_time_us front_at; /* Time since which the oldest request has been the next one to be answered. */
     size_t outstanding;  /* Total size of the bodies that were requested and have not arrived. */
-    unsigned first, len;
-    struct pending ring[GN_FOLDER_WIRE_PENDING_MAX];
+    struct pending ring[GN_FOLDER_WIRE_PENDING_MAX]; /* The storage of client.pending. */
 };
 
 static bool is_open(const struct gn_folder_channel *c)
 {
-    return c->link && !gn_link_is_over(c->link);
+    return c->client.link && !gn_link_is_over(c->client.link);
 }
 
 static void note_progress(struct gn_folder_channel *c, gn_time_us now)
@@ -54,20 +51,21 @@ static void note_progress(struct gn_folder_channel *c, gn_time_us now)
 /* Ends the oldest request. */
 static void deliver(struct gn_folder_channel *c, struct gn_folder_reply *reply, enum gn_err err)
 {
-    const struct pending *p = &c->ring[c->first];
-    c->first = (c->first + 1U) % GN_FOLDER_WIRE_PENDING_MAX;
-    c->len--;
-    c->outstanding -= gn_folder_wire_body_len(&p->request);
+    const struct pending p = *(struct pending *)gn_transfer_queue_at(&c->client.pending, 0);
+    gn_transfer_queue_pop(&c->client.pending, 1);
+    GN_CHECK(c->outstanding >= gn_folder_wire_body_len(&p.request) && (reply != NULL) == (err == GN_OK));
+    c->outstanding -= gn_folder_wire_body_len(&p.request);
     c->front_at = gn_os_clock_now();
     note_progress(c, c->front_at);
-    c->owner.replied(p->token, reply, err);
+    c->owner.replied(p.token, reply, err);
 }
 
 static enum gn_err parse_header(struct gn_folder_channel *c)
 {
-    const struct gn_folder_wire_request *r = &c->ring[c->first].request;
+    const struct pending *oldest = gn_transfer_queue_at(&c->client.pending, 0);
+    const struct gn_folder_wire_request *r = &oldest->request;
     enum gn_folder_wire_status status;
-    if (c->len == 0 || gn_folder_wire_reply_read(&status, r, c->header))
+    if (c->client.pending.len == 0 || gn_folder_wire_reply_read(&status, r, c->header))
         return GN_E_MALFORMED;
     const gn_time_us now = gn_os_clock_now();
     switch (status) {
@@ -92,21 +90,23 @@ static enum gn_err parse_header(struct gn_folder_channel *c)
     return GN_OK;
 }
 
+static void give_credit(struct gn_folder_channel *c, uint64_t received)
+{
+    gn_transfer_client_credit(&c->client, received, c->shared->backlog > BACKLOG_MAX ? UINT64_MAX : 0);
+}
+
 void gn_folder_channel_resume(struct gn_folder_channel *c)
 {
-    if (!c->link || c->shared->backlog > BACKLOG_MAX)
-        return;
-    gn_link_consume(c->link, c->withheld);
-    c->withheld = 0;
+    give_credit(c, 0);
 }
 
 static void on_data(void *user, struct gn_slice data, bool fin)
 {
     struct gn_folder_channel *c = user;
     enum gn_err err = GN_OK;
-    c->withheld += data.len;
+    const size_t received = data.len;
     c->progress_bytes += data.len;
-    while (!err && data.len > 0 && gn_collect_feed(&c->in, &data)) {
+    while (!err && data.len > 0 && gn_collect_feed(&c->client.in, &data)) {
         struct gn_folder_reply *complete = c->reply;
         c->reply = NULL;
         if (complete)
@@ -114,13 +114,13 @@ static void on_data(void *user, struct gn_slice data, bool fin)
         else
             err = parse_header(c);
         if (c->reply)
-            gn_collect_begin(&c->in, c->reply->body, c->reply->len);
+            gn_collect_begin(&c->client.in, c->reply->body, c->reply->len);
         else
-            gn_collect_begin(&c->in, c->header, sizeof c->header);
+            gn_collect_begin(&c->client.in, c->header, sizeof c->header);
     }
     if (err || fin)
-        gn_link_abort(c->link, GN_LINK_BAD_REQUEST);
-    gn_folder_channel_resume(c);
+        gn_link_abort(c->client.link, GN_LINK_BAD_REQUEST);
+    give_credit(c, received);
 }
 
 static void on_writable(void *user)
@@ -133,14 +133,14 @@ static void on_closed(void *user, enum gn_err err)
 {
     struct gn_folder_channel *c = user;
     (void)err;
-    c->link = NULL;
+    c->client.link = NULL;
     c->owner.changed(c->owner.data);
 }
 
 static void write_or_abort(struct gn_folder_channel *c, const uint8_t *bytes, size_t len)
 {
-    if (is_open(c) && gn_link_write(c->link, gn_slice_of(bytes, len), false))
-        gn_link_abort(c->link, GN_LINK_INTERNAL);
+    if (is_open(c) && gn_link_write(c->client.link, gn_slice_of(bytes, len), false))
+        gn_link_abort(c->client.link, GN_LINK_INTERNAL);
 }
 
 enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, struct gn_folder_shared *shared,
@@ -158,7 +158,10 @@ enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, struct gn_fold
     struct gn_folder_channel *c = gn_alloc_zeroed(env->alloc, 1, sizeof *c);
     if (!c)
         return GN_E_NO_MEMORY;
-    const enum gn_err err = gn_links_open(env->links, &c->link, peer, GN_LINK_FOLDER, &ops, c);
+    c->client = (struct gn_transfer_client){
+        .budget = env->budget,
+        .pending = {.items = c->ring, .item_size = sizeof c->ring[0], .cap = GN_ARRAY_LEN(c->ring)}};
+    const enum gn_err err = gn_links_open(env->links, &c->client.link, peer, GN_LINK_FOLDER, &ops, c);
     if (err) {
         gn_alloc_free(env->alloc, c);
         return err;
@@ -168,7 +171,7 @@ enum gn_err gn_folder_channel_new(struct gn_folder_channel **out, struct gn_fold
     c->shared = shared;
     c->owner = *owner;
     c->progress_at = gn_os_clock_now();
-    gn_collect_begin(&c->in, c->header, sizeof c->header);
+    gn_collect_begin(&c->client.in, c->header, sizeof c->header);
     gn_folder_wire_greet(greeting, &c->session, &parties, nonce);
     write_or_abort(c, greeting, sizeof greeting);
     *out = c;
@@ -179,10 +182,10 @@ void gn_folder_channel_close(struct gn_folder_channel *c)
 {
     if (!c)
         return;
-    if (c->link)
-        gn_link_drop(c->link, GN_LINK_DONE);
+    if (c->client.link)
+        gn_link_drop(c->client.link, GN_LINK_DONE);
     gn_folder_reply_free(c->shared, c->reply);
-    while (c->len > 0)
+    while (c->client.pending.len > 0)
         deliver(c, NULL, GN_E_UNREACHABLE);
     gn_alloc_free(c->shared->env.alloc, c);
 }
@@ -190,9 +193,10 @@ void gn_folder_channel_close(struct gn_folder_channel *c)
 bool gn_folder_channel_has_room(const struct gn_folder_channel *c)
 {
     if (!is_open(c))
-        return c->len == 0; /* The request then fails, which reports the end of the stream to the owner. */
+        return c->client.pending.len ==
+               0; /* The request then fails, which reports the end of the stream to the owner. */
     return c->outstanding < WINDOW &&
-           c->len < (gn_link_stands(c->link) ? GN_FOLDER_WIRE_PENDING_MAX : EARLY_REQUESTS_MAX);
+           c->client.pending.len < (gn_link_stands(c->client.link) ? GN_FOLDER_WIRE_PENDING_MAX : EARLY_REQUESTS_MAX);
 }
 
 void gn_folder_channel_send(struct gn_folder_channel *c, const struct gn_folder_wire_request *r, void *token)
@@ -200,28 +204,26 @@ void gn_folder_channel_send(struct gn_folder_channel *c, const struct gn_folder_
     uint8_t bytes[GN_FOLDER_WIRE_REQUEST];
     gn_folder_wire_request_write(bytes, &c->session, r);
     write_or_abort(c, bytes, sizeof bytes);
-    if (c->len == 0) {
+    if (c->client.pending.len == 0) {
         c->front_at = gn_os_clock_now();
         note_progress(c, c->front_at);
     }
     if (r->op == GN_FOLDER_WIRE_MISMATCH)
         return;
-    GN_CHECK(c->len < GN_FOLDER_WIRE_PENDING_MAX);
-    c->ring[(c->first + c->len++) % GN_FOLDER_WIRE_PENDING_MAX] = (struct pending){.request = *r, .token = token};
+    gn_transfer_queue_push(&c->client.pending, &(struct pending){.request = *r, .token = token});
     c->outstanding += gn_folder_wire_body_len(r);
 }
 
 /* Returns true if a delay is not the member's fault. The links have their own timeout for a connection attempt. */
 static bool is_delay_excused(const struct gn_folder_channel *c, gn_time_us now)
 {
-    const struct gn_budget *budget = c->shared->env.budget;
-    return !gn_links_connected(c->shared->env.links, &gn_link_peer(c->link)->id) || c->withheld > 0 ||
-           (budget && gn_budget_binds(budget, GN_BUDGET_DOWN, now));
+    return !gn_links_connected(c->shared->env.links, &gn_link_peer(c->client.link)->id) ||
+           gn_transfer_client_is_throttled(&c->client, now);
 }
 
 enum gn_folder_channel_state gn_folder_channel_check(struct gn_folder_channel *c, gn_time_us now)
 {
-    if (c->len == 0)
+    if (c->client.pending.len == 0)
         return is_open(c) && gn_time_sub(now, c->progress_at) < UNUSED_AFTER ? GN_FOLDER_CHANNEL_WORKING
                                                                              : GN_FOLDER_CHANNEL_UNUSED;
     if (!is_open(c))
@@ -229,9 +231,8 @@ enum gn_folder_channel_state gn_folder_channel_check(struct gn_folder_channel *c
     if (c->progress_bytes >= PROGRESS_BYTES || is_delay_excused(c, now))
         note_progress(c, now);
     const gn_time_us configured = c->shared->env.silent_after;
-    const gn_time_us timeout = (configured ? configured : SILENT_AFTER) + 4U * gn_link_pto(c->link);
+    const gn_time_us timeout = (configured ? configured : SILENT_AFTER) + 4U * gn_link_pto(c->client.link);
     const gn_time_us quiet = gn_time_sub(now, c->progress_at);
-    /* A member with little bandwidth may serve its streams in turn, so data on another stream extends the timeout. */
-    const bool other_stream_active = gn_time_sub(now, gn_link_brought_at(c->link)) < timeout;
+    const bool other_stream_active = gn_transfer_client_peer_is_busy(&c->client, timeout, now);
     return quiet < (other_stream_active ? WAIT_MAX : timeout) ? GN_FOLDER_CHANNEL_WORKING : GN_FOLDER_CHANNEL_FAILED;
 }

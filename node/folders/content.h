@@ -21,10 +21,12 @@
 
 struct gn_budget;
 struct gn_links;
+struct gn_workers;
 
 /* The node's resources. The struct is copied, and the resources are borrowed. */
 struct gn_folder_transfer_env {
     uv_loop_t *loop;
+    struct gn_workers *workers;
     struct gn_links *links;
     struct gn_budget *budget; /* The bandwidth limits of the connections, or NULL. */
     struct gn_id self;

@@ -13,9 +13,10 @@
 #include "base/os_file.h"
 #include "node/folders/index.h"
 #include "node/folders/place.h"
+#include "node/loop/loop.h"
 
-#define IDLE_TICK_MS 1000U
-#define BUSY_TICK_MS 50U
+#define IDLE_TICK GN_SECONDS(1)
+#define BUSY_TICK GN_MS(50)
 #define RESTART_AFTER GN_SECONDS(5)
 #define STATUS_WAIT GN_SECONDS(3) /* A request for the status waits this long for the members' reports. */
 #define WAITERS_MAX 64U
@@ -32,7 +33,8 @@ struct gn_synced_folder {
     struct gn_folders_settings settings;
     struct gn_attachment *space;
     struct gn_probes *probes;
-    uv_timer_t timer;
+    struct gn_group group; /* The worker holds the group. */
+    struct gn_alarm update;
     char db_path[PATH_MAX];
 
     struct gn_folders_worker *worker; /* NULL unless the thread exists. */
@@ -53,22 +55,11 @@ struct gn_synced_folder {
     size_t waiters_len;
 
     bool forget;
-    void (*closed)(void *data); /* NULL unless the folder is closing. */
-    void *closed_data;
 };
-
-static void on_folder_timer(uv_timer_t *timer);
-
-static void update_within(struct gn_synced_folder *f, uint64_t ms)
-{
-    if (!uv_is_closing((uv_handle_t *)&f->timer) &&
-        (!uv_is_active((uv_handle_t *)&f->timer) || uv_timer_get_due_in(&f->timer) > ms))
-        (void)uv_timer_start(&f->timer, on_folder_timer, ms, 0);
-}
 
 static void update_soon(void *data)
 {
-    update_within(data, 0);
+    gn_alarm_soon(&((struct gn_synced_folder *)data)->update);
 }
 
 /* ---- The state ---- */
@@ -343,7 +334,7 @@ static void finish_waiters(struct gn_synced_folder *f, const struct local *l)
     struct gn_api_folder folder;
     for (size_t i = 0; i < f->waiters_len;) {
         const struct waiter w = f->waiters[i];
-        if (!f->closed && must_wait(f, l, &w)) {
+        if (!gn_group_is_closing(&f->group) && must_wait(f, l, &w)) {
             i++;
             continue;
         }
@@ -541,6 +532,7 @@ static void on_worker_ended(void *data, enum gn_err err, const char *why)
     if (err)
         note_failure(f, err, why);
     update_soon(f);
+    gn_group_release(&f->group);
 }
 
 static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_view *view)
@@ -573,6 +565,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
         note_failure(f, err, *why ? why : gn_err_text(err));
         return;
     }
+    gn_group_hold(&f->group);
     f->index = gn_folders_index_new(env->alloc, f->space, f->worker);
     f->contents = gn_folders_contents_new(&(struct gn_folders_contents_config){.alloc = env->alloc,
                                                                                .server = env->server,
@@ -592,7 +585,7 @@ static void manage_worker(struct gn_synced_folder *f)
 {
     struct gn_attachment_view view;
     gn_attachment_view(f->space, &view);
-    const bool wanted = !f->closed && !f->settings.paused && !f->is_restored;
+    const bool wanted = !gn_group_is_closing(&f->group) && !f->settings.paused && !f->is_restored;
     if (f->index &&
         (!wanted || view.can_write != f->worker_writes || !gn_folders_settings_eq(&f->worker_settings, &f->settings)))
         stop_worker(f);
@@ -611,19 +604,21 @@ static void free_folder(struct gn_synced_folder *f)
     gn_alloc_free(f->env->alloc, f);
 }
 
-static void on_timer_closed(uv_handle_t *handle)
+static void destroy_folder(void *data)
 {
-    struct gn_synced_folder *f = handle->data;
-    void (*closed)(void *data) = f->closed;
-    void *closed_data = f->closed_data;
-    if (f->forget) /* A database that cannot be deleted now is deleted when the node joins the folder again. */
+    struct gn_synced_folder *f = data;
+    struct local l;
+    GN_CHECK(!f->worker && !f->index && !f->contents);
+    examine_folder(f, &l);
+    finish_waiters(f, &l); /* The worker may have answered commands while it was stopping. */
+    if (f->forget)         /* A database that cannot be deleted now is deleted when the node joins the folder again. */
         (void)!gn_lmdb_folder_remove(f->db_path);
     free_folder(f);
-    closed(closed_data);
 }
 
-static void update_folder(struct gn_synced_folder *f)
+static void update_folder(void *data)
 {
+    struct gn_synced_folder *f = data;
     struct local l;
     manage_worker(f);
     examine_folder(f, &l);
@@ -632,15 +627,8 @@ static void update_folder(struct gn_synced_folder *f)
     log_state(f, &l);
     log_findings(f);
     finish_waiters(f, &l);
-    if (f->closed && !f->worker)
-        uv_close((uv_handle_t *)&f->timer, on_timer_closed);
     const bool is_busy = l.state == GN_FOLDERS_SCANNING || l.state == GN_FOLDERS_SYNCING;
-    update_within(f, soon || is_busy || f->waiters_len > 0 ? BUSY_TICK_MS : IDLE_TICK_MS);
-}
-
-static void on_folder_timer(uv_timer_t *timer)
-{
-    update_folder(timer->data);
+    gn_alarm_within(&f->update, soon || is_busy || f->waiters_len > 0 ? BUSY_TICK : IDLE_TICK);
 }
 
 struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,
@@ -671,8 +659,8 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
         (void)!gn_os_file_mkdirs(f->db_path, 0700); /* start_worker tries again, and reports an error. */
     }
     f->is_restored = !is_new && access(f->db_path, F_OK) != 0;
-    (void)uv_timer_init(env->loop, &f->timer);
-    f->timer.data = f;
+    gn_group_init(&f->group, env->loop, NULL, destroy_folder, f);
+    gn_alarm_init(&f->update, &f->group, update_folder, f);
     update_soon(f);
     return f;
 }
@@ -680,9 +668,8 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
 void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*closed)(void *data), void *data)
 {
     f->forget = forget;
-    f->closed = closed;
-    f->closed_data = data;
-    update_soon(f);
+    gn_group_close(&f->group, closed, data);
+    update_folder(f);
 }
 
 void gn_synced_folder_configure(struct gn_synced_folder *f, struct gn_api_call *call,

@@ -33,8 +33,8 @@ struct gn_synced_folder;
  * database comes from a backup, and stays paused until the user resumes it. Returns NULL if there is no memory. */
 struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,
                                               const struct gn_folders_settings *settings, bool is_new);
-/* Stops the folder, fails its waiting calls, and frees it. If `forget` is true, also deletes its database. Calls
- * `closed` from the event loop. */
+/* Stops the folder, fails its waiting calls, and frees it. If `forget` is true, also deletes its database. The folder
+ * leaves the server and the puller before this function returns. Calls `closed` from the event loop. */
 void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*closed)(void *data), void *data);
 
 const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f);

@@ -8,6 +8,7 @@
 #include "base/os_file.h"
 #include "node/folders/folder.h"
 #include "node/folders/place.h"
+#include "node/loop/loop.h"
 #include "node/spaces/store.h"
 #include "overlay/folder/path.h"
 
@@ -27,10 +28,10 @@ struct slot {
 
 struct gn_folders {
     struct gn_folders_env env;
+    struct gn_workers *workers;
     struct gn_budget *budget;
     struct gn_list slots;
-    void (*closed)(void *data); /* NULL unless the service is closing. */
-    void *closed_data;
+    struct gn_group group; /* Each folder holds the group, and so do the server and the puller while they close. */
 };
 
 /* ---- The list ---- */
@@ -59,6 +60,7 @@ static enum gn_err start_services(struct gn_folders *all)
 {
     struct gn_folders_env *env = &all->env;
     const struct gn_folder_transfer_env transfer = {.loop = env->loop,
+                                                    .workers = all->workers,
                                                     .links = gn_host_links(env->host),
                                                     .budget = all->budget,
                                                     .self = *gn_host_id(env->host),
@@ -84,6 +86,7 @@ static struct gn_synced_folder *open_folder(struct gn_folders *all, const struct
     }
     *slot = (struct slot){.all = all, .id = *id, .folder = folder};
     gn_list_push_back(&all->slots, &slot->node);
+    gn_group_hold(&all->group);
     return folder;
 }
 
@@ -462,31 +465,12 @@ void gn_folders_revoke(void *service, struct gn_api_call *call, const struct gn_
 
 /* ---- Leaving, startup and shutdown ---- */
 
-static void on_server_closed(void *data)
+static void destroy_folders(void *data)
 {
     struct gn_folders *all = data;
-    void (*closed)(void *data) = all->closed;
-    void *closed_data = all->closed_data;
-    gn_alloc_free(all->env.alloc, all);
-    closed(closed_data);
-}
-
-static void on_puller_closed(void *data)
-{
-    struct gn_folders *all = data;
-    if (all->env.server)
-        gn_folder_server_close(all->env.server, on_server_closed, all);
-    else
-        on_server_closed(all);
-}
-
-static void close_services(struct gn_folders *all)
-{
+    GN_CHECK(gn_list_is_empty(&all->slots));
     gn_probe_server_free(all->env.probes);
-    if (all->env.puller)
-        gn_folder_puller_close(all->env.puller, on_puller_closed, all);
-    else
-        on_puller_closed(all);
+    gn_alloc_free(all->env.alloc, all);
 }
 
 /* The database is deleted before the space. After a crash between the two, the folder is listed as paused. */
@@ -494,14 +478,13 @@ static void on_folder_closed(void *data)
 {
     struct slot *slot = data;
     struct gn_folders *all = slot->all;
+    GN_CHECK(slot->closing);
     gn_list_remove(&slot->node);
-    const bool was_last = all->closed && gn_list_is_empty(&all->slots);
     struct gn_api_call *proxy = slot->leave ? gn_attachment_proxy(all->env.spaces, all->env.alloc, slot->leave) : NULL;
     if (proxy)
         gn_spaces_leave(all->env.spaces, proxy, &slot->id);
     gn_alloc_free(all->env.alloc, slot);
-    if (was_last)
-        close_services(all);
+    gn_group_release(&all->group);
 }
 
 void gn_folders_leave(void *service, struct gn_api_call *call, const struct gn_id *id)
@@ -521,16 +504,21 @@ void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *
         closed(data);
         return;
     }
-    all->closed = closed;
-    all->closed_data = data;
     GN_LIST_FOR (n, &all->slots) {
         struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
         if (!slot->closing)
             gn_synced_folder_close(slot->folder, false, on_folder_closed, slot);
         slot->closing = true;
     }
-    if (gn_list_is_empty(&all->slots))
-        close_services(all);
+    if (all->env.puller) {
+        gn_group_hold(&all->group);
+        gn_folder_puller_close(all->env.puller, gn_group_release, &all->group);
+    }
+    if (all->env.server) {
+        gn_group_hold(&all->group);
+        gn_folder_server_close(all->env.server, gn_group_release, &all->group);
+    }
+    gn_group_close(&all->group, closed, data);
 }
 
 void gn_folders_freeze(struct gn_folders *all, bool freeze)
@@ -559,7 +547,9 @@ enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_conf
                                        .guard = config->guard,
                                        .warn = config->warn,
                                        .owner = config->owner};
+    all->workers = config->workers;
     all->budget = config->budget;
+    gn_group_init(&all->group, config->loop, NULL, destroy_folders, all);
     gn_list_init(&all->slots);
     for (size_t i = 0; gn_spaces_reserved_at(config->spaces, &id, &bytes, i); i++) {
         if (!gn_folders_settings_decode(&settings, bytes))

@@ -13,10 +13,12 @@
 
 struct gn_budget;
 struct gn_folders;
+struct gn_workers;
 
 /* All pointers are borrowed until the service has closed. */
 struct gn_folders_config {
     uv_loop_t *loop;
+    struct gn_workers *workers;
     const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
     const struct gn_log *log;
     struct gn_host *host;

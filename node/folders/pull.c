@@ -14,6 +14,7 @@
 #include "node/folders/os_content.h"
 #include "storage/blob/sha256_pair.h"
 
+#define TICK GN_MS(100)
 #define LARGE_ACTIVE_MAX 8U /* Maximum number of large files that share a lane's stream. */
 /* A member that was unreachable or sent MISMATCHES_MAX wrong contents in a row is asked last for this long. */
 #define AVOID_FOR GN_SECONDS(30)
@@ -69,24 +70,20 @@ struct gn_folder_pull {
 
 struct gn_folder_puller {
     struct gn_folder_shared shared;
-    struct gn_files_env pool_env;
+    struct gn_alarm wake;
     struct gn_list pulls;
     struct gn_list touched;
     /* Number of cancelled requests whose jobs may still write. New requests wait in `deferred` meanwhile, because
      * they may use the same staging files. */
     unsigned draining;
     struct gn_list deferred;
-    bool closing;
-    void (*closed)(void *data);
-    void *closed_data;
 };
 
 /* Makes the event loop call on_wake soon. */
 static void wake(void *data)
 {
     struct gn_folder_puller *puller = data;
-    gn_files_begun(puller->shared.pool);
-    gn_files_ended(puller->shared.pool);
+    gn_alarm_soon(&puller->wake);
 }
 
 static void touch(void *data)
@@ -428,19 +425,10 @@ void gn_folder_pull_cancel(struct gn_folder_pull *pull, uint64_t tag)
 
 /* ---- the event loop ---- */
 
-static void on_pool_closed(void *data)
+/* Advances the touched requests, and then feeds all lanes. Runs every TICK while any lane has a stream. */
+static void on_wake(void *data)
 {
     struct gn_folder_puller *puller = data;
-    void (*closed)(void *) = puller->closed;
-    void *closed_data = puller->closed_data;
-    gn_files_pool_free(puller->shared.pool);
-    gn_alloc_free(puller->shared.env.alloc, puller);
-    closed(closed_data);
-}
-
-/* Advances the touched requests, and then feeds all lanes. Returns true if any lane has a stream. */
-static bool run_all(struct gn_folder_puller *puller)
-{
     for (struct gn_list_node *n; (n = gn_list_pop_front(&puller->touched));)
         advance(GN_CONTAINER_OF(n, struct want, touched));
     const gn_time_us now = gn_os_clock_now();
@@ -450,32 +438,20 @@ static bool run_all(struct gn_folder_puller *puller)
         for (size_t i = 0; i < 2U * pull->members_len; i++)
             has_streams |= run_lane(&pull->members[i / 2U]->lanes[i % 2U], now);
     }
-    return has_streams;
-}
-
-static void on_wake(void *data)
-{
-    struct gn_folder_puller *puller = data;
-    if (run_all(puller))
-        gn_files_tick_start(puller->shared.pool);
-    if (puller->closing && gn_files_pool_is_idle(puller->shared.pool)) {
-        puller->closing = false;
-        gn_files_pool_close(puller->shared.pool, on_pool_closed, puller);
-    }
-}
-
-static void on_tick(void *data, bool rested)
-{
-    struct gn_folder_puller *puller = data;
-    (void)rested;
-    gn_files_buf_trim_idle(puller->shared.pool, gn_os_clock_now());
-    if (run_all(puller) || gn_files_bufs_used(puller->shared.pool) > 0)
-        return;
-    gn_files_buf_trim(puller->shared.pool);
-    gn_files_tick_rest(puller->shared.pool, 0);
+    if (has_streams)
+        gn_alarm_within(&puller->wake, TICK);
 }
 
 /* ---- life cycle ---- */
+
+static void destroy_puller(void *data)
+{
+    struct gn_folder_puller *puller = data;
+    on_wake(puller); /* This frees the cancelled requests. */
+    GN_CHECK(puller->draining == 0 && puller->shared.backlog == 0 && gn_list_is_empty(&puller->deferred));
+    gn_transfer_buffers_fini(&puller->shared.buffers);
+    gn_alloc_free(puller->shared.env.alloc, puller);
+}
 
 enum gn_err gn_folder_puller_new(struct gn_folder_puller **out, const struct gn_folder_transfer_env *env)
 {
@@ -484,17 +460,13 @@ enum gn_err gn_folder_puller_new(struct gn_folder_puller **out, const struct gn_
     if (!puller)
         return GN_E_NO_MEMORY;
     puller->shared = (struct gn_folder_shared){.env = *env, .pairs = gn_sha256_pair_supported()};
-    puller->pool_env = (struct gn_files_env){.loop = env->loop, .alloc = env->alloc};
-    const struct gn_files_pool_owner owner = {.data = puller, .ended = on_wake, .tick = on_tick};
-    const enum gn_err err = gn_files_pool_new(&puller->shared.pool, &puller->pool_env, &owner, 0);
-    if (err) {
-        gn_alloc_free(env->alloc, puller);
-        return err;
-    }
+    gn_group_init(&puller->shared.group, env->loop, env->workers, destroy_puller, puller);
+    puller->shared.group.after_jobs = on_wake;
+    gn_alarm_init(&puller->wake, &puller->shared.group, on_wake, puller);
+    gn_transfer_buffers_init(&puller->shared.buffers, &puller->shared.group, env->alloc, GN_TRANSFER_BUF);
     gn_list_init(&puller->pulls);
     gn_list_init(&puller->touched);
     gn_list_init(&puller->deferred);
-    gn_files_pool_start(puller->shared.pool);
     *out = puller;
     return GN_OK;
 }
@@ -502,11 +474,7 @@ enum gn_err gn_folder_puller_new(struct gn_folder_puller **out, const struct gn_
 void gn_folder_puller_close(struct gn_folder_puller *puller, void (*closed)(void *data), void *data)
 {
     GN_CHECK(gn_list_is_empty(&puller->pulls));
-    puller->closing = true;
-    puller->closed = closed;
-    puller->closed_data = data;
-    gn_files_pool_wind_down(puller->shared.pool);
-    wake(puller);
+    gn_group_close(&puller->shared.group, closed, data);
 }
 
 enum gn_err gn_folder_pull_attach(struct gn_folder_pull **out, struct gn_folder_puller *puller,

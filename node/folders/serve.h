@@ -18,7 +18,7 @@ GN_MUST_CHECK enum gn_err gn_folder_server_new(struct gn_folder_server **out, co
  * `closed` from the event loop. Every folder must have been detached, and the links must still exist. */
 void gn_folder_server_close(struct gn_folder_server *server, void (*closed)(void *data), void *data);
 
-/* Starts to serve a folder. Returns GN_E_NO_MEMORY on failure. */
+/* Starts to serve a folder. Returns GN_E_NO_MEMORY, or GN_E_LIMIT if the path is too long. */
 GN_MUST_CHECK enum gn_err gn_folder_serve_attach(struct gn_folder_served **out, struct gn_folder_server *server,
                                                  const struct gn_folder_copies *copies);
 /* Resets the folder's streams and frees `served`, which may be NULL. No callback runs afterwards. */

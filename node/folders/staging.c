@@ -19,7 +19,7 @@
 #define OPEN_GROUPS_MAX 16U /* Maximum number of unfinished groups of a file. */
 #define PREFILLS_MAX 2U     /* Maximum number of concurrent jobs that prefill groups of a file. */
 
-_Static_assert(GN_FOLDER_WIRE_BODY_MAX == GN_FILES_BUF, "a reply must fit into a buffer of the pool");
+_Static_assert(GN_FOLDER_WIRE_BODY_MAX == GN_TRANSFER_BUF, "a reply must fit into a buffer of the pool");
 
 enum group_step {
     GROUP_PREFILLING,
@@ -30,7 +30,7 @@ enum group_step {
 
 struct group {
     struct gn_list_node node;
-    struct gn_files_work work;
+    struct gn_job work;
     struct gn_folder_staging *staging;
     uint64_t number;
     enum group_step step;
@@ -45,8 +45,8 @@ struct group {
 /* A reply, and the job that writes it. */
 struct piece {
     struct gn_folder_reply reply;
-    struct gn_files_buf *buf; /* The buffer of a large body. A small body follows this struct. */
-    struct gn_files_work work;
+    struct gn_transfer_buf *buf; /* The buffer of a large body. A small body follows this struct. */
+    struct gn_job work;
     struct gn_folder_staging *staging;
     struct group *group; /* NULL if the reply is the entire file. */
     enum gn_err err;
@@ -68,7 +68,7 @@ struct gn_folder_staging {
     enum step step;
     atomic_bool stopped; /* True after the attempt has ended, so that queued jobs do nothing. */
     unsigned jobs, prefills;
-    struct gn_files_work work; /* The job that opens the file, with its result in `work_err`. */
+    struct gn_job work; /* The job that opens the file, with its result in `work_err`. */
     enum gn_err work_err;
     uint64_t staged_size, old_size;
     uint64_t groups_len;
@@ -86,14 +86,14 @@ struct gn_folder_staging {
 struct gn_folder_reply *gn_folder_reply_new(struct gn_folder_shared *shared, const struct gn_folder_wire_request *r)
 {
     const size_t len = gn_folder_wire_body_len(r);
-    const bool small = len <= GN_FILES_SHORT;
+    const bool small = len <= GN_TRANSFER_SHORT;
     struct piece *p = gn_alloc_resize(shared->env.alloc, NULL, sizeof *p + (small ? len : 0));
     if (!p)
         return NULL;
     *p = (struct piece){.reply = {.request = *r, .body = (uint8_t *)(p + 1), .len = len}};
     if (small)
         return &p->reply;
-    p->buf = gn_files_buf_take(shared->pool);
+    p->buf = gn_transfer_buf_take(&shared->buffers);
     if (!p->buf) {
         gn_alloc_free(shared->env.alloc, p);
         return NULL;
@@ -107,7 +107,7 @@ void gn_folder_reply_free(struct gn_folder_shared *shared, struct gn_folder_repl
     if (!reply)
         return;
     struct piece *p = GN_CONTAINER_OF(reply, struct piece, reply);
-    gn_files_buf_give(shared->pool, p->buf);
+    gn_transfer_buf_give(&shared->buffers, p->buf);
     gn_alloc_free(shared->env.alloc, p);
 }
 
@@ -160,7 +160,7 @@ static void discard_open_groups(struct gn_folder_staging *s)
 
 /* ---- opening the file ---- */
 
-static void run_open(struct gn_files_work *w)
+static void run_open(struct gn_job *w)
 {
     struct gn_folder_staging *s = GN_CONTAINER_OF(w, struct gn_folder_staging, work);
     int fd, old;
@@ -173,7 +173,7 @@ static void run_open(struct gn_files_work *w)
         s->old_size = 0;
 }
 
-static void on_opened(struct gn_files_work *w)
+static void on_opened(struct gn_job *w)
 {
     struct gn_folder_staging *s = GN_CONTAINER_OF(w, struct gn_folder_staging, work);
     if (!end_job(s, s->work_err))
@@ -226,7 +226,7 @@ static enum gn_err copy_old_leaves(struct group *g, int fd, size_t from)
     return gn_folder_content_close(old.fd, err) ? old.copy_err : GN_OK;
 }
 
-static void run_prefill(struct gn_files_work *w)
+static void run_prefill(struct gn_job *w)
 {
     struct group *g = GN_CONTAINER_OF(w, struct group, work);
     struct gn_folder_staging *s = g->staging;
@@ -240,7 +240,7 @@ static void run_prefill(struct gn_files_work *w)
     g->err = gn_folder_content_close(own.fd, err);
 }
 
-static void on_prefilled(struct gn_files_work *w)
+static void on_prefilled(struct gn_job *w)
 {
     struct group *g = GN_CONTAINER_OF(w, struct group, work);
     g->staging->prefills--;
@@ -271,7 +271,7 @@ static bool start_group(struct gn_folder_staging *s)
     if (leaves_within(g, s->staged_size) > 0 || leaves_within(g, s->old_size) > 0) {
         s->jobs++;
         s->prefills++;
-        gn_files_work_heavy(s->shared->pool, &g->work, run_prefill, on_prefilled);
+        gn_job_start(&g->work, &s->shared->group, GN_JOB_HEAVY, run_prefill, on_prefilled);
         return true;
     }
     g->step = GROUP_FETCHING;
@@ -336,7 +336,7 @@ bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_r
     if (s->step == STEP_UNOPENED) {
         s->step = STEP_OPENING;
         s->jobs++;
-        gn_files_work_short(s->shared->pool, &s->work, run_open, on_opened);
+        gn_job_start(&s->work, &s->shared->group, GN_JOB_SHORT, run_open, on_opened);
     }
     return s->step == STEP_GROUPS && next_of_groups(s, out);
 }
@@ -344,7 +344,7 @@ bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_r
 void gn_folder_staging_start(struct gn_folder_staging *s)
 {
     /* Comparing a small file with its old version would cost a round trip and save little. */
-    const bool single_request = s->config.length <= (s->config.old ? GN_FILES_SHORT : GN_FOLDER_WIRE_BODY_MAX);
+    const bool single_request = s->config.length <= (s->config.old ? GN_TRANSFER_SHORT : GN_FOLDER_WIRE_BODY_MAX);
     GN_CHECK(s->jobs == 0);
     discard_open_groups(s);
     if (s->hashes_len < s->groups_len)
@@ -357,7 +357,7 @@ void gn_folder_staging_start(struct gn_folder_staging *s)
 
 /* ---- received data ---- */
 
-static void run_write(struct gn_files_work *w)
+static void run_write(struct gn_job *w)
 {
     struct piece *p = GN_CONTAINER_OF(w, struct piece, work);
     struct gn_folder_staging *s = p->staging;
@@ -379,7 +379,7 @@ static void run_write(struct gn_files_work *w)
     p->err = gn_folder_content_close(fd, err);
 }
 
-static void on_written(struct gn_files_work *w)
+static void on_written(struct gn_job *w)
 {
     struct piece *p = GN_CONTAINER_OF(w, struct piece, work);
     struct gn_folder_staging *s = p->staging;
@@ -443,7 +443,7 @@ void gn_folder_staging_receive(struct gn_folder_staging *s, struct gn_folder_rep
         p->group = find_group(s, reply->request.first);
         s->jobs++;
         s->shared->backlog += reply->len;
-        gn_files_work_short(s->shared->pool, &p->work, run_write, on_written);
+        gn_job_start(&p->work, &s->shared->group, GN_JOB_SHORT, run_write, on_written);
         return;
     }
     if (running && reply->request.op == GN_FOLDER_WIRE_GROUPS)

@@ -6,14 +6,15 @@
 #ifndef GN_NODE_FOLDERS_STAGING_H
 #define GN_NODE_FOLDERS_STAGING_H
 
-#include "node/files/pool.h"
 #include "node/folders/content.h"
+#include "node/transfer/buffers.h"
 #include "overlay/folder/wire.h"
 
 /* The resources that all staging files and channels of a node share. */
 struct gn_folder_shared {
     struct gn_folder_transfer_env env;
-    struct gn_files_pool *pool;
+    struct gn_group group;
+    struct gn_transfer_buffers buffers;
     bool pairs;     /* The result of gn_sha256_pair_supported. */
     size_t backlog; /* Received bytes that wait for worker threads. */
 };

@@ -174,10 +174,12 @@ enum gn_err world_node_start(struct world *w, unsigned i, bool files)
     struct world_node *n = &w->nodes[i];
     char path[2 * WORLD_PATH];
     GN_CHECK(world_host_start(w, i, &listen) == GN_OK);
+    gn_workers_init(&n->workers);
     if (!files)
         return GN_OK;
     (void)snprintf(path, sizeof path, "%s/blobs", n->dir);
     struct gn_files_config fc = {.loop = &w->loop,
+                                 .workers = &n->workers,
                                  .host = n->host,
                                  .store = n->store,
                                  .path = path,

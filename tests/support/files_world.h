@@ -11,6 +11,7 @@
 
 #include "node/files/files.h"
 #include "node/host/host.h"
+#include "node/loop/loop.h"
 
 #define WORLD_NODES 4U
 #define WORLD_PATH 512U
@@ -22,6 +23,7 @@
 struct world_node {
     struct gn_host *host;
     struct gn_files *files; /* NULL: a node without the service, for test servers */
+    struct gn_workers workers;
     struct gn_store *store;
     struct gn_host_journal *journal; /* borrowed by the host; NULL: nothing is recorded */
     char dir[WORLD_PATH];

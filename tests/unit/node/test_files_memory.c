@@ -152,7 +152,7 @@ static void fetching_survives_any_failing_allocation(void **state)
 static bool is_quiet(void *data)
 {
     (void)data;
-    return gn_files_pool_is_idle(w.nodes[1].files->pool);
+    return gn_group_is_idle(&w.nodes[1].files->group);
 }
 
 static void fetch_small_files(unsigned times)
@@ -162,7 +162,8 @@ static void fetch_small_files(unsigned times)
         assert_true(world_run_until(&w, is_quiet, NULL)); /* what its connection holds is given back */
         world_remove(world_path(&w, "copy"));
     }
-    gn_files_buf_trim(w.nodes[1].files->pool); /* Otherwise a timer frees the spare buffers at an arbitrary time. */
+    gn_transfer_buffers_trim(
+        &w.nodes[1].files->buffers); /* Otherwise a timer frees the spare buffers at an arbitrary time. */
 }
 
 /* They are listed for a while: hundreds. */

@@ -14,6 +14,7 @@
 #include "overlay/folder/wire.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
+#include "transport/quic/state.h"
 
 #define MIB ((uint64_t)1024 * 1024)
 #define NODES 3U /* Node 0 fetches, node 1 is the author, and node 2 is another member. */
@@ -132,8 +133,10 @@ static int start(void **state)
         assert_int_equal(world_node_start(&w, i, false), GN_OK);
         (void)snprintf(m->dir, sizeof m->dir, "%s/folder%u", w.dir, i);
         assert_int_equal(mkdir(m->dir, 0700), 0);
-        m->env = (struct gn_folder_transfer_env){
-            .loop = &w.loop, .links = gn_host_links(w.nodes[i].host), .self = *gn_host_id(w.nodes[i].host)};
+        m->env = (struct gn_folder_transfer_env){.loop = &w.loop,
+                                                 .workers = &w.nodes[i].workers,
+                                                 .links = gn_host_links(w.nodes[i].host),
+                                                 .self = *gn_host_id(w.nodes[i].host)};
         const struct gn_folder_copies copies = copies_of(i, 1);
         assert_int_equal(gn_folder_server_new(&m->server, &m->env), GN_OK);
         assert_int_equal(gn_folder_serve_attach(&m->served, m->server, &copies), GN_OK);
@@ -424,6 +427,49 @@ static void ignore_end(void *user, enum gn_err err)
     (void)err;
 }
 
+/* Node 2 requests the start of file 0 from the author many times, and reads nothing. */
+static void open_unread_stream(void)
+{
+    static const struct gn_link_stream_ops ops = {.closed = ignore_end};
+    static const uint8_t key[32] = {1}, nonce[GN_FOLDER_WIRE_NONCE];
+    const struct gn_folder_wire_parties parties = {key, &t.members[2].env.self, &t.members[1].env.self};
+    struct gn_folder_wire_request r = {.op = GN_FOLDER_WIRE_DATA, .count = 16, .length = t.files[0].length};
+    uint8_t bytes[GN_FOLDER_WIRE_GREETING + 64U * GN_FOLDER_WIRE_REQUEST];
+    struct gn_folder_wire_session session;
+    struct gn_contact members[NODES];
+    struct gn_link_stream *stream = NULL;
+    memcpy(r.root, t.files[0].root.b, sizeof r.root);
+    gn_folder_wire_greet(bytes, &session, &parties, nonce);
+    for (size_t at = GN_FOLDER_WIRE_GREETING; at < sizeof bytes; at += GN_FOLDER_WIRE_REQUEST)
+        gn_folder_wire_request_write(bytes + at, &session, &r);
+    (void)list_members(NULL, members, NODES);
+    assert_int_equal(gn_links_open(t.members[2].env.links, &stream, &members[1], GN_LINK_FOLDER, &ops, &t), GN_OK);
+    assert_int_equal(gn_link_write(stream, gn_slice_of(bytes, sizeof bytes), false), GN_OK);
+}
+
+static bool has_served(void *bytes)
+{
+    return gn_folder_serve_bytes(t.members[1].served) >= *(uint64_t *)bytes;
+}
+
+/* The server also closes while QUIC holds that member's buffers. */
+static void a_member_that_reads_nothing_gets_half_of_the_buffers(void **state)
+{
+    const uint64_t half = UINT64_C(32) * 3U * GN_FOLDER_WIRE_BODY_MAX; /* A block holds three replies. */
+    (void)state;
+    (void)add_file(2 * MIB, false);
+    gn_links_quic(t.members[2].env.links)->config.stream_window = 8192;
+    for (unsigned i = 0; i < 16; i++)
+        open_unread_stream();
+    /* A block may be partly filled, and the member's QUIC acknowledges the bytes that fit its first windows. */
+    uint64_t least = half / 2U;
+    assert_true(world_run_until(&w, has_served, &least));
+    world_run_for(&w, 300);
+    assert_in_range(gn_folder_serve_bytes(t.members[1].served), least, half + half / 2U);
+    (void)fetch_all(false);
+    assert_all_staged_like(1);
+}
+
 static void *accept_silently(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
                              const struct gn_link_stream_ops **ops)
 {
@@ -479,6 +525,7 @@ int main(void)
         TEST(a_failed_write_is_reported_and_can_be_repeated),
         TEST(requests_can_be_cancelled_and_repeated_at_any_time),
         TEST(the_other_member_continues_when_the_author_leaves),
+        TEST(a_member_that_reads_nothing_gets_half_of_the_buffers),
         TEST(a_silent_author_is_replaced_and_then_asked_last),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
