@@ -8,27 +8,17 @@
 #include "base/name.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
-#include "base/utf8.h"
+#include "node/files/active.h"
+#include "node/files/availability.h"
 #include "node/files/eviction.h"
 #include "node/files/os_part.h"
-#include "node/files/providers.h"
 #include "node/files/selection.h"
+#include "node/files/status.h"
+#include "node/files/target.h"
 #include "node/limits/limits.h"
 #include "overlay/files/manifest_path.h"
 #include "storage/blob/os_blob_sync.h"
 
-/* Bounds on the number of a folder's files that are downloaded concurrently. A longer round-trip time needs more,
- * because a file cannot be requested until it is open. */
-#define OPEN_FILES_MIN 32U
-#define OPEN_FILES_MAX (GN_FETCH_FILES_MAX - GN_FILES_PARTS_AWAITED)
-/* The number of concurrently open files is the round-trip time in microseconds divided by this value. */
-#define RTT_PER_FILE ((gn_time_us)60)
-/* Maximum total size of the open small files, which are held in memory. */
-#define SHORT_BYTES_MAX (UINT64_C(8) * 1024U * 1024U)
-/* Limit on the number of open large files when the round-trip time is very short. Longer round trips raise the
- * limit. */
-#define LONG_FILES_MIN 16U
-#define RATE_EVERY GN_MS(500)
 enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER_CANCELLED };
 
 /* The phases of a running transfer, in order. A single file skips the phases that only a folder has. */
@@ -43,17 +33,8 @@ enum transfer_phase {
     PHASE_SYNCED,
 };
 
-/* The reason for waiting that the transfer's status message currently explains. */
-enum transfer_wait { WAIT_NONE, WAIT_PROVIDERS, WAIT_DISK };
-
 /* Whether the download scheduler is idle, is running now, or will run after the current batch of small files. */
 enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
-
-struct file {
-    struct gn_files_part *part;
-    uint32_t number;      /* The scheduler's number for the file, or UINT32_MAX if the file is not scheduled. */
-    struct gn_slice path; /* The file's path in the folder's manifest, or an empty slice. */
-};
 
 struct gn_files_transfer {
     struct gn_files_transfer_shared *shared;
@@ -62,10 +43,9 @@ struct gn_files_transfer {
     enum gn_files_transfer_origin origin;
     enum transfer_state state;
     enum transfer_phase phase;
-    enum transfer_wait wait;
     enum transfer_pump pump;
     enum gn_err err;
-    char detail[GN_FILES_DETAIL];
+    struct gn_files_status status;
 
     struct gn_file_link link;
     char *link_text;
@@ -99,20 +79,15 @@ struct gn_files_transfer {
     struct gn_job work;
     enum gn_err work_err;
 
-    struct file *files; /* The unfinished files, at most GN_FETCH_FILES_MAX. NULL after gn_files_transfer_trim. */
-    size_t files_len, shorts_len;
-    uint64_t short_bytes;
+    struct gn_files_active active;
     uint64_t total; /* Total size of all files, or 0 if it is not known. */
     uint64_t have;  /* Total size of the finished files. */
-    gn_time_us progress_at, rate_at;
-    uint64_t rate, rate_have;
 };
 
 static void complete_transfer(struct gn_files_transfer *t);
 static void fill_files(struct gn_files_transfer *t);
 static void on_part_opened(void *owner, struct gn_files_part *g, enum gn_err err);
 static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err err);
-static enum gn_err choose_target(struct gn_files_transfer *t);
 static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail);
 static void pump_transfer(struct gn_files_transfer *t);
 
@@ -123,50 +98,17 @@ static bool is_worker_busy(const struct gn_files_transfer *t)
     return t->phase == PHASE_READING || t->phase == PHASE_SYNCING;
 }
 
-static struct file *file_of(struct gn_files_transfer *t, const struct gn_files_part *g)
-{
-    size_t i = 0;
-    while (i < t->files_len && t->files[i].part != g)
-        i++;
-    GN_CHECK(i < t->files_len);
-    return &t->files[i];
-}
-
 static struct gn_files_part *find_file(const struct gn_files_transfer *t, uint32_t number)
 {
-    for (size_t i = 0; t->fetch && number != UINT32_MAX && i < t->files_len; i++) {
-        if (t->files[i].number == number)
-            return t->files[i].part;
-    }
-    return NULL;
+    return t->fetch ? gn_files_active_find(&t->active, number) : NULL;
 }
 
 static uint64_t count_have(const struct gn_files_transfer *t)
 {
-    uint64_t have = t->have;
-    if (t->state != TRANSFER_RUNNING || t->phase < PHASE_FILES)
-        return have;
-    for (size_t i = 0; i < t->files_len; i++) {
-        const struct gn_blob_part *part = gn_files_part_blob(t->files[i].part);
-        if (part)
-            have += gn_blob_part_bytes(part);
-    }
-    return have;
+    return t->have + (t->state == TRANSFER_RUNNING && t->phase >= PHASE_FILES ? gn_files_active_bytes(&t->active) : 0);
 }
 
 /* ---- reporting a stalled transfer ---- */
-
-#define NAME_SHOWN 100U
-
-static const struct gn_files_part *find_waiting_file(const struct gn_files_transfer *t)
-{
-    for (size_t i = 0; i < t->files_len; i++) {
-        const struct gn_files_part *g = t->files[i].part;
-        if (gn_files_part_state(g) == GN_FILES_PART_RUNNING && !gn_files_part_is_finishing(g))
-            return g;
-    }
-    return NULL;
-}
 
 /* Returns the file's path relative to the fetched folder, or the link's name if there is no such path. */
 static const char *shown_name_of(const struct gn_files_transfer *t, const struct gn_files_part *g)
@@ -176,49 +118,18 @@ static const char *shown_name_of(const struct gn_files_transfer *t, const struct
     return gn_files_part_target(g)->target + strlen(t->target) + 1U;
 }
 
-static void escape_name(char out[NAME_SHOWN + 1U], const char *name)
-{
-    char whole[3U * GN_BLOB_PATH_MAX + 1U];
-    if (gn_name_escape(whole, sizeof whole, gn_slice_str(name), true))
-        whole[0] = '\0';
-    const size_t len = gn_utf8_cut((const uint8_t *)whole, strlen(whole), NAME_SHOWN);
-    (void)snprintf(out, NAME_SHOWN + 1U, "%.*s", (int)len, whole);
-}
-
 /* Returns true if the transfer is waiting for data from providers, and not for a worker thread or a missing disk. */
 static bool expects_bytes(const struct gn_files_transfer *t)
 {
-    return t->wait != WAIT_DISK && (t->phase == PHASE_INFO || find_waiting_file(t));
+    return t->status.wait != GN_FILES_WAIT_DISK && (t->phase == PHASE_INFO || gn_files_active_waiting(&t->active));
 }
 
-static void end_wait(struct gn_files_transfer *t, enum transfer_wait wait)
+static void update_status(struct gn_files_transfer *t, gn_time_us now)
 {
-    if (t->wait != wait)
+    if (!gn_files_status_measure(&t->status, count_have(t), expects_bytes(t), t->shared->stuck_after, now))
         return;
-    t->wait = WAIT_NONE;
-    t->detail[0] = '\0';
-}
-
-/* Updates the status message of a stalled transfer. `progressed` is true if data was written since the last call. */
-static void note_waiting(struct gn_files_transfer *t, bool progressed, gn_time_us now)
-{
-    char detail[GN_FILES_DETAIL], name[NAME_SHOWN + 1U];
-    if (progressed || !expects_bytes(t) || t->progress_at == 0)
-        t->progress_at = now;
-    const bool stuck = gn_time_sub(now, t->progress_at) >= t->shared->stuck_after;
-    if (!stuck) {
-        end_wait(t, WAIT_PROVIDERS);
-        return;
-    }
     const struct gn_files_part *g = find_file(t, gn_files_providers_stalled_file(t->providers));
-    t->wait = WAIT_PROVIDERS;
-    escape_name(name, shown_name_of(t, g ? g : find_waiting_file(t)));
-    gn_files_providers_explain(t->providers, detail, name);
-    if (strcmp(detail, t->detail) == 0)
-        return;
-    memcpy(t->detail, detail, sizeof detail);
-    GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.transfer.waits", GN_F_U64("transfer", t->id),
-           GN_F_STR("why", t->detail));
+    gn_files_status_stalled(&t->status, t->providers, shown_name_of(t, g ? g : gn_files_active_waiting(&t->active)));
 }
 
 #define HELP_EVERY GN_SECONDS(1)
@@ -231,8 +142,8 @@ static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
     if (now < t->help_at)
         return;
     t->help_at = gn_time_add(now, HELP_EVERY);
-    for (size_t i = 0; i < t->files_len; i++) {
-        struct gn_files_transfer *blocker = gn_files_part_blocker(t->files[i].part);
+    for (size_t i = 0; i < t->active.len; i++) {
+        struct gn_files_transfer *blocker = gn_files_part_blocker(t->active.files[i].part);
         if (!blocker || blocker == t)
             continue;
         gn_files_providers_copy(t->providers, blocker->providers);
@@ -276,31 +187,7 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
     };
     if (t->link.restricted)
         config.what.flags |= GN_BLOB_RESTRICTED;
-    GN_CHECK(t->files_len < GN_FETCH_FILES_MAX);
-    struct file *file = &t->files[t->files_len];
-    enum gn_err err = gn_files_part_new(&file->part, t->shared->parts, &config);
-    file->number = UINT32_MAX;
-    file->path = path;
-    if (err)
-        return err;
-    t->files_len++;
-    t->shorts_len += gn_files_part_is_short(file->part);
-    t->short_bytes += gn_files_part_is_short(file->part) ? what->length : 0;
-    return GN_OK;
-}
-
-static void drop_file(struct gn_files_transfer *t, const struct gn_files_part *g)
-{
-    *file_of(t, g) = t->files[t->files_len - 1U];
-    t->files_len--;
-    t->shorts_len -= gn_files_part_is_short(g);
-    t->short_bytes -= gn_files_part_is_short(g) ? gn_files_part_target(g)->length : 0;
-}
-
-static void drop_files(struct gn_files_transfer *t, bool discard)
-{
-    while (t->files_len > 0)
-        gn_files_part_end(t->files[--t->files_len].part, discard);
+    return gn_files_active_add(&t->active, t->shared->parts, &config, path);
 }
 
 /* Sets the target to "<data folder>/<id>.data". */
@@ -345,7 +232,7 @@ static bool request_admission(struct gn_files_transfer *t)
     }
     if (has_space(t))
         return true;
-    (void)snprintf(t->detail, sizeof t->detail, "freeing space in the data folder");
+    (void)snprintf(t->status.detail, sizeof t->status.detail, "freeing space in the data folder");
     return false;
 }
 
@@ -425,10 +312,10 @@ static void complete_partial(struct gn_files_transfer *t)
 {
     const enum gn_err err = gn_files_items_flush(t->shared->catalog);
     if (t->list)
-        (void)snprintf(t->detail, sizeof t->detail, "fetched only the list of the folder's entries");
+        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the list of the folder's entries");
     else
-        (void)snprintf(t->detail, sizeof t->detail, "fetched only the selected entries, %u of %u", t->selection.count,
-                       t->manifest.entries);
+        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u",
+                       t->selection.count, t->manifest.entries);
     end_transfer(t, err ? TRANSFER_FAILED : TRANSFER_DONE, err, NULL);
 }
 
@@ -455,7 +342,7 @@ static void on_manifest_read(struct gn_job *w)
 
 static void start_reading_manifest(struct gn_files_transfer *t)
 {
-    GN_CHECK(t->fetch && t->phase == PHASE_MANIFEST && t->files_len == 0);
+    GN_CHECK(t->fetch && t->phase == PHASE_MANIFEST && t->active.len == 0);
     t->phase = PHASE_READING;
     gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_read_manifest, on_manifest_read);
 }
@@ -497,27 +384,6 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
     what.folder_ino = t->folder_ino;
     what.again = t->rounds > 0 && e->length <= QUICK_MAX;
     return add_wanted_file(t, &what, e->path, folder);
-}
-
-static size_t open_files_max(const struct gn_files_transfer *t)
-{
-    const gn_time_us files = gn_files_providers_rtt(t->providers) / RTT_PER_FILE;
-    return files < OPEN_FILES_MIN ? OPEN_FILES_MIN : files < OPEN_FILES_MAX ? (size_t)files : OPEN_FILES_MAX;
-}
-
-/* Returns true if another file of the folder may be opened. */
-static bool may_open_file(const struct gn_files_transfer *t)
-{
-    const size_t descriptors_allow = gn_files_parts_max(t->shared->parts), longs = t->files_len - t->shorts_len;
-    return t->files_len < open_files_max(t) && t->short_bytes < SHORT_BYTES_MAX && longs < descriptors_allow &&
-           longs < LONG_FILES_MIN * open_files_max(t) / OPEN_FILES_MIN;
-}
-
-/* Returns true if enough files may be opened to start a batch. Small files cost both peers less when they are
- * requested in batches. */
-static bool is_time_for_files(const struct gn_files_transfer *t)
-{
-    return t->shorts_len + OPEN_FILES_MIN / 2U <= open_files_max(t);
 }
 
 /* ---- completing the transfer ---- */
@@ -624,17 +490,23 @@ static void fill_files(struct gn_files_transfer *t)
     size_t end = 0;
     if (!t->fetch || (t->phase != PHASE_FILES && t->phase != PHASE_LAST_FILES))
         return;
-    const bool add = is_time_for_files(t);
-    while (t->phase == PHASE_FILES && add && may_open_file(t)) {
+    const gn_time_us rtt = gn_files_providers_rtt(t->providers);
+    const bool add = gn_files_active_may_start_batch(&t->active, rtt);
+    while (t->phase == PHASE_FILES && add && gn_files_active_may_open(&t->active, t->shared->parts, rtt)) {
         if (!gn_files_selection_next(&t->selection, &e, &end))
             t->phase = PHASE_LAST_FILES;
         else if (!start_entry(t, &e, end))
             return;
     }
-    if (t->phase == PHASE_LAST_FILES && t->files_len == 0)
+    if (t->phase == PHASE_LAST_FILES && t->active.len == 0)
         complete_transfer(t);
     else
         gn_files_parts_start(t->shared->parts, gn_os_clock_now());
+}
+
+static enum gn_err choose_target(struct gn_files_transfer *t)
+{
+    return t->path ? gn_files_target_choose(&t->target, t->shared->env, &t->link, t->path) : GN_OK;
 }
 
 /* Returns GN_E_UNSUPPORTED for a partial transfer, which needs a folder. */
@@ -687,23 +559,6 @@ static void begin_wanted_files(struct gn_files_transfer *t)
 
 /* ---- opening and finishing files ---- */
 
-static void mark_present_ranges(struct gn_files_transfer *t, const struct gn_files_part *g)
-{
-    const struct gn_blob_part *part = gn_files_part_blob(g);
-    const uint64_t leaves = gn_blob_part_leaves(part), size = gn_files_part_range_leaves(g);
-    const uint32_t ranges = (uint32_t)((leaves + size - 1U) / size);
-    uint64_t at, run; /* `at` is the next missing leaf. It is kept across ranges to avoid a search for each range. */
-    (void)gn_blob_part_missing(part, &at, &run, 0, 1);
-    for (uint32_t r = 0; r < ranges; r++) {
-        uint64_t first = r * size;
-        uint64_t end = leaves - first < size ? leaves : first + size;
-        if (at < first)
-            (void)gn_blob_part_missing(part, &at, &run, first, 1);
-        if (at >= end)
-            gn_fetch_file_mark(t->fetch, file_of(t, g)->number, r);
-    }
-}
-
 /* Runs the download scheduler after a file was opened or finished. For small files, it runs only once, after the
  * whole batch. */
 static void pump_after(struct gn_files_transfer *t, bool is_short)
@@ -722,58 +577,33 @@ static void schedule_ranges(struct gn_files_transfer *t, struct gn_files_part *g
         gn_files_part_finish(g);
         return;
     }
-    enum gn_err err = gn_fetch_file_add(t->fetch, &file_of(t, g)->number, gn_files_part_target(g)->length);
+    enum gn_err err =
+        gn_fetch_file_add(t->fetch, &gn_files_active_entry(&t->active, g)->number, gn_files_part_target(g)->length);
     if (err) {
         fail_transfer(t, err, NULL);
         return;
     }
-    mark_present_ranges(t, g);
+    gn_files_availability_local(t->fetch, gn_files_active_entry(&t->active, g)->number, g);
     pump_after(t, gn_files_part_is_short(g));
 }
 
 static void fail_part(struct gn_files_transfer *t, const struct gn_files_part *g, enum gn_err err)
 {
     char detail[GN_FILES_DETAIL];
-    const char *target = gn_files_part_target(g)->target;
-    if (err == GN_E_REFUSED) {
-        (void)snprintf(detail, sizeof detail, "cannot write %.160s: %s", target,
-                       gn_files_part_is_guarded(g)
-                           ? "the node protects the files in its data folder. Choose another path"
-                           : "a symbolic link in its path points outside the target folder");
-        fail_transfer(t, err, detail);
-        return;
-    }
-    if (err == GN_E_INVALID) {
-        (void)snprintf(detail, sizeof detail, "cannot create %.160s: the file system does not allow this name", target);
-        fail_transfer(t, err, detail);
-        return;
-    }
-    if (err != GN_E_EXISTS) {
-        fail_transfer(t, err, NULL);
-        return;
-    }
-    (void)snprintf(detail, sizeof detail, "%s already exists at %.160s",
-                   gn_os_part_is_folder(target) ? "a folder" : "a different file", target);
-    fail_transfer(t, err, detail);
+    fail_transfer(t, err, gn_files_status_part_error(detail, g, err) ? detail : NULL);
 }
 
 /* Retries the file later. The target folder is missing or has another inode, so its disk is probably not mounted. */
 static void wait_for_disk(struct gn_files_transfer *t, struct gn_files_part *g)
 {
-    if (t->wait != WAIT_DISK)
-        GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.transfer.away", GN_F_U64("transfer", t->id),
-               GN_F_STR("path", t->target ? t->target : ""));
-    t->wait = WAIT_DISK;
-    (void)snprintf(t->detail, sizeof t->detail,
-                   "waiting for %.160s: its disk is not mounted, or the folder was deleted",
-                   t->target ? t->target : "the data folder");
+    gn_files_status_wait_for_disk(&t->status, t->target);
     gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), DISK_RETRY));
 }
 
 static void note_target_folder(struct gn_files_transfer *t, const struct gn_files_part *g)
 {
     const struct gn_blob_state *what = gn_files_part_target(g);
-    end_wait(t, WAIT_DISK);
+    gn_files_status_end_wait(&t->status, GN_FILES_WAIT_DISK);
     if (t->folder_ino != 0 || !t->target || (what->flags & GN_BLOB_OWN_FILE))
         return;
     t->folder_ino = what->folder_ino;
@@ -805,7 +635,7 @@ static enum gn_err index_file(struct gn_files_transfer *t, const struct gn_files
     struct gn_blob_entry entry = *gn_files_part_entry(g);
     entry.flags |= gn_files_part_target(g)->flags;
     if (lists_each_file(t)) {
-        gn_name_sanitize(name, gn_files_entry_name(file_of(t, g)->path));
+        gn_name_sanitize(name, gn_files_entry_name(gn_files_active_entry(&t->active, g)->path));
         return gn_files_item_put(t->shared->catalog, &entry, name, NULL, entry.length);
     }
     return gn_files_item_put(t->shared->catalog, &entry, single ? t->link.name : NULL, single ? t->target : NULL,
@@ -815,7 +645,7 @@ static enum gn_err index_file(struct gn_files_transfer *t, const struct gn_files
 /* Restarts the transfer because a supposed file has turned out to be a folder's manifest, or the reverse. */
 static void restart_as_other_kind(struct gn_files_transfer *t, struct gn_files_part *g)
 {
-    drop_file(t, g);
+    gn_files_active_remove(&t->active, g);
     gn_files_part_end(g, true);
     t->kind_known = true;
     const enum gn_err err = switch_kind(t);
@@ -850,7 +680,7 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
     const bool is_short = gn_files_part_is_short(g);
     if (t->phase >= PHASE_FILES)
         t->have += gn_files_part_target(g)->length;
-    drop_file(t, g);
+    gn_files_active_remove(&t->active, g);
     gn_files_part_end(g, false);
     if (t->phase == PHASE_MANIFEST)
         start_reading_manifest(t);
@@ -871,42 +701,27 @@ static void note_written(struct gn_files_transfer *t, uint64_t bytes)
 
 /* ---- ending the transfer ---- */
 
-static void explain_error(struct gn_files_transfer *t, enum gn_err err, const char *detail)
-{
-    const char *where = t->target ? t->target : "the data folder";
-    if (detail)
-        (void)snprintf(t->detail, sizeof t->detail, "%s", detail);
-    else if (err == GN_E_NO_SPACE)
-        (void)snprintf(t->detail, sizeof t->detail,
-                       "no space left on the disk for %.120s. Free some space and fetch again to resume the download",
-                       where);
-    else if (err == GN_E_UNSUPPORTED && gn_files_transfer_is_partial(t) && t->phase <= PHASE_MANIFEST)
-        (void)snprintf(t->detail, sizeof t->detail, "the link names a single file, and not a folder");
-    else if (err == GN_E_EXISTS)
-        (void)snprintf(t->detail, sizeof t->detail, "a different file already exists at %.160s", where);
-    else
-        (void)snprintf(t->detail, sizeof t->detail, "%s: %.160s", gn_err_text(err), where);
-}
-
 /* Ends a running transfer. If `detail` is NULL, the status message is derived from `err`. */
 static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail)
 {
     const struct gn_files_transfer_shared *shared = t->shared;
     struct gn_fetch *fetch = t->fetch;
-    end_wait(t, WAIT_PROVIDERS);
+    gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
     if (!fetch)
         return;
     t->have = count_have(t);
     t->state = state;
     t->err = err;
-    t->rate = 0;
+    t->status.rate = 0;
+    if (!detail && err == GN_E_UNSUPPORTED && gn_files_transfer_is_partial(t) && t->phase <= PHASE_MANIFEST)
+        detail = "the link names a single file, and not a folder";
     if (err && !shared->closing)
-        explain_error(t, err, detail);
+        gn_files_status_fail(&t->status, err, detail, t->target);
     t->fetch = NULL; /* Channel events must not reach the scheduler after this point. */
     gn_files_providers_stop(t->providers);
     gn_fetch_free(fetch);
     const bool discard = state == TRANSFER_CANCELLED || err == GN_E_QUOTA;
-    drop_files(t, discard);
+    gn_files_active_end(&t->active, discard);
     drop_manifest(t);
     gn_files_claim_drop(&t->claim);
     const struct gn_files_item *item = gn_files_item_get(shared->catalog, &t->link.root);
@@ -923,52 +738,6 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
 
 /* ---- replies from providers ---- */
 
-static enum gn_fetch_failure failure_of(uint8_t status)
-{
-    if (status == GN_FILE_WIRE_NOT_HERE)
-        return GN_FETCH_F_NOT_HERE;
-    if (status == GN_FILE_WIRE_ELSEWHERE)
-        return GN_FETCH_F_ELSEWHERE;
-    if (status == GN_FILE_WIRE_OK) /* The status was OK, but the channel could not use the reply. */
-        return GN_FETCH_F_OURS;
-    if (status == GN_FILE_WIRE_BUSY)
-        return GN_FETCH_F_BUSY;
-    return GN_FETCH_F_NOT_FOUND; /* CHANGED, FAILED and BAD_RANGE are treated like NOT_FOUND. */
-}
-
-/* Size in bytes of the bitmap of the blocks that a provider has. A file that is split into blocks of less than 4 MiB
- * has at most 256 blocks. */
-#define BLOCK_BITS_MAX 32U
-
-/* Returns a bitmap of the data that the provider has, with one bit for each range that can be requested. Earlier
- * releases report only whole 4 MiB groups, which are converted. */
-static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struct gn_files_part *g,
-                                     const struct gn_file_wire_info *info)
-{
-    const uint32_t size = gn_files_part_range_leaves(g);
-    if (info->all || info->by_block || size == GN_MERKLE_GROUP_LEAVES)
-        return info->bits;
-    memset(blocks, 0, BLOCK_BITS_MAX);
-    for (uint32_t block = 0; block < 8U * BLOCK_BITS_MAX; block++) {
-        if (gn_file_wire_bit(info->bits, block * size / GN_MERKLE_GROUP_LEAVES))
-            gn_file_wire_bit_set(blocks, block);
-    }
-    return gn_slice_of(blocks, BLOCK_BITS_MAX);
-}
-
-static void note_available(struct gn_files_transfer *t, uint32_t provider, uint32_t file,
-                           const struct gn_file_wire_info *info)
-{
-    const struct gn_files_part *g = find_file(t, file);
-    uint8_t blocks[BLOCK_BITS_MAX];
-    gn_time_us now = gn_os_clock_now();
-    if (g && (info->length != gn_files_part_target(g)->length ||
-              memcmp(info->root, gn_files_part_target(g)->root.b, sizeof info->root) != 0))
-        gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
-    else
-        gn_fetch_available(t->fetch, provider, file, info->all, g ? bits_by_range(blocks, g, info) : info->bits, now);
-}
-
 static void learn_content(struct gn_files_transfer *t, uint32_t provider, uint32_t file,
                           const struct gn_file_wire_info *info)
 {
@@ -977,7 +746,7 @@ static void learn_content(struct gn_files_transfer *t, uint32_t provider, uint32
     if (!t->fetch)
         return;
     if (file != t->info_file) {
-        note_available(t, provider, file, info);
+        gn_files_availability_info(t->fetch, find_file(t, file), provider, file, info);
         return;
     }
     memcpy(root.b, info->root, sizeof root.b);
@@ -989,18 +758,6 @@ static void learn_content(struct gn_files_transfer *t, uint32_t provider, uint32
     t->length = info->length;
     t->root = root;
     gn_fetch_done(t->fetch, provider, file, 0, now);
-}
-
-static void note_refusal(struct gn_files_transfer *t, const struct gn_files_channel_event *ev)
-{
-    const enum gn_fetch_failure why = failure_of(ev->status);
-    const gn_time_us now = gn_os_clock_now();
-    if (!t->fetch)
-        return;
-    if (ev->op == GN_FILE_WIRE_OP_INFO && ev->file != t->info_file && why != GN_FETCH_F_BUSY)
-        gn_fetch_available(t->fetch, ev->provider, ev->file, false, gn_slice_of(NULL, 0), now);
-    else
-        gn_fetch_failed(t->fetch, ev->provider, ev->file, ev->range, why, now);
 }
 
 static void end_range(struct gn_files_transfer *t, const struct gn_files_channel_event *ev)
@@ -1030,7 +787,7 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
         /* Data that arrives in the middle of a range counts as progress, so a slow provider is not reported as
          * stalled. */
         if (ev->moving)
-            t->progress_at = gn_os_clock_now();
+            t->status.progress_at = gn_os_clock_now();
         if (ev->idle)
             return;
         break;
@@ -1038,7 +795,8 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
         learn_content(t, ev->provider, ev->file, ev->info);
         return; /* The READ event that follows runs the scheduler. */
     case GN_FILES_CHANNEL_REFUSED:
-        note_refusal(t, ev);
+        if (t->fetch)
+            gn_files_availability_refusal(t->fetch, ev, t->info_file);
         return;
     case GN_FILES_CHANNEL_RANGE:
         if (ev->bytes > 0)
@@ -1122,7 +880,7 @@ static void end_scheduled_file(struct gn_files_transfer *t, uint32_t file)
         t->info_file = UINT32_MAX;
         begin_wanted_files(t);
     } else if (g) {
-        file_of(t, g)->number = UINT32_MAX;
+        gn_files_active_entry(&t->active, g)->number = UINT32_MAX;
         gn_files_part_finish(g);
     }
 }
@@ -1190,12 +948,13 @@ static void cover_demand(struct gn_files_transfer *t, struct gn_files_demand *de
     if (t->list || (t->phase >= PHASE_FILES && !gn_files_selection_has(&t->selection, demand->entry)))
         return;
     demand->coming = true;
-    if (t->phase == PHASE_FILES && demand->waits && t->files_len < GN_FETCH_FILES_MAX &&
+    if (t->phase == PHASE_FILES && demand->waits && t->active.len < GN_FETCH_FILES_MAX &&
         gn_files_selection_take(&t->selection, &e, &end, demand->entry))
         (void)start_entry(t, &e, end);
 }
 
-static void focus_file(struct gn_files_transfer *t, const struct file *file, struct gn_files_demand *demand)
+static void focus_file(struct gn_files_transfer *t, const struct gn_files_active_file *file,
+                       struct gn_files_demand *demand)
 {
     const struct gn_blob_part *part = gn_files_part_blob(file->part);
     uint64_t leaf = 0, run = 0;
@@ -1216,64 +975,19 @@ void gn_files_transfer_prefer(struct gn_files_transfer *t, struct gn_files_deman
 {
     if (gn_files_transfer_fetches(t, demand->root)) {
         cover_demand(t, demand);
-        demand->has_provider |= t->wait != WAIT_PROVIDERS || !gn_files_providers_are_exhausted(t->providers);
+        demand->has_provider |=
+            t->status.wait != GN_FILES_WAIT_PROVIDERS || !gn_files_providers_are_exhausted(t->providers);
     }
     /* The file may be open in a transfer of another link, because only one transfer at a time writes a content. */
-    for (size_t i = 0; demand->content && i < t->files_len; i++) {
-        if (gn_id_eq(&gn_files_part_target(t->files[i].part)->id, demand->content))
-            focus_file(t, &t->files[i], demand);
+    for (size_t i = 0; demand->content && i < t->active.len; i++) {
+        if (gn_id_eq(&gn_files_part_target(t->active.files[i].part)->id, demand->content))
+            focus_file(t, &t->active.files[i], demand);
     }
     if (demand->focused && demand->seek)
         pump_transfer(t);
 }
 
 /* ---- creating and controlling a transfer ---- */
-
-/* Returns true for "DIR/" and "DIR/.", which mean that the content is placed inside DIR under its own name. */
-static bool is_for_inside(const char *path)
-{
-    size_t len = strlen(path);
-    return len == 0 || path[len - 1U] == '/' || (len >= 2U && strcmp(path + len - 2U, "/.") == 0);
-}
-
-static void choose_name(struct gn_files_transfer *t)
-{
-    const char *slash = t->path ? strrchr(t->path, '/') : NULL;
-    char id[GN_ID_TEXT_LEN + 1U];
-    if (t->link.name[0])
-        return;
-    if (slash && !is_for_inside(t->path)) {
-        gn_name_sanitize(t->link.name, gn_slice_str(slash + 1));
-        return;
-    }
-    gn_id_print(id, &t->link.root);
-    (void)snprintf(t->link.name, sizeof t->link.name, "ghost-%.16s", id);
-}
-
-/* Sets t->target. A file that is fetched into an existing folder keeps its name. A folder becomes the path itself,
- * unless the path ends in a slash. A link cannot name a hidden folder, because programs read their settings from
- * such folders. */
-static enum gn_err choose_target(struct gn_files_transfer *t)
-{
-    char target[GN_BLOB_PATH_MAX + 1U];
-    if (!t->path)
-        return GN_OK;
-    size_t len = strlen(t->path);
-    bool inside = is_for_inside(t->path) || (!t->link.folder && gn_os_part_is_folder(t->path));
-    if (len >= 2U && strcmp(t->path + len - 2U, "/.") == 0)
-        len--;
-    while (len > 1U && t->path[len - 1U] == '/')
-        len--;
-    char *name = t->link.file_name[0] ? t->link.file_name : t->link.name;
-    if (inside && t->link.folder && name[0] == '.')
-        name[0] = '_';
-    int n = inside ? snprintf(target, sizeof target, "%.*s/%s", (int)len, t->path, name)
-                   : snprintf(target, sizeof target, "%.*s", (int)len, t->path);
-    if (n < 0 || (size_t)n >= sizeof target || target[0] != '/')
-        return GN_E_INVALID;
-    t->target = gn_files_text(t->shared->env, target);
-    return t->target ? GN_OK : GN_E_NO_MEMORY;
-}
 
 static enum gn_err create_scheduler(struct gn_files_transfer *t)
 {
@@ -1306,6 +1020,7 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
         t->link.folder = true;
     }
     t->id = params->id;
+    t->status = (struct gn_files_status){.log = t->shared->env->log, .transfer = t->id};
     t->overwrite = params->overwrite;
     t->folder_ino = params->folder_ino;
     t->total = t->link.has_size && !gn_files_transfer_is_partial(t) ? t->link.size : 0;
@@ -1313,7 +1028,7 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     t->path = params->path ? gn_files_text(t->shared->env, params->path) : NULL;
     if (!t->link_text || (params->path && !t->path))
         return GN_E_NO_MEMORY;
-    choose_name(t);
+    gn_files_target_name(&t->link, t->path);
     return choose_target(t);
 }
 
@@ -1329,8 +1044,8 @@ enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_file
     t->owner = owner;
     t->origin = origin;
     t->info_file = UINT32_MAX;
-    t->files = gn_alloc_zeroed(shared->env->alloc, GN_FETCH_FILES_MAX, sizeof *t->files);
-    enum gn_err err = t->files ? parse_params(t, params) : GN_E_NO_MEMORY;
+    t->active.files = gn_alloc_zeroed(shared->env->alloc, GN_FETCH_FILES_MAX, sizeof *t->active.files);
+    enum gn_err err = t->active.files ? parse_params(t, params) : GN_E_NO_MEMORY;
     if (!err)
         err = create_scheduler(t);
     if (err) {
@@ -1349,19 +1064,19 @@ bool gn_files_transfer_trim(struct gn_files_transfer *t)
     if (t->fetch || (t->providers && !gn_files_providers_is_idle(t->providers)))
         return false;
     gn_files_providers_free(t->providers);
-    gn_alloc_free(t->shared->env->alloc, t->files);
+    gn_alloc_free(t->shared->env->alloc, t->active.files);
     t->providers = NULL;
-    t->files = NULL;
+    t->active.files = NULL;
     return !is_worker_busy(t);
 }
 
 void gn_files_transfer_free(struct gn_files_transfer *t)
 {
     const struct gn_alloc *alloc = t->shared->env->alloc;
-    GN_CHECK(t->files_len == 0 && !is_worker_busy(t));
+    GN_CHECK(t->active.len == 0 && !is_worker_busy(t));
     gn_files_providers_free(t->providers);
     gn_fetch_free(t->fetch);
-    gn_alloc_free(alloc, t->files);
+    gn_alloc_free(alloc, t->active.files);
     gn_alloc_free(alloc, t->manifest_bytes);
     gn_alloc_free(alloc, t->only);
     gn_alloc_free(alloc, t->link_text);
@@ -1423,7 +1138,7 @@ void gn_files_transfer_admit(struct gn_files_transfer *t)
 {
     if (!gn_files_transfer_awaits_space(t) || !has_space(t))
         return;
-    t->detail[0] = '\0';
+    t->status.detail[0] = '\0';
     if (t->link.folder)
         begin_folder_files(t);
     else
@@ -1515,16 +1230,9 @@ static const char *transfer_state_name(const struct gn_files_transfer *t)
     static const char *const ended[] = {"", "done", "failed", "cancelled"};
     if (t->state != TRANSFER_RUNNING)
         return ended[t->state];
-    if (t->phase == PHASE_INFO || t->wait == WAIT_PROVIDERS)
+    if (t->phase == PHASE_INFO || t->status.wait == GN_FILES_WAIT_PROVIDERS)
         return "searching";
-    if (t->phase == PHASE_LAST_FILES && t->files_len > 0) {
-        for (size_t i = 0; i < t->files_len; i++) {
-            if (gn_files_part_state(t->files[i].part) != GN_FILES_PART_FINISHING)
-                return "fetching";
-        }
-        return "verifying";
-    }
-    return "fetching";
+    return t->phase == PHASE_LAST_FILES && gn_files_active_are_finishing(&t->active) ? "verifying" : "fetching";
 }
 
 void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api_transfer *out)
@@ -1539,32 +1247,18 @@ void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api
                                     .state = transfer_state_name(t),
                                     .size = t->total,
                                     .have = count_have(t),
-                                    .rate = t->rate,
+                                    .rate = t->status.rate,
                                     .providers = stats.connected,
                                     .dropped = t->dropped,
                                     .err = t->err,
-                                    .detail = t->detail[0] ? t->detail : NULL};
-}
-
-static void measure_rate(struct gn_files_transfer *t, gn_time_us now)
-{
-    gn_time_us took = gn_time_sub(now, t->rate_at);
-    uint64_t have = count_have(t);
-    if (took < RATE_EVERY)
-        return;
-    uint64_t received = have > t->rate_have && t->rate_at > 0 ? have - t->rate_have : 0;
-    uint64_t rate = received * GN_SECONDS(1) / took;
-    note_waiting(t, received > 0, now);
-    t->rate = t->rate == 0 ? rate : (t->rate + rate) / 2U;
-    t->rate_have = have;
-    t->rate_at = now;
+                                    .detail = t->status.detail[0] ? t->status.detail : NULL};
 }
 
 void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_time_us now)
 {
     gn_fetch_set_window(t->fetch, window);
     gn_files_providers_tick(t->providers, now);
-    measure_rate(t, now);
+    update_status(t, now);
     help_waiting_files(t, now);
     pump_transfer(t);
 }
