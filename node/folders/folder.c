@@ -555,6 +555,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
         .joined = !view->is_owner || gn_members_len(gn_attachment_members(f->space)) > 0};
     char why[GN_API_DETAIL_MAX] = "";
 
+    GN_CHECK(!f->worker && !f->index && !f->contents);
     f->worker_writes = view->can_write;
     enum gn_err err = gn_folders_place_check(why, f->worker_settings.root, env->data_dir);
     if (!err)

@@ -98,6 +98,7 @@ static void write_queued(struct gn_folders_index *x)
         if (++len == WRITE_MAX)
             break;
     }
+    GN_CHECK(x->writing == 0 && len > 0);
     x->writing = len;
     gn_attachment_write(x->space, items, len, on_written, x);
 }

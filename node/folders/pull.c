@@ -104,6 +104,7 @@ static bool is_large(const struct want *w)
 
 static void activate(struct want *w)
 {
+    GN_CHECK(!w->active && (!is_large(w) || w->lane->active < LARGE_ACTIVE_MAX));
     w->active = true;
     w->lane->active++;
     gn_list_push_back(&w->lane->ready, &w->queued);
@@ -117,6 +118,7 @@ static void leave_lane(struct want *w)
     if (!lane || !w->active)
         return;
     w->active = false;
+    GN_CHECK(lane->active > 0);
     lane->active--;
     struct gn_list_node *next = gn_list_pop_front(&lane->waiting);
     if (next)
@@ -135,6 +137,7 @@ static void fail_attempt(struct want *w, enum gn_err why)
 static void on_replied(void *token, struct gn_folder_reply *reply, enum gn_err err)
 {
     struct want *w = token;
+    GN_CHECK(w->replies > 0);
     w->replies--;
     if (err) {
         fail_attempt(w, err);
@@ -282,6 +285,7 @@ static size_t choose_member(const struct want *w)
 static void free_want(struct want *w)
 {
     const struct gn_alloc *alloc = w->puller->shared.env.alloc;
+    GN_CHECK(w->replies == 0 && !w->active && !w->draining && !gn_list_is_linked(&w->queued));
     gn_list_remove(&w->touched);
     gn_folder_staging_free(w->staging);
     gn_alloc_free(alloc, w);
@@ -332,6 +336,7 @@ static void reap_cancelled(struct want *w)
     struct gn_folder_puller *puller = w->puller;
     if (gn_folder_staging_is_busy(w->staging))
         return;
+    GN_CHECK(!w->draining || puller->draining > 0);
     if (w->draining && --puller->draining == 0)
         for (struct gn_list_node *n; (n = gn_list_pop_front(&puller->deferred));)
             gn_list_push_back(&puller->touched, n);

@@ -126,6 +126,7 @@ static void end_attempt(struct gn_folder_staging *s, enum gn_folder_staging_stat
  * continues. */
 static bool end_job(struct gn_folder_staging *s, enum gn_err err)
 {
+    GN_CHECK(s->jobs > 0);
     s->jobs--;
     if (err)
         end_attempt(s, err == GN_E_AUTH ? GN_FOLDER_STAGING_MISMATCH : GN_FOLDER_STAGING_FAILED, err);
@@ -143,6 +144,7 @@ static enum gn_err open_staging(struct gn_folder_staging *s, int *fd, int flags)
 
 static void free_group(struct group *g)
 {
+    GN_CHECK(g->staging->open_len > 0);
     gn_list_remove(&g->node);
     g->staging->open_len--;
     gn_alloc_free(g->staging->shared->env.alloc, g);
@@ -197,6 +199,7 @@ static bool has_group_hash(const struct group *g, const struct gn_merkle_hash *l
 static void complete_group(struct group *g)
 {
     struct gn_folder_staging *s = g->staging;
+    GN_CHECK(g->unwritten == 0 && s->state == GN_FOLDER_STAGING_RUNNING);
     free_group(g);
     if (s->open_len == 0 && s->next_group == s->groups_len)
         end_attempt(s, GN_FOLDER_STAGING_DONE, GN_OK);
@@ -243,6 +246,7 @@ static void run_prefill(struct gn_job *w)
 static void on_prefilled(struct gn_job *w)
 {
     struct group *g = GN_CONTAINER_OF(w, struct group, work);
+    GN_CHECK(g->step == GROUP_PREFILLING && g->staging->prefills > 0);
     g->staging->prefills--;
     if (!end_job(g->staging, g->err))
         return;
@@ -386,6 +390,7 @@ static void on_written(struct gn_job *w)
     struct group *g = p->group;
     const size_t leaves = p->reply.request.count;
     const bool running = end_job(s, p->err);
+    GN_CHECK(s->shared->backlog >= p->reply.len && (!g || g->unwritten >= leaves));
     s->shared->backlog -= p->reply.len;
     gn_folder_reply_free(s->shared, &p->reply);
     if (!running || (g && (g->unwritten -= leaves) > 0))
@@ -410,6 +415,7 @@ static struct group *find_group(const struct gn_folder_staging *s, uint64_t leaf
 
 static void receive_group_hashes(struct gn_folder_staging *s, const struct gn_folder_reply *reply)
 {
+    GN_CHECK(reply->request.first == s->hashes_len && s->hashes_len + reply->request.count <= s->groups_len);
     memcpy(&s->groups[reply->request.first], reply->body, reply->len);
     s->hashes_len += reply->request.count;
     if (s->hashes_len == s->groups_len && !gn_folder_content_has_root(&s->config.root, s->config.length, s->groups)) {
@@ -441,6 +447,7 @@ void gn_folder_staging_receive(struct gn_folder_staging *s, struct gn_folder_rep
         struct piece *p = GN_CONTAINER_OF(reply, struct piece, reply);
         p->staging = s;
         p->group = find_group(s, reply->request.first);
+        GN_CHECK(p->group ? p->group->step == GROUP_FETCHING : s->step == STEP_AWAITS_ALL);
         s->jobs++;
         s->shared->backlog += reply->len;
         gn_job_start(&p->work, &s->shared->group, GN_JOB_SHORT, run_write, on_written);

@@ -108,6 +108,7 @@ void gn_bridges_abort_owned(struct gn_bridges *all, const struct gn_bridge_obser
 static void free_bridge(struct gn_bridge *b)
 {
     struct gn_bridges *all = b->all;
+    GN_CHECK(b->ended && !b->link && all->len > 0);
     gn_list_remove(&b->node);
     all->len--;
     if (all->batched == b || all->len == 0) {
@@ -199,6 +200,7 @@ static size_t deliver(struct gn_bridge *b, struct gn_slice data)
     const size_t len = data.len > 0 && b->open && !b->ended ? b->ops->write(b->end, data) : 0;
     if (b->link)
         gn_link_consume(b->link, len);
+    GN_CHECK(len <= data.len);
     b->received += len;
     b->all->counters.received += len;
     return len;
@@ -538,6 +540,7 @@ static enum gn_err send_request(struct gn_bridge *b)
 
 static void redial(struct gn_bridge *b)
 {
+    GN_CHECK(!b->inbound && !b->open);
     b->redials++;
     const enum gn_err err = send_request(b);
     if (err)
@@ -600,6 +603,7 @@ enum gn_err gn_bridge_accept(struct gn_bridges *all, struct gn_bridge **out, str
 
 void gn_bridge_attach(struct gn_bridge *b, const struct gn_bridge_end *ops, void *end)
 {
+    GN_CHECK(!ops || !b->ops); /* An endpoint must be detached before another is attached. */
     b->ops = ops;
     b->end = end;
 }

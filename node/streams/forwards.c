@@ -142,6 +142,7 @@ enum gn_err gn_forwards_add(struct gn_forwards *all, struct gn_forward **out, ch
 void gn_forwards_remove(struct gn_forwards *all, struct gn_forward *f)
 {
     gn_bridges_abort_owned(all->bridges, &f->observer, "the forward was closed");
+    GN_CHECK(all->len > 0 && gn_list_is_linked(&f->node));
     gn_list_remove(&f->node);
     all->len--;
     gn_group_close_handle(&f->group, &f->poll);

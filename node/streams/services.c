@@ -230,6 +230,7 @@ void gn_services_remove(struct gn_services *all, struct gn_service *service)
 {
     GN_LOG(all->bridges->log, GN_LOG_INFO, "service.withdrawn", GN_F_STR("service", service->spec.name));
     gn_bridges_abort_owned(all->bridges, &service->observer, "the service was withdrawn");
+    GN_CHECK(all->len > 0 && gn_list_is_linked(&service->node));
     gn_list_remove(&service->node);
     all->len--;
     sodium_memzero(&service->single_use, sizeof service->single_use);
