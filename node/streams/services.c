@@ -187,8 +187,11 @@ static void on_request(void *owner, struct gn_link_stream *link, struct gn_slice
         admit_caller(owner, link, &request);
 }
 
-static const struct gn_link_protocol protocol = {
-    .kind = GN_LINK_SERVICE, .message_max = GN_SERVICE_REQUEST_MAX, .measure = measure_request, .admit = on_request};
+static const struct gn_link_protocol protocol = {.kind = GN_LINK_SERVICE,
+                                                 .message_max = GN_SERVICE_REQUEST_MAX,
+                                                 .message_min = 1,
+                                                 .measure = measure_request,
+                                                 .admit = on_request};
 
 /* ---- Services ---- */
 

@@ -35,11 +35,10 @@ static void on_waiter_data(void *user, struct gn_slice data, bool fin)
         return;
     const size_t earlier = w->in.got;
     struct gn_slice unread = data;
-    size_t len = gn_collect_feed(&w->in, &unread) ? w->in.got : 0;
-    if (protocol->measure) {
-        const size_t measured = protocol->measure(gn_slice_of(w->message, w->in.got));
-        len = measured > 0 ? measured : fin ? w->in.got : len;
-    }
+    const bool full = gn_collect_feed(&w->in, &unread);
+    size_t len = protocol->measure ? protocol->measure(gn_slice_of(w->message, w->in.got)) : 0;
+    if (len == 0 && (full || (fin && protocol->message_min > 0 && w->in.got >= protocol->message_min)))
+        len = w->in.got;
     if (len == 0) {
         if (fin)
             gn_link_abort(s, GN_LINK_BAD_REQUEST);

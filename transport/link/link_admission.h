@@ -17,6 +17,8 @@
 struct gn_link_protocol {
     enum gn_link_kind kind;
     size_t message_max; /* Size of the first message, or its maximum size if `measure` is set. */
+    /* If this is not 0, an incomplete message of at least this size is admitted when the peer ends the stream. */
+    size_t message_min;
     /* Returns the size of the message at the start of `data`, or 0 if more bytes are needed. It is NULL if the size is
      * fixed. */
     size_t (*measure)(struct gn_slice data);
@@ -24,8 +26,7 @@ struct gn_link_protocol {
      * - Call gn_link_hand_over. The new `data` callback then receives the bytes after the message, even if there are
      *   none.
      * - Write a final response. The stream then waits until it has closed, and further input is ignored.
-     * - Call gn_link_abort.
-     * If `measure` is set and the peer ends the stream early, `message` is incomplete. */
+     * - Call gn_link_abort. */
     void (*admit)(void *owner, struct gn_link_stream *stream, struct gn_slice message);
 };
 

@@ -80,7 +80,7 @@ static size_t measure_sentence(struct gn_slice data)
 
 static const struct gn_link_protocol fixed = {.kind = GN_LINK_FOLDER, .message_max = 4, .admit = admit};
 static const struct gn_link_protocol variable = {
-    .kind = GN_LINK_FOLDER, .message_max = 8, .measure = measure_sentence, .admit = admit};
+    .kind = GN_LINK_FOLDER, .message_max = 8, .message_min = 1, .measure = measure_sentence, .admit = admit};
 
 static void run_seconds(unsigned seconds)
 {
