@@ -152,11 +152,13 @@ static void send_task(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc,
     gn_mainline_rpc_send(rpc, ev, &q, pending, now);
 }
 
+/* A libtorrent node has one store for both families, so a put over IPv6 can conflict with its own copy over IPv4. IPv4
+ * is therefore written first, and decides whether there is a conflict. */
 static enum gn_err write_result(const struct gn_mainline_operation *op)
 {
-    for (size_t f = 0; f < GN_MAINLINE_FAMILIES; f++)
-        if (op->conflicts[f] > 0 && op->conflicts[f] >= op->accepted[f])
-            return GN_E_CONFLICT;
+    const size_t f = op->accepted[0] + op->conflicts[0] == 0;
+    if (op->conflicts[f] > 0 && op->conflicts[f] >= op->accepted[f])
+        return GN_E_CONFLICT;
     if (op->accepted[0] + op->accepted[1] > 0)
         return GN_OK;
     return op->responses > 0 ? GN_E_REFUSED : GN_E_UNREACHABLE;
@@ -202,7 +204,8 @@ static gn_time_us step_task(struct gn_mainline_target *t, struct gn_mainline_rpc
     const gn_time_us patience =
         is_poll || t->current.responses > 0 ? gn_mainline_pace_patience(&rpc->pace) : GN_SECONDS(GN_MAINLINE_TIMEOUT_S);
     gn_time_us wake_at = GN_TIME_NEVER;
-    for (size_t f = 0; f < GN_MAINLINE_FAMILIES; f++) {
+    bool delayed = false; /* The IPv6 queries wait for the IPv4 queries, as write_result requires. */
+    for (size_t f = 0; f < GN_MAINLINE_FAMILIES && !delayed; f++) {
         struct gn_mainline_search *s = &t->lookup.sides[f].search;
         for (struct gn_mainline_candidate *c = s->candidates; c < s->candidates + s->len; c++) {
             if (c->task == GN_MAINLINE_DUE) {
@@ -212,6 +215,7 @@ static gn_time_us step_task(struct gn_mainline_target *t, struct gn_mainline_rpc
                     return now;
                 }
                 wake_at = gn_time_min(wake_at, ready_at);
+                delayed = true;
             } else if (c->task == GN_MAINLINE_SENT && now < c->sent_at + patience) {
                 wake_at = gn_time_min(wake_at, c->sent_at + patience);
             } else if (c->task == GN_MAINLINE_SENT && is_poll) {
