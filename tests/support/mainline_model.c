@@ -1,6 +1,7 @@
 /* tests/support/mainline_model.c - a model of the Mainline DHT. */
 #include "tests/support/mainline_model.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,6 +37,7 @@ struct node {
 struct mainline_model {
     struct gn_rng rng;
     unsigned len;
+    uint8_t verified[crypto_generichash_BYTES]; /* The digest of the last item that had a valid signature. */
     struct node nodes[];
 };
 
@@ -309,6 +311,18 @@ static int on_get(struct exchange *x)
     return 0;
 }
 
+/* A writer sends the same item to many nodes, so one verification is enough. */
+static bool is_signed(struct mainline_model *m, const struct gn_mainline_signed *item)
+{
+    uint8_t digest[crypto_generichash_BYTES];
+    crypto_generichash(digest, sizeof digest, item->encoded.data, item->encoded.len, item->signature,
+                       GN_MAINLINE_SIGNATURE);
+    if (memcmp(digest, m->verified, sizeof digest) != 0 && !gn_mainline_item_verify(item))
+        return false;
+    memcpy(m->verified, digest, sizeof digest);
+    return true;
+}
+
 static int on_put(struct exchange *x)
 {
     const struct gn_slice key = string_argument(x, "k"), signature = string_argument(x, "sig");
@@ -316,7 +330,7 @@ static int on_put(struct exchange *x)
                                             .signature = signature.data,
                                             .seq = number_argument(x, "seq"),
                                             .encoded = gn_bencode_find(x->arguments, "v")};
-    if (key.len != GN_MAINLINE_KEY || signature.len != GN_MAINLINE_SIGNATURE || !gn_mainline_item_verify(&item))
+    if (key.len != GN_MAINLINE_KEY || signature.len != GN_MAINLINE_SIGNATURE || !is_signed(x->model, &item))
         return 206;
     gn_mainline_item_target(x->target, key.data);
     if (!has_valid_token(x))
