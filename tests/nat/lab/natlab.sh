@@ -2,6 +2,7 @@
 # natlab.sh - a NAT laboratory made of network namespaces: hosts behind real Linux routers, on one machine.
 #
 #   natlab.sh up TYPE[/TYPE...]   builds it: hosts a, b, c, ... one per TYPE, and public hosts pub1, pub2, ...
+#   natlab.sh host NAME ADDRESS   adds a public host
 #   natlab.sh exec HOST CMD...    runs CMD in a host or a router (a, ra, ca, pub1, inet, ...)
 #   natlab.sh address HOST        the public address under which others see a host
 #   natlab.sh part A B            no packet passes between the homes of A and B
@@ -353,6 +354,12 @@ cmd_down() {
     rm -rf "$dir"
 }
 
+cmd_host() {
+    new_host "$1"
+    connect_to_core "$1" "$2"
+    echo "$2" >"$dir/address-$1"
+}
+
 cmd_exec() {
     local host=$1
     shift
@@ -449,7 +456,7 @@ cmd_wrap() {
 main() {
     local command=${1:-}
     case $command in
-    up | down | exec | address | part | meet | retype | rebind | renumber | impair | show | wrap)
+    up | down | host | exec | address | part | meet | retype | rebind | renumber | impair | show | wrap)
         shift
         "cmd_$command" "$@"
         ;;

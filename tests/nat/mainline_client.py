@@ -1,0 +1,78 @@
+"""The Mainline client behind real routers, against libtorrent and against npm's bittorrent-dht."""
+import concurrent.futures
+import json
+import os
+import subprocess
+
+from libmainline import Mainline, add_ipv6, why_no_mainline
+from libnat import Lab, enter
+from libswarm import check, main
+
+PROBE = os.path.join(os.environ.get("GN_BUILD_DIR", "build/dev"), "nat_mainline_probe")
+LARGEST = "x" * 900
+
+
+class Client:
+    """The client in one host. It stops with the laboratory."""
+
+    def __init__(self, lab, host, families, bootstrap):
+        self.process = lab.popen(host, PROBE, families, *bootstrap, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def run(self, operation, result="OK", **expected):
+        print(operation, file=self.process.stdin, flush=True)
+        got = json.loads(self.process.stdout.readline())
+        for name, value in {"result": result, **expected}.items():
+            check(got[name] == value, f"{operation[:20]}: expected {name} {value!r}, got {got}")
+        return got
+
+
+def share_an_item(dht, a, b):
+    b.run("get", "NOT_FOUND")
+    a.run("cas first", seq=1)
+    b.run("cas unaware", "CONFLICT")
+    b.run("get", value="first")
+    written = b.run(f"put {LARGEST}")
+    check(dht.finds(written["key"], written["seq"]), f"{dht.implementation} did not find version {written['seq']}")
+    a.run("poll", value=LARGEST)
+
+
+def against_libtorrent():
+    if why_no_mainline():
+        return f"SKIPPED: {why_no_mainline()}"
+    with Lab("portrand/symmetric/fw", pubs=0) as lab, Mainline(lab, nodes=24, dead=20, ipv6=True) as dht:
+        a6, c6 = add_ipv6(lab, "a"), add_ipv6(lab, "c")
+        a, b = Client(lab, "a", "46", dht.bootstrap), Client(lab, "b", "4", dht.bootstrap)
+        c = Client(lab, "c", "6", dht.bootstrap6)
+        share_an_item(dht, a, b)
+        check(c.run("get", addresses=[f"[{c6}]:4747"])["seq"] >= 1, "the item was not found over IPv6")
+        own = a.run("announce", ports_vary=0)["addresses"]
+        check(own[0].startswith(lab.address("a") + ":") and own[1] == f"[{a6}]:4747", f"the agreed addresses are {own}")
+        b.run("get_peers", peers=own[:1], ports_vary=1)
+        counters = dht.counters()
+        check(counters["dht_messages_in_dropped"] == 0, f"libtorrent dropped queries: {counters}")
+        return None
+
+
+def against_bittorrent_dht():
+    if why_no_mainline("bittorrent-dht"):
+        return f"SKIPPED: {why_no_mainline('bittorrent-dht')}"
+    with Lab("portres/portres", pubs=0) as lab, Mainline(lab, nodes=16, implementation="bittorrent-dht") as dht:
+        a, b = (Client(lab, host, "4", dht.bootstrap) for host in "ab")
+        share_an_item(dht, a, b)
+        a.run("announce", nodes=8)
+        b.run("get_peers", peers=[f"{lab.address('a')}:4747"])
+        return None
+
+
+def libtorrent_stores_items_and_peers_and_reports_the_address():
+    return runs[0].result()
+
+
+def bittorrent_dht_stores_items_and_peers():
+    return runs[1].result()
+
+
+enter()
+with concurrent.futures.ThreadPoolExecutor() as pool:  # Both runs spend most of their time on waiting for the rate limits.
+    runs = [pool.submit(against_libtorrent), pool.submit(against_bittorrent_dht)]
+    main(libtorrent_stores_items_and_peers_and_reports_the_address, bittorrent_dht_stores_items_and_peers)
