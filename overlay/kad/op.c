@@ -38,6 +38,7 @@ struct gn_op_kind {
 };
 
 static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op);
+static bool needs_more_copies(const struct gn_kad *k, const struct gn_op *op, size_t copies);
 static void report_copies(struct gn_kad *k, struct gn_op *op, bool finished);
 static struct gn_op *op_get(const struct gn_kad *k, uint32_t handle);
 static void op_emit(struct gn_kad *k, const struct gn_op *op, struct gn_op_event *event);
@@ -355,7 +356,7 @@ static bool are_acks_enough(const struct gn_kad *k, const struct gn_op *op)
     if (!may || op->write.conflicts > 0 || op->local.keep_err != GN_OK) {
         return false;
     }
-    return are_others_late(op) ||
+    return (are_others_late(op) && !needs_more_copies(k, op, (size_t)op->write.remote + op->write.full)) ||
            (op->write.holders >= (k->tuning.replicas ? k->tuning.replicas : GN_KAD_K) &&
             op->write.stored * 100U >= op->write.holders * GN_OP_ENOUGH_PERCENT && op->write.stored >= op->replies_min);
 }
@@ -441,6 +442,14 @@ static bool are_too_few(const struct gn_kad *k, size_t copies)
     const size_t replicas = k->tuning.replicas ? k->tuning.replicas : GN_KAD_K;
 
     return copies == 0 || 2U * copies < (k->table.len < replicas ? k->table.len : replicas);
+}
+
+/* Returns true if a caller's put must wait for slow nodes, because `copies` is too small. An isolated node does not
+ * wait. */
+static bool needs_more_copies(const struct gn_kad *k, const struct gn_op *op, size_t copies)
+{
+    return op->type == GN_CMD_PUT && op->id != 0 && !op->reported && op->write.ticket == 0 &&
+           !k->rpc.lookup_unanswered && are_too_few(k, copies);
 }
 
 /* Reports to the publisher whether enough nodes store the record. This happens when the caller gets its result,
@@ -646,6 +655,9 @@ static void op_store_stalled(struct gn_kad *k, struct gn_op *op, unsigned slot, 
 
     bool repeats = call->stage == GN_CALL_SLOW || (call->stage == GN_CALL_LATE && gn_rpc_is_lossy(&k->rpc));
 
+    if (call->stage != GN_CALL_DEAD && needs_more_copies(k, op, (size_t)op->write.remote + op->write.full)) {
+        gn_rpc_get(k, n->call)->extended = true;
+    }
     if (repeats && call->via == GN_VIA_DATAGRAM) {
         if (n->holds == GN_LOOKUP_TOKEN_ASKED) {
             fill_token(op, &q);
@@ -1954,12 +1966,14 @@ static void op_await_capacity(struct gn_kad *k, struct gn_op *op)
     }
 }
 
-/* A read that has found nothing waits for late nodes, because one of them may hold the only copy. */
+/* A read that has found nothing waits for late nodes, because one of them may hold the only copy. A put
+ * waits for them while too few nodes have replied. */
 static bool awaits_late_holder(struct gn_kad *k, const struct gn_op *op)
 {
     const bool reads = op->type == GN_CMD_GET || op->type == GN_CMD_GET_PROVIDERS;
+    const bool waits = reads ? !op_kind_of(op)->has_result(op) : needs_more_copies(k, op, op->lookup.answers);
 
-    return reads && !op_kind_of(op)->has_result(op) && gn_lookup_await_late(k, &op->lookup);
+    return waits && gn_lookup_await_late(k, &op->lookup);
 }
 
 /* Sends the next queries of the lookup, or finishes the lookup. */

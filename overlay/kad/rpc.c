@@ -22,8 +22,8 @@
 /* A reply counts as late after twice the query's soft timeout, but not before this time has passed. */
 #define LATE_MIN_US GN_MS(300)
 #define LATE_STREAM_US GN_MS(3000)
-/* The extended timeout of a query on which a "not found" result depends. A saturated uplink can add seconds to the
- * round trip without warning. */
+/* The extended timeout of a query on which a "not found" result or a needed copy depends. A saturated uplink can add
+ * seconds to the round trip without warning. */
 #define EXTENDED_US GN_SECONDS(4)
 #define EXPIRED_MS 30000U
 /* A new operation starts while fewer queries than ADMIT_CALLS are pending. The threshold rises by one for each

@@ -70,7 +70,7 @@ struct gn_call {
     uint8_t via; /* A value of enum gn_via. */
     uint8_t stage;     /* A value of enum gn_call_stage. */
     uint8_t err;       /* The reason why the query failed (enum gn_err). */
-    bool extended : 1; /* A "not found" result depends on this reply, so it is awaited for longer. */
+    bool extended : 1; /* The result of the operation depends on this reply, so it is awaited for longer. */
     bool read : 1;     /* The query is a read-only datagram, so the peer replies immediately. */
     /* The reply gives a valid round-trip time, because the query was sent once and writes nothing. */
     bool measured : 1;

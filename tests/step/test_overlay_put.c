@@ -177,7 +177,9 @@ static void silent_writes_are_sent_twice_and_then_given_up(void **state)
     (void)state;
     script_begin(&s, GN_MODE_CLIENT);
     size_t first = put_until_writes(&s, 3, 0);
-    script_wait_us(&s, GN_SECONDS(2));
+    script_wait_us(&s, GN_MS(3900));
+    assert_false(s.done); /* The record has no copy yet, so the extended timeout applies. */
+    script_wait_us(&s, GN_MS(200));
     assert_true(s.done);
     assert_int_equal(s.end.err, GN_E_TIMEOUT);
     for (unsigned i = 0; i < 3; i++) {
