@@ -549,7 +549,7 @@ static void on_upkeep(void *data)
         gn_limits_count(n->limits, files.served_bytes + files.fetched_bytes);
     if (!n->draining && !n->closing) {
         gn_peer_history_observe(n->peer_history, n->host);
-        gn_health_sample(n->health, &(struct gn_api_health){0}, n->host, n->topics);
+        gn_health_sample(n->health, &(struct gn_api_health){0}, n->host, n->bootstrap, n->topics);
     }
     gn_store_trim(n->store);
     gn_spaces_trim(n->spaces);
@@ -754,12 +754,18 @@ static void on_folders_closed(void *data)
     gn_spaces_flush(n->spaces, on_spaces_flushed, n);
 }
 
-static void on_handed_over(void *data)
+static void on_topics_flushed(void *data)
 {
     struct gn_node *n = data;
     struct gn_folders *folders = n->folders;
     n->folders = NULL;
     gn_folders_close(folders, on_folders_closed, n);
+}
+
+static void on_handed_over(void *data)
+{
+    struct gn_node *n = data;
+    gn_topics_flush(n->topics, gn_time_add(n->closing_since, GN_HANDOVER_TIME_MAX), on_topics_flushed, n);
 }
 
 static void stop_joining(struct gn_node *n)
@@ -781,6 +787,7 @@ void gn_node_close(struct gn_node *n)
     if (n->closing)
         return;
     n->closing = true;
+    n->closing_since = gn_os_clock_now();
     GN_LIST_FOR_SAFE (at, after, &n->activities) {
         struct gn_node_activity *activity = GN_CONTAINER_OF(at, struct gn_node_activity, node);
         activity->close(activity);

@@ -212,7 +212,7 @@ static void print_health(const json_t *health)
 
 static const char *describe_state(const json_t *info)
 {
-    if (json_is_true(json_object_get(json_object_get(info, "health"), "isolated")))
+    if (json_is_true(json_object_get(json_object_get(info, "health"), "isolated")) && gn_cli_number(info, "peers") > 0)
         return "isolated";
     return json_is_true(json_object_get(info, "ready")) ? "ready" : "joining";
 }

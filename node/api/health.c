@@ -47,9 +47,10 @@ static void emit_topics(const struct gn_topics *topics, gn_api_metric_fn emit, v
 void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
 {
     struct gn_api_health health;
-    gn_health_sample(n->health, &health, n->host, n->topics);
+    gn_health_sample(n->health, &health, n->host, n->bootstrap, n->topics);
     const struct sample gauges[] = {
-        {"ghostnet_isolated", "1 if this node knows peers but none of them responds, otherwise 0.", health.isolated},
+        {"ghostnet_isolated", "1 if none of this node's known peers or bootstrap nodes responds, otherwise 0.",
+         health.isolated},
         {"ghostnet_peers_responding", "Peers in the routing table whose latest query did not time out.",
          (double)health.peers_responding},
         {"ghostnet_network_shrinkage_ratio",
@@ -68,9 +69,10 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
 {
     const size_t peers = gn_overlay_peers_len(gn_host_overlay(n->host));
     struct gn_api_health health;
-    gn_health_sample(n->health, &health, n->host, n->topics);
+    gn_health_sample(n->health, &health, n->host, n->bootstrap, n->topics);
     gn_health_verify(n->health, n->host);
-    if (health.isolated) /* A node whose only peer has stopped is not broken, unless it has a bootstrap peer. */
+    const bool has_lost_peers = health.isolated && peers > 0; /* The caller explains an empty routing table. */
+    if (has_lost_peers) /* A node whose only peer has stopped is not broken, unless it has a bootstrap peer. */
         gn_machine_say(r, "peers", peers > 1 || gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "fail" : "warn",
                        "check this machine's network connection and firewall, and that the other nodes are running",
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
@@ -89,5 +91,5 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        "check that subscribers read their messages fast enough, and publish less on slow connections",
                        "topic messages were lost in the last hour, %llu since the node started",
                        (unsigned long long)health.messages_lost);
-    return health.isolated;
+    return has_lost_peers;
 }

@@ -5,7 +5,8 @@
 #include "node/api/api.h"
 
 void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data);
-/* Adds a line for each problem. Returns true if the node is isolated, in which case the line `peers` has been added. */
+/* Adds a line for each problem. Returns true if no known peer responds, in which case the line `peers` has been added.
+ */
 bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r);
 
 #endif

@@ -23,6 +23,7 @@ static const char *unit_of(enum gn_query_limit which)
     case GN_LIMIT_MONTH:
     case GN_LIMIT_FETCHED:
     case GN_LIMIT_UPLOADED:
+    case GN_LIMIT_STORE:
     case GN_LIMIT_KINDS:
         break;
     }
@@ -130,7 +131,9 @@ void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_
         return;
     if (!gn_limits_may_set(n->limits, which, value)) {
         gn_api_fail(call, GN_E_UNSUPPORTED,
-                    which == GN_LIMIT_MEMORY
+                    which == GN_LIMIT_STORE
+                        ? "cannot change store-max while the node is running. Pass --save and restart the node"
+                    : which == GN_LIMIT_MEMORY
                         ? "cannot set a memory limit, because this node started without one. Set the limit in "
                           "config.ini and restart the node"
                         : "cannot raise the connection limit above its startup value. Set connections-max in the "

@@ -9,6 +9,7 @@
 #include "node/folders/folders.h"
 #include "node/observe/health.h"
 #include "node/traversal/traversal.h"
+#include "transport/link/link_info.h"
 
 static bool is_ready(void *node)
 {
@@ -101,7 +102,8 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
         .external_len = gn_host_addrs(n->host, external),
         .peers = gn_overlay_peers_len(gn_host_overlay(n->host)),
         .network_size = gn_overlay_network_size(gn_host_overlay(n->host), NULL),
-        .connections = gn_links_len(gn_host_links(n->host)),
+        .connections =
+            gn_link_info_count(gn_host_links(n->host), false) + gn_link_info_count(gn_host_links(n->host), true),
         .records = stats.all.count,
         .record_bytes = stats.all.bytes,
         .files = files.files,
@@ -117,7 +119,7 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
         .relays = reach.relays,
         .relays_len = reach.relays_len,
     };
-    gn_health_sample(n->health, &info.health, n->host, n->topics);
+    gn_health_sample(n->health, &info.health, n->host, n->bootstrap, n->topics);
     gn_api_done(call, &info);
 }
 

@@ -4,9 +4,6 @@
 #include "base/os_clock.h"
 #include "overlay/kad/publish.h"
 
-/* Together with the 2 s for pending API requests, this fits into the five seconds that a shutdown may take. */
-#define TIME_MAX GN_MS(2500)
-
 struct handover {
     struct gn_host *host;
     const struct gn_log *log;
@@ -58,7 +55,7 @@ void gn_handover_run(struct gn_host *host, const struct gn_log *log, void (*done
     struct handover *h = has_peers ? gn_alloc_zeroed(gn_alloc_default(), 1, sizeof *h) : NULL;
     if (h) {
         *h = (struct handover){.host = host, .log = log, .done = done, .data = data, .left = SIZE_MAX};
-        h->until = gn_time_add(gn_os_clock_now(), TIME_MAX);
+        h->until = gn_time_add(gn_os_clock_now(), GN_HANDOVER_TIME_MAX);
         if (start_round(h))
             return;
     }

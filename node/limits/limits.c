@@ -13,6 +13,7 @@
 #include "node/limits/saved.h"
 #include "node/limits/usage.h"
 #include "node/loop/loop.h"
+#include "overlay/msg/record.h"
 
 #define TICK_MS 1000U
 #define LOG_EVERY GN_MINUTES(10)
@@ -38,6 +39,7 @@ struct gn_limits {
     uint64_t idle_wire;
     struct gn_budget_counters budget; /* The budget's counters when they were last checked. */
     uint64_t memory_refused;
+    uint64_t stores;          /* The number of requests to store a record when the limits were last checked. */
     uint64_t connections_max; /* The connection limit at startup, which cannot be exceeded without a restart. */
     gn_time_us bound_at[GN_LIMIT_KINDS], logged_at[GN_LIMIT_KINDS];
     bool scheduled[GN_BUDGET_WAYS];
@@ -55,6 +57,7 @@ static const char *const names[GN_LIMIT_KINDS] = {
     [GN_LIMIT_MEMORY] = "memory",
     [GN_LIMIT_FETCHED] = "fetched",
     [GN_LIMIT_UPLOADED] = "uploaded",
+    [GN_LIMIT_STORE] = "store-max",
 };
 
 const char *gn_limits_name(enum gn_query_limit which)
@@ -127,6 +130,15 @@ void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which)
            GN_F_U64("value", l->config.values[which]));
 }
 
+/* Returns true if the records of other nodes leave no space for a record of the largest size. A further record is then
+ * refused, or evicts others. */
+static bool is_store_full(const struct gn_limits *l)
+{
+    struct gn_store_stats stats;
+    return gn_store_stats(l->config.store, &stats) == GN_OK &&
+           stats.all.bytes - stats.owned.bytes + GN_RECORD_BYTES_MAX > l->config.values[GN_LIMIT_STORE];
+}
+
 static void detect_binding_limits(struct gn_limits *l)
 {
     static const enum gn_query_limit own[] = {GN_LIMIT_PEER_UP, GN_LIMIT_PEER_DOWN},
@@ -152,6 +164,10 @@ static void detect_binding_limits(struct gn_limits *l)
     if (refused != l->memory_refused)
         gn_limits_bind(l, GN_LIMIT_MEMORY);
     l->memory_refused = refused;
+    const struct gn_overlay_counters *dht = gn_overlay_counters(gn_host_overlay(l->config.host));
+    if (dht->stores_accepted + dht->stores_quota != l->stores && is_store_full(l))
+        gn_limits_bind(l, GN_LIMIT_STORE);
+    l->stores = dht->stores_accepted + dht->stores_quota;
 }
 
 /* ---- Counting traffic ---- */
@@ -253,6 +269,8 @@ bool gn_limits_may_set(const struct gn_limits *l, enum gn_query_limit which, uin
 {
     if (which == GN_LIMIT_CONNECTIONS)
         return value <= l->connections_max;
+    if (which == GN_LIMIT_STORE)
+        return value == l->config.values[which];
     return which != GN_LIMIT_MEMORY || l->config.memory;
 }
 
@@ -416,6 +434,7 @@ static const enum gn_config_key keys[GN_LIMIT_KINDS] = {
     [GN_LIMIT_MONTH] = GN_CONF_LIMIT_MONTH,     [GN_LIMIT_CONNECTIONS] = GN_CONF_CONNECTIONS_MAX,
     [GN_LIMIT_MEMORY] = GN_CONF_LIMIT_MEMORY,   [GN_LIMIT_NEW_PEERS] = GN_CONF_LIMIT_NEW_PEERS,
     [GN_LIMIT_FETCHED] = GN_CONF_LIMIT_FETCHED, [GN_LIMIT_UPLOADED] = GN_CONF_LIMIT_UPLOADED,
+    [GN_LIMIT_STORE] = GN_CONF_STORE_MAX,
 };
 
 enum gn_config_key gn_limits_setting(enum gn_query_limit which)

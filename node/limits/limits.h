@@ -28,6 +28,7 @@ enum gn_query_limit {
     GN_LIMIT_MEMORY,
     GN_LIMIT_FETCHED,
     GN_LIMIT_UPLOADED,
+    GN_LIMIT_STORE,
     GN_LIMIT_KINDS
 };
 
@@ -60,8 +61,8 @@ void gn_limits_close(struct gn_limits *l);
 
 /* Returns the configured value of a limit. 0 means unlimited. */
 uint64_t gn_limits_value(const struct gn_limits *l, enum gn_query_limit which);
-/* Returns false if the change needs a restart. A restart is needed to set a memory limit on a node that started
- * without one, and to raise the connection limit above its value at startup. */
+/* Returns false if the change needs a restart. A restart is needed to change `store-max`, to set a memory limit on a
+ * node that started without one, and to raise the connection limit above its value at startup. */
 bool gn_limits_may_set(const struct gn_limits *l, enum gn_query_limit which, uint64_t value);
 /* Changes a limit immediately. The new value is not saved. gn_limits_may_set must allow the change. */
 void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t value);

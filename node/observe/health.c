@@ -49,7 +49,7 @@ static uint64_t sample_shrinkage(struct gn_health *h, const struct gn_overlay *o
 }
 
 void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_host *host,
-                      const struct gn_topics *topics)
+                      const struct gn_bootstrap *bootstrap, const struct gn_topics *topics)
 {
     const struct gn_overlay *overlay = gn_host_overlay(host);
     const struct gn_topics_counters messages = topics ? *gn_topics_counters(topics) : (struct gn_topics_counters){0};
@@ -57,6 +57,9 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     struct gn_overlay_health dht;
     struct gn_publish_stats records;
     gn_overlay_health(overlay, &dht);
+    enum gn_err err = GN_OK;
+    if (bootstrap && gn_overlay_peers_len(overlay) == 0 && gn_bootstrap_failure(bootstrap, &err))
+        dht.isolated = true;
     gn_overlay_publish_stats(overlay, &records);
     const uint64_t shrunk = sample_shrinkage(h, overlay, dht.responding, now);
     const uint64_t lost = gn_time_sub(messages.missed, messages.late) + messages.dropped;

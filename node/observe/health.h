@@ -2,6 +2,7 @@
 #ifndef GN_NODE_OBSERVE_HEALTH_H
 #define GN_NODE_OBSERVE_HEALTH_H
 
+#include "node/host/bootstrap.h"
 #include "node/host/host.h"
 #include "rpc/api/node.h"
 
@@ -21,9 +22,10 @@ struct gn_health {
     gn_time_us verified_at;         /* Time at which gn_health_verify last sent a ping. */
 };
 
-/* Adds the present state to the history, and fills `out`. Call it at least once a minute. `topics` may be NULL. */
+/* Adds the present state to the history, and fills `out`. Call it at least once a minute. `bootstrap` and `topics` may
+ * be NULL. */
 void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_host *host,
-                      const struct gn_topics *topics);
+                      const struct gn_bootstrap *bootstrap, const struct gn_topics *topics);
 /* Pings a peer if none has replied for 30 s, and looks up this node's id if the ping fails. An idle node would
  * otherwise notice its isolation only with its next periodic lookup. The result appears in later samples. */
 void gn_health_verify(struct gn_health *h, struct gn_host *host);

@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "base/check.h"
 #include "base/slice.h"
+#include "overlay/gossip/frame.h"
 
 #define LENGTH_BYTES 2U
 /* If more than this many bytes are queued for a peer, the gossip engine sends it only message ids instead of full
@@ -30,6 +31,8 @@ struct stream {
     bool ending;   /* True if the gossip engine no longer needs this outbound stream. */
     bool ended;    /* True if this node has ended the stream. Frames queued since then wait for the next stream. */
     bool full;
+    uint64_t queued_total; /* Number of bytes that have ever been queued on this outbound stream. */
+    uint64_t message_end;  /* The value of `queued_total` after the latest MESSAGE frame. */
     /* For an outbound stream, the queued bytes, starting at `at`. For an inbound stream, an incomplete frame. */
     uint8_t *bytes;
     size_t len, cap, at;
@@ -195,6 +198,9 @@ static enum gn_err enqueue_frame(struct stream *s, struct gn_slice frame)
     memcpy(s->bytes + s->len, head, LENGTH_BYTES);
     memcpy(s->bytes + s->len + LENGTH_BYTES, frame.data, frame.len);
     s->len += LENGTH_BYTES + frame.len;
+    s->queued_total += LENGTH_BYTES + frame.len;
+    if (frame.data[0] == GN_GOSSIP_MESSAGE)
+        s->message_end = s->queued_total;
     if (!gn_list_is_linked(&s->unsent))
         gn_list_push_back(&s->set->unsent, &s->unsent);
     return GN_OK;
@@ -231,6 +237,20 @@ void gn_topic_streams_finish(struct gn_topic_streams *set, const struct gn_id *p
         return;
     s->ending = true;
     end_when_sent(s);
+}
+
+size_t gn_topic_streams_count_behind(const struct gn_topic_streams *set)
+{
+    size_t behind = 0;
+    GN_LIST_FOR (n, &set->all) {
+        const struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
+        uint64_t in_flight = 0;
+        if (s->message_end == 0 || s->replaced)
+            continue;
+        behind += !gn_link_stands(s->link) ||
+                  s->len - s->at + gn_link_unacked(s->link, &in_flight) > s->queued_total - s->message_end;
+    }
+    return behind;
 }
 
 /* ---- Receiving ---- */

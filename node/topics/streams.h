@@ -38,5 +38,7 @@ void gn_topic_streams_send(struct gn_topic_streams *set, const struct gn_contact
 void gn_topic_streams_flush(struct gn_topic_streams *set);
 /* Ends the outbound stream to `peer` after its queued frames have been sent. */
 void gn_topic_streams_finish(struct gn_topic_streams *set, const struct gn_id *peer);
+/* Returns the number of peers that have not acknowledged every message that was queued for them. */
+size_t gn_topic_streams_count_behind(const struct gn_topic_streams *set);
 
 #endif

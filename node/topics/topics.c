@@ -23,6 +23,8 @@
 #define ANNOUNCE_BRIEFLY_S 60U
 /* How long a topic stays joined without subscribers, so that peers can still request recent messages. */
 #define LINGER GN_SECONDS(60)
+/* How long a topic stays joined for a message that no neighbour has received. Members reject an older message. */
+#define UNHEARD_LINGER GN_MINUTES(10)
 #define UNSUBSCRIBED_MAX 256U /* Maximum number of joined topics without a subscription, before one is left early. */
 /* Maximum number of joined topics. It leaves room for the topics of spaces, and for topics whose subscriptions have
  * just ended. */
@@ -60,6 +62,9 @@ struct gn_topics_topic {
     struct gn_topics_found found[GN_GOSSIP_MEMBERS_MAX];
     size_t found_len;
     bool searched;
+    bool is_deserted;           /* The latest search succeeded, and found no other member. */
+    uint64_t unheard;           /* Number of messages that were published since the topic last had a neighbour. */
+    gn_time_us published_at;    /* When this node last published a message to a named topic, or 0. */
     bool has_published;         /* A post has been published since the topic was joined. */
     enum gn_topics_alone alone; /* The reason for having no neighbours that was last reported to the subscribers. */
     /* When to check why the topic has no neighbours. GN_TIME_NEVER if it has neighbours, or if no subscriber has an
@@ -122,6 +127,12 @@ struct gn_topics {
     /* The group is allocated separately, because it ends after the service has been freed. */
     struct gn_group *group;
     struct gn_alarm timer;
+    gn_time_us message_at; /* When a named topic last had a message, or 0. */
+    /* The state of gn_topics_flush. */
+    struct gn_alarm flush_timer;
+    gn_time_us flush_until;
+    void (*flushed)(void *data);
+    void *flushed_data;
 };
 
 static void topics_note_addrs(struct gn_topics *t);
@@ -354,8 +365,10 @@ static void on_found(void *data, const struct gn_op_event *ev)
     struct gn_gossip_input in = {
         .type = GN_GOSSIP_IN_MEMBERS, .topic = op->target, .members = op->found, .members_len = op->found_len};
     struct gn_topics_topic *topic = t ? topics_find(t, &op->target) : NULL;
-    if (topic)
+    if (topic) {
         topics_note_found(topic, op->found, op->found_len);
+        topic->is_deserted = op->found_len == 0 && (!ev->err || ev->err == GN_E_NOT_FOUND);
+    }
     if (topic && op->found_len == 0)
         announce_briefly(t, topic);
     /* Members elsewhere cannot read a record that is stored only on this LAN, so announce again once that can help. */
@@ -629,6 +642,12 @@ static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effec
         t->counters.missed += fx->message.missed;
         t->counters.late += fx->message.late && t->counters.late < t->counters.missed;
     }
+    if (fx->type == GN_GOSSIP_FX_DELIVER && topic->name[0])
+        t->message_at = gn_os_clock_now();
+    if (fx->type == GN_GOSSIP_FX_UP && topic->unheard > 0) { /* The neighbour needs time to request the messages. */
+        topic->unheard = 0;
+        topic->keep_until = gn_time_add(gn_os_clock_now(), LINGER);
+    }
     if (fx->type == GN_GOSSIP_FX_UP)
         topic->alone = GN_TOPICS_NOT_ALONE;
     if (fx->type == GN_GOSSIP_FX_DOWN)
@@ -688,9 +707,24 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
 
 /* ---- Timer ---- */
 
+/* Returns true if no neighbour has received a message of this node, although the topic may have other members. */
+static bool owes_messages(const struct gn_topics_topic *topic)
+{
+    return topic->unheard > 0 && !topic->is_deserted;
+}
+
+/* Returns the time at which the topic is left if it has no subscribers. */
+static gn_time_us leave_time(const struct gn_topics_topic *topic)
+{
+    return gn_time_max(topic->keep_until, owes_messages(topic) ? gn_time_add(topic->published_at, UNHEARD_LINGER) : 0);
+}
+
 static void topic_leave(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_LEAVE, .topic = topic->target};
+    if (owes_messages(topic) && topic->found_len > 0)
+        GN_LOG(t->config.log, GN_LOG_WARN, "topics.undelivered", GN_F_ID("topic", &topic->target),
+               GN_F_U64("messages", topic->unheard));
     gn_list_remove(&topic->node);
     (void)topics_step(t, &in);
     GN_CHECK(topic->subscribers == 0);
@@ -741,7 +775,7 @@ static void on_timer(void *data)
         }
         if (topic->check_at <= now)
             check_isolation(t, topic);
-        if (topic->subscribers == 0 && topic->keep_until <= now)
+        if (topic->subscribers == 0 && leave_time(topic) <= now)
             topic_leave(t, topic);
     }
     topics_arm(t);
@@ -754,7 +788,7 @@ static void topics_arm(struct gn_topics *t)
         const struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
         due = gn_time_min(due, gn_time_min(topic->announce_at, topic->check_at));
         if (topic->subscribers == 0)
-            due = gn_time_min(due, topic->keep_until);
+            due = gn_time_min(due, leave_time(topic));
     }
     GN_LIST_FOR (n, &t->posts)
         due = gn_time_min(due, GN_CONTAINER_OF(n, struct gn_topics_post, node)->due);
@@ -923,7 +957,7 @@ enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, s
     const gn_time_us now = gn_os_clock_now();
     if (gn_ratelimit_level(&t->published, now) == 0)
         return GN_E_AGAIN;
-    const struct gn_topics_topic *topic = topics_find(t, target);
+    struct gn_topics_topic *topic = topics_find(t, target);
     const bool is_named = topic && topic->name[0], is_alone = gn_gossip_neighbours(t->gossip, target, NULL, 0) == 0;
     const enum gn_err err = topics_step(t, &in);
     if (err)
@@ -931,6 +965,11 @@ enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, s
     (void)gn_ratelimit_take(&t->published, 1, now);
     t->counters.published += is_named;
     t->counters.unheard += is_named && is_alone;
+    topic = is_named ? topics_find(t, target) : NULL; /* A subscriber's callback may have run in the step. */
+    if (topic) {
+        topic->unheard += is_alone;
+        topic->published_at = now;
+    }
     return GN_OK;
 }
 
@@ -957,6 +996,54 @@ void gn_topics_network_changed(struct gn_topics *t)
 static enum gn_err on_stream_input(void *owner, struct gn_gossip_input *in)
 {
     return topics_step(owner, in);
+}
+
+#define FLUSH_POLL GN_MS(10)
+#define FLUSH_RECENT GN_SECONDS(30) /* A neighbour that has not acknowledged a message for this long is unreachable. \
+                                     */
+#define REQUEST_WAIT GN_SECONDS(1)  /* Time in which a neighbour requests a message whose id it was sent. */
+
+/* Returns true if a neighbour may be about to connect or to request a message of this node. */
+static bool awaits_neighbour(const struct gn_topics *t, const struct gn_topics_topic *topic, gn_time_us now)
+{
+    struct gn_gossip_neighbour neighbours[GN_GOSSIP_ACTIVE_MAX];
+    const size_t len = gn_gossip_neighbours(t->gossip, &topic->target, neighbours, GN_ARRAY_LEN(neighbours));
+    if (len == 0)
+        return owes_messages(topic) && is_still_joining(topic);
+    for (size_t i = 0; i < len && i < GN_ARRAY_LEN(neighbours); i++)
+        if (neighbours[i].eager)
+            return false;
+    return topic->published_at > 0 && gn_time_sub(now, topic->published_at) < REQUEST_WAIT;
+}
+
+static void check_flush(void *data)
+{
+    struct gn_topics *t = data;
+    const gn_time_us now = gn_os_clock_now();
+    const bool is_recent = t->message_at > 0 && gn_time_sub(now, t->message_at) < FLUSH_RECENT;
+    const size_t behind = is_recent ? gn_topic_streams_count_behind(&t->streams) : 0;
+    bool waits = behind > 0;
+    GN_LIST_FOR (n, &t->topics)
+        waits = waits || awaits_neighbour(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node), now);
+    if (waits && now < t->flush_until) {
+        gn_alarm_at(&t->flush_timer, gn_time_add(now, FLUSH_POLL));
+        return;
+    }
+    if (behind > 0)
+        GN_LOG(t->config.log, GN_LOG_WARN, "topics.flush.incomplete", GN_F_U64("neighbours", behind));
+    t->flushed(t->flushed_data);
+}
+
+void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *data), void *data)
+{
+    if (!t) {
+        done(data);
+        return;
+    }
+    t->flush_until = until;
+    t->flushed = done;
+    t->flushed_data = data;
+    check_flush(t);
 }
 
 static void free_topics(struct gn_topics *t)
@@ -996,6 +1083,7 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     }
     gn_group_init(t->group, config->loop, NULL, free, t->group);
     gn_alarm_init(&t->timer, t->group, on_timer, t);
+    gn_alarm_init(&t->flush_timer, t->group, check_flush, t);
     const struct gn_topic_streams_config streams = {.alloc = config->alloc,
                                                     .log = config->log,
                                                     .links = gn_host_links(config->host),

@@ -2,7 +2,8 @@
  *
  * The service runs the gossip engine (overlay/gossip) on a host. It carries the frames of all topics over one QUIC
  * stream per peer and direction, and finds the members of a topic through the DHT. The node joins a topic at the
- * first subscription or post, and leaves it a minute after the last one has ended.
+ * first subscription or post, and leaves it a minute after the last one has ended. It stays for up to ten minutes
+ * while no neighbour has received its messages.
  *
  * All pointers in the configuration must stay valid until gn_topics_close. All functions must be called on the event
  * loop's thread.
@@ -68,6 +69,10 @@ struct gn_topics_counters {
 };
 
 GN_MUST_CHECK enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config *config);
+/* Calls `done` when the neighbours have acknowledged the messages of the named topics, or at the time `until`. Call
+ * this once, and call gn_topics_close only after `done`. `done` may run before this function returns. `t` may be NULL.
+ */
+void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *data), void *data);
 /* Leaves all topics and frees `t`, which may be NULL. Subscriptions end without a callback, and pending posts fail
  * with GN_E_CANCELLED. Call this before gn_host_close. */
 void gn_topics_close(struct gn_topics *t);

@@ -17,6 +17,7 @@ const WORDS = {
   "new-peers": ["New peers", "new peers that may connect per second"],
   fetched: ["Downloads in the data folder", "the least recently used files are deleted first, except pinned files and last copies"],
   uploaded: ["Uploads in the data folder", "files that were uploaded through the dashboard or the API"],
+  "store-max": ["Records of other nodes", "values that this node stores for the network; a change needs a restart"],
 };
 
 export function amount(value, unit) {

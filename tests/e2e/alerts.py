@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from libbursts import request, subscription
 from libdays import movable_clock
-from libswarm import Swarm, check, main, wait_for
+from libswarm import PROGRAM, Swarm, check, main, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RULES = ROOT / "packaging/monitoring/alerts.yml"
@@ -121,6 +121,19 @@ def an_isolated_node_and_its_missing_copies_are_reported_until_its_peers_return(
             node.process.send_signal(signal.SIGCONT)
         wait_for("the recovery", lambda: read_absent_values(hub, 1) and not health(hub)["isolated"] and
                  health(hub)["under_replicated"] == 0, 60)
+
+
+def a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections():
+    with Swarm() as swarm:
+        hub, node = joined(swarm, 2)
+        hub.kill()
+        node.kill()
+        node.start()
+        wait_for("the isolation", lambda: b"no peer responds" in node.cli("status").stdout, 30)
+        with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "connect", hub.address], stderr=subprocess.DEVNULL) as dial:
+            wait_for("the dial", lambda: b"ghostnet_connections 1" in node.ask("GET", "/metrics")[2])
+            check(b" 0 connected" in node.cli("status").stdout, "a dial counts as a connection")
+            dial.kill()
 
 
 def a_network_that_loses_half_of_its_nodes_is_reported():
@@ -230,4 +243,4 @@ if __name__ == "__main__":
          an_isolated_node_and_its_missing_copies_are_reported_until_its_peers_return,
          a_network_that_loses_half_of_its_nodes_is_reported, lost_topic_messages_are_reported,
          faults_of_the_machine_and_the_process_are_reported, a_wrong_clock_is_reported, sick_spaces_and_folders_are_reported,
-         every_rule_has_a_situation)
+         a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections, every_rule_has_a_situation)

@@ -133,6 +133,23 @@ def publish_burst(publisher_count, subscriber_count):
         return result
 
 
+def publish_to_stalled_subscriber():
+    """Checks that a message arrives although its subscriber is stalled for longer than a publisher stays in a topic."""
+    with BurstSwarm() as swarm:
+        subscriber, publisher, *_ = start_swarm(swarm, 4)
+        with subscription(subscriber, "reports") as heard:
+            topic = subscriber.json("GET", "/v1/topics")["topics"][0]["id"]
+            wait_for("the subscriber to be listed", lambda: publisher.json(
+                "POST", "/v1/dht/find", {"target": topic, "want": "public-providers"})["providers"], 30)
+            subscriber.process.send_signal(signal.SIGSTOP)
+            check(request(publisher, "POST", "/v1/topics/reports", b"report")[0] == 200, "publish failed")
+            time.sleep(65)
+            subscriber.process.send_signal(signal.SIGCONT)
+            began = time.monotonic()
+            wait_for("the message", lambda: heard == ["report"], 120)
+            return f"the message arrived {time.monotonic() - began:.1f} s after the stall"
+
+
 def give_up(*_):
     raise Failure("the run was terminated, or its time limit has passed")
 
@@ -151,6 +168,8 @@ def run():
         print("ok   puts:", put_burst(options.nodes, options.puts, options.width), flush=True)
         signal.alarm(options.limit)
         print("ok   topics:", publish_burst(options.nodes, 3), flush=True)
+        signal.alarm(options.limit)
+        print("ok   stall:", publish_to_stalled_subscriber(), flush=True)
     except (Failure, OSError) as failure:
         sys.exit(f"FAIL {failure}")
 
