@@ -167,6 +167,14 @@ static void write_header(struct gn_bridge *b, size_t len)
         write_or_queue(b, gn_slice_of(header, sizeof header));
 }
 
+/* Returns true if both directions have ended, but the target has not acknowledged all data. The confirmation must wait,
+ * because the target can still reset the connection. The kernel counts FIN as one byte. */
+static bool awaits_target(const struct gn_bridge *b)
+{
+    return b->inbound && b->request.framed && b->link && !b->link_finished && b->fin_sent && b->fin_delivered &&
+           b->ops->unflushed && b->ops->unflushed(b->end) > 1U;
+}
+
 /* Writes the queued bytes, and then FIN if it is due. */
 static void flush_link(struct gn_bridge *b)
 {
@@ -177,7 +185,12 @@ static void flush_link(struct gn_bridge *b)
         gn_buffer_consume(&b->unsent, rest.len);
     }
     gn_buffer_fini(&b->unsent, b->all->alloc);
-    if (!b->link_finished && b->fin_sent && (b->fin_delivered || !b->request.framed))
+    const bool waits = awaits_target(b);
+    if (waits && !b->finished_at) {
+        b->finished_at = gn_os_clock_now();
+        schedule_tick(b->all);
+    }
+    if (!waits && !b->link_finished && b->fin_sent && (b->fin_delivered || !b->request.framed))
         b->link_finished = write_link(b, gn_slice_str(""), true);
 }
 
@@ -637,6 +650,10 @@ static bool check_bridge(struct gn_bridge *b, gn_time_us now, gn_wall_s wall)
         gn_bridge_respond(b, "timed out");
     else if (b->failure && b->open && !b->ended)
         check_failure(b, gn_os_clock_now());
+    else if (b->finished_at && !b->link_finished && !b->ended)
+        flush_link(b);
+    if (b->finished_at && !b->link_finished && gn_time_sub(now, b->finished_at) < GN_MS(TICK_MS))
+        return true;
     return queued || (b->failure && gn_time_sub(now, b->failed_at) < GN_MS(TICK_MS));
 }
 

@@ -93,6 +93,7 @@ struct gn_bridge {
     bool refused_data;    /* Data for the failed side has arrived, so its sender must learn of the failure soon. */
     uint64_t undelivered; /* The bytes of the failed side that were still undelivered at `progress_at`. */
     gn_time_us failed_at, progress_at;
+    gn_time_us finished_at; /* When the confirmation started to wait for the target's acknowledgements, or 0. */
     struct gn_service_frames frames;
     /* Receives this stream's events on behalf of its service or port forward. May be NULL. */
     const struct gn_bridge_observer *owner;

@@ -241,7 +241,7 @@ static bool check_socket(void *end, gn_time_us now)
     const bool overdue = s->eof_at && !s->watcher && gn_time_sub(now, s->eof_at) > CLOSED_TIMEOUT;
     if (error)
         fail(s, error);
-    else if (overdue && !s->bridge->failure &&
+    else if (overdue && !s->bridge->failure && !s->bridge->finished_at &&
              (s->bridge->fin_delivered || (is_unix(s) && send(s->fd, "", 0, MSG_NOSIGNAL) < 0 && errno == EPIPE)))
         gn_bridge_fail(s->bridge, GN_E_TIMEOUT, "the local connection has ended, but the other side has not finished");
     return false;

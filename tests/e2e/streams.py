@@ -430,8 +430,28 @@ def a_plain_websocket_carries_a_stream():
         swarm.drain()
 
 
+def a_pipe_fails_if_a_half_closed_target_resets_before_it_has_received_everything():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        sock, target = listener()
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        data = os.path.join(swarm.dir, "data")
+        with open(data, "wb") as file:
+            file.write(bytes(200000))
+        with sock, expose(server, "sink", target, "--anyone"):
+            for reads in (False, True):
+                with open(data, "rb") as stdin, Command(client, "pipe", server.id, "sink", stdin=stdin) as pipe:
+                    with accept(sock) as conn:
+                        conn.shutdown(socket.SHUT_WR)
+                        with contextlib.suppress(subprocess.TimeoutExpired):
+                            pipe.process.wait(0.5)
+                        check(not reads or len(read_all(conn)) == 200000, "the data is incomplete")
+                    check(pipe.process.wait(20) == (0 if reads else 1), f"wrong exit code: {pipe.read('err')}")
+
+
 if __name__ == "__main__":
-    main(only_allowed_peers_reach_the_target, tickets_are_limited_to_their_service_and_can_be_revoked,
+    main(a_pipe_fails_if_a_half_closed_target_resets_before_it_has_received_everything,
+         only_allowed_peers_reach_the_target, tickets_are_limited_to_their_service_and_can_be_revoked,
          the_api_is_no_target_and_a_token_creates_none, each_direction_ends_separately_and_failures_are_resets,
          a_stalled_reader_stops_only_its_own_direction, connections_beyond_the_limit_wait_their_turn,
          a_hung_service_neither_locks_out_others_nor_keeps_closed_clients,
