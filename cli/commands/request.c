@@ -113,6 +113,8 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
         return gn_cli_fail(GN_EXIT_FAILED,
                            "%s: %s. The node may be stopping; run the command again after it has restarted",
                            cli->command->name, detail);
+    if (err == GN_E_FULL && is_command(cli, "subscribe"))
+        return gn_cli_fail(GN_EXIT_REFUSED, "%s: %s", cli->command->name, detail);
     if (err == GN_E_EXISTS && is_command(cli, "fetch") && !gn_cli_value(cli, "force"))
         return gn_cli_fail(gn_cli_exit_of(err), "%s: %s. Use --force to overwrite it", cli->command->name, detail);
     return gn_cli_fail(gn_cli_exit_of(err), "%s: %s", cli->command->name, detail);

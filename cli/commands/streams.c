@@ -19,7 +19,11 @@ bool gn_cli_stream_is_ticket(const char *peer)
 int gn_cli_stream_peer(char out[GN_SPEC_TICKET_MAX], const char *peer, const char *service)
 {
     char why[GN_SPEC_WHY_MAX];
-    if (strncmp(peer, GN_SPEC_FILE_PREFIX, sizeof GN_SPEC_FILE_PREFIX - 1) != 0)
+    const bool is_file = strncmp(peer, GN_SPEC_FILE_PREFIX, sizeof GN_SPEC_FILE_PREFIX - 1) == 0;
+    if (!is_file && strlen(peer) >= GN_SPEC_TICKET_MAX)
+        return gn_cli_fail(GN_EXIT_USAGE, "the peer or ticket is too long: expected at most %u characters, got %zu",
+                           GN_SPEC_TICKET_MAX - 1U, strlen(peer));
+    if (!is_file)
         (void)snprintf(out, GN_SPEC_TICKET_MAX, "%s", peer);
     else if (gn_spec_read_ticket(out, why, peer + sizeof GN_SPEC_FILE_PREFIX - 1))
         return gn_cli_fail(GN_EXIT_USAGE, "%s", why);

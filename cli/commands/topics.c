@@ -51,7 +51,7 @@ static int cmd_publish(struct gn_cli *cli)
     else if (neighbours > 0)
         gn_cli_say(cli, "published to %.0f neighbour%s", neighbours, gn_cli_plural(neighbours));
     else
-        gn_cli_say(cli, "published, but no other node is subscribed to '%.60s', or none can be reached", cli->args[0]);
+        gn_cli_say(cli, "published, but no other node is subscribed to '%s', or none can be reached", cli->args[0]);
     if (!cli->json)
         gn_cli_say(cli, GN_CLI_NETWORK_READS " this message");
     json_decref(answer);

@@ -187,6 +187,8 @@ static enum gn_err parse_ticket(struct gn_service_remote *out, char why[GN_SPEC_
 {
     uint8_t bytes[TICKET_BYTES_MAX];
     size_t len = 0;
+    if (sizeof GN_SPEC_TICKET_PREFIX + text.len > GN_SPEC_TICKET_MAX)
+        return explain(why, "invalid ticket: it is longer than the limit of 511 characters");
     const bool valid = gn_base32_decode(bytes, sizeof bytes, &len, (const char *)text.data, text.len) == GN_OK &&
                        decode_ticket(out, bytes, len);
     sodium_memzero(bytes, sizeof bytes);
@@ -220,7 +222,8 @@ enum gn_err gn_spec_read_ticket(char out[GN_SPEC_TICKET_MAX], char why[GN_SPEC_W
     size_t len = 0;
     const enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &data, &len, path, (size_t)2 * GN_SPEC_TICKET_MAX);
     if (err) {
-        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot read a ticket from %.150s: %s", path, gn_err_text(err));
+        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot read a ticket from %.150s: %s", path,
+                       err == GN_E_LIMIT ? "the file is larger than the limit of 1 KiB" : gn_err_text(err));
         return err;
     }
     const char *text = (const char *)data + strspn((const char *)data, " \t\n");

@@ -54,9 +54,14 @@ static void set_payload(struct gn_json *j, struct gn_slice data)
     free(hex);
 }
 
+static void on_client_message(struct gn_rpc_task *t, struct gn_slice text);
+
+/* The response starts with the first event, so that a refused subscription gets a normal HTTP error. */
 static void on_event(struct gn_rpc_task *t, const void *part)
 {
     const struct gn_api_topic_event *e = part;
+    if (!t->feed.open && !gn_rpc_feed_open(t, on_client_message))
+        return;
     struct gn_json j = {.object = e->message ? gn_json_write(message_json, e->message) : json_object()};
     if (e->message) {
         set_payload(&j, e->message->data);
@@ -78,6 +83,10 @@ static void send_refusal(struct gn_rpc_task *t, enum gn_err err, const char *det
 
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
 {
+    if (!t->answered) {
+        gn_rpc_task_fail(t, err, detail);
+        return;
+    }
     send_refusal(t, err, detail);
     gn_rpc_feed_end(t);
 }
@@ -99,10 +108,12 @@ static void on_client_message(struct gn_rpc_task *t, struct gn_slice text)
 static void begin_subscribe(struct gn_rpc_task *t, void *request)
 {
     const struct subscribe_request *req = request;
-    if (!gn_rpc_lasting_begin(t) || !gn_rpc_lasting_open_feed(t, req->heartbeat, on_client_message))
+    if (!gn_rpc_lasting_begin(t))
         return;
     t->on_fail = on_failed;
     GN_RPC_CALL(t, topic_subscribe, &req->topic, gn_rpc_feed_on_result, on_event);
+    if (t->pending)
+        (void)gn_rpc_lasting_open_feed(t, req->heartbeat, on_client_message);
 }
 
 const struct gn_rpc_route gn_rpc_topics_routes[] = {

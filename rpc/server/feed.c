@@ -58,6 +58,7 @@ static bool defer_event(struct gn_rpc_task *t)
 
 static void on_room(struct gn_rpc_task *t)
 {
+    t->feed.awaits_room = false;
     if (!report_dropped_events(t) || !t->call.full || !t->call.on_room)
         return;
     t->call.full = false;
@@ -71,7 +72,8 @@ void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, j
         json_decref(data);
         return;
     }
-    bool reported = report_dropped_events(t);
+    /* A notice often fits where an event does not. Waiting for on_room gives consecutive losses a single notice. */
+    bool reported = !t->feed.awaits_room && report_dropped_events(t);
     t->feed.seq++;
     if (reported)
         err = write_message(t, type, at_ms, data);
@@ -83,6 +85,7 @@ void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, j
         t->feed.seq--;
         return;
     }
+    t->feed.awaits_room = t->feed.awaits_room || (reported && err == GN_E_FULL);
     t->feed.dropped++;
     t->feed.dropped_ms = at_ms;
 }

@@ -32,6 +32,7 @@ struct gn_rpc_feed {
     uint64_t dropped;    /* Messages dropped since the last "dropped" notice. */
     uint64_t dropped_ms; /* Timestamp of the last dropped message. */
     bool open;
+    bool awaits_room; /* A message was dropped because the send buffer was full, and it has not drained since. */
     void (*on_message)(struct gn_rpc_task *t, struct gn_slice text);
 };
 

@@ -82,7 +82,7 @@ void gn_rpc_lasting_expire_with_client(struct gn_rpc_task *t, uint64_t ttl_s, ui
 bool gn_rpc_lasting_open_feed(struct gn_rpc_task *t, uint64_t heartbeat_s,
                               void (*on_message)(struct gn_rpc_task *t, struct gn_slice text))
 {
-    if (!gn_rpc_feed_open(t, on_message))
+    if (!t->feed.open && !gn_rpc_feed_open(t, on_message))
         return false;
     if (heartbeat_s == 0 ||
         gn_rpc_heartbeat_send(t, heartbeat_s < GN_RPC_HEARTBEAT_MAX_S ? heartbeat_s : GN_RPC_HEARTBEAT_MAX_S) == GN_OK)

@@ -20,7 +20,7 @@ void gn_rpc_lasting_share_memory(struct gn_rpc_task *t);
 /* Ends the response within `ttl_s` seconds after the client's machine has died. `holder` is 0, or names a client that
  * posts heartbeats. The response must be one that the client need not read continuously. */
 void gn_rpc_lasting_expire_with_client(struct gn_rpc_task *t, uint64_t ttl_s, uint64_t holder);
-/* Opens the task's feed as gn_rpc_feed_open does, and sends a heartbeat every `heartbeat_s` seconds unless that is 0.
+/* Opens the task's feed unless it is open, and sends a heartbeat every `heartbeat_s` seconds unless that is 0.
  */
 bool gn_rpc_lasting_open_feed(struct gn_rpc_task *t, uint64_t heartbeat_s,
                               void (*on_message)(struct gn_rpc_task *t, struct gn_slice text));

@@ -28,6 +28,8 @@ def the_subscription_to_one_topic_too_many_is_refused():
             client = stack.enter_context(connect(os.path.join(node.dir, "api.sock")))
             client.sendall(b"GET /v1/topics/t%d HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\n\r\n" % i)
             check(client.recv(12) == b"HTTP/1.1 200", f"subscription {i} failed")
+        status, _, body = node.ask("GET", "/v1/topics/more", headers={"Accept": "application/x-ndjson"})
+        check(status >= 400 and b"256" in body, f"{status} {body}")
         done = node.cli("subscribe", "one more")
         names(done, "256")
         check(done.returncode == 6 and b"stopped" not in done.stderr, f"{done}")
@@ -40,6 +42,10 @@ def refusals_name_the_limits_of_tickets_paths_and_swarms():
         for length in (3000, 9000):
             names(node.cli("kv", "space", "join", "ghostspace:" + "a" * length), "2048")
             names(node.cli("folder", "join", "ghostfolder:" + "a" * length, os.path.join(swarm.dir, "joined")), "2048")
+        names(node.cli("pipe", "ghostservice:" + "a" * 600), "511")
+        with open(os.path.join(swarm.dir, "ticket"), "w") as ticket:
+            ticket.write("ghostservice:" + "a" * 3000)
+        names(node.cli("pipe", "file:" + ticket.name), "1 KiB")
         deep = os.path.join(swarm.dir, "deep")
         os.makedirs(os.path.join(deep, *["d"] * 128))
         check(node.cli("share", deep).returncode == 0, "a folder with 128 levels was refused")
@@ -48,6 +54,21 @@ def refusals_name_the_limits_of_tickets_paths_and_swarms():
         names(run("swarm", "up", "10001", "--dir", os.path.join(swarm.dir, "swarm")), "10000")
 
 
+def a_full_store_is_reported_as_a_reached_limit():
+    with Swarm() as swarm:
+        with open(os.path.join(swarm.dir, "small.ini"), "w") as config:
+            config.write("[dht]\nstore-max = 1MiB\n")
+        full, = swarm.start(1, ["--config", config.name])
+        writer, = swarm.start(1)
+        writer.put(b"small")
+        check(b"store-max" not in full.cli("status").stdout, "an empty store was reported")
+        for number in range(40):
+            writer.put(b"%30000d" % number)
+        check(b"store-max: 1" in full.cli("status").stdout, "status does not report the full store")
+        check(b'ghostnet_limit_binds{limit="store-max"} 1' in full.ask("GET", "/metrics")[2], "the metric is not set")
+        names(full.cli("limits", "store-max=2MiB"), "restart")
+
+
 if __name__ == "__main__":
-    main(a_node_publishes_to_more_topics_than_it_can_join, the_subscription_to_one_topic_too_many_is_refused,
+    main(a_full_store_is_reported_as_a_reached_limit, a_node_publishes_to_more_topics_than_it_can_join, the_subscription_to_one_topic_too_many_is_refused,
          refusals_name_the_limits_of_tickets_paths_and_swarms)

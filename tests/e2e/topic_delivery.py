@@ -55,6 +55,7 @@ def a_slow_reader_finds_its_losses_in_missed():
             wait_for("200 messages to be printed or counted",
                      lambda: sum(line["missed"] + line.get("text", "").startswith("x") for line in lines) == 200)
             check(any(line["missed"] for line in lines), "nothing was dropped, so the test shows nothing")
+            check(sum("text" not in line for line in lines) <= 3, "consecutive losses were reported separately")
 
 
 def subscribers_find_each_other_after_all_of_them_have_moved():
@@ -75,6 +76,12 @@ def subscribers_find_each_other_after_all_of_them_have_moved():
         meet_and_crash([node.wait_ready() for node in moving])
 
 
+def publish_prints_the_complete_name_of_a_topic_without_members():
+    with Swarm() as swarm:
+        name = "n" * 254 + "e"
+        check(name.encode() in swarm.start(1)[0].cli("publish", name, "x").stderr, "the name was truncated")
+
+
 if __name__ == "__main__":
     slow = () if SANITIZED else (a_burst_is_paced_below_the_limit_of_the_receivers, subscribers_find_each_other_after_all_of_them_have_moved)
-    main(*slow, a_slow_reader_finds_its_losses_in_missed)
+    main(*slow, a_slow_reader_finds_its_losses_in_missed, publish_prints_the_complete_name_of_a_topic_without_members)
