@@ -149,10 +149,10 @@ static void report_unreachable(struct attempt *c, enum gn_err err)
         (void)snprintf(detail, sizeof detail,
                        "the peer is registered at a relay but does not respond. Try again in a minute");
     else if (c->record && c->relay_error)
-        (void)snprintf(
-            detail, sizeof detail,
-            "the peer does not respond at any address, and its relay failed (%s). Check that the peer is running",
-            c->relay_error);
+        (void)snprintf(detail, sizeof detail,
+                       "the peer does not respond at any address, and its relay failed (%s). Check that the peer is "
+                       "running, or try again in a minute if the relay has restarted",
+                       c->relay_error);
     else if (gn_overlay_peers_len(gn_host_overlay(c->node->host)) == 0)
         (void)snprintf(detail, sizeof detail,
                        "the peer does not respond, and this node knows no other peers that could locate it. See "
@@ -160,7 +160,7 @@ static void report_unreachable(struct attempt *c, enum gn_err err)
     else
         (void)snprintf(detail, sizeof detail,
                        "the peer does not respond at any address, and no relay for it was found. Check that the peer "
-                       "is running on the same network");
+                       "is running on the same network, or try again in a minute if a relay has restarted");
     gn_api_fail(end_attempt(c), err, detail);
 }
 
@@ -182,6 +182,16 @@ static enum gn_err open_stream(struct attempt *c, const struct gn_addr *addr)
     return gn_links_open(gn_host_links(c->node->host), &c->stream, &peer, GN_LINK_FILE, &ops, c);
 }
 
+/* Finds a connection to the peer that has a path. A relayed connection outlives its circuit when the relay restarts. */
+static bool find_connection(const struct attempt *c, struct gn_link_info *out)
+{
+    struct gn_contact relay;
+    struct gn_addr seen;
+    return gn_link_info_find(gn_host_links(c->node->host), out, &c->peer) && !out->small &&
+           (!gn_addr_is_relayed(&out->peer.addr) ||
+            gn_traversal_relay_of(c->node->reach, &relay, &seen, &out->peer.addr));
+}
+
 /* Returns true if the connection should be reported now. A relayed connection is reported when no direct path is
  * expected soon. If the caller asked for every step, the report also waits until hole punching has finished trying
  * random ports. */
@@ -197,7 +207,7 @@ static void on_timer(void *data)
     struct attempt *c = data;
     const gn_time_us now = gn_os_clock_now();
     struct gn_link_info link;
-    const bool established = gn_link_info_find(gn_host_links(c->node->host), &link, &c->peer) && !link.small;
+    const bool established = find_connection(c, &link);
     read_trace(c);
     if (established && is_settled(c, &link, now))
         report_connected(c, &link);
@@ -245,7 +255,7 @@ static void start_attempt(struct attempt *c)
         gn_api_fail(end_attempt(c), GN_E_INVALID, "cannot connect to this id, because it is the id of this node");
         return;
     }
-    const bool established = gn_link_info_find(gn_host_links(c->node->host), &link, &c->peer) && !link.small;
+    const bool established = find_connection(c, &link);
     c->from = established ? gn_time_sub(link.since, TRACE_LOOKBACK) : c->started;
     c->next = 0;
     if (c->addrs_len == 0 && gn_api_find_peer(c->node, &known, &c->peer))

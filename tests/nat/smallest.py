@@ -63,6 +63,21 @@ def a_default_server_relays_from_its_start_and_after_a_crash():
         check(info(a)["mode"] == info(b)["mode"] == "client", "a home has become a server")
 
 
+def connect_names_the_relay_after_the_relay_has_restarted():
+    with Lab("symmetric/symmetric", pubs=1) as lab, NatSwarm(lab) as swarm:
+        hub = start(swarm, "pub1")
+        a, b = (start(swarm, host, "--bootstrap", hub.address, "--no-search") for host in "ab")
+        transfer(swarm, a, b, b"content" * 1000)
+        hub.kill()
+        hub.start().wait_ready()
+
+        def is_reached():
+            done = a.cli("connect", b.id, "--timeout", "1s")
+            check(done.returncode != 0 or b"through relay " + hub.id.encode() in done.stdout, f"{done}")
+            return done.returncode == 0
+        wait_for("a relayed connection", is_reached, 60)
+
+
 def a_configured_server_learns_from_its_first_home_that_it_is_public():
     with Lab("portres", pubs=1) as lab, NatSwarm(lab) as swarm:
         hub = start(swarm, "pub1", "--mode", "server", "--relay", "on")
@@ -99,4 +114,5 @@ def both_ends_and_the_relay_name_a_used_up_allowance():
 
 enter()
 main(a_default_server_relays_from_its_start_and_after_a_crash, a_configured_server_learns_from_its_first_home_that_it_is_public,
-     an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server, both_ends_and_the_relay_name_a_used_up_allowance)
+     an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server, both_ends_and_the_relay_name_a_used_up_allowance,
+     connect_names_the_relay_after_the_relay_has_restarted)
