@@ -46,6 +46,12 @@ bool gn_os_part_is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
+bool gn_os_part_is_special(const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode) && !S_ISLNK(st.st_mode);
+}
+
 bool gn_os_part_is_new(struct gn_blob_dir *dir, const struct gn_id *id, const char *target)
 {
     struct gn_blob_state state;
@@ -430,13 +436,13 @@ static bool is_damaged_target(const struct gn_os_part *g, const struct stat *st)
     return S_ISREG(st->st_mode) && (uint64_t)st->st_size == g->what.length && st->st_mtime <= (time_t)g->known_at;
 }
 
-/* Returns true if the existing target may be replaced. A folder is never replaced by a file. */
+/* Returns true if the existing target may be replaced. A folder, device, FIFO or socket is never replaced. */
 static bool may_replace(const struct gn_os_part *g, int folder)
 {
     struct stat st;
     if (!g->overwrite || !stat_target(g, folder, &st))
         return g->overwrite;
-    return !S_ISDIR(st.st_mode) && (!g->repair || is_damaged_target(g, &st));
+    return (S_ISREG(st.st_mode) || S_ISLNK(st.st_mode)) && (!g->repair || is_damaged_target(g, &st));
 }
 
 /* Returns true, and sets g->guarded, if the download would overwrite a file in the data folder that the settings name.

@@ -85,7 +85,10 @@ void gn_files_status_fail(struct gn_files_status *s, enum gn_err err, const char
 bool gn_files_status_part_error(char out[GN_FILES_DETAIL], const struct gn_files_part *g, enum gn_err err)
 {
     const char *target = gn_files_part_target(g)->target;
-    if (err == GN_E_REFUSED)
+    if (err == GN_E_REFUSED && !gn_files_part_is_guarded(g) && gn_os_part_is_special(target))
+        (void)snprintf(out, GN_FILES_DETAIL,
+                       "cannot write %.120s: it is a device, FIFO or socket. Use -o - to write to stdout", target);
+    else if (err == GN_E_REFUSED)
         (void)snprintf(out, GN_FILES_DETAIL, "cannot write %.160s: %s", target,
                        gn_files_part_is_guarded(g)
                            ? "the node protects the files in its data folder. Choose another path"

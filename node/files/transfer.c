@@ -590,6 +590,8 @@ static void schedule_ranges(struct gn_files_transfer *t, struct gn_files_part *g
 static void fail_part(struct gn_files_transfer *t, const struct gn_files_part *g, enum gn_err err)
 {
     char detail[GN_FILES_DETAIL];
+    if (err == GN_E_EXISTS && gn_os_part_is_special(gn_files_part_target(g)->target))
+        err = GN_E_REFUSED; /* Overwriting would not help. */
     fail_transfer(t, err, gn_files_status_part_error(detail, g, err) ? detail : NULL);
 }
 

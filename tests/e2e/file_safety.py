@@ -133,7 +133,22 @@ def another_nodes_events_show_the_id_of_public_content_only():
         swarm.drain()
 
 
+def force_does_not_replace_a_fifo():
+    with Swarm() as swarm:
+        sharer, fetcher = swarm.start(2)
+        top = pathlib.Path(swarm.dir)
+        write(top / "source/data", 50000, 1)
+        (top / "copy").mkdir()
+        os.mkfifo(top / "copy/data")
+        for source, target in (("source/data", "copy/data"), ("source", "copy")):
+            link = sharer.cli("share", str(top / source)).stdout.decode().strip()
+            for node, options in ((fetcher, ()), (fetcher, ("--force",)), (sharer, ("--force",))):
+                done = node.cli("fetch", link, "-o", str(top / target), *options)
+                check(done.returncode != 0 and b"FIFO" in done.stderr and b"--force" not in done.stderr, f"{done}")
+                check((top / "copy/data").is_fifo(), "the FIFO was replaced")
+
+
 if __name__ == "__main__":
-    main(repair_after_a_check_and_a_restart_keeps_the_old_bytes, fetch_never_reports_a_damaged_local_copy_as_verified,
+    main(force_does_not_replace_a_fifo, repair_after_a_check_and_a_restart_keeps_the_old_bytes, fetch_never_reports_a_damaged_local_copy_as_verified,
          the_content_decides_between_file_and_folder, a_path_that_differs_for_the_node_is_refused,
          another_nodes_events_show_the_id_of_public_content_only)
