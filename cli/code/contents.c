@@ -20,7 +20,8 @@ static enum gn_err add_entries(struct gn_contents *l, const struct gn_api_entry 
                                                           .id = e->id,
                                                           .size = e->size,
                                                           .time_ns = GN_CONTENTS_NO_TIME,
-                                                          .is_folder = strcmp(e->kind, "folder") == 0};
+                                                          .is_folder = strcmp(e->kind, "folder") == 0,
+                                                          .is_executable = strcmp(e->kind, "executable") == 0};
     }
     return GN_OK;
 }
@@ -93,8 +94,10 @@ int gn_contents_load(struct gn_contents *l, struct gn_temp_node *t, const struct
         return GN_EXIT_DONE;
     l->is_loaded = true;
     if (!item->folder) {
-        const struct gn_api_entry file = {
-            .path = gn_slice_str(""), .kind = "file", .size = item->size, .id = item->root};
+        const struct gn_api_entry file = {.path = gn_slice_str(""),
+                                          .kind = item->executable ? "executable" : "file",
+                                          .size = item->size,
+                                          .id = item->root};
         return add_entries(l, &file, 1) ? gn_cli_fail(GN_EXIT_FAILED, "out of memory") : GN_EXIT_DONE;
     }
     int code = item->peers_len > 0 ? fetch_manifest(l, t, item) : GN_EXIT_DONE;

@@ -14,7 +14,7 @@ struct gn_contents_entry {
     struct gn_id id; /* All zeros for a folder. */
     uint64_t size;
     int64_t time_ns; /* The modification time since 1970, or GN_CONTENTS_NO_TIME. */
-    bool is_folder;
+    bool is_folder, is_executable;
 };
 
 /* A zeroed struct has not been loaded. The struct must stay in place until the node has been closed. */

@@ -327,6 +327,8 @@ static void finish_targets(struct receiving *r)
     bool has_times = true;
     for (size_t i = 0; i < r->offer.len; i++) {
         has_times = gn_times_apply(&r->targets[i].listing, &r->temp, r->targets[i].path) && has_times;
+        if (!gn_target_make_executable(&r->targets[i]))
+            gn_cli_say(r->temp.cli, "warning: cannot make some files in %s executable", r->folder);
         gn_target_finish(&r->targets[i]);
     }
     if (!has_times)

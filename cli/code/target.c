@@ -186,6 +186,34 @@ int gn_target_begin(struct gn_target *t)
     return code;
 }
 
+static bool make_executable(const struct gn_target *t, const char *path)
+{
+    struct stat st;
+    const int folder = open_parent(t, path);
+    if (folder < 0)
+        return false;
+    const int fd = openat(folder, gn_blob_folder_name(path), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
+    (void)close(folder);
+    if (fd < 0)
+        return false;
+    /* Everyone who may read the file may then run it. */
+    const bool done = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
+                      ((st.st_mode & S_IXUSR) || fchmod(fd, (st.st_mode & 0777U) | (st.st_mode & 0444U) >> 2U) == 0);
+    (void)close(fd);
+    return done;
+}
+
+bool gn_target_make_executable(const struct gn_target *t)
+{
+    char path[GN_CONTENTS_PATH_MAX];
+    bool all = true;
+    for (size_t i = 0; t->is_checked && i < t->listing.len; i++) {
+        gn_contents_path(path, t->path, t->listing.entries[i].path);
+        all = (!t->listing.entries[i].is_executable || make_executable(t, path)) && all;
+    }
+    return all;
+}
+
 void gn_target_finish(const struct gn_target *t)
 {
     gn_resume_mark(t->resume, t->link, false);

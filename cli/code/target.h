@@ -35,6 +35,9 @@ int gn_target_check(struct gn_target *t, char conflict[GN_CONTENTS_PATH_MAX], bo
 int gn_target_remove_outdated(struct gn_target *t);
 /* Loads the listing, and saves the journal of the download that is about to start. */
 int gn_target_begin(struct gn_target *t);
+/* Makes the files executable that are executable for the sender, because the user may have had them already. Returns
+ * false if that failed for any file. */
+bool gn_target_make_executable(const struct gn_target *t);
 /* Deletes the journal after the whole offer has been received. */
 void gn_target_finish(const struct gn_target *t);
 void gn_target_fini(struct gn_target *t);

@@ -12,6 +12,7 @@
 
 #include "base/os_clock.h"
 #include "base/units.h"
+#include "cli/code/os_abandoned.h"
 #include "node/traversal/traversal.h"
 #include "transport/traversal/relay_limit.h"
 
@@ -99,8 +100,11 @@ static int create_temporary(char out[PATH_MAX])
 {
     const char *base = getenv("TMPDIR");
     base = base && base[0] == '/' ? base : "/tmp";
-    if (gn_datadir_join(out, base, "ghostnet-XXXXXX") == GN_OK && mkdtemp(out))
+    gn_os_abandoned_find(base, gn_temp_node_remove_tree);
+    if (gn_datadir_join(out, base, GN_ABANDONED_PREFIX "XXXXXX") == GN_OK && mkdtemp(out)) {
+        gn_os_abandoned_mark(out);
         return GN_EXIT_DONE;
+    }
     out[0] = '\0';
     return gn_cli_fail(GN_EXIT_FAILED, "cannot create a temporary folder in %s: %s. Set TMPDIR to another folder", base,
                        strerror(errno));

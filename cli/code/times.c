@@ -2,20 +2,52 @@
 #include "cli/code/times.h"
 
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/os_compat_file.h"
 #include "storage/blob/os_blob_folder.h"
 
 #define PAGE_TIMES 20000U /* A page of this many times fits into one message. */
 #define SECOND_NS INT64_C(1000000000)
 
+static bool add_folder(struct gn_contents *l, size_t *cap, const char *path, size_t path_len)
+{
+    char *copy = strndup(path, path_len);
+    if (!copy || GN_ARRAY_RESERVE(gn_alloc_default(), &l->entries, cap, l->len + 1U, 16U, SIZE_MAX) != GN_OK) {
+        free(copy);
+        return false;
+    }
+    l->entries[l->len++] = (struct gn_contents_entry){.path = copy, .time_ns = GN_CONTENTS_NO_TIME, .is_folder = true};
+    return true;
+}
+
+/* Appends a folder item itself and its folders that are not empty, because a manifest does not list them. Both sides
+ * derive the same order. If memory runs out, the remaining folders get no time. */
+static void add_parent_folders(struct gn_contents *l)
+{
+    const size_t listed = l->len;
+    size_t cap = listed;
+    if ((listed > 0 && !*l->entries[0].path) || !add_folder(l, &cap, "", 0))
+        return;
+    for (size_t i = 0; i < listed; i++) {
+        const char *path = l->entries[i].path, *previous = i > 0 ? l->entries[i - 1U].path : "";
+        for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
+            const size_t len = (size_t)(slash - path);
+            if (strncmp(path, previous, len + 1U) != 0 && !add_folder(l, &cap, path, len))
+                return;
+        }
+    }
+}
+
 void gn_times_read(struct gn_contents *l, const char *root)
 {
     char path[GN_CONTENTS_PATH_MAX];
     struct stat st;
+    add_parent_folders(l);
     for (struct gn_contents_entry *e = l->entries; e < l->entries + l->len; e++) {
         gn_contents_path(path, root, e->path);
         if (stat(path, &st) != 0)
@@ -50,6 +82,7 @@ int gn_times_respond(struct gn_temp_node *t, const json_t *request, const struct
 int gn_times_request(struct gn_contents *l, struct gn_temp_node *t, size_t item)
 {
     int code = GN_EXIT_DONE;
+    add_parent_folders(l);
     for (size_t at = 0, count = 1; !code && at < l->len && count > 0;) {
         json_t *response = NULL;
         code = gn_temp_node_send(

@@ -1,7 +1,8 @@
 /* cli/code/times.h - carries the modification times of files from `send` to `receive`.
  *
- * The offer has one time for each item, and the receiver requests the times of a folder's entries page by page. A
- * function that returns an int returns an exit code.
+ * The offer has one time for each item, and the receiver requests the times of a folder's entries page by page. The
+ * times of the folders that a manifest omits follow those of its entries, and are added to the listing. A function that
+ * returns an int returns an exit code.
  */
 #ifndef GN_CLI_CODE_TIMES_H
 #define GN_CLI_CODE_TIMES_H

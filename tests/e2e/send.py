@@ -215,8 +215,34 @@ def pairing_joins_a_private_network_and_keeps_old_settings():
         second.stop()
 
 
+def folders_keep_times_a_skipped_file_becomes_executable_and_abandoned_copies_are_deleted():
+    with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
+        via = "--via", swarm.start(1)[0].listen
+        files, folders = ("tree/a/b/f", "tree/a/g", "tree/ab/h", "script", "tools/run"), ("tree", "tree/a", "tree/a/b", "tree/ab")
+        for machine, names in ((alice, files), (bob, files[3:])):
+            for name in names:
+                (machine.home / name).parent.mkdir(parents=True, exist_ok=True)
+                (machine.home / name).write_text(name)
+                (machine.home / name).chmod(0o755 if machine is alice else 0o640)
+        for number, name in enumerate(folders):
+            os.utime(alice.home / name, (number, number))
+        running, _ = alice.host("send", "--text", "running", *via)
+        in_use = set(alice.leftovers())
+        killed, _ = alice.host("send", "--text", "secret", *via)
+        killed.kill()
+        killed.wait()
+        (alice.home / "tmp/ghostnet-backup").mkdir(mode=0o700)
+        sender, code = alice.host("send", "tree", "script", "tools", *via)
+        bob.run("receive", code, "--yes", *via)
+        alice.ends(sender)
+        check([(bob.home / name).stat().st_mtime for name in folders] == [0, 1, 2, 3], "a folder has a wrong time")
+        check([(bob.home / name).stat().st_mode & 0o777 for name in files[3:]] == [0o750] * 2, "a skipped file has a wrong mode")
+        check(running.poll() is None and set(alice.leftovers()) == in_use | {alice.home / "tmp/ghostnet-backup"}, f"{alice.leftovers()}")
+
+
 if __name__ == "__main__":
-    main(the_right_code_gets_the_files_and_nothing_is_overwritten, eight_wrong_guesses_void_the_code,
+    main(folders_keep_times_a_skipped_file_becomes_executable_and_abandoned_copies_are_deleted,
+         the_right_code_gets_the_files_and_nothing_is_overwritten, eight_wrong_guesses_void_the_code,
          a_pasted_code_is_accepted_and_a_changed_file_is_named,
          a_resume_follows_the_senders_changes_and_keeps_the_receivers, times_link_names_stdin_and_text_arrive,
          a_new_code_resumes_an_interrupted_transfer, pairing_joins_a_private_network_and_keeps_old_settings)
