@@ -71,6 +71,9 @@ struct gn_cli_sim_output {
     char part[PATH_MAX]; /* The temporary path, or an empty string if `path` is written directly. */
 };
 
+/* Checks that the command's options name different output files, none of which is the file `input`. `input` may be
+ * NULL. Returns -1 on success, or prints an error and returns the exit code. */
+int gn_cli_sim_check_outputs(const struct gn_cli *cli, const char *input);
 /* Opens an output file. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path);
 /* Closes an output file. If `err` is GN_OK, the file is renamed to its final path, and otherwise it is deleted.

@@ -134,7 +134,8 @@ static void print_keys_and_queues(const struct gn_sim_report *r)
                      k->acknowledged, k->writes, k->reads, k->stale, k->reads - k->fresh - k->stale);
     }
     if (r->not_started > 0) {
-        (void)printf("  untested    %" PRIu64 " operations of a burst never started: their node had stopped, the time "
+        (void)printf("  untested    %" PRIu64
+                     " operations of a burst or on keys never started: their node had stopped, the time "
                      "ran out, or the value to read was not available\n",
                      r->not_started);
     }

@@ -9,6 +9,74 @@
 
 #define TRIES 100U
 
+/* ---- Conflicting paths ---- */
+
+/* Gets the status of the folder that contains `path`, and returns the name in that folder, or NULL on failure. */
+static const char *stat_parent(struct stat *out, const char *path)
+{
+    char parent[PATH_MAX];
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+
+    (void)snprintf(parent, sizeof parent, "%.*s.", (int)(name - path), path);
+    return stat(parent, out) == 0 ? name : NULL;
+}
+
+/* Returns true if both paths lead to one regular file, which need not exist yet. */
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+
+    if (stat(a, &x) == 0 && stat(b, &y) == 0) {
+        return S_ISREG(x.st_mode) && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+    }
+    const char *name_a = stat_parent(&x, a), *name_b = stat_parent(&y, b);
+    return name_a && name_b && x.st_dev == y.st_dev && x.st_ino == y.st_ino && strcmp(name_a, name_b) == 0;
+}
+
+static bool is_output_option(const char *name)
+{
+    static const char *const names[] = {"record", "keep", "ladder", "report", "operations", "copies", "csv"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if the output option `output` would destroy the file of the option `other`. A report may replace its
+ * baseline, which is read first. */
+static bool is_threat(const char *output, const char *other)
+{
+    return is_output_option(other) || strcmp(other, "latency") == 0 ||
+           (strcmp(other, "baseline") == 0 && strcmp(output, "report") != 0);
+}
+
+int gn_cli_sim_check_outputs(const struct gn_cli *cli, const char *input)
+{
+    for (size_t i = 0; i < cli->given_len; i++) {
+        const char *name = cli->given[i].option->name, *path = cli->given[i].value;
+
+        if (!is_output_option(name)) {
+            continue;
+        }
+        if (input && is_same_file(path, input)) {
+            return gn_cli_fail(GN_EXIT_USAGE, "--%s would overwrite the input file %s", name, input);
+        }
+        for (size_t j = 0; j < cli->given_len; j++) {
+            const char *other = cli->given[j].option->name;
+
+            if (j != i && is_threat(name, other) && is_same_file(path, cli->given[j].value)) {
+                return gn_cli_fail(GN_EXIT_USAGE, "--%s and --%s must name different files", name, other);
+            }
+        }
+    }
+    return -1;
+}
+
+/* ---- Writing ---- */
+
 /* Creates a temporary file with an unused name next to the output path. Returns its descriptor, or -1 with errno
  * set. */
 static int create_part(struct gn_cli_sim_output *o)

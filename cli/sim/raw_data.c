@@ -77,9 +77,6 @@ int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_dat
                   o->copies_every < GN_SECONDS(1) || o->copies_every > GN_SIM_DURATION_MAX)) {
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --copies-every '%.40s': expected a time from 1s to 744h", every);
     }
-    if (operations && copies && strcmp(operations, copies) == 0) {
-        return gn_cli_fail(GN_EXIT_USAGE, "--operations and --copies must name different files");
-    }
     int code = operations
                    ? open_csv(&out->operations, operations,
                               "start_s,duration_ms,node,operation,item,result,measured,queries,timeouts,hops,copies\n")

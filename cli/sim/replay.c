@@ -142,7 +142,7 @@ int gn_cli_sim_replay(struct gn_cli *cli)
     struct gn_latency_matrix matrix = {0};
     struct gn_plan plan;
 
-    if (!gn_cli_sim_parse_limits(cli, &options.memory_max)) {
+    if (gn_cli_sim_check_outputs(cli, cli->args[0]) >= 0 || !gn_cli_sim_parse_limits(cli, &options.memory_max)) {
         return GN_EXIT_USAGE;
     }
     int code = replay_node(cli);

@@ -70,7 +70,7 @@ static bool resolve_scenario_path(char out[PATH_MAX], const char *scenario, cons
     return n > 0 && n < PATH_MAX;
 }
 
-static int load_named(struct gn_cli_sim_input *in, const char *scenario)
+static int load_named(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *scenario)
 {
     char path[PATH_MAX];
     int code = -1;
@@ -80,12 +80,14 @@ static int load_named(struct gn_cli_sim_input *in, const char *scenario)
             resolve_scenario_path(path, scenario, in->scenario.latency_file)
                 ? gn_cli_sim_load_matrix(&in->matrix, path)
                 : fail_unreadable(scenario, GN_E_LIMIT, "The path of a file that the scenario refers to is too long");
+        code = code < 0 ? gn_cli_sim_check_outputs(cli, path) : code;
     }
     if (code < 0 && in->scenario.trace_file[0] != '\0') {
         code =
             resolve_scenario_path(path, scenario, in->scenario.trace_file)
                 ? load_trace(&in->trace, path)
                 : fail_unreadable(scenario, GN_E_LIMIT, "The path of a file that the scenario refers to is too long");
+        code = code < 0 ? gn_cli_sim_check_outputs(cli, path) : code;
     }
     return code;
 }
@@ -164,7 +166,7 @@ static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
         return changes.failed ? gn_cli_fail(GN_EXIT_USAGE, "%s with --set: %s", path, e.why)
                               : fail_scenario_text(path, &e);
     }
-    int code = load_named(in, path);
+    int code = load_named(cli, in, path);
     code = code < 0 ? check_sites(in) : code;
     return code < 0 && in->scenario.trace_file[0] != '\0' ? fit_trace(cli, in, changes.has_nodes) : code;
 }
@@ -178,7 +180,8 @@ static int load_file(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
     if (err != GN_OK) {
         return fail_unreadable(path, err, "`sim show churn` prints an example scenario");
     }
-    int code = load_text(cli, in, path, gn_slice_of(text, len));
+    int code = gn_cli_sim_check_outputs(cli, path);
+    code = code < 0 ? load_text(cli, in, path, gn_slice_of(text, len)) : code;
     gn_alloc_free(gn_alloc_default(), text);
     return code;
 }

@@ -163,6 +163,9 @@ int gn_cli_sim_run(struct gn_cli *cli)
     struct gn_cli_sim_input in = {0};
     struct gn_sim_options options = {0};
 
+    if (gn_cli_sim_check_outputs(cli, NULL) >= 0) {
+        return GN_EXIT_USAGE;
+    }
     if (gn_cli_value(cli, "operations") && gn_cli_sim_is_standalone(cli->args[0])) {
         return gn_cli_fail(GN_EXIT_USAGE, "--operations applies only to DHT and topic scenarios, not to %s",
                            cli->args[0]);

@@ -242,5 +242,8 @@ static int vary_setting(struct gn_cli *cli)
 
 int gn_cli_sim_sweep(struct gn_cli *cli)
 {
+    if (gn_cli_sim_check_outputs(cli, NULL) >= 0) {
+        return GN_EXIT_USAGE;
+    }
     return is_varied(cli) ? vary_setting(cli) : gn_cli_sim_sweep_seeds(cli);
 }

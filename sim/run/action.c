@@ -171,6 +171,10 @@ static enum gn_err run_read_all(struct gn_sim *s, const struct gn_plan_entry *e)
 
 static enum gn_err run_read_key(struct gn_sim *s, const struct gn_plan_entry *e)
 {
+    if (e->at == s->head.work_end) {
+        s->not_started++;
+        return GN_OK;
+    }
     return gn_sim_read_key(s, (uint32_t)e->args[0]);
 }
 

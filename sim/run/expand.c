@@ -163,8 +163,8 @@ static bool number_values(struct gn_expand *x, struct gn_plan_entry *e)
     if (e->act == GN_ACTION_PUT || e->act == GN_ACTION_QUEUE_PUT) {
         e->args[0] = x->values++;
     } else if (e->act == GN_ACTION_GET || e->act == GN_ACTION_QUEUE_GET) {
-        if (x->values == 0) {
-            return false;
+        if (x->values == 0) { /* The get of a burst stays in the plan, so that it is counted as not started. */
+            return e->act == GN_ACTION_QUEUE_GET;
         }
         e->args[0] = e->act == GN_ACTION_GET ? gn_draw_below(e->args[0], x->values) : e->args[0] % x->values;
     }

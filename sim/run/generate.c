@@ -524,9 +524,10 @@ static bool next_key_update(const struct gn_generator_view *v, struct gn_plan_en
 static bool next_key_read(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     e->at = plan_time(v, &v->scenario->keys.read_at) + KEY_READS_APART * number;
+    e->at = gn_time_min(e->at, v->head.work_end); /* A read at the end is counted as not started. */
     e->act = GN_ACTION_READ_KEY;
     e->args[0] = number;
-    return number < v->scenario->keys.count && e->at <= v->head.work_end;
+    return number < v->scenario->keys.count;
 }
 
 const struct gn_generator gn_generators[GN_GENERATORS] = {

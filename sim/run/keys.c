@@ -96,10 +96,12 @@ enum gn_err gn_sim_read_key(struct gn_sim *s, uint32_t number)
     const struct gn_sim_key *key = s->keys ? &s->keys[number] : NULL;
 
     if (!key || key->acknowledged == 0 || gn_sim_may_have_expired(s, key->expires_at)) {
+        s->not_started++;
         return GN_OK;
     }
     uint32_t reader = gn_sim_random_node(s, key->owner, false);
     if (reader == key->owner) {
+        s->not_started++;
         return GN_OK;
     }
     struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_READ_KEY, reader, 0);

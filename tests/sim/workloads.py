@@ -161,7 +161,26 @@ def mistakes_are_refused():
         check(done.returncode != 0 and message in done.stderr and not os.path.exists("never.csv"), f"refused: {message}")
 
 
-TESTS = [a_burst_loses_no_acknowledged_value, a_fleet_loses_no_message, no_read_is_stale_after_a_partition,
+def skipped_reads_are_counted():
+    doc = run(scenario("[keys]\ncount = 20\nread_at = 10m\n"))
+    check(doc["not_started"] == 20, "the key reads after the end of the run are counted")
+    doc = run(scenario("[burst]\nputs = 10\ngets = 30\ngets_at = 1%\n"))
+    check(doc["not_started"] == 30, "the gets before the first put are counted")
+
+
+def outputs_overwrite_neither_inputs_nor_each_other():
+    path = scenario("")
+    text = pathlib.Path(path).read_text(encoding="utf-8")
+    sim("run", path, "--record", "p.plan", "--only-plan")
+    for arguments in (("run", path, "--operations", "./" + path), ("run", path, "--operations", "new.csv", "--copies", "./new.csv"),
+                      ("run", path, "--record", "new.json", "--report", "new.json"), ("replay", "p.plan", "--ladder", "p.plan"),
+                      ("sweep", path, "--set", "network.loss=1%,2%", "--csv", path)):
+        check(sim(*arguments).returncode == 2, f"{arguments} is refused")
+    check(pathlib.Path(path).read_text(encoding="utf-8") == text, "the scenario is unchanged")
+
+
+TESTS = [skipped_reads_are_counted, outputs_overwrite_neither_inputs_nor_each_other,
+         a_burst_loses_no_acknowledged_value, a_fleet_loses_no_message, no_read_is_stale_after_a_partition,
          a_burst_follows_its_settings, values_are_lost_with_their_holders, stale_reads_are_counted,
          records_have_k_copies_until_they_expire, key_transfer_can_be_switched_off, topics_have_scenario_files, mistakes_are_refused]
 with tempfile.TemporaryDirectory(prefix="gn-workloads-") as folder:
