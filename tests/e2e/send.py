@@ -227,8 +227,10 @@ def folders_keep_times_a_skipped_file_becomes_executable_and_abandoned_copies_ar
         for number, name in enumerate(folders):
             os.utime(alice.home / name, (number, number))
         running, _ = alice.host("send", "--text", "running", *via)
+        wait_for("the copy of the text", lambda: list(alice.home.glob("tmp/*/text.txt")))
         in_use = set(alice.leftovers())
         killed, _ = alice.host("send", "--text", "secret", *via)
+        wait_for("the second copy", lambda: len(list(alice.home.glob("tmp/*/text.txt"))) == 2)
         killed.kill()
         killed.wait()
         (alice.home / "tmp/ghostnet-backup").mkdir(mode=0o700)
