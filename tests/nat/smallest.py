@@ -75,7 +75,8 @@ def connect_names_the_relay_after_the_relay_has_restarted():
             done = a.cli("connect", b.id, "--timeout", "1s")
             check(done.returncode != 0 or b"through relay " + hub.id.encode() in done.stdout, f"{done}")
             return done.returncode == 0
-        wait_for("a relayed connection", is_reached, 60)
+        stale_until = time.monotonic() + 5  # The old circuit is dropped a few seconds after the restart.
+        wait_for("a relayed connection", lambda: is_reached() and time.monotonic() > stale_until, 60)
 
 
 def a_configured_server_learns_from_its_first_home_that_it_is_public():
