@@ -999,9 +999,9 @@ static enum gn_err on_stream_input(void *owner, struct gn_gossip_input *in)
 }
 
 #define FLUSH_POLL GN_MS(10)
-#define FLUSH_RECENT GN_SECONDS(30) /* A neighbour that has not acknowledged a message for this long is unreachable. \
-                                     */
-#define REQUEST_WAIT GN_SECONDS(1)  /* Time in which a neighbour requests a message whose id it was sent. */
+/* A neighbour that has not acknowledged a message for this long is unreachable. */
+#define FLUSH_RECENT GN_SECONDS(30)
+#define REQUEST_WAIT GN_SECONDS(1) /* Time in which a neighbour requests a message whose id it was sent. */
 
 /* Returns true if a neighbour may be about to connect or to request a message of this node. */
 static bool awaits_neighbour(const struct gn_topics *t, const struct gn_topics_topic *topic, gn_time_us now)
