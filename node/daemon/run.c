@@ -7,7 +7,6 @@
 
 #include "base/os_compat.h"
 #include "node/daemon/daemon.h"
-#include "node/system/os_process.h"
 
 /* Raises the open-file limit to its maximum, because every API connection and every open file needs a descriptor. */
 static void raise_descriptors(void)
@@ -44,7 +43,6 @@ enum gn_err gn_run(bool *restart, const struct gn_config *config, const char *da
     /* Use few malloc arenas and return freed memory early, so that an idle node stays small. */
     (void)mallopt(M_ARENA_MAX, 2);
     (void)mallopt(M_TRIM_THRESHOLD, 256 * 1024);
-    gn_os_release_startup_pages();
     const enum gn_err err = gn_daemon_run(why, restart, config, data_dir);
     if (err)
         (void)fprintf(stderr, "ghostnet: %s\n", why);

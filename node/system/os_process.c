@@ -83,30 +83,6 @@ void gn_os_process_use(struct gn_process_use *out)
         out->descriptors_max = (double)limit.rlim_cur;
 }
 
-void gn_os_release_startup_pages(void)
-{
-    char *line = NULL;
-    size_t cap = 0;
-    uintptr_t start = 0, end = 0; /* The mapping that the next lines describe, or an empty range if it must stay. */
-    FILE *f = fopen("/proc/self/smaps", "re");
-    while (f && getline(&line, &cap, f) > 0) {
-        char *at;
-        const uintptr_t number = (uintptr_t)strtoull(line, &at, 16);
-        if (*at == '-') {
-            start = number;
-            end = (uintptr_t)strtoull(at + 1, &at, 16);
-            if (strncmp(at, " r-", 3) != 0 || !strchr(at, '/'))
-                end = start;
-        } else if (end > start && strncmp(line, "Anonymous:", 10) == 0 && strtoull(line + 10, NULL, 10) == 0) {
-            /* An anonymous page differs from the file, as after a relocation or a debugger's breakpoint. */
-            (void)madvise((void *)start, end - start, MADV_DONTNEED); /* NOLINT(performance-no-int-to-ptr) */
-        }
-    }
-    free(line);
-    if (f)
-        (void)fclose(f);
-}
-
 void gn_os_expect_memory(size_t bytes)
 {
     if (bytes < 2 * LARGE_PAGE)

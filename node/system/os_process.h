@@ -1,4 +1,5 @@
-/* node/system/os_process.h - reports the resource usage of this process, and tunes its use of memory. */
+/* node/system/os_process.h - reports the resource usage of this process, and prepares its heap for large
+ * simulations. */
 #ifndef GN_NODE_SYSTEM_OS_PROCESS_H
 #define GN_NODE_SYSTEM_OS_PROCESS_H
 
@@ -13,11 +14,6 @@ struct gn_process_use {
 };
 
 void gn_os_process_use(struct gn_process_use *out);
-
-/* Unmaps the unmodified, read-only pages of the program and its libraries. The dynamic loader and the libraries'
- * constructors read many pages that are never needed again. A page that is needed is mapped again from the page cache.
- * No other thread may change the process's mappings during this call. */
-void gn_os_release_startup_pages(void);
 
 /* Asks the kernel to back the next `bytes` of heap with huge pages. A large simulation accesses its memory randomly,
  * so small pages cause many TLB misses. This function is not thread-safe. */
