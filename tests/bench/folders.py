@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 import signal
 import statistics
 import subprocess
@@ -27,6 +28,7 @@ from lines import DSL, FAR, Figures, print_table
 
 LINES = {"loopback": None, "dsl": DSL, "far": FAR}
 MIB = 1 << 20
+GROWTH_MAX = 12  # Ten times as many files may cost this many times the CPU time.
 
 
 def write_file(path: pathlib.Path, size: int, rng: random.Random, pool: bytes) -> None:
@@ -144,6 +146,55 @@ def idle(pair: Pair, scale: float) -> Figures:
             ("load of one side", "%"): (pair.cpu_seconds() - cpu) / 2 / (time.monotonic() - began) * 100}
 
 
+def growth(files: int, pair: Pair, scale: float) -> Figures:
+    """Returns the CPU time of both nodes for each operation on a whole tree."""
+    assert isinstance(pair, Ghostnet)
+    a, b = pair.root.values()
+    count = int(files * scale)
+    figures: Figures = {}
+
+    def step(name: str, change: Callable[[], object]) -> None:
+        cpu = pair.cpu_seconds()
+        change()
+        for side in "aba":
+            pair.command(side, "status", pair.root[side], "--wait", "--timeout", f"{LIMIT_S}s")
+        figures[name, "s"] = pair.cpu_seconds() - cpu
+
+    def remove() -> None:
+        shutil.rmtree(a / "moved")
+        wait_for(lambda: json.loads(pair.command("a", "status", a, "--json"))["held"] == count, "the hold", LIMIT_S, 0.5)
+        pair.command("a", "confirm", a)
+
+    def move_each() -> None:
+        for directory in sorted((a / "many").iterdir()):
+            directory.rename(a / "moved" / f"m{directory.name}")
+
+    create_tree(pair.folder / "tree", [1024] * count)
+    for i in range(count // 5):
+        (pair.folder / "many" / str(i)).mkdir(parents=True)
+        (pair.folder / "many" / str(i) / "file").write_text(str(i), encoding="ascii")
+    pair.start()
+    step("first sync", partial(os.rename, pair.folder / "tree", a / "tree"))
+    step("rename", partial(os.rename, a / "tree", a / "moved"))
+    step("rm -r", remove)
+    step("restore", partial(pair.command, "b", "restore", b, "moved"))
+    step("check", partial(pair.command, "a", "check", a))
+    step("new directories", partial(os.rename, pair.folder / "many", a / "many"))
+    step("moved directories", move_each)
+    return figures
+
+
+def check_growth(figures: list[dict[str, Any]], failures: list[str]) -> None:
+    values = {figure["metric"]: figure["value"] for figure in figures}
+    for metric, large in values.items():
+        small = values.get(metric.replace("growth-large", "growth-small"))
+        if metric.startswith("growth-large") and small:
+            text = f"{metric.removeprefix('growth-large ')}: {large / small:.1f} times the CPU time for 10 times the files"
+            print(text, file=sys.stderr)
+            if large > GROWTH_MAX * small:
+                failures.append(f"{text}, expected at most {GROWTH_MAX}")
+
+
 @dataclass
 class Row:
     description: str
@@ -161,6 +212,8 @@ ROWS = {f"write-{line}": Row("from a write to its arrival", line, write, WATCHER
     "first-far": Row("first sync of 3,000 files, 64 MiB", "far", partial(first_sync, 3000, 64)),
 } | {f"byte-{line}": Row("one changed byte in 1 GiB", line, one_byte, default=line == "dsl") for line in LINES} | {
     f"rename-{line}": Row("a renamed tree of 10,000 files", line, rename, default=line == "loopback") for line in LINES} | {
+    "growth-small": Row("CPU time of operations on 5,000 files", "loopback", partial(growth, 5000), ("ghostnet",), default=False),
+    "growth-large": Row("the same for 50,000 files", "loopback", partial(growth, 50_000), ("ghostnet",), default=False),
     "idle-loopback": Row("200,000 files, idle", "loopback", idle, ("ghostnet",)),
     "idle-both": Row("the same beside Syncthing, which needs minutes to index the files", "loopback", idle, WATCHERS, default=False)}
 
@@ -208,6 +261,7 @@ def main() -> int:
                     print(json.dumps(figure), flush=True)
     if not arguments.json:
         print_table([figure | {"bench": "lines"} for figure in figures])
+    check_growth(figures, failures)
     for failure in failures:
         print(f"failed: {failure}", file=sys.stderr)
     return 1 if failures else 0
