@@ -40,7 +40,10 @@ static int cmd_folder_conflicts(struct gn_cli *cli)
     int code = gn_cli_folder_target(cli, &target, &folder, "/conflicts");
     if (code || (!keep && cli->args_len == 1))
         return code ? code : list_conflicts(cli, target.text);
-    const char *path = gn_cli_folder_path(cli, relative, &folder);
+    const char *path = NULL;
+    code = gn_cli_folder_path(cli, &path, relative, &folder);
+    if (code)
+        return code;
     if (!keep || !path)
         return gn_cli_fail(GN_EXIT_USAGE, "folder conflicts: expected both the path of a conflict copy and --keep");
     code = gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_pack("{ss}", "keep", keep), path), &answer);

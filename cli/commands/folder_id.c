@@ -152,11 +152,39 @@ int gn_cli_folder_target(struct gn_cli *cli, struct gn_rpc_target *target, struc
     return GN_EXIT_DONE;
 }
 
-const char *gn_cli_folder_path(struct gn_cli *cli, char buffer[PATH_MAX], const struct gn_cli_folder *folder)
+int gn_cli_folder_path(struct gn_cli *cli, const char **out, char buffer[PATH_MAX], const struct gn_cli_folder *folder)
 {
-    if (cli->args_len >= 2)
-        return *cli->args[1] == '/' && gn_cli_folder_relative(buffer, folder, cli->args[1]) ? buffer : cli->args[1];
-    return folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer ? buffer : NULL;
+    char dir[128], shown[128];
+    *out = folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer ? buffer : NULL;
+    if (cli->args_len < 2)
+        return GN_EXIT_DONE;
+    const char *path = cli->args[1];
+    /* The user may mean a path in that subdirectory. A permanent deletion allows no doubt at all. */
+    if (*out && *path != '/' && (!path_below(buffer, path) || gn_cli_value(cli, "empty"))) {
+        gn_cli_sanitize(dir, sizeof dir, buffer);
+        gn_cli_sanitize(shown, sizeof shown, path);
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "ambiguous path '%s': it can start at the folder's root or at '%s'. Give the path as the "
+                           "only argument, or give the folder's root as FOLDER",
+                           shown, dir);
+    }
+    *out = *path == '/' && gn_cli_folder_relative(buffer, folder, path) ? buffer : path;
+    return GN_EXIT_DONE;
+}
+
+void gn_cli_folder_print_problems(FILE *out, const json_t *list, double total)
+{
+    json_t *problem = NULL;
+    size_t i = 0;
+    json_array_foreach(list, i, problem)
+    {
+        char path[PATH_MAX], reason[512];
+        gn_cli_sanitize(path, sizeof path, gn_cli_text(problem, "path"));
+        gn_cli_sanitize(reason, sizeof reason, gn_cli_text(problem, "reason"));
+        (void)fprintf(out, "%-9s %s: %s\n", i == 0 ? "problems" : "", path, reason);
+    }
+    if (total > (double)i)
+        (void)fprintf(out, "%-9s and %.0f more\n", "", total - (double)i);
 }
 
 int gn_cli_folder_select(json_t *body, const char *path)

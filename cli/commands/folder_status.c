@@ -72,17 +72,7 @@ const struct gn_cli_command gn_cli_cmd_folder_list = {
 
 static void print_problems(const json_t *folder)
 {
-    json_t *problem = NULL;
-    size_t i = 0;
-    json_array_foreach(json_object_get(folder, "problems"), i, problem)
-    {
-        char path[PATH_MAX], reason[TEXT_MAX];
-        gn_cli_sanitize(path, sizeof path, gn_cli_text(problem, "path"));
-        gn_cli_sanitize(reason, sizeof reason, gn_cli_text(problem, "reason"));
-        (void)printf("%-9s %s: %s\n", i == 0 ? "problems" : "", path, reason);
-    }
-    if (gn_cli_number(folder, "problems_total") > (double)i)
-        (void)printf("%-9s and %.0f more\n", "", gn_cli_number(folder, "problems_total") - (double)i);
+    gn_cli_folder_print_problems(stdout, json_object_get(folder, "problems"), gn_cli_number(folder, "problems_total"));
 }
 
 /* A local name takes precedence over the name in the member's ticket. */

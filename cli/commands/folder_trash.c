@@ -19,18 +19,21 @@ static int find_trash(struct gn_cli *cli, struct gn_rpc_target *target, bool *is
     gn_time_us age_us = 0;
     if (age && gn_units_parse_duration(&age_us, age, strlen(age)))
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --older-than '%s': expected a duration such as 12h or 7d", age);
-    const int code = gn_cli_folder_target(cli, target, &folder, "/trash");
-    /* `folder restore --list` always lists the whole trash. */
-    const char *path = code || gn_cli_value(cli, "list") ? NULL : gn_cli_folder_path(cli, relative, &folder);
+    const char *path = NULL;
+    int code = gn_cli_folder_target(cli, target, &folder, "/trash");
+    if (!code && !gn_cli_value(cli, "list")) /* `folder restore --list` always lists the whole trash. */
+        code = gn_cli_folder_path(cli, &path, relative, &folder);
+    if (code)
+        return code;
     if (path && cli->args_len == 2 && !*cli->args[1]) /* An unset variable must not empty the whole trash. */
         return gn_cli_fail(GN_EXIT_USAGE, "invalid path '': expected a file or directory of the folder");
     if (path)
         gn_rpc_target_query(target, "path", gn_slice_str(path));
     (void)snprintf(seconds, sizeof seconds, "%llu", gn_cli_whole_seconds(age_us));
-    if (!code && age)
+    if (age)
         gn_rpc_target_query(target, "older_than", gn_slice_str(seconds));
     *is_filtered = path || age;
-    return code;
+    return GN_EXIT_DONE;
 }
 
 static int list_trash(struct gn_cli *cli)
@@ -138,10 +141,12 @@ static int restore_state(struct gn_cli *cli, const char *when)
     if (!parse_time(&at, when))
         return gn_cli_fail(GN_EXIT_USAGE,
                            "invalid --at '%s': expected a time such as '2026-03-01 14:30', or an age such as 2h", when);
+    const char *path = NULL;
     int code = gn_cli_folder_target(cli, &target, &folder, "/restore");
+    if (!code)
+        code = gn_cli_folder_path(cli, &path, relative, &folder);
     if (code)
         return code;
-    const char *path = gn_cli_folder_path(cli, relative, &folder);
     code =
         gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_pack("{sI}", "at", at), path ? path : ""), &answer);
     const double files = gn_cli_number(answer, "files"), skipped = gn_cli_number(answer, "skipped");
@@ -150,10 +155,12 @@ static int restore_state(struct gn_cli *cli, const char *when)
     else if (!code)
         gn_cli_say(cli, "restored %.0f file%s, and moved %.0f newer ones to the trash", files, gn_cli_plural(files),
                    gn_cli_number(answer, "removed"));
+    if (!code && !cli->json)
+        gn_cli_folder_print_problems(stderr, json_object_get(answer, "problems"), skipped);
     if (!code && skipped > 0)
         code = gn_cli_fail(GN_EXIT_FAILED,
-                           "cannot restore %.0f path%s, because this machine's trash lacks the earlier state. If you "
-                           "changed the files here, run the command on another member",
+                           "cannot restore %.0f path%s. Undo renames by hand. If you changed the files here, run the "
+                           "command on another member",
                            skipped, gn_cli_plural(skipped));
     json_decref(answer);
     return code;
@@ -169,10 +176,12 @@ static int cmd_folder_restore(struct gn_cli *cli)
         return list_trash(cli);
     if (gn_cli_value(cli, "at"))
         return restore_state(cli, gn_cli_value(cli, "at"));
+    const char *path = NULL;
     int code = gn_cli_folder_target(cli, &target, &folder, "/restore");
+    if (!code)
+        code = gn_cli_folder_path(cli, &path, relative, &folder);
     if (code)
         return code;
-    const char *path = gn_cli_folder_path(cli, relative, &folder);
     code = gn_cli_folder_post(cli, target.text, path ? gn_cli_with_path(json_object(), path) : json_object(), &answer);
     const double files = gn_cli_number(answer, "files");
     if (!code && cli->json)
@@ -198,7 +207,7 @@ const struct gn_cli_command gn_cli_cmd_folder_restore = {
             "folder. The trash holds the files that the sync has deleted or replaced on this machine, so restore a\n"
             "file on another member than the one where it was deleted.\n\n"
             "With --at, files get the content that they had on this machine at that time, and newer files move to\n"
-            "the trash. The other members follow. The command fails if the trash lacks a version.\n\n"
+            "the trash. The other members follow. The command lists the paths that it cannot restore.\n\n"
             "Without PATH or --at, cancels the deletions of a folder in the state 'held', and downloads the\n"
             "files again.\n\n" GN_CLI_FOLDER_HELP,
     .options = folder_restore_options,
@@ -213,16 +222,19 @@ static int cmd_folder_revert(struct gn_cli *cli)
     struct gn_rpc_target target;
     char relative[PATH_MAX] = "";
     json_t *answer = NULL;
+    const char *path = NULL;
     int code = gn_cli_folder_target(cli, &target, &folder, "/revert");
+    if (!code)
+        code = gn_cli_folder_path(cli, &path, relative, &folder);
     if (code)
         return code;
-    const char *path = gn_cli_folder_path(cli, relative, &folder);
     code = gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_object(), path ? path : ""), &answer);
     const double files = gn_cli_number(answer, "files");
     if (!code && cli->json)
         gn_cli_print_json(answer);
     else if (!code)
-        gn_cli_say(cli, "reverted %.0f local change%s", files, gn_cli_plural(files));
+        gn_cli_say(cli, "reverted %.0f local change%s%s", files, gn_cli_plural(files),
+                   files > 0 ? ". An edited file stays until another member has sent its version" : "");
     json_decref(answer);
     return code;
 }

@@ -52,7 +52,7 @@ static struct gn_folder_stat convert_stat(const struct stat *st)
                                  .ctime_ns = to_ns(st->st_ctim)};
     if (out.kind == GN_FOLDER_FILE && (st->st_mode & S_IXUSR))
         out.mode |= GN_FOLDER_MODE_EXEC;
-    if (out.kind != GN_FOLDER_SYMLINK && !(st->st_mode & (S_IRWXG | S_IRWXO)))
+    if (out.kind != GN_FOLDER_SYMLINK && gn_os_access_is_private(st->st_mode))
         out.mode |= GN_FOLDER_MODE_PRIVATE;
     return out;
 }
@@ -213,6 +213,11 @@ static void disk_uncache(void *ctx, const char *path)
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 #endif
     (void)close(fd);
+}
+
+static int64_t disk_birth(void *ctx, const char *path)
+{
+    return to_ns(gn_os_tree_birth(&((struct gn_folders_disk *)ctx)->tree, path));
 }
 
 static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len)
@@ -449,6 +454,7 @@ struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char
                                    .watch = disk_watch,
                                    .hash = disk_hash,
                                    .uncache = disk_uncache,
+                                   .birth_ns = disk_birth,
                                    .read = disk_read,
                                    .read_link = disk_read_link,
                                    .write = disk_write,

@@ -17,7 +17,8 @@
  * valid for SCAN_VALID, because a client that polls would otherwise never see the end of a scan. */
 #define SCAN_SHORT GN_SECONDS(2)
 #define SCAN_VALID GN_SECONDS(5)
-#define TRIM_AFTER GN_SECONDS(3) /* Time after a step at which the mapped pages of the database are released. */
+#define COMMAND_WAIT GN_SECONDS(10) /* A command that needs a finished scan waits at most this long. */
+#define TRIM_AFTER GN_SECONDS(3)    /* Time after a step at which the mapped pages of the database are released. */
 
 struct gn_folders_driver {
     const struct gn_alloc *alloc;
@@ -34,6 +35,7 @@ struct gn_folders_driver {
     gn_time_us retry_at, root_check_at, trim_at;
     gn_time_us scan_started_at, scanning_at; /* The start and the latest step of the last scan. */
     bool was_scanning;
+    gn_time_us commands_due; /* The time at which the waiting commands run, or GN_TIME_NEVER if none waits. */
     struct gn_folders_disk disk;
 };
 
@@ -140,7 +142,8 @@ static enum gn_folders_cause cause_of(const struct gn_folder_problem *problem)
 {
     return problem->error == GN_E_NO_SPACE             ? GN_FOLDERS_CAUSE_DISK_FULL
            : problem->reason == GN_FOLDER_LOCAL_CHANGE ? GN_FOLDERS_CAUSE_LOCAL_CHANGES
-           : problem->reason == GN_FOLDER_UNAVAILABLE || problem->reason == GN_FOLDER_DAMAGED
+           : problem->reason == GN_FOLDER_UNAVAILABLE || problem->reason == GN_FOLDER_DAMAGED ||
+                   problem->reason == GN_FOLDER_DOUBTFUL
                ? GN_FOLDERS_CAUSE_UNAVAILABLE
            : problem->reason == GN_FOLDER_BUSY ? GN_FOLDERS_CAUSE_BUSY
                                                : GN_FOLDERS_CAUSE_PATHS;
@@ -251,11 +254,12 @@ static void check_unwatched(struct gn_folders_driver *d, gn_time_us now, bool fo
 
 static void run_rewind(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
 {
-    struct gn_folder_rewound result;
-    m->err = gn_folder_engine_rewind(d->engine, now, m->data, m->number, &result);
+    struct gn_folders_rewind *rewind = (void *)m->data;
+    struct gn_folder_rewound result = {.on_skipped = list_problem, .data = &rewind->skipped};
+    m->err = gn_folder_engine_rewind(d->engine, now, rewind->path, m->number, &result);
     m->number = result.restored;
-    m->removed = result.removed;
-    m->skipped = result.skipped;
+    rewind->removed = result.removed;
+    rewind->skipped_total = result.skipped;
 }
 
 static void run_command(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
@@ -312,14 +316,35 @@ static void handle_message(struct gn_folders_driver *d, struct gn_folders_messag
 
 /* ---- Running ---- */
 
+/* Returns true for a command that fails while changes await their scan, such as those of the previous command. */
+static bool needs_scan(const struct gn_folders_message *m)
+{
+    return m->type == GN_FOLDERS_REVERT || m->type == GN_FOLDERS_REWIND || m->type == GN_FOLDERS_RESOLVE;
+}
+
+static void handle_messages(struct gn_folders_driver *d, struct gn_list *in, gn_time_us now)
+{
+    struct gn_folder_status status;
+    GN_LIST_FOR_SAFE (n, after, in) {
+        struct gn_folders_message *m = GN_CONTAINER_OF(n, struct gn_folders_message, node);
+        if (needs_scan(m)) {
+            gn_folders_driver_status(d, &status);
+            if (status.state == GN_FOLDER_SCANNING && now < d->commands_due)
+                continue;
+        }
+        gn_list_remove(n);
+        handle_message(d, m, now);
+    }
+    d->commands_due = gn_list_is_empty(in) ? GN_TIME_NEVER : gn_time_min(d->commands_due, now + COMMAND_WAIT);
+}
+
 enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *in, struct gn_list *out)
 {
     struct gn_folder_status status;
     gn_time_us now = gn_os_clock_now();
     d->out = out;
     gn_folders_watch_read(d->disk.watch, on_event, d);
-    for (struct gn_folders_message *m; (m = gn_folders_message_pop(in));)
-        handle_message(d, m, now);
+    handle_messages(d, in, now);
     work_off_backlog(d, now);
     if (now >= d->root_check_at)
         check_root(d, now);
@@ -345,7 +370,9 @@ enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *i
 
 gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d)
 {
-    const gn_time_us periodic = gn_time_min(d->root_check_at, d->trim_at);
+    if (d->commands_due != GN_TIME_NEVER && d->loaded && !d->was_scanning)
+        return 0;
+    const gn_time_us periodic = gn_time_min(gn_time_min(d->root_check_at, d->trim_at), d->commands_due);
     const gn_time_us own = d->backlog_len > 0 ? gn_time_min(d->retry_at, periodic) : periodic;
     return d->loaded ? gn_time_min(own, gn_folder_engine_deadline(d->engine)) : own;
 }
@@ -384,6 +411,7 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
     if (!d)
         return GN_E_NO_MEMORY;
     d->alloc = config->alloc;
+    d->commands_due = GN_TIME_NEVER;
     d->disk.guard = config->guard;
     gn_list_init(&d->backlog);
     struct gn_folder_config engine = {

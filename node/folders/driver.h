@@ -39,6 +39,12 @@ struct gn_folders_problem_list {
     char text[GN_FOLDERS_TEXT_BYTES / 4U];
 };
 
+struct gn_folders_rewind {
+    char path[GN_FOLDER_PATH_MAX + 1U]; /* The path of the request, which is the start of a message's data. */
+    struct gn_folders_problem_list skipped;
+    uint64_t removed, skipped_total;
+};
+
 struct gn_folders_driver_config {
     const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
     struct gn_blob_guard *guard;  /* The node's secret files, which are not synced. May be NULL. */
@@ -58,8 +64,9 @@ GN_MUST_CHECK enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, 
                                                 struct gn_folders_watch *watch, const atomic_bool *cancel);
 void gn_folders_driver_free(struct gn_folders_driver *d); /* `d` may be NULL. */
 
-/* Handles and empties the list `in`, reads file system events, and runs the engine once if it is due. Appends requests
- * and responses to `out`. Returns GN_E_NO_MEMORY if a message was lost, after which the driver must be freed. */
+/* Handles the list `in`, reads file system events, and runs the engine once if it is due. Commands that wait for a scan
+ * stay in `in`. Appends requests and responses to `out`. Returns GN_E_NO_MEMORY if a message was lost, after which the
+ * driver must be freed. */
 GN_MUST_CHECK enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *in, struct gn_list *out);
 /* Returns the time at which gn_folders_driver_run must be called, even without messages or events. */
 gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d);

@@ -138,6 +138,8 @@ static struct gn_probe_report make_report(const struct local *l, enum gn_folders
         report.cause = l->worker.problems->cause;
     else if (state == GN_FOLDERS_SYNCED && l->is_partial)
         report.cause = GN_FOLDERS_CAUSE_PARTIAL;
+    else if (state == GN_FOLDERS_SYNCED && l->worker.status.has_local_rules)
+        report.cause = GN_FOLDERS_CAUSE_LOCAL_RULES;
     return report;
 }
 
@@ -397,7 +399,6 @@ static const char *why_undoing_failed(enum gn_err err)
                                    "sync the folder with this release"
            : err == GN_E_REFUSED ? "only a read-only member has local changes to revert. To undo edits, use 'ghostnet "
                                    "folder restore --at TIME'"
-           : err == GN_E_EXISTS  ? "some paths were left as they are, because a directory is in the way or is not empty"
                                  : NULL;
 }
 
@@ -426,13 +427,19 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
 {
     const struct gn_folders_trash_list *trash = (const void *)m->data;
     const struct gn_folders_conflict_list *conflicts = (const void *)m->data;
+    const struct gn_folders_rewind *rewind = (const void *)m->data;
     if (m->err)
         gn_api_fail(m->call, m->err == GN_E_EXPIRED ? GN_E_INVALID : m->err, why_command_failed(m));
     else if (m->type == GN_FOLDERS_CONFIRM || m->type == GN_FOLDERS_VERIFY || m->type == GN_FOLDERS_RESOLVE)
         add_waiter(f, m->call, 0);
-    else if (m->type == GN_FOLDERS_UNDELETE || m->type == GN_FOLDERS_RESTORE || m->type == GN_FOLDERS_REWIND)
-        gn_api_done(m->call,
-                    &(struct gn_api_folder_restored){.files = m->number, .removed = m->removed, .skipped = m->skipped});
+    else if (m->type == GN_FOLDERS_UNDELETE || m->type == GN_FOLDERS_RESTORE)
+        gn_api_done(m->call, &(struct gn_api_folder_restored){.files = m->number});
+    else if (m->type == GN_FOLDERS_REWIND)
+        gn_api_done(m->call, &(struct gn_api_folder_restored){.files = m->number,
+                                                              .removed = rewind->removed,
+                                                              .skipped = rewind->skipped_total,
+                                                              .problems = rewind->skipped.items,
+                                                              .problems_len = rewind->skipped.len});
     else if (m->type == GN_FOLDERS_CONFLICTS)
         gn_api_done(m->call, &(struct gn_api_folder_conflicts){
                                  .items = conflicts->items, .len = conflicts->len, .total = conflicts->total});
@@ -473,6 +480,7 @@ void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *ca
     const size_t path_len = strlen(path);
     const struct gn_slice data = {.len = type == GN_FOLDERS_TRASH       ? sizeof(struct gn_folders_trash_list)
                                          : type == GN_FOLDERS_CONFLICTS ? sizeof(struct gn_folders_conflict_list)
+                                         : type == GN_FOLDERS_REWIND    ? sizeof(struct gn_folders_rewind)
                                                                         : path_len};
     GN_CHECK(path_len <= GN_FOLDER_PATH_MAX);
     struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, type, data);

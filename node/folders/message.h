@@ -40,9 +40,8 @@ enum gn_folders_message_type {
     GN_FOLDERS_EMPTY,     /* Delete the files at or below `data` that have been in the trash for `number` seconds. */
     GN_FOLDERS_CONFLICTS, /* Fill `data`, which is a struct gn_folders_conflict_list. */
     GN_FOLDERS_RESOLVE,   /* Keep the conflict copy `data` if `number` is 1, and otherwise its original. */
-    GN_FOLDERS_REWIND, /* Return the path `data` to its state at the time `number`. Also sets `removed` and `skipped`.
-                        */
-    GN_FOLDERS_REVERT, /* Undo the local changes at or below `data`. */
+    GN_FOLDERS_REWIND,    /* Return to the state at the time `number`. `data` is a struct gn_folders_rewind. */
+    GN_FOLDERS_REVERT,    /* Undo the local changes at or below `data`. */
 };
 
 struct gn_folders_message {
@@ -51,7 +50,7 @@ struct gn_folders_message {
     enum gn_err err;
     struct gn_id key, author;
     struct gn_api_call *call; /* The user's call, which only the event loop uses. */
-    uint64_t number, removed, skipped;
+    uint64_t number;
     size_t len;
     _Alignas(uint64_t) char data[]; /* `len` bytes and a NUL. */
 };

@@ -33,8 +33,9 @@ enum gn_folders_cause {
     GN_FOLDERS_CAUSE_UNAVAILABLE = 3,
     GN_FOLDERS_CAUSE_BUSY = 4,
     GN_FOLDERS_CAUSE_PATHS = 5,
-    GN_FOLDERS_CAUSE_PARTIAL = 6, /* This cause qualifies GN_FOLDERS_SYNCED instead. */
-    GN_FOLDERS_CAUSES = 7
+    GN_FOLDERS_CAUSE_PARTIAL = 6, /* This cause and the next qualify GN_FOLDERS_SYNCED instead. */
+    GN_FOLDERS_CAUSE_LOCAL_RULES = 7,
+    GN_FOLDERS_CAUSES = 8
 };
 
 /* Returns true for a state that usually lasts until a user acts. */
@@ -50,11 +51,11 @@ static inline const char *gn_folders_state_reason(enum gn_folders_state state, e
         "the folder is blocked there",           "its disk is full",
         "it is read-only and has local changes", "it cannot get the content of some files",
         "a file is still being written there",   "some paths cannot be read or written there",
-        "it keeps only selected paths"};
+        "it keeps only selected paths",          "it has its own ignore rules, so it may lack files"};
     return state == GN_FOLDERS_HELD                                           ? "deletions wait for confirmation there"
            : state == GN_FOLDERS_PAUSED                                       ? "the folder is paused there"
            : state == GN_FOLDERS_MISSING                                      ? "its directory is missing"
-           : state == GN_FOLDERS_BLOCKED || cause == GN_FOLDERS_CAUSE_PARTIAL ? causes[cause]
+           : state == GN_FOLDERS_BLOCKED || cause >= GN_FOLDERS_CAUSE_PARTIAL ? causes[cause]
                                                                               : NULL;
 }
 

@@ -123,6 +123,7 @@ static void *run_worker(void *data)
     }
     lock_worker(w);
     w->db = NULL;
+    move_messages(&w->inbox, &in); /* The event loop fails the commands that were still waiting. */
     unlock_worker(w);
     gn_folders_driver_free(d);
     lock_worker(w);

@@ -165,6 +165,16 @@ static const char *find_like(struct round *r, const struct gn_folder_intent *int
     return intent->source_serial != 0 ? NULL : gn_folder_store_string(r->local.store, gn_folder_path_parent(row->path));
 }
 
+/* Returns true if the winner of a conflict is private only because it inherits the permissions of a private loser. */
+static bool inherits_privacy(struct round *r, const struct gn_folder_intent *intent, const char *like)
+{
+    struct gn_folder_row loser;
+    if (!like || intent->goal.kind != GN_FOLDER_FILE || (intent->goal.mode & GN_FOLDER_MODE_PRIVATE))
+        return false;
+    gn_folder_index_load(r->local.index, &loser, like);
+    return loser.base.content.kind == GN_FOLDER_FILE && (loser.base.content.mode & GN_FOLDER_MODE_PRIVATE);
+}
+
 /* Gives the source its attributes, and records its fingerprint. */
 static enum gn_err finish_source(struct round *r, struct gn_folder_intent *intent, const struct gn_folder_row *row)
 {
@@ -179,6 +189,9 @@ static enum gn_err finish_source(struct round *r, struct gn_folder_intent *inten
         err = gn_folder_tree_set_attributes(tree, intent->source, like, goal->mode, goal->mtime_ns);
     if (err == GN_OK)
         err = tree->disk.stat(tree->disk.ctx, intent->source, &intent->source_stat);
+    /* The scanner then finds a change of the mode, and publishes it. */
+    if (r->local.author->writable && tree->stores_modes && inherits_privacy(r, intent, like))
+        intent->source_stat.mode &= GN_FOLDER_MODE_EXEC;
     if (from_trash) /* A program may still have the file open, and the new mtime would hide its write. */
         intent->source_stat.ctime_ns = GN_FOLDER_UNVERIFIED;
     gn_folder_tree_touch(tree, gn_slice_str(intent->source));
@@ -274,6 +287,7 @@ static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const 
         copy.base.stat = row->base.stat;
         copy.base.stat.ctime_ns = GN_FOLDER_UNVERIFIED;
         copy.base.damaged = row->base.damaged;
+        copy.base.doubtful = row->base.doubtful;
         gn_folder_author_change(r->local.author, &copy, &row->base.content, gn_slice_str(target));
     }
     gn_folder_index_load(r->local.index, row, row->path);

@@ -44,3 +44,20 @@ bool gn_folder_damage_is_known(const struct gn_folder_base *base, const struct g
     /* A failing disk can return other bytes each time, so only the good content ends the damage. */
     return memcmp(root, &base->content.root, sizeof *root) != 0;
 }
+
+bool gn_folder_damage_is_possible(const struct gn_folder_local *local, const struct gn_folder_row *row,
+                                  const char *path, const struct gn_folder_stat *st, bool had_event)
+{
+    GN_CHECK(st->kind == GN_FOLDER_FILE);
+    const struct gn_folder_stat *old = &row->base.stat;
+    const struct gn_folder_dirty_path *dirty = gn_folder_dirty_find(local->dirty, row->path);
+    if (row->base.content.kind != GN_FOLDER_FILE || row->base.unpublished || old->ctime_ns == GN_FOLDER_UNVERIFIED ||
+        (dirty && dirty->written) || st->size != old->size || st->mtime_ns != old->mtime_ns)
+        return false;
+    if (st->inode != old->inode && local->tree->stores_modes) /* FAT numbers its inodes again at each mount. */
+        return false;
+    const bool explains_ctime =
+        st->ctime_ns == old->ctime_ns || st->mode != old->mode || had_event || strcmp(path, row->path) != 0;
+    /* An unpacked file can have the inode number, the size and the mtime of a deleted file. */
+    return explains_ctime && local->tree->disk.birth_ns(local->tree->disk.ctx, path) <= old->ctime_ns;
+}

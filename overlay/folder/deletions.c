@@ -1,9 +1,10 @@
 /* overlay/folder/deletions.c - publishes the removal of missing paths, or holds it until the user decides. */
 #include "overlay/folder/deletions.h"
 
-#include "base/check.h"
-
 #include <string.h>
+
+#include "base/check.h"
+#include "overlay/folder/problems.h"
 
 /* A long "rm -r" spans several scans. Its deletions are counted together, if they keep arriving within BURST_PAUSE. */
 #define BURST_FILES 20U
@@ -103,6 +104,31 @@ static uint64_t publish_moves(struct gn_folder_deletions *d, uint64_t *packed)
     return deleted;
 }
 
+/* Returns true if one of the unselected paths that the scanner has listed is the new name of a missing path. */
+static bool has_left_selection(struct gn_folder_deletions *d)
+{
+    struct gn_folder_store *s = d->local.store;
+    struct gn_folder_row row;
+    struct gn_map outside; /* Maps an inode number to its fingerprint. */
+    bool found = false;
+    if (d->local.rules->only.len == 0)
+        return false;
+    gn_map_init(&outside, s->alloc, sizeof(uint64_t), sizeof(struct gn_folder_stat), 0);
+    for (struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_SKIPPED));
+         gn_folder_store_next(s, &c);) {
+        const struct gn_folder_problem problem = gn_folder_problems_decode(s, c.value);
+        struct gn_folder_stat st;
+        if (problem.reason == GN_FOLDER_UNSELECTED && gn_folder_tree_stat(d->local.tree, problem.path, &st) == GN_OK)
+            gn_folder_store_fail(s, gn_map_set(&outside, &st.inode, &st));
+    }
+    for (struct gn_folder_cursor c = missing_paths(d); !found && gn_map_len(&outside) > 0 && next_row(d, &c, &row);) {
+        const struct gn_folder_stat *st = gn_map_get(&outside, &row.base.stat.inode);
+        found = st && gn_folder_stat_eq_moved(st, &row.base.stat);
+    }
+    gn_map_fini(&outside);
+    return found;
+}
+
 void gn_folder_deletions_review(struct gn_folder_deletions *d, bool found_more, uint64_t files_before)
 {
     struct gn_folder_meta *meta = &d->local.store->meta;
@@ -117,7 +143,8 @@ void gn_folder_deletions_review(struct gn_folder_deletions *d, bool found_more, 
     const uint64_t files = meta->files < d->files_before ? meta->files : d->files_before;
     const bool more_expected = deleted >= BURST_FILES || (deleted > 0 && gn_folder_dirty_count(d->local.dirty) > 0);
     /* A hold lasts until the user decides, even if other members have brought some of the files back. */
-    if (meta->held > 0 ? lost > 0 : lost > GN_FOLDER_HOLD_FILES && 2U * lost > (files > packed ? files - packed : 0)) {
+    const bool is_most = lost > GN_FOLDER_HOLD_FILES && 2U * lost > (files > packed ? files - packed : 0);
+    if (lost > 0 && (meta->held > 0 || is_most || has_left_selection(d))) {
         if (meta->held == 0 || !found_more)
             review_missing(d);
         meta->held = deleted;

@@ -2,7 +2,7 @@
  *
  * Deletions are held if they affect more than GN_FOLDER_HOLD_FILES files and more than half of all files. A file that
  * was moved within the folder does not count, nor does an object that git has packed. A hold does not delay the changes
- * of other members.
+ * of other members. Deletions are also held if a path was moved out of this member's selection.
  */
 #ifndef GN_OVERLAY_FOLDER_DELETIONS_H
 #define GN_OVERLAY_FOLDER_DELETIONS_H

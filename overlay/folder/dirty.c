@@ -15,6 +15,7 @@ void gn_folder_dirty_init(struct gn_folder_dirty *d, const struct gn_alloc *allo
     *d = (struct gn_folder_dirty){.alloc = alloc, .due = GN_TIME_NEVER, .everything = true};
     gn_map_init(&d->paths, alloc, sizeof(struct gn_folder_path_id), sizeof(struct gn_folder_dirty_path),
                 GN_FOLDER_DIRTY_MAX);
+    gn_map_init(&d->within, alloc, sizeof(struct gn_folder_path_id), 0, 0);
 }
 
 void gn_folder_dirty_fini(struct gn_folder_dirty *d)
@@ -23,6 +24,24 @@ void gn_folder_dirty_fini(struct gn_folder_dirty *d)
     for (uint32_t at = 0; gn_map_next(&d->paths, &at, NULL, &value);)
         gn_alloc_free(d->alloc, ((struct gn_folder_dirty_path *)value)->path);
     gn_map_fini(&d->paths);
+    gn_map_fini(&d->within);
+}
+
+/* Adds `path` and its parents to `within`. Empties that set and returns false if there is no memory. */
+static bool add_within(struct gn_folder_dirty *d, const char *path)
+{
+    enum gn_err err = GN_OK;
+    for (size_t len = strlen(path); err == GN_OK && len > 0; len--) {
+        if (path[len] != '/' && path[len] != '\0')
+            continue;
+        const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_of(path, len));
+        void *unused;
+        err = gn_map_add(&d->within, &unused, &id);
+    }
+    if (err == GN_OK || err == GN_E_EXISTS)
+        return true;
+    gn_map_fini(&d->within);
+    return false;
 }
 
 /* Returns the path's entry, which is created with the time `due` if necessary. Returns NULL if that fails. */
@@ -40,6 +59,8 @@ static struct gn_folder_dirty_path *ensure(struct gn_folder_dirty *d, const char
         return NULL;
     }
     memcpy(p.path, path, strlen(path));
+    if (gn_map_len(&d->within) > 0)
+        (void)add_within(d, path);
     d->due = gn_time_min(d->due, due);
     return gn_map_get(&d->paths, &id);
 }
@@ -50,6 +71,7 @@ void gn_folder_dirty_event(struct gn_folder_dirty *d, const char *path, gn_time_
     if (p) {
         p->due = gn_time_max(p->due, now + GN_FOLDER_QUIET);
         p->written = p->written || written;
+        p->had_event = true;
         d->ignored -= p->ignored ? 1U : 0U;
         p->ignored = false;
     }
@@ -90,14 +112,17 @@ const struct gn_folder_dirty_path *gn_folder_dirty_find(const struct gn_folder_d
     return gn_map_get(&d->paths, &id);
 }
 
-bool gn_folder_dirty_has_within(const struct gn_folder_dirty *d, const char *dir)
+bool gn_folder_dirty_has_within(struct gn_folder_dirty *d, const char *dir)
 {
+    GN_CHECK(dir[0] != '\0');
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(dir));
+    const bool is_known = gn_map_len(&d->within) > 0 || gn_map_len(&d->paths) == 0;
     void *value;
-    for (uint32_t at = 0; gn_map_next(&d->paths, &at, NULL, &value);) {
-        if (gn_folder_path_within(((const struct gn_folder_dirty_path *)value)->path, dir))
+    for (uint32_t at = 0; !is_known && gn_map_next(&d->paths, &at, NULL, &value);) {
+        if (!add_within(d, ((const struct gn_folder_dirty_path *)value)->path))
             return true;
     }
-    return d->everything;
+    return d->everything || gn_map_get(&d->within, &id) != NULL;
 }
 
 static bool is_busy(const struct gn_folder_dirty_path *p)
@@ -115,6 +140,7 @@ void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
         return;
     d->due = GN_TIME_NEVER;
     d->busy = 0;
+    gn_map_fini(&d->within);
     for (uint32_t at = 0; gn_map_next(&d->paths, &at, &key, &value);) {
         const struct gn_folder_dirty_path *p = value;
         if (p->due > now + SLACK) {
@@ -140,6 +166,7 @@ void gn_folder_dirty_remove(struct gn_folder_dirty *d, const char *path)
     d->ignored -= p->ignored ? 1U : 0U;
     gn_alloc_free(d->alloc, p->path);
     (void)gn_map_remove(&d->paths, &id);
+    gn_map_fini(&d->within);
     d->busy = 0; /* The next gn_folder_dirty_take counts them again. */
 }
 

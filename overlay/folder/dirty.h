@@ -13,13 +13,16 @@ struct gn_folder_dirty_path {
     char *path;
     gn_time_us since, due;
     bool written;
-    bool ignored; /* The path is ignored, so its scan is not pending work. */
-    bool suspect; /* The file is hashed even if its fingerprint is unchanged, to look for damage. */
+    bool had_event; /* The file system has reported a change. */
+    bool ignored;   /* The path is ignored, so its scan is not pending work. */
+    bool suspect;   /* The file is hashed even if its fingerprint is unchanged, to look for damage. */
 };
 
 struct gn_folder_dirty {
     const struct gn_alloc *alloc;
     struct gn_map paths;
+    /* The ids of the dirty paths and of their parents. The set is built on demand, and is empty while it is unknown. */
+    struct gn_map within;
     gn_time_us due;  /* No path is due before this time. */
     size_t busy;     /* Number of paths that have had events for several seconds without a pause. */
     size_t ignored;  /* Number of paths that are ignored. */
@@ -41,7 +44,7 @@ void gn_folder_dirty_suspect(struct gn_folder_dirty *d, const char *path, gn_tim
 /* Returns NULL if the path is not dirty. */
 const struct gn_folder_dirty_path *gn_folder_dirty_find(const struct gn_folder_dirty *d, const char *path);
 /* Returns true if `dir` or a path below it may have changed. */
-bool gn_folder_dirty_has_within(const struct gn_folder_dirty *d, const char *dir);
+bool gn_folder_dirty_has_within(struct gn_folder_dirty *d, const char *dir);
 /* Removes the paths that are due or almost due, and calls `fn` for each. `fn` must not change `d`. */
 void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
                           void (*fn)(void *data, const struct gn_folder_dirty_path *p), void *data);

@@ -48,7 +48,7 @@ enum gn_folder_kind {
 
 /* The two permission bits that are synced. Symbolic links have neither, and directories are never executable. */
 #define GN_FOLDER_MODE_EXEC 1U    /* The owner may execute the file. */
-#define GN_FOLDER_MODE_PRIVATE 2U /* The group and others have no permissions. */
+#define GN_FOLDER_MODE_PRIVATE 2U /* The group and others cannot read the file, or have no access to the directory. */
 
 /* The Merkle root of a file, as storage/blob/merkle.h defines it. The root of an empty file is all zeros. */
 struct gn_folder_root {
@@ -96,6 +96,8 @@ struct gn_folder_disk {
     enum gn_err (*hash)(void *ctx, const char *path, struct gn_folder_root *root, struct gn_folder_stat *st);
     /* Makes the next `hash` of a file read from the disk instead of the cache, if the system can do that. */
     void (*uncache)(void *ctx, const char *path);
+    /* Returns the time at which a file's inode was created, or 0 if that time is unknown. */
+    int64_t (*birth_ns)(void *ctx, const char *path);
     /* Reads a whole regular file. Returns GN_E_LIMIT if it has more than `cap` bytes, and GN_E_INVALID if the path is
      * not a regular file. */
     enum gn_err (*read)(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len);

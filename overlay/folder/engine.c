@@ -268,7 +268,10 @@ static void scan_tree(struct gn_folder_engine *e)
     const bool found = finished && (e->scan.found_missing || e->scan.found_moves);
     const bool held_changed = finished && e->store.meta.held > 0 &&
                               count_of(e, GN_FOLDER_T_MISSING) != e->store.committed.entries[GN_FOLDER_T_MISSING];
-    if (e->scan.stack.len == 0 && (found || held_changed || e->tree.now >= e->deletions.due))
+    const bool is_due = e->scan.stack.len == 0 && (found || held_changed || e->tree.now >= e->deletions.due);
+    if (is_due && e->tree.now < e->scan.moves_due)
+        e->deletions.due = e->scan.moves_due;
+    else if (is_due)
         gn_folder_deletions_review(&e->deletions, finished && e->scan.found_missing,
                                    finished ? e->scan.files_before : UINT64_MAX);
     gn_folder_trash_step(&e->trash);
@@ -502,6 +505,7 @@ static enum gn_err accept_directory(struct gn_folder_engine *e)
         return e->tree.missing_error == GN_E_NOT_FOUND || e->tree.missing_error == GN_OK ? GN_E_UNREACHABLE
                                                                                          : e->tree.missing_error;
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_INTENTS));
+    gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_SHELVED));
     gn_folder_index_forget(&e->index, "");
     gn_folder_author_reset(&e->author);
     s->meta.last_actor = s->meta.last_counter = s->meta.held = 0;
@@ -576,7 +580,7 @@ static enum gn_err begin_undo(struct gn_folder_engine *e, gn_time_us now, uint64
 enum gn_err gn_folder_engine_rewind(struct gn_folder_engine *e, gn_time_us now, const char *path, gn_wall_s at,
                                     struct gn_folder_rewound *out)
 {
-    *out = (struct gn_folder_rewound){0};
+    out->removed = out->skipped = 0;
     const enum gn_err err = begin_undo(e, now, &out->restored);
     return end_command(e, err != GN_OK ? err : gn_folder_undo_rewind(&e->trash, path, at, out));
 }
@@ -643,6 +647,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
         .damage_found = e->tree.damage_found,
         .check = e->scan.check,
+        .has_local_rules = gn_folder_rules_has_local(&e->rules),
         .polling = e->tree.polling,
     };
     if (e->tree.missing)

@@ -164,9 +164,15 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, g
 GN_MUST_CHECK enum gn_err gn_folder_engine_resolve(struct gn_folder_engine *e, gn_time_us now, const char *copy,
                                                    bool keep_copy);
 
+struct gn_folder_problem;
+typedef void (*gn_folder_problem_fn)(void *data, const struct gn_folder_problem *problem);
+
 struct gn_folder_rewound {
+    /* The caller sets these two fields. The function, which may be NULL, receives each skipped path. */
+    gn_folder_problem_fn on_skipped;
+    void *data;
     uint64_t restored, removed;
-    uint64_t skipped; /* Paths that have changed since, but whose earlier state this member does not have. */
+    uint64_t skipped; /* Paths that have changed since, and that were left as they are. */
 };
 
 /* Returns everything at or below `path` to its state at the end of the second `at`, as far as the trash allows. The
@@ -175,8 +181,8 @@ struct gn_folder_rewound {
 GN_MUST_CHECK enum gn_err gn_folder_engine_rewind(struct gn_folder_engine *e, gn_time_us now, const char *path,
                                                   gn_wall_s at, struct gn_folder_rewound *out);
 /* Moves a read-only member's changes at or below `path` to the trash, so that the members' versions return. Returns
- * GN_E_REFUSED on a writer, GN_E_CHANGED if changes await their scan, and GN_E_EXISTS if ignored files keep a
- * directory. */
+ * GN_E_REFUSED on a writer, and GN_E_CHANGED if changes await their scan. A changed file stays until its replacement
+ * has been fetched, and a directory stays for as long as it has ignored files. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_revert(struct gn_folder_engine *e, gn_time_us now, const char *path,
                                                   uint64_t *count);
 
@@ -216,7 +222,8 @@ struct gn_folder_status {
     uint64_t damaged;      /* Files that are damaged and not repaired yet. */
     uint64_t damage_found; /* Files that were found to be damaged since the engine started. */
     struct gn_folder_check check;
-    bool polling; /* True if some directories cannot be watched, so that the folder is scanned every minute. */
+    bool has_local_rules; /* True if GN_FOLDER_LOCAL_IGNORE has a pattern. */
+    bool polling;         /* True if some directories cannot be watched, so that the folder is scanned every minute. */
 };
 
 /* The numbers are part of the stored format. */
@@ -237,6 +244,12 @@ enum gn_folder_reason {
     GN_FOLDER_BAD_PATTERN,
     GN_FOLDER_RULES_CONFLICT,
     GN_FOLDER_NO_SUCH_PATH, /* A selected path exists on no member. */
+    GN_FOLDER_UNSELECTED,   /* The path is on the disk, but outside the selection. This blocks nothing. */
+    GN_FOLDER_DOUBTFUL,     /* Like GN_FOLDER_DAMAGED, but the bytes may also be an edit. */
+    GN_FOLDER_KEPT_BOTH,    /* The path is a conflict copy with doubtful bytes. This blocks nothing. */
+    /* These reasons occur only in the result of gn_folder_engine_rewind. */
+    GN_FOLDER_NO_VERSION,
+    GN_FOLDER_MAYBE_RENAMED,
 };
 
 struct gn_folder_problem {
@@ -247,7 +260,6 @@ struct gn_folder_problem {
     unsigned line;       /* For GN_FOLDER_BAD_PATTERN, the number of the line. */
     const char *fault;   /* For GN_FOLDER_BAD_PATTERN, a static clause about that line. */
 };
-typedef void (*gn_folder_problem_fn)(void *data, const struct gn_folder_problem *problem);
 
 struct gn_folder_trashed {
     const char *path; /* The file's path before it was displaced. Valid only during the callback. */

@@ -15,7 +15,8 @@ enum {
     HAD_PRIVATE_DIR = 8,
     IS_DAMAGED = 16,
     HELD_REMOVED = 32,
-    HAS_TIMES = 64
+    HAS_TIMES = 64,
+    IS_DOUBTFUL = 128
 };
 
 /* ---- Records ---- */
@@ -115,6 +116,7 @@ static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, str
     row->base.missing = (flags & IS_MISSING) != 0;
     row->base.unpublished = (flags & IS_UNPUBLISHED) != 0;
     row->base.damaged = (flags & IS_DAMAGED) != 0;
+    row->base.doubtful = (flags & IS_DOUBTFUL) != 0;
     row->dir_mode = flags & HAD_PRIVATE_DIR ? GN_FOLDER_MODE_PRIVATE : 0U;
     if (flags & HAS_BASE) {
         gn_folder_content_read(&r, &row->base.content);
@@ -193,7 +195,7 @@ static void encode_row(struct gn_writer *w, const struct gn_folder_row *row)
     const bool has_base = base->content.kind != GN_FOLDER_ABSENT;
     write_head(w, row,
                (has_base ? HAS_BASE : 0) | (base->missing ? IS_MISSING : 0) | (base->unpublished ? IS_UNPUBLISHED : 0) |
-                   (base->damaged ? IS_DAMAGED : 0));
+                   (base->damaged ? IS_DAMAGED : 0) | (base->damaged && base->doubtful ? IS_DOUBTFUL : 0));
     if (has_base) {
         gn_folder_content_write(w, &base->content);
         gn_folder_stat_write(w, &base->stat);
@@ -293,10 +295,12 @@ bool gn_folder_base_is_dir(const struct gn_folder_base *base)
 static void set_conflict(struct gn_folder_store *s, const char *path, bool exists)
 {
     const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_CONFLICTS, path);
-    if (!exists)
+    if (!exists) {
         (void)gn_folder_store_del(s, &key);
-    else if (!gn_folder_store_get(s, &key, NULL))
+        gn_folder_problems_clear(s, GN_FOLDER_T_REPAIRED, path);
+    } else if (!gn_folder_store_get(s, &key, NULL)) {
         gn_folder_store_put(s, &key, gn_slice_str(path));
+    }
 }
 
 /* Adds a base to the counters and the tables of roots and inodes, or takes it out of them. */
@@ -322,8 +326,10 @@ static void account(struct gn_folder_store *s, const char *path, const struct gn
     s->meta.bytes += sign * base->content.length;
     if (base->damaged) { /* A damaged file is not a source of its content. */
         if (add)
-            gn_folder_problems_set(s, GN_FOLDER_T_DAMAGED,
-                                   (struct gn_folder_problem){.path = path, .reason = GN_FOLDER_DAMAGED});
+            gn_folder_problems_set(
+                s, GN_FOLDER_T_DAMAGED,
+                (struct gn_folder_problem){.path = path,
+                                           .reason = base->doubtful ? GN_FOLDER_DOUBTFUL : GN_FOLDER_DAMAGED});
         else
             gn_folder_problems_clear(s, GN_FOLDER_T_DAMAGED, path);
         return;
@@ -391,6 +397,11 @@ static void update_times(struct gn_folder_row *row, uint32_t now)
         return;
     if (was == GN_FOLDER_ABSENT && row->created_at == 0 && row->changed_at == 0)
         row->created_at = now;
+    /* A first content with an older mtime may have come from another path. An edit must not erase that evidence. */
+    const int64_t first_s = row->stored_base.content.mtime_ns / 1000000000;
+    if (was == GN_FOLDER_FILE && is == GN_FOLDER_FILE && row->created_at == row->changed_at &&
+        first_s < (int64_t)row->created_at)
+        row->created_at = first_s > 0 ? (uint32_t)first_s : 1U;
     if ((was != GN_FOLDER_ABSENT && was != GN_FOLDER_DIR) || (is != GN_FOLDER_ABSENT && is != GN_FOLDER_DIR))
         row->changed_at = now;
 }

@@ -102,8 +102,11 @@ static bool move_base(struct gn_folder_index *x, struct gn_folder_row *old, void
     gn_folder_index_save(x, old);
     if (load_counterpart(x, &row, data, old)) {
         const struct gn_folder_vector vector = gn_folder_plan_vector(&x->actors, &row, &base.content);
-        row.base = (struct gn_folder_base){
-            .content = base.content, .stat = base.stat, .vector = vector, .damaged = base.damaged};
+        row.base = (struct gn_folder_base){.content = base.content,
+                                           .stat = base.stat,
+                                           .vector = vector,
+                                           .damaged = base.damaged,
+                                           .doubtful = base.doubtful};
         gn_folder_index_save(x, &row);
     }
     return true;

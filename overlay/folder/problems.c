@@ -81,6 +81,14 @@ static const struct {
     [GN_FOLDER_RULES_CONFLICT] = {"rules_conflict", "is another version of the ignore rules, and applies until it is "
                                                     "deleted. Merge it into " GN_FOLDER_SHARED_IGNORE " first"},
     [GN_FOLDER_NO_SUCH_PATH] = {"no_such_path", "is selected for this machine, but the folder has no such path"},
+    [GN_FOLDER_UNSELECTED] = {"unselected", "is outside the selection of this machine, and is not synced"},
+    [GN_FOLDER_DOUBTFUL] = {"doubtful",
+                            "has new bytes with the old size and mtime, so it may be damaged. Both versions are kept "
+                            "when another member sends its copy. To accept the bytes as an edit, touch the file"},
+    [GN_FOLDER_KEPT_BOTH] = {"kept_both", "has bytes that may be damage or an edit. The earlier version has the "
+                                          "original name. Compare both files, and keep one"},
+    [GN_FOLDER_NO_VERSION] = {"no_version", "was renamed or changed, and this machine's trash lacks its earlier state"},
+    [GN_FOLDER_MAYBE_RENAMED] = {"maybe_renamed", "was left in place, because it may be an older file with a new name"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

@@ -16,6 +16,7 @@ struct gn_folder_base {
     bool missing;                     /* The path has left the disk, but its removal is not published yet. */
     bool unpublished;                 /* A read-only member created or changed the content. */
     bool damaged;                     /* The file has the fingerprint of the content, but other bytes. */
+    bool doubtful;                    /* The bytes of a damaged file may also be an edit, so they stay in the tree. */
 };
 
 struct gn_folder_row_record {

@@ -287,6 +287,16 @@ bool gn_folder_rules_ignore(struct gn_folder_rules *r, const char *path, enum gn
     return ignores_entry(r, gn_slice_str(path), kind == GN_FOLDER_DIR);
 }
 
+bool gn_folder_rules_is_unselected(const struct gn_folder_rules *r, const char *path, enum gn_folder_kind kind)
+{
+    return !is_selected(r, path, kind == GN_FOLDER_DIR) && !ignores_entry(r, gn_slice_str(path), kind == GN_FOLDER_DIR);
+}
+
+bool gn_folder_rules_has_local(const struct gn_folder_rules *r)
+{
+    return r->files_len > LOCAL && r->files[LOCAL].rules.patterns.len > 0;
+}
+
 bool gn_folder_rules_depend_on(const struct gn_folder_rules *r, const char *dir)
 {
     for (size_t i = 0; i < r->files_len; i++) {

@@ -56,6 +56,10 @@ void gn_folder_rules_update(struct gn_folder_rules *r);
 /* Returns true if the path or one of its parents is ignored, or if the path is not selected. The shared rules
  * themselves are never ignored. */
 bool gn_folder_rules_ignore(struct gn_folder_rules *r, const char *path, enum gn_folder_kind kind);
+/* Returns true if only the selection excludes the path. The caller has already checked the path's parents. */
+bool gn_folder_rules_is_unselected(const struct gn_folder_rules *r, const char *path, enum gn_folder_kind kind);
+/* Returns true if the rules of this machine have a pattern. */
+bool gn_folder_rules_has_local(const struct gn_folder_rules *r);
 /* Returns true if moving a directory to or from `dir` may change which of its files are ignored. */
 bool gn_folder_rules_depend_on(const struct gn_folder_rules *r, const char *dir);
 /* Reports at most `max` of the `notices` about the rules, and returns their number. `fn` may be NULL. */

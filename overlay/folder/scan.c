@@ -9,6 +9,7 @@
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
+#include "overlay/folder/shelf.h"
 
 #define SETTLE_NS 200000000 /* A file that changed more recently is probably still being written. */
 
@@ -25,6 +26,7 @@ void gn_folder_scan_init(struct gn_folder_scan *s, const struct gn_folder_local 
 {
     *s = (struct gn_folder_scan){.local = *local};
     gn_map_init(&s->reached, local->store->alloc, sizeof(struct gn_folder_path_id), sizeof(bool), 0);
+    gn_map_init(&s->touched, local->store->alloc, sizeof(struct gn_folder_path_id), 0, 0);
 }
 
 void gn_folder_scan_reset(struct gn_folder_scan *s)
@@ -32,6 +34,7 @@ void gn_folder_scan_reset(struct gn_folder_scan *s)
     gn_buffer_fini(&s->stack, s->local.store->alloc);
     s->stack = (struct gn_buffer){0};
     gn_map_fini(&s->reached);
+    gn_map_fini(&s->touched);
     s->full = s->check_started = s->has_dirty = false;
 }
 
@@ -146,6 +149,20 @@ static bool is_private_elsewhere(struct gn_folder_scan *s, const struct gn_folde
     return (twin.base.content.mode & GN_FOLDER_MODE_PRIVATE) != 0;
 }
 
+/* Decides whether a file with the hash `root` is the damaged file of `known`, which may be the row itself. */
+static void judge_bytes(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_row *known,
+                        const struct gn_folder_stat *st, const struct gn_folder_root *root)
+{
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(row->path));
+    const bool is_known = gn_folder_damage_is_known(&known->base, st, root);
+    const bool is_new =
+        !is_known && memcmp(root, &known->base.content.root, sizeof *root) != 0 &&
+        gn_folder_damage_is_possible(&s->local, known, row->path, st, gn_map_get(&s->touched, &id) != NULL);
+    row->base.doubtful = is_new || (is_known && known->base.doubtful);
+    row->base.damaged = is_new || is_known;
+    s->local.tree->damage_found += is_new ? 1U : 0U;
+}
+
 /* Finds the content of a file, and updates the row's `damaged`. A file below a moved directory keeps its fingerprint,
  * and is not hashed again. */
 static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content *out, struct gn_folder_row *row,
@@ -160,19 +177,23 @@ static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content 
         if (!dirty || !dirty->written) {
             *out = origin.base.content;
             row->base.damaged = origin.base.damaged;
+            row->base.doubtful = origin.base.doubtful;
             s->found_moves = true;
             return GN_OK;
         }
     }
-    if (gn_folder_tree_is_recent(s->local.tree, st->ctime_ns, SETTLE_NS))
+    const bool is_origin = moved && origin.base.stat.size == st->size && origin.base.stat.mtime_ns == st->mtime_ns;
+    if (gn_folder_tree_is_recent(s->local.tree, st->ctime_ns, SETTLE_NS)) {
+        s->moves_due = is_origin ? s->local.tree->now + 2U * GN_FOLDER_QUIET : s->moves_due;
         return GN_E_CHANGED;
+    }
     const enum gn_err err = gn_folder_tree_hash(s->local.tree, row->path, &root, &hashed);
     if (err != GN_OK || !gn_folder_stat_eq(&hashed, st))
         return err != GN_OK ? err : GN_E_CHANGED;
-    const struct gn_folder_base *known = moved ? &origin.base : &row->base;
-    row->base.damaged = gn_folder_damage_is_known(known, st, &root);
+    const struct gn_folder_row *known = is_origin ? &origin : row;
+    judge_bytes(s, row, known, st, &root);
     if (row->base.damaged)
-        root = known->content.root;
+        root = known->base.content.root;
     moved = moved && memcmp(&origin.base.content.root, &root, sizeof root) == 0;
     s->found_moves = s->found_moves || moved;
     *out = attributes_of(s, st, moved && row->base.content.kind != GN_FOLDER_FILE ? &origin.base : &row->base);
@@ -218,6 +239,8 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
         read_failed(s, row->path, err);
         return false;
     }
+    if (row->base.content.kind == GN_FOLDER_ABSENT && gn_folder_shelf_take(&s->local, row, &content, st))
+        content = row->base.content;
     row->base.stat = *st;
     row->base.damaged = row->base.damaged && st->kind == GN_FOLDER_FILE;
     if (is_unchanged(&content, &row->base.content) && !(row->base.unpublished && s->local.author->writable)) {
@@ -308,7 +331,9 @@ static void visit_row(struct gn_folder_scan *s, struct gn_folder_row *row, enum 
         note_reached(s, row->path, true);
     if (gn_folder_rules_ignore(s->local.rules, row->path, st.kind != GN_FOLDER_ABSENT ? st.kind : had)) {
         if (had != GN_FOLDER_ABSENT)
-            gn_folder_index_forget(s->local.index, row->path);
+            gn_folder_shelf_put(&s->local, row->path);
+        if (st.kind != GN_FOLDER_ABSENT && gn_folder_rules_is_unselected(s->local.rules, row->path, st.kind))
+            report(s, row->path, GN_FOLDER_UNSELECTED, GN_OK);
     } else if (err != GN_OK) {
         /* A name that this disk cannot store is a problem of the applier, and not of the scan. */
         if (origin == LISTED || had != GN_FOLDER_ABSENT || (err != GN_E_INVALID && err != GN_E_LIMIT))
@@ -390,6 +415,17 @@ static void distrust_fingerprint(struct gn_folder_scan *s, const char *path)
     }
 }
 
+/* The file may have been renamed before the write, so the base of its old path must not be trusted either. */
+static void distrust_origin(struct gn_folder_scan *s, const char *path)
+{
+    struct gn_folder_row origin;
+    struct gn_folder_stat st;
+    if (gn_folder_path_ok(gn_slice_str(path)) && gn_folder_tree_stat(s->local.tree, path, &st) == GN_OK &&
+        st.kind == GN_FOLDER_FILE && gn_folder_index_by_inode(s->local.index, &origin, st.inode) &&
+        origin.base.stat.ctime_ns != GN_FOLDER_UNVERIFIED)
+        distrust_fingerprint(s, origin.path);
+}
+
 static void push_dirty(void *data, const struct gn_folder_dirty_path *p)
 {
     struct gn_folder_scan *s = data;
@@ -397,8 +433,15 @@ static void push_dirty(void *data, const struct gn_folder_dirty_path *p)
     gn_folder_store_push(s->local.store, &s->stack, p->path, p->suspect || s->check_started ? SUSPECT : DIRTY);
     gn_map_fini(&s->reached);
     s->has_dirty = true;
-    if (p->written)
+    if (p->written) {
         distrust_fingerprint(s, p->path);
+        distrust_origin(s, p->path);
+    } else if (p->had_event) {
+        const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(p->path));
+        void *unused;
+        if (gn_map_add(&s->touched, &unused, &id) == GN_E_NO_MEMORY)
+            gn_folder_store_fail(s->local.store, GN_E_NO_MEMORY);
+    }
     gn_folder_store_release(s->local.store, mark);
 }
 
@@ -465,6 +508,8 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
         s->check.state = GN_FOLDER_CHECK_DONE;
     if (s->full) {
         s->full_at = tree->now;
+        if (store->meta.joining && !s->local.dirty->everything)
+            gn_folder_shelf_tidy(&s->local);
         store->meta.joining = store->meta.joining && s->local.dirty->everything;
     }
     gn_folder_scan_reset(s);

@@ -14,11 +14,13 @@ struct gn_folder_scan {
      * of a new or removed tree, and each of them must be examined only once. The value is true if the directory was
      * examined, and false if it was left to its parent. */
     struct gn_map reached;
+    struct gn_map touched; /* The ids of the pass's dirty paths that had events, but no write. */
     bool has_dirty;        /* The pass has taken dirty paths, so it can reach a directory twice. */
     bool full;             /* The pass covers the whole folder. */
     bool found_moves;      /* The pass found moved files. Their removals must share a group with their versions. */
     bool found_missing;    /* The pass found a path whose base has left the disk. */
     uint64_t files_before; /* Number of files when the pass started. */
+    gn_time_us moves_due;  /* Until this time, a renamed file waits to be read, and needs the base of its old path. */
     gn_time_us full_at;    /* The time at which the latest full pass ended. */
     struct gn_folder_check check; /* While the check runs, the full pass reads every file. */
     bool check_started;           /* The current full pass belongs to the check. */

@@ -42,10 +42,11 @@ enum gn_folder_table {
     GN_FOLDER_T_RETIRED,    /* Own groups that a compaction has replaced. */
     GN_FOLDER_T_LOCAL,      /* Paths that a read-only member has changed. */
     GN_FOLDER_T_DAMAGED,    /* Paths whose base is damaged. */
-    GN_FOLDER_T_REPAIRED,   /* Paths whose damaged bytes are in the trash. */
+    GN_FOLDER_T_REPAIRED,   /* Paths whose damaged bytes are in the trash, and copies of doubtful bytes. */
     GN_FOLDER_T_REMOVED,    /* Maps an entry key to the short form of a row that holds only a removal. */
     GN_FOLDER_T_VERSIONS,   /* Maps a path to the serial numbers of its replaced versions in the trash. */
     GN_FOLDER_T_CONFLICTS,  /* Paths of the conflict copies on this disk. */
+    GN_FOLDER_T_SHELVED,    /* Maps an entry key to the base that the path had when it became ignored. */
     GN_FOLDER_TABLES = 32,  /* The number of counters that the stored format has for tables. */
 };
 

@@ -95,6 +95,9 @@ static enum gn_err move_beside(struct gn_folder_trash *t, const struct gn_folder
     enum gn_err err = GN_E_EXISTS;
     for (unsigned attempt = 0; err == GN_E_EXISTS && attempt < COPY_NAME_TRIES; attempt++)
         err = gn_folder_path_conflict(copy, path, &conflict, attempt) ? move_to(t, e, copy) : GN_E_LIMIT;
+    if (err == GN_OK && e->doubtful)
+        gn_folder_problems_set(t->local.store, GN_FOLDER_T_REPAIRED,
+                               (struct gn_folder_problem){.path = copy, .reason = GN_FOLDER_KEPT_BOTH});
     return err;
 }
 
@@ -197,6 +200,7 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
         e.stat = (struct gn_folder_stat){0};
     } else if (row->base.damaged) {
         e.damaged = true;
+        e.doubtful = row->base.doubtful;
         e.content.kind = GN_FOLDER_ABSENT;
         gn_folder_problems_set(tree->store, GN_FOLDER_T_REPAIRED,
                                (struct gn_folder_problem){.path = row->path, .reason = GN_FOLDER_REPAIRED});
@@ -204,6 +208,8 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
     gn_folder_trashed_save(tree->store, &e);
     if (!expected)
         (void)gn_folder_trash_verify(t, &e, true);
+    else if (e.doubtful)
+        give_back(t, &e, false);
     start_recent_checks(t);
 }
 

@@ -19,6 +19,7 @@ static bool decode(struct gn_folder_store *s, struct gn_folder_trash_entry *e, s
     const uint8_t flags = gn_reader_u8(&r);
     e->removed = (flags & WAS_REMOVED) != 0;
     e->damaged = (flags & WAS_DAMAGED) != 0;
+    e->doubtful = false;
     e->linked = (flags & WAS_LINKED) != 0;
     gn_folder_content_read(&r, &e->content);
     gn_folder_stat_read(&r, &e->stat);

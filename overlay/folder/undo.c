@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "overlay/folder/damage.h"
 #include "overlay/folder/path.h"
+#include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
 
 #define RESTORED GN_FOLDER_TMP_DIR "/restored"
@@ -73,18 +74,42 @@ enum gn_err gn_folder_undo_resolve(struct gn_folder_trash *t, const char *copy, 
 
 /* ---- Earlier states ---- */
 
+/* The role of a path in a rewind. */
+enum role {
+    IS_RESTORED = 1, /* The path has its earlier content, or its failure was reported. */
+    IS_OBSTRUCTED,   /* The trash has the earlier content, but a newer directory or parent is in the way. */
+    IS_OBSTACLE,     /* The path was a directory, and is a file now. */
+};
+
 struct rewind {
     struct gn_folder_trash *trash;
     struct gn_folder_store *store;
     gn_wall_s at;
-    struct gn_map restored; /* Ids of the paths that have their earlier content. */
+    struct gn_map roles;       /* Maps the id of a path to its role, as one byte. */
+    struct gn_buffer new_dirs; /* A stack of the directories that did not exist at that time. */
+    bool keeps_new;            /* A file of that time is gone, so each new file may be its only copy. */
     struct gn_folder_rewound *result;
-    enum gn_err failure;
 };
 
-static void note_failure(struct rewind *r, enum gn_err err)
+static uint8_t role_of(const struct rewind *r, const char *path)
 {
-    r->failure = err != GN_OK ? err : r->failure;
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    const uint8_t *role = gn_map_get(&r->roles, &id);
+    return role ? *role : 0;
+}
+
+static void set_role(struct rewind *r, const char *path, uint8_t role)
+{
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    gn_folder_store_fail(r->store, gn_map_set(&r->roles, &id, &role));
+}
+
+static void skip_path(struct rewind *r, const char *path, enum gn_folder_reason reason, enum gn_err err)
+{
+    r->result->skipped++;
+    if (r->result->on_skipped)
+        r->result->on_skipped(r->result->data,
+                              &(struct gn_folder_problem){.path = path, .reason = reason, .error = err});
 }
 
 /* The version stays in the trash, so that the user can go back and forth between several times. */
@@ -108,80 +133,138 @@ static enum gn_err copy_version(struct gn_folder_tree *tree, const struct gn_fol
                         : gn_folder_tree_set_attributes(tree, RESTORED, e->slot, e->content.mode, e->content.mtime_ns);
 }
 
+/* Returns true if the row is a directory, or if one of its parents is a file or a link. Marks that parent. */
+static bool find_obstacle(struct rewind *r, const struct gn_folder_row *row)
+{
+    if (row->base.content.kind != GN_FOLDER_ABSENT)
+        return gn_folder_base_is_dir(&row->base);
+    for (struct gn_slice dir = gn_folder_path_parent(row->path); dir.len > 0;) {
+        struct gn_folder_row parent;
+        gn_folder_index_load(r->trash->local.index, &parent, gn_folder_store_string(r->store, dir));
+        if (parent.base.content.kind == GN_FOLDER_DIR || parent.base.missing)
+            return false;
+        if (parent.base.content.kind != GN_FOLDER_ABSENT) {
+            if (role_of(r, parent.path) == 0)
+                set_role(r, parent.path, IS_OBSTACLE);
+            return true;
+        }
+        dir = gn_folder_path_parent(parent.path);
+    }
+    return false;
+}
+
+/* An obstructed path is only marked. The function is called for it again when the newer paths have been removed. */
 static void restore_version(struct rewind *r, const struct gn_folder_trash_entry *e)
 {
     struct gn_folder_tree *tree = r->trash->local.tree;
-    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(e->path));
+    const bool was_obstructed = role_of(r, e->path) == IS_OBSTRUCTED;
     struct gn_folder_row row;
-    void *unused;
     gn_folder_index_load(r->trash->local.index, &row, e->path);
-    if (gn_map_get(&r->restored, &id) || r->store->error != GN_OK)
+    if (r->store->error != GN_OK || (!row.base.missing && gn_folder_content_eq(&row.base.content, &e->content))) {
+        set_role(r, e->path, IS_RESTORED);
         return;
-    if (row.base.missing || !gn_folder_content_eq(&row.base.content, &e->content)) {
-        enum gn_err err = copy_version(tree, e);
-        if (err == GN_OK)
-            err = discard(r->trash, &row);
-        if (err == GN_OK)
-            err = gn_folder_trash_put_back(r->trash, RESTORED, e->path);
-        if (err != GN_OK) {
-            (void)tree->disk.remove_file(tree->disk.ctx, RESTORED);
-            note_failure(r, err == GN_E_NOT_FOUND || err == GN_E_CORRUPT ? GN_OK : err);
-            return;
-        }
-        r->result->restored++;
     }
-    gn_folder_store_fail(r->store, gn_map_add(&r->restored, &unused, &id));
+    enum gn_err err = copy_version(tree, e);
+    const bool is_lost = !was_obstructed && (err == GN_E_NOT_FOUND || err == GN_E_CORRUPT);
+    const bool is_obstructed = err == GN_OK && !was_obstructed && find_obstacle(r, &row);
+    if (err == GN_OK && !is_obstructed && !was_obstructed)
+        err = discard(r->trash, &row);
+    if (err == GN_OK && !is_obstructed)
+        err = gn_folder_trash_put_back(r->trash, RESTORED, e->path);
+    if (err != GN_OK || is_obstructed)
+        (void)tree->disk.remove_file(tree->disk.ctx, RESTORED);
+    if (is_lost)
+        return;
+    set_role(r, e->path, is_obstructed ? IS_OBSTRUCTED : IS_RESTORED);
+    r->result->restored += err == GN_OK && !is_obstructed ? 1U : 0U;
+    r->keeps_new = r->keeps_new || err != GN_OK;
+    if (err != GN_OK) /* A parent that is a file causes GN_E_NOT_FOUND. */
+        skip_path(r, e->path, GN_FOLDER_UNWRITABLE, err == GN_E_NOT_FOUND ? GN_E_EXISTS : err);
 }
 
-/* Removes or counts a path that has changed since, and whose earlier content the trash lacks. */
-static void settle_row(struct rewind *r, const struct gn_folder_row *row, struct gn_buffer *new_dirs)
+/* Restores the paths at or below `path` that have the role `role`. Later files than `last` are not considered. */
+static void restore_versions(struct rewind *r, const char *path, uint64_t last, uint8_t role)
 {
-    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(row->path));
-    const struct gn_folder_content *content = &row->base.content;
-    const bool is_new = row->created_at > r->at;
-    if (gn_map_get(&r->restored, &id) || (is_new && (content->kind == GN_FOLDER_ABSENT || row->base.missing)))
+    struct gn_folder_trash_entry e;
+    for (struct gn_folder_cursor c = gn_folder_trashed_from(r->store, 0);
+         gn_folder_trashed_next(r->store, &c, &e) && e.serial <= last;) {
+        if (e.since <= r->at && r->at < e.trashed_at && e.content.kind != GN_FOLDER_ABSENT &&
+            gn_folder_path_within(e.path, path) && !gn_folder_path_is_rules(e.path) && role_of(r, e.path) == role &&
+            !gn_folder_rules_ignore(r->trash->local.rules, e.path, e.content.kind))
+            restore_version(r, &e);
+    }
+}
+
+static bool is_new_path(const struct rewind *r, const struct gn_folder_row *row)
+{
+    const uint8_t role = role_of(r, row->path);
+    return role == IS_OBSTACLE ||
+           (role == IS_OBSTRUCTED ? row->base.content.kind == GN_FOLDER_DIR : role == 0 && row->created_at > r->at);
+}
+
+/* Reports an old path that has changed since, and whose earlier content the trash lacks. */
+static void survey_row(struct rewind *r, const struct gn_folder_row *row)
+{
+    const enum gn_folder_kind kind = row->base.content.kind;
+    const bool is_held = row->base.missing && kind != GN_FOLDER_DIR;
+    if (role_of(r, row->path) != 0 || is_new_path(r, row) || (row->changed_at <= r->at && !is_held) ||
+        gn_folder_rules_ignore(r->trash->local.rules, row->path, kind))
         return;
-    if (content->kind == GN_FOLDER_DIR && is_new)
-        gn_folder_store_push(r->store, new_dirs, row->path, 0);
-    const bool is_held = row->base.missing && content->kind != GN_FOLDER_DIR;
-    if ((row->changed_at <= r->at && !is_held) ||
+    skip_path(r, row->path, GN_FOLDER_NO_VERSION, GN_OK);
+    r->keeps_new = r->keeps_new || is_held || kind == GN_FOLDER_ABSENT || kind == GN_FOLDER_DIR;
+}
+
+static void remove_new_row(struct rewind *r, const struct gn_folder_row *row)
+{
+    const struct gn_folder_content *content = &row->base.content;
+    if (content->kind == GN_FOLDER_ABSENT || row->base.missing || !is_new_path(r, row) ||
         gn_folder_rules_ignore(r->trash->local.rules, row->path, content->kind))
         return;
-    /* A new path with an older mtime may be the new name of a file, and its only copy. The rules protect secrets. */
-    if (!is_new || content->kind == GN_FOLDER_DIR || content->mtime_ns / 1000000000 <= (int64_t)r->at ||
-        gn_folder_path_is_rules(row->path)) {
-        r->result->skipped++;
-        return;
+    if (content->kind == GN_FOLDER_DIR) {
+        gn_folder_store_push(r->store, &r->new_dirs, row->path, 0);
+    } else if (gn_folder_path_is_rules(row->path)) { /* The rules protect secrets. */
+        skip_path(r, row->path, GN_FOLDER_NO_VERSION, GN_OK);
+    } else if (r->keeps_new || content->mtime_ns / 1000000000 <= (int64_t)r->at) {
+        skip_path(r, row->path, GN_FOLDER_MAYBE_RENAMED, GN_OK);
+    } else {
+        const enum gn_err err = discard(r->trash, row);
+        r->result->removed += err == GN_OK ? 1U : 0U;
+        if (err != GN_OK)
+            skip_path(r, row->path, GN_FOLDER_UNWRITABLE, err);
     }
-    const enum gn_err err = discard(r->trash, row);
-    r->result->removed += err == GN_OK ? 1U : 0U;
-    note_failure(r, err);
 }
 
-static void settle_rows(struct rewind *r, const char *path)
+/* Calls `fn` for the rows at and below `path`, including those of removed paths. */
+static void walk_rows(struct rewind *r, const char *path, void (*fn)(struct rewind *r, const struct gn_folder_row *row))
 {
     static const enum gn_folder_table tables[] = {GN_FOLDER_T_ROWS, GN_FOLDER_T_REMOVED};
-    const struct gn_folder_local *local = &r->trash->local;
-    const struct gn_folder_disk *disk = &local->tree->disk;
-    struct gn_buffer stack = {0}, new_dirs = {0};
+    struct gn_folder_index *x = r->trash->local.index;
+    struct gn_buffer stack = {0};
     const size_t mark = r->store->scratch_used;
     for (; path; path = gn_folder_store_pop(r->store, &stack, NULL)) {
         struct gn_folder_row row;
-        gn_folder_index_load(local->index, &row, path);
-        settle_row(r, &row, &new_dirs);
+        gn_folder_index_load(x, &row, path);
+        fn(r, &row);
         for (size_t i = 0; i < GN_ARRAY_LEN(tables); i++) {
             struct gn_folder_cursor c = gn_folder_store_cursor(r->store, gn_folder_key_children(tables[i], path));
             while (gn_folder_store_next(r->store, &c))
-                gn_folder_store_push(r->store, &stack, gn_folder_index_child(local->index, path, &c), 0);
+                gn_folder_store_push(r->store, &stack, gn_folder_index_child(x, path, &c), 0);
         }
         gn_folder_store_release(r->store, mark);
     }
-    for (; (path = gn_folder_store_pop(r->store, &new_dirs, NULL)); gn_folder_store_release(r->store, mark)) {
+    gn_buffer_fini(&stack, r->store->alloc);
+}
+
+static void remove_new_dirs(struct rewind *r)
+{
+    const struct gn_folder_local *local = &r->trash->local;
+    const struct gn_folder_disk *disk = &local->tree->disk;
+    const size_t mark = r->store->scratch_used;
+    for (const char *path; (path = gn_folder_store_pop(r->store, &r->new_dirs, NULL));
+         gn_folder_store_release(r->store, mark)) {
         if (disk->remove_dir(disk->ctx, path) == GN_OK)
             gn_folder_dirty_add(local->dirty, path, local->tree->now);
     }
-    gn_buffer_fini(&stack, r->store->alloc);
-    gn_buffer_fini(&new_dirs, r->store->alloc);
 }
 
 static bool has_unscanned_changes(const struct gn_folder_trash *t)
@@ -196,7 +279,6 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
     struct gn_folder_store *s = t->local.store;
     struct rewind r = {.trash = t, .store = s, .at = at, .result = out};
     const uint64_t last = s->meta.trash_serial;
-    struct gn_folder_trash_entry e;
     struct gn_folder_row row;
     gn_folder_index_load(t->local.index, &row, path);
     if (at < s->meta.history_from || at > s->wall_s)
@@ -205,55 +287,51 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
         return GN_E_CHANGED;
     if (path[0] != '\0' && !row.stored_full && !row.stored_short)
         return GN_E_NOT_FOUND;
-    gn_map_init(&r.restored, s->alloc, sizeof(struct gn_folder_path_id), 0, 0);
-    for (struct gn_folder_cursor c = gn_folder_trashed_from(s, 0);
-         gn_folder_trashed_next(s, &c, &e) && e.serial <= last;) {
-        if (e.since <= at && at < e.trashed_at && e.content.kind != GN_FOLDER_ABSENT &&
-            gn_folder_path_within(e.path, path) && !gn_folder_path_is_rules(e.path) &&
-            !gn_folder_rules_ignore(t->local.rules, e.path, e.content.kind))
-            restore_version(&r, &e);
-    }
-    if (r.failure == GN_OK) /* New files stay for as long as their old versions are not back. */
-        settle_rows(&r, path);
-    gn_map_fini(&r.restored);
-    return r.failure;
+    gn_map_init(&r.roles, s->alloc, sizeof(struct gn_folder_path_id), sizeof(uint8_t), 0);
+    restore_versions(&r, path, last, 0);
+    walk_rows(&r, path, survey_row);
+    walk_rows(&r, path, remove_new_row);
+    remove_new_dirs(&r);
+    restore_versions(&r, path, last, IS_OBSTRUCTED);
+    gn_buffer_fini(&r.new_dirs, s->alloc);
+    gn_map_fini(&r.roles);
+    return GN_OK;
 }
 
 /* ---- A reader's changes ---- */
 
-/* Returns the number of local changes below `path` that are undone now. Only directories are removed if `dirs` is true.
- */
-static uint64_t revert_some(struct gn_folder_trash *t, const char *path, bool dirs, enum gn_err *failure)
+/* A base that is neither published nor marked as a local change counts as outdated. The planner then replaces a file
+ * once the members' version has arrived, and removes a directory once it is empty. */
+static enum gn_err revert_row(struct gn_folder_trash *t, struct gn_folder_row *row)
 {
-    struct gn_folder_tree *tree = t->local.tree;
-    struct gn_folder_cursor c = gn_folder_store_cursor(tree->store, gn_folder_key_table(GN_FOLDER_T_LOCAL));
-    uint64_t count = 0;
-    while (gn_folder_store_next(tree->store, &c)) {
-        struct gn_folder_row row;
-        gn_folder_index_load(t->local.index, &row, gn_folder_problems_decode(tree->store, c.value).path);
-        if (!gn_folder_path_within(row.path, path) || (row.base.content.kind == GN_FOLDER_DIR) != dirs ||
-            tree->store->error != GN_OK)
-            continue;
-        const enum gn_err err = dirs ? tree->disk.remove_dir(tree->disk.ctx, row.path) : discard(t, &row);
-        if (err == GN_OK)
-            gn_folder_dirty_add(t->local.dirty, row.path, tree->now);
-        count += err == GN_OK ? 1U : 0U;
-        *failure = err != GN_OK && err != GN_E_NOT_FOUND ? err : *failure;
+    const struct gn_folder_content goal = gn_folder_plan_path(&t->local.index->actors, row).goal;
+    if (row->base.content.kind != GN_FOLDER_DIR && goal.kind != GN_FOLDER_FILE)
+        return discard(t, row);
+    const enum gn_err err = check_base(t, row);
+    if (err == GN_OK) {
+        row->base.unpublished = false;
+        gn_folder_index_save(t->local.index, row);
     }
-    return count;
+    return err;
 }
 
 enum gn_err gn_folder_undo_revert(struct gn_folder_trash *t, const char *path, uint64_t *count)
 {
-    enum gn_err failure = GN_OK, dir_failure = GN_OK;
+    struct gn_folder_store *s = t->local.store;
+    enum gn_err failure = GN_OK;
     if (t->local.author->writable)
         return GN_E_REFUSED;
     if (has_unscanned_changes(t))
         return GN_E_CHANGED;
-    *count = revert_some(t, path, false, &failure);
-    for (uint64_t removed = 1; removed > 0; *count += removed) { /* Each round can empty further parents. */
-        dir_failure = GN_OK;
-        removed = revert_some(t, path, true, &dir_failure);
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_LOCAL));
+    while (gn_folder_store_next(s, &c)) {
+        struct gn_folder_row row;
+        gn_folder_index_load(t->local.index, &row, gn_folder_problems_decode(s, c.value).path);
+        if (!gn_folder_path_within(row.path, path) || s->error != GN_OK)
+            continue;
+        const enum gn_err err = revert_row(t, &row);
+        *count += err == GN_OK ? 1U : 0U;
+        failure = err != GN_OK && err != GN_E_NOT_FOUND ? err : failure;
     }
-    return failure != GN_OK ? failure : dir_failure;
+    return failure;
 }

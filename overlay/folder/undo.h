@@ -1,7 +1,8 @@
 /* overlay/folder/undo.h - the commands that discard changes on this disk.
  *
- * The commands only move and copy files, as a user would, and the scanner publishes the result. Each file that they
- * remove or replace goes to the trash. engine.h describes the functions that have the same names.
+ * The commands move and copy files, as a user would, and the scanner publishes the result. A revert leaves replacements
+ * to the planner. Each file that is removed or replaced goes to the trash. engine.h describes the functions that have
+ * the same names.
  */
 #ifndef GN_OVERLAY_FOLDER_UNDO_H
 #define GN_OVERLAY_FOLDER_UNDO_H

@@ -125,8 +125,10 @@ struct gn_api_folder_restore {
 
 struct gn_api_folder_restored {
     uint64_t files;
-    uint64_t removed; /* Files that did not exist at the requested time. */
-    uint64_t skipped; /* Files whose state at that time this node does not have. */
+    uint64_t removed;                             /* Files that did not exist at the requested time. */
+    uint64_t skipped;                             /* Paths that could not be returned to their state at that time. */
+    const struct gn_api_folder_problem *problems; /* The first skipped paths. */
+    size_t problems_len;
 };
 struct gn_api_folder_count {
     uint64_t files;

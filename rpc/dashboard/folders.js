@@ -52,7 +52,7 @@ function restoreForm(folder, refresh) {
     if (!confirm(`Return ${path.value || "the whole folder"} to that state on all members?`)) return;
     const done = await api.ask("POST", `/v1/folders/${folder.id}/restore`, { path: path.value, at: Math.floor(new Date(when.value) / 1000) });
     toast(`Restored ${count(done.files, "file")}, and moved ${count(done.removed, "newer file")} to the trash.`
-      + (done.skipped ? ` This machine lacks the earlier state of ${count(done.skipped, "path")}.` : ""), done.skipped > 0);
+      + (done.skipped ? ` Cannot restore ${count(done.skipped, "path")}. ${done.problems[0].path}: ${done.problems[0].reason}.` : ""), done.skipped > 0);
     await refresh();
   }) }, h("div", { class: "invite" }, field("Earlier time", when), field("Path to restore (optional)", path), button));
 }

@@ -108,7 +108,7 @@ static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("fo
 static GN_JSON_TABLE(revert_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL));
 static GN_JSON_TABLE(restored_json, struct gn_api_folder_restored, NULL, GN_FIELD(files), GN_FIELD(removed),
-                     GN_FIELD(skipped));
+                     GN_FIELD(skipped), GN_FIELD_LIST("problems", problems, problems_len, problem_json));
 
 static GN_JSON_TABLE(count_json, struct gn_api_folder_count, NULL, GN_FIELD(files));
 

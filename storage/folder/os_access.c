@@ -60,12 +60,17 @@ static bool write_acl(int fd, const struct gn_os_access *like)
 
 /* ---- Modes ---- */
 
-/* A class of users that may read an executable file may also run it. */
+bool gn_os_access_is_private(mode_t mode)
+{
+    return (mode & (S_ISDIR(mode) ? OTHERS : S_IRGRP | S_IROTH)) == 0;
+}
+
+/* A class of users that may read an executable file may also run it. A private file may be executable by everyone. */
 static mode_t apply_bits(mode_t mode, struct gn_os_access_bits bits, bool is_dir)
 {
     if (!is_dir && bits.is_executable != ((mode & S_IXUSR) != 0))
         mode = bits.is_executable ? mode | S_IXUSR | (mode & 0044U) >> 2U : mode & ~EXECUTE;
-    return bits.is_private ? mode & ~OTHERS : mode;
+    return bits.is_private && (is_dir || (mode & OTHERS & ~EXECUTE)) ? mode & ~OTHERS : mode;
 }
 
 static enum gn_err set_mode(int fd, mode_t mode)
@@ -108,7 +113,8 @@ enum gn_err gn_os_access_copy(int fd, const struct stat *st, const struct gn_os_
 enum gn_err gn_os_access_change(int fd, const struct stat *st, struct gn_os_access_bits bits, mode_t umask)
 {
     const mode_t old = st->st_mode & 07777, owner = old >> 6U & 7U;
-    const mode_t opened = old & OTHERS ? old : old | ((owner << 3U | owner) & ~umask);
+    const bool opens = !bits.is_private && gn_os_access_is_private(st->st_mode);
+    const mode_t opened = opens ? old | ((owner << 3U | owner) & ~umask) : old;
     const mode_t mode = apply_bits(opened, bits, S_ISDIR(st->st_mode));
     struct stat now;
     if (mode == old)

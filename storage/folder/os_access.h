@@ -29,6 +29,9 @@ struct gn_os_access {
     uint8_t acl[GN_OS_ACCESS_ACL_MAX];
 };
 
+/* Returns true if only the owner can read a file with this st_mode, or has any access to a directory. */
+bool gn_os_access_is_private(mode_t mode);
+
 /* Reads the access of the open file `fd`. If `fd` is a directory, reads the access of a file that is created in it.
  * Returns GN_E_LIMIT if the ACL is too large, or a system error. */
 GN_MUST_CHECK enum gn_err gn_os_access_read(struct gn_os_access *out, int fd, mode_t umask);

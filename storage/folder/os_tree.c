@@ -159,6 +159,22 @@ enum gn_err gn_os_tree_stat(struct gn_os_tree *t, struct stat *out, bool *is_mou
     return err;
 }
 
+struct timespec gn_os_tree_birth(struct gn_os_tree *t, const char *path)
+{
+    struct timespec birth = {0};
+    const char *name = NULL;
+    int parent = -1;
+    if (gn_os_tree_parent(t, &parent, &name, path))
+        return birth;
+#if GN_LINUX && defined(STATX_BTIME)
+    struct statx x;
+    if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BTIME, &x) == 0 && (x.stx_mask & STATX_BTIME))
+        birth = (struct timespec){.tv_sec = (time_t)x.stx_btime.tv_sec, .tv_nsec = (long)x.stx_btime.tv_nsec};
+#endif
+    (void)close(parent);
+    return birth;
+}
+
 struct move {
     int from_dir, to_dir;
     const char *from, *to;

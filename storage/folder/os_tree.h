@@ -40,6 +40,8 @@ GN_MUST_CHECK enum gn_err gn_os_tree_parent(struct gn_os_tree *t, int *fd, const
 GN_MUST_CHECK enum gn_err gn_os_tree_open(struct gn_os_tree *t, int *fd, const char *path, int flags);
 /* Works like lstat, and sets `*is_mount` if the path belongs to another mount or file system than the root. */
 GN_MUST_CHECK enum gn_err gn_os_tree_stat(struct gn_os_tree *t, struct stat *out, bool *is_mount, const char *path);
+/* Returns the time at which the inode at `path` was created, or zero if the system does not report it. */
+struct timespec gn_os_tree_birth(struct gn_os_tree *t, const char *path);
 
 /* Renames without replacing. Returns GN_E_EXISTS if `to` exists. Without RENAME_NOREPLACE, that check is atomic only
  * if `from` is under `own_dir` and the file system has hard links. */

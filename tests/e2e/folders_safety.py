@@ -30,8 +30,12 @@ def wait_fails_and_names_a_member_that_is_stuck():
         check("read-only" in reader.folder("status", "--wait", code=1), "the reader's own state")
         wait_for("the reason", lambda: "local changes" in (a.status()["members"][0]["reason"] or ""))
         check(a.reach("blocked")["blocked_by"] == reader.node.id, f"{a.status()}")
+        (reader.root / "x").write_text("edited")
+        reader.folder("revert", "thesis")  # Each command waits for the scan of the change before it.
         reader.folder("revert")
-        settle(a, reader)
+        check(list(settle(a, reader)) == ["x"], "the reverted tree")
+        (reader.root / ".ghostnet/ignore").write_text("*")
+        wait_for("the note", lambda: "ignore rules" in (a.status()["members"][0]["reason"] or ""))
         swarm.drain()
 
 
@@ -91,6 +95,13 @@ def received_files_keep_local_permissions_and_follow_their_directory():
         (a.root / "pay").chmod(0o755)
         settle(a, b)
         check(access(b.root / "pay")[0] == 0o750, f"after chmod +x: {access(b.root / 'pay')}")
+        for mode in 0o600, 0o711:
+            (a.root / "pay").chmod(mode)
+            settle(a, b)
+        (b.root / "pay").write_text("3")
+        settle(b, a)
+        modes = [access(member.root / "pay")[0] for member in (a, b)]
+        check(modes == [0o711, 0o700], f"a private file after chmod +x and an edit: {modes}")
         swarm.drain()
 
 
@@ -123,6 +134,9 @@ def the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was():
         original.write_text("secret")
         check(len(a.folder("trash").splitlines()) == 2 and a.folder("trash", "d").endswith("d/x"), "the filter by path")
         check(a.folder("trash", "--older-than", "1h", "--empty", "--json") == '{"files":0}', "the filter by age")
+        for command in ("trash", "--empty"), ("restore",), ("revert",):
+            refusal = say(a.node, "folder", command[0], a.root / "d", "offer", *command[1:], code=2)
+            check("ambiguous path" in refusal, refusal)
         check(a.folder("trash", "d", "--empty", "--json") == '{"files":1}', "emptying a directory")
         for setting in "trash-age=5s", "trash-age", "trash=1h", "trash-size=0":
             check("expected" in a.folder("set", setting, code=2), setting)
@@ -225,7 +239,8 @@ def restore_at_undoes_a_bad_hour_on_all_members():
         settle(a, b)
         for when in "yesterday", "2026-02-30", "3650d":
             check("expected" in b.folder("restore", "--at", when, code=2), when)
-        check("another member" in a.folder("restore", "thesis", "--at", f"@{moment}", code=1), "a local edit")
+        error = a.folder("restore", "thesis", "--at", f"@{moment}", code=1)
+        check("another member" in error and "thesis: " in error, error)
         b.folder("restore", "--at", time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(moment)))
         check(settle(b, a) == before, "the earlier state")
         swarm.drain()

@@ -582,7 +582,7 @@ TEST(ignoring_and_unignoring_a_path_spreads_no_deletion)
     EXPECT_STATE(b, "synced");
     rm(b, ".ghostnet/ignore");
     settle();
-    EXPECT_EVERYWHERE("d/ d/x=1 d/y=3 d/y~=2");
+    EXPECT_EVERYWHERE("d/ d/x=1 d/y=3");
 }
 
 TEST(a_joining_member_gets_the_shared_rules_before_it_scans)
@@ -922,6 +922,58 @@ TEST(changes_of_other_members_do_not_turn_damage_into_an_edit)
     EXPECT_EVERYWHERE("chmod=one new=two");
 }
 
+TEST(bytes_that_may_be_damage_or_an_edit_are_kept_beside_the_good_version)
+{
+    char copy[GN_FOLDER_PATH_MAX] = "";
+    put(a, "chmod", "one");
+    put(a, "chown", "two");
+    put(a, "moved", "six");
+    settle();
+    gn_fmember_stop(a);
+    gn_fdisk_damage(&a->disk, "chmod");
+    gn_fdisk_damage(&a->disk, "moved");
+    set_attributes(a, "chmod", GN_FOLDER_MODE_PRIVATE, inode_at(a, "chmod").stat.mtime_ns);
+    mv(a, "moved", "new");
+    a->partition = 1;
+    gn_fmember_start(a);
+    settle();
+    gn_fdisk_damage(&a->disk, "chown");
+    set_attributes(a, "chown", 0, inode_at(a, "chown").stat.mtime_ns);
+    settle();
+    restart(a);
+    settle();
+    assert_non_null(strstr(problems(a), "chmod:doubtful chown:doubtful new:doubtful"));
+    a->partition = 0;
+    run(GN_MINUTES(2));
+    EXPECT_EVERYWHERE("chmod=one chmod~=#ne chown=two chown~=#wo new=six new~=#ix");
+    assert_int_equal(inode_at(b, "chmod").stat.mode, GN_FOLDER_MODE_PRIVATE);
+    assert_non_null(strstr(problems(a), ":kept_both"));
+    gn_fdisk_walk(&a->disk, "", false, find_conflict, copy);
+    rm(b, copy);
+    settle();
+    assert_int_equal(status(a).problems, 2);
+}
+
+TEST(a_write_after_a_rename_or_a_reused_inode_is_not_taken_for_damage)
+{
+    a->disk.quirks.reuses_inodes = true;
+    put(a, "x", "1");
+    settle();
+    const struct gn_folder_stat old = inode_at(a, "x").stat;
+    mv(a, "x", "y");
+    gn_fdisk_write_inode(&a->disk, old.inode, "2", GN_FDISK_KEEP_MTIME);
+    settle();
+    EXPECT_EVERYWHERE("y=2");
+    gn_fmember_stop(a);
+    rm(a, "y");
+    put(a, "z", "3");
+    set_attributes(a, "z", 0, old.mtime_ns);
+    assert_int_equal(inode_at(a, "z").stat.inode, old.inode);
+    gn_fmember_start(a);
+    settle();
+    EXPECT_EVERYWHERE("z=3");
+}
+
 /* ---- Moves and costs ---- */
 
 TEST(a_moved_tree_is_neither_hashed_nor_copied_nor_sent)
@@ -1138,6 +1190,20 @@ TEST(a_chmod_that_fails_is_reported_and_a_reader_keeps_its_private_files)
     assert_int_equal(inode_at(c, "y").stat.mode, GN_FOLDER_MODE_PRIVATE);
 }
 
+TEST(the_winner_of_a_conflict_with_a_private_version_is_private_everywhere)
+{
+    put(a, "x", "1");
+    settle();
+    set_attributes(a, "x", GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    b->partition = 1;
+    put(b, "x", "2");
+    settle();
+    put(b, "x", "3");
+    settle_concurrently();
+    EXPECT_EVERYWHERE("x=3 x~=1");
+    assert_int_equal(inode_at(b, "x").stat.mode, GN_FOLDER_MODE_PRIVATE);
+}
+
 /* ---- The trash ---- */
 
 static void pass_days(unsigned days)
@@ -1272,7 +1338,7 @@ static gn_wall_s wall_time(struct gn_fmember *m)
 
 static struct gn_folder_rewound rewind_to(struct gn_fmember *m, const char *path, gn_wall_s at)
 {
-    struct gn_folder_rewound result;
+    struct gn_folder_rewound result = {0};
     assert_int_equal(gn_folder_engine_rewind(m->engine, swarm.now, path, at, &result), GN_OK);
     settle();
     return result;
@@ -1280,7 +1346,7 @@ static struct gn_folder_rewound rewind_to(struct gn_fmember *m, const char *path
 
 TEST(a_path_or_the_folder_returns_to_any_earlier_state)
 {
-    struct gn_folder_rewound unused;
+    struct gn_folder_rewound unused = {0};
     put(a, "d/edited", "1");
     put(a, "d/e/deleted", "2");
     put(a, "same", "3");
@@ -1305,6 +1371,107 @@ TEST(a_path_or_the_folder_returns_to_any_earlier_state)
     settle();
     assert_int_equal(rewind_to(b, "", first).skipped, 2);
     assert_true(has(a, "renamed"));
+}
+
+TEST(a_rewind_leaves_files_that_were_renamed_and_then_edited)
+{
+    put(a, "old/x", "1");
+    put(a, "y", "2");
+    settle();
+    const gn_wall_s before = wall_time(b);
+    mv(a, "old", "new");
+    settle();
+    put(a, "new/x", "3");
+    settle();
+    assert_int_equal(rewind_to(b, "new", before).skipped, 1);
+    rm(b, "y");
+    put(b, "z", "2 and more");
+    settle();
+    assert_int_equal(rewind_to(b, "", before).skipped, 4);
+    EXPECT_EVERYWHERE("new/ new/x=3 z=2 and more");
+}
+
+TEST(a_rewind_undoes_changes_between_files_and_directories)
+{
+    put(a, "dir/sub/x", "1");
+    put(a, "file", "2");
+    settle();
+    const gn_wall_s before = wall_time(b);
+    rm(a, "dir");
+    rm(a, "file");
+    put(a, "dir", "3");
+    put(a, "file/sub/y", "4");
+    put(a, "new", "5");
+    settle();
+    const struct gn_folder_rewound result = rewind_to(b, "", before);
+    EXPECT_EVERYWHERE("dir/ dir/sub/ dir/sub/x=1 file=2");
+    assert_true(result.restored == 2 && result.removed == 3 && result.skipped == 0);
+}
+
+TEST(a_rewind_continues_after_a_path_that_fails_and_keeps_the_new_files)
+{
+    put(a, "x", "1");
+    put(a, "y", "2");
+    settle();
+    const gn_wall_s before = wall_time(b);
+    put(a, "x", "3");
+    put(a, "y", "4");
+    put(a, "z", "5");
+    settle();
+    b->lost_events = 100;
+    put(b, "x", "6");
+    assert_int_equal(rewind_to(b, "", before).skipped, 2);
+    EXPECT_TREE(b, "x=6 y=2 z=5");
+}
+
+/* ---- Selections ---- */
+
+static void select_only(struct gn_fmember *m, const char *path)
+{
+    m->only = gn_slice_of(path, path[0] ? strlen(path) + 1U : 0);
+    restart(m);
+    settle();
+}
+
+TEST(moving_a_path_out_of_the_selection_holds_its_deletion)
+{
+    put(a, "d/x", "1");
+    put(a, "d/y", "2");
+    put(a, "d/z", "3");
+    settle();
+    select_only(b, "d");
+    for (unsigned i = 0; i < 2U; i++) {
+        mv(b, i ? "d/x" : "d", "e");
+        settle();
+        assert_int_equal(status(b).held, i ? 1 : 3);
+        assert_non_null(strstr(problems(b), "e:unselected"));
+        EXPECT_TREE(a, "d/ d/x=1 d/y=2 d/z=3");
+        mv(b, "e", i ? "d/x" : "d");
+        settle();
+        assert_string_equal(problems(b), "");
+    }
+    rm(b, "d/z");
+    settle();
+    EXPECT_EVERYWHERE("d/ d/x=1 d/y=2");
+}
+
+TEST(unchanged_files_follow_the_other_members_when_the_selection_grows)
+{
+    put(a, "d/x", "1");
+    put(a, "gone/x", "2");
+    put(a, "p/deleted", "3");
+    put(a, "p/edited", "4");
+    put(a, "p/mine", "5");
+    settle();
+    select_only(b, "d");
+    rm(a, "gone");
+    rm(a, "p/deleted");
+    rm(a, "p/mine");
+    put(a, "p/edited", "6");
+    put(b, "p/mine", "7");
+    settle();
+    select_only(b, "");
+    EXPECT_EVERYWHERE("d/ d/x=1 p/ p/edited=6 p/mine=7");
 }
 
 /* ---- Members ---- */
@@ -1343,6 +1510,31 @@ TEST(a_reader_reverts_its_changes_into_the_trash)
     settle();
     EXPECT_EVERYWHERE("x=1");
     assert_true(count == 4 && trash_has(c, "2") && trash_has(c, "3"));
+}
+
+TEST(a_revert_spares_ignored_files_and_replaces_a_file_only_after_its_download)
+{
+    uint64_t count = 0;
+    c->writable = false;
+    restart(c);
+    put(a, ".ghostnetignore", "*.o");
+    put(a, "x", "1");
+    settle();
+    c->partition = 1;
+    put(c, "x", "2");
+    put(c, "d/y", "3");
+    put(c, "d/y.o", "4");
+    settle();
+    assert_int_equal(gn_folder_engine_revert(c->engine, swarm.now, "", &count), GN_OK);
+    settle();
+    EXPECT_TREE(c, ".ghostnetignore=*.o d/ d/y.o=4 x=2");
+    assert_string_equal(problems(c), "x:unavailable@a");
+    c->partition = 0;
+    restart(c);
+    run(GN_MINUTES(2));
+    EXPECT_TREE(c, ".ghostnetignore=*.o d/ d/y.o=4 x=1");
+    EXPECT_STATE(c, "synced");
+    assert_true(trash_has(c, "2"));
 }
 
 TEST(records_that_a_revocation_drops_are_published_again)
@@ -1526,6 +1718,15 @@ int main(void)
         CASE(read_errors_that_pass_leave_the_only_copy_intact),
         CASE(a_path_or_the_folder_returns_to_any_earlier_state),
         CASE(a_reader_reverts_its_changes_into_the_trash),
+        CASE(bytes_that_may_be_damage_or_an_edit_are_kept_beside_the_good_version),
+        CASE(a_write_after_a_rename_or_a_reused_inode_is_not_taken_for_damage),
+        CASE(the_winner_of_a_conflict_with_a_private_version_is_private_everywhere),
+        CASE(a_rewind_leaves_files_that_were_renamed_and_then_edited),
+        CASE(a_rewind_undoes_changes_between_files_and_directories),
+        CASE(a_rewind_continues_after_a_path_that_fails_and_keeps_the_new_files),
+        CASE(moving_a_path_out_of_the_selection_holds_its_deletion),
+        CASE(unchanged_files_follow_the_other_members_when_the_selection_grows),
+        CASE(a_revert_spares_ignored_files_and_replaces_a_file_only_after_its_download),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };

@@ -34,6 +34,7 @@ struct trial {
     struct gn_foracle oracle;
     struct participant participants[GN_FSWARM_MEMBERS_MAX];
     bool sole_editor;
+    bool had_doubt; /* An engine could not tell an edit from damage, so its tree may have changed. */
     bool has_reader;
     bool destructive; /* The history may contain events that destroy the only copy of a published version. */
 };
@@ -283,6 +284,8 @@ static bool attend(struct participant *p, bool last_chance)
      * exist. */
     const bool excused = !m->writable && (p->revoked || first.problem.error == GN_E_EXISTS ||
                                           first.problem.reason == GN_FOLDER_LOCAL_CHANGE);
+    p->trial->had_doubt = p->trial->had_doubt || first.problem.reason == GN_FOLDER_DOUBTFUL ||
+                          first.problem.reason == GN_FOLDER_KEPT_BOTH;
     if (status.state == GN_FOLDER_SYNCED || (status.state == GN_FOLDER_BLOCKED && excused))
         return true;
     if (last_chance) {
@@ -294,6 +297,12 @@ static bool attend(struct participant *p, bool last_chance)
     } else if (p->trial->destructive && m->writable && first.problem.reason == GN_FOLDER_UNAVAILABLE) {
         gn_fuser_save(&p->user, first.path);
         say(p->trial, "              member %u: gives up the unavailable version: %s", index_of(p), p->user.note);
+    } else if (first.problem.reason == GN_FOLDER_DOUBTFUL) {
+        const struct gn_folder_disk disk = gn_fdisk_interface(&m->disk);
+        struct gn_fdisk_inode inode;
+        if (gn_fdisk_find(&m->disk, first.path, &inode))
+            (void)disk.set_attributes(disk.ctx, first.path, inode.stat.mode, disk.clock_ns(disk.ctx));
+        say(p->trial, "              member %u: accepts the doubtful bytes of %s", index_of(p), first.path);
     }
     return false;
 }
@@ -411,7 +420,7 @@ void gn_fhistory_run(const struct gn_fhistory *h, struct gn_fhistory_report *out
     edited.quirks = t->swarm.members[0].disk.quirks;
     end_faults(t);
     settle(t);
-    if (t->sole_editor)
+    if (t->sole_editor && !t->had_doubt)
         gn_foracle_check_equal(&t->oracle, "overruled editor", &edited, &t->swarm.members[0].disk);
     check(t);
     memcpy(out->verdict, t->oracle.verdict, sizeof out->verdict);

@@ -219,7 +219,8 @@ static enum gn_err create(struct gn_fdisk *d, struct place *p, enum gn_folder_ki
                                                 .mode = d->quirks.lacks_attributes ? 0 : mode,
                                                 .size = strlen(data),
                                                 .inode = number,
-                                                .mtime_ns = coarse(d, disk_clock(d))}};
+                                                .mtime_ns = coarse(d, disk_clock(d))},
+                                       .birth_ns = coarse(d, disk_clock(d))};
     (void)snprintf(p->inode.data, sizeof p->inode.data, "%s", data);
     link_inode(d, &p->inode, p->parent, p->name);
     return end_operation(d);
@@ -344,6 +345,12 @@ static void disk_uncache(void *ctx, const char *path)
     (void)path;
 }
 
+static int64_t disk_birth(void *ctx, const char *path)
+{
+    struct gn_fdisk_inode inode;
+    return gn_fdisk_find(ctx, path, &inode) ? inode.birth_ns : 0;
+}
+
 static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len)
 {
     struct place p;
@@ -420,7 +427,9 @@ static enum gn_err disk_set_attributes(void *ctx, const char *path, uint8_t mode
 static enum gn_err disk_inherit_attributes(void *ctx, const char *path, const char *like, uint8_t mode,
                                            int64_t mtime_ns)
 {
-    (void)like; /* The model has only the synced permissions. */
+    struct gn_fdisk_inode old;
+    if (gn_fdisk_find(ctx, like, &old) && old.stat.kind == GN_FOLDER_FILE) /* The model has no other permissions. */
+        mode |= old.stat.mode & GN_FOLDER_MODE_PRIVATE;
     return disk_set_attributes(ctx, path, mode, mtime_ns);
 }
 
@@ -508,6 +517,7 @@ struct gn_folder_disk gn_fdisk_interface(struct gn_fdisk *d)
                                    .watch = disk_watch,
                                    .hash = disk_hash,
                                    .uncache = disk_uncache,
+                                   .birth_ns = disk_birth,
                                    .read = disk_read,
                                    .read_link = disk_read_link,
                                    .write = disk_write,

@@ -18,6 +18,7 @@
 struct gn_fdisk_inode {
     struct gn_folder_stat stat;
     uint64_t parent;
+    int64_t birth_ns;
     char data[GN_FDISK_DATA_MAX + 1U]; /* Text, followed by a NUL. */
     char name[GN_FOLDER_NAME_MAX + 1U];
 };

@@ -202,6 +202,7 @@ void gn_fmember_start(struct gn_fmember *m)
                                       .folder = {{7}},
                                       .member = gn_fmember_id(m),
                                       .writable = m->writable,
+                                      .only = m->only,
                                       .joined = m != m->swarm->members,
                                       .trash_bytes_max = m->swarm->trash_bytes_max,
                                       .compact_after = m->swarm->compact_after};

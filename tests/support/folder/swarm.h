@@ -24,6 +24,7 @@ struct gn_fmember {
     struct gn_fmodel_hook hook; /* Sees the engine's operations and the writing of staging files. */
     unsigned partition;         /* Members reach each other if this number is equal. */
     unsigned lost_events;       /* Percentage of file system events that are lost. */
+    struct gn_slice only;       /* The selection for the next start. */
     bool writable;
     bool killed; /* The hook sets this to end the member in the middle of a step. All operations fail from then on. */
     uint64_t steps, fetched;

@@ -162,10 +162,10 @@ static void run_await(struct action *a)
 
 /* ---- Checks ---- */
 
-/* The edits of a read-only member stay on its machine. */
+/* The edits of a read-only member stay on its machine, as do the bytes that it could not tell from an edit. */
 static bool has_local_edits(const struct member *m)
 {
-    return m->is_reader && trees_was_edited(m->node);
+    return m->is_reader && (trees_was_edited(m->node) || trees_has_damaged_copy(m->node));
 }
 
 /* If a user replaces a version that no member has fetched, and the node then loses its index, the path stays

@@ -274,6 +274,15 @@ bool trees_has_damage(unsigned node)
     return false;
 }
 
+bool trees_has_damaged_copy(unsigned node)
+{
+    observe(node);
+    for (size_t i = 0; trees[node] && i < trees[node]->len; i++)
+        if (trees[node]->entries[i].is_damaged && strstr(trees[node]->entries[i].name, ".conflict-"))
+            return true;
+    return false;
+}
+
 void trees_note_synced(unsigned node)
 {
     trees[node]->synced_at = scheduler_now();
@@ -396,13 +405,12 @@ static void run_remove(struct action *a)
     observe(a->args[0]);
 }
 
-/* Renaming or chmod changes the ctime, so a damaged file would then look as if a user had edited it. */
 static void run_rename(struct action *a)
 {
     const unsigned node = a->args[0], target = a->args[2];
     const struct entry *e = find_file(node, a->args[1]);
     char from[DISK_PATH_MAX], to[DISK_PATH_MAX];
-    if (!e || e->is_damaged || target == a->args[1] || !begin_edit(to, node, names[target]))
+    if (!e || target == a->args[1] || !begin_edit(to, node, names[target]))
         return;
     retire(find_file(node, target));
     may_widen[target] = may_widen[target] || was_created[target];
@@ -418,7 +426,10 @@ static void run_chmod(struct action *a)
     const struct entry *e = find_file(node, file);
     const mode_t mode = modes[a->args[2]];
     char path[DISK_PATH_MAX];
-    if (!e || e->is_damaged || !volume_stores_modes(machine_at(node)) || !begin_edit(path, node, names[file]))
+    /* A stopped node does not notice other changes of the mode, and then takes the damage for an edit. */
+    if (e && e->is_damaged && !(mode & READABLE) == !(e->mode & READABLE))
+        return;
+    if (!e || !volume_stores_modes(machine_at(node)) || !begin_edit(path, node, names[file]))
         return;
     may_widen[file] = may_widen[file] || (mode & ~e->mode & READABLE);
     versions[e->version].is_private = versions[e->version].is_private && !(mode & READABLE);
