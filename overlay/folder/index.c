@@ -397,7 +397,7 @@ static void update_times(struct gn_folder_row *row, uint32_t now)
         return;
     if (was == GN_FOLDER_ABSENT && row->created_at == 0 && row->changed_at == 0)
         row->created_at = now;
-    /* A first content with an older mtime may have come from another path. An edit must not erase that evidence. */
+    /* A first content with an older mtime may be a renamed file. An edit must not erase that evidence. */
     const int64_t first_s = row->stored_base.content.mtime_ns / 1000000000;
     if (was == GN_FOLDER_FILE && is == GN_FOLDER_FILE && row->created_at == row->changed_at &&
         first_s < (int64_t)row->created_at)

@@ -13,7 +13,7 @@ struct gn_folder_trash_entry {
     gn_wall_s since;    /* When the content had arrived at the path, or 0 if that is unknown. */
     bool removed;       /* The file was removed, and not replaced. */
     bool damaged;       /* The file was damaged in the tree. Its content is unknown. */
-    bool doubtful;      /* The damage may be an edit, so the file returns to the tree at once. This is not stored. */
+    bool doubtful;      /* The damage may be an edit, so the file becomes a conflict copy. This is not stored. */
     bool linked;        /* The file has other hard links, so a change of its bytes is not an edit of this path. */
     struct gn_folder_content content; /* The kind is GN_FOLDER_ABSENT if the content is unknown. */
     struct gn_folder_stat stat;       /* The fingerprint in the trash at which the content is known to be right. */

@@ -34,7 +34,7 @@ struct trial {
     struct gn_foracle oracle;
     struct participant participants[GN_FSWARM_MEMBERS_MAX];
     bool sole_editor;
-    bool had_doubt; /* An engine could not tell an edit from damage, so its tree may have changed. */
+    bool had_doubt; /* An engine has found doubtful bytes, so its tree may have changed. */
     bool has_reader;
     bool destructive; /* The history may contain events that destroy the only copy of a published version. */
 };

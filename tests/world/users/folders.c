@@ -162,7 +162,7 @@ static void run_await(struct action *a)
 
 /* ---- Checks ---- */
 
-/* The edits of a read-only member stay on its machine, as do the bytes that it could not tell from an edit. */
+/* The edits of a read-only member stay on its machine, as do its conflict copies with damaged bytes. */
 static bool has_local_edits(const struct member *m)
 {
     return m->is_reader && (trees_was_edited(m->node) || trees_has_damaged_copy(m->node));
