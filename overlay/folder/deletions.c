@@ -11,6 +11,8 @@
 #define BURST_PAUSE GN_MS(500)
 #define BURST_MAX GN_SECONDS(30)
 #define RECHECK_AFTER GN_SECONDS(5)
+/* A review visits every missing path. A pause in proportion to their number keeps a long "rm -r" linear. */
+#define REST_PER_PATH_US 500U
 
 static struct gn_folder_cursor missing_paths(const struct gn_folder_deletions *d)
 {
@@ -50,7 +52,7 @@ static void publish(struct gn_folder_deletions *d, struct gn_folder_row *row)
 static void publish_all(struct gn_folder_deletions *d)
 {
     struct gn_folder_row row;
-    d->local.store->meta.held = 0;
+    d->local.store->meta.held = d->rests_until = 0;
     for (struct gn_folder_cursor c = missing_paths(d); next_row(d, &c, &row);)
         publish(d, &row);
 }
@@ -138,11 +140,19 @@ void gn_folder_deletions_review(struct gn_folder_deletions *d, bool found_more, 
         d->since = now;
         d->files_before = files_before;
     }
+    found_more = found_more || d->found_more;
+    d->found_more = false;
+    if (now < d->rests_until && gn_folder_dirty_count(d->local.dirty) > 0) {
+        d->found_more = found_more;
+        d->due = now + BURST_PAUSE;
+        return;
+    }
     uint64_t packed = 0;
     const uint64_t deleted = d->local.author->writable ? publish_moves(d, &packed) : 0, lost = deleted - packed;
     const uint64_t files = meta->files < d->files_before ? meta->files : d->files_before;
     const bool more_expected = deleted >= BURST_FILES || (deleted > 0 && gn_folder_dirty_count(d->local.dirty) > 0);
     /* A hold lasts until the user decides, even if other members have brought some of the files back. */
+    d->rests_until = now + deleted * REST_PER_PATH_US;
     const bool is_most = lost > GN_FOLDER_HOLD_FILES && 2U * lost > (files > packed ? files - packed : 0);
     if (lost > 0 && (meta->held > 0 || is_most || has_left_selection(d))) {
         if (meta->held == 0 || !found_more)

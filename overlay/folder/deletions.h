@@ -13,9 +13,11 @@
 
 struct gn_folder_deletions {
     struct gn_folder_local local;
-    gn_time_us due;        /* The time of the next review, or GN_TIME_NEVER. */
-    gn_time_us since;      /* The start of the current burst of deletions, or 0. */
-    uint64_t files_before; /* Number of files before that burst, or UINT64_MAX if it is unknown. */
+    gn_time_us due;         /* The time of the next review, or GN_TIME_NEVER. */
+    gn_time_us since;       /* The start of the current burst of deletions, or 0. */
+    uint64_t files_before;  /* Number of files before that burst, or UINT64_MAX if it is unknown. */
+    gn_time_us rests_until; /* While changes keep arriving, no review runs before this time. */
+    bool found_more;        /* The argument of a review that was postponed. */
 };
 
 /* Decides about all missing paths. `found_more` is true if the scan that just ended found missing paths. */

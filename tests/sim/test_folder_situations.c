@@ -1036,6 +1036,36 @@ TEST(creating_and_removing_a_tree_costs_no_more_than_its_size_and_depth_demand)
     assert_true(cost_of_tree("d", 480) < 5U * small);
 }
 
+/* Returns the operations of `a` while a user removes a tree over many scans. */
+static uint64_t cost_of_slow_removal(unsigned files)
+{
+    char path[64];
+    uint64_t count = 0, confirmed = 0;
+    put_many(a, "d", files);
+    settle();
+    a->hook = (struct gn_fmodel_hook){count_operation, &count};
+    for (unsigned i = 0; i < files; i++) {
+        (void)snprintf(path, sizeof path, "d/%u/%u", i % 7U, i);
+        rm(a, path);
+        if (i % 20U == 0)
+            run(GN_MS(60));
+    }
+    settle();
+    a->hook.fn = NULL;
+    assert_int_equal(gn_fmember_confirm(a, &confirmed), GN_OK);
+    assert_int_equal(confirmed, files);
+    settle();
+    return count;
+}
+
+TEST(a_slow_removal_does_not_review_all_missing_paths_after_each_scan)
+{
+    gn_fmember_stop(b);
+    gn_fmember_stop(c);
+    const uint64_t small = cost_of_slow_removal(400);
+    assert_in_range(cost_of_slow_removal(1600), small, 7U * small);
+}
+
 static void kill_member(struct gn_fmember *m)
 {
     m->killed = true;
@@ -1727,6 +1757,7 @@ int main(void)
         CASE(moving_a_path_out_of_the_selection_holds_its_deletion),
         CASE(unchanged_files_follow_the_other_members_when_the_selection_grows),
         CASE(a_revert_spares_ignored_files_and_replaces_a_file_only_after_its_download),
+        CASE(a_slow_removal_does_not_review_all_missing_paths_after_each_scan),
         CASE(a_database_of_a_newer_format_is_left_alone),
         cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
     };
