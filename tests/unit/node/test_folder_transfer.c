@@ -455,17 +455,17 @@ static bool has_served(void *bytes)
 /* The server also closes while QUIC holds that member's buffers. */
 static void a_member_that_reads_nothing_gets_half_of_the_buffers(void **state)
 {
-    const uint64_t half = UINT64_C(32) * 3U * GN_FOLDER_WIRE_BODY_MAX; /* A block holds three replies. */
+    /* One peer may use 32 blocks, and a block holds three replies. */
+    const uint64_t half = UINT64_C(32) * 3U * (GN_FOLDER_WIRE_REPLY + GN_FOLDER_WIRE_BODY_MAX);
     (void)state;
     (void)add_file(2 * MIB, false);
     gn_links_quic(t.members[2].env.links)->config.stream_window = 8192;
     for (unsigned i = 0; i < 16; i++)
         open_unread_stream();
-    /* A block may be partly filled, and the member's QUIC acknowledges the bytes that fit its first windows. */
-    uint64_t least = half / 2U;
+    uint64_t least = half / 2U; /* A block may be partly filled. */
     assert_true(world_run_until(&w, has_served, &least));
     world_run_for(&w, 300);
-    assert_in_range(gn_folder_serve_bytes(t.members[1].served), least, half + half / 2U);
+    assert_in_range(gn_folder_serve_bytes(t.members[1].served), least, half);
     (void)fetch_all(false);
     assert_all_staged_like(1);
 }
