@@ -271,7 +271,7 @@ size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out
                                                 .reached = is_fresh(m, 0),
                                                 .silent_us = contact_at ? gn_time_sub(gn_os_clock_now(), contact_at)
                                                                         : GN_TIME_NEVER};
-        if (member->reached) {
+        if (m && member->reached) {
             member->state = gn_folders_state_name(m->report.state);
             member->reason = gn_folders_state_reason(m->report.state, m->report.cause);
         }

@@ -52,7 +52,7 @@ static void on_waiter_data(void *user, struct gn_slice data, bool fin)
         return;
     free_waiter(w);
     s->expires_at = 0;
-    if (!s->ended)
+    if (s->ops && !s->ended)
         s->ops->data(s->user, len > earlier ? gn_slice_of(data.data + len - earlier, data.len - (len - earlier)) : data,
                      fin);
 }
