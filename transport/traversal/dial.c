@@ -89,6 +89,7 @@ struct search {
     gn_time_us offer_at; /* Time at which the next unused relay circuit is offered as a replacement path. */
     bool asking;         /* True while the peer's address record is being looked up in the DHT. */
     unsigned calls;
+    enum gn_traversal_meeting meeting;
 };
 
 struct gn_traversal_dial {
@@ -444,12 +445,12 @@ static bool may_probe(struct gn_traversal_dial *f, const struct gn_addr *addr, g
 /* Returns true if the probe should be sent from a second local port. Some routers remember an unsolicited packet for
  * 30 s, and during that time they assign a different external port to traffic towards its sender. A probe from the
  * node's main port would therefore break the hole punching that follows. However, a firewall may admit only the main
- * port, so the last probe uses it if no relay reaches the peer. Probes to verified addresses, private addresses and
- * relays always use the main port. */
+ * port, so the last probe uses it if neither a relay nor Mainline reaches the peer. Probes to verified addresses,
+ * private addresses and relays always use the main port. */
 static bool needs_second_port(const struct search *s, const struct target *t)
 {
     return !t->verified && !s->direct_only && !gn_addr_is_private(&t->addr) &&
-           (t->probes + 1U < PROBES_MAX || s->calls > 0);
+           (t->probes + 1U < PROBES_MAX || s->calls > 0 || s->meeting != GN_TRAVERSAL_MEETING_NONE);
 }
 
 static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
@@ -479,7 +480,8 @@ static bool search_is_over(const struct search *s, gn_time_us now)
 {
     /* Allow more time while connecting to a relay, because that takes four round trips without any progress report. */
     const gn_time_us timeout = is_calling_relay(s, NULL) ? 2U * SEARCH_IDLE_TIMEOUT : SEARCH_IDLE_TIMEOUT;
-    bool waits = s->records_asked < RECORDS_MAX || s->asking || s->calls > 0;
+    bool waits =
+        s->records_asked < RECORDS_MAX || s->asking || s->calls > 0 || s->meeting == GN_TRAVERSAL_MEETING_RUNNING;
 
     for (size_t i = 0; i < s->targets_len; i++)
         waits = waits || (!s->targets[i].answered && now < s->targets[i].next_at);
@@ -487,10 +489,19 @@ static bool search_is_over(const struct search *s, gn_time_us now)
            gn_traversal_io_hears(s->dial->env->io, &s->peer);
 }
 
+static void search_mainline(struct search *s, gn_time_us now)
+{
+    s->meeting = s->any || s->direct_only ? GN_TRAVERSAL_MEETING_NONE
+                                          : gn_traversal_io_meet(s->dial->env->io, &s->peer, s->began_at);
+    if (s->meeting == GN_TRAVERSAL_MEETING_RUNNING)
+        s->progress_at = now;
+}
+
 static gn_time_us tick_search(struct search *s, gn_time_us now)
 {
     if (now >= s->directory_at)
         add_verified_targets(s, now);
+    search_mainline(s, now);
     gn_time_us next = probe_search_targets(s, now);
 
     if (!s->node_looked_up && !s->any && s->calls == 0 &&

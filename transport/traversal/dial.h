@@ -1,8 +1,9 @@
 /* transport/traversal/dial.h - searches for paths to a peer.
  *
  * A search probes the peer's known addresses, looks up its signed record, and requests circuits from the relays in
- * that record, all concurrently. Each path that responds is passed to gn_links_way. Until an address has responded,
- * it receives nothing larger than a probe.
+ * that record, all concurrently. If the user has allowed it, the search also asks for a path through Mainline. Each
+ * path that responds is passed to gn_links_way. Until an address has responded, it receives nothing larger than a
+ * probe.
  */
 #ifndef GN_TRANSPORT_TRAVERSAL_DIAL_H
 #define GN_TRANSPORT_TRAVERSAL_DIAL_H

@@ -236,6 +236,11 @@ const struct gn_traversal_trace *gn_traversal_engine_trace(const struct gn_trave
     return e->env.trace;
 }
 
+void gn_traversal_engine_add_step(struct gn_traversal_engine *e, const struct gn_traversal_step *step)
+{
+    gn_traversal_trace_tell(e->env.trace, step->at, step->what, &step->peer, &step->via, step->why);
+}
+
 struct gn_relay *gn_traversal_engine_book(const struct gn_traversal_engine *e)
 {
     return gn_traversal_relay_server_tables(e->server);

@@ -90,6 +90,8 @@ void gn_traversal_engine_hint(struct gn_traversal_engine *e, const struct gn_con
 void gn_traversal_engine_status(const struct gn_traversal_engine *e, struct gn_traversal_status *out);
 /* Returns the trace of recent connection attempts, which the engine owns. */
 const struct gn_traversal_trace *gn_traversal_engine_trace(const struct gn_traversal_engine *e);
+/* Adds a step that happened outside the engine to the trace. */
+void gn_traversal_engine_add_step(struct gn_traversal_engine *e, const struct gn_traversal_step *step);
 struct gn_relay *gn_traversal_engine_book(const struct gn_traversal_engine *e);
 /* Returns the relay circuit that the virtual address `name` identifies, or NULL if the circuit has ended. */
 const struct gn_circuit *gn_traversal_engine_circuit(const struct gn_traversal_engine *e, const struct gn_addr *name);

@@ -17,6 +17,13 @@
 #include "transport/traversal/trace.h"
 #include "transport/udp/packet.h"
 
+/* The state of an attempt to reach a peer through the Mainline DHT (transport/meeting). */
+enum gn_traversal_meeting {
+    GN_TRAVERSAL_MEETING_NONE,   /* This node or the peer does not use Mainline. */
+    GN_TRAVERSAL_MEETING_PAUSED, /* The attempt has failed, and will be repeated later. */
+    GN_TRAVERSAL_MEETING_RUNNING,
+};
+
 /* Callbacks to the node. Only `deliver` may call back into the engine. */
 struct gn_traversal_calls {
     /* Sends a small encrypted query to test an address. The node reports the response with
@@ -49,6 +56,9 @@ struct gn_traversal_calls {
     /* Starts a DHT lookup of the peer's node id and passes the addresses that it finds to gn_links_hint. May be
      * NULL. */
     void (*find_node)(void *ctx, const struct gn_id *peer);
+    /* Requests a path through Mainline for the search that began at `search`. The search repeats the call several
+     * times a second until an address responds. May be NULL. */
+    enum gn_traversal_meeting (*meet)(void *ctx, const struct gn_id *peer, gn_time_us search);
     /* Publishes this node's addresses and relays, and later calls gn_traversal_engine_published. Returns false if
      * publishing cannot start. */
     bool (*publish)(void *ctx, struct gn_slice candidates);

@@ -48,7 +48,8 @@ enum entry {
     RELEASE,
     VERIFIED,
     FIND_NODE,
-    NEEDS_RELAY
+    NEEDS_RELAY,
+    MEET
 };
 
 struct gn_traversal_stream {
@@ -575,6 +576,16 @@ void gn_traversal_io_find_node(struct gn_traversal_io *n, const struct gn_id *pe
     if (io_is_live(n) && n->config.calls->find_node)
         n->config.calls->find_node(n->config.ctx, peer);
     (void)code_number(n, FIND_NODE, hash_call(n, peer, NULL, empty_slice(), 0), 0);
+}
+
+enum gn_traversal_meeting gn_traversal_io_meet(struct gn_traversal_io *n, const struct gn_id *peer, gn_time_us search)
+{
+    const enum gn_traversal_meeting live = io_is_live(n) && n->config.calls->meet
+                                               ? n->config.calls->meet(n->config.ctx, peer, search)
+                                               : GN_TRAVERSAL_MEETING_NONE;
+
+    return (enum gn_traversal_meeting)(code_number(n, MEET, hash_call(n, peer, NULL, empty_slice(), search), live) %
+                                       3U);
 }
 
 bool gn_traversal_io_publish(struct gn_traversal_io *n, struct gn_slice candidates)

@@ -123,6 +123,7 @@ bool gn_traversal_io_peek_dialled(const struct gn_traversal_io *n);
 bool gn_traversal_io_needs_relay(struct gn_traversal_io *n);
 bool gn_traversal_io_lookup(struct gn_traversal_io *n, const struct gn_id *peer);
 void gn_traversal_io_find_node(struct gn_traversal_io *n, const struct gn_id *peer);
+enum gn_traversal_meeting gn_traversal_io_meet(struct gn_traversal_io *n, const struct gn_id *peer, gn_time_us search);
 bool gn_traversal_io_publish(struct gn_traversal_io *n, struct gn_slice candidates);
 /* Returns true if the node can open many ports for hole punching, so that the peer can probe random ports. */
 bool gn_traversal_io_searches(const struct gn_traversal_io *n);

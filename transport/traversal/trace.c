@@ -32,6 +32,9 @@ static const struct {
     [GN_TRAVERSAL_HEARD] = {"heard", "received the peer's probe from this address"},
     [GN_TRAVERSAL_OPEN] = {"open", "the direct path works; moving the connection to this address"},
     [GN_TRAVERSAL_CLOSED] = {"closed", "no direct path"},
+    [GN_TRAVERSAL_MAINLINE_ASKED] = {"mainline-asked", "looking up the peer's record in the Mainline DHT"},
+    [GN_TRAVERSAL_MAINLINE_REQUESTED] = {"mainline-requested", "stored a request in the peer's Mainline mailbox"},
+    [GN_TRAVERSAL_MAINLINE_FAILED] = {"mainline-failed", "cannot reach the peer through Mainline"},
 };
 
 const char *gn_traversal_what_name(enum gn_traversal_what what)

@@ -39,6 +39,10 @@ enum gn_traversal_what {
     GN_TRAVERSAL_HEARD,  /* A probe from the peer arrived from this address. */
     GN_TRAVERSAL_OPEN,   /* The direct path works in both directions. */
     GN_TRAVERSAL_CLOSED, /* No direct path was found, and `why` gives the reason. */
+    /* Steps of a meeting through the Mainline DHT. */
+    GN_TRAVERSAL_MAINLINE_ASKED,     /* A lookup of the peer's record started. */
+    GN_TRAVERSAL_MAINLINE_REQUESTED, /* A request for hole punching is stored in the peer's mailbox. */
+    GN_TRAVERSAL_MAINLINE_FAILED,    /* Mainline has not led to a path, and `why` gives the reason. */
 };
 const char *gn_traversal_what_name(enum gn_traversal_what what); /* Returns a stable name such as "record-found". */
 const char *gn_traversal_what_text(enum gn_traversal_what what); /* Returns a human-readable description of the step. */

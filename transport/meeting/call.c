@@ -1,0 +1,400 @@
+/* transport/meeting/call.c - reads a peer's record, writes requests to its mailbox, and backs off after failures. */
+#include "transport/meeting/call.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "transport/meeting/attempt.h"
+
+#define WANTED_FOR GN_SECONDS(1) /* A running search renews its interest several times a second. */
+#define FORGET_FAILURES GN_SECONDS(60)
+#define WRITES_MAX 5U
+#define POLL_MIN GN_SECONDS(1)
+#define POLL_MAX GN_SECONDS(30)
+#define POLL_DIVISOR 8U /* The record's polling interval is the duration of the search divided by this number. */
+#define HOST_POLL_MAX_S 10U
+#define DIRECT_LASTS GN_SECONDS(10) /* Duration of a round if the peer does not poll its mailbox. */
+#define PAUSE_AFTER_OPEN GN_SECONDS(10)
+#define CODE_LOOKUP_EVERY GN_SECONDS(4)
+
+/* The third pause is longer than the 30 s for which a router remembers an unsolicited packet. */
+static const gn_time_us round_pauses[] = {GN_SECONDS(2),  GN_SECONDS(10), GN_SECONDS(35),
+                                          GN_SECONDS(60), GN_MINUTES(2),  GN_MINUTES(5)};
+
+enum round_state { PAUSED, READING, WRITING, WAITING };
+
+struct gn_meeting_call {
+    struct gn_meeting_env *env;
+    struct gn_id topic;
+    struct gn_meeting_call_status status;
+    gn_time_us search;       /* The start of the search that last asked for the peer. */
+    gn_time_us wanted_since; /* The start of the current series of failures. */
+    enum round_state state;
+    gn_time_us next_at; /* The end of the pause, or of a round without a request. */
+    gn_time_us poll_at;
+    unsigned failures, writes;
+    struct gn_meeting_slot record_slot, mailbox_slot;
+    struct gn_meeting_record record;
+    int64_t seq;                      /* The version of `record`. */
+    bool has_record;                  /* `record` is valid. */
+    bool is_current;                  /* A storing node has returned the record in this round. */
+    bool is_reported;                 /* The current search has received the record, or the reason for the failure. */
+    bool has_mailbox;                 /* The mailbox has been read in this round. */
+    struct gn_meeting_mailbox others; /* The requests of other callers. */
+    struct gn_meeting_sealed request;
+    struct gn_meeting_attempt attempt;
+};
+
+static bool is_wanted(const struct gn_meeting_call *c)
+{
+    return (c->status.is_code && c->search == 0) || gn_time_sub(c->env->now, c->status.wanted_at) < WANTED_FOR;
+}
+
+static void note_call_step(const struct gn_meeting_call *c, enum gn_traversal_what what, const char *why)
+{
+    c->env->calls->note(c->env->ctx, what, &c->status.peer, NULL, why);
+}
+
+static void set_failure(struct gn_meeting_call *c, const char *why, bool is_blocked)
+{
+    if (why && why != c->status.failure)
+        note_call_step(c, GN_TRAVERSAL_MAINLINE_FAILED, why);
+    c->status.failure = why;
+    c->status.is_blocked = is_blocked;
+}
+
+/* ---- Rounds ---- */
+
+static void pause_call(struct gn_meeting_call *c, gn_time_us pause)
+{
+    c->state = PAUSED;
+    c->next_at = gn_time_add(c->env->now, pause);
+}
+
+static void fail_round(struct gn_meeting_call *c, const char *why, bool is_blocked)
+{
+    const size_t last = GN_ARRAY_LEN(round_pauses) - 1U;
+    const bool awaits_code = c->status.is_code && !c->has_record;
+
+    gn_meeting_attempt_end(&c->attempt);
+    set_failure(c, why, is_blocked);
+    pause_call(c, awaits_code ? CODE_LOOKUP_EVERY : round_pauses[c->failures < last ? c->failures : last]);
+    c->failures++;
+}
+
+static void fail_in_mainline(struct gn_meeting_call *c, enum gn_err err)
+{
+    if (err == GN_E_UNREACHABLE)
+        fail_round(c, "no Mainline node responds. This network may block UDP or BitTorrent", false);
+    else
+        fail_round(c, "Mainline nodes did not store the request for a connection", false);
+}
+
+static void start_round(struct gn_meeting_call *c)
+{
+    const struct gn_meeting_env *env = c->env;
+    const uint64_t day = env->wall / GN_MEETING_DAY_S;
+
+    if (!c->mailbox_slot.target || c->mailbox_slot.day != day) {
+        c->seq = 0;
+        gn_meeting_slot_close(&c->mailbox_slot, env);
+        if (!gn_meeting_slot_open(&c->record_slot, env, GN_MEETING_RECORD, &c->topic, day) ||
+            !gn_meeting_slot_open(&c->mailbox_slot, env, GN_MEETING_MAILBOX, &c->topic, day)) {
+            fail_round(c, "there is not enough memory for a lookup in Mainline", false);
+            return;
+        }
+    }
+    gn_meeting_attempt_end(&c->attempt);
+    c->state = READING;
+    c->is_current = c->has_mailbox = false;
+    c->others.len = 0;
+    c->writes = 0;
+    note_call_step(c, GN_TRAVERSAL_MAINLINE_ASKED, NULL);
+    gn_mainline_get(env->mainline, c->record_slot.target, env->now);
+    /* The two lookups run concurrently, unless the peer has already turned out to have no record. */
+    if (c->failures == 0 || c->has_record)
+        gn_mainline_get(env->mainline, c->mailbox_slot.target, env->now);
+}
+
+void gn_meeting_call_restart(struct gn_meeting_call *c)
+{
+    c->failures = 0;
+    c->wanted_since = c->env->now;
+    c->poll_at = 0;
+    if (c->state != READING) {
+        gn_meeting_attempt_end(&c->attempt);
+        pause_call(c, 0);
+    }
+}
+
+/* ---- The peer's record ---- */
+
+static void accept_record(struct gn_meeting_call *c, const struct gn_mainline_item *item)
+{
+    struct gn_meeting_record record;
+
+    if (item->seq < c->seq || gn_meeting_record_decode(&record, item->value, &c->record_slot.keys) ||
+        record.expires < c->env->wall || (!c->status.is_code && !gn_id_eq(&record.id, &c->topic)))
+        return;
+    const bool has_moved = !c->has_record || !gn_meeting_endpoint_eq(&record.endpoint, &c->record.endpoint) ||
+                           !gn_id_eq(&record.id, &c->record.id) || record.poll_s != c->record.poll_s;
+    const bool is_new = item->seq > c->seq;
+
+    if (!c->has_record || !gn_meeting_record_eq(&record, &c->record)) {
+        set_failure(c, NULL, false);
+        c->is_reported = false;
+    }
+    c->seq = item->seq;
+    c->record = record;
+    c->status.peer = record.id;
+    c->has_record = c->is_current = true;
+    if (has_moved || (is_new && c->state == PAUSED))
+        gn_meeting_call_restart(c);
+}
+
+static void on_peer_record(void *owner, const struct gn_mainline_event *ev)
+{
+    struct gn_meeting_call *c = owner;
+
+    if (ev->item.value.len > 0 && (ev->type == GN_MAINLINE_ITEM || (ev->op == GN_MAINLINE_GET && !ev->err)))
+        accept_record(c, &ev->item);
+    if (ev->type != GN_MAINLINE_DONE || c->state != READING || c->is_current)
+        return;
+    c->has_record = false;
+    if (ev->err == GN_E_UNREACHABLE)
+        fail_in_mainline(c, ev->err);
+    else
+        fail_round(c, "the peer has no record in Mainline. It must be running with --mainline on", false);
+}
+
+static void report_to_search(struct gn_meeting_call *c)
+{
+    uint8_t bytes[GN_NAT_CANDIDATES_BYTES_MAX];
+
+    c->is_reported = true;
+    if (c->has_record)
+        c->env->calls->record(c->env->ctx, &c->status.peer,
+                              gn_slice_of(bytes, gn_nat_candidates_encode(bytes, &c->record.candidates)));
+    if (c->status.failure)
+        note_call_step(c, GN_TRAVERSAL_MAINLINE_FAILED, c->status.failure);
+}
+
+static void poll_record(struct gn_meeting_call *c)
+{
+    const struct gn_meeting_env *env = c->env;
+    const gn_time_us interval = gn_time_sub(env->now, c->wanted_since) / POLL_DIVISOR;
+
+    if (c->state == READING || env->now < c->poll_at || !gn_meeting_slot_is_idle(&c->record_slot))
+        return;
+    c->poll_at = gn_time_add(env->now, gn_time_max(POLL_MIN, gn_time_min(interval, POLL_MAX)));
+    gn_mainline_poll(env->mainline, c->record_slot.target, 1, env->now);
+}
+
+/* ---- The peer's mailbox ---- */
+
+static void merge_requests(struct gn_meeting_call *c, struct gn_slice item)
+{
+    struct gn_meeting_mailbox box;
+
+    if (gn_meeting_mailbox_decode(&box, item, &c->mailbox_slot.keys))
+        return;
+    for (size_t i = 0; i < box.len; i++)
+        if (gn_meeting_is_recent(box.requests[i].time, c->env->wall) &&
+            memcmp(box.requests[i].bytes, c->request.bytes, sizeof c->request.bytes) != 0)
+            gn_meeting_mailbox_add(&c->others, &box.requests[i]);
+}
+
+static void write_request(struct gn_meeting_call *c)
+{
+    uint8_t item[GN_MEETING_MAILBOX_BYTES];
+    struct gn_meeting_mailbox box = c->others;
+
+    /* The own request always gets a place, even if the clocks of the other callers are ahead. */
+    box.len -= box.len == GN_MEETING_MAILBOX_REQUESTS;
+    gn_meeting_mailbox_add(&box, &c->request);
+    gn_meeting_mailbox_encode(item, &box, &c->mailbox_slot.keys, c->env->rng);
+    gn_meeting_slot_put(&c->mailbox_slot, c->env, gn_slice_of(item, sizeof item), true);
+    c->writes++;
+}
+
+static void on_request_written(struct gn_meeting_call *c, enum gn_err err)
+{
+    const unsigned poll_s = c->record.poll_s < HOST_POLL_MAX_S ? c->record.poll_s : HOST_POLL_MAX_S;
+
+    if (err == GN_E_CONFLICT && c->writes < WRITES_MAX) {
+        gn_mainline_get(c->env->mainline, c->mailbox_slot.target, c->env->now);
+    } else if (err) {
+        fail_in_mainline(c, err);
+    } else {
+        c->state = WAITING;
+        note_call_step(c, GN_TRAVERSAL_MAINLINE_REQUESTED, NULL);
+        gn_meeting_attempt_probe_after(&c->attempt, GN_SECONDS(poll_s + 1U));
+    }
+}
+
+static void on_peer_mailbox(void *owner, const struct gn_mainline_event *ev)
+{
+    struct gn_meeting_call *c = owner;
+
+    merge_requests(c, ev->item.value);
+    if (ev->type != GN_MAINLINE_DONE)
+        return;
+    if (c->state == READING)
+        c->has_mailbox = true;
+    else if (c->state == WRITING && ev->op == GN_MAINLINE_PUT)
+        on_request_written(c, ev->err);
+    else if (c->state == WRITING)
+        write_request(c);
+}
+
+/* Opens this node's NAT, and only then asks the peer for its probes. */
+static void request_probes(struct gn_meeting_call *c)
+{
+    struct gn_meeting_env *env = c->env;
+    struct gn_meeting_request request = {.caller = env->self.id, .endpoint = env->endpoint};
+
+    gn_rng_bytes(env->rng, request.secret, sizeof request.secret);
+    c->request.time = env->wall;
+    if (gn_meeting_request_seal(&c->request, &request, &c->record.id, &env->self, env->rng)) {
+        fail_round(c, "the peer's id is not a valid key", true);
+        return;
+    }
+    c->attempt.peer = c->record.id;
+    c->attempt.endpoint = c->record.endpoint;
+    c->attempt.is_trusted = c->status.is_code || env->calls->is_named(env->ctx, &c->record.id);
+    gn_meeting_attempt_begin(&c->attempt, request.secret, true);
+    c->state = WRITING;
+    write_request(c);
+}
+
+static bool has_public_addr(const struct gn_meeting_endpoint *e)
+{
+    return e->v4.family != GN_ADDR_NONE || e->v6.family != GN_ADDR_NONE;
+}
+
+static void tick_reading(struct gn_meeting_call *c)
+{
+    const struct gn_meeting_env *env = c->env;
+
+    if (!c->is_current)
+        return;
+    if (!is_wanted(c)) {
+        pause_call(c, 0);
+    } else if (c->record.poll_s == 0) {
+        c->state = WAITING;
+        c->attempt.is_open = false;
+        c->next_at = gn_time_add(env->now, DIRECT_LASTS);
+    } else if (!c->has_mailbox) {
+        if (gn_meeting_slot_is_idle(&c->mailbox_slot))
+            gn_mainline_get(env->mainline, c->mailbox_slot.target, env->now);
+    } else if (has_public_addr(&env->endpoint) && has_public_addr(&c->record.endpoint)) {
+        request_probes(c);
+    } else if (gn_meeting_slot_is_idle(&c->record_slot)) {
+        fail_round(c, "too few Mainline nodes have confirmed the public address of one of the two nodes", false);
+    }
+}
+
+static void tick_waiting(struct gn_meeting_call *c)
+{
+    const struct gn_meeting_record *r = &c->record;
+
+    if (r->poll_s == 0) {
+        if (c->env->now >= c->next_at && is_wanted(c))
+            fail_round(c, "the peer has a record in Mainline, but neither its addresses nor its relays respond", false);
+        return;
+    }
+    /* A port that the peer's router forwards can still respond, so the attempt and the search continue. */
+    const char *obstacle = r->candidates.relays_len == 0 && !r->seeks_relay
+                               ? gn_meeting_attempt_obstacle(&c->env->endpoint, &r->endpoint)
+                               : NULL;
+
+    if (obstacle)
+        set_failure(c, obstacle, true);
+    if (c->attempt.is_active)
+        return;
+    if (is_wanted(c) || obstacle)
+        fail_round(c, obstacle ? obstacle : gn_meeting_attempt_failure(&c->attempt), obstacle != NULL);
+    else
+        pause_call(c, round_pauses[0]);
+}
+
+gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
+{
+    if (c->state == PAUSED && is_wanted(c) && c->env->now >= c->next_at)
+        start_round(c);
+    if (is_wanted(c) && !c->is_reported && c->search != 0 && (c->state != READING || c->is_current))
+        report_to_search(c);
+    if (c->state == READING)
+        tick_reading(c);
+    const gn_time_us next = gn_meeting_attempt_tick(&c->attempt);
+
+    if (c->state == WAITING)
+        tick_waiting(c);
+    if (is_wanted(c))
+        poll_record(c);
+    return next;
+}
+
+bool gn_meeting_call_receive(struct gn_meeting_call *c, const uint8_t probe[GN_PUNCH_BYTES], const struct gn_addr *from)
+{
+    if (!gn_meeting_attempt_receive(&c->attempt, probe, from))
+        return false;
+    if (c->attempt.is_open && c->state != PAUSED) {
+        c->failures = 0;
+        set_failure(c, NULL, false);
+        pause_call(c, PAUSE_AFTER_OPEN);
+    }
+    return true;
+}
+
+void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search)
+{
+    const gn_time_us idle = gn_time_sub(c->env->now, c->status.wanted_at);
+
+    if (idle >= FORGET_FAILURES) {
+        c->status.failure = NULL;
+        c->status.is_blocked = false;
+        gn_meeting_call_restart(c);
+    }
+    c->is_reported = c->is_reported && search == c->search;
+    c->search = search;
+    c->status.wanted_at = c->env->now;
+}
+
+struct gn_meeting_call_status gn_meeting_call_status(const struct gn_meeting_call *c)
+{
+    struct gn_meeting_call_status status = c->status;
+    const bool is_running = c->state != PAUSED || c->env->now >= c->next_at || !status.failure;
+
+    status.state = is_running && !status.is_blocked ? GN_TRAVERSAL_MEETING_RUNNING
+                   : c->has_record                  ? GN_TRAVERSAL_MEETING_PAUSED
+                                                    : GN_TRAVERSAL_MEETING_NONE;
+    return status;
+}
+
+struct gn_meeting_call *gn_meeting_call_new(struct gn_meeting_env *env, const struct gn_id *topic, bool is_code)
+{
+    struct gn_meeting_call *c = gn_alloc_zeroed(env->alloc, 1, sizeof *c);
+
+    if (!c)
+        return NULL;
+    c->env = c->attempt.env = env;
+    c->topic = *topic;
+    c->status.is_code = is_code;
+    c->status.wanted_at = c->wanted_since = env->now;
+    if (!is_code)
+        c->status.peer = *topic;
+    c->record_slot = (struct gn_meeting_slot){.on_event = on_peer_record, .owner = c};
+    c->mailbox_slot = (struct gn_meeting_slot){.on_event = on_peer_mailbox, .owner = c};
+    return c;
+}
+
+void gn_meeting_call_free(struct gn_meeting_call *c)
+{
+    if (!c)
+        return;
+    gn_meeting_attempt_end(&c->attempt);
+    gn_meeting_slot_close(&c->record_slot, c->env);
+    gn_meeting_slot_close(&c->mailbox_slot, c->env);
+    gn_alloc_free(c->env->alloc, c);
+}

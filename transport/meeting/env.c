@@ -1,0 +1,39 @@
+/* transport/meeting/env.c - opens, writes and closes the item of a slot. */
+#include "transport/meeting/env.h"
+
+bool gn_meeting_slot_open(struct gn_meeting_slot *slot, const struct gn_meeting_env *env, enum gn_meeting_kind kind,
+                          const struct gn_id *topic, uint64_t day)
+{
+    gn_meeting_slot_close(slot, env);
+    gn_meeting_derive_keys(&slot->keys, kind, env->net_id, topic, day);
+    slot->day = day;
+    slot->target = gn_mainline_open_item(env->mainline, slot->keys.seed, slot);
+    return slot->target != NULL;
+}
+
+void gn_meeting_slot_close(struct gn_meeting_slot *slot, const struct gn_meeting_env *env)
+{
+    gn_mainline_close(env->mainline, slot->target);
+    slot->target = NULL;
+}
+
+bool gn_meeting_slot_is_idle(const struct gn_meeting_slot *slot)
+{
+    return slot->target && !gn_mainline_is_busy(slot->target);
+}
+
+void gn_meeting_slot_put(const struct gn_meeting_slot *slot, const struct gn_meeting_env *env, struct gn_slice value,
+                         bool cas)
+{
+    const struct gn_mainline_put put = {.value = value, .seq_min = (int64_t)env->wall, .cas = cas};
+
+    gn_mainline_put(env->mainline, slot->target, &put, env->now);
+}
+
+bool gn_meeting_current_day(uint64_t *day, gn_wall_s wall, unsigned parity)
+{
+    *day = (wall + GN_MEETING_SKEW_S) / GN_MEETING_DAY_S;
+    if (*day % 2U != parity)
+        *day = (wall > GN_MEETING_SKEW_S ? wall - GN_MEETING_SKEW_S : 0) / GN_MEETING_DAY_S;
+    return *day % 2U == parity;
+}

@@ -1,0 +1,299 @@
+/* transport/meeting/listener.c - keeps the record and the mailbox of each current day. */
+#include "transport/meeting/listener.h"
+
+#include <string.h>
+
+#include "base/backoff.h"
+#include "transport/meeting/attempt.h"
+
+#define REQUESTS_PER_MINUTE 6U
+#define SEEN_MAX 32U
+#define SEEN_BYTES 16U /* A request is recognized by the start of its ephemeral key. */
+#define POLL_S 5U
+#define CODE_POLL_S 2U /* A waiting user's mailbox is polled twice in this time, in case a packet is lost. */
+#define RECORD_LASTS_S 7200U
+#define PUBLISH_EVERY GN_MINUTES(60)
+#define PUBLISH_GAP GN_SECONDS(1)
+#define RETRY_MIN GN_SECONDS(2)
+#define RETRY_MAX GN_MINUTES(2)
+/* After a start, older requests are ignored. They were meant for the previous run, and their callers have given up. */
+#define FIRST_READ_AGE_S 20U
+
+/* The record and the mailbox of one day. */
+struct day {
+    struct gn_meeting_listener *listener;
+    struct gn_meeting_slot record, mailbox;
+    struct gn_meeting_record published; /* The record of the latest put. */
+    bool is_stored, has_looked_up, has_read;
+    gn_time_us publish_at; /* Time of the next put if the record does not change. */
+    gn_time_us change_at;  /* Earliest time for the put of a changed record. */
+    gn_time_us poll_at;
+    struct gn_backoff retry;
+};
+
+struct gn_meeting_listener {
+    struct gn_meeting_env *env;
+    struct gn_id topic;
+    bool is_code;
+    struct day days[2]; /* The even and the odd day. */
+    /* The attempts are reused in rotation, each at most once a minute. */
+    struct gn_meeting_attempt attempts[REQUESTS_PER_MINUTE];
+    gn_time_us reusable_at[REQUESTS_PER_MINUTE];
+    uint8_t seen[SEEN_MAX][SEEN_BYTES];
+    size_t seen_next;
+    struct gn_meeting_listener_status status;
+};
+
+/* ---- Requests ---- */
+
+/* Remembers the request. Returns false if it has been seen before. */
+static bool is_new_request(struct gn_meeting_listener *l, const struct gn_meeting_sealed *sealed)
+{
+    for (size_t i = 0; i < SEEN_MAX; i++)
+        if (memcmp(l->seen[i], sealed->bytes, SEEN_BYTES) == 0)
+            return false;
+    memcpy(l->seen[l->seen_next++ % SEEN_MAX], sealed->bytes, SEEN_BYTES);
+    return true;
+}
+
+static void answer_request(struct gn_meeting_listener *l, const struct gn_meeting_request *request)
+{
+    struct gn_meeting_env *env = l->env;
+    const size_t at = (size_t)(l->status.requests % REQUESTS_PER_MINUTE);
+    struct gn_meeting_attempt *a = &l->attempts[at];
+
+    if (env->now < l->reusable_at[at]) {
+        l->status.ignored++;
+        return;
+    }
+    l->status.requests++;
+    l->status.obstacle = env->node.candidates.relays_len > 0 || env->node.seeks_relay
+                             ? NULL
+                             : gn_meeting_attempt_obstacle(&env->endpoint, &request->endpoint);
+    l->reusable_at[at] = gn_time_add(env->now, GN_MINUTES(1));
+    /* A caller runs one attempt at a time, so its earlier attempt must not keep the port search occupied. */
+    for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
+        if (gn_id_eq(&l->attempts[i].peer, &request->caller))
+            gn_meeting_attempt_end(&l->attempts[i]);
+    a->env = env;
+    a->peer = request->caller;
+    a->endpoint = request->endpoint;
+    a->is_trusted = l->is_code || env->calls->is_named(env->ctx, &request->caller);
+    gn_meeting_attempt_begin(a, request->secret, false);
+    gn_meeting_attempt_probe_after(a, 0);
+}
+
+static void read_requests(struct day *d, struct gn_slice item)
+{
+    struct gn_meeting_listener *l = d->listener;
+    struct gn_meeting_mailbox box;
+    struct gn_meeting_request request;
+
+    if (gn_meeting_mailbox_decode(&box, item, &d->mailbox.keys))
+        return;
+    for (size_t i = box.len; i-- > 0;) {
+        const struct gn_meeting_sealed *sealed = &box.requests[i];
+        if (!gn_meeting_is_recent(sealed->time, l->env->wall) || !is_new_request(l, sealed))
+            continue;
+        const bool is_stale = !d->has_read && !l->is_code && sealed->time + FIRST_READ_AGE_S < l->env->wall;
+        if (!is_stale && gn_meeting_request_open(&request, sealed, &l->env->self) == GN_OK)
+            answer_request(l, &request);
+    }
+}
+
+static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
+{
+    struct day *d = owner;
+    struct gn_meeting_listener *l = d->listener;
+
+    if (ev->type == GN_MAINLINE_ITEM) {
+        read_requests(d, ev->item.value);
+        return;
+    }
+    if (l->status.err == GN_E_UNREACHABLE && ev->err != GN_E_UNREACHABLE)
+        gn_meeting_listener_republish(l);
+    l->status.err = ev->err == GN_E_NOT_FOUND ? GN_OK : ev->err;
+    d->has_read = d->has_read || !l->status.err;
+}
+
+/* ---- The record ---- */
+
+static void on_own_record(void *owner, const struct gn_mainline_event *ev)
+{
+    struct day *d = owner;
+    struct gn_meeting_listener *l = d->listener;
+
+    if (ev->type != GN_MAINLINE_DONE)
+        return;
+    d->has_looked_up = true;
+    l->status.err = ev->err == GN_E_NOT_FOUND ? GN_OK : ev->err;
+    if (ev->op != GN_MAINLINE_PUT)
+        return;
+    d->is_stored = !ev->err;
+    d->change_at = gn_time_add(l->env->now, PUBLISH_GAP);
+    if (ev->err)
+        d->publish_at = gn_time_add(l->env->now, gn_backoff_next(&d->retry, l->env->rng));
+    else
+        gn_backoff_reset(&d->retry);
+}
+
+static bool is_polling(const struct gn_meeting_listener *l)
+{
+    return l->is_code || !l->env->node.is_reachable;
+}
+
+/* Appends an address to the candidates, unless it is missing or is listed already. */
+static void add_candidate_addr(struct gn_nat_candidates *c, const struct gn_addr *addr)
+{
+    for (size_t i = 0; i < c->addrs_len; i++)
+        if (gn_addr_eq(&c->addrs[i], addr))
+            return;
+    if (addr->family != GN_ADDR_NONE && c->addrs_len < GN_NAT_CANDIDATES_ADDRS_MAX)
+        c->addrs[c->addrs_len++] = *addr;
+}
+
+static void build_record(struct gn_meeting_record *out, const struct gn_meeting_listener *l)
+{
+    const struct gn_meeting_env *env = l->env;
+    const struct gn_nat_candidates *own = &env->node.candidates;
+
+    *out = (struct gn_meeting_record){.id = env->self.id,
+                                      .expires = env->wall + RECORD_LASTS_S,
+                                      .poll_s = (uint8_t)(l->is_code      ? CODE_POLL_S
+                                                          : is_polling(l) ? POLL_S
+                                                                          : 0U),
+                                      .seeks_relay = env->node.seeks_relay && env->endpoint.ports_vary,
+                                      .endpoint = env->endpoint,
+                                      .candidates = *own};
+    out->candidates.addrs_len = 0;
+    if (!env->endpoint.ports_vary)
+        add_candidate_addr(&out->candidates, &env->endpoint.v4);
+    add_candidate_addr(&out->candidates, &env->endpoint.v6);
+    for (size_t i = 0; i < own->addrs_len; i++)
+        add_candidate_addr(&out->candidates, &own->addrs[i]);
+}
+
+static void publish_if_due(struct day *d)
+{
+    const struct gn_meeting_env *env = d->listener->env;
+    uint8_t item[GN_MEETING_RECORD_BYTES];
+    struct gn_meeting_record record;
+
+    if (!d->has_looked_up || !gn_meeting_slot_is_idle(&d->record) || env->now < d->change_at)
+        return;
+    build_record(&record, d->listener);
+    /* The expiry is checked too, because the wall clock may have been set. */
+    const bool is_current = gn_meeting_record_eq(&record, &d->published) && d->published.expires <= record.expires &&
+                            d->published.expires > env->wall + GN_MEETING_SKEW_S;
+
+    if (is_current && env->now < d->publish_at)
+        return;
+    d->is_stored = d->is_stored && is_current;
+    d->published = record;
+    d->publish_at = gn_time_add(env->now, PUBLISH_EVERY);
+    gn_meeting_record_encode(item, &record, &d->record.keys, &env->self, env->rng);
+    gn_meeting_slot_put(&d->record, env, gn_slice_of(item, sizeof item), false);
+}
+
+/* ---- Days ---- */
+
+static void close_day(struct day *d, const struct gn_meeting_env *env)
+{
+    gn_meeting_slot_close(&d->record, env);
+    gn_meeting_slot_close(&d->mailbox, env);
+    d->is_stored = false;
+}
+
+static void open_day(struct day *d, struct gn_meeting_listener *l, uint64_t day)
+{
+    const struct gn_meeting_env *env = l->env;
+
+    close_day(d, env);
+    *d = (struct day){.listener = l,
+                      .record = {.on_event = on_own_record, .owner = d},
+                      .mailbox = {.on_event = on_own_mailbox, .owner = d}};
+    gn_backoff_init(&d->retry, RETRY_MIN, RETRY_MAX);
+    if (gn_meeting_slot_open(&d->record, env, GN_MEETING_RECORD, &l->topic, day) &&
+        gn_meeting_slot_open(&d->mailbox, env, GN_MEETING_MAILBOX, &l->topic, day))
+        gn_mainline_get(env->mainline, d->record.target, env->now); /* This lookup also finds the public address. */
+    else
+        close_day(d, env);
+}
+
+static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
+{
+    const struct gn_meeting_env *env = l->env;
+    struct day *d = &l->days[parity];
+    uint64_t day = 0;
+
+    if (!gn_meeting_current_day(&day, env->wall, parity))
+        close_day(d, env);
+    else if (!d->record.target || d->record.day != day)
+        open_day(d, l, day);
+    if (!d->record.target)
+        return GN_TIME_NEVER;
+    publish_if_due(d);
+    if (!is_polling(l) || !gn_meeting_slot_is_idle(&d->mailbox))
+        return GN_TIME_NEVER;
+    if (env->now >= d->poll_at) {
+        d->poll_at = gn_time_add(env->now, l->is_code ? GN_SECONDS(CODE_POLL_S) / 2U : GN_SECONDS(POLL_S));
+        gn_mainline_poll(env->mainline, d->mailbox.target, 1, env->now);
+    }
+    return d->poll_at;
+}
+
+gn_time_us gn_meeting_listener_tick(struct gn_meeting_listener *l)
+{
+    gn_time_us next = tick_day(l, 0);
+
+    next = gn_time_min(next, tick_day(l, 1));
+    for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
+        next = gn_time_min(next, gn_meeting_attempt_tick(&l->attempts[i]));
+    return next;
+}
+
+bool gn_meeting_listener_receive(struct gn_meeting_listener *l, const uint8_t probe[GN_PUNCH_BYTES],
+                                 const struct gn_addr *from)
+{
+    for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
+        if (gn_meeting_attempt_receive(&l->attempts[i], probe, from))
+            return true;
+    return false;
+}
+
+void gn_meeting_listener_republish(struct gn_meeting_listener *l)
+{
+    l->days[0].publish_at = l->days[1].publish_at = 0;
+}
+
+struct gn_meeting_listener_status gn_meeting_listener_status(const struct gn_meeting_listener *l)
+{
+    struct gn_meeting_listener_status status = l->status;
+
+    status.is_published = l->days[l->env->wall / GN_MEETING_DAY_S % 2U].is_stored && status.err != GN_E_UNREACHABLE;
+    status.is_polling = is_polling(l);
+    return status;
+}
+
+struct gn_meeting_listener *gn_meeting_listener_new(struct gn_meeting_env *env, const struct gn_id *code)
+{
+    struct gn_meeting_listener *l = gn_alloc_zeroed(env->alloc, 1, sizeof *l);
+
+    if (!l)
+        return NULL;
+    l->env = env;
+    l->topic = code ? *code : env->self.id;
+    l->is_code = code != NULL;
+    return l;
+}
+
+void gn_meeting_listener_free(struct gn_meeting_listener *l)
+{
+    if (!l)
+        return;
+    for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
+        gn_meeting_attempt_end(&l->attempts[i]);
+    close_day(&l->days[0], l->env);
+    close_day(&l->days[1], l->env);
+    gn_alloc_free(l->env->alloc, l);
+}

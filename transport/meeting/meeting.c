@@ -1,0 +1,311 @@
+/* transport/meeting/meeting.c - runs the Mainline client, and dispatches its events and the timer to the modules. */
+#include "transport/meeting/meeting.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "transport/meeting/roster.h"
+#include "transport/meeting/volunteers.h"
+
+#define TICK GN_SECONDS(1)
+#define CALL_AFTER GN_SECONDS(1)
+#define CALL_REPLACEABLE GN_SECONDS(2) /* A call that no search has wanted for this long can make room for another. */
+#define CALL_EXPIRES GN_MINUTES(10)
+/* A guest looks for volunteers only after this delay, because all lookups share one rate limit. */
+#define GUEST_VOLUNTEERS_AFTER GN_SECONDS(5)
+/* A node that does not poll has no other way to notice that its public address has changed. */
+#define CHECK_ADDRESS_EVERY GN_MINUTES(5)
+
+struct gn_meeting {
+    struct gn_meeting_env env;
+    struct gn_rng rng;
+    struct gn_meeting_listener *listener;                /* NULL for a guest. */
+    struct gn_meeting_call *calls[GN_MEETING_CALLS_MAX]; /* A guest's first call is for its code. */
+    uint64_t calls_created;
+    struct gn_meeting_members *roster;       /* NULL unless the network has a key. */
+    struct gn_meeting_volunteers volunteers; /* Zeroed unless the node joins the public network. */
+    gn_time_us check_address_at;
+};
+
+/* ---- This node's addresses ---- */
+
+static void restart_modules(struct gn_meeting *m)
+{
+    for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++)
+        if (m->calls[i])
+            gn_meeting_call_restart(m->calls[i]);
+    if (m->roster)
+        gn_meeting_roster_restart(m->roster);
+    gn_meeting_volunteers_restart(&m->volunteers);
+}
+
+static void set_public_addr(struct gn_meeting *m, const struct gn_mainline_address *address)
+{
+    struct gn_meeting_endpoint *own = &m->env.endpoint;
+
+    if (address->addr.family == GN_ADDR_V4) {
+        own->v4 = address->addr;
+        own->ports_vary = address->ports_vary;
+    } else {
+        own->v6 = address->addr;
+    }
+    restart_modules(m);
+}
+
+static void describe_node(struct gn_meeting *m)
+{
+    struct gn_meeting_env *env = &m->env;
+    const struct gn_nat_candidates *own = &env->node.candidates;
+
+    memset(&env->node, 0, sizeof env->node);
+    env->calls->describe(env->ctx, &env->node, &env->endpoint);
+    if (m->volunteers.env && !m->volunteers.has_searched && own->relays_len == 0)
+        env->node.seeks_relay = true;
+    env->endpoint.lan = (struct gn_addr){.family = GN_ADDR_NONE};
+    for (size_t i = own->addrs_len; i-- > 0;)
+        if (own->addrs[i].family == GN_ADDR_V4 && gn_addr_is_private(&own->addrs[i]) &&
+            !gn_addr_is_loopback(&own->addrs[i]))
+            env->endpoint.lan = own->addrs[i];
+}
+
+void gn_meeting_network_changed(struct gn_meeting *m, gn_time_us now)
+{
+    m->env.now = now;
+    m->check_address_at = now;
+    if (m->listener)
+        gn_meeting_listener_republish(m->listener);
+    restart_modules(m);
+}
+
+/* ---- Events and the timer ---- */
+
+static void dispatch_event(struct gn_meeting *m, const struct gn_mainline_event *ev)
+{
+    const struct gn_meeting_env *env = &m->env;
+    const struct gn_meeting_slot *slot = ev->user;
+
+    switch (ev->type) {
+    case GN_MAINLINE_NOTHING:
+        return;
+    case GN_MAINLINE_SEND:
+        env->calls->send(env->ctx, &ev->to, 0, ev->packet);
+        return;
+    case GN_MAINLINE_ITEM:
+    case GN_MAINLINE_DONE:
+        slot->on_event(slot->owner, ev);
+        return;
+    case GN_MAINLINE_ADDRESS:
+        set_public_addr(m, &ev->address);
+        return;
+    case GN_MAINLINE_BOOTSTRAP:
+        env->calls->bootstrap(env->ctx);
+        return;
+    }
+}
+
+/* Returns true if an event has occurred to which a module may have to react. */
+static bool run_client(struct gn_meeting *m)
+{
+    struct gn_mainline_event ev;
+    bool has_news = false;
+
+    do {
+        gn_mainline_step(m->env.mainline, &ev, m->env.now);
+        dispatch_event(m, &ev);
+        has_news = has_news || ev.type == GN_MAINLINE_DONE || ev.type == GN_MAINLINE_ADDRESS;
+    } while (ev.type != GN_MAINLINE_NOTHING);
+    return has_news;
+}
+
+static bool is_unwanted_for(const struct gn_meeting *m, size_t index, gn_time_us duration)
+{
+    const struct gn_meeting_call_status status = gn_meeting_call_status(m->calls[index]);
+
+    return !status.is_code && gn_time_sub(m->env.now, status.wanted_at) >= duration;
+}
+
+static gn_time_us tick_modules(struct gn_meeting *m)
+{
+    gn_time_us next = gn_time_add(m->env.now, TICK);
+
+    for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++) {
+        if (m->calls[i] && is_unwanted_for(m, i, CALL_EXPIRES)) {
+            gn_meeting_call_free(m->calls[i]);
+            m->calls[i] = NULL;
+        }
+        if (m->calls[i])
+            next = gn_time_min(next, gn_meeting_call_tick(m->calls[i]));
+    }
+    if (m->listener)
+        next = gn_time_min(next, gn_meeting_listener_tick(m->listener));
+    if (m->roster)
+        gn_meeting_roster_tick(m->roster);
+    gn_meeting_volunteers_tick(&m->volunteers);
+    return next;
+}
+
+gn_time_us gn_meeting_tick(struct gn_meeting *m, gn_time_us now, gn_wall_s wall)
+{
+    m->env.now = now;
+    m->env.wall = wall;
+    if (now >= m->check_address_at)
+        gn_mainline_check_address(m->env.mainline, now);
+    if (now >= m->check_address_at || !m->env.node.is_reachable)
+        m->check_address_at = gn_time_add(now, CHECK_ADDRESS_EVERY);
+    (void)run_client(m);
+    describe_node(m);
+    const gn_time_us next = tick_modules(m);
+
+    return run_client(m) ? now : gn_time_min(next, gn_mainline_deadline(m->env.mainline));
+}
+
+bool gn_meeting_receive(struct gn_meeting *m, struct gn_slice datagram, const struct gn_addr *from, gn_time_us now)
+{
+    struct gn_mainline_event ev;
+
+    if (!gn_mainline_receive(m->env.mainline, &ev, datagram, from, now))
+        return false;
+    m->env.now = now;
+    dispatch_event(m, &ev);
+    return true;
+}
+
+bool gn_meeting_receive_probe(struct gn_meeting *m, const uint8_t probe[GN_PUNCH_BYTES], const struct gn_addr *from,
+                              gn_time_us now)
+{
+    m->env.now = now;
+    for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++)
+        if (m->calls[i] && gn_meeting_call_receive(m->calls[i], probe, from))
+            return true;
+    return m->listener && gn_meeting_listener_receive(m->listener, probe, from);
+}
+
+/* ---- Calls ---- */
+
+static struct gn_meeting_call *find_call(const struct gn_meeting *m, const struct gn_id *peer)
+{
+    for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++) {
+        if (!m->calls[i])
+            continue;
+        const struct gn_meeting_call_status status = gn_meeting_call_status(m->calls[i]);
+        if (gn_id_eq(&status.peer, peer))
+            return m->calls[i];
+    }
+    return NULL;
+}
+
+/* Returns NULL if all calls are in use, or if there is no memory. */
+static struct gn_meeting_call *add_call(struct gn_meeting *m, const struct gn_id *topic, bool is_code)
+{
+    size_t at = 0;
+
+    while (at < GN_MEETING_CALLS_MAX && m->calls[at])
+        at++;
+    for (size_t i = 0; at == GN_MEETING_CALLS_MAX && i < GN_MEETING_CALLS_MAX; i++)
+        if (is_unwanted_for(m, i, CALL_REPLACEABLE) && m->env.searcher == NULL)
+            at = i;
+    if (at == GN_MEETING_CALLS_MAX)
+        return NULL;
+    gn_meeting_call_free(m->calls[at]);
+    m->calls[at] = gn_meeting_call_new(&m->env, topic, is_code);
+    m->calls_created++;
+    return m->calls[at];
+}
+
+enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_id *peer, gn_time_us search,
+                                          gn_time_us now)
+{
+    struct gn_meeting_call *c = find_call(m, peer);
+
+    m->env.now = now;
+    if (gn_time_sub(now, search) < CALL_AFTER && !(c && gn_meeting_call_status(c).is_code))
+        return GN_TRAVERSAL_MEETING_RUNNING;
+    /* A guest's LAN neighbours are not in Mainline under their ids. */
+    if (!c && m->listener)
+        c = add_call(m, peer, false);
+    if (!c)
+        return GN_TRAVERSAL_MEETING_NONE;
+    gn_meeting_call_want(c, search);
+    return gn_meeting_call_status(c).state;
+}
+
+/* ---- Status, creation and destruction ---- */
+
+void gn_meeting_status(const struct gn_meeting *m, struct gn_meeting_status *out)
+{
+    *out = (struct gn_meeting_status){.endpoint = m->env.endpoint,
+                                      .mainline = gn_mainline_stats(m->env.mainline),
+                                      .calls = m->calls_created,
+                                      .members = m->roster ? gn_meeting_roster_len(m->roster) : 0,
+                                      .volunteers = m->volunteers.found,
+                                      .is_volunteer = m->volunteers.is_announced};
+    if (m->listener)
+        out->listener = gn_meeting_listener_status(m->listener);
+    else
+        out->code = gn_meeting_call_status(m->calls[0]);
+}
+
+struct gn_mainline *gn_meeting_client(const struct gn_meeting *m)
+{
+    return m->env.mainline;
+}
+
+static enum gn_err create_modules(struct gn_meeting *m, const struct gn_meeting_config *c)
+{
+    const bool is_guest = c->role == GN_MEETING_GUEST;
+
+    m->env.mainline = gn_mainline_new(c->alloc, &m->rng);
+    if (!m->env.mainline)
+        return GN_E_NO_MEMORY;
+    if (!is_guest)
+        m->listener = gn_meeting_listener_new(&m->env, c->role == GN_MEETING_HOST ? &c->code : NULL);
+    if (is_guest ? !add_call(m, &c->code, true) : !m->listener)
+        return GN_E_NO_MEMORY;
+    if (c->has_roster && c->role == GN_MEETING_NODE) {
+        m->roster = gn_meeting_roster_new(&m->env);
+        return m->roster ? GN_OK : GN_E_NO_MEMORY;
+    }
+    return c->is_public ? gn_meeting_volunteers_init(&m->volunteers, &m->env, is_guest ? GUEST_VOLUNTEERS_AFTER : 0)
+                        : GN_OK;
+}
+
+enum gn_err gn_meeting_new(struct gn_meeting **out, const struct gn_meeting_config *config, gn_time_us now)
+{
+    struct gn_meeting *m = gn_alloc_zeroed(config->alloc, 1, sizeof *m);
+
+    *out = NULL;
+    if (!m)
+        return GN_E_NO_MEMORY;
+    gn_rng_init(&m->rng, config->rng_seed);
+    m->env = (struct gn_meeting_env){.alloc = config->alloc,
+                                     .rng = &m->rng,
+                                     .calls = config->calls,
+                                     .ctx = config->ctx,
+                                     .self = config->self,
+                                     .now = now,
+                                     .endpoint.may_search = config->may_search};
+    memcpy(m->env.net_id, config->net_id, sizeof config->net_id);
+    m->check_address_at = GN_TIME_NEVER;
+    const enum gn_err err = create_modules(m, config);
+
+    if (err)
+        gn_meeting_free(m);
+    else
+        *out = m;
+    return err;
+}
+
+void gn_meeting_free(struct gn_meeting *m)
+{
+    if (!m)
+        return;
+    const struct gn_alloc *alloc = m->env.alloc;
+
+    for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++)
+        gn_meeting_call_free(m->calls[i]);
+    gn_meeting_listener_free(m->listener);
+    gn_meeting_roster_free(m->roster);
+    gn_mainline_free(m->env.mainline);
+    sodium_memzero(m, sizeof *m);
+    gn_alloc_free(alloc, m);
+}

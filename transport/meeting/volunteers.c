@@ -1,0 +1,92 @@
+/* transport/meeting/volunteers.c - schedules get_peers and announce_peer for the swarm of volunteers. */
+#include "transport/meeting/volunteers.h"
+
+#include <nettle/sha1.h>
+
+#include "base/nettle_digest.h"
+
+#define ANNOUNCE_EVERY GN_MINUTES(15)
+#define ANNOUNCE_RETRY GN_MINUTES(1)
+#define MERGE_EVERY GN_MINUTES(60)
+#define LOOKUP_MIN GN_SECONDS(10)
+
+static bool is_own_addr(const struct gn_meeting_env *env, const struct gn_addr *addr)
+{
+    return gn_addr_eq(addr, &env->endpoint.v4) || gn_addr_eq(addr, &env->endpoint.v6);
+}
+
+/* Contacts addresses from different networks. The start is random, so that the load spreads over all volunteers. */
+static void contact_volunteers(struct gn_meeting_volunteers *v, const struct gn_addr *addrs, size_t len)
+{
+    const struct gn_meeting_env *env = v->env;
+    const size_t first = len > 0 ? (size_t)gn_rng_below(env->rng, len) : 0;
+    uint64_t groups[GN_MEETING_VOLUNTEERS_MAX];
+
+    v->found = 0;
+    for (size_t i = 0; i < len && v->found < GN_MEETING_VOLUNTEERS_MAX; i++) {
+        const struct gn_addr *addr = &addrs[(first + i) % len];
+        size_t same = 0;
+        while (same < v->found && groups[same] != gn_addr_wide_group(addr))
+            same++;
+        if (same < v->found || is_own_addr(env, addr))
+            continue;
+        groups[v->found++] = gn_addr_wide_group(addr);
+        env->calls->volunteer(env->ctx, addr);
+    }
+}
+
+static void on_swarm(void *owner, const struct gn_mainline_event *ev)
+{
+    struct gn_meeting_volunteers *v = owner;
+    const struct gn_meeting_env *env = v->env;
+
+    v->has_searched = true;
+    if (ev->op == GN_MAINLINE_ANNOUNCE) {
+        v->is_announced = !ev->err;
+        v->announce_at = gn_time_add(env->now, ev->err ? ANNOUNCE_RETRY : ANNOUNCE_EVERY);
+        return;
+    }
+    v->search_at = gn_time_add(env->now, gn_backoff_next(&v->retry, env->rng));
+    v->merge_at = gn_time_add(env->now, MERGE_EVERY);
+    contact_volunteers(v, ev->peers, ev->peers_len);
+}
+
+void gn_meeting_volunteers_tick(struct gn_meeting_volunteers *v)
+{
+    const struct gn_meeting_env *env = v->env;
+
+    if (!gn_meeting_slot_is_idle(&v->slot))
+        return;
+    v->is_announced = v->is_announced && env->node.may_volunteer;
+    if (env->node.has_network)
+        gn_backoff_reset(&v->retry);
+    if (env->now >= v->merge_at || (!env->node.has_network && env->now >= v->search_at))
+        gn_mainline_get_peers(env->mainline, v->slot.target, env->now);
+    else if (env->node.may_volunteer && env->now >= v->announce_at)
+        gn_mainline_announce(env->mainline, v->slot.target, env->node.port, env->now);
+}
+
+void gn_meeting_volunteers_restart(struct gn_meeting_volunteers *v)
+{
+    if (!v->has_searched)
+        return;
+    gn_backoff_reset(&v->retry);
+    v->search_at = v->announce_at = 0;
+}
+
+enum gn_err gn_meeting_volunteers_init(struct gn_meeting_volunteers *v, struct gn_meeting_env *env, gn_time_us delay)
+{
+    static const char label[] = "ghostnet/1 volunteers";
+    uint8_t info_hash[GN_MAINLINE_ID];
+    struct sha1_ctx sha1;
+
+    sha1_init(&sha1);
+    sha1_update(&sha1, sizeof label - 1U, (const uint8_t *)label);
+    sha1_update(&sha1, sizeof env->net_id, env->net_id);
+    GN_NETTLE_DIGEST(sha1_digest, &sha1, sizeof info_hash, info_hash);
+    *v = (struct gn_meeting_volunteers){.env = env, .slot = {.on_event = on_swarm, .owner = v}};
+    v->search_at = v->merge_at = gn_time_add(env->now, delay);
+    gn_backoff_init(&v->retry, LOOKUP_MIN, MERGE_EVERY);
+    v->slot.target = gn_mainline_open_swarm(env->mainline, info_hash, &v->slot);
+    return v->slot.target ? GN_OK : GN_E_NO_MEMORY;
+}
