@@ -24,6 +24,7 @@
 #include "node/host/network_monitor.h"
 #include "node/limits/limits.h"
 #include "node/limits/memory.h"
+#include "node/mainline/mainline.h"
 #include "node/observe/health.h"
 #include "node/observe/history.h"
 #include "node/observe/sample.h"
@@ -109,12 +110,18 @@ static enum gn_quic_cc congestion_control_of(const struct gn_config *c)
     return strcmp(text, "cubic") == 0 ? GN_QUIC_CC_CUBIC : GN_QUIC_CC_AUTO;
 }
 
+/* A node that has only joined the public network does not work for strangers, unless its settings say so. */
+static bool is_public_client(const struct gn_config *c)
+{
+    return strcmp(gn_config_text(c, GN_CONF_PUBLIC), "join") == 0;
+}
+
 static enum gn_overlay_mode overlay_mode_of(const struct gn_config *c)
 {
     const char *text = gn_config_text(c, GN_CONF_MODE);
     if (strcmp(text, "client") == 0)
         return GN_MODE_CLIENT;
-    return strcmp(text, "server") == 0 ? GN_MODE_SERVER : GN_MODE_AUTO;
+    return strcmp(text, "server") == 0 ? GN_MODE_SERVER : is_public_client(c) ? GN_MODE_CLIENT : GN_MODE_AUTO;
 }
 
 /* Returns the configured connection limit, reduced if the open-file limit is low. Connections share one socket, but
@@ -278,7 +285,7 @@ static enum gn_traversal_relay relay_mode(const struct gn_config *c)
     const char *text = gn_config_text(c, GN_CONF_RELAY);
     if (strcmp(text, "on") == 0)
         return GN_TRAVERSAL_RELAY_ON;
-    return strcmp(text, "off") == 0 ? GN_TRAVERSAL_RELAY_OFF : GN_TRAVERSAL_RELAY_AUTO;
+    return strcmp(text, "off") == 0 || is_public_client(c) ? GN_TRAVERSAL_RELAY_OFF : GN_TRAVERSAL_RELAY_AUTO;
 }
 
 /* Configures the TLS listener for peers whose UDP is blocked. The listener uses the API's certificate if one is
@@ -535,6 +542,30 @@ static enum gn_err open_nat(struct gn_node *n, char why[GN_WHY_MAX])
     return err ? gn_why_fail(why, err, "cannot start", "NAT discovery", "free some memory") : GN_OK;
 }
 
+enum gn_err gn_node_apply_mainline(struct gn_node *n, const struct gn_id *code, bool is_host)
+{
+    struct gn_node_mainline_config config = {.loop = &n->loop,
+                                             .log = &n->log,
+                                             .settings = n->config,
+                                             .host = n->host,
+                                             .store = n->store,
+                                             .traversal = n->reach,
+                                             .topics = n->topics,
+                                             .nat = n->nat,
+                                             .bootstrap = n->bootstrap,
+                                             .names = n->names,
+                                             .secret = n->identity.secret,
+                                             .role = !code     ? GN_MEETING_NODE
+                                                     : is_host ? GN_MEETING_HOST
+                                                               : GN_MEETING_GUEST};
+    gn_node_mainline_close(n->mainline);
+    n->mainline = NULL;
+    if (code)
+        config.code = *code;
+    memcpy(config.net_id, n->net_id, sizeof config.net_id);
+    return n->nat && gn_config_uses_mainline(n->config) ? gn_node_mainline_new(&n->mainline, &config) : GN_OK;
+}
+
 /* ---- Upkeep ---- */
 
 /* Periodically updates the traffic statistics, and releases cached database pages and unused packet buffers so that
@@ -639,6 +670,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
     GN_CHECK(gn_log_tail_init(&n->log_tail) == GN_OK && gn_recent_errors_init(&n->recent_errors) == GN_OK);
     n->config = config->settings;
     n->hooks = config->hooks;
+    n->is_temporary = config->is_temporary;
     n->dir.lock_fd = -1;
     gn_list_init(&n->activities);
     gn_workers_init(&n->workers);
@@ -699,6 +731,8 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
     if (err)
         return err;
     err = gn_bootstrap_new(&n->bootstrap, &bootstrap);
+    if (!err && !n->is_temporary)
+        err = gn_node_apply_mainline(n, NULL, false);
     return err ? gn_why_fail(why, err, "cannot join", "the network", "free some memory") : GN_OK;
 }
 
@@ -772,6 +806,8 @@ static void stop_joining(struct gn_node *n)
 {
     n->draining = true;
     gn_bootstrap_stop(n->bootstrap);
+    gn_node_mainline_close(n->mainline);
+    n->mainline = NULL;
     gn_traversal_nat_close(n->nat);
     n->nat = NULL;
 }

@@ -9,6 +9,7 @@
 #define GN_NODE_NODE_H
 
 #include "base/err.h"
+#include "base/id.h"
 #include "base/log.h"
 #include "base/why.h"
 #include "node/config/config.h"
@@ -47,6 +48,10 @@ GN_MUST_CHECK enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX]
 /* Starts network monitoring and NAT discovery, and contacts the bootstrap nodes. On failure, `why` receives a message
  * for the user and the caller must free the node. */
 GN_MUST_CHECK enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX]);
+/* Stops the use of Mainline, and starts it again if the settings allow it. gn_node_start does this, except for a
+ * temporary node. Such a node passes the topic of its code, under which it waits as the host or searches as the guest.
+ * Other nodes pass NULL. Returns GN_E_NO_MEMORY, or the error of the system's random number generator. */
+GN_MUST_CHECK enum gn_err gn_node_apply_mainline(struct gn_node *n, const struct gn_id *code, bool is_host);
 /* Runs the node's event loop until gn_node_close has closed all services. */
 void gn_node_run(struct gn_node *n);
 /* Sets the most verbose level that is passed to the front end's log sink. */

@@ -66,6 +66,7 @@ struct gn_node {
     struct gn_health *health;
     struct gn_events *events;          /* The event service, or NULL unless the front end has opened the API server. */
     struct gn_traversal_nat *nat;      /* LAN discovery, port mapping and STUN. NULL once the shutdown has started. */
+    struct gn_node_mainline *mainline; /* NULL unless the node uses Mainline, and once the shutdown has started. */
     struct gn_mutable_writing *writes; /* Signed writes that are running or queued behind a write to the same key. */
     struct gn_list activities;
     size_t holds_len;     /* Number of keys that kv_hold calls are currently renewing. */
@@ -75,7 +76,7 @@ struct gn_node {
     struct gn_sodium_identity identity;
     gn_time_us started;
     char api_url[GN_ADDR_TEXT_MAX + 8]; /* The URL of the front end's TCP listener, or an empty string. */
-    bool ready_reported, draining, closing;
+    bool is_temporary, ready_reported, draining, closing;
     gn_time_us closing_since;
 };
 

@@ -182,6 +182,16 @@ bool gn_overlay_is_proved(const struct gn_overlay *o, const struct gn_addr *addr
     return gn_probe_is_proved(&o->kad, addr);
 }
 
+bool gn_overlay_is_dialled_back(const struct gn_overlay *o)
+{
+    for (unsigned i = 0; o->kad.probe && i < GN_PROBE_PROOFS; i++) {
+        if (o->kad.probe->proofs[i].proved && o->kad.probe->proofs[i].dialled_back) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool gn_overlay_is_reachable_from(const struct gn_overlay *o, const struct gn_addr *peer)
 {
     return o->kad.server && gn_probe_introduces(&o->kad, peer);

@@ -160,6 +160,8 @@ struct gn_addr gn_overlay_observed(const struct gn_overlay *o);
 bool gn_overlay_wants_sender(struct gn_overlay *o, const struct gn_contact *sender, struct gn_slice body);
 /* Returns true if `addr` is an external address from GN_IN_SELF and dial-backs have proved that it is reachable. */
 bool gn_overlay_is_proved(const struct gn_overlay *o, const struct gn_addr *addr);
+/* Returns true if dial-backs have proved that any address of the node is reachable. A server may only presume that. */
+bool gn_overlay_is_dialled_back(const struct gn_overlay *o);
 /* Returns the number of nodes in the network as estimated from recent lookups, or 0 if there is no estimate yet.
  * `samples`, which may be NULL, receives the number of lookups used. With 4 or more, the error is nearly always
  * below 20%. */

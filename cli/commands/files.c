@@ -153,7 +153,8 @@ static void warn_if_only_lan_reaches(struct gn_cli *cli)
         gn_cli_say(cli, "warning: this node is reachable only from its LAN or VPN%s",
                    json_is_false(json_object_get(info, "ready"))
                        ? ", because no bootstrap peer has responded yet. Run 'ghostnet doctor' for details"
-                       : ". To share with another network, start both nodes with --bootstrap and the same public node");
+                       : ". To share with another network, start both nodes with --mainline on, or with --bootstrap "
+                         "and the same public node");
     json_decref(info);
 }
 

@@ -131,6 +131,25 @@ static void print_network_key(const json_t *has_key)
 }
 
 /* Prints how peers can reach the node, and advice on improving its reachability. */
+/* Prints nothing if Mainline is off, or if the node is too old to report it. */
+static void print_mainline(const json_t *mainline)
+{
+    char traffic[GN_UNITS_TEXT_MAX];
+    const char *state = gn_cli_text(mainline, "state"), *problem = gn_cli_text(mainline, "problem");
+    const double members = gn_cli_number(mainline, "members"), volunteers = gn_cli_number(mainline, "volunteers");
+    if (!*state || strcmp(state, "off") == 0)
+        return;
+    gn_units_show_size(traffic, (uint64_t)(gn_cli_number(mainline, "bytes_in") + gn_cli_number(mainline, "bytes_out")));
+    (void)printf("mainline     %s, %.0f nodes known, %s of traffic", state, gn_cli_number(mainline, "nodes"), traffic);
+    if (members > 0)
+        (void)printf(", %.0f member%s connected", members, gn_cli_plural(members));
+    if (strcmp(gn_cli_text(mainline, "public"), "off") != 0)
+        (void)printf(", %.0f volunteer%s found", volunteers, gn_cli_plural(volunteers));
+    (void)printf("%s\n", json_is_true(json_object_get(mainline, "announced")) ? ", announced as a volunteer" : "");
+    if (*problem)
+        (void)printf("             -> %s\n", problem);
+}
+
 static void print_reachability(const json_t *nat)
 {
     static const char *const words[][2] = {
@@ -139,7 +158,7 @@ static void print_reachability(const json_t *nat)
         {"relayed", "through relays: "},
         {"unproved", "no peer has confirmed yet that it can reach this node"},
         {"unknown", "not known yet"},
-        {"behind-nat", "behind NAT; only peers that this node contacts can reach it"},
+        {"behind-nat", "behind NAT; peers cannot dial this node directly"},
     };
     const char *how = gn_cli_text(nat, "reachability");
     const json_t *portmap = json_object_get(nat, "portmap");
@@ -254,6 +273,7 @@ static int cmd_status(struct gn_cli *cli)
     (void)printf("addresses    ");
     gn_cli_print_addresses(json_object_get(info, "external"));
     print_reachability(nat);
+    print_mainline(json_object_get(nat, "mainline"));
     json_decref(nat);
     (void)printf("api          %s\ndata folder  %s\nrunning      for %s, pid %.0f, version %s\n"
                  "peers        %.0f known, %.0f connected\nrecords      %.0f, %s\nfiles        %.0f\ntraffic      %s "

@@ -10,7 +10,7 @@
 #include "node/traversal/traversal.h"
 #include "overlay/files/link.h"
 #include "transport/link/link_info.h"
-#include "transport/traversal/relay_limit.h"
+#include "transport/traversal/obstacle.h"
 
 #define TIMEOUT_S 25U
 #define TIMEOUT_S_MAX 60U
@@ -142,7 +142,7 @@ static void report_connected(struct attempt *c, const struct gn_link_info *link)
 static void report_unreachable(struct attempt *c, enum gn_err err)
 {
     char detail[GN_API_DETAIL_MAX];
-    const char *limit = gn_traversal_relay_limit(gn_traversal_trace(c->node->reach), &c->peer, gn_os_clock_now());
+    const char *limit = gn_traversal_obstacle(gn_traversal_trace(c->node->reach), &c->peer, gn_os_clock_now());
     if (limit)
         (void)snprintf(detail, sizeof detail, "the peer does not respond at any address, and %s", limit);
     else if (c->relay)
@@ -155,8 +155,9 @@ static void report_unreachable(struct attempt *c, enum gn_err err)
                        c->relay_error);
     else if (gn_overlay_peers_len(gn_host_overlay(c->node->host)) == 0)
         (void)snprintf(detail, sizeof detail,
-                       "the peer does not respond, and this node knows no other peers that could locate it. See "
-                       "'ghostnet doctor'");
+                       "the peer does not respond, and this node knows no other peers that could locate it. %sSee "
+                       "'ghostnet doctor'",
+                       c->node->mainline ? "" : "On different networks, both nodes need --mainline on. ");
     else
         (void)snprintf(detail, sizeof detail,
                        "the peer does not respond at any address, and no relay for it was found. Check that the peer "

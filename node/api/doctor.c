@@ -7,6 +7,7 @@
 #include "node/api/api.h"
 #include "node/api/folders.h"
 #include "node/api/health.h"
+#include "node/api/mainline.h"
 #include "node/api/mtu.h"
 #include "node/api/replicas.h"
 #include "node/host/advice.h"
@@ -53,6 +54,8 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, "peers", "ok", NULL,
                        "relaying for %zu node%s; the routing table is empty because it lists only public nodes",
                        reach.reservations, reach.reservations == 1 ? "" : "s");
+    else if (wanted == 0 && n->mainline)
+        gn_machine_say(r, "peers", "ok", NULL, "the routing table is empty, and peers are found through Mainline");
     else if (wanted == 0)
         gn_machine_say(r, "peers", "warn", "pass another node's address with --bootstrap ID@HOST:PORT",
                        "no peers are known, and no bootstrap peer is configured");
@@ -127,6 +130,7 @@ static void finish_with_report(struct gn_node *n, struct gn_api_call *call, stru
     struct gn_api_nat nat = {.reachability = NULL};
     struct gn_api_check checks[GN_MACHINE_CHECKS_MAX];
     gn_api_describe_nat(n, &nat, &storage, r);
+    gn_api_mainline_describe(n, &nat.mainline);
     gn_api_check_mtu(n->host, r);
     for (size_t i = 0; i < r->len; i++)
         checks[i] = (struct gn_api_check){.name = r->checks[i].name,
@@ -148,6 +152,7 @@ void gn_api_nat(void *node, struct gn_api_call *call)
     check_sockets(node, r);
     check_peers(node, r);
     (void)gn_api_check_reachability(node, r);
+    gn_api_mainline_check(node, r);
     check_packets(node, r);
     check_machine(node, r);
     gn_api_folders_check(node, r);

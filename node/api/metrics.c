@@ -6,6 +6,7 @@
 #include "node/api/api.h"
 #include "node/api/folders.h"
 #include "node/api/health.h"
+#include "node/api/mainline.h"
 #include "node/api/replicas.h"
 #include "node/events/events.h"
 #include "node/streams/streams.h"
@@ -382,6 +383,7 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     emit_streams(n->streams, emit, data);
     gn_api_folders_emit(n, emit, data);
     gn_api_replicas_emit(n, emit, data);
+    gn_api_mainline_emit(n, emit, data);
     if (n->files) {
         struct gn_files_stats files;
         gn_files_stats(n->files, &files);

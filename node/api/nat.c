@@ -136,9 +136,10 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
         return "unknown";
     }
     if (is_all_private(n) && !gn_advice_knows_public_peer(n->host)) {
-        gn_machine_say(r, name, "ok", NULL,
-                       "all addresses are private, so only nodes on the same local network can reach this node");
-        return "private";
+        gn_machine_say(r, name, "ok", NULL, "all addresses are private, so %s",
+                       n->mainline ? "peers on other networks reach this node by hole punching"
+                                   : "only nodes on the same local network can reach this node");
+        return n->mainline ? "behind-nat" : "private";
     }
     if (observed.family == GN_ADDR_NONE && gn_advice_knows_public_peer(n->host)) {
         gn_machine_say(r, name, "warn", "if this lasts for a minute, check that a public node of the network relays",

@@ -77,6 +77,34 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
          .max = 320,
          .help =
              "address of a node through which to join the network. Without ID@, any node at that address is trusted"},
+    [GN_CONF_MAINLINE] = {.section = "node",
+                          .name = "mainline",
+                          .flag = "mainline",
+                          .metavar = "on|off",
+                          .type = GN_CONF_BOOL,
+                          .default_text = "off",
+                          .help = "find peers behind NAT, and let them find this node, through the BitTorrent "
+                                  "Mainline DHT"},
+    [GN_CONF_MAINLINE_BOOTSTRAP] =
+        {.section = "node",
+         .name = "mainline-bootstrap",
+         .flag = "mainline-bootstrap",
+         .metavar = "HOST:PORT",
+         .type = GN_CONF_HOST,
+         .default_text = "dht.libtorrent.org:25401 dht.transmissionbt.com:6881 router.bt.ouinet.work:6881",
+         .max = 255,
+         .repeatable = true,
+         .values_max = 8,
+         .help = "host through which to enter the Mainline DHT; it is contacted only if Mainline is used"},
+    [GN_CONF_PUBLIC] = {.section = "node",
+                        .name = "public",
+                        .flag = "public",
+                        .metavar = "off|join|volunteer",
+                        .type = GN_CONF_CHOICE,
+                        .choices = "off|join|volunteer",
+                        .default_text = "off",
+                        .help = "find the public network through Mainline: join uses its relays, and volunteer also "
+                                "serves and relays for strangers"},
     [GN_CONF_API] = {.section = "api",
                      .name = "listen",
                      .flag = "api",
@@ -386,6 +414,11 @@ const struct gn_config_row *gn_config_by_flag(const char *flag, enum gn_config_k
             return &rows[i];
         }
     return NULL;
+}
+
+bool gn_config_uses_mainline(const struct gn_config *c)
+{
+    return gn_config_bool(c, GN_CONF_MAINLINE) || strcmp(gn_config_text(c, GN_CONF_PUBLIC), "off") != 0;
 }
 
 const char *gn_config_source_name(enum gn_config_source source)

@@ -22,6 +22,9 @@ enum gn_config_key {
     GN_CONF_REQUIRE_KEY,
     GN_CONF_LISTEN,
     GN_CONF_BOOTSTRAP,
+    GN_CONF_MAINLINE,
+    GN_CONF_MAINLINE_BOOTSTRAP,
+    GN_CONF_PUBLIC,
     GN_CONF_API,
     GN_CONF_API_GROUP,
     GN_CONF_API_TLS,
@@ -177,6 +180,8 @@ const char *gn_config_text_at(const struct gn_config *c, enum gn_config_key key,
 /* Returns the value of a numeric setting. A size is in bytes, and a duration is in microseconds. */
 uint64_t gn_config_number(const struct gn_config *c, enum gn_config_key key);
 bool gn_config_bool(const struct gn_config *c, enum gn_config_key key);
+/* Returns true if `mainline` is on, or if `public` implies it. */
+bool gn_config_uses_mainline(const struct gn_config *c);
 const char *gn_config_source_name(enum gn_config_source source);
 
 #endif

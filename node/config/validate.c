@@ -167,6 +167,32 @@ static enum gn_err check_hidden(char why[GN_WHY_MAX], const struct gn_config *c)
     return GN_OK;
 }
 
+/* ---- Mainline ---- */
+
+static enum gn_err check_mainline(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    if (!gn_config_bool(c, GN_CONF_MAINLINE) || !gn_config_bool(c, GN_CONF_NETWORK_HIDDEN))
+        return GN_OK;
+    return reject_value(why, "--mainline", "on",
+                        "the network is hidden, and Mainline nodes would see which addresses belong together");
+}
+
+static enum gn_err check_public(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    const char *value = gn_config_text(c, GN_CONF_PUBLIC);
+    if (strcmp(value, "off") == 0)
+        return GN_OK;
+    if (*gn_config_text(c, GN_CONF_NETWORK_KEY))
+        return reject_value(why, "--public", value,
+                            "a network with a key is private. Its members find each other with --mainline on");
+    if (!gn_config_bool(c, GN_CONF_MAINLINE) && c->values[GN_CONF_MAINLINE].source != GN_CONF_FROM_DEFAULT)
+        return reject_value(why, "--public", value,
+                            "the public network is found through Mainline, but mainline is off");
+    if (strcmp(value, "volunteer") == 0 && strcmp(gn_config_text(c, GN_CONF_MODE), "client") == 0)
+        return reject_value(why, "--public", value, "a volunteer is a server, but mode is client");
+    return GN_OK;
+}
+
 /* ---- Certificates ---------------------------------------------------------------------------------------------- */
 
 /* Returns NULL if `text` contains a usable private key (if `key` is true) or certificate, and an error message
@@ -376,6 +402,10 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
         return check_require_key(why, c);
     if (key == GN_CONF_NETWORK_HIDDEN)
         return check_hidden(why, c);
+    if (key == GN_CONF_MAINLINE)
+        return check_mainline(why, c);
+    if (key == GN_CONF_PUBLIC)
+        return check_public(why, c);
     if (key == GN_CONF_API_CERT)
         return check_certificate(why, c);
     if (key == GN_CONF_ANNOUNCE)

@@ -40,6 +40,14 @@ static void apply_bootstrap(struct gn_node *n, enum gn_config_key key)
         gn_bootstrap_reload(n->bootstrap, n->config);
 }
 
+static void apply_mainline(struct gn_node *n, enum gn_config_key key)
+{
+    const enum gn_err err = gn_node_apply_mainline(n, NULL, false);
+    (void)key;
+    if (err)
+        GN_LOG(&n->log, GN_LOG_ERROR, "mainline.unreachable", GN_F_STR("why", gn_err_text(err)));
+}
+
 /* Returns the limit that `key` configures, or GN_LIMIT_KINDS if `key` is not a limit. */
 static enum gn_query_limit limit_of(enum gn_config_key key)
 {
@@ -76,6 +84,8 @@ static const struct {
 } appliers[] = {
     {GN_CONF_LOG_LEVEL, apply_log_level},
     {GN_CONF_BOOTSTRAP, apply_bootstrap},
+    {GN_CONF_MAINLINE, apply_mainline},
+    {GN_CONF_MAINLINE_BOOTSTRAP, apply_mainline},
     {GN_CONF_EXPOSE, apply_when_used}, /* apply_streams runs after every reload. */
     {GN_CONF_FORWARD, apply_when_used},
     {GN_CONF_WEB_URL, apply_when_used},

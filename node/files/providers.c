@@ -11,7 +11,7 @@
 #include "node/limits/limits.h"
 #include "overlay/files/discovery.h"
 #include "overlay/msg/record.h"
-#include "transport/traversal/relay_limit.h"
+#include "transport/traversal/obstacle.h"
 
 /* Special file number for the INFO request that checks whether a provider knows the content id. */
 #define PROOF_FILE (UINT32_MAX - 1U)
@@ -152,7 +152,7 @@ void gn_files_providers_explain(const struct gn_files_providers *all, char out[G
     gn_addr_print(addr, &b.addr);
     const bool others = b.why != STALL_OFFLINE && b.offline > 0;
     const char *limit =
-        b.why <= STALL_SILENT ? gn_traversal_relay_limit(all->config.env->trace, b.peer, gn_os_clock_now()) : NULL;
+        b.why <= STALL_SILENT ? gn_traversal_obstacle(all->config.env->trace, b.peer, gn_os_clock_now()) : NULL;
     const char *advice = limit ? limit
                          : b.why == STALL_GONE && all->config.link->restricted
                              ? "the content was unshared, or is not shared with this node's id"

@@ -19,6 +19,8 @@ const char *gn_advice_unreachable(struct gn_host *h, const struct gn_addr *addr)
     if (gn_addr_is_loopback(addr))
         return "the download continues when the peer is back";
     if (gn_addr_is_private(addr) && !gn_advice_knows_public_peer(h))
-        return "if the peer is on another network, both nodes need --bootstrap with the same public node";
-    return "the peer is offline, or it is behind NAT and both nodes need --bootstrap with the same public node";
+        return "if the peer is on another network, both nodes need --mainline on, or --bootstrap with the same public "
+               "node";
+    return "the peer is offline, or it is behind NAT and both nodes need --mainline on, or --bootstrap with the same "
+           "public node";
 }

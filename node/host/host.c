@@ -64,6 +64,9 @@ struct gn_host {
     /* Receives STUN responses. NULL if no STUN client is registered. */
     void (*stun_answered)(void *owner, const struct gn_udp_packet *packet);
     void *stun_owner;
+    /* Receives Mainline responses. NULL unless the node uses Mainline. */
+    bool (*mainline_answered)(void *owner, const struct gn_udp_packet *packet);
+    void *mainline_owner;
     struct gn_nat_type nat_type;
     struct gn_uv_links *uv_links;
     struct gn_links *links; /* The QUIC connection manager, which `uv_links` owns. */
@@ -674,6 +677,13 @@ void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, con
     h->stun_owner = owner;
 }
 
+void gn_host_set_mainline_client(struct gn_host *h, bool (*receive)(void *owner, const struct gn_udp_packet *packet),
+                                 void *owner)
+{
+    h->mainline_answered = receive;
+    h->mainline_owner = owner;
+}
+
 void gn_host_set_nat_mapping(struct gn_host *h, enum gn_nat_mapping mapping, const struct gn_addr *seen)
 {
     gn_nat_type_set(&h->nat_type, mapping, seen, gn_os_clock_now());
@@ -786,6 +796,8 @@ static void answer_stun(struct gn_host *h, const struct gn_udp_packet *packet)
 static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
 {
     if (gn_group_is_closing(&h->group))
+        return;
+    if (h->mainline_answered && by == h->udp && h->mainline_answered(h->mainline_owner, packet))
         return;
     enum gn_demux_kind kind = gn_demux_count(&h->demux, packet->data, packet->len);
     if (kind == GN_DEMUX_SEALED) {

@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 
 #include "base/os_clock.h"
-#include "transport/traversal/relay_limit.h"
+#include "transport/traversal/obstacle.h"
 
 #define TICK_MS 1000U
 #define FAST_TICK_MS 10U /* The interval while a bridge waits for a state that causes no event. */
@@ -45,10 +45,10 @@ static void schedule_tick(struct gn_bridges *all)
     gn_alarm_repeat(&all->timer, 0, GN_MS(TICK_MS));
 }
 
-/* Returns the limit that a relay has reported for the peer, or else `why`. */
+/* Returns the known reason why the peer cannot be reached, or else `why`. */
 static const char *blame_relay(const struct gn_bridge *b, const char *why)
 {
-    const char *limit = gn_traversal_relay_limit(b->all->trace, &b->peer, gn_os_clock_now());
+    const char *limit = gn_traversal_obstacle(b->all->trace, &b->peer, gn_os_clock_now());
     return limit ? limit : why;
 }
 

@@ -108,6 +108,8 @@ struct gn_topics_post {
 };
 
 struct gn_topics {
+    gn_topics_members_fn members; /* Lists the peers to try when the DHT lists no member, or is NULL. */
+    void *members_owner;
     struct gn_topics_config config;
     struct gn_gossip *gossip;
     struct gn_gossip_outbox *outboxes[2];
@@ -362,21 +364,29 @@ static void on_found(void *data, const struct gn_op_event *ev)
         sample_member(op, ev->record);
     if (ev->type != GN_OPEV_DONE)
         return;
+    struct gn_topics_topic *topic = t ? topics_find(t, &op->target) : NULL;
+    if (topic && op->found_len == 0) {
+        announce_briefly(t, topic);
+        op->found_len = t->members ? t->members(t->members_owner, op->found, GN_GOSSIP_MEMBERS_MAX) : 0;
+    }
     struct gn_gossip_input in = {
         .type = GN_GOSSIP_IN_MEMBERS, .topic = op->target, .members = op->found, .members_len = op->found_len};
-    struct gn_topics_topic *topic = t ? topics_find(t, &op->target) : NULL;
     if (topic) {
         topics_note_found(topic, op->found, op->found_len);
         topic->is_deserted = op->found_len == 0 && (!ev->err || ev->err == GN_E_NOT_FOUND);
     }
-    if (topic && op->found_len == 0)
-        announce_briefly(t, topic);
     /* Members elsewhere cannot read a record that is stored only on this LAN, so announce again once that can help. */
     if (topic && topic->announced_on_lan && reached_beyond_lan(t, ev))
         topic->announce_at = gn_time_min(topic->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
     if (t)
         (void)topics_step(t, &in);
     topics_end_op(op);
+}
+
+void gn_topics_set_members(struct gn_topics *t, gn_topics_members_fn members, void *owner)
+{
+    t->members = members;
+    t->members_owner = owner;
 }
 
 static void topics_search(struct gn_topics *t, const struct gn_id *target)

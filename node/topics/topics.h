@@ -116,6 +116,10 @@ void gn_topics_post_cancel(struct gn_topics_post *post);
 /* Counts a message that a subscriber had to discard, because its client read too slowly. */
 void gn_topics_note_dropped(struct gn_topics *t);
 void gn_topics_network_changed(struct gn_topics *t);
+/* Writes up to `cap` peers to `out`, and returns their number. */
+typedef size_t (*gn_topics_members_fn)(void *owner, struct gn_contact *out, size_t cap);
+/* Sets the source of peers that are tried when the DHT lists no member of a topic. NULL removes the source. */
+void gn_topics_set_members(struct gn_topics *t, gn_topics_members_fn members, void *owner);
 
 /* ---- Accessors ---- */
 const struct gn_topics_counters *gn_topics_counters(const struct gn_topics *t);

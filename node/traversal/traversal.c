@@ -34,6 +34,7 @@ struct gn_traversal {
     struct gn_traversal_ports ports;
     struct gn_dual_stack dual_stack;
     struct gn_host_paths paths;
+    const struct gn_traversal_meeting_calls *meeting; /* NULL unless the node uses Mainline. */
     struct gn_group group; /* The owner, each closing tunnel component and each DHT operation hold the group. */
     struct gn_alarm timer;
     gn_time_us ticked_at;
@@ -353,11 +354,19 @@ static void close_many_ports(void *ctx)
     gn_traversal_ports_end(&r->ports);
 }
 
+static enum gn_traversal_meeting meet_through_mainline(void *ctx, const struct gn_id *peer, gn_time_us search)
+{
+    const struct gn_traversal *r = ctx;
+
+    return r->meeting ? r->meeting->meet(r->meeting->owner, peer, search) : GN_TRAVERSAL_MEETING_NONE;
+}
+
 #define CALLS \
     .probe = probe_contact, .probe_aside = probe_aside, .send = send_datagram, .forward = forward_relayed, \
     .deliver = deliver_to_host, .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, \
     .is_dialled = is_dialled, .needs_relay = needs_relay, .look_up = look_up_candidates, .find_node = find_node, \
-    .publish = publish_candidates, .dual_stack_relays = list_dual_stack_relays, .wake = wake_engine
+    .publish = publish_candidates, .dual_stack_relays = list_dual_stack_relays, .wake = wake_engine, \
+    .meet = meet_through_mainline
 
 static const struct gn_traversal_calls calls = {CALLS};
 static const struct gn_traversal_calls calls_with_search = {CALLS, .hold = send_from_many_ports,
@@ -365,12 +374,20 @@ static const struct gn_traversal_calls calls_with_search = {CALLS, .hold = send_
 
 /* ---- Callbacks of the host ---- */
 
+static bool on_probe(void *owner, const struct gn_udp_packet *packet)
+{
+    struct gn_traversal *r = owner;
+
+    return gn_traversal_engine_packet(r->engine, GN_DEMUX_PROBE, packet) ||
+           (r->meeting && r->meeting->probe(r->meeting->owner, packet));
+}
+
 static void on_packet(void *data, enum gn_demux_kind kind, const struct gn_udp_packet *packet)
 {
     struct gn_traversal *r = data;
 
     if (!gn_group_is_closing(&r->group))
-        (void)gn_traversal_engine_packet(r->engine, kind, packet);
+        (void)(kind == GN_DEMUX_PROBE ? on_probe(r, packet) : gn_traversal_engine_packet(r->engine, kind, packet));
 }
 
 static bool on_probe_answered(void *data, uint64_t cookie, const struct gn_contact *from)
@@ -393,6 +410,7 @@ static size_t list_verified_addrs(void *owner, struct gn_addr out[GN_LINKS_VERIF
     const struct gn_traversal *r = owner;
     size_t len = r->config.find_neighbour && r->config.find_neighbour(r->config.owner, out, peer) ? 1 : 0;
 
+    len += r->meeting && r->meeting->find_hole(r->meeting->owner, &out[len], peer);
     return gn_host_table_addr(r->config.host, &out[len], peer) ? len + 1 : len;
 }
 
@@ -403,13 +421,6 @@ static bool divert_packet(void *owner, const struct gn_udp_packet *packet)
     struct gn_traversal *r = owner;
 
     return gn_traversal_ports_send(&r->ports, packet) || gn_traversal_tunnel_send(r->tunnel, packet);
-}
-
-static bool on_hit(void *owner, const struct gn_udp_packet *packet)
-{
-    struct gn_traversal *r = owner;
-
-    return gn_traversal_engine_packet(r->engine, GN_DEMUX_PROBE, packet);
 }
 
 /* ---- Accessors ---- */
@@ -446,6 +457,37 @@ bool gn_traversal_relay_of(const struct gn_traversal *r, struct gn_contact *rela
 void gn_traversal_hint(struct gn_traversal *r, const struct gn_contact *peer)
 {
     gn_traversal_engine_hint(r->engine, peer);
+}
+
+/* ---- Support for node/mainline ---- */
+
+void gn_traversal_set_meeting(struct gn_traversal *r, const struct gn_traversal_meeting_calls *meeting)
+{
+    r->meeting = meeting;
+}
+
+void gn_traversal_send(struct gn_traversal *r, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
+{
+    send_datagram(r, to, ttl, datagram);
+}
+
+void gn_traversal_add_record(struct gn_traversal *r, const struct gn_id *peer, struct gn_slice candidates)
+{
+    gn_traversal_engine_record(r->engine, peer, candidates);
+    wake_engine(r);
+}
+
+void gn_traversal_add_step(struct gn_traversal *r, const struct gn_traversal_step *step)
+{
+    gn_traversal_engine_add_step(r->engine, step);
+}
+
+void gn_traversal_hold_ports(struct gn_traversal *r, const struct gn_punch_packet *packet)
+{
+    if (packet)
+        (void)gn_traversal_ports_send_all(&r->ports, packet); /* The search can succeed with fewer ports. */
+    else
+        gn_traversal_ports_end(&r->ports);
 }
 
 /* ---- Startup and shutdown ---- */
@@ -567,7 +609,7 @@ enum gn_err gn_traversal_new(struct gn_traversal **out, const struct gn_traversa
                                                     .pool = config->pool,
                                                     .udp = gn_host_udp(config->host),
                                                     .links = r->links,
-                                                    .probe = on_hit,
+                                                    .probe = on_probe,
                                                     .owner = r};
     gn_traversal_ports_init(&r->ports, &ports);
     gn_dual_stack_init(&r->dual_stack, config->host, config->crypto);

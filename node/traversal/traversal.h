@@ -66,6 +66,29 @@ bool gn_traversal_relay_of(const struct gn_traversal *r, struct gn_contact *rela
                            const struct gn_addr *name);
 /* Adds an address to try for a peer to which a connection is being established. */
 void gn_traversal_hint(struct gn_traversal *r, const struct gn_contact *peer);
+
+/* ---- Support for node/mainline ---- */
+
+struct gn_traversal_meeting_calls {
+    /* Works like its namesake in struct gn_traversal_calls. */
+    enum gn_traversal_meeting (*meet)(void *owner, const struct gn_id *peer, gn_time_us search);
+    /* Receives a hole punching probe that the engine does not know. Returns true if the probe is authentic. */
+    bool (*probe)(void *owner, const struct gn_udp_packet *packet);
+    /* Fills `out` and returns true if a path to the peer is probably still open. */
+    bool (*find_hole)(void *owner, struct gn_addr *out, const struct gn_id *peer);
+    void *owner;
+};
+
+/* Sets the callbacks, or removes them if `meeting` is NULL. `meeting` must stay valid until it is replaced. */
+void gn_traversal_set_meeting(struct gn_traversal *r, const struct gn_traversal_meeting_calls *meeting);
+/* Sends a datagram from the node's port. A `ttl` of 0 selects the default TTL. */
+void gn_traversal_send(struct gn_traversal *r, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram);
+/* Passes the encoded addresses and relays of a peer to the search for that peer, if one is running. */
+void gn_traversal_add_record(struct gn_traversal *r, const struct gn_id *peer, struct gn_slice candidates);
+void gn_traversal_add_step(struct gn_traversal *r, const struct gn_traversal_step *step);
+/* Sends `packet` from many ports. If `packet` is NULL, closes the ports that no peer has reached. */
+void gn_traversal_hold_ports(struct gn_traversal *r, const struct gn_punch_packet *packet);
+
 /* Stops the service. Call this before gn_host_close. `r` may be NULL. */
 void gn_traversal_close(struct gn_traversal *r);
 /* Releases the service. Call this after the host has closed. `r` may be NULL. */

@@ -126,6 +126,20 @@ struct gn_api_portmap {
     struct gn_addr external; /* The mapped address. The family is GN_ADDR_NONE if there is no mapping. */
     bool reached;            /* A peer has reached this node through the mapping. */
 };
+/* The node's use of the BitTorrent Mainline DHT. */
+struct gn_api_mainline {
+    const char *state;         /* One of "off", "publishing", "published" or "unreachable". */
+    const char *problem;       /* The reason for the state "unreachable", or NULL. */
+    const char *public_role;   /* The value of the setting `public`. */
+    struct gn_addr ipv4, ipv6; /* The addresses that Mainline nodes see. The family is GN_ADDR_NONE if unknown. */
+    bool ports_vary;           /* The router uses a different port for each destination. */
+    bool polling;              /* The node polls its mailbox, because callers cannot reach it otherwise. */
+    bool announced;            /* The node is announced as a volunteer. */
+    uint64_t nodes;            /* Number of known Mainline nodes that respond. */
+    uint64_t members;          /* Number of connected members from the roster of a private network. */
+    uint64_t volunteers;       /* Number of volunteers that the latest lookup has found. */
+    uint64_t bytes_in, bytes_out;
+};
 struct gn_api_nat {
     /* One of "public" (confirmed by dial-backs), "relayed", "private", "unproved", "behind-nat" or "unknown". */
     const char *reachability;
@@ -141,6 +155,7 @@ struct gn_api_nat {
     size_t relays_len;
     const char *tunnel; /* URL of the node that tunnels this node's traffic while UDP is blocked, or NULL. */
     struct gn_api_relaying relaying;
+    struct gn_api_mainline mainline;
     const struct gn_api_check *checks;
     size_t checks_len;
 };

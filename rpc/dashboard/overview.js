@@ -16,6 +16,8 @@ const REACH = {
   unknown: "No peer has reached this node yet, and it has no relay.",
 };
 
+const MAINLINE = { off: "Off", publishing: "Publishing", published: "Peers can find this node", unreachable: "Unreachable" };
+
 function healthOf(node, nat) {
   if (state.live === false) return ["gone", "The node does not respond"];
   if (!node.ready) return ["warn", "Joining the network"];
@@ -54,11 +56,12 @@ function identity(stop) {
     if (!n) return;
     text(id, n.id);
     text(reach, address());
-    const relaying = state.nat?.relaying;
+    const relaying = state.nat?.relaying, mainline = state.nat?.mainline;
     const rows = [["Network", n.network || "public"], ["Network key", n.network_key ? "In use" : "None: any node can join"],
       ["Role", n.mode === "server" ? "DHT server" : "DHT client"],
       n.relays.length > 0 && ["Reached through", n.relays.map((r) => `${nameOf(r.id)} at ${r.address}`).join(", ")],
       relaying?.reservations > 0 && ["Relaying for", `${count(relaying.reservations, "node")}, ${bytes(relaying.bytes)} so far`],
+      mainline && ["Mainline", MAINLINE[mainline.state] + (mainline.announced ? ", volunteering" : "")],
       ["Peers", `${n.peers.toLocaleString("en")} known, ${n.connections.toLocaleString("en")} connected`],
       ["Uptime", span(n.uptime_ms + since(n.asked))], ["Stored", `${count(n.records, "record")}, ${bytes(n.record_bytes)}`],
       n.health?.under_replicated > 0 && ["Too few copies", count(n.health.under_replicated, "record")],

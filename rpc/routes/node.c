@@ -42,6 +42,12 @@ static GN_JSON_TABLE(portmap_json, struct gn_api_portmap, NULL,
                      GN_FIELD(state, .choices = "asking|mapped|carrier-nat|refused|no-service|not-needed|off"),
                      GN_FIELD(by, GN_NULLABLE), GN_FIELD(external, GN_NULLABLE), GN_FIELD(reached));
 
+static GN_JSON_TABLE(mainline_json, struct gn_api_mainline, NULL,
+                     GN_FIELD(state, .choices = "off|publishing|published|unreachable"), GN_FIELD(problem, GN_NULLABLE),
+                     GN_FIELD_AS("public", public_role, .choices = "off|join|volunteer"), GN_FIELD(ipv4, GN_NULLABLE),
+                     GN_FIELD(ipv6, GN_NULLABLE), GN_FIELD(ports_vary), GN_FIELD(polling), GN_FIELD(announced),
+                     GN_FIELD(nodes), GN_FIELD(members), GN_FIELD(volunteers), GN_FIELD(bytes_in), GN_FIELD(bytes_out));
+
 static GN_JSON_TABLE(nat_json, struct gn_api_nat, "Nat", GN_FIELD(reachability, GN_RPC_REACHABILITY), GN_FIELD(mapping),
                      GN_FIELD_VALUES("external", external, external_len),
                      GN_FIELD_LIST("relays", relays, relays_len, gn_rpc_contact_json),
@@ -49,6 +55,7 @@ static GN_JSON_TABLE(nat_json, struct gn_api_nat, "Nat", GN_FIELD(reachability, 
                      GN_FIELD(carrier_nat), GN_FIELD_OBJECT("portmap", portmap, portmap_json),
                      GN_FIELD_LIST("neighbours", neighbours, neighbours_len, gn_rpc_contact_json),
                      GN_FIELD(tunnel, GN_NULLABLE), GN_FIELD_OBJECT("relaying", relaying, relaying_json),
+                     GN_FIELD_OBJECT("mainline", mainline, mainline_json),
                      GN_FIELD_LIST("checks", checks, checks_len, check_json));
 
 static GN_JSON_TABLE(stopping_json, bool, NULL, GN_FIELD_SELF("stopping"));

@@ -1,0 +1,56 @@
+/* node/mainline/hosts.c - keeps one address per family of each bootstrap host. */
+#include "node/mainline/hosts.h"
+
+#include <stdio.h>
+#include <string.h>
+
+void gn_mainline_hosts_init(struct gn_mainline_hosts *h, const struct gn_config *settings)
+{
+    for (; h->len < gn_config_len(settings, GN_CONF_MAINLINE_BOOTSTRAP) && h->len < GN_MAINLINE_HOSTS_MAX; h->len++) {
+        struct gn_mainline_host *host = &h->hosts[h->len];
+        host->all = h;
+        (void)snprintf(host->text, sizeof host->text, "%s",
+                       gn_config_text_at(settings, GN_CONF_MAINLINE_BOOTSTRAP, h->len));
+    }
+}
+
+static void on_host_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
+{
+    struct gn_mainline_host *host = owner;
+    const struct gn_mainline_hosts *h = host->all;
+    struct gn_addr all[2U * GN_MAINLINE_HOSTS_MAX];
+    size_t all_len = 0;
+
+    host->resolve = NULL;
+    host->has_failed = err != GN_OK;
+    for (size_t i = len; i-- > 0;)
+        host->addrs[addrs[i].family == GN_ADDR_V6] = addrs[i];
+    for (size_t i = 0; i < 2U * h->len; i++)
+        if (h->hosts[i / 2U].addrs[i % 2U].family != GN_ADDR_NONE)
+            all[all_len++] = h->hosts[i / 2U].addrs[i % 2U];
+    h->resolved(h->owner, all, all_len);
+}
+
+void gn_mainline_hosts_resolve(struct gn_mainline_hosts *h)
+{
+    for (size_t i = 0; i < h->len; i++) {
+        struct gn_mainline_host *host = &h->hosts[i];
+        if (!host->resolve &&
+            gn_resolve_begin(&host->resolve, h->loop, gn_alloc_default(), host->text, on_host_resolved, host))
+            host->has_failed = true;
+    }
+}
+
+bool gn_mainline_hosts_have_failed(const struct gn_mainline_hosts *h)
+{
+    for (size_t i = 0; i < h->len; i++)
+        if (!h->hosts[i].has_failed)
+            return false;
+    return true;
+}
+
+void gn_mainline_hosts_cancel(struct gn_mainline_hosts *h)
+{
+    for (size_t i = 0; i < h->len; i++)
+        gn_resolve_cancel(h->hosts[i].resolve);
+}

@@ -1,0 +1,37 @@
+/* node/mainline/hosts.h - resolves the hosts through which a node first enters the Mainline DHT. */
+#ifndef GN_NODE_MAINLINE_HOSTS_H
+#define GN_NODE_MAINLINE_HOSTS_H
+
+#include "node/config/config.h"
+#include "node/traversal/resolve.h"
+#include "transport/mainline/mainline.h"
+
+#define GN_MAINLINE_HOSTS_MAX 8U
+
+struct gn_mainline_hosts;
+
+struct gn_mainline_host {
+    struct gn_mainline_hosts *all;
+    char text[GN_RESOLVE_TEXT_MAX];
+    struct gn_resolve *resolve; /* The running lookup, or NULL. */
+    struct gn_addr addrs[2];    /* The first IPv4 and the first IPv6 address. */
+    bool has_failed;
+};
+
+struct gn_mainline_hosts {
+    uv_loop_t *loop;
+    void (*resolved)(void *owner, const struct gn_addr *addrs, size_t len); /* Receives all addresses so far. */
+    void *owner;
+    struct gn_mainline_host hosts[GN_MAINLINE_HOSTS_MAX];
+    size_t len;
+};
+
+/* Copies the values of `mainline-bootstrap`. The caller has zeroed `h`, and has set its first three fields. */
+void gn_mainline_hosts_init(struct gn_mainline_hosts *h, const struct gn_config *settings);
+/* Resolves all hosts. The callback runs from the event loop, once for each host. */
+void gn_mainline_hosts_resolve(struct gn_mainline_hosts *h);
+/* Returns true if the latest lookup of every host has failed. */
+bool gn_mainline_hosts_have_failed(const struct gn_mainline_hosts *h);
+void gn_mainline_hosts_cancel(struct gn_mainline_hosts *h);
+
+#endif

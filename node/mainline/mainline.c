@@ -1,0 +1,448 @@
+/* node/mainline/mainline.c - implements the meeting's callbacks, and runs it on the host's port and the event loop. */
+#include "node/mainline/mainline.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "base/os_random.h"
+#include "node/host/advice.h"
+#include "node/limits/saved.h"
+#include "node/loop/loop.h"
+#include "node/mainline/holes.h"
+#include "node/mainline/hosts.h"
+#include "node/mainline/presence.h"
+
+#define SAVED_NODES "mainline.nodes" /* The name of the output of gn_mainline_save in the store. */
+#define SAVE_FIRST GN_SECONDS(30)
+#define SAVE_EVERY GN_MINUTES(60)
+#define SURVEY_EVERY GN_MS(500)
+#define JOIN_TIMEOUT GN_SECONDS(5)
+#define VOLUNTEER_AFTER GN_MINUTES(15)
+#define SILENT_AFTER GN_SECONDS(15) /* Mainline counts as unreachable after queries have failed for this long. */
+
+struct gn_node_mainline {
+    struct gn_node_mainline_config config;
+    struct gn_group group; /* Each attempt to join through a volunteer holds the group. */
+    struct gn_alarm tick, save;
+    struct gn_meeting *meeting;
+    struct gn_traversal_meeting_calls traversal_calls;
+    struct gn_mainline_hosts hosts;
+    struct gn_presence presence;
+    struct gn_holes holes;
+    bool is_public, is_volunteer;
+    bool is_declared; /* The settings state that the node is reachable. */
+    /* The latest description of the node, which is too slow to compute for every packet. */
+    struct gn_meeting_node node;
+    gn_time_us survey_at;
+    gn_time_us unproved_at; /* The last time at which dial-backs had not proved that the node is reachable. */
+    uint64_t network_changes;
+    unsigned joins; /* Number of running attempts to join through a volunteer. */
+    uint64_t responses, timeouts;
+    gn_time_us silent_since; /* The first timeout since the last response, or GN_TIME_NEVER. */
+    const char *problem;
+};
+
+static struct gn_links *links_of(const struct gn_node_mainline *m)
+{
+    return gn_host_links(m->config.host);
+}
+
+/* ---- The description of the node ---- */
+
+static bool is_own_public_addr(const struct gn_node_mainline *m, const struct gn_meeting_endpoint *own)
+{
+    return gn_host_is_own_ip(m->config.host, own->v4.family != GN_ADDR_NONE ? &own->v4 : &own->v6);
+}
+
+/* The first volunteer of a network has no peer that could dial it back, so a public address has to be enough. */
+static bool may_volunteer(const struct gn_node_mainline *m, const struct gn_meeting_endpoint *own, gn_time_us now)
+{
+    return m->is_volunteer && (m->is_declared || gn_time_sub(now, m->unproved_at) >= VOLUNTEER_AFTER ||
+                               (!m->node.has_network && is_own_public_addr(m, own)));
+}
+
+static void survey_relays(struct gn_node_mainline *m)
+{
+    struct gn_meeting_node *node = &m->node;
+    struct gn_traversal_status status;
+
+    gn_traversal_status(m->config.traversal, &status);
+    node->candidates.relays_len = status.relays_len;
+    memcpy(node->candidates.relays, status.relays, sizeof status.relays);
+    node->seeks_relay = status.relays_len == 0 && (m->joins > 0 || node->has_network);
+    /* Any other relay may be a peer behind a firewall, which only this node can reach through a punched hole. */
+    for (size_t i = 0; i < status.relays_len; i++)
+        node->is_reachable = node->is_reachable || gn_bootstrap_is_peer(m->config.bootstrap, &status.relays[i].addr) ||
+                             (m->is_public && !gn_holes_find(&m->holes, &(struct gn_addr){0}, &status.relays[i].id, 0));
+}
+
+static void survey_node(struct gn_node_mainline *m, const struct gn_meeting_endpoint *own, gn_time_us now)
+{
+    struct gn_meeting_node *node = &m->node;
+    struct gn_nat_candidates *c = &node->candidates;
+    struct gn_traversal_nat_report report;
+    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
+    const size_t len = gn_host_addrs(m->config.host, addrs);
+
+    *node = (struct gn_meeting_node){.has_network = gn_advice_knows_public_peer(m->config.host),
+                                     .is_reachable = gn_overlay_is_dialled_back(gn_host_overlay(m->config.host))};
+    gn_traversal_nat_report(m->config.nat, &report);
+    if (report.mapping.state == GN_PORTMAP_MAPPED && !report.carrier_nat)
+        c->addrs[c->addrs_len++] = report.mapping.external;
+    for (size_t i = 0; i < len && c->addrs_len < GN_NAT_CANDIDATES_ADDRS_MAX; i++)
+        c->addrs[c->addrs_len++] = addrs[i];
+    if (!node->is_reachable)
+        m->unproved_at = now;
+    node->may_volunteer = may_volunteer(m, own, now);
+    node->port = gn_host_listen(m->config.host, addrs) > 0 ? addrs[0].port : 0;
+    survey_relays(m);
+}
+
+static void describe_own_node(void *ctx, struct gn_meeting_node *out, const struct gn_meeting_endpoint *own)
+{
+    struct gn_node_mainline *m = ctx;
+    const gn_time_us now = gn_os_clock_now();
+
+    if (now >= m->survey_at) {
+        m->survey_at = gn_time_add(now, SURVEY_EVERY);
+        survey_node(m, own, now);
+        gn_holes_refresh(&m->holes, links_of(m), now);
+    }
+    *out = m->node;
+}
+
+/* ---- Other callbacks of the meeting ---- */
+
+static void send_for_meeting(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
+{
+    const struct gn_node_mainline *m = ctx;
+
+    gn_traversal_send(m->config.traversal, to, ttl, datagram);
+}
+
+static void resolve_hosts(void *ctx)
+{
+    struct gn_node_mainline *m = ctx;
+
+    if (!gn_host_is_local(m->config.host)) /* Without a route to the Internet, no host could respond. */
+        gn_mainline_hosts_resolve(&m->hosts);
+}
+
+static void on_hosts_resolved(void *owner, const struct gn_addr *addrs, size_t len)
+{
+    struct gn_node_mainline *m = owner;
+
+    gn_mainline_set_bootstrap(gn_meeting_client(m->meeting), addrs, len);
+    gn_alarm_soon(&m->tick);
+}
+
+static void pass_record(void *ctx, const struct gn_id *peer, struct gn_slice candidates)
+{
+    const struct gn_node_mainline *m = ctx;
+
+    gn_traversal_add_record(m->config.traversal, peer, candidates);
+}
+
+static void use_path(void *ctx, const struct gn_contact *peer, bool is_caller)
+{
+    struct gn_node_mainline *m = ctx;
+
+    GN_LOG(m->config.log, GN_LOG_DEBUG, "mainline.path", GN_F_ID("peer", &peer->id), GN_F_ADDR("addr", &peer->addr),
+           GN_F_BOOL("caller", is_caller));
+    gn_holes_add(&m->holes, peer, gn_os_clock_now());
+    gn_links_way(links_of(m), &peer->id, &peer->addr);
+}
+
+static bool is_named_peer(void *ctx, const struct gn_id *peer)
+{
+    const struct gn_node_mainline *m = ctx;
+
+    /* Only the members of a private network can derive the keys of its mailboxes. */
+    return m->presence.host || gn_names_of(m->config.names, peer).len > 0;
+}
+
+static void hold_ports(void *ctx, const struct gn_punch_packet *packet)
+{
+    const struct gn_node_mainline *m = ctx;
+
+    gn_traversal_hold_ports(m->config.traversal, packet);
+}
+
+static void release_ports(void *ctx)
+{
+    hold_ports(ctx, NULL);
+}
+
+static void note_meeting_step(void *ctx, enum gn_traversal_what what, const struct gn_id *peer,
+                              const struct gn_addr *addr, const char *why)
+{
+    const struct gn_node_mainline *m = ctx;
+    struct gn_traversal_step step = {.what = what, .at = gn_os_clock_now(), .peer = *peer, .why = why};
+
+    if (addr)
+        step.via = (struct gn_contact){.id = *peer, .addr = *addr};
+    GN_LOG(m->config.log, GN_LOG_DEBUG, "mainline.step", GN_F_ID("peer", peer),
+           GN_F_STR("step", gn_traversal_what_name(what)), GN_F_STR("why", why ? why : ""));
+    gn_traversal_add_step(m->config.traversal, &step);
+}
+
+static void dial_member(void *ctx, const struct gn_id *peer)
+{
+    struct gn_node_mainline *m = ctx;
+
+    gn_presence_add(&m->presence, peer);
+}
+
+static void on_volunteer_joined(void *data, const struct gn_op_event *ev)
+{
+    struct gn_node_mainline *m = data;
+
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    m->joins--;
+    gn_group_release(&m->group);
+}
+
+static void join_volunteer(void *ctx, const struct gn_addr *addr)
+{
+    struct gn_node_mainline *m = ctx;
+    const struct gn_command command = {.type = GN_CMD_BOOTSTRAP, .contact.addr = *addr, .timeout_us = JOIN_TIMEOUT};
+    gn_op_id op = 0;
+
+    if (gn_host_command(m->config.host, &op, &command, on_volunteer_joined, m))
+        return;
+    m->joins++;
+    m->survey_at = 0;
+    gn_group_hold(&m->group);
+}
+
+static const struct gn_meeting_calls meeting_calls = {.send = send_for_meeting,
+                                                      .bootstrap = resolve_hosts,
+                                                      .describe = describe_own_node,
+                                                      .record = pass_record,
+                                                      .path = use_path,
+                                                      .is_named = is_named_peer,
+                                                      .hold = hold_ports,
+                                                      .release = release_ports,
+                                                      .note = note_meeting_step,
+                                                      .member = dial_member,
+                                                      .volunteer = join_volunteer};
+
+/* ---- Callbacks of the other services ---- */
+
+static bool on_mainline_datagram(void *owner, const struct gn_udp_packet *packet)
+{
+    struct gn_node_mainline *m = owner;
+
+    if (!gn_meeting_receive(m->meeting, gn_slice_of(packet->data, packet->len), &packet->remote, gn_os_clock_now()))
+        return false;
+    gn_alarm_soon(&m->tick);
+    return true;
+}
+
+static bool on_meeting_probe(void *owner, const struct gn_udp_packet *packet)
+{
+    struct gn_node_mainline *m = owner;
+
+    if (!gn_meeting_receive_probe(m->meeting, packet->data, &packet->remote, gn_os_clock_now()))
+        return false;
+    gn_alarm_soon(&m->tick);
+    return true;
+}
+
+static enum gn_traversal_meeting meet_peer(void *owner, const struct gn_id *peer, gn_time_us search)
+{
+    struct gn_node_mainline *m = owner;
+
+    gn_alarm_soon(&m->tick);
+    return gn_meeting_want(m->meeting, peer, search, gn_links_now(links_of(m)));
+}
+
+static bool find_open_hole(void *owner, struct gn_addr *out, const struct gn_id *peer)
+{
+    const struct gn_node_mainline *m = owner;
+
+    return gn_holes_find(&m->holes, out, peer, gn_os_clock_now());
+}
+
+static size_t list_present_members(void *owner, struct gn_contact *out, size_t cap)
+{
+    const struct gn_node_mainline *m = owner;
+
+    return gn_presence_list(&m->presence, out, cap);
+}
+
+/* ---- Timers ---- */
+
+/* Uses IPv6 only with a public address, because queries from any other address would only time out. */
+static void select_families(const struct gn_node_mainline *m)
+{
+    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
+    const size_t len = gn_host_addrs(m->config.host, addrs);
+    bool ipv4 = false, ipv6 = false;
+
+    for (size_t i = 0; i < len && !gn_host_is_local(m->config.host); i++) {
+        ipv4 = ipv4 || (addrs[i].family == GN_ADDR_V4 && !gn_addr_is_loopback(&addrs[i]));
+        ipv6 = ipv6 || (addrs[i].family == GN_ADDR_V6 && !gn_addr_is_private(&addrs[i]));
+    }
+    gn_mainline_set_families(gn_meeting_client(m->meeting), ipv4, ipv6);
+}
+
+static const char *find_problem(struct gn_node_mainline *m, gn_time_us now)
+{
+    const struct gn_mainline_stats stats = gn_mainline_stats(gn_meeting_client(m->meeting));
+
+    if (stats.responses != m->responses)
+        m->silent_since = GN_TIME_NEVER;
+    else if (stats.timeouts != m->timeouts)
+        m->silent_since = gn_time_min(m->silent_since, now);
+    m->responses = stats.responses;
+    m->timeouts = stats.timeouts;
+    if (gn_host_is_local(m->config.host))
+        return "the node listens only on loopback, or the machine has no route to the Internet";
+    if (stats.nodes == 0 && gn_mainline_hosts_have_failed(&m->hosts))
+        return "no host of --mainline-bootstrap can be resolved";
+    return gn_time_sub(now, m->silent_since) >= SILENT_AFTER
+               ? "no Mainline node responds. This network may block UDP or BitTorrent, or the hosts of "
+                 "--mainline-bootstrap may be down"
+               : NULL;
+}
+
+static void on_mainline_tick(void *data)
+{
+    struct gn_node_mainline *m = data;
+    const gn_time_us now = gn_os_clock_now();
+    const uint64_t changes = gn_host_network_changes(m->config.host);
+
+    if (changes != m->network_changes) {
+        m->network_changes = changes;
+        m->survey_at = 0;
+        select_families(m);
+        if (gn_mainline_stats(gn_meeting_client(m->meeting)).responses == 0)
+            resolve_hosts(m); /* The node has started before the network was up. */
+        gn_meeting_network_changed(m->meeting, now);
+    }
+    const gn_time_us next = gn_meeting_tick(m->meeting, now, gn_host_wall(m->config.host));
+    const char *problem = find_problem(m, now);
+
+    if (problem && problem != m->problem)
+        GN_LOG(m->config.log, GN_LOG_WARN, "mainline.unreachable", GN_F_STR("why", problem));
+    m->problem = problem;
+    gn_alarm_at(&m->tick, gn_time_max(next, gn_time_add(now, GN_MS(1))));
+}
+
+static void save_nodes(void *data)
+{
+    const struct gn_node_mainline *m = data;
+    uint8_t bytes[GN_MAINLINE_SAVED_MAX];
+    const size_t len = gn_mainline_save(gn_meeting_client(m->meeting), bytes);
+
+    if (len > 0)
+        gn_saved_put(m->config.host, m->config.store, m->config.log, SAVED_NODES, gn_slice_of(bytes, len));
+}
+
+/* ---- Startup, status and shutdown ---- */
+
+static enum gn_err create_meeting(struct gn_node_mainline *m)
+{
+    const struct gn_node_mainline_config *c = &m->config;
+    struct gn_meeting_config config = {.alloc = gn_alloc_default(),
+                                       .calls = &meeting_calls,
+                                       .ctx = m,
+                                       .self.id = *gn_host_id(c->host),
+                                       .role = c->role,
+                                       .code = c->code,
+                                       .may_search = gn_config_bool(c->settings, GN_CONF_SEARCH),
+                                       .has_roster = *gn_config_text(c->settings, GN_CONF_NETWORK_KEY) != '\0',
+                                       .is_public = m->is_public};
+    enum gn_err err = gn_os_random_fill(config.rng_seed, sizeof config.rng_seed);
+
+    memcpy(config.self.secret, c->secret, sizeof config.self.secret);
+    memcpy(config.net_id, c->net_id, sizeof config.net_id);
+    if (!err)
+        err = gn_meeting_new(&m->meeting, &config, gn_os_clock_now());
+    sodium_memzero(&config, sizeof config);
+    return err;
+}
+
+static void start_mainline(struct gn_node_mainline *m)
+{
+    const struct gn_node_mainline_config *c = &m->config;
+    struct gn_slice saved;
+
+    gn_group_init(&m->group, c->loop, NULL, free, m);
+    gn_alarm_init(&m->tick, &m->group, on_mainline_tick, m);
+    gn_alarm_init(&m->save, &m->group, save_nodes, m);
+    gn_alarm_soon(&m->tick);
+    gn_alarm_repeat(&m->save, SAVE_FIRST, SAVE_EVERY);
+    m->hosts = (struct gn_mainline_hosts){.loop = c->loop, .resolved = on_hosts_resolved, .owner = m};
+    gn_mainline_hosts_init(&m->hosts, c->settings);
+    select_families(m);
+    /* Saved nodes that cannot be read are not needed, because the bootstrap hosts replace them. */
+    if (gn_store_meta_get(c->store, &saved, SAVED_NODES) == GN_OK)
+        (void)!gn_mainline_load(gn_meeting_client(m->meeting), saved);
+    if (*gn_config_text(c->settings, GN_CONF_NETWORK_KEY) && c->role == GN_MEETING_NODE) {
+        gn_presence_init(&m->presence, c->host, &m->group);
+        gn_topics_set_members(c->topics, list_present_members, m);
+    }
+    m->traversal_calls = (struct gn_traversal_meeting_calls){
+        .meet = meet_peer, .probe = on_meeting_probe, .find_hole = find_open_hole, .owner = m};
+    gn_traversal_set_meeting(c->traversal, &m->traversal_calls);
+    gn_host_set_mainline_client(c->host, on_mainline_datagram, m);
+    GN_LOG(c->log, GN_LOG_INFO, "mainline.started", GN_F_STR("public", gn_config_text(c->settings, GN_CONF_PUBLIC)));
+}
+
+enum gn_err gn_node_mainline_new(struct gn_node_mainline **out, const struct gn_node_mainline_config *config)
+{
+    struct gn_node_mainline *m = calloc(1, sizeof *m);
+    const struct gn_config *settings = config->settings;
+
+    *out = NULL;
+    if (!m)
+        return GN_E_NO_MEMORY;
+    m->config = *config;
+    m->is_public = strcmp(gn_config_text(settings, GN_CONF_PUBLIC), "off") != 0;
+    m->is_volunteer = strcmp(gn_config_text(settings, GN_CONF_PUBLIC), "volunteer") == 0;
+    m->is_declared =
+        strcmp(gn_config_text(settings, GN_CONF_MODE), "server") == 0 || gn_config_len(settings, GN_CONF_ANNOUNCE) > 0;
+    m->network_changes = gn_host_network_changes(config->host);
+    m->unproved_at = gn_os_clock_now();
+    m->silent_since = GN_TIME_NEVER;
+    const enum gn_err err = create_meeting(m);
+
+    if (err) {
+        free(m);
+        return err;
+    }
+    start_mainline(m);
+    *out = m;
+    return GN_OK;
+}
+
+void gn_node_mainline_status(const struct gn_node_mainline *m, struct gn_node_mainline_status *out)
+{
+    struct gn_contact members[2U * GN_PRESENCE_MAX];
+
+    memset(out, 0, sizeof *out);
+    if (!m)
+        return;
+    gn_meeting_status(m->meeting, &out->meeting);
+    out->members = gn_presence_list(&m->presence, members, 2U * GN_PRESENCE_MAX);
+    out->problem = m->problem;
+}
+
+void gn_node_mainline_close(struct gn_node_mainline *m)
+{
+    if (!m)
+        return;
+    save_nodes(m);
+    gn_host_set_mainline_client(m->config.host, NULL, NULL);
+    gn_traversal_set_meeting(m->config.traversal, NULL);
+    gn_topics_set_members(m->config.topics, NULL, NULL);
+    gn_presence_fini(&m->presence);
+    gn_mainline_hosts_cancel(&m->hosts);
+    gn_meeting_free(m->meeting);
+    gn_group_close(&m->group, NULL, NULL);
+}
