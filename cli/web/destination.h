@@ -1,6 +1,6 @@
 /* cli/web/destination.h - the folder into which a browser uploads: its free space, its part files and its new names.
  *
- * Nothing that exists is changed. A taken name gets a number, and an uploaded folder is never merged into another one.
+ * No existing file is changed. A taken name gets a number, and an uploaded folder is never merged into another one.
  */
 #ifndef GN_CLI_WEB_DESTINATION_H
 #define GN_CLI_WEB_DESTINATION_H
@@ -14,7 +14,7 @@
 
 struct gn_web_destination {
     char path[PATH_MAX];               /* The canonical path, without a final slash. The root folder is "". */
-    char token[GN_WEB_TOKEN_LEN + 1U]; /* Tells this command's part files from those of other commands. */
+    char token[GN_WEB_TOKEN_LEN + 1U]; /* Distinguishes this command's part files from those of other commands. */
     int fd;
 };
 

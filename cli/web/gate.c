@@ -109,7 +109,7 @@ static const char *notice_of(const struct gn_web_gate *g)
         return "<p class=\"notice\">The files pass through this server, and its operator can read them.</p>";
     return is_https(g) ? ""
                        : "<p class=\"notice\"><strong>This link is not encrypted.</strong> Others in this network can "
-                         "read and change the files on their way. Use it only on a network that you trust.</p>";
+                         "read and change the files in transit. Use it only on a network that you trust.</p>";
 }
 
 static void redirect_to_page(const struct gn_web_gate *g, struct gn_exchange *x, const char *visitor)

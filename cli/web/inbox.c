@@ -136,7 +136,7 @@ static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX
     }
     gn_units_show_size(size, s->total);
     gn_units_show_size(limit, in->size_max - promised);
-    (void)snprintf(why, MESSAGE_MAX, "The files have %s, but the link accepts only %s%s.", size, limit,
+    (void)snprintf(why, MESSAGE_MAX, "The upload is %s, but the link accepts only %s%s.", size, limit,
                    promised ? " more" : "");
     if (s->total > in->size_max - promised)
         return 413;

@@ -1,4 +1,4 @@
-/* cli/web/names.h - file names that Windows accepts, and numbers that tell equal names apart. */
+/* cli/web/names.h - file names that Windows accepts, and numbers that distinguish equal names. */
 #ifndef GN_CLI_WEB_NAMES_H
 #define GN_CLI_WEB_NAMES_H
 

@@ -23,7 +23,7 @@ bool gn_web_is_requested(const struct gn_cli *cli)
 int gn_web_options_check(const struct gn_cli *cli)
 {
     static const char *const for_codes[] = {"text", "internet", "mainline-bootstrap", NULL};
-    static const char *const for_listener[] = {"listen", "port", "tls", "cert", "key", NULL};
+    static const char *const for_listener[] = {"port", "tls", "cert", "key", NULL};
     static const char *const for_gateway[] = {"network", "network-key", NULL};
     const bool has_gateway = gn_cli_value(cli, "via") != NULL;
     if (!gn_cli_value(cli, "web"))

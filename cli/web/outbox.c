@@ -158,11 +158,14 @@ static int walk_path(struct listing *l, const char *path)
     }
     if (!err && walk.skipped > GN_WALK_SKIPS_LISTED)
         gn_cli_say(l->cli, "skipped: %zu more", walk.skipped - GN_WALK_SKIPS_LISTED);
-    const int code = !err                             ? add_item(l, path, &walk)
-                     : walk.detail[0] && walk.root[0] ? fail_path("", err, walk.detail)
-                     : walk.never && err == GN_E_PERMISSION && access(path, F_OK) == 0
-                         ? fail_path(path, err, "the data folder holds the node's private keys")
-                         : fail_path(path, err, NULL);
+    const bool is_data_folder = walk.never && err == GN_E_PERMISSION && !walk.root[0] && access(path, F_OK) == 0;
+    int code = GN_EXIT_DONE;
+    if (!err)
+        code = add_item(l, path, &walk);
+    else if (walk.detail[0] && walk.root[0])
+        code = fail_path("", err, walk.detail);
+    else
+        code = fail_path(path, err, is_data_folder ? "the data folder holds the node's private keys" : NULL);
     gn_os_walk_free(&walk);
     return code;
 }
@@ -209,8 +212,8 @@ int gn_web_outbox_load(struct gn_web_outbox *o, struct gn_cli *cli)
     for (size_t i = 0; !code && i < o->items_len; i++)
         code = o->items[i].is_folder ? lay_out_archive(o, &o->items[i]) : GN_EXIT_DONE;
     if (!code && l.renamed > 0)
-        gn_cli_say(cli, "%zu path%s will arrive under another name, because Windows could not store the original",
-                   l.renamed, gn_cli_plural((double)l.renamed));
+        gn_cli_say(cli, "%zu path%s will arrive under another name, so that Windows can store %s", l.renamed,
+                   gn_cli_plural((double)l.renamed), l.renamed == 1 ? "it" : "them");
     return code;
 }
 
@@ -259,7 +262,7 @@ enum gn_err gn_web_outbox_open(const struct gn_web_outbox *o, int *fd, const str
     return err;
 }
 
-/* Adds a range, and returns true if the list then covers all `length` bytes. A complete list starts again. */
+/* Adds a range, and returns true if the list then covers all `length` bytes. */
 static bool add_range(struct gn_web_ranges *r, uint64_t first, uint64_t end, uint64_t length)
 {
     for (size_t i = r->len; i-- > 0;) {

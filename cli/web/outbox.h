@@ -33,7 +33,7 @@ struct gn_web_entry {
 
 /* A path from the command line, or all of them together. Its entries are consecutive. */
 struct gn_web_item {
-    char *root; /* The canonical path. NULL for the item that stands for all paths. */
+    char *root; /* The canonical path. NULL for the item that represents all paths. */
     char *name; /* The name that the visitor sees. */
     size_t first, len;
     size_t files;
@@ -49,7 +49,7 @@ struct gn_web_item {
 struct gn_web_outbox {
     struct gn_web_entry *entries;
     size_t len, sent_len;
-    struct gn_web_item *items; /* items[0] stands for all paths, and the paths follow. */
+    struct gn_web_item *items; /* items[0] represents all paths, and the paths follow. */
     size_t items_len;
 };
 

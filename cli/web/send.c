@@ -54,7 +54,7 @@ static void list_folder(struct gn_web_page *page, size_t *budget, const struct g
     *budget -= listed;
 }
 
-static void show_files(const struct gn_web_outbox *o, const struct gn_web_request *r)
+static void show_files(const struct gn_web_outbox *o, const struct gn_web_request *r, bool is_plain_http)
 {
     char size[GN_UNITS_TEXT_MAX];
     struct gn_web_page page;
@@ -63,6 +63,9 @@ static void show_files(const struct gn_web_outbox *o, const struct gn_web_reques
     gn_web_page_init(&page, "Files for you");
     gn_web_page_markup(&page, "%s\n<p>%zu file%s, %s. Select a name to download it.</p>\n", r->notice,
                        o->items[0].files, gn_cli_plural((double)o->items[0].files), size);
+    if (is_plain_http)
+        gn_web_page_markup(
+            &page, "<p>If your browser blocks a download as insecure, choose Keep in its list of downloads.</p>\n");
     if (o->items[0].is_folder)
         gn_web_page_markup(&page, "<p><a class=\"button\" href=\"zip/0\">Download all</a></p>\n");
     gn_web_page_markup(&page, "<ul class=\"files\">\n");
@@ -101,7 +104,7 @@ static void on_send_request(void *data, const struct gn_web_request *r)
                             s->has_failed ? "A file was changed or cannot be read. Ask for a new link.\n"
                                           : "This link has expired.\n");
     else if (match.status == 200 && match.route->id == PAGE)
-        show_files(o, r);
+        show_files(o, r, !s->site.via && !s->site.listener.is_encrypted);
     else if (!resource.file && !resource.archive)
         gn_web_respond_text(r->x, 404, "This link is wrong, or has expired.\n");
     else if (s->downloads.len == GN_WEB_TRANSFERS_MAX)

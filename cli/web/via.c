@@ -29,7 +29,7 @@ struct gn_web_via {
     bool is_resolving, is_registered, is_busy;
     bool is_denied;     /* The gateway runs, but has refused the owner. */
     bool has_redialled; /* The running or last attempt has not registered the link. */
-    bool is_reported;   /* The user has been told that the link is down. */
+    bool is_reported;   /* The user has been notified that the link is down. */
     enum gn_err err;    /* The reason why the last attempt has ended. */
     char why[GN_BRIDGE_WHY_MAX];
 };

@@ -10,7 +10,7 @@
 /* The options of both commands, for their tables of options. */
 /* clang-format off */
 #define GN_WEB_OPTIONS \
-    {"web", 0, NULL, "use a browser as the other side; --listen is then the TCP address, and --via a web gateway"}, \
+    {"web", 0, NULL, "use a browser as the other side, at the TCP address --listen or through the gateway --via"}, \
     {"many", 0, NULL, "with --web: admit every browser that has the link, until --timeout or Ctrl-C"}, \
     {"port", 0, "PORT", "with --web: TCP port to listen on (default: a free port)"}, \
     {"tls", 0, NULL, "with --web: use HTTPS with a new self-signed certificate"}, \

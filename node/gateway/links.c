@@ -147,7 +147,7 @@ static size_t on_link_input(void *end, struct gn_slice data)
         err = gn_gateway_registration_decode(&l->registration, gn_slice_of(l->input, l->input_len));
     }
     if (l->has_ticket)
-        memset(&l->registration.owner, 0, sizeof l->registration.owner); /* Nobody has verified this field. */
+        memset(&l->registration.owner, 0, sizeof l->registration.owner); /* This field is unverified. */
     if (!err)
         send_reply(l, register_link(l));
     else if (err != GN_E_AGAIN)

@@ -7,7 +7,7 @@ const STALL_MS = 30000;
 const POLL_MS = 400;
 const RETRY_MAX_MS = 5000;
 const LISTED_MAX = 200;
-// These statuses come from a busy receiver or from a gateway that has lost it. 0 stands for a network error.
+// These statuses come from a busy receiver or from a gateway that has lost it. 0 means a network error.
 const TEMPORARY = [0, 404, 408, 502, 503, 504];
 
 const element = (id) => document.getElementById(id);
