@@ -1,18 +1,19 @@
 """libweb.py - the commands `send --web` and `receive --web`, and an HTTP client that visits their links as a browser does."""
+import contextlib
 import html
 import http.client
 import json
 import os
 import pty
 import re
-import select
 import signal
 import ssl
 import subprocess
+import threading
 import urllib.parse
 
 from libsend import WAIT
-from libswarm import PROGRAM, check
+from libswarm import PROGRAM, check, wait_for
 
 LOOPBACK = ("--listen", "127.0.0.1:0")
 
@@ -89,15 +90,22 @@ class Terminal:
                                         text=True, stdin=other, stdout=subprocess.PIPE, stderr=other)
         machine.processes.append(self.process)
         os.close(other)
-        self.url, self.output = self.process.stdout.readline().strip(), b""
+        self.output, self.seen = b"", 0
+        threading.Thread(target=self.read_output, daemon=True).start()
+        self.url = self.process.stdout.readline().strip()
+
+    def read_output(self):
+        """A terminal that nobody reads would block the command."""
+        with contextlib.suppress(OSError):
+            while piece := os.read(self.fd, 65536):
+                self.output += piece
 
     def expect(self, text):
-        """Waits for `text`, and returns the output up to it."""
-        while text.encode() not in self.output:
-            check(select.select([self.fd], [], [], WAIT)[0], f"expected {text!r}, got {self.output[-500:]!r}")
-            self.output += os.read(self.fd, 65536)
-        before, _, self.output = self.output.partition(text.encode())
-        return before.decode()
+        """Waits for `text`, and returns the output between the previous match and this one."""
+        wait_for(f"{text!r} on the terminal", lambda: text.encode() in self.output[self.seen:], 60)
+        start, end = self.seen, self.output.index(text.encode(), self.seen)
+        self.seen = end + len(text.encode())
+        return self.output[start:end].decode()
 
     def type(self, text):
         os.write(self.fd, text.encode())
