@@ -43,7 +43,7 @@ static size_t count_new_folders(const char *path, const char *previous)
 {
     size_t count = 0;
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/'))
-        count += strncmp(path, previous, (size_t)(slash - path) + 1U) != 0;
+        count += !previous || strncmp(path, previous, (size_t)(slash - path) + 1U) != 0;
     return count;
 }
 
@@ -82,7 +82,8 @@ static enum gn_err decode_line(struct gn_web_selection *s, struct gn_map *folder
     if (!file.path)
         return GN_E_NO_MEMORY;
     s->total += file.size;
-    s->folders += count_new_folders(path, s->len > 0 ? s->files[s->len - 1U].path : "");
+    const char *previous = s->len > 0 ? s->files[s->len - 1U].path : NULL;
+    s->folders += count_new_folders(path, previous);
     s->files[s->len++] = file;
     return assign_root(s, folders);
 }

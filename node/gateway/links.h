@@ -52,8 +52,8 @@ struct gn_gateway_links {
 void gn_gateway_links_init(struct gn_gateway_links *all);
 /* Ends every link. The links hold the group until their requests have ended. */
 void gn_gateway_links_close(struct gn_gateway_links *all);
-/* Accepts a stream of the gateway's service. `all` is the struct gn_gateway_links. */
-void gn_gateway_links_accept(void *all, struct gn_bridge *b);
+/* Accepts a stream of the gateway's service. `links` is the struct gn_gateway_links. */
+void gn_gateway_links_accept(void *links, struct gn_bridge *b);
 /* Ends the links whose owners are no longer on the allow list. */
 void gn_gateway_links_recheck(struct gn_gateway_links *all);
 /* Forwards `x` to the sender of the link that its path names, or responds with 404. */
