@@ -152,15 +152,21 @@ int gn_cli_folder_target(struct gn_cli *cli, struct gn_rpc_target *target, struc
     return GN_EXIT_DONE;
 }
 
+const char *gn_cli_folder_path_from_root(const struct gn_cli *cli, char buffer[PATH_MAX],
+                                         const struct gn_cli_folder *folder)
+{
+    if (cli->args_len < 2)
+        return folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer ? buffer : NULL;
+    return *cli->args[1] == '/' && gn_cli_folder_relative(buffer, folder, cli->args[1]) ? buffer : cli->args[1];
+}
+
 int gn_cli_folder_path(struct gn_cli *cli, const char **out, char buffer[PATH_MAX], const struct gn_cli_folder *folder)
 {
     char dir[128], shown[128];
-    *out = folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer ? buffer : NULL;
-    if (cli->args_len < 2)
-        return GN_EXIT_DONE;
-    const char *path = cli->args[1];
+    const char *path = cli->args_len < 2 ? NULL : cli->args[1];
     /* The user may mean a path in that subdirectory. A permanent deletion allows no doubt at all. */
-    if (*out && *path != '/' && (!path_below(buffer, path) || gn_cli_value(cli, "empty"))) {
+    if (path && *path != '/' && folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer &&
+        (!path_below(buffer, path) || gn_cli_value(cli, "empty"))) {
         gn_cli_sanitize(dir, sizeof dir, buffer);
         gn_cli_sanitize(shown, sizeof shown, path);
         return gn_cli_fail(GN_EXIT_USAGE,
@@ -168,7 +174,7 @@ int gn_cli_folder_path(struct gn_cli *cli, const char **out, char buffer[PATH_MA
                            "only argument, or give the folder's root as FOLDER",
                            shown, dir);
     }
-    *out = *path == '/' && gn_cli_folder_relative(buffer, folder, path) ? buffer : path;
+    *out = gn_cli_folder_path_from_root(cli, buffer, folder);
     return GN_EXIT_DONE;
 }
 

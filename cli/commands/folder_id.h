@@ -25,9 +25,12 @@ bool gn_cli_folder_relative(char out[PATH_MAX], const struct gn_cli_folder *fold
 /* Finds the folder in the first argument, and fills `target` with its API path followed by `suffix`. */
 int gn_cli_folder_target(struct gn_cli *cli, struct gn_rpc_target *target, struct gn_cli_folder *folder,
                          const char *suffix);
-/* Sets `*out` to the path inside the folder that the arguments FOLDER [PATH] name, or to NULL if they name only the
- * folder. A single argument such as Photos/a.jpg names both. The path may point into `buffer`. Returns an exit code,
- * after printing any error. */
+/* Returns the path inside the folder that the arguments FOLDER [PATH] name, or NULL if they name only the folder. A
+ * single argument such as Photos/a.jpg names both. The path may point into `buffer`. */
+const char *gn_cli_folder_path_from_root(const struct gn_cli *cli, char buffer[PATH_MAX],
+                                         const struct gn_cli_folder *folder);
+/* Stores that path in `*out`, but refuses a PATH that could also start at the subdirectory that was given as FOLDER.
+ * Returns an exit code, after printing any error. */
 int gn_cli_folder_path(struct gn_cli *cli, const char **out, char buffer[PATH_MAX], const struct gn_cli_folder *folder);
 /* Prints a list of paths with their reasons, which is the start of `total` problems. */
 void gn_cli_folder_print_problems(FILE *out, const json_t *list, double total);

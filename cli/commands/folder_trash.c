@@ -176,12 +176,10 @@ static int cmd_folder_restore(struct gn_cli *cli)
         return list_trash(cli);
     if (gn_cli_value(cli, "at"))
         return restore_state(cli, gn_cli_value(cli, "at"));
-    const char *path = NULL;
     int code = gn_cli_folder_target(cli, &target, &folder, "/restore");
-    if (!code)
-        code = gn_cli_folder_path(cli, &path, relative, &folder);
     if (code)
         return code;
+    const char *path = gn_cli_folder_path_from_root(cli, relative, &folder);
     code = gn_cli_folder_post(cli, target.text, path ? gn_cli_with_path(json_object(), path) : json_object(), &answer);
     const double files = gn_cli_number(answer, "files");
     if (!code && cli->json)

@@ -134,9 +134,10 @@ def the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was():
         original.write_text("secret")
         check(len(a.folder("trash").splitlines()) == 2 and a.folder("trash", "d").endswith("d/x"), "the filter by path")
         check(a.folder("trash", "--older-than", "1h", "--empty", "--json") == '{"files":0}', "the filter by age")
-        for command in ("trash", "--empty"), ("restore",), ("revert",):
+        for command in ("trash", "--empty"), ("restore", "--at", "1h"), ("revert",):
             refusal = say(a.node, "folder", command[0], a.root / "d", "offer", *command[1:], code=2)
             check("ambiguous path" in refusal, refusal)
+        say(a.node, "folder", "restore", a.root / "d", "absent", code=3)  # A plain restore looks for the path at the root.
         check(a.folder("trash", "d", "--empty", "--json") == '{"files":1}', "emptying a directory")
         for setting in "trash-age=5s", "trash-age", "trash=1h", "trash-size=0":
             check("expected" in a.folder("set", setting, code=2), setting)
