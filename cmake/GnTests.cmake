@@ -28,14 +28,10 @@ if(NOT GN_LTO AND NOT CMAKE_CROSSCOMPILING)
 endif()
 
 # gn_development_program(NAME SOURCE...) adds a program that is not installed. The release preset builds it only on request.
-# Only benchmarks use link-time optimisation, so that they measure the code as it is shipped.
 function(gn_development_program name)
     add_executable(${name} ${ARGN})
     if(GN_PRESET STREQUAL "release")
         set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
-    endif()
-    if(GN_LTO AND NOT name MATCHES "^(bench_|conformance-server$)")
-        target_link_options(${name} PRIVATE -fno-lto)
     endif()
 endfunction()
 
@@ -44,6 +40,11 @@ function(gn_test_program name source)
     gn_development_program(${name} ${source})
     target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
     target_link_libraries(${name} PRIVATE gn_flags gn_test_support ${ARGN} gn_sodium)
+    # Tests are linked without LTO to save build time, unless they use sim or cli, which have only LTO objects. Benchmarks
+    # keep LTO, so that they measure the code as it is shipped.
+    if(GN_LTO AND NOT name MATCHES "^bench_" AND NOT "${ARGN}" MATCHES "gn_(sim|cli)")
+        target_link_options(${name} PRIVATE -fno-lto)
+    endif()
     if(GN_HAS_LLD AND NOT GN_LTO)
         target_link_options(${name} PRIVATE -fuse-ld=lld)
     endif()
@@ -270,5 +271,8 @@ foreach(folder IN LISTS folders)
         gn_development_program(${name} ${sources})
         target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_NO_DEPRECATED)
         target_link_libraries(${name} PRIVATE gn_flags ${all_folders} gn_uv gn_jansson)
+        if(GN_LTO AND NOT name STREQUAL "conformance-server") # The HTTP benchmarks measure that program.
+            target_link_options(${name} PRIVATE -fno-lto)
+        endif()
     endif()
 endforeach()
