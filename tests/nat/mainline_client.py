@@ -47,10 +47,13 @@ def against_libtorrent():
         check(c.run("get", addresses=[f"[{c6}]:4747"])["seq"] >= 1, "the item was not found over IPv6")
         own = a.run("announce", ports_vary=0)["addresses"]
         check(own[0].startswith(lab.address("a") + ":") and own[1] == f"[{a6}]:4747", f"the agreed addresses are {own}")
-        b.run("get_peers", peers=own[:1], ports_vary=1)
+        before = b.run("get_peers", peers=own[:1], ports_vary=1)
+        after = b.run("poll")
+        cost = (after["bytes"] - before["bytes"]) // (after["queries"] - before["queries"])
+        check(cost < 300, f"a poll cost {cost} bytes, so its response had a value or a list of nodes")
         counters = dht.counters()
         check(counters["dht_messages_in_dropped"] == 0, f"libtorrent dropped queries: {counters}")
-        return None
+        return f"a poll costs {cost} bytes"
 
 
 def against_bittorrent_dht():

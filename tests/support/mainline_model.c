@@ -219,9 +219,9 @@ static void put_nodes_of_family(struct exchange *x, size_t f)
 
 static void put_nodes(struct exchange *x)
 {
-    const bool both = gn_slice_eq(gn_bencode_find(x->arguments, "want"), gn_slice_str("l2:n42:n6e"));
+    const struct gn_slice want = gn_bencode_find(x->arguments, "want");
     for (size_t f = 0; f < 2; f++)
-        if (both || f == x->family)
+        if (want.len ? memmem(want.data, want.len, f ? "2:n6" : "2:n4", 4) != NULL : f == x->family)
             put_nodes_of_family(x, f);
 }
 

@@ -62,8 +62,9 @@ size_t gn_krpc_write(uint8_t out[GN_KRPC_QUERY_MAX], const struct gn_krpc_query 
         put_natural(&w, "cas", q->seq);
     put_string(&w, "id", q->id, GN_MAINLINE_ID);
     const char *method = put_arguments(&w, q);
-    if (q->want_both)
-        gn_bencode_put_raw(&w, "4:wantl2:n42:n6e");
+    /* The list must not be empty, and nodes must ignore entries that they do not know. */
+    if (q->want != GN_KRPC_WANT_SAME_FAMILY)
+        gn_bencode_put_raw(&w, q->want == GN_KRPC_WANT_BOTH ? "4:wantl2:n42:n6e" : "4:wantl2:n0e");
     gn_bencode_put_raw(&w, "e");
     put_string(&w, "q", method, strlen(method));
     put_natural(&w, "ro", 1);

@@ -17,11 +17,14 @@
 
 enum gn_krpc_method { GN_KRPC_FIND_NODE, GN_KRPC_GET, GN_KRPC_PUT, GN_KRPC_GET_PEERS, GN_KRPC_ANNOUNCE_PEER };
 
+/* The nodes that a response should list (BEP 32). */
+enum gn_krpc_want { GN_KRPC_WANT_SAME_FAMILY, GN_KRPC_WANT_BOTH, GN_KRPC_WANT_NONE };
+
 struct gn_krpc_query {
     enum gn_krpc_method method;
     uint8_t transaction[GN_KRPC_TRANSACTION];
     const uint8_t *id, *target;
-    bool want_both; /* Requests nodes of both address families (BEP 32). */
+    enum gn_krpc_want want;
     /* For get, the version that this node already has. For put, the `cas` field. GN_KRPC_NO_SEQ omits the field. */
     int64_t seq;
     struct gn_slice token;                 /* For put and announce_peer. */

@@ -92,12 +92,13 @@ static void send_query(const struct step *step, size_t f, const struct gn_addr *
 {
     const struct gn_mainline_lookup *l = step->lookup;
     const struct gn_mainline_side *side = &l->sides[f];
+    const bool other_lacks_nodes = step->rpc->families[!f].enabled && l->sides[!f].search.len < GN_MAINLINE_K;
     struct gn_krpc_query q = {
         /* Dedicated bootstrap hosts do not store items, and may ignore other methods. */
         .method = !c || c->routes_only ? GN_KRPC_FIND_NODE : l->method,
         .id = side->own_id,
         .target = side->search.target,
-        .want_both = step->rpc->families[!f].enabled && l->sides[!f].search.len < GN_MAINLINE_K,
+        .want = other_lacks_nodes ? GN_KRPC_WANT_BOTH : GN_KRPC_WANT_SAME_FAMILY,
         .seq = c && !l->all_values ? c->seq : GN_KRPC_NO_SEQ,
     };
     const struct gn_mainline_pending pending = {

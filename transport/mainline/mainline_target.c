@@ -133,6 +133,8 @@ static void send_task(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc,
     struct gn_krpc_query q = {.method = GN_KRPC_GET,
                               .id = side->own_id,
                               .target = side->search.target,
+                              .want = t->current.request.op == GN_MAINLINE_POLL ? GN_KRPC_WANT_NONE
+                                                                                : GN_KRPC_WANT_SAME_FAMILY,
                               .seq = c->seq,
                               .token = gn_slice_of(c->token, c->token_len),
                               .port = t->current.request.port};

@@ -294,7 +294,7 @@ static void of_two_concurrent_writers_one_gets_a_conflict(void **state)
     assert_true(has_value(c, "overwritten"));
 }
 
-static void polling_every_five_seconds_costs_under_nine_megabytes_a_day(void **state)
+static void polling_every_five_seconds_costs_under_six_megabytes_a_day(void **state)
 {
     (void)state;
     open_net(4, 300, (struct mainline_mix){.dead = 40});
@@ -305,7 +305,7 @@ static void polling_every_five_seconds_costs_under_nine_megabytes_a_day(void **s
     for (const gn_time_us end = net.now + GN_SECONDS(3600); net.now < end; pass(GN_SECONDS(5)))
         gn_mainline_poll(a->m, a->item, 1, net.now);
     print_message("%llu bytes a day\n", (unsigned long long)(bytes_of(a) - before) * 24);
-    assert_in_range((bytes_of(a) - before) * 24, 1, 9000000);
+    assert_in_range((bytes_of(a) - before) * 24, 1, 6000000);
     assert_int_equal(a->versions, 1);
 }
 
@@ -504,7 +504,7 @@ int main(void)
         cmocka_unit_test(items_are_found_among_dead_old_and_lying_nodes),
         cmocka_unit_test(nodes_without_bep_44_still_route_a_lookup),
         cmocka_unit_test(of_two_concurrent_writers_one_gets_a_conflict),
-        cmocka_unit_test(polling_every_five_seconds_costs_under_nine_megabytes_a_day),
+        cmocka_unit_test(polling_every_five_seconds_costs_under_six_megabytes_a_day),
         cmocka_unit_test(a_poll_sees_a_new_version_after_the_old_one_has_expired),
         cmocka_unit_test(a_poll_replaces_storing_nodes_that_die),
         cmocka_unit_test(a_client_recovers_from_an_outage_without_much_traffic),

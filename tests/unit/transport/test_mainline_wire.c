@@ -97,7 +97,7 @@ static void queries_are_read_only_and_have_sorted_keys(void **state)
     const struct gn_mainline_signed item = {letters, letters, 8, gn_slice_str("2:hi")};
     (void)state;
     memset(letters, 'x', sizeof letters);
-    assert_query((struct gn_krpc_query){.method = GN_KRPC_FIND_NODE, .want_both = true},
+    assert_query((struct gn_krpc_query){.method = GN_KRPC_FIND_NODE, .want = GN_KRPC_WANT_BOTH},
                  "d1:ad2:id20:abcdefghij01234567896:target20:mnopqrstuvwxyz1234564:wantl2:n42:n6ee"
                  "1:q9:find_node2:roi1e1:t4:aaaa1:y1:qe");
     assert_query((struct gn_krpc_query){.method = GN_KRPC_ANNOUNCE_PEER, .port = 6881},
