@@ -1043,6 +1043,18 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
     return err ? NULL : sp;
 }
 
+static void save_members(struct space *sp)
+{
+    char text[GN_MEMBERS_TEXT_MAX];
+    uint8_t writers[GN_MEMBERS_WRITERS_MAX];
+    size_t len = gn_members_save(sp->members, text);
+    if (len > 0)
+        (void)!gn_replica_set_note(sp->replica, "members", gn_slice_of(text, len));
+    len = gn_members_save_writers(sp->members, writers);
+    if (len > 0)
+        (void)!gn_replica_set_note(sp->replica, "member-writers", gn_slice_of(writers, len));
+}
+
 void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_join *req)
 {
     struct gn_kv_ticket ticket;
@@ -1058,6 +1070,7 @@ void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct 
         gn_members_add(sp->members, &ticket.peers[i]);
     gn_kv_ticket_wipe(&ticket);
     if (sp) {
+        save_members(sp); /* Without a DHT, these members are the only way into the space after a crash. */
         const struct gn_api_space space = describe_space(sp);
         gn_api_done(call, &space);
     }
@@ -1305,18 +1318,6 @@ static void check_space(struct space *sp)
     }
     if (more != GN_REPLICA_CHECKED)
         gn_alarm_within(sp->spaces->env.tick, GN_SPACES_SOON);
-}
-
-static void save_members(struct space *sp)
-{
-    char text[GN_MEMBERS_TEXT_MAX];
-    uint8_t writers[GN_MEMBERS_WRITERS_MAX];
-    size_t len = gn_members_save(sp->members, text);
-    if (len > 0)
-        (void)!gn_replica_set_note(sp->replica, "members", gn_slice_of(text, len));
-    len = gn_members_save_writers(sp->members, writers);
-    if (len > 0)
-        (void)!gn_replica_set_note(sp->replica, "member-writers", gn_slice_of(writers, len));
 }
 
 /* The fingerprint is read at most twice a second, because the tick runs much more often while writes are waiting. */
