@@ -18,7 +18,7 @@
 
 #define PORT 4747U
 
-static const uint8_t SEED[32] = {1};
+static const uint8_t item_seed[32] = {1};
 
 struct probe {
     struct gn_mainline *client;
@@ -91,7 +91,7 @@ static void print_result(const struct probe *p, const struct gn_mainline_event *
     const struct gn_addr own[] = {v4.addr, gn_mainline_address(p->client, GN_ADDR_V6).addr};
     struct gn_mainline_versions keys;
     char key[2 * GN_MAINLINE_KEY + 1];
-    gn_mainline_item_init(&keys, SEED);
+    gn_mainline_item_init(&keys, item_seed);
     gn_hex_encode(key, sizeof key, keys.key, sizeof keys.key);
     printf("{\"result\": \"%s\", \"nodes\": %u, \"key\": \"%s\", \"seq\": %lld, \"value\": \"%.*s\"",
            gn_err_name(ev->err), ev->nodes, key, (long long)ev->item.seq, (int)ev->item.value.len,
@@ -99,7 +99,7 @@ static void print_result(const struct probe *p, const struct gn_mainline_event *
     print_addresses("peers", ev->peers, ev->peers_len);
     print_addresses("addresses", own, 2);
     printf(", \"ports_vary\": %d, \"queries\": %llu, \"bytes\": %llu}\n", v4.ports_vary,
-           (unsigned long long)stats.queries, (unsigned long long)(stats.bytes_sent + stats.bytes_received));
+           (unsigned long long)stats.queries, (unsigned long long)stats.bytes_sent + stats.bytes_received);
 }
 
 static void start(struct probe *p, const char *line)
@@ -136,8 +136,8 @@ int main(int argc, char **argv)
     struct probe p = {.client = gn_mainline_new(NULL, &rng),
                       .sockets = {open_socket(GN_ADDR_V4), open_socket(GN_ADDR_V6)}};
     GN_CHECK(p.client);
-    p.item = gn_mainline_open_item(p.client, SEED, NULL);
-    p.swarm = gn_mainline_open_swarm(p.client, SEED, NULL);
+    p.item = gn_mainline_open_item(p.client, item_seed, NULL);
+    p.swarm = gn_mainline_open_swarm(p.client, item_seed, NULL);
     gn_mainline_set_families(p.client, strchr(argv[1], '4') != NULL, strchr(argv[1], '6') != NULL);
     gn_mainline_set_bootstrap(p.client, bootstrap, (size_t)argc - 2);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);

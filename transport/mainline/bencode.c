@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct gn_slice MISSING = {0};
+static const struct gn_slice missing = {0};
 
 static struct gn_slice after(struct gn_slice s, size_t count)
 {
@@ -59,38 +59,38 @@ struct gn_slice gn_bencode_first(struct gn_slice data)
         if (depth == 0)
             return gn_slice_of(data.data, at);
     }
-    return MISSING;
+    return missing;
 }
 
 struct gn_slice gn_bencode_next(struct gn_slice *elements)
 {
     const struct gn_slice value = gn_bencode_first(*elements);
-    *elements = value.len ? after(*elements, value.len) : MISSING;
+    *elements = value.len ? after(*elements, value.len) : missing;
     return value;
 }
 
 struct gn_slice gn_bencode_elements(struct gn_slice list)
 {
-    return list.len && list.data[0] == 'l' ? after(list, 1) : MISSING;
+    return list.len && list.data[0] == 'l' ? after(list, 1) : missing;
 }
 
 struct gn_slice gn_bencode_find(struct gn_slice dict, const char *key)
 {
-    struct gn_slice rest = dict.len && dict.data[0] == 'd' ? after(dict, 1) : MISSING;
+    struct gn_slice rest = dict.len && dict.data[0] == 'd' ? after(dict, 1) : missing;
     while (rest.len) {
         const struct gn_slice name = gn_bencode_string(gn_bencode_next(&rest));
         const struct gn_slice value = gn_bencode_next(&rest);
         if (gn_slice_eq(name, gn_slice_str(key)))
             return value;
     }
-    return MISSING;
+    return missing;
 }
 
 struct gn_slice gn_bencode_string(struct gn_slice value)
 {
     size_t at = 0;
     const int64_t len = read_digits(value, &at, ':');
-    return len >= 0 && (uint64_t)len == value.len - at ? after(value, at) : MISSING;
+    return len >= 0 && (uint64_t)len == value.len - at ? after(value, at) : missing;
 }
 
 int64_t gn_bencode_natural(struct gn_slice value)

@@ -1,6 +1,6 @@
 /* transport/mainline/bencode.h - reads and writes bencoding (BEP 3) without allocating memory.
  *
- * A value is a slice that holds its complete encoding. An empty slice stands for a missing value, and every function
+ * A value is a slice that holds its complete encoding. An empty slice represents a missing value, and every function
  * accepts it, so calls can be nested. The keys of a dictionary may be in any order.
  */
 #ifndef GN_TRANSPORT_MAINLINE_BENCODE_H

@@ -16,7 +16,7 @@ bool gn_mainline_id_is_nearer(const uint8_t *a, const uint8_t *b, const uint8_t 
 void gn_mainline_id_bind(uint8_t id[GN_MAINLINE_ID], const struct gn_addr *addr);
 /* Returns true if the contact's id is valid for its address. Every id is valid for a private address. */
 bool gn_mainline_id_is_valid(const struct gn_mainline_contact *c);
-/* Returns true if packets may be sent to an address that a stranger has listed. */
+/* Returns true if packets may be sent to an address that an untrusted node has listed. */
 bool gn_mainline_id_is_public(const struct gn_addr *addr);
 
 #endif

@@ -158,7 +158,7 @@ static struct outcome step_family(const struct step *step, size_t f)
         if (!out.starves)
             out.wake_at = gn_time_min(out.wake_at, starves_at);
     } else if (complete) {
-        /* A few known nodes that lead nowhere are no proof that the nearest nodes have been found. */
+        /* A few known nodes that lead nowhere do not prove that the nearest nodes have been found. */
         out.starves = count == 0 || (count < GN_MAINLINE_K / 2 && !side->bootstrapped);
     }
     if (out.starves)

@@ -1,7 +1,7 @@
 /* transport/mainline/mainline_nodes.h - the Mainline nodes that have responded, which are the starting points of
  * lookups.
  *
- * A read-only client routes for nobody, so it needs no k-buckets. A silent node is marked and not removed, because the
+ * A read-only client does no routing, so it needs no k-buckets. A silent node is marked and not removed, because the
  * silence may be caused by this machine's network. The caller owns the struct and zeroes it initially.
  *
  * The saved form (format 1) is the bytes "GNML", the format number and the number of nodes. Each node follows as its

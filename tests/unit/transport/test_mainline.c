@@ -12,7 +12,7 @@
 #define FLIGHTS_MAX 256U
 #define HISTORY 64U
 
-static const uint8_t SEED[32] = {42};
+static const uint8_t item_seed[32] = {42};
 
 struct client {
     struct gn_mainline *m;
@@ -70,13 +70,13 @@ static void open_net(uint64_t seed, unsigned nodes, struct mainline_mix mix)
     net.now = GN_SECONDS(1000);
     net.rtt = GN_MS(100);
     gn_rng_init_test(&net.rng, seed, CLIENTS);
-    gn_mainline_item_init(&keys, SEED);
+    gn_mainline_item_init(&keys, item_seed);
     gn_mainline_item_target(net.target, keys.key);
     for (uint8_t i = 0; i < CLIENTS; i++) {
         struct client *cl = &net.clients[i];
         gn_rng_init_test(&cl->rng, seed, i);
         cl->m = gn_mainline_new(NULL, &cl->rng);
-        cl->item = gn_mainline_open_item(cl->m, SEED, cl);
+        cl->item = gn_mainline_open_item(cl->m, item_seed, cl);
         cl->addrs[0] = (struct gn_addr){.family = GN_ADDR_V4, .ip = {50, i, 1, 1}, .port = 4747};
         gn_mainline_set_families(cl->m, true, false);
     }
@@ -489,7 +489,7 @@ static void the_maximum_number_of_operations_ends_within_the_limits(void **state
         struct gn_mainline_target *t = gn_mainline_open_item(a->m, (const uint8_t[32]){i, 1}, NULL);
         gn_mainline_put(a->m, t, &(struct gn_mainline_put){.value = gn_slice_str("x")}, net.now);
     }
-    assert_null(gn_mainline_open_item(a->m, SEED, NULL));
+    assert_null(gn_mainline_open_item(a->m, item_seed, NULL));
     pass(GN_SECONDS(29));
     assert_in_range(a->results, 10, 40);
     pass(GN_SECONDS(1));
