@@ -143,8 +143,8 @@ bool gn_mainline_is_busy(const struct gn_mainline_target *t);
 /* Looks up the item's nearest nodes and reads the item from them. Ends with GN_E_NOT_FOUND if none of them has it. */
 void gn_mainline_get(struct gn_mainline *m, struct gn_mainline_target *t, gn_time_us now);
 /* Checks `count` (1 to 4) of the item's four nearest storing nodes for a new version, in rotation. Each check is one
- * query, and a silent node is replaced with the next one. The poll performs a lookup instead if the target has had none
- * for 30 minutes, or if too few of its nodes still respond. A missing item is not an error. */
+ * query, and a silent node is replaced with the next one. The poll performs a lookup instead if too few of the nodes
+ * still respond, and at intervals that grow to 30 minutes. A missing item is not an error. */
 void gn_mainline_poll(struct gn_mainline *m, struct gn_mainline_target *t, unsigned count, gn_time_us now);
 
 struct gn_mainline_put {
@@ -157,7 +157,7 @@ struct gn_mainline_put {
     bool cas;
 };
 
-/* Signs the value and stores it at the eight nearest nodes of each family. A lookup comes first unless the target has
+/* Signs the value and stores it at the eight nearest nodes of each family. A lookup runs first unless the target has
  * had one in the last four minutes. Ends with GN_E_CONFLICT if another writer was faster at half of the nodes or more,
  * or if `cas` is set and the lookup finds an unreported version. Then get the item, merge it and put it again. Ends
  * with GN_E_REFUSED if nodes responded but none accepted the value, and GN_E_LIMIT if no higher sequence number

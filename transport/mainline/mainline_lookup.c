@@ -217,6 +217,7 @@ struct gn_mainline_candidate *gn_mainline_lookup_receive(struct gn_mainline_look
                                                          const struct gn_krpc_response *r)
 {
     struct gn_mainline_side *side = &l->sides[gn_mainline_rpc_index(query->to.family)];
+    gn_mainline_search_count_response(&side->search, query->sent_at);
     add_listed_nodes(l, rpc, 0, r->nodes);
     add_listed_nodes(l, rpc, 1, r->nodes6);
     if (query->purpose == GN_MAINLINE_FOR_LOOKUP)
@@ -226,7 +227,6 @@ struct gn_mainline_candidate *gn_mainline_lookup_receive(struct gn_mainline_look
         struct gn_mainline_contact c = {.addr = query->to};
         memcpy(c.id, r->id, GN_MAINLINE_ID);
         gn_mainline_search_add(&side->search, &c);
-        side->search.responses++;
         side->bootstrapped = true;
     }
     return NULL;

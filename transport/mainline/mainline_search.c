@@ -165,11 +165,18 @@ struct gn_mainline_move gn_mainline_search_next(struct gn_mainline_search *s, co
     return move;
 }
 
+void gn_mainline_search_count_response(struct gn_mainline_search *s, gn_time_us query_sent_at)
+{
+    for (size_t i = 0; i < s->len && s->responses == 0; i++)
+        if (s->candidates[i].lookup == GN_MAINLINE_SENT && s->candidates[i].sent_at + REPLACE_AFTER <= query_sent_at)
+            s->candidates[i].lookup = GN_MAINLINE_DUE;
+    s->responses++;
+}
+
 struct gn_mainline_candidate *gn_mainline_search_responded(struct gn_mainline_search *s, const struct gn_addr *from,
                                                            enum gn_krpc_method method, const struct gn_krpc_response *r)
 {
     struct gn_mainline_candidate *c = gn_mainline_search_find(s, from);
-    s->responses++;
     if (!c || c->lookup == GN_MAINLINE_RESPONDED)
         return c;
     if (r->is_error) {

@@ -59,6 +59,8 @@ size_t gn_mainline_search_storing(struct gn_mainline_search *s, struct gn_mainli
 /* Chooses the next action. If it is a query, the search records the query as sent. */
 struct gn_mainline_move gn_mainline_search_next(struct gn_mainline_search *s, const struct gn_mainline_pace *pace,
                                                 gn_time_us now);
+/* Counts a response. The first response may follow an outage, so nodes that were silent before it get another query. */
+void gn_mainline_search_count_response(struct gn_mainline_search *s, gn_time_us query_sent_at);
 /* Records the response or the error of a node that the lookup queried with `method`. Returns the node, or NULL if the
  * node has failed or is no longer in the search. */
 struct gn_mainline_candidate *gn_mainline_search_responded(struct gn_mainline_search *s, const struct gn_addr *from,

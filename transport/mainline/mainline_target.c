@@ -4,13 +4,15 @@
 #include "transport/mainline/bencode.h"
 
 #define OPERATION_TIMEOUT GN_SECONDS(30)
-#define TOKEN_LIFETIME GN_SECONDS(240) /* BEP 5 suggests that nodes change their secret every five minutes. */
-#define REFRESH_AFTER GN_SECONDS(1800)
+#define TOKEN_LIFETIME GN_SECONDS(240)    /* BEP 5 suggests that nodes change their secret every five minutes. */
 #define RETRY_LOOKUP_AFTER GN_SECONDS(15) /* Polls start no lookup for this long after a lookup has failed. */
 #define POLLED_NODES 4U
 #define SPARE_POLLS 2U
 #define IPV6_POLL_PERIOD 8U    /* With both families, one poll query in this many is for writers that lack IPv4. */
 #define PEERS_PER_RESPONSE 16U /* One lying node cannot fill the result. */
+
+/* A lookup that overlaps an outage can miss the nearest nodes, so polls repeat it soon at first. */
+static const gn_time_us refresh_after[] = {GN_SECONDS(20), GN_SECONDS(240), GN_SECONDS(1800)};
 
 static void end(struct gn_mainline_target *t, enum gn_err err)
 {
@@ -79,8 +81,11 @@ static void start_poll(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc
     const bool failed_recently = t->has_lookup && t->storing == 0 && now < t->looked_up_at + RETRY_LOOKUP_AFTER;
     if (failed_recently && rpc->responded_at <= t->looked_up_at) {
         end(t, GN_E_UNREACHABLE);
-    } else if (!t->has_lookup || t->looked_up_at + REFRESH_AFTER <= now ||
-               2 * gn_mainline_lookup_storing(&t->lookup) <= t->storing) {
+    } else if (!t->has_lookup || 2 * gn_mainline_lookup_storing(&t->lookup) <= t->storing) {
+        t->refreshes = 0;
+        start_lookup(t, rpc, now);
+    } else if (t->looked_up_at + refresh_after[t->refreshes] <= now) {
+        t->refreshes += t->refreshes + 1 < sizeof refresh_after / sizeof refresh_after[0];
         start_lookup(t, rpc, now);
     } else {
         start_task(t);

@@ -41,6 +41,7 @@ struct gn_mainline_target {
     /* The last lookup ended at `looked_up_at` with `storing` storing nodes. It has failed if there were none. */
     gn_time_us looked_up_at;
     unsigned storing;
+    unsigned refreshes; /* Number of scheduled lookups since the polled nodes were last in doubt. */
     bool has_lookup, tokens_valid;
     unsigned polls, poll_next[GN_MAINLINE_FAMILIES];
     union {

@@ -354,6 +354,23 @@ static void a_client_recovers_from_an_outage_without_much_traffic(void **state)
     assert_int_equal(a->versions, 1);
 }
 
+static void a_lookup_that_starts_during_an_outage_finds_the_nearest_nodes(void **state)
+{
+    (void)state;
+    open_net(15, 200, (struct mainline_mix){0});
+    assert_int_equal(put(a, "one", false), GN_OK);
+    assert_int_equal(get(b), GN_OK);
+    pass(GN_SECONDS(5));
+    net.loss_percent = 100;
+    gn_mainline_get(b->m, b->item, net.now);
+    pass(GN_MS(1300));
+    net.loss_percent = 0;
+    assert_int_equal(finish(b, b->item), GN_OK);
+    assert_int_equal(put(a, "two", false), GN_OK);
+    assert_int_equal(poll_once(b), GN_OK);
+    assert_true(has_value(b, "two"));
+}
+
 static void the_first_poll_after_an_address_change_reveals_the_new_address(void **state)
 {
     (void)state;
@@ -508,6 +525,7 @@ int main(void)
         cmocka_unit_test(a_poll_sees_a_new_version_after_the_old_one_has_expired),
         cmocka_unit_test(a_poll_replaces_storing_nodes_that_die),
         cmocka_unit_test(a_client_recovers_from_an_outage_without_much_traffic),
+        cmocka_unit_test(a_lookup_that_starts_during_an_outage_finds_the_nearest_nodes),
         cmocka_unit_test(the_first_poll_after_an_address_change_reveals_the_new_address),
         cmocka_unit_test(three_networks_cannot_decide_the_address),
         cmocka_unit_test(ipv6_is_bootstrapped_through_ipv4_and_works_alone),
