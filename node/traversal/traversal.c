@@ -244,8 +244,10 @@ static void probe_contact(void *ctx, uint64_t cookie, const struct gn_contact *t
 static void probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *to)
 {
     const struct gn_traversal *r = ctx;
+    /* A node that uses Mainline may be a server only for its own LAN, and then still depends on hole punching. */
+    const bool is_server = !r->meeting && gn_overlay_is_server(gn_host_overlay(r->config.host));
 
-    if (gn_overlay_is_server(gn_host_overlay(r->config.host)) || (r->tunnel && gn_traversal_tunnel_url(r->tunnel)))
+    if (is_server || (r->tunnel && gn_traversal_tunnel_url(r->tunnel)))
         gn_host_probe(r->config.host, cookie, to);
     else
         gn_host_probe_aside(r->config.host, cookie, to);
