@@ -7,7 +7,6 @@
 
 #include "base/os_clock.h"
 #include "base/os_random.h"
-#include "node/host/advice.h"
 #include "node/limits/saved.h"
 #include "node/loop/loop.h"
 #include "node/mainline/holes.h"
@@ -17,6 +16,7 @@
 #define SAVED_NODES "mainline.nodes" /* The name of the output of gn_mainline_save in the store. */
 #define SAVE_FIRST GN_SECONDS(30)
 #define SAVE_EVERY GN_MINUTES(60)
+#define PEERS_SAMPLED 32U
 #define SURVEY_EVERY GN_MS(500)
 #define JOIN_TIMEOUT GN_SECONDS(5)
 #define VOLUNTEER_AFTER GN_MINUTES(15)
@@ -63,6 +63,25 @@ static bool may_volunteer(const struct gn_node_mainline *m, const struct gn_meet
                                (!m->node.has_network && is_own_public_addr(m, own)));
 }
 
+/* A neighbour on the LAN has a public IPv6 address too, and so has a peer behind a punched hole. Neither of them shows
+ * that this node is in touch with a publicly reachable peer. */
+static bool knows_reachable_peer(const struct gn_node_mainline *m, const struct gn_addr *own, size_t own_len)
+{
+    struct gn_peer_info peers[PEERS_SAMPLED];
+    const size_t len = gn_overlay_peers(gn_host_overlay(m->config.host), peers, PEERS_SAMPLED);
+
+    for (size_t i = 0; i < len && i < PEERS_SAMPLED; i++) {
+        const struct gn_contact *c = &peers[i].contact;
+        bool counts = peers[i].live && !gn_addr_is_private(&c->addr) &&
+                      !gn_holes_find(&m->holes, &(struct gn_addr){0}, &c->id, 0);
+        for (size_t j = 0; j < own_len; j++)
+            counts = counts && gn_addr_group(&own[j]) != gn_addr_group(&c->addr);
+        if (counts)
+            return true;
+    }
+    return false;
+}
+
 static void survey_relays(struct gn_node_mainline *m)
 {
     struct gn_meeting_node *node = &m->node;
@@ -86,14 +105,18 @@ static void survey_node(struct gn_node_mainline *m, const struct gn_meeting_endp
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     const size_t len = gn_host_addrs(m->config.host, addrs);
 
-    *node = (struct gn_meeting_node){.has_network = gn_advice_knows_public_peer(m->config.host),
-                                     .is_reachable = gn_overlay_is_dialled_back(gn_host_overlay(m->config.host))};
+    *node = (struct gn_meeting_node){.has_network = knows_reachable_peer(m, addrs, len)};
+    const bool is_proved = node->has_network && gn_overlay_is_dialled_back(gn_host_overlay(m->config.host));
+
+    /* A node behind a NAT keeps polling, because the proof may cover only IPv6, and because only a poll shows promptly
+     * that the router has a new address. */
+    node->is_reachable = is_proved && own->v4.family != GN_ADDR_NONE && is_own_public_addr(m, own);
     gn_traversal_nat_report(m->config.nat, &report);
     if (report.mapping.state == GN_PORTMAP_MAPPED && !report.carrier_nat)
         c->addrs[c->addrs_len++] = report.mapping.external;
     for (size_t i = 0; i < len && c->addrs_len < GN_NAT_CANDIDATES_ADDRS_MAX; i++)
         c->addrs[c->addrs_len++] = addrs[i];
-    if (!node->is_reachable)
+    if (!is_proved)
         m->unproved_at = now;
     node->may_volunteer = may_volunteer(m, own, now);
     node->port = gn_host_listen(m->config.host, addrs) > 0 ? addrs[0].port : 0;
