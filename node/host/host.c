@@ -684,6 +684,11 @@ void gn_host_set_mainline_client(struct gn_host *h, bool (*receive)(void *owner,
     h->mainline_owner = owner;
 }
 
+bool gn_host_has_mainline_client(const struct gn_host *h)
+{
+    return h->mainline_answered != NULL;
+}
+
 void gn_host_set_nat_mapping(struct gn_host *h, enum gn_nat_mapping mapping, const struct gn_addr *seen)
 {
     gn_nat_type_set(&h->nat_type, mapping, seen, gn_os_clock_now());

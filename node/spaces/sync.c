@@ -896,11 +896,20 @@ static void ping_member(struct gn_sync *s, const struct gn_member *m)
     s->pings_len++;
 }
 
+/* Some routers give a member another port for as long as unsolicited packets arrive. With Mainline, there may be no
+ * relay, so the pings would prevent the hole punching that is the only path to the member. */
+static bool may_ping(const struct gn_sync *s, const struct gn_member *m)
+{
+    struct gn_addr addr;
+    return !gn_host_has_mainline_client(s->env->host) || gn_addr_is_private(&m->addr) ||
+           gn_host_table_addr(s->env->host, &addr, &m->id);
+}
+
 static void ping_lost(struct gn_sync_space *sp)
 {
     for (size_t i = 0; i < gn_members_len(sp->members) && sp->sync->pings_len < PINGS_MAX; i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (!gn_members_is_lost(m, is_silent_with(sp, &m->id)))
+        if (!gn_members_is_lost(m, is_silent_with(sp, &m->id)) || !may_ping(sp->sync, m))
             continue;
         gn_members_pinged(sp->members, &m->id);
         ping_member(sp->sync, m);
