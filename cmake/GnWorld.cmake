@@ -48,7 +48,7 @@ file(CONFIGURE OUTPUT world_unsupported.c @ONLY CONTENT [[
 ]])
 
 # gn_test_support is not linked, because it has its own replacements for system calls.
-add_executable(world ${world_sources} ${PROJECT_BINARY_DIR}/world_unsupported.c)
+add_executable(world ${world_sources} ${tests_dir}/support/mainline_model.c ${PROJECT_BINARY_DIR}/world_unsupported.c)
 target_compile_definitions(world PRIVATE _GNU_SOURCE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_link_libraries(world PRIVATE gn_flags gn_sim ${all_folders} gn_uv gn_jansson gn_sodium)
 target_link_options(world PRIVATE "LINKER:${world_wrapped}")

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "tests/world/nodes.h"
+#include "tests/world/system/mainline.h"
 #include "tests/world/system/streams.h"
 
 #define TARGET_MAX 200U
@@ -67,6 +68,8 @@ static void finish(struct request *r, unsigned status)
     r->response = (struct response){.node = r->call.node, .status = status, .body = body};
     if (body.len > 0 && body.data[0] == '{')
         r->response.json = json_loadb((const char *)body.data, body.len, 0, NULL);
+    mainline_add_secret_id(text_field(r->response.json, "id"));
+    mainline_add_secret_id(text_field(r->response.json, "root"));
     world_hash(&status, sizeof status);
     world_trace("node %u: %s -> %u %.*s", r->call.node, r->target, status,
                 r->response.json ? (int)gn_time_min(body.len - 1, 400) : 0, body.len ? (const char *)body.data : "");
@@ -177,6 +180,7 @@ WORLD_PRINTF(2, 0) static struct request *start_request(const struct call *call,
         r->connection.node_closed = true;
         scheduler_add(&r->connection.readable, 0);
     }
+    mainline_add_secret(call->bytes);
     return r;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "tests/world/system/interfaces.h"
+#include "tests/world/system/mainline.h"
 #include "tests/world/system/volume.h"
 #include "transport/nat/relay/relay.h"
 
@@ -21,6 +22,7 @@ static struct {
     bool site_in_use[SITES_MAX];
     gn_time_us backup_requested_at[MACHINES_MAX], backup_at[MACHINES_MAX];
     bool has_backup[MACHINES_MAX];
+    enum families common_family; /* Every machine has this family, if the network has no server. Otherwise it is 0. */
 } faults;
 
 gn_time_us faults_latest(void)
@@ -54,7 +56,7 @@ static void attach(unsigned node, unsigned site, enum families families, uint64_
 {
     faults.site_in_use[site] = true;
     faults.path_changed_at[node] = scheduler_now();
-    network_attach(machine_at(node), site, families, hits);
+    network_attach(machine_at(node), site, families | faults.common_family, hits);
     interfaces_notify(machine_at(node));
 }
 
@@ -80,15 +82,39 @@ static void run_network(struct action *a)
         nodes_set_network((enum network_kind)a->args[0], a->args[1] != 0);
 }
 
+/* The action must precede the description of all sites and machines. */
+static void run_mainline(struct action *a)
+{
+    for (unsigned i = 0; i < MACHINES_MAX; i++)
+        if (nodes_was_started(i) || (i > 0 && (faults.site_in_use[i] || network_uplink(i)->nat != GN_NAT_NONE)))
+            return;
+    nodes_use_mainline((enum server)a->args[0]);
+    mainline_create((struct mainline_mix){.dead = a->args[1], .old = a->args[2], .lying = a->args[3]});
+    if (nodes_server() == SERVER_NONE)
+        faults.common_family = a->args[4] ? FAMILY_V6 : FAMILY_V4;
+    machine_set_time_of_day(a->args[5]);
+}
+
+/* Without a relay, a symmetric NAT needs a port search. That works only between the members of a network with a key,
+ * and only if the other NAT is not symmetric too. */
+static enum gn_nat_kind passable_nat(unsigned site, enum gn_nat_kind nat)
+{
+    const bool is_passable = nodes_server() != SERVER_NONE || (nodes_network() == NETWORK_KEY && site == 1);
+    return nat == GN_NAT_SYMMETRIC && !is_passable ? GN_NAT_PORT_BOTH : nat;
+}
+
 /* The NAT of a site is fixed once a machine has used the site. Site 0 therefore never has one. */
 static void run_site(struct action *a)
 {
     struct uplink *u = network_uplink(a->args[0]);
-    if (!faults.site_in_use[a->args[0]])
-        u->nat = (enum gn_nat_kind)a->args[1];
+    if (!faults.site_in_use[a->args[0]]) {
+        u->nat = passable_nat(a->args[0], (enum gn_nat_kind)a->args[1]);
+        u->nat_clashes = a->args[5] != 0 && u->nat == GN_NAT_PORT_BOTH;
+    }
     u->delay_ms = a->args[2];
     u->kbit = a->args[3] < KBIT_MIN ? KBIT_MIN : a->args[3];
-    u->nat_timeout_s = a->args[4] < 30 ? 30 : a->args[4];
+    /* The model has one timeout, and Linux remembers an unsolicited packet for only 30 s. */
+    u->nat_timeout_s = a->args[4] < 30 || u->nat_clashes ? 30 : a->args[4];
     faults.latest = scheduler_now();
 }
 
@@ -112,6 +138,8 @@ static void run_machine(struct action *a)
 /* A machine that the plan has not described has IPv4 and the site of its own number. */
 static void start(unsigned node)
 {
+    if (node == SEED_NODE && nodes_server() == SERVER_NONE)
+        return;
     if (network_families_of(machine_at(node)) == 0)
         attach(node, node, FAMILY_V4, NULL);
     faults.latest = scheduler_now();
@@ -282,10 +310,14 @@ static bool is_clean(const struct uplink *u)
     return !u->down && u->loss_ppm == 0 && !network_is_split();
 }
 
+bool faults_leave_alone(unsigned node)
+{
+    return nodes_is_up(node) && is_clean(network_uplink(network_site_of(machine_at(node))));
+}
+
 bool faults_spare(unsigned node)
 {
-    return nodes_is_up(node) && nodes_is_up(SEED_NODE) && is_clean(network_uplink(0)) &&
-           is_clean(network_uplink(network_site_of(machine_at(node)))) && nodes_knows_seed(node);
+    return faults_leave_alone(node) && faults_leave_alone(SEED_NODE) && nodes_knows_seed(node);
 }
 
 bool faults_await_calm(gn_time_us duration)
@@ -316,7 +348,7 @@ void faults_heal(void)
         if (node == SEED_NODE || nodes_was_started(node))
             start(node);
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
-        if (!nodes_was_started(node) || nodes_knows_seed(node))
+        if (!nodes_was_started(node) || nodes_knows_seed(node) || nodes_server() != SERVER_BOOTSTRAP)
             continue;
         world_trace("== node %u restarts with the seed node's name", node);
         nodes_crash(node);
@@ -332,13 +364,22 @@ void faults_heal(void)
 
 const struct verb fault_verbs[] = {
     {"network", run_network, {{"kind", 0, "open|key"}, {"server", 0, "configured|default"}}},
+    {"mainline",
+     run_mainline,
+     {{"server", 0, "none|volunteer|bootstrap"},
+      {"dead", 40, NULL}, /* These three shares are percentages. */
+      {"old", 15, NULL},
+      {"lying", 10, NULL},
+      {"common-ip", 0, "v4|v6"},
+      {"time-of-day-s", 86399, NULL}}},
     {"site",
      run_site,
      {SITE_PARAMETER,
       {"nat", 0, "none|full-cone|address|port|symmetric|carrier"}, /* In the order of enum gn_nat_kind. */
       {"delay-ms", 1000, NULL},
       {"kbit", 1000000, NULL},
-      {"nat-timeout-s", 3600, NULL}}},
+      {"nat-timeout-s", 3600, NULL},
+      {"clash", 0, "no|yes"}}},
     {"machine",
      run_machine,
      {NODE_PARAMETER,

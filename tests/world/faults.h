@@ -21,6 +21,8 @@ bool faults_await_calm(gn_time_us duration);
 gn_time_us faults_latest(void);
 /* Returns the time at which the node's addresses, its router's address or its MTU last changed. */
 gn_time_us faults_path_changed_at(unsigned node);
+/* Returns true if the node is running, and nothing but an MTU obstructs its uplink. */
+bool faults_leave_alone(unsigned node);
 /* Returns true if the node is running, and nothing but an MTU obstructs its path to the seed node. */
 bool faults_spare(unsigned node);
 

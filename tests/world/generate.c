@@ -23,7 +23,8 @@ struct generator {
     struct plan *plan;
     struct gn_rng rng;
     unsigned nodes, sites, duration_ms;
-    bool is_smallest; /* The network has one public node with default settings, and two homes behind NAT. */
+    bool is_smallest;   /* The network has one public node with default settings, and two homes behind NAT. */
+    bool has_no_server; /* The homes depend on Mainline alone, and node 0 never starts. */
     unsigned site_of[MACHINES_MAX], start_ms[MACHINES_MAX];
     /* The times at which a node does something that a fault could disturb. */
     struct moment {
@@ -73,7 +74,7 @@ static void add_moment(struct generator *g, unsigned at_ms, unsigned node)
 
 static unsigned any_node(struct generator *g)
 {
-    return chance(g, 10) ? SEED_NODE : 1 + below(g, g->nodes - 1);
+    return chance(g, 10) && !g->has_no_server ? SEED_NODE : 1 + below(g, g->nodes - 1);
 }
 
 /* Returns a time after `earliest_ms` at which the node has been started. */
@@ -92,8 +93,9 @@ static void add_site(struct generator *g, unsigned site)
                           : PICK_WORD(g, "none", "full-cone", "address", "port", "port", "symmetric", "carrier");
     const unsigned delay_ms = PICK(g, 2, 5, 10, 10, 20, 40, 80, 150);
     const unsigned kbit = site == 0 ? PICK(g, 20000, 100000) : PICK(g, 2000, 5000, 20000, 100000);
-    add(g, 0, "site site=%u nat=%s delay-ms=%u kbit=%u nat-timeout-s=%u", site, nat, delay_ms, kbit,
-        PICK(g, 30, 120, 300));
+    const char *clash = g->has_no_server && chance(g, 30) ? "yes" : "no";
+    add(g, 0, "site site=%u nat=%s delay-ms=%u kbit=%u nat-timeout-s=%u clash=%s", site, nat, delay_ms, kbit,
+        PICK(g, 30, 120, 300), clash);
 }
 
 /* The last two sites are empty at first, so that machines can move to new networks. */
@@ -545,6 +547,44 @@ static void add_swarm(struct generator *g)
     }
 }
 
+/* ---- Mainline ---- */
+
+/* The keys of a day are in use from 15 minutes before that day until 15 minutes after it. Returns true if the homes
+ * have no bootstrap node. */
+static bool add_mainline(struct generator *g)
+{
+    const char *server = PICK_WORD(g, "none", "none", "none", "none", "none", "volunteer", "volunteer", "bootstrap");
+    const unsigned dead = PICK(g, 0, 20, 40, 40), old = PICK(g, 0, 15), lying = PICK(g, 0, 5, 10);
+    const unsigned change_s = PICK(g, 43200, 43200, 43200, 86400 - 900, 86400, 900);
+    const unsigned start_s = change_s - 1 - below(g, g->duration_ms / 1000 + 30);
+    add(g, 0, "mainline server=%s dead=%u old=%u lying=%u common-ip=%s time-of-day-s=%u", server, dead, old, lying,
+        chance(g, 10) ? "v6" : "v4", start_s);
+    g->has_no_server = strcmp(server, "none") == 0;
+    return strcmp(server, "bootstrap") != 0;
+}
+
+/* Two homes share a space. After the other actions, each of a few faults is followed by a write that must arrive. */
+static void add_meetings(struct generator *g)
+{
+    const unsigned space = SPACES_MAX - 1, a = 1 + below(g, g->nodes - 1), b = 1 + a % (g->nodes - 1);
+    unsigned at_ms = g->plan->actions[g->plan->len - 1].at_ms + 1000;
+    add(g, at_ms, "create node=%u space=%u", a, space);
+    add(g, at_ms + 1000, "join node=%u space=%u", b, space);
+    add(g, at_ms + 2000, "meet node=%u peer=%u space=%u", a, b, space);
+    for (unsigned count = 1 + below(g, 2); count > 0; count--) {
+        const unsigned affected = 1 + below(g, 3), writer = chance(g, 50) ? a : b;
+        const enum fault fault = (enum fault)PICK(g, RENUMBER, RENUMBER, MOVE, RESTART, RESTART, OUTAGE);
+        at_ms += 20000 + below(g, 50000);
+        for (unsigned i = 0; i < 2; i++)
+            if (affected >> i & 1U)
+                add_fault(g, fault, at_ms, i ? b : a);
+        at_ms = g->plan->actions[g->plan->len - 1].at_ms + 100;
+        add(g, at_ms, "meet node=%u peer=%u space=%u", writer, a + b - writer, space);
+    }
+}
+
+/* ---- Plans ---- */
+
 static void add_services(struct generator *g)
 {
     for (unsigned i = 0, count = PICK(g, 0, 1, 1, 1, 2); i < count; i++)
@@ -570,6 +610,7 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
         return;
     }
     g->duration_ms = PICK(g, 20000, 60000, 60000, 120000);
+    const bool needs_mainline = g->nodes <= 6 && size % 10 < 3 && add_mainline(g);
     add_topology(g);
     if (chance(g, 25)) /* A synced folder is expensive, so it replaces the other services. */
         add_folder(g);
@@ -582,4 +623,6 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
         add_disturbed_transfer(g);
     if (chance(g, 35))
         add_stream(g);
+    if (needs_mainline && chance(g, 60))
+        add_meetings(g);
 }

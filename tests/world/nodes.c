@@ -9,6 +9,7 @@
 #include "node/state.h"
 #include "rpc/server/server.h"
 #include "tests/world/system/loop.h"
+#include "tests/world/system/mainline.h"
 #include "tests/world/system/streams.h"
 #include "tests/world/system/threads.h"
 
@@ -31,7 +32,8 @@ static struct {
     const char *root;
     bool debug_log;
     enum network_kind network;
-    bool has_default_server;
+    bool has_default_server, use_mainline;
+    enum server server;
     struct instance instances[MACHINES_MAX];
 } nodes;
 
@@ -39,12 +41,29 @@ void nodes_init(const char *root, bool debug_log)
 {
     nodes.root = root;
     nodes.debug_log = debug_log;
+    nodes.server = SERVER_BOOTSTRAP;
 }
 
 void nodes_set_network(enum network_kind kind, bool has_default_server)
 {
     nodes.has_default_server = has_default_server;
     nodes.network = kind;
+}
+
+enum network_kind nodes_network(void)
+{
+    return nodes.server == SERVER_VOLUNTEER ? NETWORK_OPEN : nodes.network;
+}
+
+void nodes_use_mainline(enum server server)
+{
+    nodes.use_mainline = true;
+    nodes.server = server;
+}
+
+enum server nodes_server(void)
+{
+    return nodes.server;
 }
 
 void nodes_path(char out[DISK_PATH_MAX], unsigned node, const char *name)
@@ -81,24 +100,38 @@ static void set(struct instance *n, enum gn_config_key key, const char *value)
         world_fail("start", "the setting %s = %s was rejected: %s", gn_config_row(key)->name, value, why);
 }
 
+/* Every node gets the simulated bootstrap host, which must have no effect unless Mainline is enabled. */
+static void configure_mainline(struct instance *n, unsigned node)
+{
+    set(n, GN_CONF_MAINLINE_BOOTSTRAP, NETWORK_MAINLINE_NAME ":6881");
+    if (!nodes.use_mainline || (node == SEED_NODE && nodes.server == SERVER_BOOTSTRAP))
+        return;
+    mainline_allow(machine_at(node));
+    if (nodes.server == SERVER_VOLUNTEER)
+        set(n, GN_CONF_PUBLIC, node == SEED_NODE ? "volunteer" : "join");
+    else
+        set(n, GN_CONF_MAINLINE, "on");
+}
+
 static void configure(struct instance *n, unsigned node)
 {
     char text[DISK_PATH_MAX];
     gn_config_fini(&n->settings);
     GN_CHECK(gn_config_init(&n->settings) == GN_OK);
     set(n, GN_CONF_PORTMAP, "no"); /* miniupnpc and libnatpmp would open real sockets. */
-    if (nodes.network == NETWORK_KEY) {
+    configure_mainline(n, node);
+    if (nodes_network() == NETWORK_KEY) {
         nodes_path(text, node, "network.key");
         disk_write(text, gn_slice_str("the secret key of the simulated network"));
         set(n, GN_CONF_NETWORK_KEY, text);
     }
-    n->bootstrap_in_use = n->bootstrap;
+    n->bootstrap_in_use = nodes.server == SERVER_BOOTSTRAP ? n->bootstrap : BOOTSTRAP_NONE;
     if (node == SEED_NODE) { /* A configured server has the settings of docs/recipes/public-node.md. */
         set(n, GN_CONF_MODE, nodes.has_default_server ? "auto" : "server");
         set(n, GN_CONF_RELAY, nodes.has_default_server ? "auto" : "on");
-    } else if (n->bootstrap == BOOTSTRAP_NAME) {
+    } else if (n->bootstrap_in_use == BOOTSTRAP_NAME) {
         set(n, GN_CONF_BOOTSTRAP, NETWORK_SEED_NAME ":4747");
-    } else if (n->bootstrap == BOOTSTRAP_ADDRESS) {
+    } else if (n->bootstrap_in_use == BOOTSTRAP_ADDRESS) {
         n->seed_addr = machine_at(SEED_NODE)->addrs[!machine_addr(machine_at(node), GN_ADDR_V4)];
         n->seed_addr.port = GN_NAT_PORT;
         gn_addr_print(text, &n->seed_addr);
@@ -136,6 +169,7 @@ bool nodes_start(unsigned node)
     struct gn_addr api = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}, .port = STREAMS_API_PORT}, bound;
     GN_CHECK(gn_rpc_server_listen_tcp(n->api, &bound, &api) == GN_OK);
     gn_id_print(n->id, gn_host_id(n->node->host));
+    mainline_add_secret_id(n->id);
     machine_enter(NULL);
     return true;
 }

@@ -12,11 +12,17 @@
 
 enum bootstrap { BOOTSTRAP_NAME, BOOTSTRAP_ADDRESS, BOOTSTRAP_NONE };
 enum network_kind { NETWORK_OPEN, NETWORK_KEY };
+/* The role of the seed node. Other nodes have a bootstrap setting only with SERVER_BOOTSTRAP. */
+enum server { SERVER_NONE, SERVER_VOLUNTEER, SERVER_BOOTSTRAP };
 
 /* Borrows `root`, the folder that receives a subfolder for each machine. */
 void nodes_init(const char *root, bool debug_log);
 /* With `has_default_server`, the seed node must find out by itself that it can serve and relay. */
 void nodes_set_network(enum network_kind kind, bool has_default_server);
+enum network_kind nodes_network(void);
+/* Enables Mainline on all nodes, except on the seed node with SERVER_BOOTSTRAP. A volunteer's network has no key. */
+void nodes_use_mainline(enum server server);
+enum server nodes_server(void);
 /* The setting takes effect at the node's next start. */
 void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap);
 /* Returns true if the node's bootstrap setting leads to the seed node's present address. */

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "tests/world/faults.h"
+#include "tests/world/system/mainline.h"
 #include "tests/world/system/sockets.h"
 #include "tests/world/users/trees.h"
 
@@ -25,8 +26,9 @@
 
 /* The checks run in this order. Those that only observe are first, because a check that makes a node connect to a
  * peer could repair the fault that an earlier check would have found. */
-static const struct users *const users[] = {&stream_users, &file_users,  &registry_users, &space_users,   &tree_users,
-                                            &folder_users, &topic_users, &record_users,   &network_users, NULL};
+static const struct users *const users[] = {
+    &stream_users, &file_users,   &registry_users, &space_users,   &tree_users, &folder_users,
+    &topic_users,  &record_users, &meeting_users,  &network_users, NULL};
 
 const struct verb *const *run_verbs(void)
 {
@@ -111,6 +113,7 @@ static _Noreturn void run_child(struct result *result, const char *folder, enum 
     scheduler_init(&result->outcome, verbosity >= TRACE);
     machine_init_all(plan->seed);
     network_init(plan->seed, sockets_deliver);
+    mainline_init(plan->seed);
     nodes_init(folder, verbosity >= DEBUG);
     network_trace_packets(verbosity == PACKETS);
     faults_init(users);

@@ -22,6 +22,7 @@
 
 static struct machine machines[MACHINES_MAX];
 static struct machine *current;
+static int64_t epoch_s = EPOCH_S;
 
 void machine_init_all(uint64_t seed)
 {
@@ -30,6 +31,11 @@ void machine_init_all(uint64_t seed)
         gn_rng_init_test(&machines[i].random, seed, 1000U + i);
         gn_rng_init_test(&machines[i].timing, seed, 2000U + i);
     }
+}
+
+void machine_set_time_of_day(unsigned seconds)
+{
+    epoch_s = EPOCH_S - EPOCH_S % 86400 + seconds - gn_time_seconds(UPTIME);
 }
 
 struct machine *machine_at(unsigned index)
@@ -87,7 +93,7 @@ static struct timespec timespec_of(gn_time_us us, int64_t offset_s)
 
 struct timespec machine_wall_clock(const struct machine *m)
 {
-    return timespec_of(UPTIME + scheduler_now(), EPOCH_S + (m ? m->wall_offset_s : 0));
+    return timespec_of(UPTIME + scheduler_now(), epoch_s + (m ? m->wall_offset_s : 0));
 }
 
 gn_time_us machine_work_delay(struct machine *m)

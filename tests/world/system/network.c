@@ -49,7 +49,9 @@ static struct {
         uint64_t *hits;
     } retired[RETIRED_MAX];
     size_t retired_len;
-    struct gn_addr named[2];
+    struct gn_addr named[2], mainline[2];
+    void (*inspect)(const struct machine *m, const struct packet *p);
+    void (*receive_outside)(const struct packet *p);
     unsigned split_at;
     uint64_t *split_hits;
 } network;
@@ -94,7 +96,8 @@ static struct gn_addr public_addr(unsigned site, uint8_t family, uint8_t host)
 static unsigned site_of_addr(const struct gn_addr *addr)
 {
     const unsigned site = addr->family == GN_ADDR_V4 ? addr->ip[0] - FIRST_OCTET : addr->ip[1];
-    return site < SITES_MAX && !gn_addr_is_private(addr) ? site : SITES_MAX;
+    const bool is_assigned = addr->family == GN_ADDR_V4 || addr->ip[0] == 0x2a;
+    return site < SITES_MAX && is_assigned && !gn_addr_is_private(addr) ? site : SITES_MAX;
 }
 
 static void retire_addr(const struct gn_addr *addr, uint64_t *hits)
@@ -216,6 +219,8 @@ static bool translate_inbound(struct packet *p)
         struct flow *f = &s->flows[i];
         if (v6 ? !gn_addr_eq(&f->inside, &p->to) : f->inside.family != GN_ADDR_V4 || !gn_addr_same_ip(&router, &p->to))
             continue;
+        /* Every flow is offered the packet, but only the flow that owns the port may suffer a clash. */
+        f->rules.clashes = s->uplink.nat_clashes && !v6 && f->rules.preserve && p->to.port == GN_NAT_PORT;
         if (gn_nat_in(f->nat, remote_of(&p->from), v6 ? GN_NAT_PORT : p->to.port, &f->rules, scheduler_now())) {
             p->to = f->inside;
             return true;
@@ -241,7 +246,7 @@ static gn_time_us cross_uplink(unsigned site, const struct packet *p, bool outbo
     const uint32_t bytes = (uint32_t)p->len + (p->to.family == GN_ADDR_V4 ? 28U : 48U);
     if (u->down)
         return drop(u->down_hits);
-    if (bytes > u->mtu)
+    if (bytes > u->mtu && !p->may_fragment)
         return drop(u->mtu_hits);
     if (u->loss_ppm > 0 && gn_draw_hit(gn_draw(network.seed, site, GN_DRAW_LOSS, s->loss_draws++), u->loss_ppm))
         return drop(u->loss_hits);
@@ -305,7 +310,27 @@ static void on_router(struct event *e)
 static void on_internet(struct event *e)
 {
     struct packet *p = GN_CONTAINER_OF(e, struct packet, arrival);
+    if (p->site == SITES_MAX) {
+        network.receive_outside(p);
+        free(p);
+        return;
+    }
     forward(p, on_router, cross_uplink(p->site, p, false));
+}
+
+void network_set_outside(void (*inspect)(const struct machine *m, const struct packet *p),
+                         void (*receive)(const struct packet *p))
+{
+    network.inspect = inspect;
+    network.receive_outside = receive;
+}
+
+void network_send_from_outside(const struct gn_addr *from, const struct gn_addr *to, struct gn_slice data,
+                               gn_time_us delay)
+{
+    struct packet *p = new_packet(site_of_addr(to), from, to, data);
+    p->may_fragment = true;
+    forward(p, on_internet, scheduler_now() + delay);
 }
 
 static bool traces_packets;
@@ -329,6 +354,7 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
     struct packet *p = new_packet(site, from, to, data);
     if (traces_packets)
         trace_packet(m, p);
+    network.inspect(m, p);
     world_count_packet();
     world_hash(to->ip, sizeof to->ip);
     world_hash(data.data, data.len);
@@ -338,7 +364,7 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
     }
     /* As with most home routers, a packet for the router's own public address does not return to the LAN. */
     p->site = site_of_addr(to);
-    const bool leaves = p->site != SITES_MAX && p->site != site && translate_outbound(site, p);
+    const bool leaves = !gn_addr_is_private(to) && p->site != site && translate_outbound(site, p);
     gn_time_us at = leaves ? cross_uplink(site, p, true) : GN_TIME_NEVER;
     if (leaves && (site < network.split_at) != (p->site < network.split_at))
         at = drop(network.split_hits);
@@ -352,13 +378,21 @@ void network_publish_name(const struct machine *m)
     memcpy(network.named, m->addrs, sizeof network.named);
 }
 
+void network_publish_mainline(const struct gn_addr addrs[2])
+{
+    memcpy(network.mainline, addrs, sizeof network.mainline);
+}
+
 int network_resolve(const struct machine *m, struct gn_addr out[2], const char *name)
 {
     int len = 0;
     if (network.sites[network_site_of(m)].uplink.down)
         return -1;
-    for (unsigned i = 2; i-- > 0 && strcmp(name, NETWORK_SEED_NAME) == 0;)
-        if (network.named[i].family != GN_ADDR_NONE && m->addrs[i].family != GN_ADDR_NONE)
-            out[len++] = network.named[i];
+    const struct gn_addr *named = strcmp(name, NETWORK_SEED_NAME) == 0       ? network.named
+                                  : strcmp(name, NETWORK_MAINLINE_NAME) == 0 ? network.mainline
+                                                                             : NULL;
+    for (unsigned i = 2; i-- > 0 && named;)
+        if (named[i].family != GN_ADDR_NONE && m->addrs[i].family != GN_ADDR_NONE)
+            out[len++] = named[i];
     return len;
 }

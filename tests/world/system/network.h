@@ -13,7 +13,8 @@
 
 #define SITES_MAX 50U
 #define NETWORK_LAN_MTU 1500U
-#define NETWORK_SEED_NAME "seed.example.org" /* The only name that the resolver knows. */
+#define NETWORK_SEED_NAME "seed.example.org"
+#define NETWORK_MAINLINE_NAME "dht.example.org" /* The resolver knows only these two names. */
 
 enum families { FAMILY_V4 = 1, FAMILY_V6 = 2, FAMILY_BOTH = 3 };
 
@@ -22,6 +23,7 @@ struct packet {
     struct gn_list_node node; /* For the receive queue of a socket. */
     struct gn_addr from, to;
     unsigned site; /* The site at which the packet arrives next. */
+    bool may_fragment;
     size_t len;
     uint8_t data[];
 };
@@ -30,6 +32,7 @@ struct packet {
  * for every packet that the setting drops. */
 struct uplink {
     enum gn_nat_kind nat;
+    bool nat_clashes; /* An unsolicited IPv4 packet takes the port away, as sim/world/nat.h describes. */
     uint32_t nat_timeout_s;
     uint32_t delay_ms; /* The one-way delay to the core of the internet. */
     uint32_t kbit;     /* The bandwidth in each direction. */
@@ -55,7 +58,17 @@ enum families network_families_of(const struct machine *m);
 /* Sends a datagram. `from` must be an address of `m`. A `ttl` of 0 selects the default. */
 void network_send(struct machine *m, const struct gn_addr *from, const struct gn_addr *to, struct gn_slice data,
                   unsigned ttl);
+/* `inspect` sees every packet as a machine sends it. `receive` sees the packets that reach a public address outside all
+ * sites, after their translation by the sender's router. */
+void network_set_outside(void (*inspect)(const struct machine *m, const struct packet *p),
+                         void (*receive)(const struct packet *p));
+/* Sends a datagram, which may be fragmented, from an address outside all sites. It reaches the core of the internet
+ * after `delay`. */
+void network_send_from_outside(const struct gn_addr *from, const struct gn_addr *to, struct gn_slice data,
+                               gn_time_us delay);
 
+/* Points NETWORK_MAINLINE_NAME at an IPv4 and an IPv6 address. */
+void network_publish_mainline(const struct gn_addr addrs[2]);
 /* Points NETWORK_SEED_NAME at the current addresses of `m`. */
 void network_publish_name(const struct machine *m);
 /* Fills `out` with the addresses of `name` that `m` can use. Returns their number, or -1 if the uplink is down. */

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "tests/world/system/loop.h"
+#include "tests/world/system/mainline.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define RESOLVER_TIMEOUT GN_SECONDS(5)
@@ -51,6 +52,7 @@ int uv_getaddrinfo(uv_loop_t *loop, uv_getaddrinfo_t *req, uv_getaddrinfo_cb get
     const int len = network_resolve(m, addrs, node);
     struct resolved *results = world_alloc(2 * sizeof *results);
     GN_CHECK(getaddrinfo_cb && !service);
+    mainline_inspect_name(m, node);
     for (int i = 0; i < len; i++) {
         struct addrinfo *info = &results[i].info;
         info->ai_addrlen = gn_os_sockaddr_set(&results[i].addr, &addrs[i]);

@@ -100,9 +100,10 @@ static bool has_acknowledged_value(const struct response *r, const struct own_ke
     return false;
 }
 
+/* A network without a server has no DHT that could store the keys. */
 static bool check_own_keys(struct problem *out, unsigned owner, unsigned reader)
 {
-    for (unsigned i = 0; i < RECORDS_MAX && !restored[owner]; i++) {
+    for (unsigned i = 0; i < RECORDS_MAX && !restored[owner] && nodes_server() != SERVER_NONE; i++) {
         const struct own_key *key = &own_keys[owner][i];
         if (key->acknowledged == 0 ||
             has_acknowledged_value(client_wait(&(struct call){.node = reader}, "GET /v1/kv/%s/k%u", nodes_id(owner), i),

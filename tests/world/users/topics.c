@@ -95,9 +95,10 @@ static void publish(unsigned topic, unsigned node)
                 "POST /v1/topics/topic-%u", topic);
 }
 
+/* Without a server, subscribers find each other only as members of a network with a key. */
 static void run_subscribe(struct action *a)
 {
-    if (nodes_is_up(a->args[0]))
+    if (nodes_is_up(a->args[0]) && (nodes_server() != SERVER_NONE || nodes_network() == NETWORK_KEY))
         subscribe(a->args[1], a->args[0]);
 }
 

@@ -1,0 +1,23 @@
+/* tests/world/system/mainline.h - connects the model of the Mainline DHT to the virtual internet, and inspects every
+ * packet that a machine sends to it. */
+#ifndef GN_TESTS_WORLD_SYSTEM_MAINLINE_H
+#define GN_TESTS_WORLD_SYSTEM_MAINLINE_H
+
+#include "tests/support/mainline_model.h"
+#include "tests/world/system/network.h"
+
+/* Starts the inspection of packets. No machine may use Mainline yet. */
+void mainline_init(uint64_t seed);
+/* Creates the DHT, unless it exists already. */
+void mainline_create(struct mainline_mix mix);
+/* Records that the machine's user has enabled Mainline. */
+void mainline_allow(const struct machine *m);
+/* Ends the run if `name` is Mainline's bootstrap host, and the machine's user has not enabled Mainline. */
+void mainline_inspect_name(const struct machine *m, const char *name);
+/* From now on, the run fails if a Mainline packet contains the first 12 bytes of `secret`. A shorter secret is ignored,
+ * because random bytes could match it. */
+void mainline_add_secret(struct gn_slice secret);
+/* Adds the text and the binary form of an id as secrets. Does nothing if `text` is not an id. */
+void mainline_add_secret_id(const char *text);
+
+#endif

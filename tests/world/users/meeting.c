@@ -1,0 +1,46 @@
+/* tests/world/users/meeting.c - users who expect their homes to find each other again soon after a fault. */
+#include "tests/world/faults.h"
+#include "tests/world/users/spaces.h"
+
+#define MEETING_TIME GN_SECONDS(60)
+#define READ_EVERY GN_SECONDS(2)
+
+/* The time is promised only if no port search or relay is needed, if no router must first forget a clash, and if
+ * nothing obstructs any node. Two members may know each other only through a third member. */
+static bool is_promised(void)
+{
+    for (unsigned node = 0; node < MACHINES_MAX; node++) {
+        const struct machine *m = machine_at(node);
+        const struct uplink *u = network_uplink(network_site_of(m));
+        if (nodes_was_started(node) &&
+            (!faults_leave_alone(node) || m->wall_offset_s < 0 || u->nat == GN_NAT_SYMMETRIC || u->nat_clashes))
+            return false;
+    }
+    return nodes_server() != SERVER_BOOTSTRAP;
+}
+
+/* Writes a new key on one member of a space, and runs the world until another member has it. */
+static void run_meet(struct action *a)
+{
+    static unsigned key;
+    const unsigned writer = a->args[0], reader = a->args[1], space = a->args[2];
+    const gn_time_us deadline = scheduler_now() + MEETING_TIME;
+    if (!spaces_may_write(space, writer) || !spaces_may_write(space, reader) || !is_promised())
+        return;
+    const struct call put = {.node = writer, .bytes = gn_slice_str("a value for the other home")};
+    if (client_wait(&put, "PUT /v1/kv/%s/meeting/%u", spaces_id(space), ++key)->status != 200)
+        return;
+    while (client_wait(&(struct call){.node = reader}, "GET /v1/kv/%s/meeting/%u", spaces_id(space), key)->status !=
+           200) {
+        if (scheduler_now() >= deadline)
+            world_fail("meeting", "a write on node %u did not reach node %u within 60 s", writer, reader);
+        scheduler_run_until(scheduler_now() + READ_EVERY);
+    }
+}
+
+static const struct verb verbs[] = {
+    {"meet", run_meet, {NODE_PARAMETER, {"peer", MACHINES_MAX - 1, NULL}, SPACE_PARAMETER}},
+    {.name = NULL},
+};
+
+const struct users meeting_users = {.verbs = verbs};
