@@ -412,6 +412,12 @@ void gn_http_stream_probe(struct gn_exchange *x, unsigned seconds, bool strict)
         config->probe(config->conn, seconds, strict);
 }
 
+bool gn_http_stream_request_receipt(struct gn_exchange *x, struct gn_http_receipt *r)
+{
+    const struct gn_http_streams_config *config = &stream_of(x)->all->config;
+    return config->request_receipt && config->request_receipt(config->conn, r);
+}
+
 void gn_http_stream_waits(struct gn_http_stream *s, size_t len)
 {
     if (len < s->waiting)

@@ -20,6 +20,7 @@
 #include "base/list.h"
 #include "base/slice.h"
 #include "transport/http/exchange.h"
+#include "transport/http/receipt.h"
 
 struct gn_http_stream;
 
@@ -48,6 +49,8 @@ struct gn_http_streams_config {
     void (*kick)(void *conn);
     /* Implements gn_http_stream_probe. May be NULL. */
     void (*probe)(void *conn, unsigned seconds, bool strict);
+    /* Implements gn_http_stream_request_receipt. May be NULL. */
+    bool (*request_receipt)(void *conn, struct gn_http_receipt *r);
     void *conn;
     void *server_app; /* Application pointer that handlers receive as x->server_app. */
     /* Whether the connection uses a Unix socket, and whether it uses TLS. Both are copied into each

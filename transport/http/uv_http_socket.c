@@ -6,6 +6,7 @@
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -147,6 +148,18 @@ enum gn_err gn_uv_http_socket_tcp(int *fd, struct gn_addr *bound, const struct g
     gn_uv_http_socket_from_sys(bound, &sys);
     *fd = s;
     return GN_OK;
+}
+
+struct gn_uv_http_socket_delivery gn_uv_http_socket_delivery(int fd)
+{
+    struct tcp_info info;
+    socklen_t len = sizeof info;
+    int queued = 0;
+    if (ioctl(fd, TIOCOUTQ, &queued) != 0 || getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0)
+        return (struct gn_uv_http_socket_delivery){.is_broken = true};
+    return (struct gn_uv_http_socket_delivery){.unacknowledged = (uint64_t)queued,
+                                               .is_finished = info.tcpi_state == TCP_CLOSE_WAIT,
+                                               .is_broken = info.tcpi_state == TCP_CLOSE};
 }
 
 void gn_uv_http_socket_remove(const char *path, uint64_t dev, uint64_t ino)

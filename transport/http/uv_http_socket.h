@@ -24,6 +24,15 @@ GN_MUST_CHECK enum gn_err gn_uv_http_socket_tcp(int *fd, struct gn_addr *bound, 
 /* Sends TCP keepalive probes, so that the connection fails about `seconds` after the peer's machine was last heard, but
  * not before 2 seconds. If `strict` is true, the same limit applies to data that the peer does not accept. */
 void gn_uv_http_socket_probe(int fd, unsigned seconds, bool strict);
+
+struct gn_uv_http_socket_delivery {
+    uint64_t unacknowledged; /* The bytes that the socket has accepted, and the peer has not acknowledged. */
+    bool is_finished;        /* The peer has closed its side normally. */
+    bool is_broken;          /* The connection was reset or has failed. */
+};
+
+/* Describes a TCP connection whose sending side has not been shut down. */
+struct gn_uv_http_socket_delivery gn_uv_http_socket_delivery(int fd);
 /* Deletes `path` if it is still the file that `dev` and `ino` identify. */
 void gn_uv_http_socket_remove(const char *path, uint64_t dev, uint64_t ino);
 

@@ -1,5 +1,5 @@
 /* transport/proxy/uv_proxy.c - forwards requests to upstream servers and checks their health. */
-#include <ghostnet/http_proxy.h>
+#include "transport/proxy/uv_proxy.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -39,6 +39,7 @@ struct gn_uv_proxy {
     unsigned open;    /* Number of components that have not finished closing after gn_uv_proxy_close. */
     void (*closed)(void *data);
     void *closed_data;
+    void (*respond_failure)(struct gn_exchange *x, unsigned status); /* NULL for a problem document. */
 };
 
 struct forward;
@@ -114,6 +115,8 @@ static void refuse_client(struct forward *r, unsigned status, const char *why)
 {
     if (r->x->started)
         gn_exchange_abort(r->x);
+    else if (r->proxy->respond_failure)
+        r->proxy->respond_failure(r->x, status);
     else
         gn_middle_refuse(r->x, status, why);
 }
@@ -626,6 +629,11 @@ enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_c
     uv_unref((uv_handle_t *)&p->timer);
     *out = p;
     return GN_OK;
+}
+
+void gn_uv_proxy_set_failure_handler(struct gn_uv_proxy *p, void (*respond)(struct gn_exchange *x, unsigned status))
+{
+    p->respond_failure = respond;
 }
 
 static void one_closed(struct gn_uv_proxy *p)

@@ -65,6 +65,8 @@ struct conn {
     struct gn_tls *tls;      /* The TLS session, or NULL for a plaintext connection. */
     struct gn_h1_server *h1; /* Either h1 or h2 is set once the HTTP version is known. */
     struct gn_h2 *h2;
+    uint64_t written;        /* Number of bytes that the socket has accepted, without those of `flight`. */
+    struct gn_list receipts; /* The struct gn_http_receipt of each response whose arrival is awaited. */
     struct gn_buffer stash;  /* Bytes that were read but not yet consumed. */
     struct gn_h1_output out; /* Output that has not been passed to libuv yet. */
     struct gn_buffer flight; /* Bytes that libuv is currently writing. */
@@ -75,7 +77,8 @@ struct conn {
     struct gn_list_node node;
     struct gn_addr local;
     struct gn_addr peer;
-    unsigned probe_s; /* The shortest time of a strict gn_uv_http_socket_probe, or 0. */
+    uint64_t unacknowledged; /* The length of the socket's send queue when the receipts were last checked. */
+    unsigned probe_s;        /* The shortest time of a strict gn_uv_http_socket_probe, or 0. */
     bool is_unix;
     /* True if the connection was accepted although connections_max was reached. While the server is full, it serves
      * only urgent requests, such as health checks. */
@@ -99,6 +102,76 @@ static uint64_t now_ms(const struct conn *c)
 static uint64_t to_ms(gn_time_us t)
 {
     return (t + 999) / 1000;
+}
+
+static bool is_all_sent(const struct conn *c)
+{
+    return c->out.bytes.len == 0 && c->flight.len == 0 && c->out.file_left == 0;
+}
+
+static bool has_exchanges(const struct conn *c)
+{
+    return (c->h1 && gn_h1_server_is_busy(c->h1)) || (c->h2 && gn_h2_streams(c->h2) > 0);
+}
+
+/* ---- Receipts ---- */
+
+static bool on_receipt_requested(void *conn, struct gn_http_receipt *r)
+{
+    struct conn *c = conn;
+    if (!c->is_unix)
+        gn_list_push_back(&c->receipts, &r->node);
+    return !c->is_unix;
+}
+
+/* Records where the responses of the newest receipts end, as soon as the socket has accepted all output. */
+static void locate_receipts(struct conn *c)
+{
+    for (struct gn_list_node *n = gn_list_last(&c->receipts); n && is_all_sent(c); n = gn_list_prev(&c->receipts, n)) {
+        struct gn_http_receipt *r = GN_CONTAINER_OF(n, struct gn_http_receipt, node);
+        if (r->end > 0)
+            return;
+        r->end = c->written;
+    }
+}
+
+/* Marks the receipts whose responses have arrived. If `is_closing` is true, no reset can be awaited any longer. Returns
+ * false if the connection is broken. */
+static bool check_receipts(struct conn *c, bool is_closing)
+{
+    if (gn_list_is_empty(&c->receipts))
+        return true;
+    const struct gn_uv_http_socket_delivery delivery = gn_uv_http_socket_delivery(c->fd);
+    if (delivery.unacknowledged != c->unacknowledged)
+        c->progress_ms = now_ms(c);
+    c->unacknowledged = delivery.unacknowledged;
+    GN_LIST_FOR (n, &c->receipts) {
+        struct gn_http_receipt *r = GN_CONTAINER_OF(n, struct gn_http_receipt, node);
+        if (delivery.is_broken || r->end == 0 || r->end + delivery.unacknowledged > c->written)
+            break;
+        r->acknowledged_ms = r->acknowledged_ms ? r->acknowledged_ms : now_ms(c);
+        r->is_delivered =
+            is_closing || delivery.is_finished || now_ms(c) - r->acknowledged_ms >= GN_HTTP_RECEIPT_GRACE_MS;
+    }
+    return !delivery.is_broken;
+}
+
+/* Reports the receipts whose responses have arrived. On a closed connection, it reports the other receipts too. */
+static void report_receipts(struct conn *c)
+{
+    for (struct gn_list_node *n; (n = gn_list_first(&c->receipts)) != NULL;) {
+        struct gn_http_receipt *r = GN_CONTAINER_OF(n, struct gn_http_receipt, node);
+        if (!r->is_delivered && c->phase != CLOSING)
+            return;
+        gn_list_remove(n);
+        r->on_done(r, r->is_delivered);
+    }
+}
+
+/* Such a connection stays open and silent. A TLS close_notify that the client leaves unread would cause a reset. */
+static bool awaits_only_receipts(const struct conn *c)
+{
+    return !gn_list_is_empty(&c->receipts) && !has_exchanges(c);
 }
 
 /* ---- Creation and destruction ---- */
@@ -125,6 +198,7 @@ static void on_closed(uv_handle_t *handle)
     struct gn_uv_http_base *b = c->base;
     const struct gn_alloc *alloc = &b->pool.alloc;
     free_http(c);
+    report_receipts(c);
     /* The connection cannot be in a read batch, because libuv runs close callbacks after the check handle that
      * processes the batch. */
     GN_CHECK(!c->batched);
@@ -146,6 +220,7 @@ static void close_conn(struct conn *c)
 {
     if (c->phase == CLOSING)
         return;
+    (void)check_receipts(c, true);
     c->phase = CLOSING;
     gn_list_remove(&c->turn.node);
     uv_close(&c->u.handle, on_closed);
@@ -166,11 +241,6 @@ static void on_kick(void *conn)
 
 static void pump_conn(struct conn *c);
 
-static bool is_all_sent(const struct conn *c)
-{
-    return c->out.bytes.len == 0 && c->flight.len == 0 && c->out.file_left == 0;
-}
-
 /* Returns a buffer's memory to the pool. Idle connections then hold no buffer memory, and the next connection that
  * sends can reuse it. */
 static void empty_buffer(const struct conn *c, struct gn_buffer *b)
@@ -182,7 +252,10 @@ static void on_write(uv_write_t *req, int status)
 {
     struct conn *c = GN_CONTAINER_OF(req, struct conn, write);
     c->base->counters.bytes_out += c->flight.len;
+    c->written += status < 0 ? 0U : c->flight.len;
     empty_buffer(c, &c->flight);
+    if (status >= 0)
+        locate_receipts(c);
     c->out.flight = 0;
     c->flight_left = 0;
     c->progress_ms = now_ms(c);
@@ -210,8 +283,10 @@ static bool is_try_again(ssize_t result)
  * the connection is broken. */
 static ssize_t count_sent(struct conn *c, ssize_t result)
 {
-    if (result > 0)
+    if (result > 0) {
         c->base->counters.bytes_out += (size_t)result;
+        c->written += (size_t)result;
+    }
     if (result > 0 && c->phase != OPENING) /* Progress restarts the timeout, except during the handshake. */
         c->progress_ms = now_ms(c);
     return is_try_again(result) ? 0 : result;
@@ -259,6 +334,7 @@ static bool send_file(struct conn *c)
     if (n <= 0)
         return false;
     c->base->counters.bytes_out += (uint64_t)n;
+    c->written += (uint64_t)n;
     c->progress_ms = now_ms(c);
     advance_file(c, (size_t)n);
     if (c->out.file_left > 0)
@@ -348,6 +424,7 @@ static struct gn_http_streams_config streams_of(struct conn *c)
     struct gn_http_streams_config config = gn_uv_http_base_streams(c->base, c->tls != NULL, c->extra);
     config.kick = on_kick;
     config.probe = on_probe;
+    config.request_receipt = on_receipt_requested;
     config.conn = c;
     config.from_unix = c->is_unix;
     config.peer = c->peer;
@@ -449,6 +526,7 @@ static void read_if_wanted(struct conn *c)
  * which can overtake the response (RFC 9112 section 9.6). */
 static void begin_lingering(struct conn *c)
 {
+    (void)check_receipts(c, true);
     c->phase = LINGERING;
     c->progress_ms = now_ms(c);
     empty_buffer(c, &c->stash);
@@ -535,9 +613,12 @@ static void settle_conn(struct conn *c)
 {
     if (c->phase >= LINGERING)
         return;
-    enum gn_h1_disposition disposition =
-        /* Keep the connection open while it has deferred work. */
-        gn_list_is_linked(&c->turn.node) ? GN_H1_KEEP_OPEN : disposition_of(c);
+    locate_receipts(c);
+    const bool is_broken = c->eof && !check_receipts(c, false);
+    report_receipts(c);
+    /* Keep the connection open while it has deferred work. */
+    const bool has_work = gn_list_is_linked(&c->turn.node) || awaits_only_receipts(c);
+    const enum gn_h1_disposition disposition = is_broken ? GN_H1_ABORT : has_work ? GN_H1_KEEP_OPEN : disposition_of(c);
     if (disposition == GN_H1_ABORT)
         close_conn(c);
     else if (disposition == GN_H1_CLOSE_AFTER_RESPONSE)
@@ -798,6 +879,8 @@ static uint64_t conn_timeout_ms(const struct conn *c)
     const struct gn_uv_http_server_config *config = &c->base->config;
     if (c->phase == LINGERING)
         return to_ms(config->linger_us);
+    if (awaits_only_receipts(c))
+        return to_ms(config->write_timeout_us);
     if (c->phase == OPENING) /* The header timeout covers the entire TLS handshake. */
         return to_ms(c->tls ? config->head_timeout_us : config->idle_timeout_us);
     return c->flight.len > 0 && !(c->h1 && gn_h1_server_is_lasting(c->h1)) ? to_ms(config->write_timeout_us) : 0;
@@ -818,6 +901,12 @@ static void sweep_http2(struct conn *c, uint64_t now)
 static void sweep_conn(struct conn *c, uint64_t now)
 {
     const struct gn_uv_http_server_config *config = &c->base->config;
+    if (c->phase < LINGERING && !gn_list_is_empty(&c->receipts)) {
+        if (check_receipts(c, false))
+            enqueue_conn(c); /* settle_conn reports the receipts, and may then close the connection. */
+        else
+            close_conn(c);
+    }
     uint64_t timeout = conn_timeout_ms(c);
     if (c->flight.len > 0) {
         size_t left = uv_stream_get_write_queue_size(&c->u.stream);
@@ -918,7 +1007,7 @@ static void close_oldest_extra(struct gn_uv_http_base *b, bool is_unix)
 
 static bool is_busy(const struct conn *c)
 {
-    return (c->h1 && gn_h1_server_is_busy(c->h1)) || (c->h2 && gn_h2_streams(c->h2) > 0);
+    return has_exchanges(c) || !gn_list_is_empty(&c->receipts);
 }
 
 /* Applies the policy of gn_uv_http_server_limit_clients. Returns true if the new connection is admitted. */
@@ -986,6 +1075,7 @@ enum gn_err gn_uv_http_conn_accept(struct gn_uv_http_base *b, uv_stream_t *liste
         return GN_E_NO_MEMORY;
     c->base = b;
     c->turn.run = run_conn_turn;
+    gn_list_init(&c->receipts);
     c->is_unix = kind == GN_UV_HTTP_UNIX;
     int rc = c->is_unix ? uv_pipe_init(b->config.loop, &c->u.pipe, 0) : uv_tcp_init(b->config.loop, &c->u.tcp);
     if (rc != 0) {
