@@ -1,6 +1,7 @@
 /* cli/web/destination.c - checks the free space of the destination, and moves finished uploads into place. */
 #include "cli/web/destination.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -8,11 +9,16 @@
 
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
+#include "base/units.h"
+#include "base/utf8.h"
+#include "cli/commands/cmd.h"
 #include "storage/blob/os_blob_folder.h"
 
 /* An upload leaves this many bytes free, or a twentieth of a smaller disk. */
 #define RESERVE_BYTES (UINT64_C(64) << 20U)
 #define RESERVE_INODES 16U
+#define PART_SUFFIX ".ghostnet-part"
+#define MARKED_NAME_MAX 224U /* This length leaves space for the mark and a number. */
 #define NUMBER_MAX 1000000U
 /* After this many taken numbers, a file continues with numbers of its own, so that equal names take linear time. */
 #define CONSECUTIVE_NUMBERS 1000U
@@ -24,6 +30,33 @@ static bool is_in_data_folder(const char *path, const struct gn_cli *cli)
         return false;
     const size_t len = strlen(folder);
     return strncmp(path, folder, len) == 0 && (path[len] == '/' || path[len] == '\0');
+}
+
+/* The files are not deleted, because another command may still be writing them. */
+static void report_other_parts(const struct gn_web_destination *d)
+{
+    char size[GN_UNITS_TEXT_MAX], shown[PATH_MAX];
+    uint64_t bytes = 0;
+    size_t count = 0;
+    DIR *dir = opendir(d->path);
+    if (!dir)
+        return;
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        const char *suffix = strrchr(e->d_name, '.');
+        struct stat st;
+        if (e->d_name[0] == '.' && suffix && strcmp(suffix, PART_SUFFIX) == 0 &&
+            fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode)) {
+            count++;
+            bytes += (uint64_t)st.st_size;
+        }
+    }
+    (void)closedir(dir);
+    gn_units_show_size(size, bytes);
+    gn_cli_sanitize(shown, sizeof shown, d->path);
+    if (count > 0)
+        gn_cli_warn("%s has %zu incomplete file%s (%s) from another transfer. Unless that transfer is still running, "
+                    "you can delete .*" PART_SUFFIX " there",
+                    shown, count, gn_cli_plural((double)count), size);
 }
 
 int gn_web_destination_open(struct gn_web_destination *d, const struct gn_cli *cli)
@@ -43,6 +76,7 @@ int gn_web_destination_open(struct gn_web_destination *d, const struct gn_cli *c
         return gn_cli_fail(GN_EXIT_REFUSED,
                            "cannot receive into %s, because the node reads its settings and keys from its data folder",
                            given);
+    report_other_parts(d);
     d->fd = open(d->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (strcmp(d->path, "/") == 0)
         d->path[0] = '\0';
@@ -64,22 +98,41 @@ enum gn_err gn_web_destination_check_space(const struct gn_web_destination *d, u
 void gn_web_destination_name_part(char out[GN_WEB_PART_NAME_MAX], const struct gn_web_destination *d, size_t upload,
                                   size_t file)
 {
-    (void)snprintf(out, GN_WEB_PART_NAME_MAX, ".%.12s-%zu-%zu.ghostnet-part", d->token, upload, file);
+    (void)snprintf(out, GN_WEB_PART_NAME_MAX, ".%.12s-%zu-%zu" PART_SUFFIX, d->token, upload, file);
 }
 
-enum gn_err gn_web_destination_create_folder(const struct gn_web_destination *d, uint32_t *number, const char *name)
+static enum gn_err create_numbered_folder(const struct gn_web_destination *d, char out[GN_WEB_NAME_MAX],
+                                          const char *name)
 {
-    char numbered[GN_WEB_NAME_MAX];
     for (uint32_t n = 1; n < NUMBER_MAX; n++) {
-        gn_web_name_number(numbered, name, n, true);
-        if (mkdirat(d->fd, numbered, 0777) == 0) {
-            *number = n;
+        gn_web_name_number(out, name, n, true);
+        if (mkdirat(d->fd, out, 0777) == 0)
             return GN_OK;
-        }
         if (errno != EEXIST)
             return gn_err_from_errno(errno);
     }
     return GN_E_EXISTS;
+}
+
+enum gn_err gn_web_destination_begin_folder(const struct gn_web_destination *d, char out[GN_WEB_NAME_MAX],
+                                            const char *name)
+{
+    char marked[GN_WEB_NAME_MAX];
+    (void)snprintf(marked, sizeof marked, "%.*s (incomplete)",
+                   (int)gn_utf8_cut((const uint8_t *)name, strlen(name), MARKED_NAME_MAX), name);
+    return create_numbered_folder(d, out, marked);
+}
+
+/* The name is claimed with an empty folder, because not every file system can rename without replacing. */
+enum gn_err gn_web_destination_finish_folder(const struct gn_web_destination *d, char out[GN_WEB_NAME_MAX],
+                                             const char *temporary, const char *name)
+{
+    enum gn_err err = create_numbered_folder(d, out, name);
+    if (!err && renameat(d->fd, temporary, d->fd, out) != 0) {
+        err = gn_err_from_errno(errno);
+        (void)unlinkat(d->fd, out, AT_REMOVEDIR);
+    }
+    return err ? err : gn_blob_folder_sync(d->fd);
 }
 
 static enum gn_err rename_part(const struct gn_web_destination *d, struct gn_web_commit *c, int folder)

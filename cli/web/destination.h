@@ -1,6 +1,7 @@
 /* cli/web/destination.h - the folder into which a browser uploads: its free space, its part files and its new names.
  *
  * No existing file is changed. A taken name gets a number, and an uploaded folder is never merged into another one.
+ * A file or folder gets its final name only when it is complete.
  */
 #ifndef GN_CLI_WEB_DESTINATION_H
 #define GN_CLI_WEB_DESTINATION_H
@@ -29,15 +30,20 @@ struct gn_web_commit {
     bool is_synced;   /* Set by the commit. If this is false after an error, the part file may be damaged. */
 };
 
-/* Creates and opens the folder of the option --output. `d->fd` is -1 after an error. */
+/* Creates and opens the folder of the option --output, and reports the part files of other commands. `d->fd` is -1
+ * after an error. */
 int gn_web_destination_open(struct gn_web_destination *d, const struct gn_cli *cli);
 /* Returns GN_E_NO_SPACE if `bytes` in `entries` new files and folders would leave less than a reserve free. */
 GN_MUST_CHECK enum gn_err gn_web_destination_check_space(const struct gn_web_destination *d, uint64_t bytes,
                                                          uint64_t entries);
 void gn_web_destination_name_part(char out[GN_WEB_PART_NAME_MAX], const struct gn_web_destination *d, size_t upload,
                                   size_t file);
-/* Creates a new folder called `name`, and sets `*number` to the number that gn_web_name_number has added to it. */
-GN_MUST_CHECK enum gn_err gn_web_destination_create_folder(const struct gn_web_destination *d, uint32_t *number,
+/* Creates an empty folder for the uploaded folder `name`, and writes its temporary name, "NAME (incomplete)". */
+GN_MUST_CHECK enum gn_err gn_web_destination_begin_folder(const struct gn_web_destination *d, char out[GN_WEB_NAME_MAX],
+                                                          const char *name);
+/* Renames the folder `temporary` to `name`, with a number if that name is taken, and writes the new name. */
+GN_MUST_CHECK enum gn_err gn_web_destination_finish_folder(const struct gn_web_destination *d,
+                                                           char out[GN_WEB_NAME_MAX], const char *temporary,
                                                            const char *name);
 /* Syncs the part file, and renames it to its target. The function blocks, and any thread may call it. */
 GN_MUST_CHECK enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct gn_web_commit *c);

@@ -192,15 +192,25 @@ static void free_download(struct download *d)
     free(d);
 }
 
+static void record_range(void *data, struct gn_web_resource r, struct gn_range range)
+{
+    const struct gn_web_downloads *all = data;
+    if (gn_web_outbox_record(all->outbox, r, range.first, range.first + range.len))
+        all->on_sent(all->data, r);
+}
+
 static void on_download_closed(struct gn_exchange *x, bool complete)
 {
     struct download *d = x->app;
     struct gn_web_downloads *all = d->all;
-    /* A browser resumes at or before the bytes that were queued. An aborted response never completes a download. */
-    const uint64_t end = complete || d->at < d->end ? d->at : d->at - 1U;
-    if ((complete || (d->at > d->first && end > d->first)) &&
-        gn_web_outbox_record(all->outbox, d->resource, d->first, end))
-        all->on_sent(all->data, d->resource);
+    /* A browser resumes at or before the bytes that were queued, so those bytes are recorded. The last byte of a
+     * response counts only when the visitor has acknowledged it. */
+    const uint64_t end = d->at < d->end || d->at == 0 ? d->at : d->at - 1U;
+    if (end > d->first)
+        record_range(all, d->resource, (struct gn_range){.first = d->first, .len = end - d->first});
+    if (complete)
+        gn_web_receipts_add(&all->receipts, x, d->resource,
+                            (struct gn_range){.first = d->first, .len = d->end - d->first});
     /* The connection itself notices a file that shrinks while the kernel sends it. */
     if (!complete && d->fd >= 0 && gn_web_outbox_check(d->entry, d->fd))
         all->on_failed(all->data, d->entry, GN_E_CHANGED);
@@ -268,6 +278,14 @@ static unsigned prepare_head(struct head *h, struct download *d)
     return result == GN_RANGE_OK ? 206 : 200;
 }
 
+void gn_web_download_init(struct gn_web_downloads *all, bool is_behind_gateway)
+{
+    all->receipts =
+        (struct gn_web_receipts){.on_delivered = record_range, .data = all, .is_behind_gateway = is_behind_gateway};
+    gn_list_init(&all->receipts.at_gateway);
+    gn_list_init(&all->list);
+}
+
 void gn_web_download_start(struct gn_web_downloads *all, struct gn_exchange *x, struct gn_web_resource r)
 {
     static const struct gn_exchange_handler handler = {.on_room = on_download_writable, .on_close = on_download_closed};
@@ -295,6 +313,7 @@ void gn_web_download_start(struct gn_web_downloads *all, struct gn_exchange *x, 
     } else if (x->request.method == GN_HTTP_HEAD) {
         gn_exchange_end(x);
     } else {
+        gn_web_outbox_forget(r, d->first, d->end);
         gn_list_push_back(&all->list, &d->node);
         all->len++;
         x->handler = &handler;

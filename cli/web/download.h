@@ -8,21 +8,24 @@
 
 #include <ghostnet/http_server.h>
 
-#include "cli/web/outbox.h"
+#include "cli/web/receipts.h"
 #include "node/loop/loop.h"
 
-/* The running responses. The caller sets the fields from `outbox` to `data`, and initializes `list`. */
+/* The running responses. The caller sets the fields from `outbox` to `data`, and calls
+ * gn_web_download_init. */
 struct gn_web_downloads {
     struct gn_web_outbox *outbox;
     struct gn_group *group;
     void (*on_sent)(void *data, struct gn_web_resource r);
     /* Reports that the file of `e` cannot be sent. */
-    void (*on_failed)(void *data, const struct gn_web_entry *e, enum gn_err err);
+    void (*on_failed)(void *data, struct gn_web_entry *e, enum gn_err err);
     void *data;
     struct gn_list list;
     size_t len;
+    struct gn_web_receipts receipts;
 };
 
+void gn_web_download_init(struct gn_web_downloads *all, bool is_behind_gateway);
 /* Responds to the GET or HEAD request `x`. */
 void gn_web_download_start(struct gn_web_downloads *all, struct gn_exchange *x, struct gn_web_resource r);
 /* Adds the positions and the lengths of the running downloads to `*done` and `*total`. */

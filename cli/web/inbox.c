@@ -45,12 +45,6 @@ static void respond_json(struct gn_exchange *x, unsigned status, const char *jso
 
 /* ---- Batches ---- */
 
-static void key_of(struct gn_id *out, const struct gn_web_file *file)
-{
-    const struct gn_slice pieces[] = {gn_slice_of(&file->size, sizeof file->size), gn_slice_str(file->path)};
-    gn_hash_pieces((uint8_t *)out, sizeof *out, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
-}
-
 static void discard_part(const struct gn_web_inbox *in, struct gn_web_batch *b, struct gn_web_file *file)
 {
     char part[GN_WEB_PART_NAME_MAX];
@@ -72,27 +66,74 @@ static void release_if_ended(const struct gn_web_inbox *in, struct gn_web_batch 
     gn_web_selection_fini(&b->selection);
 }
 
+/* Removes the unfinished files among the first `len` files of `b` from the shortfall. */
+static void expect_files(struct gn_web_inbox *in, const struct gn_web_batch *b, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (!b->selection.files[i].is_done)
+            gn_web_shortfall_remove_file(&in->shortfall, b->visitor, b->selection.files[i].path);
+}
+
 /* Returns GN_E_FULL or GN_E_NO_MEMORY, and leaves the batch accepted, if its missing files cannot be remembered. */
 static enum gn_err abandon_batch(struct gn_web_inbox *in, struct gn_web_batch *b)
 {
     for (size_t i = 0; i < b->selection.len; i++) {
-        struct gn_id key;
-        void *value = NULL;
-        key_of(&key, &b->selection.files[i]);
-        const enum gn_err err = b->selection.files[i].is_done ? GN_OK : gn_map_add(&in->missing, &value, &key);
-        if (err && err != GN_E_EXISTS)
+        const struct gn_web_file *file = &b->selection.files[i];
+        const enum gn_err err =
+            file->is_done ? GN_OK : gn_web_shortfall_add_file(&in->shortfall, b->visitor, file->path);
+        if (err) {
+            expect_files(in, b, i);
             return err;
+        }
     }
     b->state = GN_WEB_BATCH_ABANDONED;
     release_if_ended(in, b);
     return GN_OK;
 }
 
+static void name_root(char out[GN_WEB_NAME_MAX], const struct gn_web_batch *b, const struct gn_web_root *root)
+{
+    const char *path = b->selection.files[root->first].path;
+    (void)snprintf(out, GN_WEB_NAME_MAX, "%.*s", (int)strcspn(path, "/"), path);
+}
+
+/* Gives a complete folder its final name. After an error, the folder stays in the shortfall. */
+static void finish_folder(struct gn_web_inbox *in, const struct gn_web_batch *b, struct gn_web_root *root)
+{
+    char name[GN_WEB_NAME_MAX], final[GN_WEB_NAME_MAX], path[GN_WEB_TARGET_MAX];
+    name_root(name, b, root);
+    const enum gn_err err = gn_web_destination_finish_folder(&in->destination, final, root->folder->name, name);
+    if (err) {
+        in->has_unnamed_folder = true;
+        in->events->failed(in->data, name, gn_err_text(err));
+        return;
+    }
+    gn_web_shortfall_remove_folder(root->folder);
+    root->folder = NULL;
+    (void)snprintf(path, sizeof path, "%s/%s", in->destination.path, final);
+    in->events->root_stored(in->data, path, root);
+}
+
+/* The batch may continue an earlier one, so some or all of its files may be stored already. */
+static void accept_batch(struct gn_web_inbox *in, struct gn_web_batch *b)
+{
+    expect_files(in, b, b->selection.len);
+    for (struct gn_web_root *root = b->selection.roots; root < b->selection.roots + b->selection.roots_len; root++) {
+        b->files_done += root->files_done;
+        if (root->folder && root->files_done == root->files)
+            finish_folder(in, b, root);
+    }
+    b->state = b->files_done == b->selection.len ? GN_WEB_BATCH_DONE : GN_WEB_BATCH_ACCEPTED;
+}
+
 void gn_web_inbox_decide(struct gn_web_inbox *in, bool is_accepted)
 {
     struct gn_web_batch *b = in->waiting;
     in->waiting = NULL;
-    b->state = is_accepted ? GN_WEB_BATCH_ACCEPTED : GN_WEB_BATCH_DECLINED;
+    if (is_accepted)
+        accept_batch(in, b);
+    else
+        b->state = GN_WEB_BATCH_DECLINED;
     release_if_ended(in, b);
 }
 
@@ -123,8 +164,10 @@ static void respond_batch(struct gn_exchange *x, const struct gn_web_batch *b)
 }
 
 /* Returns 0 if the files fit, and otherwise a status and a sentence in `why`. */
-static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX], const struct gn_web_selection *s)
+static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX], const struct gn_web_batch *added)
 {
+    const struct gn_web_selection *s = &added->selection;
+    const uint64_t needed = s->total - added->stored;
     char size[GN_UNITS_TEXT_MAX], limit[GN_UNITS_TEXT_MAX];
     const struct gn_web_inbox_pending pending = gn_web_inbox_pending(in);
     uint64_t promised = in->bytes_done, held = s->len;
@@ -134,18 +177,19 @@ static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX
             promised += b->selection.files[k].is_done ? 0U : b->selection.files[k].size;
         held += b->selection.len;
     }
-    gn_units_show_size(size, s->total);
-    gn_units_show_size(limit, in->size_max - promised);
+    const uint64_t allowed = in->size_max - promised;
+    gn_units_show_size(size, needed);
+    gn_units_show_size(limit, allowed);
     (void)snprintf(why, MESSAGE_MAX, "The upload is %s, but the link accepts only %s%s.", size, limit,
                    promised ? " more" : "");
-    if (s->total > in->size_max - promised)
+    if (needed > allowed)
         return 413;
     (void)snprintf(why, MESSAGE_MAX, "A link accepts at most %u uploads, and at most %u files at a time.",
                    GN_WEB_BATCHES_MAX, GN_WEB_SELECTION_FILES_MAX);
     if (in->len == GN_WEB_BATCHES_MAX || held > GN_WEB_SELECTION_FILES_MAX)
         return 413;
     (void)snprintf(why, MESSAGE_MAX, "The disk has too little free space for %s.", size);
-    return gn_web_destination_check_space(&in->destination, s->total + pending.total - pending.stored,
+    return gn_web_destination_check_space(&in->destination, needed + pending.total - pending.stored,
                                           s->len + s->folders + pending.files_left)
                ? 507
                : 0;
@@ -159,6 +203,15 @@ static struct gn_web_batch *find_unfinished(const struct gn_web_inbox *in, const
     return NULL;
 }
 
+/* Such a batch cannot be abandoned yet, because its file would then count neither as stored nor against the limits. */
+static bool is_committing(const struct gn_web_batch *b)
+{
+    for (size_t i = 0; i < b->selection.len; i++)
+        if (b->selection.files[i].upload && b->selection.files[i].upload->is_committing)
+            return true;
+    return false;
+}
+
 static void add_batch(struct gn_web_inbox *in, const struct gn_web_request *r, struct gn_slice list,
                       const struct gn_id *digest)
 {
@@ -166,10 +219,12 @@ static void add_batch(struct gn_web_inbox *in, const struct gn_web_request *r, s
     const char *problem = "The other computer is out of memory.";
     struct gn_web_batch *b = calloc(1, sizeof *b), *earlier = find_unfinished(in, r->visitor);
     enum gn_err err = b ? gn_web_selection_decode(&b->selection, &problem, list) : GN_E_NO_MEMORY;
+    if (!err && earlier)
+        b->stored = gn_web_selection_continue(&b->selection, &earlier->selection);
     if (!err && earlier && (err = abandon_batch(in, earlier)) != GN_OK)
         problem = "Too many files of earlier uploads are missing.";
     (void)snprintf(why, sizeof why, "%s", problem);
-    const unsigned status = err == GN_E_MALFORMED ? 400 : err ? 413 : check_limits(in, why, &b->selection);
+    const unsigned status = err == GN_E_MALFORMED ? 400 : err ? 413 : check_limits(in, why, b);
     if (status) {
         if (b)
             gn_web_selection_fini(&b->selection);
@@ -199,6 +254,8 @@ static void on_list(struct gn_exchange *x, struct gn_slice list)
         gn_web_respond_text(x, 410, "This link accepts no more files.");
     else if (a.inbox->waiting)
         gn_web_respond_text(x, 503, "Another upload is waiting for confirmation.");
+    else if (earlier && is_committing(earlier))
+        gn_web_respond_text(x, 503, "The other computer is busy.");
     else
         add_batch(a.inbox, &a.request, list, &digest);
 }
@@ -262,18 +319,17 @@ static void finish_file(struct gn_web_upload *u)
     struct gn_web_inbox *in = u->inbox;
     struct gn_web_batch *b = u->batch;
     struct gn_web_root *root = &b->selection.roots[u->file->root];
-    struct gn_id key;
-    key_of(&key, u->file);
-    (void)gn_map_remove(&in->missing, &key);
     u->file->is_done = true;
     u->file->has_part = false;
     in->files_done++;
     in->bytes_done += u->file->size;
     if (++b->files_done == b->selection.len)
         b->state = GN_WEB_BATCH_DONE;
+    if (++root->files_done < root->files)
+        return;
     if (root->is_folder)
-        u->commit.target[u->commit.root_len] = '\0';
-    if (++root->files_done == root->files)
+        finish_folder(in, b, root);
+    else
         in->events->root_stored(in->data, u->commit.target, root);
 }
 
@@ -301,18 +357,29 @@ static void on_committed(struct gn_job *job)
         free_upload(u);
 }
 
+static enum gn_err begin_folder(struct gn_web_inbox *in, struct gn_web_root *root, const char *name)
+{
+    struct gn_web_incomplete_folder *folder = gn_web_shortfall_add_folder(&in->shortfall);
+    if (!folder)
+        return GN_E_NO_MEMORY;
+    const enum gn_err err = gn_web_destination_begin_folder(&in->destination, folder->name, name);
+    if (err)
+        gn_web_shortfall_remove_folder(folder);
+    else
+        root->folder = folder;
+    return err;
+}
+
 /* Sets the absolute path of the file, and creates the folder of its root. */
 static enum gn_err choose_target(struct gn_web_upload *u)
 {
-    char name[GN_WEB_NAME_MAX], numbered[GN_WEB_NAME_MAX];
-    const struct gn_web_destination *d = &u->inbox->destination;
+    char name[GN_WEB_NAME_MAX];
     struct gn_web_root *root = &u->batch->selection.roots[u->file->root];
-    const char *path = u->file->path, *rest = path + strcspn(path, "/");
-    (void)snprintf(name, sizeof name, "%.*s", (int)(rest - path), path);
-    const enum gn_err err =
-        root->is_folder && root->number == 0 ? gn_web_destination_create_folder(d, &root->number, name) : GN_OK;
-    gn_web_name_number(numbered, name, root->number, root->is_folder);
-    (void)snprintf(u->commit.target, sizeof u->commit.target, "%s/%s%s", d->path, numbered, rest);
+    const char *rest = u->file->path + strcspn(u->file->path, "/");
+    name_root(name, u->batch, root);
+    const enum gn_err err = root->is_folder && !root->folder ? begin_folder(u->inbox, root, name) : GN_OK;
+    (void)snprintf(u->commit.target, sizeof u->commit.target, "%s/%s%s", u->inbox->destination.path,
+                   root->folder ? root->folder->name : name, rest);
     u->commit.root_len = root->is_folder ? strlen(u->commit.target) - strlen(rest) : 0U;
     return err;
 }
@@ -472,7 +539,16 @@ void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *
 
 void gn_web_inbox_init(struct gn_web_inbox *in)
 {
-    gn_map_init(&in->missing, gn_alloc_default(), sizeof(struct gn_id), 0, 2U * GN_WEB_SELECTION_FILES_MAX);
+    gn_web_shortfall_init(&in->shortfall, 2U * GN_WEB_SELECTION_FILES_MAX);
+}
+
+size_t gn_web_inbox_close(struct gn_web_inbox *in)
+{
+    const size_t missing = gn_web_inbox_pending(in).files_left + in->shortfall.files_len;
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; !err && i < in->len; i++)
+        err = in->batches[i]->state == GN_WEB_BATCH_ACCEPTED ? abandon_batch(in, in->batches[i]) : GN_OK;
+    return missing;
 }
 
 void gn_web_inbox_fini(struct gn_web_inbox *in)
@@ -482,5 +558,5 @@ void gn_web_inbox_fini(struct gn_web_inbox *in)
         release_if_ended(in, in->batches[i]);
         free(in->batches[i]);
     }
-    gn_map_fini(&in->missing);
+    gn_web_shortfall_fini(&in->shortfall);
 }

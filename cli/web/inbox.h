@@ -1,7 +1,8 @@
 /* cli/web/inbox.h - the batches of files that browsers have announced, and the requests that upload them.
  *
  * A visitor has at most one unfinished batch. Announcing the same list again resumes that batch, and announcing another
- * list abandons it. docs/reference/protocol.md, "Browsers", describes the requests.
+ * list abandons it, but keeps its unchanged files.
+ * docs/reference/protocol.md, "Browsers", describes the requests.
  */
 #ifndef GN_CLI_WEB_INBOX_H
 #define GN_CLI_WEB_INBOX_H
@@ -9,6 +10,7 @@
 #include "base/id.h"
 #include "cli/web/destination.h"
 #include "cli/web/selection.h"
+#include "cli/web/shortfall.h"
 #include "node/loop/loop.h"
 
 #define GN_WEB_BATCHES_MAX 1000U
@@ -50,9 +52,10 @@ struct gn_web_inbox {
     struct gn_web_batch *batches[GN_WEB_BATCHES_MAX];
     size_t len;
     struct gn_web_batch *waiting;
-    struct gn_map missing; /* The files of abandoned batches that no later batch has delivered. */
-    size_t uploads, lists; /* Numbers of running requests. */
+    struct gn_web_shortfall shortfall; /* Has the files of abandoned batches that no accepted batch repeats. */
+    size_t uploads, lists;             /* Numbers of running requests. */
     size_t files_done;
+    bool has_unnamed_folder; /* A complete folder could not be given its final name. */
     uint64_t bytes_done;
     gn_time_us written_at; /* The time at which data last arrived. */
 };
@@ -64,6 +67,9 @@ struct gn_web_inbox_pending {
 };
 
 void gn_web_inbox_init(struct gn_web_inbox *in);
+/* Abandons the accepted batches, so that `shortfall` lists their files. Returns the number of missing files. No request
+ * or job may be running. */
+size_t gn_web_inbox_close(struct gn_web_inbox *in);
 /* Deletes the part files. No request or job may be running. */
 void gn_web_inbox_fini(struct gn_web_inbox *in);
 /* Responds to a request below /batches. If `accepts_batches` is false, only existing batches can continue. */

@@ -14,11 +14,19 @@
 #define EXTENSION_MAX 16U
 #define KEY_BYTES 16U
 
+const char *gn_web_name_extension(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    const size_t tar_len = strlen(".tar");
+    if (!dot || dot == name || strlen(dot) > EXTENSION_MAX)
+        return "";
+    return (size_t)(dot - name) > tar_len && strncasecmp(dot - tar_len, ".tar", tar_len) == 0 ? dot - tar_len : dot;
+}
+
 void gn_web_name_number(char out[GN_WEB_NAME_MAX], const char *name, uint32_t number, bool is_folder)
 {
     char suffix[16] = "";
-    const char *dot = strrchr(name, '.');
-    const char *extension = !is_folder && dot && dot > name && strlen(dot) <= EXTENSION_MAX ? dot : "";
+    const char *extension = is_folder ? "" : gn_web_name_extension(name);
     if (number > 1)
         (void)snprintf(suffix, sizeof suffix, " (%u)", number);
     const size_t stem_len = gn_utf8_cut((const uint8_t *)name, strlen(name) - strlen(extension),
@@ -89,6 +97,7 @@ static enum gn_err claim_name(struct gn_web_names *n, size_t at, const char *nam
     hash_folded(plain_key, n);
     enum gn_err err = gn_map_add(&n->taken, &value, plain_key);
     while (err == GN_E_EXISTS) {
+        n->is_numbered = true;
         uint32_t *repeats = gn_map_get(&n->taken, plain_key);
         gn_web_name_number(n->converted + at, name, ++*repeats + 1U, is_folder);
         hash_folded(key, n);
@@ -115,6 +124,7 @@ enum gn_err gn_web_names_convert(struct gn_web_names *n, const char *path, bool 
 {
     char name[GN_WEB_NAME_MAX];
     size_t at = 0, converted_at = 0, len = strcspn(path, "/");
+    n->is_altered = n->is_numbered = false;
     if (strlen(path) >= sizeof n->given)
         return GN_E_LIMIT;
     /* The folders that the previous path has too keep their converted names. */
@@ -126,6 +136,7 @@ enum gn_err gn_web_names_convert(struct gn_web_names *n, const char *path, bool 
     for (;; len = strcspn(path + at, "/")) {
         const bool is_last = path[at + len] == '\0';
         make_portable(name, gn_slice_of(path + at, len), is_folder || !is_last);
+        n->is_altered = n->is_altered || strlen(name) != len || memcmp(name, path + at, len) != 0;
         const enum gn_err err = claim_name(n, converted_at, name, is_folder || !is_last);
         (void)snprintf(n->given, sizeof n->given, "%s", err ? "" : path);
         if (err || is_last)

@@ -11,6 +11,8 @@
 /* Buffer size for a converted path. Each of its 129 components may grow by a number. */
 #define GN_WEB_PATH_MAX 8192U
 
+/* Returns the end of `name` that gives the file's type, such as ".txt" or ".tar.gz", or an empty string. */
+const char *gn_web_name_extension(const char *name);
 /* Copies the valid UTF-8 `name`, and inserts " (NUMBER)" before its extension if `number` is above 1. A name that would
  * become too long is shortened before the extension. */
 void gn_web_name_number(char out[GN_WEB_NAME_MAX], const char *name, uint32_t number, bool is_folder);
@@ -21,6 +23,9 @@ struct gn_web_names {
     locale_t unicode;    /* (locale_t)0 if the C library knows the case of ASCII letters only. */
     char given[GN_WEB_PATH_MAX];
     char converted[GN_WEB_PATH_MAX]; /* The result of the last conversion. */
+    /* The last conversion has replaced characters, or has added a number. The folders that it shares with the previous
+     * path do not count. */
+    bool is_altered, is_numbered;
 };
 
 void gn_web_names_init(struct gn_web_names *n);

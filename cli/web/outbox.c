@@ -11,11 +11,13 @@
 #include "base/os_compat_file.h"
 #include "cli/code/settings.h"
 #include "cli/web/names.h"
+#include "node/config/service_spec.h"
 #include "node/files/os_walk.h"
 #include "node/system/own_files.h"
 
 #define FULL_PATH_MAX (2U * PATH_MAX)
 #define SHOWN_MAX 512U
+#define RENAMES_SHOWN_MAX 10U
 
 struct listing {
     struct gn_web_outbox *outbox;
@@ -57,6 +59,7 @@ static int create_guard(struct listing *l)
 {
     struct gn_user_settings user = {.is_running = false};
     const char *key = gn_cli_value(l->cli, "key"), *network_key = gn_cli_value(l->cli, "network-key");
+    const char *via = gn_cli_value(l->cli, "via");
     if (!l->cli->data_dir[0] || !realpath(l->cli->data_dir, l->data_dir))
         l->data_dir[0] = '\0';
     const int code = gn_user_settings_load(&user, l->cli);
@@ -67,8 +70,22 @@ static int create_guard(struct listing *l)
         err = gn_own_files_add_node(l->guard, l->data_dir);
     if (!code && !err && (key || network_key))
         err = gn_blob_guard_add(l->guard, key ? key : network_key, true);
+    if (!code && !err && via && strncmp(via, GN_SPEC_FILE_PREFIX, strlen(GN_SPEC_FILE_PREFIX)) == 0)
+        err = gn_blob_guard_add(l->guard, via + strlen(GN_SPEC_FILE_PREFIX), true);
     gn_config_fini(&user.config);
     return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot list the node's secret files: %s", gn_err_text(err)) : code;
+}
+
+static void report_rename(struct listing *l, const char *full)
+{
+    char from[SHOWN_MAX], to[SHOWN_MAX];
+    if ((!l->names.is_altered && !l->names.is_numbered) || ++l->renamed > RENAMES_SHOWN_MAX)
+        return;
+    gn_cli_sanitize(from, sizeof from, full);
+    gn_cli_sanitize(to, sizeof to, l->names.converted);
+    gn_cli_say(l->cli, "%s will arrive as '%s', because %s", from, to,
+               l->names.is_altered ? "Windows or a browser cannot store the original name"
+                                   : "another path has the same name, or one that differs only in case");
 }
 
 /* Appends an entry to the last item, for which the caller has reserved space. `name` is the item's name on the disk. */
@@ -104,7 +121,7 @@ static int add_entry(struct listing *l, const char *name, const struct gn_walk_f
     item->len++;
     item->files += !file->folder;
     item->size += o->entries[o->len - 1U].member.size;
-    l->renamed += strcmp(given, l->names.converted) != 0;
+    report_rename(l, full);
     return GN_EXIT_DONE;
 }
 
@@ -127,6 +144,10 @@ static int add_item(struct listing *l, const char *given, const struct gn_walk *
     const struct gn_walk_file empty_root = {.path = no_path, .folder = true};
     const size_t len = walk->len > 0 ? walk->len : 1U;
     struct gn_web_outbox *o = l->outbox;
+    name_item(name, given, walk->root);
+    for (size_t i = 1; i < o->items_len; i++)
+        if (o->items[i].root && strcmp(o->items[i].root, walk->root) == 0 && strcmp(o->items[i].given_name, name) == 0)
+            return GN_EXIT_DONE; /* The path was given twice. */
     if (len > GN_WEB_ENTRIES_MAX - o->len)
         return fail_path(given, GN_E_LIMIT, "a link can offer at most 1000000 files");
     struct gn_web_entry *entries = realloc(o->entries, (o->len + len) * sizeof *entries);
@@ -134,7 +155,7 @@ static int add_item(struct listing *l, const char *given, const struct gn_walk *
     o->entries = entries ? entries : o->entries;
     *item = (struct gn_web_item){.root = strdup(walk->root), .first = o->len, .is_folder = walk->folder};
     int code = entries && item->root ? GN_EXIT_DONE : fail_path(given, GN_E_NO_MEMORY, NULL);
-    name_item(name, given, walk->root);
+    memcpy(item->given_name, name, strlen(name) + 1U);
     for (size_t i = 0; !code && entries && item->root && i < len; i++)
         code = add_entry(l, name, walk->len > 0 ? &walk->files[i] : &empty_root);
     if (!code && !(item->name = strndup(l->names.converted, strcspn(l->names.converted, "/"))))
@@ -202,18 +223,18 @@ int gn_web_outbox_load(struct gn_web_outbox *o, struct gn_cli *cli)
     if (!o->items)
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     o->items_len = 1;
-    o->items[0] = (struct gn_web_item){.name = strdup("files"), .is_folder = cli->args_len > 1};
+    o->items[0] = (struct gn_web_item){.name = strdup("files")};
     gn_web_names_init(&l.names);
     int code = o->items[0].name ? create_guard(&l) : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     for (int i = 0; !code && i < cli->args_len; i++)
         code = walk_path(&l, cli->args[i]);
+    o->items[0].is_folder = o->items_len > 2U;
     gn_web_names_fini(&l.names);
     gn_blob_guard_free(l.guard);
     for (size_t i = 0; !code && i < o->items_len; i++)
         code = o->items[i].is_folder ? lay_out_archive(o, &o->items[i]) : GN_EXIT_DONE;
-    if (!code && l.renamed > 0)
-        gn_cli_say(cli, "%zu path%s will arrive under another name, so that Windows can store %s", l.renamed,
-                   gn_cli_plural((double)l.renamed), l.renamed == 1 ? "it" : "them");
+    if (!code && l.renamed > RENAMES_SHOWN_MAX)
+        gn_cli_say(cli, "renamed paths that are not listed: %zu", l.renamed - RENAMES_SHOWN_MAX);
     return code;
 }
 
@@ -279,6 +300,23 @@ static bool add_range(struct gn_web_ranges *r, uint64_t first, uint64_t end, uin
         r->items[r->len++].end = end;
     }
     return false;
+}
+
+bool gn_web_outbox_fail(struct gn_web_outbox *o, struct gn_web_entry *e)
+{
+    if (e->has_failed)
+        return false;
+    e->has_failed = o->items[0].has_failed = o->items[e->item].has_failed = true;
+    o->failed_len++;
+    return true;
+}
+
+void gn_web_outbox_forget(struct gn_web_resource r, uint64_t first, uint64_t end)
+{
+    struct gn_web_ranges *sent = r.file ? r.file->sent : &r.archive->sent;
+    for (size_t i = sent ? sent->len : 0U; i-- > 0;)
+        if (sent->items[i].first >= first && sent->items[i].end <= end)
+            sent->items[i] = sent->items[--sent->len];
 }
 
 bool gn_web_outbox_record(struct gn_web_outbox *o, struct gn_web_resource r, uint64_t first, uint64_t end)

@@ -6,6 +6,7 @@
 #define GN_CLI_WEB_OUTBOX_H
 
 #include "cli/args/cli.h"
+#include "cli/web/names.h"
 #include "cli/web/zip.h"
 
 #define GN_WEB_ITEMS_MAX 1000U
@@ -29,15 +30,18 @@ struct gn_web_entry {
     char *path;                 /* The path below the item's root. The allocation also holds member.name. */
     uint32_t item;
     bool is_sent;
+    bool has_failed; /* The file has changed or cannot be read. */
 };
 
 /* A path from the command line, or all of them together. Its entries are consecutive. */
 struct gn_web_item {
-    char *root; /* The canonical path. NULL for the item that represents all paths. */
-    char *name; /* The name that the visitor sees. */
+    char *root;                       /* The canonical path. NULL for the item that represents all paths. */
+    char *name;                       /* The name that the visitor sees. */
+    char given_name[GN_WEB_NAME_MAX]; /* The name before its conversion. */
     size_t first, len;
     size_t files;
-    uint64_t size; /* The total size of the files. */
+    bool has_failed; /* One of the entries has failed, so the archive cannot be sent. */
+    uint64_t size;   /* The total size of the files. */
     bool is_folder;
     /* The positions in the archive of each entry's header, of each directory entry, of the end record and of the end.
      * NULL if the item is a single file. */
@@ -48,7 +52,7 @@ struct gn_web_item {
 /* A zeroed struct is empty. */
 struct gn_web_outbox {
     struct gn_web_entry *entries;
-    size_t len, sent_len;
+    size_t len, sent_len, failed_len;
     struct gn_web_item *items; /* items[0] represents all paths, and the paths follow. */
     size_t items_len;
 };
@@ -68,6 +72,10 @@ uint64_t gn_web_outbox_length(struct gn_web_resource r);
 GN_MUST_CHECK enum gn_err gn_web_outbox_open(const struct gn_web_outbox *o, int *fd, const struct gn_web_entry *e);
 /* Returns GN_E_CHANGED if the open file of `e` has changed. */
 GN_MUST_CHECK enum gn_err gn_web_outbox_check(const struct gn_web_entry *e, int fd);
+/* Marks `e`, and the archives that contain it, as failed. Returns false if `e` had failed before. */
+bool gn_web_outbox_fail(struct gn_web_outbox *o, struct gn_web_entry *e);
+/* Forgets the recorded ranges between `first` and `end`, because the visitor is requesting them again. */
+void gn_web_outbox_forget(struct gn_web_resource r, uint64_t first, uint64_t end);
 /* Records that the bytes from `first` to `end` have been sent. Returns true if the download is now complete. */
 bool gn_web_outbox_record(struct gn_web_outbox *o, struct gn_web_resource r, uint64_t first, uint64_t end);
 

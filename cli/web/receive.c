@@ -5,6 +5,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/cmd.h"
@@ -16,6 +17,7 @@
 
 #define STALL_TIMEOUT GN_SECONDS(10) /* An upload without data for this long no longer delays the timeout. */
 #define SHOWN_MAX 512U
+#define MISSING_SHOWN_MAX 10U
 #define FAILURES_SHOWN_MAX 100U
 
 struct web_receiving {
@@ -132,12 +134,11 @@ static void poll_receiving(void *data, struct gn_web_status *out)
     if (in->waiting)
         read_answer(s);
     const struct gn_web_inbox_pending pending = gn_web_inbox_pending(in);
+    const bool is_recent = in->written_at && gn_os_clock_now() - in->written_at < STALL_TIMEOUT;
     *out = (struct gn_web_status){.done = pending.stored,
                                   .total = pending.total,
-                                  .is_busy = pending.files_left > 0 && in->written_at &&
-                                             gn_os_clock_now() -
-                                                 in->written_at<STALL_TIMEOUT, .is_complete = in->files_done> 0 &&
-                                             pending.files_left == 0 && !in->waiting,
+                                  .is_busy = pending.files_left > 0 && is_recent,
+                                  .is_complete = in->files_done > 0 && pending.files_left == 0 && !in->waiting,
                                   .is_asking = in->waiting != NULL,
                                   .code = s->is_declined ? GN_EXIT_REFUSED : GN_EXIT_DONE};
     if (out->is_complete && !s->was_complete) {
@@ -148,20 +149,40 @@ static void poll_receiving(void *data, struct gn_web_status *out)
     s->was_complete = out->is_complete;
 }
 
-static int print_receiving_result(const struct web_receiving *s, int code)
+static void print_shortfall(const struct gn_web_inbox *in)
+{
+    char shown[SHOWN_MAX], folder[SHOWN_MAX];
+    const void *key = NULL;
+    void *value = NULL;
+    uint32_t cursor = 0;
+    for (size_t i = 0; i < MISSING_SHOWN_MAX && gn_map_next(&in->shortfall.files, &cursor, &key, &value); i++) {
+        gn_cli_sanitize(shown, sizeof shown, ((const struct gn_web_missing_file *)value)->path);
+        gn_cli_warn("'%s' did not arrive", shown);
+    }
+    gn_cli_sanitize(folder, sizeof folder, in->destination.path);
+    GN_LIST_FOR (n, &in->shortfall.folders) {
+        gn_cli_sanitize(shown, sizeof shown, GN_CONTAINER_OF(n, struct gn_web_incomplete_folder, node)->name);
+        gn_cli_warn("the files of an unfinished folder remain in %s/%s", folder, shown);
+    }
+}
+
+static int print_receiving_result(struct web_receiving *s, int code)
 {
     char size[GN_UNITS_TEXT_MAX];
     const struct gn_web_inbox *in = &s->inbox;
-    const size_t missing = gn_web_inbox_pending(in).files_left + gn_map_len(&in->missing);
+    const size_t missing = gn_web_inbox_close(&s->inbox);
     gn_units_show_size(size, in->bytes_done);
     if (in->waiting)
         (void)fputc('\n', stderr);
     if (in->files_done > 0)
         gn_cli_say(s->site.cli, "%s received in %zu file%s", size, in->files_done,
                    gn_cli_plural((double)in->files_done));
+    print_shortfall(in);
     if (missing > 0)
         return gn_cli_fail(code ? code : GN_EXIT_FAILED, "%zu accepted file%s did not arrive before the link %s",
                            missing, gn_cli_plural((double)missing), code == GN_EXIT_TIMEOUT ? "expired" : "was closed");
+    if (in->has_unnamed_folder)
+        return gn_cli_fail(GN_EXIT_FAILED, "a received folder could not be given its final name");
     if (code == GN_EXIT_TIMEOUT)
         return gn_cli_fail(code, "the link has expired before %s",
                            in->waiting ? "the question was answered" : "any file was received");

@@ -1,14 +1,19 @@
 /* cli/web/selection.c - parses the lines of an upload's list, and groups the files by their first component. */
 #include "cli/web/selection.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <ghostnet/http.h>
 
+#include "base/check.h"
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/name.h"
+#include "cli/web/names.h"
+
+#define TAIL_BYTES 32U /* The end of a name that is long enough for every extension. */
 
 /* Removes the text before the first `separator`, and the separator, from `*rest`. Returns that text. */
 static struct gn_slice split_at(struct gn_slice *rest, char separator)
@@ -17,6 +22,21 @@ static struct gn_slice split_at(struct gn_slice *rest, char separator)
     const struct gn_slice head = gn_slice_of(rest->data, end ? (size_t)(end - rest->data) : rest->len);
     *rest = gn_slice_of(end ? end + 1 : rest->data, end ? rest->len - head.len - 1U : 0U);
     return head;
+}
+
+/* Works like gn_name_sanitize, but a name that is too long keeps its extension. */
+static void sanitize_component(char out[GN_WEB_NAME_MAX], struct gn_slice raw)
+{
+    char tail[GN_WEB_NAME_MAX], joined[2U * GN_WEB_NAME_MAX];
+    gn_name_sanitize(out, raw);
+    if (raw.len <= TAIL_BYTES)
+        return;
+    gn_name_sanitize(tail, gn_slice_of(raw.data + raw.len - TAIL_BYTES, TAIL_BYTES));
+    const char *extension = gn_web_name_extension(tail);
+    if (strlen(out) < strlen(extension) || strcmp(out + strlen(out) - strlen(extension), extension) == 0)
+        return;
+    (void)snprintf(joined, sizeof joined, "%s%s", out, extension);
+    gn_web_name_number(out, joined, 1, false);
 }
 
 static enum gn_err decode_path(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice coded)
@@ -28,7 +48,7 @@ static enum gn_err decode_path(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice 
         return err == GN_E_LIMIT ? err : GN_E_MALFORMED;
     for (struct gn_slice rest = gn_slice_of(raw, raw_len); rest.len > 0;) {
         char name[GN_NAME_COMPONENT_MAX + 1U];
-        gn_name_sanitize(name, split_at(&rest, '/'));
+        sanitize_component(name, split_at(&rest, '/'));
         if (++depth > GN_WEB_SELECTION_DEPTH_MAX || len + strlen(name) >= GN_NAME_PATH_MAX)
             return GN_E_LIMIT;
         if (len > 0)
@@ -109,6 +129,64 @@ enum gn_err gn_web_selection_decode(struct gn_web_selection *out, const char **w
            : err == GN_E_NO_MEMORY ? "The other computer is out of memory."
                                    : "The list of files is invalid.";
     return err;
+}
+
+static struct gn_id version_key(const struct gn_web_file *file)
+{
+    struct gn_id key;
+    const struct gn_slice pieces[] = {gn_slice_of(&file->size, sizeof file->size),
+                                      gn_slice_of(&file->modified_ms, sizeof file->modified_ms),
+                                      gn_slice_str(file->path)};
+    gn_hash_pieces((uint8_t *)&key, sizeof key, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
+    return key;
+}
+
+/* Marks each file that `earlier` has stored, and records in `origins` which earlier root each root continues. */
+static void match_stored_files(struct gn_web_selection *s, uint32_t *origins, const struct gn_web_selection *earlier)
+{
+    struct gn_map stored;
+    enum gn_err err = GN_OK;
+    gn_map_init(&stored, gn_alloc_default(), sizeof(struct gn_id), sizeof(uint32_t), 0);
+    for (const struct gn_web_file *file = earlier->files; !err && file < earlier->files + earlier->len; file++) {
+        const struct gn_id key = version_key(file);
+        if (file->is_done && file->modified_ms > 0) /* Without a time, a change could go unnoticed. */
+            err = gn_map_set(&stored, &key, &file->root);
+    }
+    for (struct gn_web_file *file = s->files; !err && file < s->files + s->len; file++) {
+        const struct gn_id key = version_key(file);
+        const uint32_t *origin = gn_map_get(&stored, &key);
+        if (!origin)
+            continue;
+        origins[file->root] = *origin;
+        file->is_done = true;
+        s->roots[file->root].files_done++;
+        (void)gn_map_remove(&stored, &key);
+    }
+    gn_map_fini(&stored);
+}
+
+uint64_t gn_web_selection_continue(struct gn_web_selection *s, const struct gn_web_selection *earlier)
+{
+    uint64_t bytes = 0;
+    uint32_t *origins = calloc(s->roots_len, sizeof *origins);
+    if (!origins)
+        return 0;
+    match_stored_files(s, origins, earlier);
+    for (size_t i = 0; i < s->roots_len; i++) {
+        struct gn_web_root *root = &s->roots[i];
+        const struct gn_web_root *origin = &earlier->roots[origins[i]];
+        /* A root that already has its final name gets no further files. */
+        if (root->files_done != origin->files_done || (!origin->folder && root->files_done != root->files))
+            root->files_done = 0;
+        root->folder = root->files_done > 0 ? origin->folder : NULL;
+    }
+    for (struct gn_web_file *file = s->files; file < s->files + s->len; file++) {
+        file->is_done = file->is_done && s->roots[file->root].files_done > 0;
+        file->stored = file->is_done ? file->size : 0U;
+        bytes += file->stored;
+    }
+    free(origins);
+    return bytes;
 }
 
 void gn_web_selection_fini(struct gn_web_selection *s)

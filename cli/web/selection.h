@@ -15,6 +15,7 @@
 #define GN_WEB_SELECTION_DEPTH_MAX 128U
 #define GN_WEB_SELECTION_TOTAL_MAX (UINT64_C(1) << 53U) /* Larger numbers are not exact in JavaScript. */
 
+struct gn_web_incomplete_folder;
 struct gn_web_upload;
 
 /* The decoder leaves the fields from `stored` on zero, for the owner's use. */
@@ -33,7 +34,7 @@ struct gn_web_root {
     uint32_t first, files; /* The index of its first file, and the number of its files. */
     bool is_folder;
     uint32_t files_done;
-    uint32_t number; /* The number that makes the folder's name unique, or 0 until the folder exists. */
+    struct gn_web_incomplete_folder *folder; /* NULL unless the folder exists under its temporary name. */
 };
 
 struct gn_web_selection {
@@ -47,6 +48,9 @@ struct gn_web_selection {
 /* Fills `out`, which the caller passes to gn_web_selection_fini even after an error. Returns GN_E_MALFORMED,
  * GN_E_LIMIT or GN_E_NO_MEMORY, and then points `*why` at a sentence for the visitor. */
 GN_MUST_CHECK enum gn_err gn_web_selection_decode(struct gn_web_selection *out, const char **why, struct gn_slice text);
+/* Marks the files of `s` as done that `earlier` has stored with the same path, size and time, and returns their total
+ * size. A folder is continued only if `s` has all of its stored files. Without enough memory, no file is marked. */
+uint64_t gn_web_selection_continue(struct gn_web_selection *s, const struct gn_web_selection *earlier);
 /* Frees the lists, and zeroes `s`. */
 void gn_web_selection_fini(struct gn_web_selection *s);
 

@@ -8,15 +8,17 @@
 #include "cli/web/options.h"
 #include "cli/web/page.h"
 #include "cli/web/site.h"
+#include "node/gateway/messages.h"
 
 #define LISTED_MAX 1000U /* Maximum number of files inside folders that the page lists. */
 #define SHOWN_MAX 512U
+#define FAILURES_SHOWN_MAX 100U
+#define REPORT_TIMEOUT (3U * GN_GATEWAY_HEARTBEAT) /* An idle gateway will not confirm a response of this age. */
 
 struct web_sending {
     struct gn_web_site site;
     struct gn_web_outbox outbox;
     struct gn_web_downloads downloads;
-    bool has_failed;
     bool was_complete;
 };
 
@@ -99,15 +101,15 @@ static void on_send_request(void *data, const struct gn_web_request *r)
         resource.file = &o->entries[n - 1U];
     if (has_number && match.route->id == ARCHIVE && n < o->items_len && o->items[n].is_folder)
         resource.archive = &o->items[n];
-    if (s->site.has_expired || s->has_failed)
-        gn_web_respond_text(r->x, 410,
-                            s->has_failed ? "A file was changed or cannot be read. Ask for a new link.\n"
-                                          : "This link has expired.\n");
+    if (s->site.has_expired || s->site.interrupted_at)
+        gn_web_respond_text(r->x, 410, "This link has expired.\n");
+    else if ((resource.file && resource.file->has_failed) || (resource.archive && resource.archive->has_failed))
+        gn_web_respond_text(r->x, 410, "A file was changed or cannot be read. Ask for a new link.\n");
     else if (match.status == 200 && match.route->id == PAGE)
         show_files(o, r, !s->site.via && !s->site.listener.is_encrypted);
     else if (!resource.file && !resource.archive)
         gn_web_respond_text(r->x, 404, "This link is wrong, or has expired.\n");
-    else if (s->downloads.len == GN_WEB_TRANSFERS_MAX)
+    else if (s->downloads.len == GN_WEB_TRANSFERS_MAX || s->downloads.receipts.len >= GN_WEB_RECEIPTS_MAX)
         gn_web_respond_text(r->x, 503, "Too many downloads are running. Try again when one has finished.\n");
     else
         gn_web_download_start(&s->downloads, r->x, resource);
@@ -128,28 +130,38 @@ static void on_resource_sent(void *data, struct gn_web_resource r)
     s->was_complete = s->outbox.sent_len == s->outbox.len;
 }
 
-static void on_entry_failed(void *data, const struct gn_web_entry *e, enum gn_err err)
+static void on_entry_failed(void *data, struct gn_web_entry *e, enum gn_err err)
 {
     char path[2U * PATH_MAX], shown[SHOWN_MAX];
     struct web_sending *s = data;
-    if (s->has_failed)
+    if (!gn_web_outbox_fail(&s->outbox, e) || s->outbox.failed_len > FAILURES_SHOWN_MAX)
         return;
-    s->has_failed = true;
     (void)snprintf(path, sizeof path, "%s%s%s", s->outbox.items[e->item].root, *e->path ? "/" : "", e->path);
     gn_cli_sanitize(shown, sizeof shown, path);
     gn_progress_end(&s->site.bar);
     (void)gn_cli_fail(GN_EXIT_FAILED, "cannot send %s: %s", shown,
-                      err == GN_E_CHANGED ? "the file was changed or deleted after this command had listed it"
+                      err == GN_E_CHANGED ? "the file was changed or deleted after this command had listed it. "
+                                            "New permissions and new hard links count as changes"
                                           : gn_err_text(err));
 }
 
 static void poll_sending(void *data, struct gn_web_status *out)
 {
-    const struct web_sending *s = data;
+    struct web_sending *s = data;
+    const struct gn_web_outbox *o = &s->outbox;
+    if (!s->site.is_gateway_busy)
+        gn_web_receipts_expire(&s->downloads.receipts, REPORT_TIMEOUT);
     gn_web_download_progress(&s->downloads, &out->done, &out->total);
     out->is_busy = s->downloads.len > 0;
-    out->is_complete = s->outbox.sent_len == s->outbox.len;
-    out->code = s->has_failed ? GN_EXIT_FAILED : GN_EXIT_DONE;
+    out->is_confirming = s->downloads.receipts.len > 0;
+    /* After a failure, the other files stay available until the visitor has been idle for a minute. */
+    out->is_complete = o->sent_len == o->len || o->failed_len > 0;
+    out->code = o->failed_len > 0 && o->failed_len + o->sent_len >= o->len ? GN_EXIT_FAILED : GN_EXIT_DONE;
+}
+
+static void on_gateway_delivered(void *data, uint64_t request)
+{
+    gn_web_receipts_confirm(&((struct web_sending *)data)->downloads.receipts, request);
 }
 
 static void print_sending_result(const struct web_sending *s, int code)
@@ -187,18 +199,21 @@ int gn_web_send(struct gn_cli *cli)
                                           .invitation = "Someone wants to send files to you.",
                                           .activity = "sending",
                                           .on_request = on_send_request,
-                                          .poll = poll_sending};
+                                          .poll = poll_sending,
+                                          .on_delivered = on_gateway_delivered};
     struct web_sending s = {.site = {.cli = cli, .app = &app, .data = &s}};
     s.downloads = (struct gn_web_downloads){.outbox = &s.outbox,
                                             .group = &s.site.group,
                                             .on_sent = on_resource_sent,
                                             .on_failed = on_entry_failed,
                                             .data = &s};
-    gn_list_init(&s.downloads.list);
+    gn_web_download_init(&s.downloads, gn_cli_value(cli, "via") != NULL);
     int code = gn_web_options_check(cli);
     code = code ? code : check_paths(cli);
     code = code ? code : gn_web_outbox_load(&s.outbox, cli);
     code = code ? code : gn_web_site_run(&s.site);
+    code = s.outbox.failed_len > 0 ? GN_EXIT_FAILED : code;
+    gn_web_receipts_expire(&s.downloads.receipts, 0);
     if (s.site.has_ended)
         print_sending_result(&s, code);
     gn_web_outbox_fini(&s.outbox);

@@ -9,12 +9,15 @@
 #include "cli/commands/cmd.h"
 #include "cli/term/qr.h"
 #include "cli/web/via.h"
+#include "transport/http/receipt.h"
+#include "transport/http/server/admission.h"
 
 #define TICK GN_MS(100)
 #define LINK_LIFETIME GN_MINUTES(60)
 /* A browser may ask its user where to save a file, and then request the file again. */
 #define LINGER GN_MINUTES(1)
-#define LINGER_FAILED GN_SECONDS(2) /* The page needs this long to learn of a failure. */
+#define LINGER_FAILED GN_SECONDS(2)                               /* The page needs this long to learn of a failure. */
+#define CONFIRMATION_WAIT GN_MS(GN_HTTP_RECEIPT_GRACE_MS + 1000U) /* The longest delay of Ctrl-C. */
 #define HINT_DELAY GN_SECONDS(30)
 #define IDLE_TIMEOUT GN_SECONDS(20)
 #define QUEUE_MAX (128U * 1024U)
@@ -75,13 +78,17 @@ static void on_site_tick(void *data)
     s->status = (struct gn_web_status){.code = GN_EXIT_DONE};
     s->app->poll(s->data, &s->status);
     const enum gn_web_via_state via = s->via ? gn_web_via_poll(s->via, &s->bar) : GN_WEB_VIA_IDLE;
+    s->is_gateway_busy = via == GN_WEB_VIA_BUSY;
     /* A gateway buffers data, so its response to the browser ends later than ours. */
-    const bool is_busy = s->status.is_busy || (via == GN_WEB_VIA_BUSY && s->status.is_complete);
+    const bool is_busy = s->status.is_busy || s->status.is_confirming || (s->is_gateway_busy && s->status.is_complete);
+    if (!s->interrupted_at && (s->is_interrupted || via == GN_WEB_VIA_INTERRUPTED))
+        s->interrupted_at = now;
     if (is_busy)
         s->active_at = now;
     s->has_expired = now - s->began >= (s->cli->timeout_us ? s->cli->timeout_us : LINK_LIFETIME);
     show_progress(s, now);
-    if (s->is_interrupted || via == GN_WEB_VIA_INTERRUPTED)
+    const bool awaits_result = s->status.is_confirming && !s->status.is_complete && !s->status.code;
+    if (s->interrupted_at && (!awaits_result || now - s->interrupted_at >= CONFIRMATION_WAIT))
         end_site(s, GN_EXIT_INTERRUPTED);
     else if (via == GN_WEB_VIA_REFUSED)
         end_site(s, GN_EXIT_REFUSED);
@@ -133,6 +140,9 @@ static int serve_link(struct gn_web_site *s)
     err = err ? err : gn_uv_http_server_new(&s->server, &config);
     if (err)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot start the web server: %s", gn_err_text(err));
+    gn_uv_http_server_evict_idle(s->server); /* Otherwise a stranger's silent connections lock out the visitor. */
+    if (s->via)
+        gn_web_via_watch(s->via, s->app->on_delivered, s->data);
     int code = s->via ? gn_web_via_register(s->via, s->listener.origin, s->server, s->gate.secret)
                       : gn_web_listen(&s->listener, s->server, s->cli);
     memcpy(s->gate.origin, s->listener.origin, sizeof s->gate.origin);

@@ -16,7 +16,8 @@ struct gn_web_via;
 struct gn_web_status {
     uint64_t done, total; /* The bytes of the progress bar. */
     bool is_busy;         /* A transfer is making progress, so the command must not end. */
-    bool is_complete;     /* Every file has been transferred. */
+    bool is_confirming;   /* The arrival of a response is awaited, which briefly delays the effect of Ctrl-C. */
+    bool is_complete;     /* No further transfer is expected. */
     bool is_asking;       /* A question is on the terminal, so no progress bar may be drawn. */
     int code;             /* If this is not 0, the command ends with this exit code as soon as it is not busy. */
 };
@@ -28,17 +29,21 @@ struct gn_web_app {
     void (*on_request)(void *data, const struct gn_web_request *r);
     /* Is called ten times per second, and fills the zeroed `out`. */
     void (*poll)(void *data, struct gn_web_status *out);
+    /* Reports that the gateway has delivered the response to its request with this number. May be NULL. */
+    void (*on_delivered)(void *data, uint64_t request);
 };
 
-/* The caller zeroes the struct, and sets `cli`, `app` and `data`. The application may use `group`, `bar` and
- * `has_expired`. */
+/* The caller zeroes the struct, and sets `cli`, `app` and `data`. The application may use the fields from `group` to
+ * `is_gateway_busy`. */
 struct gn_web_site {
     struct gn_cli *cli;
     const struct gn_web_app *app;
     void *data;
     struct gn_group group;
     struct gn_progress bar;
-    bool has_expired; /* The timeout has passed. Running transfers may finish, but no new one may start. */
+    bool has_expired;          /* The timeout has passed. Running transfers may finish, but no new one may start. */
+    gn_time_us interrupted_at; /* The time at which the user pressed Ctrl-C, or 0. */
+    bool is_gateway_busy;      /* The gateway has reported that it is responding to a browser. */
     uv_loop_t own_loop, *loop;
     uv_signal_t signals[GN_WEB_SITE_SIGNALS];
     struct gn_uv_http_server *server;

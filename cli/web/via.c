@@ -32,6 +32,8 @@ struct gn_web_via {
     bool is_reported;   /* The user has been notified that the link is down. */
     enum gn_err err;    /* The reason why the last attempt has ended. */
     char why[GN_BRIDGE_WHY_MAX];
+    void (*on_delivered)(void *data, uint64_t request); /* May be NULL. */
+    void *data;
 };
 
 /* ---- Starting ---- */
@@ -105,6 +107,11 @@ int gn_web_via_open(struct gn_web_via **out, uv_loop_t **loop, struct gn_cli *cl
 
 static void handle_reply(struct gn_web_via *v, const struct gn_gateway_reply *reply)
 {
+    if (reply->type == GN_GATEWAY_DELIVERED) {
+        if (v->on_delivered)
+            v->on_delivered(v->data, reply->request);
+        return;
+    }
     v->is_busy = reply->type == GN_GATEWAY_BUSY;
     v->is_denied = reply->type == GN_GATEWAY_DENIED;
     if (v->is_denied) {
@@ -196,7 +203,8 @@ static int fail_registration(const struct gn_web_via *v)
     if (v->err == GN_E_UNREACHABLE || v->err == GN_E_TIMEOUT)
         return gn_cli_fail(
             GN_EXIT_TIMEOUT,
-            "cannot reach the gateway's node in the network '%s'. Check that --via has the node's UDP port",
+            "cannot reach the gateway's node in the network '%s'. Check that --via has the node's UDP port. A node in "
+            "a private network responds only if you pass the same --network and --network-key",
             gn_config_text(&v->temp.settings, GN_CONF_NETWORK));
     return gn_cli_fail(v->err == GN_E_FULL ? GN_EXIT_REFUSED : GN_EXIT_FAILED, "cannot use the gateway: %s", v->why);
 }
@@ -287,6 +295,12 @@ enum gn_web_via_state gn_web_via_poll(struct gn_web_via *v, struct gn_progress *
         dial_gateway(v);
     }
     return v->is_busy ? GN_WEB_VIA_BUSY : GN_WEB_VIA_IDLE;
+}
+
+void gn_web_via_watch(struct gn_web_via *v, void (*on_delivered)(void *data, uint64_t request), void *data)
+{
+    v->on_delivered = on_delivered;
+    v->data = data;
 }
 
 void gn_web_via_close(struct gn_web_via *v)

@@ -29,6 +29,8 @@ int gn_web_via_register(struct gn_web_via *v, char origin[GN_WEB_ORIGIN_MAX], st
                         const char *secret);
 /* Call this function several times per second after the registration. It erases `bar` before it prints a message. */
 enum gn_web_via_state gn_web_via_poll(struct gn_web_via *v, struct gn_progress *bar);
+/* Makes `v` report the number of each request whose response the gateway has delivered. */
+void gn_web_via_watch(struct gn_web_via *v, void (*on_delivered)(void *data, uint64_t request), void *data);
 /* Withdraws the link, and stops the node. `v` may be NULL. */
 void gn_web_via_close(struct gn_web_via *v);
 

@@ -6,19 +6,57 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/os_clock.h"
+#include "transport/http/exchange.h"
+#include "transport/http/receipt.h"
+#include "transport/proxy/uv_proxy.h"
 
 #define REGISTRATION_TIMEOUT GN_SECONDS(10)
 #define STREAMS_PER_LINK 40U
 #define REQUESTS_PER_LINK 256U
+#define ACTIVE_PER_LINK 8192U          /* This limit includes the responses that have not been confirmed. */
+#define RESPONSE_TIMEOUT GN_SECONDS(6) /* A sender responds immediately to a request without a body. */
+
+/* A browser's request. It outlives its exchange until the arrival of the response is known. */
+struct visit {
+    struct gn_list_node node;
+    struct gn_gateway_link *link;
+    struct gn_exchange *x;
+    gn_time_us since;
+    uint64_t number;
+    char number_text[24];
+    bool has_failed; /* The response is the gateway's, not the sender's. */
+    struct gn_http_receipt receipt;
+    struct gn_http_header fields[]; /* The request's fields, with the gateway's GN_GATEWAY_RECEIPT_FIELD. */
+};
+
+static void respond_plain(struct gn_exchange *x, unsigned status, const char *text)
+{
+    static const struct gn_exchange_handler no_handler = {.on_close = NULL};
+    const struct gn_http_header fields[] = {gn_http_header_of("Content-Type", "text/plain; charset=utf-8"),
+                                            gn_http_header_of("Cache-Control", "no-store")};
+    x->handler = x->handler ? x->handler : &no_handler;
+    gn_exchange_respond(x, status, (struct gn_http_headers){fields, GN_ARRAY_LEN(fields)}, gn_slice_str(text));
+}
+
+static void respond_without_sender(struct gn_exchange *x, unsigned status)
+{
+    ((struct visit *)x->server_app)->has_failed = true;
+    respond_plain(x, status, "The other computer is busy or is not responding. Try again, or ask for a new link.\n");
+}
+
+static void send_message(const struct gn_gateway_link *l, const struct gn_gateway_reply *reply)
+{
+    uint8_t bytes[GN_GATEWAY_REPLY_MAX];
+    if (gn_bridge_room(l->stream) > 0)
+        gn_bridge_send(l->stream, gn_slice_of(bytes, gn_gateway_reply_encode(bytes, reply)), false);
+}
 
 static void send_reply(const struct gn_gateway_link *l, enum gn_gateway_reply_type type)
 {
     struct gn_gateway_reply reply = {.type = type};
-    uint8_t bytes[GN_GATEWAY_REPLY_MAX];
     if (type == GN_GATEWAY_REGISTERED)
         (void)snprintf(reply.origin, sizeof reply.origin, "%s", l->all->origin);
-    if (gn_bridge_room(l->stream) > 0)
-        gn_bridge_send(l->stream, gn_slice_of(bytes, gn_gateway_reply_encode(bytes, &reply)), false);
+    send_message(l, &reply);
 }
 
 /* ---- The end of a link ---- */
@@ -108,11 +146,13 @@ static enum gn_err open_upstream(struct gn_gateway_link *l)
                                               .requests_max = REQUESTS_PER_LINK,
                                               .links_per_server = STREAMS_PER_LINK};
     err = gn_uv_proxy_new(&l->proxy, &config);
-    if (err)
+    if (err) {
         gn_forwards_remove(&all->forwards, forward);
-    else
-        l->forward = forward;
-    return err;
+        return err;
+    }
+    gn_uv_proxy_set_failure_handler(l->proxy, respond_without_sender);
+    l->forward = forward;
+    return GN_OK;
 }
 
 static enum gn_gateway_reply_type register_link(struct gn_gateway_link *l)
@@ -187,12 +227,27 @@ void gn_gateway_links_accept(void *links, struct gn_bridge *b)
                    "too many streams have not registered a link");
     *l = (struct gn_gateway_link){
         .all = all, .stream = b, .has_ticket = b->request.has_proof, .since = gn_os_clock_now()};
+    gn_list_init(&l->exchanges);
     gn_group_hold(all->group);
     gn_list_push_back(&all->strangers, &l->node);
     all->strangers_len++;
     gn_alarm_within(&all->heartbeat, GN_GATEWAY_HEARTBEAT);
     gn_bridge_attach(b, &ops, l);
     gn_bridge_respond(b, NULL);
+}
+
+/* The connection to a dead sender takes half a minute to time out, which is too long for a visitor. */
+static void time_out_visits(const struct gn_gateway_link *l)
+{
+    GN_LIST_FOR_SAFE (n, after, &l->exchanges) {
+        const struct visit *v = GN_CONTAINER_OF(n, struct visit, node);
+        struct gn_exchange *x = v->x;
+        const bool has_content = x->request.has_body && x->request.body_len > 0;
+        if (x->started || x->ended || has_content || gn_os_clock_now() - v->since < RESPONSE_TIMEOUT)
+            continue;
+        gn_exchange_take(x);
+        respond_without_sender(x, 504);
+    }
 }
 
 static void on_heartbeat(void *data)
@@ -205,6 +260,7 @@ static void on_heartbeat(void *data)
     }
     GN_LIST_FOR (n, &all->registered) {
         const struct gn_gateway_link *l = GN_CONTAINER_OF(n, struct gn_gateway_link, node);
+        time_out_visits(l);
         send_reply(l, l->active > 0 ? GN_GATEWAY_BUSY : GN_GATEWAY_IDLE);
     }
     gn_forwards_resume(&all->forwards);
@@ -223,41 +279,77 @@ void gn_gateway_links_recheck(struct gn_gateway_links *all)
 
 /* ---- Requests ---- */
 
-static void on_request_closed(struct gn_exchange *x, bool complete)
+static void end_visit(struct gn_http_receipt *receipt, bool is_delivered)
 {
-    struct gn_gateway_link *l = x->server_app;
-    (void)complete;
-    x->server_app = l->all;
-    x->on_closed = NULL;
+    struct visit *v = GN_CONTAINER_OF(receipt, struct visit, receipt);
+    struct gn_gateway_link *l = v->link;
+    if (is_delivered && l->stream && !l->stream->ended)
+        send_message(l, &(struct gn_gateway_reply){.type = GN_GATEWAY_DELIVERED, .request = v->number});
+    gn_alloc_free(gn_alloc_default(), v);
     l->active--;
     free_link_if_unused(l);
 }
 
+static void on_request_closed(struct gn_exchange *x, bool complete)
+{
+    struct visit *v = x->server_app;
+    x->server_app = v->link->all;
+    x->on_closed = NULL;
+    x->request.headers = (struct gn_http_headers){NULL, 0};
+    gn_list_remove(&v->node);
+    if (!complete || v->has_failed || x->request.method != GN_HTTP_GET ||
+        !gn_http_stream_request_receipt(x, &v->receipt))
+        end_visit(&v->receipt, false);
+}
+
+/* Numbers the request, so that the sender can match the gateway's report with its response. */
+static struct visit *begin_visit(struct gn_gateway_link *l, struct gn_exchange *x)
+{
+    const struct gn_http_headers given = x->request.headers;
+    struct visit *v = gn_alloc_zeroed(gn_alloc_default(), 1, sizeof *v + (given.len + 1U) * sizeof *v->fields);
+    size_t len = 0;
+    if (!v)
+        return NULL;
+    v->link = l;
+    v->x = x;
+    v->since = gn_os_clock_now();
+    v->number = ++l->all->last_number;
+    v->receipt.on_done = end_visit;
+    (void)snprintf(v->number_text, sizeof v->number_text, "%llu", (unsigned long long)v->number);
+    for (size_t i = 0; i < given.len; i++)
+        if (!gn_http_slice_like(given.items[i].name, GN_GATEWAY_RECEIPT_FIELD))
+            v->fields[len++] = given.items[i];
+    v->fields[len++] = gn_http_header_of(GN_GATEWAY_RECEIPT_FIELD, v->number_text);
+    x->request.headers = (struct gn_http_headers){v->fields, len};
+    x->server_app = v; /* The proxy uses x->app. */
+    x->on_closed = on_request_closed;
+    gn_list_push_back(&l->exchanges, &v->node);
+    l->all->requests++;
+    l->requests++;
+    l->active++;
+    return v;
+}
+
 void gn_gateway_links_respond(struct gn_gateway_links *all, struct gn_exchange *x)
 {
-    static const struct gn_exchange_handler no_handler = {.on_close = NULL};
-    const struct gn_http_header fields[] = {gn_http_header_of("Content-Type", "text/plain; charset=utf-8"),
-                                            gn_http_header_of("Cache-Control", "no-store")};
     const struct gn_slice path = x->request.path;
     const size_t len = 1U + GN_GATEWAY_SECRET_LEN;
     struct gn_gateway_link *l =
         path.len == len || (path.len > len && path.data[len] == '/') ? find_link(all, path.data + 1) : NULL;
-    if (!l) {
-        x->handler = &no_handler;
-        gn_exchange_respond(x, 404, (struct gn_http_headers){fields, GN_ARRAY_LEN(fields)},
-                            gn_slice_str("This link is wrong, or has expired.\n"));
-        return;
-    }
-    all->requests++;
-    l->requests++;
-    l->active++;
-    x->server_app = l; /* The proxy uses x->app. */
-    x->on_closed = on_request_closed;
-    gn_uv_proxy_answer(l->proxy, x);
+    if (!l)
+        respond_plain(x, 404, "This link is wrong, or has expired.\n");
+    else if (gn_http_headers_find(x->request.headers, "service-worker"))
+        /* All links share one origin, so one sender's service worker could intercept the links of other senders. */
+        respond_plain(x, 403, "A link cannot install a service worker.\n");
+    else if (l->active == ACTIVE_PER_LINK || !begin_visit(l, x))
+        respond_plain(x, 503, "This server is busy. Try again later.\n");
+    else
+        gn_uv_proxy_answer(l->proxy, x);
 }
 
 void gn_gateway_links_init(struct gn_gateway_links *all)
 {
+    all->last_number = (uint64_t)gn_os_clock_wall() << 24U;
     gn_list_init(&all->registered);
     gn_list_init(&all->strangers);
     all->forwards = (struct gn_forwards){.bridges = all->bridges};

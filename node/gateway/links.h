@@ -25,11 +25,12 @@ struct gn_gateway_link {
     bool has_ticket;
     gn_time_us since;
     uint64_t requests;
-    size_t active; /* Number of running requests. */
+    size_t active; /* Number of requests that are running, or whose response has not been confirmed. */
     struct gn_gateway_links *all;
     struct gn_bridge *stream;   /* NULL after the link has ended. */
     struct gn_forward *forward; /* Set only while the link is registered. */
     struct gn_uv_proxy *proxy;
+    struct gn_list exchanges; /* The running requests. */
     bool is_proxy_closed;
     uint8_t input[GN_GATEWAY_REGISTRATION_BYTES];
     size_t input_len;
@@ -47,6 +48,7 @@ struct gn_gateway_links {
     struct gn_forwards forwards;
     struct gn_alarm heartbeat;
     uint64_t requests, denied;
+    uint64_t last_number; /* The number of the last request. It starts from the time, so a restart repeats none. */
 };
 
 void gn_gateway_links_init(struct gn_gateway_links *all);

@@ -85,11 +85,15 @@ enum gn_err gn_gateway_registration_decode(struct gn_gateway_registration *out, 
 
 size_t gn_gateway_reply_encode(uint8_t out[GN_GATEWAY_REPLY_MAX], const struct gn_gateway_reply *r)
 {
-    const size_t len = strlen(r->origin);
-    out[0] = (uint8_t)r->type;
-    out[1] = (uint8_t)len;
-    memcpy(out + 2, r->origin, len);
-    return 2U + len;
+    struct gn_writer w;
+    gn_writer_init(&w, out, GN_GATEWAY_REPLY_MAX);
+    gn_writer_u8(&w, (uint8_t)r->type);
+    gn_writer_u8(&w, (uint8_t)(r->type == GN_GATEWAY_DELIVERED ? sizeof r->request : strlen(r->origin)));
+    if (r->type == GN_GATEWAY_DELIVERED)
+        gn_writer_u64(&w, r->request);
+    else
+        gn_writer_bytes(&w, r->origin, strlen(r->origin));
+    return w.len;
 }
 
 enum gn_err gn_gateway_reply_decode(struct gn_gateway_reply *out, size_t *len, struct gn_slice data)
@@ -98,15 +102,19 @@ enum gn_err gn_gateway_reply_decode(struct gn_gateway_reply *out, size_t *len, s
     memset(out, 0, sizeof *out);
     gn_reader_init(&r, data);
     const uint8_t type = gn_reader_u8(&r);
-    const struct gn_slice origin = gn_reader_take(&r, gn_reader_u8(&r));
+    const struct gn_slice body = gn_reader_take(&r, gn_reader_u8(&r));
     if (r.failed)
         return GN_E_AGAIN;
-    if (type < GN_GATEWAY_REGISTERED || type > GN_GATEWAY_BUSY ||
-        (type == GN_GATEWAY_REGISTERED ? !gn_gateway_is_origin(origin) : origin.len > 0))
+    const size_t fixed_len = type == GN_GATEWAY_DELIVERED ? sizeof out->request : 0U;
+    if (type < GN_GATEWAY_REGISTERED || type > GN_GATEWAY_DELIVERED ||
+        (type == GN_GATEWAY_REGISTERED ? !gn_gateway_is_origin(body) : body.len != fixed_len))
         return GN_E_MALFORMED;
     out->type = (enum gn_gateway_reply_type)type;
-    if (origin.len > 0)
-        memcpy(out->origin, origin.data, origin.len);
     *len = r.at;
+    gn_reader_init(&r, body);
+    if (type == GN_GATEWAY_DELIVERED)
+        out->request = gn_reader_u64(&r);
+    else if (body.len > 0)
+        memcpy(out->origin, body.data, body.len);
     return GN_OK;
 }

@@ -10,8 +10,9 @@
 #include "base/slice.h"
 #include "overlay/sodium_crypto.h"
 
-#define GN_GATEWAY_SERVICE "web-gateway" /* The gateway's service, on which a sender registers. */
-#define GN_GATEWAY_SITE_SERVICE "web"    /* The sender's service, which speaks HTTP/1.1. */
+#define GN_GATEWAY_SERVICE "web-gateway"     /* The gateway's service, on which a sender registers. */
+#define GN_GATEWAY_SITE_SERVICE "web"        /* The sender's service, which speaks HTTP/1.1. */
+#define GN_GATEWAY_RECEIPT_FIELD "x-receipt" /* The header field in which the gateway numbers a GET request. */
 #define GN_GATEWAY_SECRET_LEN 26U
 #define GN_GATEWAY_REGISTRATION_BYTES (1U + GN_GATEWAY_SECRET_LEN + 32U + 64U)
 #define GN_GATEWAY_ORIGIN_MAX 256U
@@ -31,12 +32,14 @@ enum gn_gateway_reply_type {
     GN_GATEWAY_DENIED = 2,
     GN_GATEWAY_FULL = 3,
     GN_GATEWAY_IDLE = 4,
-    GN_GATEWAY_BUSY = 5, /* The gateway is still responding to a request for this link. */
+    GN_GATEWAY_BUSY = 5,      /* The gateway is still responding to a request for this link. */
+    GN_GATEWAY_DELIVERED = 6, /* The visitor's TCP stack has acknowledged a complete response. */
 };
 
 struct gn_gateway_reply {
     enum gn_gateway_reply_type type;
     char origin[GN_GATEWAY_ORIGIN_MAX]; /* With GN_GATEWAY_REGISTERED, a URL such as "https://example.org:8443". */
+    uint64_t request;                   /* With GN_GATEWAY_DELIVERED, the number from GN_GATEWAY_RECEIPT_FIELD. */
 };
 
 /* Returns true if `text` is "https://" and an authority, and is short enough for a reply. */

@@ -8,8 +8,10 @@ import json
 import os
 import pathlib
 import random
+import signal
 import socket
 import ssl
+import subprocess
 import zipfile
 
 from libdays import small_disk
@@ -83,6 +85,74 @@ def a_download_resumes_and_counts_only_when_every_byte_was_sent():
         check(Visitor(url).ask("GET", "file/1", headers={"Range": "bytes=-9"}, expect=206).body == data[-9:], "wrong range")
         interrupt(alice, process, 130, "after 0 of 1 files")
         alice.run("send", "--web", "big.bin", "--timeout", "100ms", *LOOPBACK, code=5, text="the link has expired")
+
+
+def abandon_download(visitor, target, size):
+    """Resets the connection with unread data, after this machine's TCP stack has accepted the entire response."""
+    conn = visitor.start("GET", target, headers={"Connection": "keep-alive"})
+    with socket.socket(fileno=os.dup(conn.sock.fileno())) as raw:
+        raw.settimeout(WAIT)
+        wait_for("the response in the socket's buffer", lambda: len(raw.recv(2 * size, socket.MSG_PEEK)) > size)
+    conn.close()
+
+
+def a_download_counts_only_after_an_acknowledgement_without_a_reset():
+    with computer({"small": bytes(30000), "large": bytes(MIB)}) as alice:
+        cert, key = create_certificate(alice.swarm.dir)
+        gateway = Node(alice.swarm, 0, ["--web-gateway", "127.0.0.1:0", "--api-cert", cert, "--api-key", key]).start().wait_ready()
+        ticket = gateway.cli("streams", "--invite", "web-gateway", "alice").stdout.decode().strip()
+        senders = []
+        for route in (LOOPBACK, ("--tls", *LOOPBACK), ("--via", ticket)):
+            process, url = alice.host("send", "--web", "small", "large", "--many", *route)
+            abandon_download(Visitor(url), "file/1", 30000)
+            unread = Visitor(url).start("GET", "file/2")
+            unread.getresponse().close()
+            complete, url = alice.host("send", "--web", "small", "large", "--many", *route)
+            check(len(Visitor(url).ask("GET", "file/1").body) == 30000, "wrong length")
+            subprocess.run(["curl", "-sSfk", "--noproxy", "*", "-o", os.devnull, url + "file/2"], check=True)  # curl uses HTTP/2 with TLS.
+            senders += [(process, 130, "after 0 of 2 files"), (complete, 0, "MiB sent")]
+        process, url = alice.host("send", "--web", "small", "--many", *LOOPBACK)
+        kept = Visitor(url).start("GET", "file/1", headers={"Connection": "keep-alive"})  # A browser keeps its connection.
+        kept.getresponse().read()
+        senders.append((process, 0, "KiB sent"))
+        for process, _, _ in senders:
+            process.send_signal(signal.SIGINT)
+        for sender in senders:
+            alice.ends(*sender)
+
+
+def a_changed_file_leaves_the_other_files_available():
+    with computer({"a": b"a", "b": b"b"}) as alice:
+        process, url = alice.host("send", "--web", "a", "b", *LOOPBACK)
+        visitor = Visitor(url).enter()
+        os.link(alice.home / "a", alice.home / "link")
+        for target in ("file/1", "zip/0"):
+            visitor.ask("GET", target, expect=410)
+        check(visitor.ask("GET", "file/2").body == b"b", "wrong content")
+        interrupt(alice, process, 1, "new hard links count as changes")
+
+
+def a_new_name_keeps_its_extension_and_is_explained():
+    with computer({"a/x.tar.gz": b"1", "b/x.tar.gz": b"2", "in/x.tar.gz": b"3"}) as alice:
+        process, url = alice.host("send", "--web", "a/x.tar.gz", "b/x.tar.gz", "./a/x.tar.gz", *LOOPBACK)
+        check(list(Visitor(url).enter().links()) == ["x.tar.gz", "x (2).tar.gz"], "wrong names")
+        interrupt(alice, process, 130, "b/x.tar.gz will arrive as 'x (2).tar.gz', because another path has the same name")
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
+        Visitor(url).enter().upload([("x.tar.gz", b"4"), ("語" * 100 + ".txt", b"5")])
+        interrupt(alice, process)
+        check(set(read_tree(alice.home / "in")) == {"x.tar.gz", "x (2).tar.gz", "語" * 83 + ".txt"}, "wrong names")
+
+
+def silent_connections_do_not_lock_out_the_visitor():
+    with computer({"a": b"a"}) as alice, contextlib.ExitStack() as stack:
+        visitor = Visitor(alice.host("send", "--web", "a", *LOOPBACK)[1])
+        for _ in range(256):
+            stack.enter_context(socket.create_connection((visitor.url.hostname, visitor.url.port)))
+
+        def is_served():
+            with contextlib.suppress(ConnectionError):
+                return visitor.start("GET").getresponse().status == 200
+        wait_for("a free connection", is_served, 10)  # The silent connections time out only after 20 s.
 
 
 def an_archive_unpacks_on_windows_and_can_be_read_from_any_offset():
@@ -202,6 +272,36 @@ def an_upload_resumes_and_cannot_exceed_its_size():
         check(read_tree(alice.home / "in") == {"big": data, "other": b"other"}, f"stored: {list(read_tree(alice.home / 'in'))}")
 
 
+def choosing_the_files_again_continues_the_upload():
+    with computer() as alice:
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", "20B", *LOOPBACK)
+        visitor = Visitor(url).enter()
+        batch = visitor.announce([("note", 4), ("trip/a", 3), ("trip/log", 5)])["batch"]
+        for number, data in enumerate((b"note", b"abc", b"12")):
+            visitor.put(batch, number, data)
+        visitor.upload([("note", b"note"), ("trip/a", b"abc"), ("trip/log", b"1234567890")])  # The log has grown.
+        printed = interrupt(alice, process, 0, "received in 3 files").splitlines()
+        check(printed == [str(alice.home / "in" / name) for name in ("note", "trip")], f"stdout: {printed}")
+        check(read_tree(alice.home / "in") == {"note": b"note", "trip/a": b"abc", "trip/log": b"1234567890"}, "wrong files")
+
+
+def an_incomplete_folder_is_marked_and_leftovers_are_reported():
+    with computer() as alice:
+        for is_killed in (True, False):
+            process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
+            visitor = Visitor(url).enter()
+            batch = visitor.announce([("trip/a", 3), ("trip/b", 9)])["batch"]
+            visitor.put(batch, 0, b"abc")
+            visitor.put(batch, 1, b"half")
+            process.send_signal(signal.SIGKILL if is_killed else signal.SIGINT)
+            errors = process.communicate(timeout=WAIT)[1]
+        for text in ("1 incomplete file (4 B)", "'trip/b' did not arrive", "in/trip (incomplete) (2)"):
+            check(text in errors, f"{text!r} is missing from {errors}")
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
+        Visitor(url).enter().upload([("trip/a", b"abc"), ("trip/b", b"all of it")])
+        check(interrupt(alice, process) == f"{alice.home}/in/trip\n", "the complete folder has another name")
+
+
 def nothing_is_stored_before_the_user_agrees():
     with computer() as alice:
         for answer, state, code in (("n\n", "declined", 6), ("y\n", "accepted", 0)):
@@ -276,12 +376,24 @@ def a_gateway_serves_only_allowed_peers_and_ticket_holders():
         check(gateway.stop() == 0, "the gateway has not stopped cleanly")
 
 
-def a_gateway_forgets_a_closed_link_and_stops_during_a_download():
+def a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_download():
     with computer({"big.bin": b""}) as alice:
         os.truncate(alice.home / "big.bin", 1 << 30)
         cert, key = create_certificate(alice.swarm.dir)
         gateway = Node(alice.swarm, 0, ["--web-gateway", "127.0.0.1:0", "--api-cert", cert, "--api-key", key]).start().wait_ready()
         ticket = gateway.cli("streams", "--invite", "web-gateway", "alice").stdout.decode().strip()
+        write_tree(alice.home, {"work/ticket": ticket.encode(), "work/notes": b""})
+        killed, url = alice.host("send", "--web", "work", "--via", "file:work/ticket")
+        visitor = Visitor(url).enter()
+        check(set(visitor.links()) == {"work.zip", "notes"}, "the ticket is offered")
+        visitor.ask("GET", "upload.js", headers={"Service-Worker": "script"}, expect=403)
+        killed.send_signal(signal.SIGSTOP)
+        waiting = visitor.start("GET", "file/1")
+        alice.run("send", "--web", "big.bin", "--via", ticket, "--network", "other", "--timeout", "200ms", code=5, text="--network-key")
+        response = waiting.getresponse()
+        check(response.status == 504 and b"is not responding" in response.read(), f"status {response.status}")
+        killed.send_signal(signal.SIGCONT)
+        interrupt(alice, killed, 130, "0 of 1 files")
         for stops_gateway in (False, True):
             sender, url = alice.host("send", "--web", "big.bin", "--via", ticket)
             with Visitor(url).enter().start("GET", "file/1").getresponse() as response:
@@ -292,8 +404,11 @@ def a_gateway_forgets_a_closed_link_and_stops_during_a_download():
 
 
 main(a_preview_does_not_use_up_the_link_and_a_second_browser_is_refused, a_download_resumes_and_counts_only_when_every_byte_was_sent,
+     a_download_counts_only_after_an_acknowledgement_without_a_reset, a_changed_file_leaves_the_other_files_available,
+     a_new_name_keeps_its_extension_and_is_explained, silent_connections_do_not_lock_out_the_visitor,
+     choosing_the_files_again_continues_the_upload, an_incomplete_folder_is_marked_and_leftovers_are_reported,
      an_archive_unpacks_on_windows_and_can_be_read_from_any_offset, a_file_that_changes_is_never_sent_completely,
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,
      nothing_is_stored_before_the_user_agrees, an_upload_cannot_fill_the_disk, a_gateway_serves_only_allowed_peers_and_ticket_holders,
-     a_gateway_forgets_a_closed_link_and_stops_during_a_download)
+     a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_download)
