@@ -56,9 +56,22 @@ static void on_receive_request(void *data, const struct gn_web_request *r)
 
 /* ---- The terminal ---- */
 
+static void ask_user(struct web_receiving *s, const struct gn_web_batch *b)
+{
+    char size[GN_UNITS_TEXT_MAX], folder[SHOWN_MAX], address[GN_ADDR_TEXT_MAX];
+    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* Input from before the question is not an answer. */
+    gn_units_show_size(size, b->selection.total);
+    gn_cli_sanitize(address, sizeof address, b->address);
+    gn_cli_sanitize(folder, sizeof folder, s->inbox.destination.path);
+    (void)fprintf(stderr, "Receive %zu file%s (%s) from %s into %s/? [y/N] ", b->selection.len,
+                  gn_cli_plural((double)b->selection.len), size, address, folder);
+    s->site.is_question_hidden = false;
+    s->site.status.is_asking = true;
+}
+
 static void on_batch_announced(void *data, struct gn_web_batch *b)
 {
-    char size[GN_UNITS_TEXT_MAX], name[GN_WEB_NAME_MAX], shown[SHOWN_MAX], address[GN_ADDR_TEXT_MAX];
+    char size[GN_UNITS_TEXT_MAX], name[GN_WEB_NAME_MAX], shown[SHOWN_MAX];
     struct web_receiving *s = data;
     const struct gn_web_selection *list = &b->selection;
     const bool asks = !gn_cli_value(s->site.cli, "yes");
@@ -74,12 +87,7 @@ static void on_batch_announced(void *data, struct gn_web_batch *b)
         gn_web_inbox_decide(&s->inbox, true);
         return;
     }
-    (void)tcflush(STDIN_FILENO, TCIFLUSH); /* Input from before the question is not an answer. */
-    gn_units_show_size(size, list->total);
-    gn_cli_sanitize(address, sizeof address, b->address);
-    gn_cli_sanitize(shown, sizeof shown, s->inbox.destination.path);
-    (void)fprintf(stderr, "Receive %zu file%s (%s) from %s into %s/? [y/N] ", list->len,
-                  gn_cli_plural((double)list->len), size, address, shown);
+    ask_user(s, b);
 }
 
 static void read_answer(struct web_receiving *s)
@@ -133,6 +141,8 @@ static void poll_receiving(void *data, struct gn_web_status *out)
     const struct gn_web_inbox *in = &s->inbox;
     if (in->waiting)
         read_answer(s);
+    if (in->waiting && s->site.is_question_hidden)
+        ask_user(s, in->waiting);
     const struct gn_web_inbox_pending pending = gn_web_inbox_pending(in);
     const bool is_recent = in->written_at && gn_os_clock_now() - in->written_at < STALL_TIMEOUT;
     *out = (struct gn_web_status){.done = pending.stored,

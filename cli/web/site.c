@@ -43,6 +43,10 @@ static void on_visitor(void *data, const char *address, bool is_admitted)
     s->visitors_shown++;
     gn_cli_sanitize(shown, sizeof shown, address);
     gn_progress_end(&s->bar);
+    if (s->status.is_asking && !s->is_question_hidden && !s->cli->quiet) {
+        (void)fputc('\n', stderr);
+        s->is_question_hidden = true;
+    }
     if (is_admitted)
         gn_cli_say(s->cli, "a browser at %s has opened the link", shown);
     else
@@ -140,7 +144,7 @@ static int serve_link(struct gn_web_site *s)
     err = err ? err : gn_uv_http_server_new(&s->server, &config);
     if (err)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot start the web server: %s", gn_err_text(err));
-    gn_uv_http_server_evict_idle(s->server); /* Otherwise a stranger's silent connections lock out the visitor. */
+    gn_uv_http_server_evict_idle(s->server); /* Otherwise silent connections lock out the visitor. */
     if (s->via)
         gn_web_via_watch(s->via, s->app->on_delivered, s->data);
     int code = s->via ? gn_web_via_register(s->via, s->listener.origin, s->server, s->gate.secret)

@@ -34,7 +34,7 @@ struct gn_web_app {
 };
 
 /* The caller zeroes the struct, and sets `cli`, `app` and `data`. The application may use the fields from `group` to
- * `is_gateway_busy`. */
+ * `is_gateway_busy`, and may set `status.is_asking` before the next poll. */
 struct gn_web_site {
     struct gn_cli *cli;
     const struct gn_web_app *app;
@@ -43,6 +43,7 @@ struct gn_web_site {
     struct gn_progress bar;
     bool has_expired;          /* The timeout has passed. Running transfers may finish, but no new one may start. */
     gn_time_us interrupted_at; /* The time at which the user pressed Ctrl-C, or 0. */
+    bool is_question_hidden;   /* A message has followed the question, which the application must repeat. */
     bool is_gateway_busy;      /* The gateway has reported that it is responding to a browser. */
     uv_loop_t own_loop, *loop;
     uv_signal_t signals[GN_WEB_SITE_SIGNALS];
