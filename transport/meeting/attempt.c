@@ -102,7 +102,7 @@ static void start_probes(struct gn_meeting_attempt *a)
     a->probe_at = GN_TIME_NEVER;
     a->punch.until = gn_time_add(a->env->now, GN_PUNCH_LASTS);
     for (size_t i = 0; i < len; i++) {
-        gn_punch_add(&a->punch, &targets[i], a->env->now);
+        gn_punch_add_open(&a->punch, &targets[i], a->env->now);
         note_step(a, GN_TRAVERSAL_PROBED, &targets[i]);
     }
 }

@@ -9,6 +9,7 @@
 #define WANTED_FOR GN_SECONDS(1) /* A running search renews its interest several times a second. */
 #define FORGET_FAILURES GN_SECONDS(60)
 #define WRITES_MAX 5U
+#define CHECK_AFTER GN_SECONDS(1) /* Delay before the check whether another caller has overwritten the request. */
 #define POLL_MIN GN_SECONDS(1)
 #define POLL_MAX GN_SECONDS(30)
 #define POLL_DIVISOR 8U /* The record's polling interval is the duration of the search divided by this number. */
@@ -31,7 +32,7 @@ struct gn_meeting_call {
     gn_time_us wanted_since; /* The start of the current series of failures. */
     enum round_state state;
     gn_time_us next_at; /* The end of the pause, or of a round without a request. */
-    gn_time_us poll_at;
+    gn_time_us poll_at, check_at;
     unsigned failures, writes;
     struct gn_meeting_slot record_slot, mailbox_slot;
     struct gn_meeting_record record;
@@ -45,9 +46,10 @@ struct gn_meeting_call {
     struct gn_meeting_attempt attempt;
 };
 
+/* A call for a code is wanted until its record names the peer, for which the node then starts a search. */
 static bool is_wanted(const struct gn_meeting_call *c)
 {
-    return (c->status.is_code && c->search == 0) || gn_time_sub(c->env->now, c->status.wanted_at) < WANTED_FOR;
+    return gn_id_is_zero(&c->status.peer) || gn_time_sub(c->env->now, c->status.wanted_at) < WANTED_FOR;
 }
 
 static void note_call_step(const struct gn_meeting_call *c, enum gn_traversal_what what, const char *why)
@@ -57,7 +59,7 @@ static void note_call_step(const struct gn_meeting_call *c, enum gn_traversal_wh
 
 static void set_failure(struct gn_meeting_call *c, const char *why, bool is_blocked)
 {
-    if (why && why != c->status.failure)
+    if (why && why != c->status.failure && is_wanted(c))
         note_call_step(c, GN_TRAVERSAL_MAINLINE_FAILED, why);
     c->status.failure = why;
     c->status.is_blocked = is_blocked;
@@ -144,6 +146,8 @@ static void accept_record(struct gn_meeting_call *c, const struct gn_mainline_it
         set_failure(c, NULL, false);
         c->is_reported = false;
     }
+    if (gn_id_is_zero(&c->status.peer))
+        c->status.wanted_at = c->env->now;
     c->seq = item->seq;
     c->record = record;
     c->status.peer = record.id;
@@ -192,16 +196,21 @@ static void poll_record(struct gn_meeting_call *c)
 
 /* ---- The peer's mailbox ---- */
 
-static void merge_requests(struct gn_meeting_call *c, struct gn_slice item)
+/* Returns false if this version of the mailbox lacks the call's own request. */
+static bool merge_requests(struct gn_meeting_call *c, struct gn_slice item)
 {
     struct gn_meeting_mailbox box;
+    bool has_own = false;
 
     if (gn_meeting_mailbox_decode(&box, item, &c->mailbox_slot.keys))
-        return;
-    for (size_t i = 0; i < box.len; i++)
-        if (gn_meeting_is_recent(box.requests[i].time, c->env->wall) &&
-            memcmp(box.requests[i].bytes, c->request.bytes, sizeof c->request.bytes) != 0)
+        return false;
+    for (size_t i = 0; i < box.len; i++) {
+        if (memcmp(box.requests[i].bytes, c->request.bytes, sizeof c->request.bytes) == 0)
+            has_own = true;
+        else if (gn_meeting_is_recent(box.requests[i].time, c->env->wall))
             gn_meeting_mailbox_add(&c->others, &box.requests[i]);
+    }
+    return has_own;
 }
 
 static void write_request(struct gn_meeting_call *c)
@@ -209,11 +218,12 @@ static void write_request(struct gn_meeting_call *c)
     uint8_t item[GN_MEETING_MAILBOX_BYTES];
     struct gn_meeting_mailbox box = c->others;
 
-    /* The own request always gets a place, even if the clocks of the other callers are ahead. */
+    /* This node's request is always included, even if the clocks of the other callers are ahead. */
     box.len -= box.len == GN_MEETING_MAILBOX_REQUESTS;
     gn_meeting_mailbox_add(&box, &c->request);
     gn_meeting_mailbox_encode(item, &box, &c->mailbox_slot.keys, c->env->rng);
     gn_meeting_slot_put(&c->mailbox_slot, c->env, gn_slice_of(item, sizeof item), true);
+    c->state = WRITING;
     c->writes++;
 }
 
@@ -227,6 +237,7 @@ static void on_request_written(struct gn_meeting_call *c, enum gn_err err)
         fail_in_mainline(c, err);
     } else {
         c->state = WAITING;
+        c->check_at = gn_time_add(c->env->now, CHECK_AFTER);
         note_call_step(c, GN_TRAVERSAL_MAINLINE_REQUESTED, NULL);
         gn_meeting_attempt_probe_after(&c->attempt, GN_SECONDS(poll_s + 1U));
     }
@@ -236,14 +247,15 @@ static void on_peer_mailbox(void *owner, const struct gn_mainline_event *ev)
 {
     struct gn_meeting_call *c = owner;
 
-    merge_requests(c, ev->item.value);
+    const bool has_own = merge_requests(c, ev->item.value);
+
     if (ev->type != GN_MAINLINE_DONE)
         return;
     if (c->state == READING)
         c->has_mailbox = true;
     else if (c->state == WRITING && ev->op == GN_MAINLINE_PUT)
         on_request_written(c, ev->err);
-    else if (c->state == WRITING)
+    else if (c->state == WRITING || (c->state == WAITING && c->attempt.is_active && !has_own && c->writes < WRITES_MAX))
         write_request(c);
 }
 
@@ -263,7 +275,6 @@ static void request_probes(struct gn_meeting_call *c)
     c->attempt.endpoint = c->record.endpoint;
     c->attempt.is_trusted = c->status.is_code || env->calls->is_named(env->ctx, &c->record.id);
     gn_meeting_attempt_begin(&c->attempt, request.secret, true);
-    c->state = WRITING;
     write_request(c);
 }
 
@@ -310,6 +321,10 @@ static void tick_waiting(struct gn_meeting_call *c)
 
     if (obstacle)
         set_failure(c, obstacle, true);
+    if (c->env->now >= c->check_at) {
+        c->check_at = GN_TIME_NEVER;
+        gn_mainline_poll(c->env->mainline, c->mailbox_slot.target, 2, c->env->now);
+    }
     if (c->attempt.is_active)
         return;
     if (is_wanted(c) || obstacle)

@@ -25,7 +25,10 @@ bool gn_meeting_slot_is_idle(const struct gn_meeting_slot *slot)
 void gn_meeting_slot_put(const struct gn_meeting_slot *slot, const struct gn_meeting_env *env, struct gn_slice value,
                          bool cas)
 {
-    const struct gn_mainline_put put = {.value = value, .seq_min = (int64_t)env->wall, .cas = cas};
+    /* `cas` does not protect the first version of an item, and a node silently ignores a value with an equal number.
+     * Random low bits let concurrent writers notice each other. */
+    const uint64_t seq = (env->wall & 0xffffffffffU) << 16U | gn_rng_below(env->rng, 1U << 16U);
+    const struct gn_mainline_put put = {.value = value, .seq_min = (int64_t)seq, .cas = cas};
 
     gn_mainline_put(env->mainline, slot->target, &put, env->now);
 }

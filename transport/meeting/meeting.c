@@ -19,6 +19,7 @@
 struct gn_meeting {
     struct gn_meeting_env env;
     struct gn_rng rng;
+    enum gn_meeting_role role;
     struct gn_meeting_listener *listener;                /* NULL for a guest. */
     struct gn_meeting_call *calls[GN_MEETING_CALLS_MAX]; /* A guest's first call is for its code. */
     uint64_t calls_created;
@@ -217,11 +218,12 @@ enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_
 {
     struct gn_meeting_call *c = find_call(m, peer);
 
+    if (gn_id_is_zero(peer))
+        return GN_TRAVERSAL_MEETING_NONE;
     m->env.now = now;
     if (gn_time_sub(now, search) < CALL_AFTER && !(c && gn_meeting_call_status(c).is_code))
         return GN_TRAVERSAL_MEETING_RUNNING;
-    /* A guest's LAN neighbours are not in Mainline under their ids. */
-    if (!c && m->listener)
+    if (!c && m->role == GN_MEETING_NODE)
         c = add_call(m, peer, false);
     if (!c)
         return GN_TRAVERSAL_MEETING_NONE;
@@ -285,6 +287,7 @@ enum gn_err gn_meeting_new(struct gn_meeting **out, const struct gn_meeting_conf
                                      .now = now,
                                      .endpoint.may_search = config->may_search};
     memcpy(m->env.net_id, config->net_id, sizeof config->net_id);
+    m->role = config->role;
     m->check_address_at = GN_TIME_NEVER;
     const enum gn_err err = create_modules(m, config);
 

@@ -32,7 +32,7 @@ struct gn_meeting_config {
     uint8_t net_id[16];
     uint8_t rng_seed[32];
     enum gn_meeting_role role;
-    struct gn_id code; /* The topic of a code, from gn_code_topic. */
+    struct gn_id code; /* The topic of a code, from gn_handshake_channel_key. */
     bool may_search;   /* Allows port searches. */
     bool has_roster;   /* The network has a key. */
     bool is_public;    /* The node searches for volunteers. */

@@ -56,6 +56,9 @@ static void merge_roster(struct roster_day *d, struct gn_slice item)
 
     if (gn_meeting_roster_decode(&roster, item, &d->slot.keys))
         return;
+    /* A concurrent writer can have dropped this node. The next write replaces this time if it succeeds. */
+    if (roster.len < GN_MEETING_ROSTER_MEMBERS && !is_listed(&roster, &env->self.id))
+        d->write_at = gn_time_min(d->write_at, gn_time_add(env->now, SEARCH_MIN));
     for (size_t i = 0; i < roster.len; i++) {
         const struct gn_meeting_member *member = &roster.members[i];
         if (!is_live_member(member, env->wall) || gn_id_eq(&member->id, &env->self.id))

@@ -63,6 +63,11 @@ void gn_punch_add(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now
     add_punch_target(p, addr, 0, now);
 }
 
+void gn_punch_add_open(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now)
+{
+    add_punch_target(p, addr, OPENERS, now);
+}
+
 void gn_punch_hold(struct gn_punch *p, gn_time_us now)
 {
     p->until = gn_time_add(now, GN_PUNCH_SEARCH_LASTS);

@@ -66,6 +66,8 @@ struct gn_punch_packet {
 void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], bool initiator, struct gn_rng *rng,
                     gn_time_us now);
 void gn_punch_add(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
+/* Works like gn_punch_add, but skips the probes with a low TTL, because the peer's NAT is already open. */
+void gn_punch_add_open(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
 /* Starts probing up to GN_PUNCH_GUESSES random ports of `addr`, while the peer holds many ports open. */
 void gn_punch_guess(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
 /* Extends the attempt's time limit, because this side is keeping many ports open while the peer probes random ports.

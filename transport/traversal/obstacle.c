@@ -13,6 +13,8 @@ const char *gn_traversal_obstacle(const struct gn_traversal_trace *trace, const 
     for (uint64_t next = 0; trace && gn_traversal_trace_next(trace, &step, &next, peer);) {
         if (step.what == GN_TRAVERSAL_MAINLINE_FAILED && gn_time_sub(now, step.at) < FAILURE_LASTS)
             why = step.why;
+        if (step.what == GN_TRAVERSAL_MAINLINE_ASKED && !why && gn_time_sub(now, step.at) < FAILURE_LASTS)
+            why = "the search through Mainline has not succeeded yet";
         if (step.what == GN_TRAVERSAL_ANSWERED || step.what == GN_TRAVERSAL_RELAY_READY ||
             step.what == GN_TRAVERSAL_OPEN)
             why = NULL;

@@ -4,7 +4,7 @@
 
 #include "transport/traversal/trace.h"
 
-/* Returns a string literal that names a relay's limit, or the reason why a recent attempt through Mainline has failed.
+/* Returns a string literal that names a relay's limit, or the state of a recent unsuccessful attempt through Mainline.
  * Returns NULL if neither is known. `trace` may be NULL. */
 const char *gn_traversal_obstacle(const struct gn_traversal_trace *trace, const struct gn_id *peer, gn_time_us now);
 
