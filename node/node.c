@@ -730,6 +730,10 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
         err = open_nat(n, why);
     if (err)
         return err;
+    /* An open lobby responds to nodes without the key, which a hidden network must never do. */
+    if (*gn_config_text(n->config, GN_CONF_NETWORK_KEY) && !gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN) &&
+        relay_mode(n->config) != GN_TRAVERSAL_RELAY_OFF && gn_host_serve_lobbies(n->host))
+        return gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "pairing", "free some memory");
     err = gn_bootstrap_new(&n->bootstrap, &bootstrap);
     if (!err && !n->is_temporary)
         err = gn_node_apply_mainline(n, NULL, false);

@@ -27,6 +27,7 @@
 #include "transport/link/uv_links.h"
 #include "transport/nat/stun/stun.h"
 #include "transport/nat/stun/stun_server.h"
+#include "transport/pake/lobby.h"
 
 /* Buffer size for the contacts of one routing table bucket. It exceeds what a bucket and its replacement cache can
  * hold. */
@@ -67,6 +68,7 @@ struct gn_host {
     /* Receives Mainline responses. NULL unless the node uses Mainline. */
     bool (*mainline_answered)(void *owner, const struct gn_udp_packet *packet);
     void *mainline_owner;
+    struct gn_lobbies *lobbies; /* NULL unless the host serves lobbies. */
     struct gn_nat_type nat_type;
     struct gn_uv_links *uv_links;
     struct gn_links *links; /* The QUIC connection manager, which `uv_links` owns. */
@@ -797,12 +799,35 @@ static void answer_stun(struct gn_host *h, const struct gn_udp_packet *packet)
         (void)gn_uv_udp_send_one(h->udp, &packet->remote, NULL, answer, len);
 }
 
+enum gn_err gn_host_serve_lobbies(struct gn_host *h)
+{
+    h->lobbies = gn_alloc_zeroed(h->config.alloc, 1, sizeof *h->lobbies);
+    return h->lobbies ? GN_OK : GN_E_NO_MEMORY;
+}
+
+/* Returns false if the datagram is not a valid lobby packet. */
+static bool serve_lobby(struct gn_host *h, const struct gn_udp_packet *datagram)
+{
+    struct gn_lobby_packet packet;
+    struct gn_udp_train train = {.remote = datagram->remote};
+    if (gn_lobby_decode(&packet, gn_slice_of(datagram->data, datagram->len), h->config.net_id))
+        return false;
+    if (gn_lobby_serve(h->lobbies, &packet, &train.remote, gn_os_clock_now(), gn_host_wall(h))) {
+        gn_host_note_sent(h, &train.remote);
+        train.len = train.segment = gn_lobby_encode(gn_uv_udp_reserve(h->udp), &packet, h->config.net_id);
+        (void)gn_uv_udp_commit(h->udp, &train);
+    }
+    return true;
+}
+
 /* Dispatches a datagram that arrived on the socket `by`. */
 static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
 {
     if (gn_group_is_closing(&h->group))
         return;
     if (h->mainline_answered && by == h->udp && h->mainline_answered(h->mainline_owner, packet))
+        return;
+    if (h->lobbies && by == h->udp && serve_lobby(h, packet))
         return;
     enum gn_demux_kind kind = gn_demux_count(&h->demux, packet->data, packet->len);
     if (kind == GN_DEMUX_SEALED) {
@@ -1210,6 +1235,7 @@ static void free_host_parts(void *data)
     }
     gn_map_fini(&h->ops);
     gn_stun_server_fini(&h->stun);
+    gn_alloc_free(h->config.alloc, h->lobbies);
     gn_replies_fini(&h->replies);
     const struct gn_alloc *alloc = h->config.alloc;
     gn_host_store_free(h->store);

@@ -145,6 +145,9 @@ void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, con
 void gn_host_set_mainline_client(struct gn_host *h, bool (*receive)(void *owner, const struct gn_udp_packet *packet),
                                  void *owner);
 bool gn_host_has_mainline_client(const struct gn_host *h);
+/* Makes the host forward the datagrams of `ghostnet pair` for the members of its network (transport/pake/lobby.h).
+ * Returns GN_E_NO_MEMORY on failure. */
+GN_MUST_CHECK enum gn_err gn_host_serve_lobbies(struct gn_host *h);
 /* Returns how the NAT in front of this host maps its port, according to peers or STUN servers. A STUN client reports
  * its result with gn_host_set_nat_mapping. */
 const struct gn_nat_type *gn_host_nat_type(const struct gn_host *h);

@@ -6,6 +6,7 @@
  *   0x04-0x07  sealed datagrams: QUERY, REPLY, REKEY, RETRY
  *   0x08       a relayed packet (transport/nat/relay/relay_wire.h)
  *   0x09       a hole punching probe (transport/nat/punch.h)
+ *   0x0a       a lobby packet (transport/pake/lobby.h), which the host handles before it calls these functions
  *   0x40-0x7f  QUIC short header
  *   0x80-0xbf  QUIC long header without the fixed bit, if the version is not 1 (RFC 8999 section 6)
  *   0xc0-0xff  QUIC long header
