@@ -54,12 +54,14 @@ static int store_key(struct edit *e, const struct gn_cli *cli)
     return err ? gn_cli_fail(GN_EXIT_FAILED, "%s", why) : GN_EXIT_DONE;
 }
 
-static bool is_network_setting(const char *name)
+/* The consent to the public network ends with the old network, and a hidden network cannot use Mainline. */
+static bool is_network_setting(const struct edit *e, const char *name)
 {
-    static const char *const names[] = {"network",        "network-key",    "network_key",
-                                        "network-hidden", "network_hidden", "bootstrap"};
+    static const char *const names[] = {"network",        "network-key", "network_key", "network-hidden",
+                                        "network_hidden", "bootstrap",   "public",      "mainline"};
+    const bool is_hidden = gn_config_bool(&e->invitation->config, GN_CONF_NETWORK_HIDDEN);
     const size_t len = strcspn(name, " \t=:\n");
-    for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
+    for (size_t i = 0; i < GN_ARRAY_LEN(names) - !is_hidden; i++) {
         if (strlen(names[i]) == len && strncasecmp(name, names[i], len) == 0)
             return true;
     }
@@ -74,7 +76,7 @@ static void copy_old_lines(FILE *out, const struct edit *e)
         const size_t len = strcspn(line, "\n"), indent = strspn(line, " \t");
         const bool is_comment = indent == len || strchr("#;", line[indent]);
         if (!is_comment && (indent == 0 || line[indent] == '[' || memchr(line, '=', len)))
-            is_replaced = e->replace && is_network_setting(line + indent);
+            is_replaced = e->replace && is_network_setting(e, line + indent);
         (void)fprintf(out, "%s%.*s\n", is_replaced && !is_comment ? "# " : "", (int)len, line);
         line += len + (line[len] == '\n');
     }
@@ -124,7 +126,7 @@ static bool is_edit_correct(const struct edit *e, const char *text, size_t len)
     struct gn_config c = {0};
     bool correct = gn_config_init(&c) == GN_OK && gn_config_read_text(&c, e->path, text, len, stderr) == GN_OK;
     for (unsigned key = 0; correct && key < GN_CONF_KEYS; key++) {
-        const bool may_change = is_network_setting(gn_config_row((enum gn_config_key)key)->name);
+        const bool may_change = is_network_setting(e, gn_config_row((enum gn_config_key)key)->name);
         correct = may_change || gn_config_is_same(&c, &e->old, (enum gn_config_key)key);
     }
     if (correct && e->replace)

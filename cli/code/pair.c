@@ -118,16 +118,39 @@ static void add_own_addresses(struct pairing *p)
     }
 }
 
+/* Lets a machine without the key reach this one through the public nodes of the private network. */
+static void open_lobby(struct pairing *p)
+{
+    uint8_t net_id[16];
+    if (p->own.key_len == 0 || p->temp.uses_mainline || gn_config_bool(&p->own.config, GN_CONF_NETWORK_HIDDEN))
+        return;
+    gn_seal_net_id(net_id, gn_slice_str(gn_config_text(&p->own.config, GN_CONF_NETWORK)),
+                   gn_slice_of(p->own.key, p->own.key_len));
+    p->temp.lobby = gn_lobby_proxy_new(p->temp.node, p->temp.rendezvous, gn_temp_node_servers(&p->temp), net_id);
+    sodium_memzero(net_id, sizeof net_id);
+}
+
+/* A machine on another network cannot bootstrap from the addresses of this LAN. */
+static int omit_own_addresses(struct pairing *p)
+{
+    struct gn_config empty = {0};
+    const enum gn_err err = gn_config_copy(&p->own.config, &empty, GN_CONF_BOOTSTRAP);
+    return err ? gn_cli_fail(GN_EXIT_FAILED, "out of memory") : GN_EXIT_DONE;
+}
+
 static int invite_peer(struct pairing *p)
 {
     json_t *done = NULL;
     if (p->own.key_len > 0)
         gn_cli_say(p->temp.cli, "whoever enters the code gets the key of the network '%s'",
                    gn_config_text(&p->own.config, GN_CONF_NETWORK));
+    open_lobby(p);
     int code = gn_temp_node_connect(&p->temp);
     if (!code)
         code = receive_card(p);
-    if (!code && gn_config_len(&p->own.config, GN_CONF_BOOTSTRAP) == 0)
+    if (!code && p->temp.uses_mainline && p->temp.user.is_own_bootstrap)
+        code = omit_own_addresses(p);
+    if (!code && !p->temp.uses_mainline && gn_config_len(&p->own.config, GN_CONF_BOOTSTRAP) == 0)
         add_own_addresses(p);
     if (!code)
         code = send_card(p);
@@ -166,7 +189,7 @@ static int confirm_switch(struct pairing *p)
 static int update_running_node(struct pairing *p)
 {
     static const enum gn_config_key keys[] = {GN_CONF_NETWORK, GN_CONF_NETWORK_KEY, GN_CONF_NETWORK_HIDDEN,
-                                              GN_CONF_BOOTSTRAP};
+                                              GN_CONF_BOOTSTRAP, GN_CONF_PUBLIC};
     struct gn_rpc_request reload = {.method = "POST", .target = "/v1/config/reload"};
     if (p->leaves_private)
         return GN_EXIT_DONE;
@@ -174,6 +197,9 @@ static int update_running_node(struct pairing *p)
         return gn_cli_request(p->temp.cli, &reload, GN_SECONDS(10), NULL, NULL);
     for (size_t i = 0; i < GN_ARRAY_LEN(keys); i++)
         p->needs_restart = p->needs_restart || p->temp.user.config.values[keys[i]].source == GN_CONF_FROM_FLAG;
+    /* A hidden network would refuse to start with the option --mainline on. */
+    p->needs_restart = p->needs_restart || (gn_config_bool(&p->received.config, GN_CONF_NETWORK_HIDDEN) &&
+                                            p->temp.user.config.values[GN_CONF_MAINLINE].source == GN_CONF_FROM_FLAG);
     return p->needs_restart ? GN_EXIT_DONE : gn_own_node_restart(p->temp.cli);
 }
 
@@ -181,6 +207,8 @@ static int join_peer(struct pairing *p)
 {
     bool changed = false;
     struct gn_cli *cli = p->temp.cli;
+    if (!p->temp.uses_mainline)
+        p->temp.lobby = gn_lobby_proxy_new(p->temp.node, p->temp.rendezvous, &p->temp.settings, NULL);
     int code = gn_temp_node_connect(&p->temp);
     if (!code)
         code = send_card(p);
@@ -255,6 +283,8 @@ static int cmd_pair(struct gn_cli *cli)
     gn_invitation_fini(&p.own);
     gn_invitation_fini(&p.received);
     gn_sodium_crypto_wipe(&p.identity);
+    if (!code && p.temp.uses_mainline)
+        code = gn_internet_offer_setting(cli, p.peer_name);
     return code;
 }
 
@@ -262,6 +292,8 @@ static const struct gn_cli_option pair_options[] = {
     {"join", 0, NULL, "enter the code that the other machine has printed"},
     {"name", 0, "NAME", "the name to suggest for this machine (default: its host name)"},
     {"replace", 0, NULL, "when joining: leave a network that is already configured without asking"},
+    {"internet", 0, NULL, "print a longer code that works across the Internet, through the BitTorrent Mainline DHT"},
+    {"yes", 'y', NULL, "with a code for the Internet: save 'mainline = on' without asking"},
     GN_TEMP_NODE_OPTIONS,
     {0},
 };
@@ -273,10 +305,10 @@ const struct gn_cli_command gn_cli_cmd_pair = {
     .help = "Run 'ghostnet pair' on a machine of your network, and enter its code in 'ghostnet pair --join' on the\n"
             "new machine. Each side stores the other's id under a name. The joining side also saves the network's\n"
             "name, key and bootstrap nodes in its settings. Pairing gives no access to services or files.\n"
-            "The nodes need not be running. The commands find each other in one LAN, or with --via through a\n"
-            "public node of the default network.\n"
+            "The nodes need not be running. The commands find each other in one LAN, with --internet, or with\n"
+            "--via through a public node of your network or of the default network.\n"
             "Anyone who has the code can join your network, so pass it on privately.",
     .options = pair_options,
-    .args_max = 4,
+    .args_max = 6,
     .run = cmd_pair,
 };

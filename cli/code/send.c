@@ -283,6 +283,8 @@ static int check_arguments(const struct gn_cli *cli, const char *text)
 
 static int cmd_send(struct gn_cli *cli)
 {
+    if (gn_web_is_requested(cli) && gn_cli_value(cli, "internet"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--internet cannot be combined with --web. Use --via with a web gateway");
     if (gn_web_is_requested(cli))
         return gn_web_send(cli);
     struct sending s = {.temp = {.cli = cli, .purpose = GN_CODE_SEND, .peer_role = "the receiver"},
@@ -312,6 +314,7 @@ static int cmd_send(struct gn_cli *cli)
 
 static const struct gn_cli_option send_options[] = {
     {"text", 0, "TEXT", "send this short text, which 'ghostnet receive' prints"},
+    {"internet", 0, NULL, "print a longer code that works across the Internet, through the BitTorrent Mainline DHT"},
     GN_TEMP_NODE_OPTIONS,
     GN_WEB_OPTIONS,
     {0},
@@ -322,8 +325,8 @@ const struct gn_cli_command gn_cli_cmd_send = {
     .args = "[PATH...]",
     .summary = "send files or folders with a short code",
     .help = "Prints a code such as 4821-maple-otter-violin, and waits until someone enters it in 'ghostnet receive'.\n"
-            "No node has to be running. In one LAN, nothing needs to be set up. Across networks, both sides need\n"
-            "the same bootstrap node in their settings, or --via.\n"
+            "No node has to be running. In one LAN, nothing needs to be set up. Across networks, pass --internet,\n"
+            "or give both sides the same bootstrap node in their settings or with --via.\n"
             "The code works once, for an hour or until --timeout. The command exits with 0 only after the\n"
             "receiver has verified all files. The path '-' sends stdin, which is first stored under TMPDIR.\n"
             "Anyone who has the code can fetch the files, so pass it on privately.\n\n"

@@ -18,9 +18,11 @@
 static const enum gn_config_key network_keys[] = {GN_CONF_NETWORK, GN_CONF_NETWORK_KEY, GN_CONF_NETWORK_HIDDEN,
                                                   GN_CONF_BOOTSTRAP};
 /* The other settings that a temporary node inherits. */
-static const enum gn_config_key machine_keys[] = {GN_CONF_PRIVATE, GN_CONF_CONGESTION, GN_CONF_MDNS,
-                                                  GN_CONF_PORTMAP, GN_CONF_TURN,       GN_CONF_TURN_LOGIN,
-                                                  GN_CONF_STUN,    GN_CONF_LIMIT_UP,   GN_CONF_LIMIT_DOWN};
+static const enum gn_config_key machine_keys[] = {
+    GN_CONF_PRIVATE,    GN_CONF_CONGESTION, GN_CONF_MDNS,     GN_CONF_PORTMAP,    GN_CONF_TURN,
+    GN_CONF_TURN_LOGIN, GN_CONF_STUN,       GN_CONF_LIMIT_UP, GN_CONF_LIMIT_DOWN, GN_CONF_MAINLINE_BOOTSTRAP};
+/* The settings that are read from a running node, but are not inherited. */
+static const enum gn_config_key own_keys[] = {GN_CONF_LISTEN, GN_CONF_MAINLINE, GN_CONF_PUBLIC};
 
 static int set_setting(struct gn_config *c, enum gn_config_key key, const char *text, enum gn_config_source source)
 {
@@ -88,8 +90,8 @@ static int load_running(struct gn_user_settings *out, struct gn_cli *cli)
         code = copy_reported(c, cli, list, network_keys[i]);
     for (size_t i = 0; !code && i < GN_ARRAY_LEN(machine_keys); i++)
         code = copy_reported(c, cli, list, machine_keys[i]);
-    if (!code)
-        code = copy_reported(c, cli, list, GN_CONF_LISTEN);
+    for (size_t i = 0; !code && i < GN_ARRAY_LEN(own_keys); i++)
+        code = copy_reported(c, cli, list, own_keys[i]);
     json_decref(response);
     out->is_own_bootstrap = !code && gn_config_len(c, GN_CONF_BOOTSTRAP) == 0;
     return out->is_own_bootstrap ? add_running_node(c, cli) : code;

@@ -29,6 +29,7 @@ int gn_user_settings_derive(struct gn_config *out, struct gn_cli *cli, const str
     {"via", 0, "HOST:PORT", "a public node that both sides can reach, in place of the bootstrap nodes; can be repeated"}, \
     {"network", 0, "NAME", "name of the network in which the two sides find each other"}, \
     {"network-key", 0, "FILE", "file that contains the key of that network"}, \
+    {"mainline-bootstrap", 0, "HOST:PORT", "host through which to enter the Mainline DHT, in place of the default hosts; can be repeated"}, \
     {"listen", 0, "HOST:PORT", "UDP address of the temporary node (default: a free port)"}
 /* clang-format on */
 

@@ -141,10 +141,17 @@ static int start_node(struct gn_temp_node *t, const struct gn_code *code)
         return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
     if (t->has_no_code)
         return GN_EXIT_DONE;
-    struct gn_rendezvous_config config = {
-        .loop = &n->loop, .host = n->host, .nat = n->nat, .crypto = &n->crypto, .purpose = t->purpose, .code = code};
+    struct gn_rendezvous_config config = {.loop = &n->loop,
+                                          .host = n->host,
+                                          .nat = n->nat,
+                                          .crypto = &n->crypto,
+                                          .purpose = t->purpose,
+                                          .code = code,
+                                          .is_long = t->uses_mainline};
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
-    const enum gn_err err = gn_rendezvous_new(&t->rendezvous, &config);
+    enum gn_err err = gn_rendezvous_new(&t->rendezvous, &config);
+    if (!err && t->uses_mainline)
+        err = gn_node_apply_mainline(n, &gn_rendezvous_status(t->rendezvous)->topic, t->is_host);
     return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot start the search for %s: %s", t->peer_role, gn_err_text(err))
                : GN_EXIT_DONE;
 }
@@ -159,6 +166,14 @@ static void add_option(char out[ADVICE_MAX], const char *name, const char *value
         out[len] = '\0';
 }
 
+const struct gn_config *gn_temp_node_servers(const struct gn_temp_node *t)
+{
+    const struct gn_config *user = &t->user.config;
+    const bool has_lobby = t->purpose == GN_CODE_PAIR && t->is_host && !t->uses_mainline &&
+                           *gn_config_text(user, GN_CONF_NETWORK_KEY) && !gn_config_bool(user, GN_CONF_NETWORK_HIDDEN);
+    return has_lobby && !gn_cli_value(t->cli, "via") ? user : &t->settings;
+}
+
 /* Prints the command with which a machine without any settings reaches this node. */
 static void print_advice(const struct gn_temp_node *t)
 {
@@ -167,8 +182,11 @@ static void print_advice(const struct gn_temp_node *t)
     const char *command = t->purpose == GN_CODE_SEND ? "receive" : "pair --join";
     const char *network = gn_config_text(&t->settings, GN_CONF_NETWORK), *key = gn_cli_value(cli, "network-key");
     const bool has_own_key = !key && *gn_config_text(&t->settings, GN_CONF_NETWORK_KEY);
-    for (size_t i = 0; i < gn_config_len(&t->settings, GN_CONF_BOOTSTRAP) && i < ADVICE_VIA_MAX; i++)
-        add_option(options, "via", gn_config_text_at(&t->settings, GN_CONF_BOOTSTRAP, i));
+    const struct gn_config *servers = gn_temp_node_servers(t);
+    const enum gn_config_key hosts = t->uses_mainline ? GN_CONF_MAINLINE_BOOTSTRAP : GN_CONF_BOOTSTRAP;
+    const bool needs_hosts = !t->uses_mainline || gn_cli_value(cli, "mainline-bootstrap");
+    for (size_t i = 0; needs_hosts && i < gn_config_len(servers, hosts) && i < ADVICE_VIA_MAX; i++)
+        add_option(options, t->uses_mainline ? "mainline-bootstrap" : "via", gn_config_text_at(servers, hosts, i));
     if (gn_cli_value(cli, "network") || strcmp(network, gn_config_row(GN_CONF_NETWORK)->default_text) != 0)
         add_option(options, "network", network);
     if (key || has_own_key)
@@ -189,23 +207,33 @@ static int print_code(const struct gn_temp_node *t)
     if (fflush(stdout) != 0)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot write the code to stdout: %s", strerror(errno));
     print_advice(t);
-    if (gn_config_len(&t->settings, GN_CONF_BOOTSTRAP) == 0)
-        gn_cli_say(cli, "the code works in this LAN only. For another network, pass --via HOST:PORT on both sides");
+    if (!t->uses_mainline && gn_config_len(gn_temp_node_servers(t), GN_CONF_BOOTSTRAP) == 0)
+        gn_cli_say(cli, "the code works in this LAN only. For another network, pass --internet, or --via HOST:PORT on "
+                        "both sides");
+    else if (!t->uses_mainline && t->user.is_own_bootstrap && !gn_cli_value(cli, "via"))
+        gn_cli_say(cli, "if the other machine cannot reach this one, pass --internet instead");
     return GN_EXIT_DONE;
 }
 
 int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const char *blobs)
 {
     t->is_host = !code;
+    t->uses_mainline = code ? code->is_long != 0 : gn_cli_value(t->cli, "internet") != NULL;
+    if (gn_cli_value(t->cli, "internet") && !t->uses_mainline)
+        return gn_cli_fail(GN_EXIT_USAGE, "--internet requires a code with five words. Pass the option on the other "
+                                          "machine, which prints the code");
     gn_progress_init(&t->bar, !t->cli->quiet && !t->cli->json && isatty(STDERR_FILENO));
     if (gn_config_init(&t->settings))
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     int exit_code = gn_user_settings_load(&t->user, t->cli);
-    /* A machine that is being paired does not have the key of the user's network yet. */
-    const bool use_network =
-        !exit_code && (t->purpose == GN_CODE_SEND || !gn_user_settings_has_network(&t->user.config));
+    /* A machine that is being paired does not have the key of the user's network yet, and a long code needs no option.
+     */
+    const bool use_network = !exit_code && ((t->purpose == GN_CODE_SEND && !t->uses_mainline) ||
+                                            !gn_user_settings_has_network(&t->user.config));
     if (!exit_code)
         exit_code = gn_user_settings_derive(&t->settings, t->cli, &t->user.config, use_network);
+    if (!exit_code && t->uses_mainline)
+        exit_code = gn_internet_enable(&t->settings, t->cli, &t->user.config);
     block_stop_signals();
     if (!exit_code)
         exit_code = create_folder(t, blobs);
@@ -232,6 +260,7 @@ void gn_temp_node_close(struct gn_temp_node *t)
 {
     gn_progress_end(&t->bar);
     if (t->node) {
+        gn_lobby_proxy_close(t->lobby);
         gn_rendezvous_close(t->rendezvous);
         uv_close((uv_handle_t *)&t->tick, NULL);
         gn_node_free(t->node);
@@ -271,8 +300,16 @@ static int fail_search(const struct gn_temp_node *t, gn_time_us timeout)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s: %s", t->peer_role, waited, t->relay_limit);
     if (t->is_host)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "the code has expired, because nobody used it within %s", waited);
+    if (t->internet.failure)
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s: %s", t->peer_role, waited,
+                           t->internet.failure);
     if (gn_rendezvous_status(t->rendezvous)->has_unreachable)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s. Check that its command is still running",
+                           t->peer_role, waited);
+    if (t->uses_mainline)
+        return gn_cli_fail(GN_EXIT_TIMEOUT,
+                           "cannot find %s in Mainline within %s. Check the code's number and first two words, and "
+                           "that both sides pass the same --network options",
                            t->peer_role, waited);
     if (via)
         return gn_cli_fail(
@@ -280,8 +317,8 @@ static int fail_search(const struct gn_temp_node *t, gn_time_us timeout)
             "cannot find %s: it is not in this LAN, and the node %s does not respond in the network '%s'", t->peer_role,
             via, gn_config_text(&t->settings, GN_CONF_NETWORK));
     return gn_cli_fail(GN_EXIT_TIMEOUT,
-                       "cannot find %s in the network '%s' within %s. Check the code's number. Outside one LAN, both "
-                       "sides need --via HOST:PORT with the same public node",
+                       "cannot find %s in the network '%s' within %s. Check the code's number. Outside one LAN, the "
+                       "other side needs --internet, or both sides need --via HOST:PORT with the same public node",
                        t->peer_role, gn_config_text(&t->settings, GN_CONF_NETWORK), waited);
 }
 
@@ -300,7 +337,7 @@ static void warn_if_unjoined(struct gn_temp_node *t)
     enum gn_err err = GN_OK;
     const char *via = gn_bootstrap_failure(t->node->bootstrap, &err);
     gn_progress_end(&t->bar);
-    if (via)
+    if (via && !t->uses_mainline && !gn_lobby_proxy_is_open(t->lobby))
         gn_cli_say(t->cli, "warning: the node %s does not respond in the network '%s', so only this LAN is searched",
                    via, gn_config_text(&t->settings, GN_CONF_NETWORK));
 }
@@ -322,6 +359,11 @@ int gn_temp_node_connect(struct gn_temp_node *t)
         }
         if (status->state != GN_RENDEZVOUS_SEARCHING || waited >= timeout)
             break;
+        if (t->uses_mainline && gn_internet_poll(&t->internet, t->node, t->rendezvous, t->cli, &t->bar)) {
+            gn_progress_end(&t->bar);
+            return gn_cli_fail(GN_EXIT_FAILED, "cannot connect to %s: %s. With a public node, pass --via on both sides",
+                               t->peer_role, t->internet.failure);
+        }
         if (!warned && waited >= HINT_DELAY)
             warn_if_unjoined(t);
         warned = waited >= HINT_DELAY;

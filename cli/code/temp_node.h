@@ -7,6 +7,8 @@
 #ifndef GN_CLI_CODE_TEMP_NODE_H
 #define GN_CLI_CODE_TEMP_NODE_H
 
+#include "cli/code/internet.h"
+#include "cli/code/lobby.h"
 #include "cli/code/settings.h"
 #include "cli/term/progress.h"
 #include "node/rendezvous/rendezvous.h"
@@ -19,6 +21,9 @@ struct gn_temp_node {
     struct gn_config settings;
     struct gn_node *node;
     struct gn_rendezvous *rendezvous;
+    struct gn_lobby_proxy *lobby; /* Set by `pair`, or NULL. */
+    struct gn_internet_search internet;
+    bool uses_mainline; /* The code is a code for the Internet. */
     struct gn_progress bar;
     char dir[PATH_MAX];
     char scratch[PATH_MAX]; /* A second temporary folder for the command's own files, or an empty string. */
@@ -44,6 +49,9 @@ int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const 
 /* Stops the node, and deletes its data folder. */
 void gn_temp_node_close(struct gn_temp_node *t);
 
+/* Returns the settings whose bootstrap nodes introduce the two sides. A member that invites a machine to a private
+ * network uses the nodes of that network, unless it has passed --via. */
+const struct gn_config *gn_temp_node_servers(const struct gn_temp_node *t);
 /* Creates the folder t->scratch, which gn_temp_node_close deletes. */
 int gn_temp_node_create_scratch(struct gn_temp_node *t);
 

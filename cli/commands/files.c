@@ -13,6 +13,7 @@
 #include "cli/commands/cmd.h"
 #include "cli/commands/fetch_copy.h"
 #include "cli/commands/fetch_stdout.h"
+#include "cli/commands/reach.h"
 #include "cli/commands/same_path.h"
 #include "cli/commands/share_copy.h"
 #include "cli/commands/transfer.h"
@@ -138,26 +139,6 @@ static int share_one(struct gn_cli *cli, const char *argument)
     return code;
 }
 
-/* Warns if only the local network can reach the node. A node that listens only on loopback gets no warning, because
- * that setup is deliberate. */
-static void warn_if_only_lan_reaches(struct gn_cli *cli)
-{
-    json_t *info = NULL;
-    struct gn_addr addr;
-    if (gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
-                       &info))
-        return;
-    const char *best = json_string_value(json_array_get(json_object_get(info, "external"), 0));
-    if (strcmp(gn_cli_text(info, "reachability"), "private") == 0 && best &&
-        gn_addr_parse(&addr, best, strlen(best)) == GN_OK && !gn_addr_is_loopback(&addr))
-        gn_cli_say(cli, "warning: this node is reachable only from its LAN or VPN%s",
-                   json_is_false(json_object_get(info, "ready"))
-                       ? ", because no bootstrap peer has responded yet. Run 'ghostnet doctor' for details"
-                       : ". To share with another network, start both nodes with --mainline on, or with --bootstrap "
-                         "and the same public node");
-    json_decref(info);
-}
-
 static int cmd_share(struct gn_cli *cli)
 {
     int code = GN_EXIT_DONE;
@@ -171,7 +152,7 @@ static int cmd_share(struct gn_cli *cli)
         (void)fflush(stdout);
     }
     if (!code && !cli->json && !cli->quiet)
-        warn_if_only_lan_reaches(cli);
+        gn_cli_warn_if_only_lan_reaches(cli);
     return code;
 }
 

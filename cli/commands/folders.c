@@ -9,6 +9,7 @@
 
 #include "base/pasted.h"
 #include "cli/commands/folder_id.h"
+#include "cli/commands/reach.h"
 #include "cli/commands/same_path.h"
 #include "cli/commands/ticket.h"
 #include "overlay/spaces/ticket.h"
@@ -103,6 +104,8 @@ static int cmd_folder_join(struct gn_cli *cli)
         code = reject_ticket(cli->args[0]);
     else
         code = add_folder(cli, cli->args[1], ticket);
+    if (!code)
+        gn_cli_warn_if_only_lan_reaches(cli);
     sodium_memzero(ticket, sizeof ticket);
     sodium_memzero(data, len);
     free(data);

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
+#include "node/host/advice.h"
 #include "node/loop/loop.h"
 #include "node/traversal/traversal.h"
 #include "overlay/files/link.h"
@@ -153,11 +154,14 @@ static void report_unreachable(struct attempt *c, enum gn_err err)
                        "the peer does not respond at any address, and its relay failed (%s). Check that the peer is "
                        "running, or try again in a minute if the relay has restarted",
                        c->relay_error);
+    else if (!c->node->mainline && !gn_host_is_local(c->node->host) && !gn_advice_knows_public_peer(c->node->host))
+        (void)snprintf(detail, sizeof detail,
+                       "the peer does not respond, and this node knows no public node that could locate it. On "
+                       "different networks, both nodes need --mainline on. See 'ghostnet doctor'");
     else if (gn_overlay_peers_len(gn_host_overlay(c->node->host)) == 0)
         (void)snprintf(detail, sizeof detail,
-                       "the peer does not respond, and this node knows no other peers that could locate it. %sSee "
-                       "'ghostnet doctor'",
-                       c->node->mainline ? "" : "On different networks, both nodes need --mainline on. ");
+                       "the peer does not respond, and this node knows no other peers that could locate it. See "
+                       "'ghostnet doctor'");
     else
         (void)snprintf(detail, sizeof detail,
                        "the peer does not respond at any address, and no relay for it was found. Check that the peer "

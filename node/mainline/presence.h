@@ -24,7 +24,7 @@ struct gn_presence_stream {
 struct gn_presence {
     struct gn_host *host;
     struct gn_alarm alarm;
-    struct gn_presence_stream streams[2U * GN_PRESENCE_MAX]; /* The outbound streams come first. */
+    struct gn_presence_stream streams[2U * GN_PRESENCE_MAX]; /* The first half has the outbound streams. */
 };
 
 /* Starts to accept streams. The caller has zeroed `p`. */

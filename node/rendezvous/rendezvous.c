@@ -257,7 +257,7 @@ static void start_channel_op(struct gn_rendezvous *r)
     struct gn_command command = {.type = r->party.is_host ? GN_CMD_PROVIDE : GN_CMD_GET_PROVIDERS,
                                  .flags = GN_CMDF_STRETCH,
                                  .ttl_s = RECORD_TTL_S};
-    gn_handshake_channel_key(&command.target, &r->party);
+    command.target = r->status.topic;
     r->has_op = gn_host_command(r->config.host, &r->op, &command, on_channel_event, r) == GN_OK;
     if (r->has_op)
         gn_group_hold(&r->group);
@@ -315,12 +315,18 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
     memcpy(r->party.net_id, config->net_id, sizeof config->net_id);
     gn_rng_init(&r->party.rng, seed);
     sodium_memzero(seed, sizeof seed);
-    if (config->code) {
+    if (config->code)
         r->party.code = *config->code;
-    } else {
+    else
         gn_code_generate(&r->party.code, &r->party.rng);
-        gn_links_serve(gn_host_links(config->host), GN_LINK_CODE, accept_guest, r);
+    if (!config->code && config->is_long)
+        gn_code_lengthen(&r->party.code, &r->party.rng);
+    if (!gn_handshake_channel_key(&r->status.topic, &r->party)) {
+        free_rendezvous(r);
+        return GN_E_NO_MEMORY;
     }
+    if (!config->code)
+        gn_links_serve(gn_host_links(config->host), GN_LINK_CODE, accept_guest, r);
     r->status.code = r->party.code;
     gn_group_init(&r->group, config->loop, NULL, free_rendezvous, r);
     gn_alarm_init(&r->timer, &r->group, on_rendezvous_tick, r);
@@ -332,6 +338,12 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
 const struct gn_rendezvous_status *gn_rendezvous_status(const struct gn_rendezvous *r)
 {
     return &r->status;
+}
+
+void gn_rendezvous_add_host(struct gn_rendezvous *r, const struct gn_id *id)
+{
+    if (!r->party.is_host && r->status.state == GN_RENDEZVOUS_SEARCHING)
+        add_candidate(r, &(struct gn_contact){.id = *id}, true);
 }
 
 enum gn_err gn_rendezvous_send(struct gn_rendezvous *r, json_t *message)

@@ -24,6 +24,7 @@ struct gn_rendezvous_config {
     uint8_t net_id[16];
     enum gn_code_purpose purpose;
     const struct gn_code *code; /* The code that the guest has entered, or NULL to be the host of a new code. */
+    bool is_long;               /* Makes the host draw a code for the Internet. */
 };
 
 enum gn_rendezvous_state {
@@ -38,6 +39,7 @@ enum gn_rendezvous_state {
 struct gn_rendezvous_status {
     enum gn_rendezvous_state state;
     struct gn_code code;
+    struct gn_id topic;     /* The key under which the host is announced. */
     unsigned failed;        /* Number of handshakes that used a guess and did not succeed. */
     bool is_announced;      /* True if a DHT node stores the host's announcement. */
     bool has_unreachable;   /* True if the guest found an announced host and could not connect to it. */
@@ -50,6 +52,8 @@ struct gn_rendezvous;
  * error of the system's random number generator. */
 GN_MUST_CHECK enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendezvous_config *config);
 const struct gn_rendezvous_status *gn_rendezvous_status(const struct gn_rendezvous *r);
+/* Makes a searching guest try a node that has been named as the host outside the DHT. */
+void gn_rendezvous_add_host(struct gn_rendezvous *r, const struct gn_id *id);
 /* Sends `message` and takes ownership of it. Returns GN_E_NO_MEMORY if `message` is NULL, GN_E_LIMIT if it is too long,
  * GN_E_FULL if the peer does not read, and GN_E_CLOSED if no peer is connected. */
 GN_MUST_CHECK enum gn_err gn_rendezvous_send(struct gn_rendezvous *r, json_t *message);

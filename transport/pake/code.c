@@ -12,14 +12,25 @@
 
 void gn_code_generate(struct gn_code *out, struct gn_rng *rng)
 {
-    out->channel = (uint16_t)(CHANNEL_MIN + gn_rng_below(rng, CHANNELS));
+    *out = (struct gn_code){.channel = (uint16_t)(CHANNEL_MIN + gn_rng_below(rng, CHANNELS))};
     for (size_t i = 0; i < GN_CODE_WORDS; i++)
         out->words[i] = (uint16_t)gn_rng_below(rng, GN_WORDS);
 }
 
+void gn_code_lengthen(struct gn_code *code, struct gn_rng *rng)
+{
+    code->is_long = 1;
+    for (size_t i = 0; i < GN_CODE_CHANNEL_WORDS; i++)
+        code->channel_words[i] = (uint16_t)gn_rng_below(rng, GN_WORDS);
+}
+
 void gn_code_print(char out[GN_CODE_TEXT_MAX], const struct gn_code *code)
 {
-    (void)snprintf(out, GN_CODE_TEXT_MAX, "%u-%.8s-%.8s-%.8s", code->channel % (CHANNEL_MIN + CHANNELS),
+    char middle[20] = "";
+    if (code->is_long)
+        (void)snprintf(middle, sizeof middle, "-%.8s-%.8s", gn_words_at(code->channel_words[0]),
+                       gn_words_at(code->channel_words[1]));
+    (void)snprintf(out, GN_CODE_TEXT_MAX, "%u%s-%.8s-%.8s-%.8s", code->channel % (CHANNEL_MIN + CHANNELS), middle,
                    gn_words_at(code->words[0]), gn_words_at(code->words[1]), gn_words_at(code->words[2]));
 }
 
@@ -63,16 +74,24 @@ static enum gn_err parse_code_word(uint16_t *out, char why[GN_CODE_WHY_MAX], con
 enum gn_err gn_code_parse(struct gn_code *out, char why[GN_CODE_WHY_MAX], struct gn_slice text)
 {
     char part[PART_MAX + 1U] = "";
-    size_t at = 0;
+    uint16_t words[GN_CODE_CHANNEL_WORDS + GN_CODE_WORDS];
+    size_t at = 0, len = 0;
     *out = (struct gn_code){0};
-    (void)snprintf(why, GN_CODE_WHY_MAX, "expected four digits and three words, such as 4821-maple-otter-violin");
+    (void)snprintf(why, GN_CODE_WHY_MAX,
+                   "expected four digits and three or five words, such as 4821-maple-otter-violin");
     if (!next_code_part(part, &at, text) || strlen(part) != 4U || strspn(part, "0123456789") != 4U || part[0] == '0')
         return GN_E_INVALID;
     for (size_t i = 0; i < 4U; i++)
         out->channel = (uint16_t)(out->channel * 10 + (part[i] - '0'));
-    for (size_t i = 0; i < GN_CODE_WORDS; i++) {
-        if (!next_code_part(part, &at, text) || parse_code_word(&out->words[i], why, part))
+    for (; len < GN_CODE_CHANNEL_WORDS + GN_CODE_WORDS && next_code_part(part, &at, text); len++) {
+        if (parse_code_word(&words[len], why, part))
             return GN_E_INVALID;
     }
-    return next_code_part(part, &at, text) ? GN_E_INVALID : GN_OK;
+    out->is_long = len == GN_CODE_CHANNEL_WORDS + GN_CODE_WORDS;
+    if ((len != GN_CODE_WORDS && !out->is_long) || next_code_part(part, &at, text))
+        return GN_E_INVALID;
+    memcpy(out->words, words + len - GN_CODE_WORDS, sizeof out->words);
+    if (out->is_long)
+        memcpy(out->channel_words, words, sizeof out->channel_words);
+    return GN_OK;
 }

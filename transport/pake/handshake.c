@@ -29,13 +29,25 @@ static void write_channel(struct gn_writer *w, const struct gn_handshake_party *
     gn_writer_u16(w, p->code.channel);
 }
 
-void gn_handshake_channel_key(struct gn_id *out, const struct gn_handshake_party *party)
+/* Argon2id makes it expensive for a storing node to find the channel that belongs to a key. */
+static bool stretch_channel(struct gn_id *key, const struct gn_handshake_party *party)
+{
+    uint8_t input[sizeof key->b + 4U];
+    memcpy(input, key->b, sizeof key->b);
+    gn_store_u16(input + sizeof key->b, party->code.channel_words[0]);
+    gn_store_u16(input + sizeof key->b + 2U, party->code.channel_words[1]);
+    return crypto_pwhash(key->b, sizeof key->b, (const char *)input, sizeof input, party->net_id, 2, (size_t)64 << 20U,
+                         crypto_pwhash_ALG_ARGON2ID13) == 0;
+}
+
+bool gn_handshake_channel_key(struct gn_id *out, const struct gn_handshake_party *party)
 {
     uint8_t bytes[CONTEXT_MAX];
     struct gn_writer w;
     gn_writer_init(&w, bytes, sizeof bytes);
     write_channel(&w, party);
     (void)crypto_generichash(out->b, sizeof out->b, bytes, w.len, NULL, 0);
+    return !party->code.is_long || stretch_channel(out, party);
 }
 
 /* The channel identifier includes both node ids, so a node that relays the messages between two connections fails. */

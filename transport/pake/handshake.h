@@ -50,8 +50,10 @@ struct gn_handshake {
     size_t in_len;
 };
 
-/* Computes the DHT key under which the host announces itself. The key does not depend on the code's words. */
-void gn_handshake_channel_key(struct gn_id *out, const struct gn_handshake_party *party);
+/* Computes the DHT key under which the host announces itself. The key does not depend on the code's last three
+ * words. For a long code, the function needs 64 MiB and about 0.1 s, and returns false if there is not enough memory.
+ */
+bool gn_handshake_channel_key(struct gn_id *out, const struct gn_handshake_party *party);
 /* Starts a handshake with `peer`, whose id the connection has proved. Borrows `party`. Returns the bytes to send, which
  * are valid until the next call. The caller must erase `h` when the handshake is no longer needed. */
 struct gn_slice gn_handshake_start(struct gn_handshake *h, struct gn_handshake_party *party, const struct gn_id *peer);

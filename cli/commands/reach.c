@@ -1,0 +1,24 @@
+/* cli/commands/reach.c - reads the node's reachability, and names the options that would improve it. */
+#include "cli/commands/reach.h"
+
+#include <string.h>
+
+#include "base/addr.h"
+
+void gn_cli_warn_if_only_lan_reaches(struct gn_cli *cli)
+{
+    json_t *info = NULL;
+    struct gn_addr addr;
+    if (gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                       &info))
+        return;
+    const char *best = json_string_value(json_array_get(json_object_get(info, "external"), 0));
+    if (strcmp(gn_cli_text(info, "reachability"), "private") == 0 && best &&
+        gn_addr_parse(&addr, best, strlen(best)) == GN_OK && !gn_addr_is_loopback(&addr))
+        gn_cli_say(cli, "warning: this node is reachable only from its LAN or VPN%s",
+                   json_is_false(json_object_get(info, "ready"))
+                       ? ", because no bootstrap peer has responded yet. Run 'ghostnet doctor' for details"
+                       : ". To share with another network, start both nodes with --mainline on, or with --bootstrap "
+                         "and the same public node");
+    json_decref(info);
+}
