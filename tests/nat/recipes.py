@@ -11,15 +11,21 @@ import subprocess
 import tempfile
 
 from libnat import Lab, enter
+from libmainline import why_no_mainline
+from libmeeting import Homes
 from libswarm import PATIENCE, PROGRAM, check, main
 
 SOURCE = pathlib.Path(os.environ.get("GN_SOURCE_DIR", "."))
 HOSTS = {"server": "pub1", "alice": "a", "bob": "b"}
 
 
+def blocks_of(page):
+    return re.findall(r"^ *```console\n(.*?)^ *```", (SOURCE / page).read_text(), re.S | re.M)
+
+
 def run_page(page, lab, folder):
-    """Returns the output of the page's last command."""
-    blocks = re.findall(r"^ *```console\n(.*?)^ *```", (SOURCE / page).read_text(), re.S | re.M)
+    """Returns the output of the page's last command. Blocks that need a Mainline DHT have a test of their own."""
+    blocks = [block for block in blocks_of(page) if "--internet" not in block and "--mainline" not in block]
     values, nodes, output = {}, [], ""
     if lab.env["NATLAB_PUBS"] != "0":
         values["server.example.org"] = lab.address("pub1")
@@ -66,6 +72,27 @@ def the_readme_shares_a_folder_on_one_lan():
         check_that_bob_receives_the_photos("README.md", lab)
 
 
+def the_readme_starts_with_a_transfer_between_two_homes():
+    """The machines' config.ini names the laboratory's DHT. Bob confirms the transfer on a terminal."""
+    if why_no_mainline():
+        return f"SKIPPED: {why_no_mainline()}"
+    send, example, receive = [line for line in blocks_of("README.md")[0].splitlines() if line]
+    with Homes("portres/portres", nodes=16) as homes:
+        alice, bob = homes.machine("a"), homes.machine("b")
+        (alice.home / "Photos").mkdir()
+        (alice.home / "Photos/beach.jpg").write_bytes(os.urandom(300_000))
+        sender, code = alice.host(*send.removeprefix("alice$ ghostnet ").split())
+        check(code.count("-") == example.count("-"), f"the code {code} does not look like {example}")
+        keyboard, terminal = os.openpty()
+        with open(keyboard, "wb", buffering=0) as keys, open(terminal, "rb") as stdin:
+            receiver = bob.start(*receive.removeprefix("bob$ ghostnet ").replace(example, code).split(), stdin=stdin)
+            keys.write(b"y\n")
+            bob.ends(receiver, text="Mainline")
+        alice.ends(sender)
+        check(filecmp.cmp(alice.home / "Photos/beach.jpg", bob.home / "Photos/beach.jpg", shallow=False), "the copy differs")
+    return None
+
+
 def a_folder_is_sent_to_another_network():
     with Lab("portres/portres", pubs=1) as lab:
         check_that_bob_receives_the_photos("docs/recipes/send-a-folder.md", lab)
@@ -79,5 +106,5 @@ def a_public_node_connects_two_homes_that_have_no_direct_path():
 
 if __name__ == "__main__":
     enter()
-    main(the_readme_shares_a_folder_on_one_lan, a_folder_is_sent_to_another_network,
+    main(the_readme_starts_with_a_transfer_between_two_homes, the_readme_shares_a_folder_on_one_lan, a_folder_is_sent_to_another_network,
          a_public_node_connects_two_homes_that_have_no_direct_path)

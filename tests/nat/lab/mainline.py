@@ -1,0 +1,263 @@
+#!/usr/bin/env python3
+"""mainline.py - homes that meet through a private Mainline DHT of libtorrent nodes: ./dev nat mainline
+
+Without a NAME, all checks run, which takes about 20 minutes."""
+import argparse
+import base64
+import concurrent.futures
+import os
+import pathlib
+import statistics
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+
+from libnat import DefaultNode, enter  # noqa: E402 - the path comes first
+from libmainline import add_ipv6  # noqa: E402
+from libmeeting import Homes, fetch, mainline_of, output, wait_until_published  # noqa: E402
+from libdays import movable_clock  # noqa: E402
+from libswarm import Failure, check, main, wait_for  # noqa: E402
+from meeting import TESTS, is_mainline, start_node  # noqa: E402
+
+VARYING = {"adm", "symmetric", "symseq", "cgnat"}
+ON = ("--mainline", "on")
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("names", nargs="*", metavar="NAME", help="the checks to run")
+parser.add_argument("--pairs", help="router pairs such as portres/cgnat,fw/fw (default: all pairs that have UDP)")
+parser.add_argument("--rounds", type=int, default=20, help="transfers for the median time to the first byte")
+parser.add_argument("--idle", type=int, default=600, metavar="SECONDS", help="duration of the measurement of idle traffic")
+parser.add_argument("-j", type=int, default=4, help="number of router pairs that run concurrently")
+options = parser.parse_args()
+
+
+def golden_pairs():
+    """Returns {pair: True if hole punching without a port search connects it}, for the pairs that have UDP."""
+    rows = [line.split() for line in pathlib.Path(__file__).with_name("golden-matrix.txt").read_text().splitlines() if line[:1] != "#"]
+    pairs = {f"{a}/{b}": path == "direct" for a, b, path, *_ in rows if "noudp" not in (a, b)}
+    return {pair: pairs.get(pair, pairs.get("/".join(pair.split("/")[::-1]))) for pair in options.pairs.split(",")} if options.pairs else pairs
+
+
+def for_all(pairs, run):
+    def attempt(pair):
+        try:
+            result = run(pair)
+        except (Failure, subprocess.SubprocessError) as error:
+            result = f"FAILED: {error}"
+        print(f"     {pair:22} {result}", flush=True)
+        return result
+    with concurrent.futures.ThreadPoolExecutor(options.j) as pool:
+        failed = [pair for pair, result in zip(pairs, pool.map(attempt, pairs)) if result.startswith("FAILED")]
+    check(not failed, f"failed: {' '.join(failed)}")
+    return f"{len(pairs)} pairs"
+
+
+def every_pair_that_can_be_punched_transfers_a_file():
+    pairs = golden_pairs()
+
+    def run(pair):
+        types = pair.split("/")
+        with Homes(pair, nodes=24) as homes:
+            if set(types) <= VARYING:
+                alice, bob = homes.machine("a"), homes.machine("b")
+                _, code = alice.host("send", "--internet", "--text", "hello")
+                began = time.monotonic()
+                bob.run("receive", code, "--yes", code=1, text="both routers use a different port")
+                return f"impossible, as reported after {time.monotonic() - began:.1f} s"
+            try:
+                return f"{homes.send()[1]:.1f} s"
+            except Failure as error:
+                # The probes of a port search make a `clash` router change its own ports.
+                check(not pairs[pair] and "clash" in types and "port was not found" in str(error), str(error))
+                return "the port search failed"
+    return for_all(list(pairs), run)
+
+
+def one_volunteer_connects_the_other_pairs():
+    def run(pair):
+        with Homes(pair, pubs=1, nodes=24) as homes:
+            volunteer = homes.node("pub1", "--public", "volunteer")
+            wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
+            return f"{homes.send()[1]:.1f} s"
+    return for_all([pair for pair, is_direct in golden_pairs().items() if not is_direct], run)
+
+
+def the_first_byte_arrives_within_6_s_on_a_bad_line():
+    times = []
+    with Homes("portres/portres", nodes=100, dead=40) as homes:
+        for router in "ra", "rb":
+            homes.lab.run("impair", router, "delay=150", "loss=2")
+        for _ in range(options.rounds):
+            alice, bob = homes.machine("a"), homes.machine("b")
+            (alice.home / "file").write_text("x" * 1000)
+            sender, code = alice.host("send", "--internet", "file")
+            time.sleep(8 + len(times) % 4 / 4)  # The user passes the code on, at any point between two polls.
+            began = time.monotonic()
+            receiver = bob.start("receive", code, "--yes", "-o", "-")
+            first = os.read(receiver.stdout.fileno(), 1)
+            times.append(time.monotonic() - began)
+            check(first.decode() + bob.ends(receiver) == "x" * 1000, "the copy differs")
+            alice.ends(sender)
+    note = f"median {statistics.median(times):.1f} s of {' '.join(f'{t:.1f}' for t in sorted(times))}"
+    check(statistics.median(times) < 6, note)
+    return note
+
+
+def a_synced_folder_continues_after_new_addresses_midnight_and_restarts():
+    with Homes("portres/portres", dead=40) as homes:
+        env, move_clock = movable_clock(homes.swarm.dir)
+        check(env, move_clock)
+        to_midnight = 86400 - int(time.time()) % 86400
+        move_clock(to_midnight + 86400 - 3600)
+        a, b = nodes = [homes.node(host, *ON, env=env) for host in "ab"]
+        here, there, notes = homes.path("here"), homes.path("there"), []
+        here.mkdir()
+        ticket = output(a, "folder", "invite", output(a, "folder", "add", str(here)), "--write")
+        output(b, "folder", "join", ticket, str(there))
+
+        def continues(event):
+            began = time.monotonic()
+            for source in here, there:
+                (source / f"{source.name}{len(notes)}").write_text(event)
+            wait_for(f"both files after {event}", lambda: (there / f"here{len(notes)}").exists() and (here / f"there{len(notes)}").exists(), 60)
+            notes.append(f"{event} {time.monotonic() - began:.0f} s")
+            check(time.monotonic() - began < 60, notes[-1])
+
+        continues("joining")
+        for host, address in ("a", "60.1.45.77"), ("b", "61.2.45.77"):
+            homes.lab.run("renumber", host, address)
+            continues(f"a new address of {host}")
+        move_clock(to_midnight + 86400 + 1200)
+        continues("midnight")
+        homes.lab.run("renumber", "a", "62.3.45.77")
+        continues("a new address on the new day")
+        for node in nodes:
+            node.stop()
+        for host in "ab":
+            homes.lab.run("rebind", host)
+        for node in nodes:
+            node.start().wait_ready()
+        continues("restarts")
+        return ", ".join(notes)
+
+
+def clocks_on_different_days_still_meet():
+    with Homes("portres/portres") as homes:
+        nodes = []
+        for host, offset in ("a", -300), ("b", 300):
+            homes.path(host).mkdir()
+            env, move_clock = movable_clock(str(homes.path(host)))
+            check(env, move_clock)
+            move_clock(86400 - int(time.time()) % 86400 + offset)
+            nodes.append(homes.node(host, *ON, env=env))
+        wait_until_published(*nodes)
+        fetch(homes, *nodes)
+
+
+def an_idle_node_uses_under_10_mb_a_day():
+    """The start includes the two lookups and the put that an hour repeats. A day's mailbox needs 48 lookups, and its record 24."""
+    with Homes("portres", nodes=100, dead=40) as homes:
+        packets = homes.capture("ra")
+        public = bytes(map(int, homes.lab.address("a").split(".")))
+        node = homes.node("a", *ON)
+
+        def total():
+            return sum(len(packet) for packet in packets() if public in (packet[12:16], packet[16:20]))
+        wait_until_published(node)
+        time.sleep(10)
+        start, began = total(), time.monotonic()
+        time.sleep(options.idle)
+        polling = (total() - start) * 86400 / (time.monotonic() - began) / 1e6
+        upkeep = start * 36 / 1e6
+        note = f"{polling + upkeep:.1f} MB a day: {polling:.1f} MB of polls, and {upkeep:.1f} MB for 36 times the traffic of the start"
+        check(polling + upkeep < 10, note)
+        return note
+
+
+def paired_nodes_meet_and_mainline_sees_no_id_or_code():
+    with Homes("portres/clash", nodes=16) as homes:
+        alice, bob = homes.machine("a"), homes.machine("b")
+        packets = homes.capture("dht")
+        ids = [start_node(alice), start_node(bob)]
+        homes_ips = [bytes(map(int, homes.lab.address(host).split("."))) for host in "ab"]
+        inviter, code = alice.host("pair", "--internet", "--name", "desk", "--yes")
+        bob.run("pair", *code.split("-"), "--name", "laptop", stdin="y\n", text="saved 'mainline = on'")
+        alice.ends(inviter, text="saved 'mainline = on'")
+        (alice.home / "file").write_text("the content")
+        link = alice.run("share", "file", "--to", "laptop").strip()
+        bob.run("fetch", link, "-o", "copy")
+        check((bob.home / "copy").read_text() == "the content", "the copy differs")
+
+        seen = [packet for packet in packets() if packet[12:16] in homes_ips]
+        check(seen and all(map(is_mainline, seen)), "the homes have sent the DHT nothing, or other packets")
+        named = [*ids, link[6:58]]
+        words = code.split("-")
+        secrets = [*(text.encode() for text in [*named, "-".join(words[:2]), "-".join(words[3:5]), "-".join(words[4:]), "the content"]),
+                   *(base64.b32decode(text.upper() + "====")[:12] for text in named)]
+        leaked = [secret for secret in secrets if any(secret in packet for packet in seen)]
+        check(not leaked, f"Mainline has seen {leaked}")
+
+
+def members_find_each_other_from_the_key_alone():
+    with Homes("portres/clash/portrand", dead=20) as homes:
+        key = homes.path("team.key")
+        key.write_text(os.urandom(24).hex())
+        key.chmod(0o600)
+        nodes = [homes.node(host, *ON, "--network", "team", "--network-key", str(key)) for host in "abc"]
+        wait_for("all members", lambda: all(mainline_of(node)["members"] == 2 for node in nodes), 90)
+        check(nodes[1].id in nodes[0].cli("peers", "--json").stdout.decode(), "`peers` does not list a member")
+        subscriber = homes.lab.popen("a", os.path.abspath(os.environ["GN_PROGRAM"]), "--data-dir", nodes[0].dir, "subscribe", "news",
+                                     stdout=homes.path("news").open("w"), stderr=subprocess.DEVNULL)
+        homes.stack.callback(lambda: (subscriber.kill(), subscriber.wait()))
+        wait_for("the message", lambda: nodes[2].cli("publish", "news", "hello") and "hello" in homes.path("news").read_text(), 40)
+
+
+def two_callers_reach_one_host_concurrently():
+    with Homes("clash/portres/clash", dead=20) as homes:
+        host, *callers = [homes.node(name, *ON) for name in "abc"]
+        wait_until_published(host, *callers)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda caller: fetch(homes, host, caller, caller.host), callers))
+
+
+def ipv6_connects_two_symmetric_routers():
+    with Homes("symmetric/symmetric", ipv6=True) as homes:
+        for host in "ab":
+            add_ipv6(homes.lab, host)
+        nodes = [homes.node(host, *ON, kind=DefaultNode) for host in "ab"]
+        wait_for("the IPv6 addresses", lambda: all(mainline_of(node)["ipv6"] for node in nodes), 30)
+        fetch(homes, *nodes)
+
+
+def commands_name_the_cause_and_the_option():
+    with Homes("symmetric/symmetric/portres/noudp", nodes=24) as homes:
+        a, b, off = homes.node("a", *ON), homes.node("b", *ON), homes.node("c")
+        blocked = homes.machine("d").start("receive", "4821-maple-otter-maple-otter-violin", "--yes")
+        wait_until_published(a, b)
+        homes.path("file").write_text("x")
+        check(b"--mainline on" in off.cli("share", str(homes.path("file"))).stderr, "`share` does not name the option")
+        check(b"--mainline on" in off.cli("doctor").stdout, "`doctor` does not name the option")
+        homes.path("file").write_text("y")
+        link = output(a, "share", str(homes.path("file")))
+        homes.path("here").mkdir()
+        ticket = output(a, "folder", "invite", output(a, "folder", "add", str(homes.path("here"))))
+        cases = [(b, ("connect", a.id), "both routers use a different port"), (a, ("connect", off.id), "no record in Mainline"),
+                 (b, ("fetch", link, "-o", str(homes.path("b")), "--timeout", "15s"), "both routers use a different port"),
+                 (off, ("fetch", link, "-o", str(homes.path("c")), "--timeout", "15s"), "--mainline on"),
+                 (off, ("folder", "join", ticket, str(homes.path("there"))), "--mainline on")]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for (_, args, text), done in zip(cases, pool.map(lambda case: case[0].cli(*case[1]), cases)):
+                check(text in done.stderr.decode(), f"{args[0]}: expected {text!r}, got {done.stderr.decode()!r}")
+        error = blocked.communicate(timeout=60)[1]
+        check(blocked.returncode == 1 and "may block UDP" in error, f"exit code {blocked.returncode}: {error}")
+
+
+if __name__ == "__main__":
+    enter()
+    sys.argv[1:] = options.names
+    main(*TESTS, paired_nodes_meet_and_mainline_sees_no_id_or_code,
+         every_pair_that_can_be_punched_transfers_a_file, one_volunteer_connects_the_other_pairs,
+         the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
+         clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
+         two_callers_reach_one_host_concurrently, ipv6_connects_two_symmetric_routers, commands_name_the_cause_and_the_option)

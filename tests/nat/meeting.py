@@ -1,0 +1,72 @@
+#!/usr/bin/env python3
+"""meeting.py - the consent to Mainline, and `pair` through a public node that has a key. `./dev nat mainline` has the longer checks."""
+import sys
+
+from libnat import Lab, NatSwarm, enter
+from libmainline import why_no_mainline
+from libmeeting import Homes
+from libsend import Machine
+from libswarm import check, main, wait_for
+
+
+def is_mainline(packet):
+    return packet[0] >> 4 == 4 and packet[9] == 17 and packet[28:30] == b"d1"
+
+
+def start_node(machine):
+    line = machine.start("run").stdout.readline()
+    check(line.startswith("ready"), "a node did not start")
+    return line.split()[1].removeprefix("id=")
+
+
+def nothing_is_sent_to_mainline_by_default():
+    with Homes("portres", nodes=8) as homes:
+        alice, packets = homes.machine("a"), homes.capture("a")
+        start_node(alice)
+        sender, _ = alice.host("send", "--text", "hello")
+        alice.run("connect", "a" * 51 + "q", "--timeout", "2s", code=5, text="--mainline on")
+        sender.terminate()
+        alice.ends(sender, 130, "--internet")
+        check(not any(map(is_mainline, packets())), "a node has contacted Mainline without consent")
+        with (alice.data / "config.ini").open("a") as settings:
+            settings.write("mainline = on\n")
+        alice.run("config", "reload")
+        wait_for("a Mainline query", lambda: any(map(is_mainline, packets())))
+
+
+def pair_works_through_a_public_node_that_has_a_key():
+    with Lab("symmetric/symmetric", pubs=1) as lab, NatSwarm(lab) as swarm:
+        server, network = f"{lab.address('pub1')}:4747", "[node]\nnetwork = team\nnetwork-key = team.key\n"
+        with Machine(swarm, "server", network, lab.inside("pub1")) as public, Machine(swarm, "bob", None, lab.inside("b")) as bob, \
+                Machine(swarm, "alice", f"{network}bootstrap = {server}\n", lab.inside("a")) as alice:
+            alice.run("network", "new-key", str(alice.data / "team.key"))
+            (public.data / "team.key").write_bytes((alice.data / "team.key").read_bytes())
+            start_node(public)
+            inviter, code = alice.host("pair", "--name", "desk")
+            bob.run("pair", code, "--via", server)
+            alice.ends(inviter, text=f"pair --join --via {server}")
+            start_node(bob)
+            wait_for("the private network", lambda: server in bob.run("peers"), 20)
+
+
+def a_hidden_network_refuses_mainline():
+    with Lab("portres", pubs=0) as lab, NatSwarm(lab) as swarm:
+        settings = "[node]\nnetwork-key = team.key\nnetwork-hidden = yes\nmainline-bootstrap = 130.1.0.1:6881\n"
+        with Machine(swarm, "alice", settings, lab.inside("a")) as alice:
+            alice.run("network", "new-key", str(alice.data / "team.key"))
+            alice.run("run", "--mainline", "on", code=2, text="the network is hidden")
+            alice.run("run", "--public", "join", code=2, text="a network with a key is private")
+            alice.run("pair", "--internet", code=6, text="network is hidden")
+            alice.run("pair", "--internet", "4821-maple-otter-violin", code=2, text="five words")
+            alice.run("send", "--internet", "--web", "file", code=2, text="--internet")
+
+
+TESTS = (nothing_is_sent_to_mainline_by_default, pair_works_through_a_public_node_that_has_a_key,
+         a_hidden_network_refuses_mainline)
+
+if __name__ == "__main__":
+    enter()
+    if why_no_mainline():
+        print(f"SKIPPED: {why_no_mainline()}")
+        sys.exit(77)
+    main(*TESTS)
