@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/limits/saved.h"
@@ -452,7 +453,7 @@ void gn_node_mainline_status(const struct gn_node_mainline *m, struct gn_node_ma
     if (!m)
         return;
     gn_meeting_status(m->meeting, &out->meeting);
-    out->members = gn_presence_list(&m->presence, members, 2U * GN_PRESENCE_MAX);
+    out->members = gn_presence_list(&m->presence, members, GN_ARRAY_LEN(members));
     out->problem = m->problem;
 }
 
