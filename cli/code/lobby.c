@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "node/config/addr_defaults.h"
 #include "node/traversal/resolve.h"
@@ -52,14 +53,14 @@ static void request_lobby(void *data)
     struct gn_lobby_proxy *p = data;
     if (!p->is_host && gn_rendezvous_status(p->rendezvous)->state != GN_RENDEZVOUS_SEARCHING)
         return;
-    for (size_t i = 0; i < 2U * GN_LOBBY_SERVERS_MAX; i++)
+    for (size_t i = 0; i < 2U * GN_ARRAY_LEN(p->servers); i++)
         send_to_lobby(p, &p->servers[i / 2U].addrs[i % 2U], p->is_host ? GN_LOBBY_OPEN : GN_LOBBY_FIND,
                       gn_slice_of(NULL, 0));
 }
 
 static bool is_lobby_server(const struct gn_lobby_proxy *p, const struct gn_addr *addr)
 {
-    for (size_t i = 0; i < 2U * GN_LOBBY_SERVERS_MAX; i++)
+    for (size_t i = 0; i < 2U * GN_ARRAY_LEN(p->servers); i++)
         if (gn_addr_eq(&p->servers[i / 2U].addrs[i % 2U], addr))
             return true;
     return false;
