@@ -25,10 +25,13 @@ def start_node(addresses, port):
 
 
 def next_alert(node, kind, accept=lambda alert: True):
-    while node.wait_for_alert(30000):
+    """Polls, because the result of wait_for_alert points into a queue that libtorrent's own thread may reallocate."""
+    deadline = time.monotonic() + 30
+    while time.monotonic() < deadline:
         for alert in node.pop_alerts():
             if isinstance(alert, kind) and accept(alert):
                 return alert
+        time.sleep(0.005)
     sys.exit(f"libtorrent did not post a {kind.__name__} within 30 s")
 
 
