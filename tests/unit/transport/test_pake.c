@@ -90,8 +90,9 @@ struct side {
 
 static void init_sides(struct side *host, struct side *guest)
 {
-    *host =
-        (struct side){.party = {.code = {4821, {1, 2, 3}}, .purpose = GN_CODE_SEND, .is_host = true, .self = {{1}}}};
+    *host = (struct side){
+        .party = {
+            .code = {.channel = 4821, .words = {1, 2, 3}}, .purpose = GN_CODE_SEND, .is_host = true, .self = {{1}}}};
     *guest = (struct side){.party = {.code = host->party.code, .purpose = GN_CODE_SEND, .self = {{2}}}};
     gn_rng_init_test(&host->party.rng, 1, 1);
     gn_rng_init_test(&guest->party.rng, 1, 2);
