@@ -408,7 +408,7 @@ static void start_mainline(struct gn_node_mainline *m)
     if (gn_store_meta_get(c->store, &saved, SAVED_NODES) == GN_OK)
         (void)!gn_mainline_load(gn_meeting_client(m->meeting), saved);
     if (*gn_config_text(c->settings, GN_CONF_NETWORK_KEY) && c->role == GN_MEETING_NODE) {
-        gn_presence_init(&m->presence, c->host, &m->group);
+        gn_presence_init(&m->presence, c->host, &m->group, m->is_declared);
         gn_topics_set_members(c->topics, list_present_members, m);
     }
     m->traversal_calls = (struct gn_traversal_meeting_calls){
@@ -447,7 +447,7 @@ enum gn_err gn_node_mainline_new(struct gn_node_mainline **out, const struct gn_
 
 void gn_node_mainline_status(const struct gn_node_mainline *m, struct gn_node_mainline_status *out)
 {
-    struct gn_contact members[2U * GN_PRESENCE_MAX];
+    struct gn_contact members[GN_ARRAY_LEN(m->presence.streams)];
 
     memset(out, 0, sizeof *out);
     if (!m)

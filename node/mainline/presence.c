@@ -2,8 +2,28 @@
 #include "node/mainline/presence.h"
 
 #include "base/check.h"
+#include "overlay/reachable.h"
 
 #define REFRESH_EVERY GN_SECONDS(15) /* Many routers forget an idle mapping after 30 s. */
+#define JOIN_THROUGH_ME 1U
+
+/* A member that is reached through a punched hole must not be used as a bootstrap peer. It would enter the routing
+ * table, and would conclude from the requests that it is publicly reachable. */
+static bool may_be_bootstrap_peer(const struct gn_presence_stream *s)
+{
+    const struct gn_overlay *o = gn_host_overlay(s->all->host);
+    const struct gn_addr addr = gn_link_addr(s->stream);
+
+    return s->all->is_declared || gn_addr_is_private(&addr) || (gn_overlay_is_server(o) && gn_overlay_is_public(o));
+}
+
+static void send_presence(const struct gn_presence_stream *s)
+{
+    const uint8_t byte = may_be_bootstrap_peer(s) ? JOIN_THROUGH_ME : 0U;
+
+    if (gn_link_write(s->stream, gn_slice_of(&byte, 1), false))
+        gn_link_abort(s->stream, GN_LINK_INTERNAL);
+}
 
 static void join_through_member(struct gn_presence_stream *s)
 {
@@ -11,26 +31,32 @@ static void join_through_member(struct gn_presence_stream *s)
                                        .contact = {.id = s->peer, .addr = gn_link_addr(s->stream)}};
     gn_op_id op = 0;
 
-    s->has_opened = true;
-    if (gn_addr_is_usable(&command.contact.addr))
-        (void)!gn_host_command(s->all->host, &op, &command, NULL, NULL);
+    s->has_joined =
+        gn_addr_is_usable(&command.contact.addr) && gn_host_command(s->all->host, &op, &command, NULL, NULL) == GN_OK;
 }
 
 static void on_presence_writable(void *user)
 {
     struct gn_presence_stream *s = user;
 
-    if (!s->has_opened)
-        join_through_member(s);
+    if (s->has_opened)
+        return;
+    s->has_opened = true;
+    send_presence(s);
 }
 
 static void on_presence_data(void *user, struct gn_slice data, bool fin)
 {
-    const struct gn_presence_stream *s = user;
+    struct gn_presence_stream *s = user;
+    const bool is_inbound = s >= &s->all->streams[GN_PRESENCE_MAX];
 
+    if (!s->has_joined && data.len > 0 && data.data[data.len - 1U] == JOIN_THROUGH_ME)
+        join_through_member(s);
     gn_link_consume(s->stream, data.len);
     if (fin)
         gn_link_abort(s->stream, GN_LINK_DONE);
+    else if (is_inbound && data.len > 0)
+        send_presence(s);
 }
 
 static void on_presence_closed(void *user, enum gn_err err)
@@ -71,7 +97,7 @@ void gn_presence_add(struct gn_presence *p, const struct gn_id *peer)
         gn_links_open(gn_host_links(p->host), &s->stream, &(struct gn_contact){.id = *peer}, GN_LINK_PRESENCE,
                       &outbound_ops, s) == GN_OK &&
         gn_link_stands(s->stream))
-        join_through_member(s);
+        on_presence_writable(s);
 }
 
 static void *accept_presence(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
@@ -90,9 +116,8 @@ static void refresh_presence(void *data)
     const struct gn_presence *p = data;
 
     for (size_t i = 0; i < GN_PRESENCE_MAX; i++)
-        if (p->streams[i].stream && gn_link_stands(p->streams[i].stream) &&
-            gn_link_write(p->streams[i].stream, gn_slice_of("", 1), false))
-            gn_link_abort(p->streams[i].stream, GN_LINK_INTERNAL);
+        if (p->streams[i].stream && gn_link_stands(p->streams[i].stream))
+            send_presence(&p->streams[i]);
 }
 
 size_t gn_presence_list(const struct gn_presence *p, struct gn_contact *out, size_t cap)
@@ -110,9 +135,10 @@ size_t gn_presence_list(const struct gn_presence *p, struct gn_contact *out, siz
     return len;
 }
 
-void gn_presence_init(struct gn_presence *p, struct gn_host *host, struct gn_group *group)
+void gn_presence_init(struct gn_presence *p, struct gn_host *host, struct gn_group *group, bool is_declared)
 {
     p->host = host;
+    p->is_declared = is_declared;
     gn_alarm_init(&p->alarm, group, refresh_presence, p);
     gn_alarm_repeat(&p->alarm, REFRESH_EVERY, REFRESH_EVERY);
     gn_links_serve(gn_host_links(host), GN_LINK_PRESENCE, accept_presence, p);

@@ -19,16 +19,18 @@ struct gn_presence_stream {
     struct gn_link_stream *stream; /* NULL if this entry is unused. */
     struct gn_id peer;
     bool has_opened; /* This node has opened the stream, and the connection was established. */
+    bool has_joined; /* This node has used the member as a bootstrap peer. */
 };
 
 struct gn_presence {
     struct gn_host *host;
+    bool is_declared; /* The settings state that the node is reachable. */
     struct gn_alarm alarm;
     struct gn_presence_stream streams[2U * GN_PRESENCE_MAX]; /* The first half has the outbound streams. */
 };
 
 /* Starts to accept streams. The caller has zeroed `p`. */
-void gn_presence_init(struct gn_presence *p, struct gn_host *host, struct gn_group *group);
+void gn_presence_init(struct gn_presence *p, struct gn_host *host, struct gn_group *group, bool is_declared);
 /* Dials the member, unless a stream to or from it exists. */
 void gn_presence_add(struct gn_presence *p, const struct gn_id *peer);
 /* Writes up to `cap` connected members to `out`, and returns their number. */

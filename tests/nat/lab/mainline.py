@@ -201,16 +201,46 @@ def paired_nodes_meet_and_mainline_sees_no_id_or_code():
 
 def members_find_each_other_from_the_key_alone():
     with Homes("portres/clash/portrand", dead=20) as homes:
-        key = homes.path("team.key")
-        key.write_text(os.urandom(24).hex())
-        key.chmod(0o600)
-        nodes = [homes.node(host, *ON, "--network", "team", "--network-key", str(key)) for host in "abc"]
+        team = team_options(homes)
+        nodes = [homes.node(host, *team, "--network", "team") for host in "abc"]
         wait_for("all members", lambda: all(mainline_of(node)["members"] == 2 for node in nodes), 90)
         check(nodes[1].id in nodes[0].cli("peers", "--json").stdout.decode(), "`peers` does not list a member")
         subscriber = homes.lab.popen("a", os.path.abspath(os.environ["GN_PROGRAM"]), "--data-dir", nodes[0].dir, "subscribe", "news",
                                      stdout=homes.path("news").open("w"), stderr=subprocess.DEVNULL)
         homes.stack.callback(lambda: (subscriber.kill(), subscriber.wait()))
         wait_for("the message", lambda: nodes[2].cli("publish", "news", "hello") and "hello" in homes.path("news").read_text(), 40)
+
+
+def team_options(homes):
+    key = homes.path("team.key")
+    key.write_text(os.urandom(24).hex())
+    key.chmod(0o600)
+    return (*ON, "--network-key", str(key))
+
+
+def a_punched_hole_does_not_make_a_member_public():
+    def run(pair):
+        with Homes(pair, nodes=16) as homes:
+            team = team_options(homes)
+            nodes = [homes.node(host, *team) for host in "ab"]
+            for restarts in False, True:
+                if restarts:  # The holes are still open, so the restarted node connects without punching.
+                    nodes[1].stop()
+                    nodes[1].start().wait_ready()
+                wait_for("both members", lambda: all(mainline_of(node)["members"] == 1 for node in nodes), 90)
+                time.sleep(8)
+                found = [node.json("GET", "/v1/node")["reachability"] for node in nodes]
+                check(not {"public", "relayed"} & set(found), f"reachability: {found}")
+            return " ".join(found)
+    return for_all(["portres/portres", "fw/fw"], run)
+
+
+def members_join_through_a_public_member():
+    with Homes("portres", pubs=1, nodes=16) as homes:
+        team = team_options(homes)
+        wait_until_published(homes.node("pub1", *team))
+        home = homes.node("a", *team)
+        wait_for("the relay", lambda: home.json("GET", "/v1/node")["reachability"] == "relayed", 60)
 
 
 def two_callers_reach_one_host_concurrently():
@@ -260,4 +290,5 @@ if __name__ == "__main__":
          every_pair_that_can_be_punched_transfers_a_file, one_volunteer_connects_the_other_pairs,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
+         a_punched_hole_does_not_make_a_member_public, members_join_through_a_public_member,
          two_callers_reach_one_host_concurrently, ipv6_connects_two_symmetric_routers, commands_name_the_cause_and_the_option)
