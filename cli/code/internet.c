@@ -20,8 +20,8 @@ int gn_internet_enable(struct gn_config *settings, const struct gn_cli *cli, con
     char why[GN_CONF_WHY_MAX];
     const bool is_private = *gn_config_text(settings, GN_CONF_NETWORK_KEY) != '\0';
     if (gn_config_bool(user, GN_CONF_NETWORK_HIDDEN))
-        return gn_cli_fail(GN_EXIT_REFUSED, "cannot use the BitTorrent Mainline DHT, because this machine's network is "
-                                            "hidden. Use a code without --internet, and pass --via on both sides");
+        return gn_cli_fail(GN_EXIT_USAGE, "cannot use the BitTorrent Mainline DHT, because this machine's network is "
+                                          "hidden. Use a code without --internet, and pass --via on both sides");
     if (gn_config_set(settings, why, GN_CONF_MAINLINE, "on", GN_CONF_FROM_FLAG) ||
         gn_config_set(settings, why, GN_CONF_PUBLIC, is_private ? "off" : "join", GN_CONF_FROM_FLAG))
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");

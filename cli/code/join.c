@@ -177,6 +177,9 @@ int gn_join_write(const struct gn_cli *cli, bool *changed, const struct gn_invit
         code = store_key(&e, cli);
     if (!code)
         code = write_new_file(&e, changed);
+    if (!code && replace && strcmp(gn_config_text(&e.old, GN_CONF_PUBLIC), "off") != 0)
+        gn_cli_say(cli, "turned off 'public = %s' in %s, because that setting was made for the old network",
+                   gn_config_text(&e.old, GN_CONF_PUBLIC), e.path);
     if (code && e.key_path[0])
         (void)unlink(e.key_path);
     gn_alloc_free(gn_alloc_default(), e.old_text);

@@ -22,6 +22,7 @@
 #define ADVICE_VIA_MAX 3U
 #define CODE_LIFETIME GN_MINUTES(60)
 #define SEARCH_TIMEOUT GN_SECONDS(45)
+#define USED_CODE_HINT "The code may also have expired or been used already"
 #define HINT_DELAY GN_SECONDS(8)
 #define REPORT_TIMEOUT GN_SECONDS(10)
 #define REPORT_TIMEOUT_FAILED GN_SECONDS(1)
@@ -166,6 +167,12 @@ static void add_option(char out[ADVICE_MAX], const char *name, const char *value
         out[len] = '\0';
 }
 
+static void add_hosts(char out[ADVICE_MAX], const char *name, const struct gn_config *c, enum gn_config_key key)
+{
+    for (size_t i = 0; i < gn_config_len(c, key) && i < ADVICE_VIA_MAX; i++)
+        add_option(out, name, gn_config_text_at(c, key, i));
+}
+
 const struct gn_config *gn_temp_node_servers(const struct gn_temp_node *t)
 {
     const struct gn_config *user = &t->user.config;
@@ -183,10 +190,10 @@ static void print_advice(const struct gn_temp_node *t)
     const char *network = gn_config_text(&t->settings, GN_CONF_NETWORK), *key = gn_cli_value(cli, "network-key");
     const bool has_own_key = !key && *gn_config_text(&t->settings, GN_CONF_NETWORK_KEY);
     const struct gn_config *servers = gn_temp_node_servers(t);
-    const enum gn_config_key hosts = t->uses_mainline ? GN_CONF_MAINLINE_BOOTSTRAP : GN_CONF_BOOTSTRAP;
-    const bool needs_hosts = !t->uses_mainline || gn_cli_value(cli, "mainline-bootstrap");
-    for (size_t i = 0; needs_hosts && i < gn_config_len(servers, hosts) && i < ADVICE_VIA_MAX; i++)
-        add_option(options, t->uses_mainline ? "mainline-bootstrap" : "via", gn_config_text_at(servers, hosts, i));
+    if (t->uses_mainline && gn_cli_value(cli, "mainline-bootstrap"))
+        add_hosts(options, "mainline-bootstrap", servers, GN_CONF_MAINLINE_BOOTSTRAP);
+    if (!t->uses_mainline || gn_cli_value(cli, "via"))
+        add_hosts(options, "via", servers, GN_CONF_BOOTSTRAP);
     if (gn_cli_value(cli, "network") || strcmp(network, gn_config_row(GN_CONF_NETWORK)->default_text) != 0)
         add_option(options, "network", network);
     if (key || has_own_key)
@@ -298,28 +305,41 @@ static int fail_search(const struct gn_temp_node *t, gn_time_us timeout)
     gn_units_print_duration(waited, timeout);
     if (t->relay_limit)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s: %s", t->peer_role, waited, t->relay_limit);
+    if (t->is_host && t->internet.warning)
+        return gn_cli_fail(GN_EXIT_FAILED, "the code has expired after %s, and could not work across the Internet: %s",
+                           waited, t->internet.warning);
     if (t->is_host)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "the code has expired, because nobody used it within %s", waited);
     if (t->internet.failure)
-        return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s: %s", t->peer_role, waited,
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s: %s. " USED_CODE_HINT, t->peer_role, waited,
                            t->internet.failure);
     if (gn_rendezvous_status(t->rendezvous)->has_unreachable)
-        return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s. Check that its command is still running",
+        return gn_cli_fail(GN_EXIT_TIMEOUT,
+                           "cannot connect to %s within %s. Check that its command is still running. " USED_CODE_HINT,
                            t->peer_role, waited);
     if (t->uses_mainline)
+        return gn_cli_fail(
+            GN_EXIT_TIMEOUT,
+            "cannot find %s in Mainline within %s. Check the code's number and first two words, both clocks, and "
+            "that both sides pass the same --network options. " USED_CODE_HINT,
+            t->peer_role, waited);
+    /* A node with a network key responds to a machine without the key only while a code is open. */
+    if (via && t->purpose == GN_CODE_PAIR)
         return gn_cli_fail(GN_EXIT_TIMEOUT,
-                           "cannot find %s in Mainline within %s. Check the code's number and first two words, and "
-                           "that both sides pass the same --network options",
-                           t->peer_role, waited);
+                           "cannot find %s: it is not in this LAN, and the node %s does not respond in the network "
+                           "'%s'. A node with a network key responds only to a valid code, so the code may be "
+                           "mistyped, have expired or been used already",
+                           t->peer_role, via, gn_config_text(&t->settings, GN_CONF_NETWORK));
     if (via)
         return gn_cli_fail(
             GN_EXIT_TIMEOUT,
             "cannot find %s: it is not in this LAN, and the node %s does not respond in the network '%s'", t->peer_role,
             via, gn_config_text(&t->settings, GN_CONF_NETWORK));
-    return gn_cli_fail(GN_EXIT_TIMEOUT,
-                       "cannot find %s in the network '%s' within %s. Check the code's number. Outside one LAN, the "
-                       "other side needs --internet, or both sides need --via HOST:PORT with the same public node",
-                       t->peer_role, gn_config_text(&t->settings, GN_CONF_NETWORK), waited);
+    return gn_cli_fail(
+        GN_EXIT_TIMEOUT,
+        "cannot find %s in the network '%s' within %s. Check the code's number. Outside one LAN, the "
+        "other side needs --internet, or both sides need --via HOST:PORT with the same public node. " USED_CODE_HINT,
+        t->peer_role, gn_config_text(&t->settings, GN_CONF_NETWORK), waited);
 }
 
 static int fail_rejected(const struct gn_temp_node *t)
@@ -405,7 +425,10 @@ int gn_temp_node_poll(struct gn_temp_node *t, json_t **message)
     *message = NULL;
     t->peer_has_ended = true;
     gn_progress_end(&t->bar);
-    return t->is_retry ? code : gn_cli_fail(code, "%s %s", t->peer_role, problem);
+    return t->is_retry
+               ? code
+               : gn_cli_fail(code, "%s %s%s", t->peer_role, problem,
+                             t->is_host ? ". The code is used up, so run the command again for a new code" : "");
 }
 
 int gn_temp_node_expect(struct gn_temp_node *t, json_t **message, const char *type)

@@ -71,7 +71,8 @@ const struct gn_cli_command gn_cli_cmd_ping = {
     .summary = "check that a peer responds",
     .help = "Pings a peer and prints the round-trip time. PEER is an id, which is looked up in the DHT, or\n"
             "ID@HOST:PORT, which is also added to the known peers. For a peer that 'ghostnet peers' lists,\n"
-            "the first 6 characters of the id are enough.",
+            "the first 6 characters of the id are enough. A peer behind NAT is not in the DHT, so use\n"
+            "'ghostnet connect' for such a peer.",
     .args_min = 1,
     .args_max = 1,
     .run = cmd_ping,

@@ -601,7 +601,7 @@ static enum gn_err check_value(char why[GN_CONF_WHY_MAX], const struct gn_config
                    ? reject_value(why, text, "a numeric address such as 127.0.0.1:4747, 0.0.0.0:4747 or [::1]:4747")
                    : GN_OK;
     case GN_CONF_HOST:
-        return is_host_port(text) ? GN_OK : reject_value(why, text, "HOST:PORT, such as turn.example:3478");
+        return is_host_port(text) ? GN_OK : reject_value(why, text, "HOST:PORT, with a port from 1 to 65535");
     case GN_CONF_PEER:
         return is_peer(text) ? GN_OK
                              : reject_value(why, text, "ID@HOST:PORT or HOST:PORT, with an IPv6 address in brackets");

@@ -22,6 +22,7 @@
 #define JOIN_TIMEOUT GN_SECONDS(5)
 #define VOLUNTEER_AFTER GN_MINUTES(15)
 #define SILENT_AFTER GN_SECONDS(15) /* Mainline counts as unreachable after queries have failed for this long. */
+#define TIMEOUTS_SPAN GN_SECONDS(5) /* Timeouts that are this far apart cannot all be left over from one lookup. */
 
 struct gn_node_mainline {
     struct gn_node_mainline_config config;
@@ -42,6 +43,7 @@ struct gn_node_mainline {
     unsigned joins; /* Number of running attempts to join through a volunteer. */
     uint64_t responses, timeouts;
     gn_time_us silent_since; /* The first timeout since the last response, or GN_TIME_NEVER. */
+    gn_time_us timed_out_at; /* The latest timeout. */
     const char *problem;
 };
 
@@ -210,6 +212,12 @@ static void note_meeting_step(void *ctx, enum gn_traversal_what what, const stru
     GN_LOG(m->config.log, GN_LOG_DEBUG, "mainline.step", GN_F_ID("peer", peer),
            GN_F_STR("step", gn_traversal_what_name(what)), GN_F_STR("why", why ? why : ""));
     gn_traversal_add_step(m->config.traversal, &step);
+    /* Commands take their cause from the trace, and may time out before the lookup has failed. */
+    if (m->problem && what == GN_TRAVERSAL_MAINLINE_ASKED) {
+        step.what = GN_TRAVERSAL_MAINLINE_FAILED;
+        step.why = m->problem;
+        gn_traversal_add_step(m->config.traversal, &step);
+    }
 }
 
 static void dial_member(void *ctx, const struct gn_id *peer)
@@ -322,13 +330,17 @@ static const char *find_problem(struct gn_node_mainline *m, gn_time_us now)
         m->silent_since = GN_TIME_NEVER;
     else if (stats.timeouts != m->timeouts)
         m->silent_since = gn_time_min(m->silent_since, now);
+    if (stats.timeouts != m->timeouts)
+        m->timed_out_at = now;
     m->responses = stats.responses;
     m->timeouts = stats.timeouts;
     if (gn_host_is_local(m->config.host))
         return "the node listens only on loopback, or the machine has no route to the Internet";
     if (stats.nodes == 0 && gn_mainline_hosts_have_failed(&m->hosts))
         return "no host of --mainline-bootstrap can be resolved";
-    return gn_time_sub(now, m->silent_since) >= SILENT_AFTER
+    /* A lookup often ends with the timeouts of dead nodes, and the client may send no query afterwards. */
+    return gn_time_sub(now, m->silent_since) >= SILENT_AFTER &&
+                   gn_time_sub(m->timed_out_at, m->silent_since) >= TIMEOUTS_SPAN
                ? "no Mainline node responds. This network may block UDP or BitTorrent, or the hosts of "
                  "--mainline-bootstrap may be down"
                : NULL;

@@ -56,7 +56,7 @@ def a_hidden_network_refuses_mainline():
             alice.run("network", "new-key", str(alice.data / "team.key"))
             alice.run("run", "--mainline", "on", code=2, text="the network is hidden")
             alice.run("run", "--public", "join", code=2, text="a network with a key is private")
-            alice.run("pair", "--internet", code=6, text="network is hidden")
+            alice.run("pair", "--internet", code=2, text="network is hidden")
             alice.run("pair", "--internet", "4821-maple-otter-violin", code=2, text="five words")
             alice.run("send", "--internet", "--web", "file", code=2, text="--internet")
 

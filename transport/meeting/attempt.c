@@ -64,7 +64,8 @@ static bool is_search_enabled(const struct gn_meeting_attempt *a)
 const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
 {
     if (!needs_search(a))
-        return "the peer has a record in Mainline, but does not respond. It may be offline";
+        return "a request through Mainline had no effect. The peer may be offline, or the two clocks may differ by "
+               "more than 15 minutes";
     if (!is_search_enabled(a))
         return "one router uses a different port for each destination, and a node runs with --no-search";
     return "the peer is offline, or its port was not found. A port search needs 'ghostnet name' on both nodes";

@@ -168,7 +168,10 @@ static void on_peer_record(void *owner, const struct gn_mainline_event *ev)
     if (ev->err == GN_E_UNREACHABLE)
         fail_in_mainline(c, ev->err);
     else
-        fail_round(c, "the peer has no record in Mainline. It must be running with --mainline on", false);
+        fail_round(c,
+                   "the peer has no record in Mainline. It must be running with --mainline on, and both clocks must be "
+                   "correct",
+                   false);
 }
 
 static void report_to_search(struct gn_meeting_call *c)

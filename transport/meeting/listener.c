@@ -83,6 +83,16 @@ static void answer_request(struct gn_meeting_listener *l, const struct gn_meetin
     gn_meeting_attempt_probe_after(a, 0);
 }
 
+/* Every request for a code was written after the code was created, so a new request with a distant time shows that a
+ * clock is wrong. */
+static void report_wrong_clock(struct gn_meeting_listener *l, const struct gn_meeting_sealed *sealed)
+{
+    struct gn_meeting_request request;
+
+    if (is_new_request(l, sealed) && gn_meeting_request_open(&request, sealed, &l->env->self) == GN_OK)
+        l->status.obstacle = "the clocks of the two machines differ by more than 15 minutes";
+}
+
 static void read_requests(struct day *d, struct gn_slice item)
 {
     struct gn_meeting_listener *l = d->listener;
@@ -93,7 +103,10 @@ static void read_requests(struct day *d, struct gn_slice item)
         return;
     for (size_t i = box.len; i-- > 0;) {
         const struct gn_meeting_sealed *sealed = &box.requests[i];
-        if (!gn_meeting_is_recent(sealed->time, l->env->wall) || !is_new_request(l, sealed))
+        const bool is_recent = gn_meeting_is_recent(sealed->time, l->env->wall);
+        if (!is_recent && l->is_code)
+            report_wrong_clock(l, sealed);
+        if (!is_recent || !is_new_request(l, sealed))
             continue;
         const bool is_stale = !d->has_read && !l->is_code && sealed->time + FIRST_READ_AGE_S < l->env->wall;
         if (!is_stale && gn_meeting_request_open(&request, sealed, &l->env->self) == GN_OK)

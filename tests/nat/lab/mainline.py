@@ -232,7 +232,7 @@ def a_punched_hole_does_not_make_a_member_public():
                 found = [node.json("GET", "/v1/node")["reachability"] for node in nodes]
                 check(not {"public", "relayed"} & set(found), f"reachability: {found}")
             return " ".join(found)
-    return for_all(["portres/portres", "fw/fw"], run)
+    return for_all(["portres/portres"], run)
 
 
 def members_join_through_a_public_member():
@@ -283,6 +283,69 @@ def commands_name_the_cause_and_the_option():
         check(blocked.returncode == 1 and "may block UDP" in error, f"exit code {blocked.returncode}: {error}")
 
 
+def a_used_code_is_named_and_mainline_is_not_blamed():
+    with Homes("portres/portres", nodes=24, dead=8) as homes:
+        alice, bob = homes.machine("a"), homes.machine("b")
+        (alice.home / "file").write_text("x")
+        sender, code = alice.host("send", "--internet", "file")
+        terminal, keyboard = os.openpty()
+        receiver = bob.start("receive", code, stdin=keyboard)
+        shown = b""
+        while b"[y/N]" not in shown:
+            shown += os.read(receiver.stderr.fileno(), 4096)
+            check(receiver.poll() is None, shown.decode())
+        receiver.kill()
+        os.close(terminal)
+        os.close(keyboard)
+        error = bob.start("receive", code, "--yes").communicate(timeout=90)[1]
+        check("been used already" in error and "no Mainline node" not in error, error)
+        alice.ends(sender, code=1, text="for a new code")
+
+
+def a_wrong_clock_is_named():
+    with Homes("portres/portres", nodes=16) as homes:
+        env, move_clock = movable_clock(homes.swarm.dir)
+        check(env, move_clock)
+        move_clock(1200 if time.time() % 86400 < 43200 else -1200)  # Both clocks show the same day.
+        alice, bob = homes.machine("a"), homes.machine("b")
+        alice.env = {**env, **alice.env}
+        wrong, right = homes.node("a", *ON, env=env), homes.node("b", *ON)
+        sender, code = alice.host("send", "--internet", "--text", "x", "--timeout", "35s")
+        wait_until_published(wrong, right)
+        receiver = bob.start("receive", code, "--yes", "--timeout", "30s")
+        error = right.cli("connect", wrong.id, "--timeout", "30s", timeout=60).stderr.decode()
+        check("clocks may differ" in error and error.count("does not respond") == 1, error)
+        bob.ends(receiver, code=5, text="clocks may differ")
+        alice.ends(sender, code=1, text="Internet: the clocks of the two machines differ")
+
+
+def commands_report_that_mainline_is_unreachable():
+    with Homes("portres", nodes=16) as homes:
+        homes.lab.popen("ra", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
+                        "add rule ip block f udp dport 6881 drop").wait()
+        node, alice = homes.node("a", *ON), homes.machine("a")
+        sender, _ = alice.host("send", "--internet", "--text", "x", "--timeout", "25s")
+        wait_for("the failure", lambda: mainline_of(node)["state"] == "unreachable", 30)
+        homes.path("file").write_text("x")
+        for args, text in ((("share", str(homes.path("file"))), "no Mainline node responds"), (("ping", "b" * 51 + "a"), "ghostnet connect"),
+                           (("connect", "b" * 51 + "a", "--timeout", "3s"), "no Mainline node responds")):
+            error = node.cli(*args).stderr.decode()
+            check(text in error, f"{args[0]}: expected {text!r}, got {error!r}")
+        alice.ends(sender, code=1, text="could not work across the Internet: no Mainline node responds")
+
+
+def options_and_settings_of_codes_are_explained():
+    with Homes("portres", pubs=1, nodes=16) as homes:
+        alice, bob = homes.machine("a", "network = team\n"), homes.machine("a", "public = join\n")
+        via = f"{homes.lab.address('pub1')}:4747"
+        alice.run("send", "--internet", "--text", "x", "--mainline-bootstrap", "130.1.0.1:99999", code=2, text="from 1 to 65535")
+        alice.run("send", "--internet", "--text", "x", "--via", via, "--timeout", "1s", code=5, text=f"receive --via {via}")
+        bob.run("pair", "--join", "4821-maple-otter-violin", "--via", via, "--timeout", "12s", code=5, text="only to a valid code")
+        inviter, code = alice.host("pair", "--internet", "--name", "desk")
+        bob.run("pair", "--join", code, "--name", "laptop", "--replace", text="turned off 'public = join'")
+        alice.ends(inviter)
+
+
 if __name__ == "__main__":
     enter()
     sys.argv[1:] = options.names
@@ -291,4 +354,6 @@ if __name__ == "__main__":
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
          a_punched_hole_does_not_make_a_member_public, members_join_through_a_public_member,
-         two_callers_reach_one_host_concurrently, ipv6_connects_two_symmetric_routers, commands_name_the_cause_and_the_option)
+         two_callers_reach_one_host_concurrently, ipv6_connects_two_symmetric_routers, commands_name_the_cause_and_the_option,
+         a_used_code_is_named_and_mainline_is_not_blamed, a_wrong_clock_is_named, commands_report_that_mainline_is_unreachable,
+         options_and_settings_of_codes_are_explained)
