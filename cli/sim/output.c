@@ -67,7 +67,7 @@ int gn_cli_sim_check_outputs(const struct gn_cli *cli, const char *input)
         for (size_t j = 0; j < cli->given_len; j++) {
             const char *other = cli->given[j].option->name;
 
-            if (j != i && is_threat(name, other) && is_same_file(path, cli->given[j].value)) {
+            if (strcmp(name, other) != 0 && is_threat(name, other) && is_same_file(path, cli->given[j].value)) {
                 return gn_cli_fail(GN_EXIT_USAGE, "--%s and --%s must name different files", name, other);
             }
         }
