@@ -17,7 +17,7 @@
  * valid for SCAN_VALID, because a client that polls would otherwise never see the end of a scan. */
 #define SCAN_SHORT GN_SECONDS(2)
 #define SCAN_VALID GN_SECONDS(5)
-#define COMMAND_WAIT GN_SECONDS(10) /* A command that needs a finished scan waits at most this long. */
+#define COMMAND_WAIT GN_SECONDS(10) /* A command waits at most this long for the index or for a scan. */
 #define TRIM_AFTER GN_SECONDS(3)    /* Time after a step at which the mapped pages of the database are released. */
 
 struct gn_folders_driver {
@@ -327,6 +327,8 @@ static void handle_messages(struct gn_folders_driver *d, struct gn_list *in, gn_
     struct gn_folder_status status;
     GN_LIST_FOR_SAFE (n, after, in) {
         struct gn_folders_message *m = GN_CONTAINER_OF(n, struct gn_folders_message, node);
+        if (m->call && !d->loaded && now < d->commands_due) /* The worker starts anew after a change of settings. */
+            continue;
         if (needs_scan(m)) {
             gn_folders_driver_status(d, &status);
             if (status.state == GN_FOLDER_SCANNING && now < d->commands_due)
