@@ -327,7 +327,7 @@ static void handle_messages(struct gn_folders_driver *d, struct gn_list *in, gn_
     struct gn_folder_status status;
     GN_LIST_FOR_SAFE (n, after, in) {
         struct gn_folders_message *m = GN_CONTAINER_OF(n, struct gn_folders_message, node);
-        if (m->call && !d->loaded && now < d->commands_due) /* The worker starts anew after a change of settings. */
+        if (m->call && !d->loaded && now < d->commands_due) /* New settings restart the worker. */
             continue;
         if (needs_scan(m)) {
             gn_folders_driver_status(d, &status);

@@ -45,18 +45,25 @@ static void on_presence_writable(void *user)
     send_presence(s);
 }
 
+static void handle_presence(struct gn_presence_stream *s, uint8_t byte)
+{
+    const bool is_inbound = s >= &s->all->streams[GN_PRESENCE_MAX];
+
+    if (!s->has_joined && byte == JOIN_THROUGH_ME)
+        join_through_member(s);
+    if (is_inbound)
+        send_presence(s);
+}
+
 static void on_presence_data(void *user, struct gn_slice data, bool fin)
 {
     struct gn_presence_stream *s = user;
-    const bool is_inbound = s >= &s->all->streams[GN_PRESENCE_MAX];
 
-    if (!s->has_joined && data.len > 0 && data.data[data.len - 1U] == JOIN_THROUGH_ME)
-        join_through_member(s);
     gn_link_consume(s->stream, data.len);
     if (fin)
         gn_link_abort(s->stream, GN_LINK_DONE);
-    else if (is_inbound && data.len > 0)
-        send_presence(s);
+    else if (data.len > 0)
+        handle_presence(s, data.data[data.len - 1U]);
 }
 
 static void on_presence_closed(void *user, enum gn_err err)
@@ -100,16 +107,20 @@ void gn_presence_add(struct gn_presence *p, const struct gn_id *peer)
         on_presence_writable(s);
 }
 
-static void *accept_presence(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
-                             const struct gn_link_stream_ops **ops)
+static void admit_presence(void *owner, struct gn_link_stream *stream, struct gn_slice first)
 {
-    struct gn_presence_stream *s = reserve_presence(owner, GN_PRESENCE_MAX, &peer->id);
+    struct gn_presence_stream *s = reserve_presence(owner, GN_PRESENCE_MAX, &gn_link_peer(stream)->id);
 
-    if (s)
-        s->stream = stream;
-    *ops = &inbound_ops;
-    return s;
+    if (!s) {
+        gn_link_abort(stream, GN_LINK_BUSY);
+        return;
+    }
+    s->stream = stream;
+    gn_link_hand_over(stream, &inbound_ops, s);
+    handle_presence(s, first.data[0]);
 }
+
+static const struct gn_link_protocol protocol = {.kind = GN_LINK_PRESENCE, .message_max = 1, .admit = admit_presence};
 
 static void refresh_presence(void *data)
 {
@@ -141,14 +152,14 @@ void gn_presence_init(struct gn_presence *p, struct gn_host *host, struct gn_gro
     p->is_declared = is_declared;
     gn_alarm_init(&p->alarm, group, refresh_presence, p);
     gn_alarm_repeat(&p->alarm, REFRESH_EVERY, REFRESH_EVERY);
-    gn_links_serve(gn_host_links(host), GN_LINK_PRESENCE, accept_presence, p);
+    gn_link_admission_start(&p->admission, gn_host_links(host), &protocol, p);
 }
 
 void gn_presence_fini(struct gn_presence *p)
 {
     if (!p->host)
         return;
-    gn_links_serve(gn_host_links(p->host), GN_LINK_PRESENCE, NULL, NULL);
+    gn_link_admission_stop(&p->admission);
     for (size_t i = 0; i < GN_ARRAY_LEN(p->streams); i++)
         if (p->streams[i].stream)
             gn_link_drop(p->streams[i].stream, GN_LINK_SHUTDOWN);

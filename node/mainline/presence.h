@@ -8,6 +8,7 @@
 
 #include "node/host/host.h"
 #include "node/loop/loop.h"
+#include "transport/link/link_admission.h"
 
 /* Maximum number of streams in each direction. Further streams are not opened, or are rejected. */
 #define GN_PRESENCE_MAX 32U
@@ -26,6 +27,7 @@ struct gn_presence {
     struct gn_host *host;
     bool is_declared; /* The settings state that the node is reachable. */
     struct gn_alarm alarm;
+    struct gn_link_admission admission;
     struct gn_presence_stream streams[2U * GN_PRESENCE_MAX]; /* The first half has the outbound streams. */
 };
 
