@@ -199,7 +199,9 @@ static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content 
     *out = attributes_of(s, st, moved && row->base.content.kind != GN_FOLDER_FILE ? &origin.base : &row->base);
     out->length = st->size;
     out->root = root;
-    if (!s->local.tree->stores_modes && row->base.content.kind != GN_FOLDER_FILE && is_private_elsewhere(s, &root))
+    const bool is_new =
+        row->base.content.kind != GN_FOLDER_FILE || memcmp(&row->base.content.root, &root, sizeof root) != 0;
+    if (!s->local.tree->stores_modes && is_new && is_private_elsewhere(s, &root))
         out->mode |= GN_FOLDER_MODE_PRIVATE;
     return GN_OK;
 }
