@@ -169,10 +169,12 @@ static bool has_local_edits(const struct member *m)
 }
 
 /* If a user replaces a version that no member has fetched, and the node then loses its index, the path stays
- * unavailable. docs/design/folders.md says that saving a file there ends this state. */
+ * unavailable. So does a damaged file whose last good copy a user has overwritten. docs/design/folders.md says that
+ * saving a file there ends this state. */
 static void replace_unavailable(struct member *m, const json_t *problems)
 {
-    for (size_t i = 0; folder.was_restored && !m->is_reader && i < json_array_size(problems); i++) {
+    const bool has_cause = folder.was_restored || trees_has_lost_version();
+    for (size_t i = 0; has_cause && !m->is_reader && i < json_array_size(problems); i++) {
         const json_t *problem = json_array_get(problems, i);
         if (!strstr(text_field(problem, "reason"), "written by the member"))
             continue;

@@ -274,6 +274,15 @@ bool trees_has_damage(unsigned node)
     return false;
 }
 
+bool trees_has_lost_version(void)
+{
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        for (size_t i = 0; trees[node] && i < trees[node]->len; i++)
+            if (trees[node]->entries[i].is_damaged && !is_intact_elsewhere(node, trees[node]->entries[i].version))
+                return true;
+    return false;
+}
+
 bool trees_has_damaged_copy(unsigned node)
 {
     observe(node);

@@ -23,6 +23,7 @@ bool trees_was_edited(unsigned node);
 /* Returns true if a user has changed the tree since this time, and its node may lack the watches to notice that. */
 bool trees_may_hide_edit(unsigned node, gn_time_us since);
 bool trees_has_damage(unsigned node);
+bool trees_has_lost_version(void);          /* Returns true if a damaged file has no intact copy in another tree. */
 bool trees_has_damaged_copy(unsigned node); /* Considers only conflict copies. */
 /* Saves a new version under `name`, which is relative to the root. */
 void trees_save(unsigned node, const char *name);
