@@ -149,6 +149,7 @@ def idle(pair: Pair, scale: float) -> Figures:
 def growth(files: int, pair: Pair, scale: float) -> Figures:
     """Returns the CPU time of both nodes for each operation on a whole tree."""
     assert isinstance(pair, Ghostnet)
+    command = pair.command
     a, b = pair.root.values()
     count = int(files * scale)
     figures: Figures = {}
@@ -157,13 +158,13 @@ def growth(files: int, pair: Pair, scale: float) -> Figures:
         cpu = pair.cpu_seconds()
         change()
         for side in "aba":
-            pair.command(side, "status", pair.root[side], "--wait", "--timeout", f"{LIMIT_S}s")
+            command(side, "status", pair.root[side], "--wait", "--timeout", f"{LIMIT_S}s")
         figures[name, "s"] = pair.cpu_seconds() - cpu
 
     def remove() -> None:
         shutil.rmtree(a / "moved")
-        wait_for(lambda: json.loads(pair.command("a", "status", a, "--json"))["held"] == count, "the hold", LIMIT_S, 0.5)
-        pair.command("a", "confirm", a)
+        wait_for(lambda: json.loads(command("a", "status", a, "--json"))["held"] == count, "the hold", LIMIT_S, 0.5)
+        command("a", "confirm", a)
 
     def move_each() -> None:
         for directory in sorted((a / "many").iterdir()):
