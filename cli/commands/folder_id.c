@@ -163,9 +163,9 @@ const char *gn_cli_folder_path_from_root(const struct gn_cli *cli, char buffer[P
 int gn_cli_folder_path(struct gn_cli *cli, const char **out, char buffer[PATH_MAX], const struct gn_cli_folder *folder)
 {
     char dir[128], shown[128];
-    const char *path = cli->args_len < 2 ? NULL : cli->args[1];
+    const char *path = cli->args_len < 2 ? "/" : cli->args[1];
     /* The user may mean a path in that subdirectory. A permanent deletion allows no doubt at all. */
-    if (path && *path != '/' && folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer &&
+    if (*path != '/' && folder->by_path && gn_cli_folder_relative(buffer, folder, cli->args[0]) && *buffer &&
         (!path_below(buffer, path) || gn_cli_value(cli, "empty"))) {
         gn_cli_sanitize(dir, sizeof dir, buffer);
         gn_cli_sanitize(shown, sizeof shown, path);
