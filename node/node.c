@@ -110,7 +110,7 @@ static enum gn_quic_cc congestion_control_of(const struct gn_config *c)
     return strcmp(text, "cubic") == 0 ? GN_QUIC_CC_CUBIC : GN_QUIC_CC_AUTO;
 }
 
-/* A node that has only joined the public network does not work for strangers, unless its settings say so. */
+/* A node that has only joined the public network serves no unknown peers, unless its settings say so. */
 static bool is_public_client(const struct gn_config *c)
 {
     return strcmp(gn_config_text(c, GN_CONF_PUBLIC), "join") == 0;

@@ -8,7 +8,7 @@
 #define SEARCH_AFTER GN_MS(1500) /* Time for ordinary probes before a port search starts. */
 #define SEARCH_EVERY GN_SECONDS(60)
 #define HOLD_EVERY GN_SECONDS(3)
-/* Time for which an attempt responds to probes. A storing node that lies can delay the other side by several polls. */
+/* Time for which an attempt responds to probes. A faulty storing node can delay the other side by several polls. */
 #define LASTS GN_SECONDS(14)
 #define LASTS_WITH_SEARCH GN_SECONDS(22)
 #define LASTS_AFTER_OPEN GN_SECONDS(5)
