@@ -12,6 +12,11 @@
 /* If more than this many bytes are queued for a peer, the gossip engine sends it only message ids instead of full
  * messages. */
 #define FULL_AT (256U * 1024U)
+/* A stream also counts as full if the peer has not acknowledged one round of this node's own messages by the end of the
+ * next round. QUIC alone would buffer over 30,000 short messages. After a pause, the peer would receive them together,
+ * and drop those that exceed its rate limit. */
+#define ROUND_MESSAGES 1000U
+#define POLL_INTERVAL GN_MS(10)
 #define QUEUE_MAX (2048U * 1024U) /* A peer with more queued bytes than this is disconnected. */
 /* Maximum number of queued bytes while the peer has not yet closed the previous stream. It is lower than QUEUE_MAX. */
 #define ENDED_QUEUE_MAX (512U * 1024U)
@@ -33,6 +38,9 @@ struct stream {
     bool full;
     uint64_t queued_total; /* Number of bytes that have ever been queued on this outbound stream. */
     uint64_t message_end;  /* The value of `queued_total` after the latest MESSAGE frame. */
+    unsigned round_len;    /* Number of this node's own messages in the current round. */
+    /* The values of `queued_total` after the latest complete round, and after the round before it. */
+    uint64_t round_end, awaited_end;
     /* For an outbound stream, the queued bytes, starting at `at`. For an inbound stream, an incomplete frame. */
     uint8_t *bytes;
     size_t len, cap, at;
@@ -95,6 +103,18 @@ static void on_closed(void *user, enum gn_err err)
 
 /* ---- Sending ---- */
 
+/* Returns true if the peer has acknowledged the first `end` bytes that were queued. */
+static bool is_acknowledged(const struct stream *s, uint64_t end)
+{
+    uint64_t in_flight = 0;
+    return gn_link_stands(s->link) && s->len - s->at + gn_link_unacked(s->link, &in_flight) <= s->queued_total - end;
+}
+
+static bool is_lagging(const struct stream *s)
+{
+    return s->awaited_end > 0 && !is_acknowledged(s, s->awaited_end);
+}
+
 static void end_when_sent(struct stream *s)
 {
     if (!s->ending || s->ended || s->at < s->len)
@@ -118,9 +138,21 @@ static void on_writable(void *user)
     if (s->cap > IDLE_BUFFER_MAX)
         free_buffer(s);
     end_when_sent(s);
-    if (s->full) {
+    if (s->full && !is_lagging(s)) {
         s->full = false;
         input_peer_event(s->set, GN_GOSSIP_IN_ROOM, &s->peer);
+    }
+}
+
+static void poll_full_streams(void *data)
+{
+    struct gn_topic_streams *set = data;
+    GN_LIST_FOR (n, &set->all) { /* Streams are freed only by later callbacks of the event loop. */
+        struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
+        if (s->full)
+            on_writable(s);
+        if (s->full && s->awaited_end > 0)
+            gn_alarm_within(&set->poll, POLL_INTERVAL);
     }
 }
 
@@ -187,6 +219,17 @@ static struct stream *open_stream(struct gn_topic_streams *set, const struct gn_
     return NULL;
 }
 
+static void count_queued_message(struct stream *s, struct gn_slice frame)
+{
+    s->message_end = s->queued_total;
+    /* Forwarded messages do not count, because this node cannot slow their publisher down. */
+    if (frame.data[GN_GOSSIP_HOPS_AT] > 0 || ++s->round_len < ROUND_MESSAGES)
+        return;
+    s->round_len = 0;
+    s->awaited_end = s->round_end;
+    s->round_end = s->queued_total;
+}
+
 static enum gn_err enqueue_frame(struct stream *s, struct gn_slice frame)
 {
     uint8_t head[LENGTH_BYTES];
@@ -200,7 +243,7 @@ static enum gn_err enqueue_frame(struct stream *s, struct gn_slice frame)
     s->len += LENGTH_BYTES + frame.len;
     s->queued_total += LENGTH_BYTES + frame.len;
     if (frame.data[0] == GN_GOSSIP_MESSAGE)
-        s->message_end = s->queued_total;
+        count_queued_message(s, frame);
     if (!gn_list_is_linked(&s->unsent))
         gn_list_push_back(&s->set->unsent, &s->unsent);
     return GN_OK;
@@ -218,8 +261,11 @@ void gn_topic_streams_send(struct gn_topic_streams *set, const struct gn_contact
         input_peer_event(set, GN_GOSSIP_IN_DOWN, to);
     } else if (enqueue_frame(s, frame) != GN_OK) {
         gn_link_abort(s->link, GN_LINK_BUSY); /* on_closed then reports the peer as down. */
-    } else if (!s->full && s->len - s->at > FULL_AT) {
+    } else if (s->len - s->at > FULL_AT || is_lagging(s)) {
+        /* Every frame repeats the report, because the engine forgets it when the peer stops being a neighbour. */
         s->full = true;
+        if (s->awaited_end > 0)
+            gn_alarm_within(&set->poll, POLL_INTERVAL);
         input_peer_event(set, GN_GOSSIP_IN_FULL, to);
     }
 }
@@ -244,11 +290,7 @@ size_t gn_topic_streams_count_behind(const struct gn_topic_streams *set)
     size_t behind = 0;
     GN_LIST_FOR (n, &set->all) {
         const struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
-        uint64_t in_flight = 0;
-        if (s->message_end == 0 || s->replaced)
-            continue;
-        behind += !gn_link_stands(s->link) ||
-                  s->len - s->at + gn_link_unacked(s->link, &in_flight) > s->queued_total - s->message_end;
+        behind += s->message_end > 0 && !s->replaced && !is_acknowledged(s, s->message_end);
     }
     return behind;
 }
@@ -374,6 +416,7 @@ void gn_topic_streams_init(struct gn_topic_streams *set, const struct gn_topic_s
     *set = (struct gn_topic_streams){.config = *config};
     gn_list_init(&set->all);
     gn_list_init(&set->unsent);
+    gn_alarm_init(&set->poll, config->group, poll_full_streams, set);
     gn_map_init(&set->outbound, set->config.alloc, GN_ID_BYTES, sizeof(struct stream *), 0);
     gn_links_serve(set->config.links, GN_LINK_GOSSIP, on_accept, set);
 }

@@ -7,6 +7,7 @@
 
 #include "base/list.h"
 #include "base/map.h"
+#include "node/loop/loop.h"
 #include "overlay/gossip/gossip.h"
 #include "transport/link/links.h"
 
@@ -14,6 +15,7 @@ struct gn_topic_streams_config {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     struct gn_links *links;
+    struct gn_group *group; /* The group must be closing when gn_topic_streams_close is called. */
     /* Passes a frame or a peer event to the gossip engine. The callback may send frames. If it returns GN_E_MALFORMED
      * for a frame, the stream is aborted. */
     enum gn_err (*step)(void *owner, struct gn_gossip_input *in);
@@ -26,6 +28,7 @@ struct gn_topic_streams {
     struct gn_topic_streams_config config;
     struct gn_map outbound; /* Maps a peer id to a pointer to the outbound stream for that peer. */
     struct gn_list all, unsent;
+    struct gn_alarm poll; /* Runs while a peer lags, because QUIC does not report acknowledgements. */
     bool closing;
 };
 

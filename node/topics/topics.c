@@ -415,9 +415,8 @@ static void topics_search(struct gn_topics *t, const struct gn_id *target)
 
 /* ---- Publishing without a subscription ---- */
 
-#define NEIGHBOUR_WAIT \
-    GN_SECONDS(4) /* Time that a message waits for the first neighbour after the topic was joined. \
-                   */
+/* Time that a message waits for the first neighbour after the topic was joined. */
+#define NEIGHBOUR_WAIT GN_SECONDS(4)
 /* Maximum time that a message waits to be published. It must be less than the 20 s timeout of `ghostnet publish`. */
 #define POST_TIMEOUT GN_SECONDS(18)
 #define PUBLISH_RETRY GN_MS(20) /* The retry interval while neighbours are congested or the rate limit is reached. */
@@ -1112,6 +1111,7 @@ enum gn_err gn_topics_new(struct gn_topics **out, const struct gn_topics_config 
     const struct gn_topic_streams_config streams = {.alloc = config->alloc,
                                                     .log = config->log,
                                                     .links = gn_host_links(config->host),
+                                                    .group = t->group,
                                                     .step = on_stream_input,
                                                     .on_contact = note_contact,
                                                     .owner = t};

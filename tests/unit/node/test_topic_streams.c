@@ -1,0 +1,123 @@
+/* tests/unit/node/test_topic_streams.c - a publisher stays at most 2,000 messages ahead of its neighbour. */
+#include "tests/support/gn_cmocka.h"
+
+#include "node/topics/streams.h"
+#include "overlay/gossip/frame.h"
+#include "tests/support/files_world.h"
+
+struct side {
+    struct gn_group group;
+    struct gn_topic_streams streams;
+    unsigned frames;
+    bool full;
+};
+
+static struct world w;
+static struct side sides[2];
+static struct gn_contact receiver;
+static unsigned sent;
+
+static enum gn_err on_input(void *owner, struct gn_gossip_input *in)
+{
+    struct side *side = owner;
+    side->frames += in->type == GN_GOSSIP_IN_FRAME;
+    if (in->type == GN_GOSSIP_IN_FULL || in->type == GN_GOSSIP_IN_ROOM)
+        side->full = in->type == GN_GOSSIP_IN_FULL;
+    return GN_OK;
+}
+
+static void on_contact(void *owner, const struct gn_id *peer, bool responded)
+{
+    (void)owner;
+    (void)peer;
+    assert_true(responded);
+}
+
+static void on_group_ended(void *data)
+{
+    (void)data;
+}
+
+static void send_message(uint8_t hops)
+{
+    const uint8_t frame[GN_GOSSIP_MESSAGE_HEAD] = {GN_GOSSIP_MESSAGE, [GN_GOSSIP_HOPS_AT] = hops};
+    gn_topic_streams_send(&sides[0].streams, &receiver, gn_slice_of(frame, sizeof frame));
+    gn_topic_streams_flush(&sides[0].streams);
+    sent++;
+}
+
+static bool has_caught_up(void *data)
+{
+    (void)data;
+    return sides[1].frames == sent && !sides[0].full && gn_topic_streams_count_behind(&sides[0].streams) == 0;
+}
+
+static int connect_sides(void **state)
+{
+    static struct gn_log log;
+    struct gn_addr listen[2];
+    (void)state;
+    world_start(&w);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(world_node_start(&w, i, false), GN_OK);
+        sides[i] = (struct side){0};
+        gn_group_init(&sides[i].group, &w.loop, NULL, on_group_ended, NULL);
+        const struct gn_topic_streams_config config = {.alloc = gn_alloc_default(),
+                                                       .log = &log,
+                                                       .links = gn_host_links(w.nodes[i].host),
+                                                       .group = &sides[i].group,
+                                                       .step = on_input,
+                                                       .on_contact = on_contact,
+                                                       .owner = &sides[i]};
+        gn_topic_streams_init(&sides[i].streams, &config);
+    }
+    assert_int_equal(gn_host_listen(w.nodes[1].host, listen), 1);
+    receiver = (struct gn_contact){.id = *gn_host_id(w.nodes[1].host), .addr = listen[0]};
+    sent = 0;
+    send_message(1);
+    assert_true(world_run_until(&w, has_caught_up, NULL));
+    return 0;
+}
+
+static int close_sides(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        gn_group_close(&sides[i].group, NULL, NULL);
+        gn_topic_streams_close(&sides[i].streams);
+    }
+    world_end(&w);
+    return 0;
+}
+
+/* The receiver is paused for as long as the event loop does not run. */
+static void a_stream_is_full_until_the_neighbour_acknowledges_the_published_messages(void **state)
+{
+    (void)state;
+    for (unsigned pause = 0; pause < 3; pause++) {
+        unsigned ahead = 0;
+        for (; !sides[0].full && ahead < 8000; ahead++)
+            send_message(0);
+        assert_int_equal(ahead, 2000);
+        assert_true(world_run_until(&w, has_caught_up, NULL));
+    }
+}
+
+static void forwarded_messages_use_the_entire_send_buffer(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 5000; i++)
+        send_message(1);
+    assert_false(sides[0].full);
+    assert_true(world_run_until(&w, has_caught_up, NULL));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_stream_is_full_until_the_neighbour_acknowledges_the_published_messages,
+                                        connect_sides, close_sides),
+        cmocka_unit_test_setup_teardown(forwarded_messages_use_the_entire_send_buffer, connect_sides, close_sides),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
