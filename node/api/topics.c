@@ -10,9 +10,11 @@ static void fail_publish(struct gn_api_call *call, enum gn_err err)
 {
     const char *detail = err == GN_E_LIMIT
                              ? "the message is larger than the limit of 16 KiB. Share it as a file instead"
-                         : err == GN_E_FULL ? "too many messages are waiting to be published: the limits are 1024 "
-                                              "messages, and 256 new topics at a time. Try again later"
-                                            : NULL;
+                         : err == GN_E_FULL  ? "too many messages are waiting to be published: the limits are 1024 "
+                                               "messages, and 256 new topics at a time. Try again later"
+                         : err == GN_E_AGAIN ? "the message was not published within 18 s, because a subscriber is "
+                                               "slow or unreachable, or this node publishes too fast. Try again later"
+                                             : NULL;
     gn_api_fail(call, err, detail);
 }
 

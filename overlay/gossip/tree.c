@@ -13,6 +13,10 @@
 /* Messages that were published while this node had no neighbour are sent to its first new neighbour, if they are at
  * most this many seconds old. */
 #define UNSENT_S 10U
+/* A neighbour that was lost may only have been paused. For this many seconds after the last neighbour was lost,
+ * publishing waits once the unsent messages have AWAIT_BYTES, so that the cache still has them when it returns. */
+#define AWAIT_S 30U
+#define AWAIT_BYTES (256U * 1024U)
 #define DUPLICATES_MAX \
     3U /* A link is switched to lazy push (pruned) after this many consecutive duplicate messages. \
         */
@@ -74,7 +78,10 @@ struct gn_gossip_tree {
     struct branch branches[GN_GOSSIP_LINKS];
     /* Position in the message history of the first message that was published while this node had no neighbour. */
     uint64_t unsent;
-    gn_time_us ihave_at; /* Time of the next IHAVE batch, or GN_TIME_NEVER if there is nothing to announce. */
+    size_t unsent_bytes;    /* Size of the frames that were published since the last neighbour was removed. */
+    struct gn_id awaited;   /* The last neighbour that was removed. */
+    gn_time_us await_until; /* End of the wait for `awaited`, or 0 if that peer has left the topic. */
+    gn_time_us ihave_at;    /* Time of the next IHAVE batch, or GN_TIME_NEVER if there is nothing to announce. */
     /* The position at which the message history ended when the previous IHAVE batch was sent. */
     uint64_t announced_until;
     struct gn_map missing; /* Maps a 64-bit message id to struct missing. */
@@ -178,7 +185,7 @@ static void push_to_tree(struct gn_gossip_tree *t, struct gn_gossip_kept *m, str
 }
 
 /* Returns true if publishing must wait. A publisher waits for its slowest neighbour, but skips a stalled neighbour
- * if other neighbours can take the message. */
+ * if other neighbours can take the message. It also waits for the return of its last neighbour. */
 static bool must_wait(const struct gn_gossip_tree *t)
 {
     unsigned up = 0, full = 0;
@@ -188,7 +195,7 @@ static bool must_wait(const struct gn_gossip_tree *t)
         up += t->branches[i].peer != NULL;
         full += t->branches[i].peer && gn_gossip_peer_is_full(t->branches[i].peer);
     }
-    return up > 0 && full == up;
+    return up > 0 ? full == up : t->core->now < t->await_until && t->unsent_bytes >= AWAIT_BYTES;
 }
 
 enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data)
@@ -217,6 +224,7 @@ enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice dat
     if (!m)
         return GN_E_NO_MEMORY;
     t->number++;
+    t->unsent_bytes += len;
     t->published++;
     c->counters.published++;
     push_to_tree(t, m, gn_gossip_history_find(t->history, gn_load_u64(id.b)));
@@ -225,12 +233,13 @@ enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice dat
     return GN_OK;
 }
 
-void gn_gossip_tree_begin(struct gn_gossip_tree *t)
+void gn_gossip_tree_begin(struct gn_gossip_tree *t, const struct gn_id *peer)
 {
+    const bool has_returned = t->core->now < t->await_until && gn_id_eq(peer, &t->awaited);
     uint64_t first = gn_gossip_history_first(t->history);
     for (uint64_t i = t->unsent > first ? t->unsent : first; i < gn_gossip_history_end(t->history); i++) {
         struct gn_gossip_seen *seen = gn_gossip_history_at(t->history, i);
-        if (seen->kept && seen->at + UNSENT_S * t->core->second / GN_SECONDS(1) >= t->core->wall)
+        if (seen->kept && (has_returned || seen->at + UNSENT_S * t->core->second / GN_SECONDS(1) >= t->core->wall))
             push_to_tree(t, seen->kept, seen);
     }
 }
@@ -680,8 +689,12 @@ void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link)
     void *value = NULL;
     GN_CHECK(link < GN_GOSSIP_LINKS);
     uint16_t bit = (uint16_t)(1U << link), others = (uint16_t)~bit;
-    if (t->branches[link].peer && count_branches(t) == 1U)
+    if (t->branches[link].peer && count_branches(t) == 1U) {
         t->unsent = gn_gossip_history_end(t->history);
+        t->unsent_bytes = 0;
+        t->awaited = gn_gossip_peer_contact(t->branches[link].peer)->id;
+        t->await_until = gn_time_add(t->core->now, AWAIT_S * t->core->second);
+    }
     t->branches[link] = (struct branch){.peer = NULL};
     gn_gossip_history_forget_links(t->history, bit);
     for (uint32_t cursor = 0; gn_map_next(&t->missing, &cursor, NULL, &value);) {
@@ -689,6 +702,12 @@ void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link)
         w->announced &= others;
         w->asked &= others;
     }
+}
+
+void gn_gossip_tree_on_left(struct gn_gossip_tree *t, const struct gn_id *peer)
+{
+    if (gn_id_eq(peer, &t->awaited))
+        t->await_until = 0;
 }
 
 /* ---- Timers ---- */

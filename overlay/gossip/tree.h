@@ -19,10 +19,13 @@ void gn_gossip_tree_free(struct gn_gossip_tree *t);
 
 /* Adds a neighbour. Its link uses eager push until either side prunes it. */
 void gn_gossip_tree_add(struct gn_gossip_tree *t, unsigned link, struct gn_gossip_peer *peer);
-/* Sends the first neighbour the recent messages that were published while there was no neighbour. */
-void gn_gossip_tree_begin(struct gn_gossip_tree *t);
+/* Sends the first neighbour the recent messages that were published while there was no neighbour. If `peer` is the
+ * previous neighbour and has returned in time, it receives all of them. */
+void gn_gossip_tree_begin(struct gn_gossip_tree *t, const struct gn_id *peer);
 /* Clears all state of a link, so that another peer can reuse the index. The link need not have become a neighbour. */
 void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link);
+/* Records that a former neighbour has left the topic, so that publishing does not wait for its return. */
+void gn_gossip_tree_on_left(struct gn_gossip_tree *t, const struct gn_id *peer);
 
 /* The neighbour's stream accepts data again. Sends the cached messages that were held back. */
 void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link);

@@ -244,7 +244,7 @@ static void activate_link(struct gn_gossip_view *v, struct link *l)
         v->lost_at = 0;
     emit_link_change(v, contact, true);
     if (count_neighbours(v) == 1U)
-        gn_gossip_tree_begin(v->tree);
+        gn_gossip_tree_begin(v->tree, &contact->id);
     gn_gossip_peer_measure(v->peers, p);
     drop_excess_links(v, &contact->id);
     GN_CHECK_SLOW(l->state == LINK_UP && count_neighbours(v) <= GN_GOSSIP_ACTIVE_MAX);
@@ -394,10 +394,12 @@ static void on_disconnect(struct gn_gossip_view *v, const struct gn_contact *fro
     struct link *l = find_link(v, &from->id);
     if (l)
         end_link(v, l, false);
-    if (f->flags & GN_GOSSIP_STAYS)
+    if (f->flags & GN_GOSSIP_STAYS) {
         remember_peer(v, from);
-    else
-        gn_gossip_passive_remove(v->passive, &from->id);
+        return;
+    }
+    gn_gossip_passive_remove(v->passive, &from->id);
+    gn_gossip_tree_on_left(v->tree, &from->id);
 }
 
 static void on_forwardjoin(struct gn_gossip_view *v, const struct gn_contact *from, const struct gn_gossip_frame *f)

@@ -63,12 +63,81 @@ static void a_silent_neighbour_gets_more_time_on_a_slow_network(void **state)
     gossip_bus_fini(&bus);
 }
 
+static void join_two_members(void)
+{
+    gossip_bus_init(&bus, 2, gn_alloc_default());
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(gossip_bus_join(&bus, i), GN_OK);
+    gossip_bus_run(&bus, GN_SECONDS(5));
+    assert_int_equal(bus.members[0].up, 1);
+}
+
+static void pause_subscriber_until_it_is_lost(void)
+{
+    bus.members[1].silent = true;
+    while (bus.members[0].down == 0)
+        gossip_bus_run(&bus, GN_MS(100));
+}
+
+#define BURST 20000U /* The cache holds fewer than half of these messages. */
+
+/* Returns the number of messages that member 0 accepts. */
+static unsigned publish_burst(void)
+{
+    unsigned accepted = 0;
+    for (unsigned i = 0; i < BURST; i++)
+        accepted += gossip_bus_say(&bus, 0, "x", 1) == GN_OK;
+    return accepted;
+}
+
+static void the_only_subscriber_receives_every_message_that_was_accepted_during_its_pause(void **state)
+{
+    (void)state;
+    join_two_members();
+    pause_subscriber_until_it_is_lost();
+    const unsigned accepted = publish_burst();
+    assert_true(accepted > 1000);
+    gossip_bus_run(&bus, GN_SECONDS(15));
+    bus.members[1].silent = false;
+    gossip_bus_run(&bus, GN_SECONDS(14));
+    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
+    const struct gn_gossip_counters *counters = gn_gossip_counters(bus.members[1].engine);
+    assert_int_equal(counters->delivered, accepted + 1U);
+    assert_int_equal(counters->missed + counters->late, 0);
+    gossip_bus_fini(&bus);
+}
+
+static void a_publisher_waits_30_seconds_for_a_lost_subscriber(void **state)
+{
+    (void)state;
+    join_two_members();
+    pause_subscriber_until_it_is_lost();
+    assert_true(publish_burst() < BURST);
+    gossip_bus_run(&bus, GN_SECONDS(29));
+    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_E_AGAIN);
+    gossip_bus_run(&bus, GN_SECONDS(1));
+    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
+    gossip_bus_fini(&bus);
+}
+
+static void a_publisher_does_not_wait_for_a_subscriber_that_has_left(void **state)
+{
+    (void)state;
+    join_two_members();
+    assert_int_equal(gossip_bus_step(&bus, 1, (struct gn_gossip_input){.type = GN_GOSSIP_IN_LEAVE}), GN_OK);
+    assert_int_equal(publish_burst(), BURST);
+    gossip_bus_fini(&bus);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_publisher_waits_for_one_full_neighbour_but_not_forever),
         cmocka_unit_test(held_back_messages_are_sent_when_the_stream_drains),
         cmocka_unit_test(a_silent_neighbour_gets_more_time_on_a_slow_network),
+        cmocka_unit_test(the_only_subscriber_receives_every_message_that_was_accepted_during_its_pause),
+        cmocka_unit_test(a_publisher_waits_30_seconds_for_a_lost_subscriber),
+        cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
