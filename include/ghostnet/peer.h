@@ -432,8 +432,8 @@ struct gn_peer_message {
     const char *publisher;
     const void *data; /* The payload, which has `len` bytes. */
     size_t len;       /* Length of the payload in bytes. */
-    /* Number of messages that were lost just before this one, either in the network or because 1,024 messages were
-     * already waiting for the callback. */
+    /* Number of messages that were lost just before this one, either in the network or because 17 MiB of messages
+     * were already waiting for the callback. */
     uint64_t missed;
 };
 /* Receives a message. All callbacks of a peer run one at a time on a dedicated thread. A callback may block, and may

@@ -9,8 +9,9 @@
 #include "node/api/api.h"
 #include "node/peer/op.h"
 
-/* Maximum number of messages that are queued for a slow callback. Each message can be 16 KiB long. */
-#define MESSAGES_MAX 1024U
+/* Memory for the messages that are queued for a slow callback. It holds 1,024 messages of the maximum length, or over
+ * 40,000 short messages. */
+#define QUEUE_BYTES_MAX ((size_t)17 << 20)
 
 struct gn_peer_subscription {
     struct gn_list_node node;
@@ -41,10 +42,15 @@ static struct message *first_message(const struct gn_peer *p)
     return n ? GN_CONTAINER_OF(n, struct message, node) : NULL;
 }
 
+static size_t size_of_message(const struct message *m)
+{
+    return sizeof *m + m->content.len;
+}
+
 static void drop_message(struct gn_peer *p, struct message *m)
 {
     gn_list_remove(&m->node);
-    p->messages_len--;
+    p->messages_bytes -= size_of_message(m);
     free(m);
 }
 
@@ -65,11 +71,11 @@ static void on_event(struct gn_api_call *call, const void *part)
         m->content.data = m->data;
     }
     gn_peer_lock(p);
-    if (m && p->messages_len < MESSAGES_MAX) {
+    if (m && p->messages_bytes + size_of_message(m) <= QUEUE_BYTES_MAX) {
         m->content.missed += s->dropped;
         s->dropped = 0;
         gn_list_push_back(&p->messages, &m->node);
-        p->messages_len++;
+        p->messages_bytes += size_of_message(m);
         m = NULL;
         GN_CHECK(pthread_cond_broadcast(&p->changed) == 0);
     } else if (from) {
@@ -92,7 +98,7 @@ void *gn_peer_deliver_messages(void *peer)
         const gn_peer_message_fn fn = m->to->fn;
         void *data = m->to->data;
         gn_list_remove(&m->node);
-        p->messages_len--;
+        p->messages_bytes -= size_of_message(m);
         p->delivering = m->to;
         gn_peer_unlock(p);
         fn(data, &m->content);

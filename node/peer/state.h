@@ -54,7 +54,7 @@ struct gn_peer {
     /* Operations that have a result or an unread change, and are waiting to be returned by gn_peer_next_ready. */
     struct gn_list ready;
     struct gn_list messages;
-    size_t messages_len;
+    size_t messages_bytes;                         /* Memory of the entries in `messages`. */
     const struct gn_peer_subscription *delivering; /* The subscription whose callback is running, or NULL. */
 };
 

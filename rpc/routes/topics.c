@@ -111,6 +111,7 @@ static void begin_subscribe(struct gn_rpc_task *t, void *request)
     if (!gn_rpc_lasting_begin(t))
         return;
     t->on_fail = on_failed;
+    t->feed.has_backlog = true;
     GN_RPC_CALL(t, topic_subscribe, &req->topic, gn_rpc_feed_on_result, on_event);
     if (t->pending)
         (void)gn_rpc_lasting_open_feed(t, req->heartbeat, on_client_message);

@@ -1,6 +1,8 @@
 /* rpc/server/feed.c - sends numbered messages to one client, and handles a client that reads slowly. */
 #include "rpc/server/feed.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "rpc/json/json.h"
 #include "rpc/server/state.h"
@@ -8,6 +10,15 @@
 #include "transport/ws/uv_ws.h"
 
 #define MESSAGE_MAX 65536U /* Maximum size of a WebSocket message from the client. */
+/* Limits on the backlog of one feed, which then has over 20,000 short topic messages, and of all feeds. */
+#define BACKLOG_MAX ((size_t)8 << 20)
+#define BACKLOGS_MAX ((size_t)16 << 20)
+
+struct gn_rpc_feed_line {
+    struct gn_rpc_feed_line *next;
+    size_t len;
+    char text[];
+};
 
 static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
 {
@@ -15,6 +26,64 @@ static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
         return gn_uv_ws_send(t->feed.ws, true, gn_slice_of(line.data, line.len - 1), true, true);
     return gn_exchange_write(t->x, line);
 }
+
+/* ---- The backlog ---- */
+
+static enum gn_err append_to_backlog(struct gn_rpc_task *t, struct gn_slice text)
+{
+    const size_t size = sizeof(struct gn_rpc_feed_line) + text.len;
+    const bool fits = t->feed.backlog_bytes + size <= BACKLOG_MAX && t->server->backlog_bytes + size <= BACKLOGS_MAX;
+    struct gn_rpc_feed_line *line = fits ? gn_alloc_zeroed(t->server->config.alloc, 1, size) : NULL;
+    if (!line)
+        return GN_E_FULL;
+    line->len = text.len;
+    memcpy(line->text, text.data, text.len);
+    if (t->feed.backlog_first)
+        t->feed.backlog_last->next = line;
+    else
+        t->feed.backlog_first = line;
+    t->feed.backlog_last = line;
+    t->feed.backlog_bytes += size;
+    t->server->backlog_bytes += size;
+    return GN_OK;
+}
+
+static void free_oldest_line(struct gn_rpc_task *t)
+{
+    struct gn_rpc_feed_line *line = t->feed.backlog_first;
+    t->feed.backlog_first = line->next;
+    t->feed.backlog_bytes -= sizeof *line + line->len;
+    t->server->backlog_bytes -= sizeof *line + line->len;
+    gn_alloc_free(t->server->config.alloc, line);
+}
+
+/* Moves messages from the backlog to the send buffer. Returns GN_OK if the backlog is empty afterwards. */
+static enum gn_err write_backlog(struct gn_rpc_task *t)
+{
+    while (t->feed.backlog_first) {
+        const enum gn_err err = write_text(t, gn_slice_of(t->feed.backlog_first->text, t->feed.backlog_first->len));
+        if (err)
+            return err;
+        free_oldest_line(t);
+    }
+    return GN_OK;
+}
+
+static enum gn_err write_or_append(struct gn_rpc_task *t, struct gn_slice text)
+{
+    enum gn_err err = write_backlog(t);
+    if (!err)
+        err = write_text(t, text);
+    return err == GN_E_FULL && t->feed.has_backlog ? append_to_backlog(t, text) : err;
+}
+
+static void free_backlog(struct gn_rpc_task *t)
+{
+    while (t->feed.backlog_first)
+        free_oldest_line(t);
+}
+
+/* ---- Sending ---- */
 
 static enum gn_err write_message(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
 {
@@ -29,7 +98,7 @@ static enum gn_err write_message(struct gn_rpc_task *t, const char *type, uint64
     json_t *doc = gn_json_end(&j);
     enum gn_err err = gn_json_print(&text, &len, doc);
     if (!err)
-        err = write_text(t, gn_slice_of(text, len));
+        err = write_or_append(t, gn_slice_of(text, len));
     gn_json_free_text(text);
     json_decref(doc);
     return err;
@@ -59,6 +128,8 @@ static bool defer_event(struct gn_rpc_task *t)
 static void on_room(struct gn_rpc_task *t)
 {
     t->feed.awaits_room = false;
+    if (t->feed.open)
+        (void)write_backlog(t);
     if (!report_dropped_events(t) || !t->call.full || !t->call.on_room)
         return;
     t->call.full = false;
@@ -92,7 +163,7 @@ void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, j
 
 void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
 {
-    if (!t->x || !t->feed.open || t->feed.dropped > 0) {
+    if (!t->x || !t->feed.open || t->feed.dropped > 0 || t->feed.backlog_first) {
         json_decref(data);
         return;
     }
@@ -122,6 +193,7 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
     (void)reason;
     t->feed.open = false;
     t->feed.ws = NULL;
+    free_backlog(t);
     gn_rpc_task_closed(t);
 }
 
@@ -157,6 +229,7 @@ static void on_line_close(struct gn_exchange *x, bool complete)
     struct gn_rpc_task *t = x->app;
     (void)complete;
     t->feed.open = false;
+    free_backlog(t);
     gn_rpc_task_closed(t);
 }
 

@@ -7,7 +7,8 @@
  *
  * A client that reads too slowly misses messages but stays connected. `seq` then has a gap, and a message of type
  * "dropped" reports the number of missed messages as soon as the send buffer has space. If the operation has set
- * `call->on_room`, nothing is dropped, because the operation reports those events again.
+ * `call->on_room`, nothing is dropped, because the operation reports those events again. A feed with a
+ * backlog drops messages only when the backlog is full too.
  */
 #ifndef GN_RPC_SERVER_FEED_H
 #define GN_RPC_SERVER_FEED_H
@@ -18,6 +19,7 @@
 
 #include "base/slice.h"
 
+struct gn_rpc_feed_line;
 struct gn_rpc_task;
 struct gn_uv_ws;
 
@@ -31,6 +33,10 @@ struct gn_rpc_feed {
     uint64_t seq;        /* Number of the last message, even if that message was dropped. */
     uint64_t dropped;    /* Messages dropped since the last "dropped" notice. */
     uint64_t dropped_ms; /* Timestamp of the last dropped message. */
+    /* The backlog holds the messages that did not fit into the send buffer, oldest first. */
+    struct gn_rpc_feed_line *backlog_first, *backlog_last;
+    size_t backlog_bytes;
+    bool has_backlog; /* A route sets this if its events arrive in bursts and cannot be reported again. */
     bool open;
     bool awaits_room; /* A message was dropped because the send buffer was full, and it has not drained since. */
     void (*on_message)(struct gn_rpc_task *t, struct gn_slice text);

@@ -18,6 +18,7 @@ struct gn_rpc_server {
     struct gn_rpc_heartbeats *heartbeats; /* NULL while no task has heartbeats. */
     bool watches_expiry;                  /* The timer of rpc/server/uv_expiry.h is running. */
     size_t lasting[2], lasting_max; /* Lasting responses over TCP ([0]) and the Unix socket ([1]), and their limit. */
+    size_t backlog_bytes;           /* Memory of the backlogs of all feeds. */
     struct gn_auth_secret secret;
     struct gn_tokens tokens;
     char *tokens_path; /* NULL if the server has no file for limited tokens. */

@@ -177,6 +177,37 @@ static void unsubscribing_waits_for_the_callback(void **state)
     end(&r);
 }
 
+static void count_when_released(void *data, const struct gn_peer_message *message)
+{
+    struct heard *h = data;
+    while (!h->got)
+        (void)usleep(1000);
+    h->times++;
+    h->left = message->len == 3;
+}
+
+static void a_burst_of_short_messages_waits_for_a_paused_callback(void **state)
+{
+    enum { BURST = 1500 };
+    struct rig r;
+    struct heard h = {0};
+    (void)state;
+    begin(&r);
+    join_second(&r);
+    assert_int_equal(gn_peer_subscribe(r.one, r.why, "tea", count_when_released, &h), GN_OK);
+    assert_int_equal(gn_peer_publish(r.two, r.why, "tea", "1", 1), GN_OK);
+    for (unsigned i = 0; i < BURST; i++) /* A peer queues its own message before the call returns. */
+        assert_int_equal(gn_peer_publish(r.one, r.why, "tea", "1", 1), GN_OK);
+    h.got = true;
+    while (h.times < 1000)
+        (void)usleep(1000);
+    assert_int_equal(gn_peer_publish(r.two, r.why, "tea", "end", 3), GN_OK);
+    while (!h.left)
+        (void)usleep(1000);
+    assert_int_equal(h.times, BURST + 2);
+    end(&r);
+}
+
 /* ---- What goes wrong ------------------------------------------------------------------------------------------- */
 
 static void assert_says(const struct rig *r, const char *part)
@@ -352,6 +383,7 @@ int main(void)
         cmocka_unit_test(values_and_files_go_from_one_peer_to_the_other),
         cmocka_unit_test(a_callback_may_ask_the_peer_and_unsubscribe),
         cmocka_unit_test(unsubscribing_waits_for_the_callback),
+        cmocka_unit_test(a_burst_of_short_messages_waits_for_a_paused_callback),
         cmocka_unit_test(a_folder_or_port_in_use_is_named),
         cmocka_unit_test(wrong_configurations_are_refused),
         cmocka_unit_test(who_is_gone_or_unknown_is_an_error_in_time),

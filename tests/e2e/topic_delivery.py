@@ -47,15 +47,18 @@ def a_slow_reader_finds_its_losses_in_missed():
         publisher, subscriber = swarm.start(2)
         with subscription(subscriber, subprocess.PIPE) as reader:
             wait_for("a neighbour", lambda: post(publisher, b"first"), 20)
-            for _ in range(200):
+            for _ in range(600):
                 post(publisher, b"x" * 16000)
-            wait_for("the node to receive them", lambda: topic(subscriber)["delivered"] > 200)
+            wait_for("the node to receive them", lambda: topic(subscriber)["delivered"] > 600)
             lines = []
             threading.Thread(target=lambda: [lines.append(json.loads(line)) for line in reader.stdout], daemon=True).start()
-            wait_for("200 messages to be printed or counted",
-                     lambda: sum(line["missed"] + line.get("text", "").startswith("x") for line in lines) == 200)
+            wait_for("600 messages to be printed or counted",
+                     lambda: sum(line["missed"] + line.get("text", "").startswith("x") for line in lines) == 600, 30)
             check(any(line["missed"] for line in lines), "nothing was dropped, so the test shows nothing")
             check(sum("text" not in line for line in lines) <= 3, "consecutive losses were reported separately")
+            kept = [line["number"] for line in lines if line.get("text", "").startswith("x")]
+            check(len(kept) >= 500, f"the node has buffered only {len(kept)} messages, which is less than 8 MiB")
+            check(kept[:500] == list(range(kept[0], kept[0] + 500)), "the buffered messages are not in order")
 
 
 def subscribers_find_each_other_after_all_of_them_have_moved():
