@@ -14,6 +14,7 @@
 #include "base/os_clock.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/older.h"
+#include "node/spaces/pings.h"
 #include "node/spaces/source.h"
 #include "node/spaces/verify.h"
 #include "rpc/api/spaces.h"
@@ -32,8 +33,6 @@
 /* After CATCH_UP_GRACE, a sync keeps blocking the other members only if it delivers this many new entries per
  * second. */
 #define CATCH_UP_RATE_MIN 100U
-#define PINGS_MAX 8U            /* Maximum number of pings in flight. */
-#define PING_TIMEOUT GN_MS(900) /* Base timeout of a ping, to which two round trips are added. */
 #define DIAL_MAX GN_SECONDS(45)
 /* A member of an older release waits at most this long while this node signs its grouped entries again. */
 #define CONVERSION_WAIT GN_SECONDS(5)
@@ -49,8 +48,7 @@ struct gn_sync {
     size_t exchanges_len; /* Number of sync streams whose space is known. */
     struct gn_link_admission admission;
     struct gn_alarm push; /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
-    struct gn_list pings;
-    size_t pings_len;
+    struct gn_pings pings;
     struct gn_verifier verifier;
 };
 
@@ -823,78 +821,21 @@ static void end_exchanges(struct gn_sync *s, const struct gn_sync_space *of, boo
 
 /* ---- Pinging unreachable members ---- */
 
-/* Dialling an offline member occupies one of the few session slots for ten seconds, so dials back off. Between
- * dials, a cheap ping datagram checks whether the member is back. This lets members sync soon after a partition has
- * healed. */
-
-struct ping {
-    struct gn_list_node node;
-    struct gn_sync *sync; /* NULL if the service was closed while the ping was in flight. */
-    const struct gn_alloc *alloc;
-    struct gn_contact member;
-    gn_time_us at;
-};
-
-static void note_pong(struct gn_sync *s, const struct ping *p, bool answered)
+static void on_ping_result(void *owner, const struct gn_contact *member, bool answered, bool was_cut)
 {
-    /* Treat a connection as stalled only if it has waited for at least three round trips. After a shorter wait, it
-     * may merely be slow. */
-    const gn_time_us slow_limit = gn_time_max(GN_SECONDS(1), 3U * (gn_os_clock_now() - p->at));
-    const bool was_cut =
-        answered && gn_links_hurry(gn_host_links(s->env->host), &p->member, gn_time_sub(p->at, slow_limit));
+    const struct gn_sync *s = owner;
     GN_LIST_FOR (n, &s->spaces)
-        gn_members_ponged(GN_CONTAINER_OF(n, struct gn_sync_space, node)->members, &p->member, answered, was_cut);
-}
-
-static void on_ping_event(void *data, const struct gn_op_event *event)
-{
-    struct ping *p = data;
-    if (event->type != GN_OPEV_DONE)
-        return;
-    gn_list_remove(&p->node);
-    if (p->sync)
-        p->sync->pings_len--;
-    if (p->sync && (!event->err || event->err == GN_E_TIMEOUT))
-        note_pong(p->sync, p, !event->err);
-    gn_alloc_free(p->alloc, p);
-}
-
-static void ping_member(struct gn_sync *s, const struct gn_member *m)
-{
-    gn_op_id op = 0;
-    struct ping *p = gn_alloc_zeroed(s->env->alloc, 1, sizeof *p);
-    if (!p)
-        return;
-    *p = (struct ping){
-        .sync = s, .alloc = s->env->alloc, .member = {.id = m->id, .addr = m->addr}, .at = gn_os_clock_now()};
-    (void)gn_host_table_addr(s->env->host, &p->member.addr, &m->id);
-    const struct gn_command command = {
-        .type = GN_CMD_PING, .contact = p->member, .timeout_us = PING_TIMEOUT + 2U * m->rtt};
-    if (!gn_addr_is_usable(&p->member.addr) || gn_host_command(s->env->host, &op, &command, on_ping_event, p)) {
-        gn_alloc_free(s->env->alloc, p);
-        return;
-    }
-    gn_list_push_back(&s->pings, &p->node);
-    s->pings_len++;
-}
-
-/* Some routers give a member another port for as long as unsolicited packets arrive. With Mainline, there may be no
- * relay, so the pings would prevent the hole punching that is the only path to the member. */
-static bool may_ping(const struct gn_sync *s, const struct gn_member *m)
-{
-    struct gn_addr addr;
-    return !gn_host_has_mainline_client(s->env->host) || gn_addr_is_private(&m->addr) ||
-           gn_host_table_addr(s->env->host, &addr, &m->id);
+        gn_members_ponged(GN_CONTAINER_OF(n, struct gn_sync_space, node)->members, member, answered, was_cut);
 }
 
 static void ping_lost(struct gn_sync_space *sp)
 {
-    for (size_t i = 0; i < gn_members_len(sp->members) && sp->sync->pings_len < PINGS_MAX; i++) {
+    for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (!gn_members_is_lost(m, is_silent_with(sp, &m->id)) || !may_ping(sp->sync, m))
+        if (!gn_members_is_lost(m, is_silent_with(sp, &m->id)) || !gn_pings_may_send(&sp->sync->pings, m))
             continue;
         gn_members_pinged(sp->members, &m->id);
-        ping_member(sp->sync, m);
+        gn_pings_send(&sp->sync->pings, m);
     }
 }
 
@@ -992,7 +933,7 @@ struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_st
     s->store = store;
     gn_list_init(&s->spaces);
     gn_list_init(&s->exchanges);
-    gn_list_init(&s->pings);
+    gn_pings_init(&s->pings, env, on_ping_result, s);
     gn_verifier_init(&s->verifier, env, on_batch_verified);
     gn_alarm_init(&s->push, env->group, on_sync_push, s);
     gn_link_admission_start(&s->admission, gn_host_links(env->host), &protocol, s);
@@ -1005,8 +946,7 @@ void gn_sync_close(struct gn_sync *s)
     gn_link_admission_stop(&s->admission);
     end_exchanges(s, NULL, true);
     gn_verifier_close(&s->verifier);
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->pings));)
-        GN_CONTAINER_OF(n, struct ping, node)->sync = NULL;
+    gn_pings_close(&s->pings);
 }
 
 void gn_sync_free(struct gn_sync *s)
