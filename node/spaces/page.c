@@ -1,6 +1,8 @@
 /* node/spaces/page.c - collects one page of keys and values. */
 #include "node/spaces/page.h"
 
+#include <stdlib.h>
+
 #include "base/os_clock.h"
 #include "base/utf8.h"
 
@@ -53,5 +55,50 @@ enum gn_err gn_page_report(struct gn_api_call *call, const struct gn_alloc *allo
     if (!err)
         gn_api_done(call, &c.page);
     gn_alloc_free(alloc, c.items);
+    return err;
+}
+
+/* ---- Keys without values ---- */
+
+struct listing {
+    struct gn_replica *replica;
+    const struct gn_api_kv_list *req;
+    struct gn_api_kv_entry *items;
+    size_t len;
+    gn_wall_s wall;
+    enum gn_err err;
+};
+
+static bool list_entry(void *data, const struct gn_space_entry *row)
+{
+    struct listing *l = data;
+    struct gn_kv_entry e;
+    enum gn_err err = gn_replica_read(l->replica, &e, row);
+    if (err == GN_E_CORRUPT) {
+        l->err = err;
+        return false;
+    }
+    /* Keys that are not valid text are stored and replicated, but are not listed. */
+    if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
+        return true;
+    if (l->len <= l->req->limit) /* Collect one extra item to find out whether there is another page. */
+        l->items[l->len++] =
+            (struct gn_api_kv_entry){.key = row->key, .version = e.version, .size = e.value.len, .expires = e.expires};
+    return l->len <= l->req->limit;
+}
+
+enum gn_err gn_page_report_keys(struct gn_api_call *call, struct gn_replica *replica, const struct gn_api_kv_list *req)
+{
+    struct listing l = {.replica = replica, .req = req, .wall = gn_os_clock_wall()};
+    l.items = calloc(req->limit + 1U, sizeof *l.items);
+    enum gn_err err = l.items ? GN_OK : GN_E_NO_MEMORY;
+    if (!err)
+        err = gn_replica_list(replica, req->prefix, req->after, list_entry, &l);
+    if (!err)
+        err = l.err;
+    const size_t len = l.len < req->limit ? l.len : req->limit;
+    if (!err) /* The keys in `l.items` point into the store, and are valid until the next call to a store function. */
+        gn_api_done(call, &(struct gn_api_kv_entries){.items = l.items, .len = len, .more = l.len > len});
+    free(l.items);
     return err;
 }

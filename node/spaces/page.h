@@ -10,5 +10,8 @@
  * keys and 1 MiB of values. On failure, returns a database error or GN_E_NO_MEMORY, and leaves the call unfinished. */
 GN_MUST_CHECK enum gn_err gn_page_report(struct gn_api_call *call, const struct gn_alloc *alloc,
                                          struct gn_replica *replica, const struct gn_api_kv_list *req);
+/* Works like gn_page_report, but finishes `call` with a struct gn_api_kv_entries, which has no values. */
+GN_MUST_CHECK enum gn_err gn_page_report_keys(struct gn_api_call *call, struct gn_replica *replica,
+                                              const struct gn_api_kv_list *req);
 
 #endif

@@ -1,0 +1,117 @@
+/* node/spaces/tickets.c - checks the keys of a ticket, and copies a replica's keys into a new ticket. */
+#include "node/spaces/tickets.h"
+
+#include <string.h>
+
+#include "base/os_random.h"
+#include "overlay/sodium_crypto.h"
+
+bool gn_tickets_is_valid(const struct gn_kv_ticket *t)
+{
+    struct gn_sodium_identity key;
+    bool valid = t->seal != GN_KV_SEAL_CLOSED || (!t->is_owner && !t->can_write);
+    if (t->is_owner) {
+        gn_sodium_crypto_identity(&key, t->owner_seed);
+        valid = valid && gn_id_eq(&key.id, &t->space);
+    }
+    if (t->can_write) {
+        struct gn_kv_writers writers;
+        struct gn_crypto crypto;
+        gn_sodium_crypto_identity(&key, t->writer_seed);
+        gn_sodium_crypto_init(&crypto, &key);
+        gn_kv_writers_init(&writers, gn_alloc_default(), &t->space);
+        valid = valid && gn_id_eq(&key.id, &t->grant.writer) && !gn_kv_writers_take(&writers, &t->grant, &crypto);
+        gn_kv_writers_fini(&writers);
+    }
+    gn_sodium_crypto_wipe(&key);
+    return valid;
+}
+
+static enum gn_err add_writer(struct gn_replica *replica, struct gn_kv_ticket *ticket, const char *name)
+{
+    struct gn_sodium_identity writer;
+    const size_t name_len = strlen(name);
+    if (name_len > GN_KV_GRANT_NAME_MAX)
+        return GN_E_LIMIT;
+    enum gn_err err = gn_os_random_fill(ticket->writer_seed, sizeof ticket->writer_seed);
+    if (err)
+        return err;
+    gn_sodium_crypto_identity(&writer, ticket->writer_seed);
+    ticket->can_write = true;
+    ticket->grant =
+        (struct gn_kv_grant){.writer = writer.id, .seq = 1, .until = GN_KV_VERSION_MAX, .name_len = (uint8_t)name_len};
+    memcpy(ticket->grant.name, name, name_len);
+    gn_sodium_crypto_wipe(&writer);
+    return gn_replica_grant(replica, &ticket->grant);
+}
+
+static const char *why_not_export(const struct gn_kv_ticket *ours, enum gn_api_space_right right)
+{
+    if (right == GN_API_SPACE_KEEP)
+        return ours->seal ? NULL : "only a sealed space can have storage-only replicas. See 'kv space new --sealed'";
+    if (ours->seal == GN_KV_SEAL_CLOSED)
+        return "this node cannot read the space, so it can export only a storage-only ticket (--storage-only)";
+    return right == GN_API_SPACE_READ || ours->is_owner
+               ? NULL
+               : "only the owner of the space can grant write access. This node can export a read ticket";
+}
+
+enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *host, struct gn_replica *replica,
+                              const struct gn_api_space_export *req)
+{
+    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
+    char text[GN_KV_TICKET_MAX + 1U];
+    const struct gn_kv_ticket *ours = gn_replica_ticket(replica);
+    struct gn_kv_ticket ticket = {.space = ours->space, .epoch = ours->epoch};
+    memcpy(ticket.read_key, ours->read_key, sizeof ticket.read_key);
+    const char *why = why_not_export(ours, req->right);
+    if (why) {
+        gn_api_fail(call, GN_E_REFUSED, why);
+        return GN_OK;
+    }
+    ticket.seal = req->right == GN_API_SPACE_KEEP ? GN_KV_SEAL_CLOSED : ours->seal;
+    if (ticket.seal == GN_KV_SEAL_OPEN)
+        memcpy(ticket.seal_key, ours->seal_key, sizeof ticket.seal_key);
+    enum gn_err err = GN_OK;
+    if (req->right == GN_API_SPACE_WRITE)
+        err = add_writer(replica, &ticket, req->name);
+    const bool is_beyond_limit = err == GN_E_FULL || err == GN_E_LIMIT;
+    if (is_beyond_limit)
+        gn_api_fail(call, err,
+                    err == GN_E_FULL ? "the space has reached its limit of 256 writers, which includes revoked writers"
+                                     : "the writer's name is too long: expected at most 32 bytes");
+    if (err) {
+        gn_kv_ticket_wipe(&ticket);
+        return is_beyond_limit ? GN_OK : err;
+    }
+    if (req->right == GN_API_SPACE_OWN) {
+        ticket.is_owner = true;
+        memcpy(ticket.owner_seed, ours->owner_seed, sizeof ticket.owner_seed);
+    }
+    const size_t addrs_len = gn_host_addrs(host, addrs);
+    for (size_t i = 0; i < addrs_len && ticket.peers_len < GN_KV_TICKET_PEERS_MAX; i++)
+        ticket.peers[ticket.peers_len++] = (struct gn_contact){.id = *gn_host_id(host), .addr = addrs[i]};
+    gn_kv_ticket_print(text, &ticket);
+    gn_api_done(call, &(struct gn_api_ticket){.text = text, .writer = ticket.grant.writer});
+    gn_kv_ticket_wipe(&ticket);
+    memset(text, 0, sizeof text);
+    return GN_OK;
+}
+
+void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica)
+{
+    struct gn_api_writer items[GN_KV_WRITERS_MAX];
+    const struct gn_kv_writers *writers = gn_replica_writers(replica);
+    size_t len = 0;
+    for (size_t i = 0; i < writers->len; i++) {
+        const struct gn_kv_grant *g = &writers->items[i];
+        /* Skip the replacement keys (heir keys) that re-sign a revoked writer's entries, because the revoked writer
+         * itself is already listed. */
+        if (g->until != GN_KV_UNTIL_HEIR)
+            items[len++] = (struct gn_api_writer){.id = g->writer,
+                                                  .name = gn_slice_of(g->name, g->name_len),
+                                                  .revoked = g->until != GN_KV_VERSION_MAX ||
+                                                             gn_kv_writers_is_retired(writers, &g->writer)};
+    }
+    gn_api_done(call, &(struct gn_api_writers){.items = items, .len = len});
+}
