@@ -12,6 +12,7 @@
 #define ID_MAX 64U
 #define MARK_MAX 80U
 #define FILLERS_MAX 90U
+#define BULK_MAX 2048U
 
 enum right { RIGHT_WRITE, RIGHT_READ, RIGHT_KEEP };
 
@@ -339,8 +340,8 @@ static void on_batch_written(void *context, const struct response *r)
     free(p);
 }
 
-/* Writes the keys in a bit mask, and every n-th of FILLERS_MAX other keys. The entries are signed in groups, which
- * later writes partly replace. Only the comparison of the replicas checks the other keys. */
+/* Writes the keys in a bit mask, every n-th of FILLERS_MAX other keys, and `bulk` further keys. The entries are signed
+ * in groups, which later writes partly replace. Only the comparison of the replicas checks the other keys. */
 static void run_put_many(struct action *a)
 {
     struct space *s = &spaces[a->args[1]];
@@ -364,6 +365,10 @@ static void run_put_many(struct action *a)
     for (unsigned i = 0; a->args[3] > 0 && i < FILLERS_MAX; i += a->args[3]) {
         snprintf(key, sizeof key, "f%u", i);
         json_array_append_new(operations, json_pack("{ssss}", "key", key, "value", "filler"));
+    }
+    for (unsigned i = 0; i < a->args[5]; i++) {
+        snprintf(key, sizeof key, "b%u", i);
+        json_array_append_new(operations, json_pack("{ssss}", "key", key, "value", "bulk"));
     }
     client_send(&(struct call){.node = a->args[0],
                                .json = json_pack("{so}", "operations", operations),
@@ -505,7 +510,8 @@ static const struct verb verbs[] = {
       SPACE_PARAMETER,
       {"keys", (1U << KEYS_MAX) - 1, NULL},
       {"every", FILLERS_MAX, NULL},
-      {"wait", 16, NULL}}},
+      {"wait", 16, NULL},
+      {"bulk", BULK_MAX, NULL}}},
     {"race", run_race, {NODE_PARAMETER, SPACE_PARAMETER, KEY_PARAMETER}},
     {"delete", run_delete, {NODE_PARAMETER, SPACE_PARAMETER, KEY_PARAMETER}},
     {.name = NULL},
