@@ -24,6 +24,19 @@ static int topic_target(struct gn_rpc_target *target, const char *topic)
     return GN_EXIT_DONE;
 }
 
+static void explain_no_neighbours(struct gn_cli *cli)
+{
+    json_t *info = NULL;
+    gn_cli_say(cli, "published, but no other node is subscribed to '%s', or none can be reached", cli->args[0]);
+    if (gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                       &info))
+        return;
+    if (gn_cli_number(info, "peers") < 1)
+        gn_cli_say(cli, "this node knows no DHT server. Topics need a running bootstrap node, 'public = join', or a "
+                        "network key with 'mainline = on'");
+    json_decref(info);
+}
+
 static int cmd_publish(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
@@ -51,7 +64,7 @@ static int cmd_publish(struct gn_cli *cli)
     else if (neighbours > 0)
         gn_cli_say(cli, "published to %.0f neighbour%s", neighbours, gn_cli_plural(neighbours));
     else
-        gn_cli_say(cli, "published, but no other node is subscribed to '%s', or none can be reached", cli->args[0]);
+        explain_no_neighbours(cli);
     if (!cli->json)
         gn_cli_say(cli, GN_CLI_NETWORK_READS " this message");
     json_decref(answer);

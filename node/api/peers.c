@@ -277,7 +277,8 @@ static void on_ping_found(struct gn_api_op *op, const struct gn_op_event *ev)
         op->node->mainline
             ? "no DHT server has this id. Use 'ghostnet connect' to search through Mainline and relays as well"
         : ev->queries > 0 ? "no node with this id was found. Use 'ghostnet connect' to search through relays as well"
-                          : "cannot look up the id, because this node knows no peers. See 'ghostnet doctor'");
+                          : "cannot look up the id, because this node knows no peers that are DHT servers. Use "
+                            "'ghostnet connect' to test any other peer, or see 'ghostnet doctor'");
 }
 
 static void peer_ping(void *node, struct gn_api_call *call, const struct gn_id *id)

@@ -21,7 +21,7 @@ static void on_stored(struct gn_api_op *op, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     if (ev->err) {
-        gn_api_op_fail(op, ev->err, gn_signed_write_not_stored(ev->err));
+        gn_signed_write_fail(op, ev->err, true);
         return;
     }
     p->stored.replicas = ev->stored;

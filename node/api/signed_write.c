@@ -82,10 +82,12 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
         query_network(op);
         return;
     }
+    if (newer_elsewhere) {
+        gn_api_op_fail(op, GN_E_CONFLICT, "another write stored a different version of the value during this write");
+        return;
+    }
     if (ev->err) {
-        gn_api_op_fail(op, newer_elsewhere ? GN_E_CONFLICT : ev->err,
-                       newer_elsewhere ? "another write stored a different version of the value during this write"
-                                       : gn_signed_write_not_stored(ev->err));
+        gn_signed_write_fail(op, ev->err, !s->uses_cas);
         return;
     }
     s->result.replicas = ev->stored;
@@ -98,12 +100,28 @@ static void on_put(struct gn_api_op *op, const struct gn_op_event *ev)
         s->done(op, &s->result);
 }
 
-const char *gn_signed_write_not_stored(enum gn_err err)
+void gn_signed_write_fail(struct gn_api_op *op, enum gn_err err, bool is_kept)
 {
+    char text[GN_API_DETAIL_MAX];
+    const char *why = text;
+    const char *local = is_kept ? "The write has taken effect only on this node, which will publish it later"
+                                : "The write has not taken effect on this node";
+    const bool has_key = *gn_config_text(op->node->config, GN_CONF_NETWORK_KEY) != '\0';
     if (err == GN_E_LIMIT)
-        return "this node has reached the limit of 65536 published values and announcements. Wait until some expire, "
-               "and use a shorter time to live";
-    return gn_err_class(err) == GN_ERR_CLASS_FATAL ? NULL : "no node stored the value";
+        why = "this node has reached the limit of 65536 published values and announcements. Wait until some expire, "
+              "and use a shorter time to live";
+    else if (err == GN_E_UNREACHABLE)
+        (void)snprintf(text, sizeof text,
+                       "no other node stored the value, because no DHT server can be reached. %s. To share values, use "
+                       "a space%s",
+                       local,
+                       has_key ? " or a running bootstrap node" : ", a running bootstrap node or 'public = join'");
+    else if (err == GN_E_TIMEOUT)
+        (void)snprintf(text, sizeof text, "no other node acknowledged the value. %s",
+                       is_kept ? "The write has taken effect on this node, which will publish it later" : local);
+    else
+        why = gn_err_class(err) == GN_ERR_CLASS_FATAL ? NULL : "no node stored the value";
+    gn_api_op_fail(op, err, why);
 }
 
 bool gn_signed_write_wait(struct gn_api_op *op, struct gn_command *command, uint64_t wait)

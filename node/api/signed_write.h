@@ -36,8 +36,9 @@ bool gn_signed_write_wait(struct gn_api_op *op, struct gn_command *command, uint
 /* Returns true if `replicas` is at least `wait`. Otherwise fails the op with GN_E_TIMEOUT. */
 bool gn_signed_write_waited(struct gn_api_op *op, uint64_t wait, uint64_t replicas);
 
-/* Returns the error message for a failed put, or NULL if the standard text of `err` is sufficient. */
-const char *gn_signed_write_not_stored(enum gn_err err);
+/* Fails the op with a message that explains a failed put. `is_kept` is true if the put stores the record locally even
+ * when no peer responds. A compare-and-set does not. */
+void gn_signed_write_fail(struct gn_api_op *op, enum gn_err err, bool is_kept);
 
 struct gn_signed_write_result {
     struct gn_id target;
@@ -52,7 +53,8 @@ typedef void (*gn_signed_write_fn)(struct gn_api_op *op, const struct gn_signed_
  * - GN_E_LIMIT: the value or the time to live is too large.
  * - GN_E_CONFLICT: the condition is not met.
  * - GN_E_NOT_FOUND: the key to be deleted does not exist.
- * - GN_E_UNREACHABLE: no node stored the record. It is then kept locally and published later. */
+ * - GN_E_UNREACHABLE: no other node stored the record. Except after a compare-and-set, the record is kept locally and
+ *   published later. */
 void gn_signed_write_write(struct gn_node *n, struct gn_api_call *call, const struct gn_signed_write_write *write,
                            gn_signed_write_fn done);
 /* Returns the write that `op` has completed. Valid only inside a gn_signed_write_fn. */

@@ -99,7 +99,8 @@ static void on_alone(void *data, enum gn_topics_alone why)
 {
     static const char *const texts[] = {
         [GN_TOPICS_NOT_ALONE] = "",
-        [GN_TOPICS_OFFLINE] = "this node has not joined a network yet. See 'ghostnet doctor'",
+        [GN_TOPICS_OFFLINE] = ("this node has not joined a network yet. Topics need a running bootstrap node, "
+                               "'public = join', or a network key with 'mainline = on'"),
         [GN_TOPICS_NOBODY] = "no other node is subscribed to this topic yet",
         [GN_TOPICS_SILENT] =
             "other nodes are subscribed, but none of them responds. Check that they are running and reachable",
