@@ -186,6 +186,16 @@ const struct gn_config *gn_temp_node_servers(const struct gn_temp_node *t)
     return has_lobby && !gn_cli_value(t->cli, "via") ? user : &t->settings;
 }
 
+/* Returns true if --internet bypasses a bootstrap node of the user's settings that the command would otherwise use. */
+static bool bypasses_bootstrap(const struct gn_temp_node *t)
+{
+    const struct gn_config *user = &t->user.config;
+    /* `pair` uses the user's network only for inviting a machine into a network with a key. */
+    const bool would_use = t->purpose == GN_CODE_SEND || (t->is_host && *gn_config_text(user, GN_CONF_NETWORK_KEY));
+    return t->uses_mainline && would_use && !gn_cli_value(t->cli, "network") && !t->user.is_own_bootstrap &&
+           gn_config_len(user, GN_CONF_BOOTSTRAP) > 0 && gn_config_len(&t->settings, GN_CONF_BOOTSTRAP) == 0;
+}
+
 /* Prints the command with which a machine without any settings reaches this node. */
 static void print_advice(const struct gn_temp_node *t)
 {
@@ -228,6 +238,9 @@ static int print_code(const struct gn_temp_node *t)
                         "both sides");
     else if (is_direct)
         gn_cli_say(cli, "if the other machine cannot reach this one, pass --internet instead");
+    else if (bypasses_bootstrap(t) && !gn_supervisor_is_present(cli))
+        gn_cli_say(cli, "note: --internet does not use the bootstrap node in your settings. To use that node and its "
+                        "relay, omit --internet");
     return GN_EXIT_DONE;
 }
 
@@ -402,8 +415,12 @@ int gn_temp_node_connect(struct gn_temp_node *t)
             break;
         if (t->uses_mainline && gn_internet_poll(&t->internet, t->node, t->rendezvous, t->cli, &t->bar)) {
             gn_progress_end(&t->bar);
-            return gn_cli_fail(GN_EXIT_FAILED, "cannot connect to %s: %s. With a public node, pass --via on both sides",
-                               t->peer_role, t->internet.failure);
+            return gn_cli_fail(
+                GN_EXIT_FAILED, "cannot connect to %s: %s. %s", t->peer_role, t->internet.failure,
+                bypasses_bootstrap(t)
+                    ? "A code from --internet does not use the bootstrap node in your settings. To use that node "
+                      "and its relay, the sender must omit --internet"
+                    : "With a public node, pass --via on both sides");
         }
         if (!warned && waited >= HINT_DELAY)
             warn_if_unjoined(t);
