@@ -15,6 +15,23 @@ static const char *colour_of(const char *status)
     return strcmp(status, "ok") == 0 ? "\033[32m" : strcmp(status, "warn") == 0 ? "\033[33m" : "\033[31m";
 }
 
+/* Prints the mapping and the external address that peers have reported, or else those that Mainline nodes have seen. */
+static void print_external(const json_t *nat)
+{
+    const json_t *external = json_object_get(nat, "external"), *mainline = json_object_get(nat, "mainline");
+    const char *ipv4 = gn_cli_text(mainline, "ipv4"), *ipv6 = gn_cli_text(mainline, "ipv6");
+    const bool uses_mainline = json_array_size(external) == 0 && (*ipv4 || *ipv6);
+    const char *mapping = !uses_mainline || !*ipv4 ? gn_cli_text(nat, "mapping")
+                          : json_is_true(json_object_get(mainline, "ports_vary"))
+                              ? "a different port for each destination"
+                              : "the same port for all destinations";
+    (void)printf("mapping       %s\nseen as       ", mapping);
+    if (uses_mainline)
+        (void)printf("%s%s%s (by Mainline nodes)\n", ipv4, *ipv4 && *ipv6 ? ", " : "", ipv6);
+    else
+        gn_cli_print_addresses(external);
+}
+
 /* Prints the checks, and returns true if none of them failed. */
 static bool print_report(const struct gn_cli *cli, const json_t *nat)
 {
@@ -29,9 +46,8 @@ static bool print_report(const struct gn_cli *cli, const json_t *nat)
         gn_cli_print_json(nat);
         return good;
     }
-    (void)printf("reachability  %s\nmapping       %s\nseen as       ", gn_cli_text(nat, "reachability"),
-                 gn_cli_text(nat, "mapping"));
-    gn_cli_print_addresses(json_object_get(nat, "external"));
+    (void)printf("reachability  %s\n", gn_cli_text(nat, "reachability"));
+    print_external(nat);
     json_array_foreach(json_object_get(nat, "checks"), i, check)
     {
         const char *status = gn_cli_text(check, "status");

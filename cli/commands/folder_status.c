@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "cli/commands/folder_id.h"
 #include "cli/commands/members.h"
+#include "cli/commands/reach.h"
 #include "cli/commands/rekey.h"
 #include "cli/term/progress.h"
 #include "cli/term/table.h"
@@ -170,6 +171,16 @@ static bool is_worth_waiting(const json_t *folder, gn_time_us *blocked_since)
     return gn_os_clock_now() - *blocked_since < MEMBER_GRACE;
 }
 
+/* Warns once if the folder is still alone at the time `*warn_at`, and other networks cannot reach this node. */
+static void warn_if_alone(struct gn_cli *cli, const json_t *folder, gn_time_us *warn_at)
+{
+    if (gn_os_clock_now() < *warn_at || strcmp(gn_cli_text(folder, "state"), "alone") != 0)
+        return;
+    *warn_at = GN_TIME_NEVER;
+    gn_progress_end(cli->bar);
+    gn_cli_warn_if_only_lan_reaches(cli);
+}
+
 static int cmd_folder_status(struct gn_cli *cli)
 {
     struct gn_cli_folder folder;
@@ -186,9 +197,12 @@ static int cmd_folder_status(struct gn_cli *cli)
     (void)snprintf(target, sizeof target, "/v1/folders/%s", folder.id);
     gn_progress_init(&bar, waits && !cli->quiet && !cli->json && isatty(STDERR_FILENO));
     cli->bar = &bar;
+    gn_time_us warn_at = gn_time_min(gn_os_clock_now() + MEMBER_GRACE, deadline);
     for (gn_time_us blocked_since = 0;;) {
         struct gn_rpc_request request = {.method = "GET", .target = target};
         code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &answer);
+        if (!code && waits)
+            warn_if_alone(cli, answer, &warn_at);
         if (code || !waits || !is_worth_waiting(answer, &blocked_since) || gn_os_clock_now() >= deadline)
             break;
         gn_cli_sanitize(text, sizeof text, gn_cli_text(answer, *gn_cli_text(answer, "detail") ? "detail" : "state"));

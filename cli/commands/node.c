@@ -190,7 +190,11 @@ static void print_reachability(const json_t *nat)
     const json_t *portmap = json_object_get(nat, "portmap");
     json_t *item = NULL;
     size_t i = 0;
-    for (i = 0; i < GN_ARRAY_LEN(words); i++)
+    const bool is_punchable = strcmp(how, "behind-nat") == 0 &&
+                              strcmp(gn_cli_text(json_object_get(nat, "mainline"), "state"), "published") == 0;
+    if (is_punchable)
+        (void)printf("reachability behind NAT; peers find this node through Mainline, and connect by hole punching");
+    for (i = 0; !is_punchable && i < GN_ARRAY_LEN(words); i++)
         if (strcmp(how, words[i][0]) == 0)
             (void)printf("reachability %s", words[i][1]);
     if (strcmp(how, "relayed") == 0) {

@@ -106,6 +106,9 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
                            cli->data_dir, gn_cli_service_hint(cli));
     if (err == GN_E_TIMEOUT && response->status != 0 && *continuation_hint(cli))
         return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: timed out%s", cli->command->name, continuation_hint(cli));
+    if (err == GN_E_TIMEOUT && response->status == 200 && cli->listening && cli->timeout_us)
+        return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: stopped, because the time set with --timeout has passed",
+                           cli->command->name);
     /* A timeout that the node itself reports has its own explanation, and waiting longer often cannot help. */
     if (err == GN_E_TIMEOUT && response->status < 400)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: %s. Use --timeout to wait longer", cli->command->name, detail);

@@ -59,8 +59,12 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
     else if (wanted == 0 && n->mainline)
         gn_machine_say(r, "peers", "ok", NULL, "the routing table is empty, and peers are found through Mainline");
     else if (wanted == 0)
-        gn_machine_say(r, "peers", "warn", "pass another node's address with --bootstrap ID@HOST:PORT",
-                       "no peers are known, and no bootstrap peer is configured");
+        gn_machine_say(
+            r, "peers", "warn",
+            gn_host_is_local(n->host) || gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN)
+                ? "pass another node's address with --bootstrap ID@HOST:PORT"
+                : "pass another node's address with --bootstrap ID@HOST:PORT, or start both nodes with --mainline on",
+            "no peers are known, and no bootstrap peer is configured");
     else
         gn_machine_say(r, "peers", "fail",
                        "check that the bootstrap peers are running, that UDP is not blocked, and that the network name "

@@ -16,6 +16,8 @@
 /* Special file number for the INFO request that checks whether a provider knows the content id. */
 #define PROOF_FILE (UINT32_MAX - 1U)
 #define PROOF_TIMEOUT GN_SECONDS(15)
+#define CALL_DURATION GN_SECONDS(15) /* A call through Mainline normally succeeds within this time. */
+#define CALL_FAILURE_LASTS GN_SECONDS(60)
 #define PEER_SHOWN 8 /* Number of characters of a peer's id in a message. `ghostnet ping` accepts this prefix. */
 
 /* The reasons why a provider sends no data. A higher value is more specific, and is preferred in the status message. */
@@ -131,6 +133,20 @@ uint32_t gn_files_providers_stalled_file(const struct gn_files_providers *all)
     return find_culprit(all).file;
 }
 
+/* Returns true if a call to the peer through Mainline has started recently, and no recent call has failed. */
+static bool is_calling(const struct gn_traversal_trace *trace, const struct gn_id *peer, gn_time_us now)
+{
+    struct gn_traversal_step step;
+    bool has_started = false;
+    for (uint64_t next = 0; trace && gn_traversal_trace_next(trace, &step, &next, peer);) {
+        const gn_time_us age = gn_time_sub(now, step.at);
+        if (step.what == GN_TRAVERSAL_MAINLINE_FAILED && age < CALL_FAILURE_LASTS)
+            return false;
+        has_started = has_started || (step.what == GN_TRAVERSAL_MAINLINE_ASKED && age < CALL_DURATION);
+    }
+    return has_started;
+}
+
 void gn_files_providers_explain(const struct gn_files_providers *all, char out[GN_FILES_DETAIL], const char *name)
 {
     const struct culprit b = find_culprit(all);
@@ -149,6 +165,11 @@ void gn_files_providers_explain(const struct gn_files_providers *all, char out[G
         return;
     }
     gn_id_print(peer, b.peer);
+    if (b.why == STALL_OFFLINE && is_calling(all->config.env->trace, b.peer, gn_os_clock_now())) {
+        (void)snprintf(out, GN_FILES_DETAIL,
+                       "still connecting to peer %.*s through Mainline, which takes several seconds", PEER_SHOWN, peer);
+        return;
+    }
     gn_addr_print(addr, &b.addr);
     const bool others = b.why != STALL_OFFLINE && b.offline > 0;
     const char *limit =

@@ -138,7 +138,7 @@ def who_subscribes_and_reaches_nobody_is_told_why():
         back.options += ["--listen", back.listen, "--bootstrap", seed.address]
         back.start().wait_ready()  # it is in no topic now
         cases = [(listening[0], "nobody", "no other node is subscribed"), (listening[1], "crashed", "none of them responds"),
-                 (listening[2], "left", "have left the topic"), (alone, "nobody", "has not joined a network yet")]
+                 (listening[2], "left", "have left the topic"), (alone, "nobody", "network yet. Topics need a running bootstrap")]
         began = time.monotonic()
         runs = [subprocess.Popen([PROGRAM, "--data-dir", node.dir, "subscribe", topic], stdin=subprocess.DEVNULL,
                                  stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) for node, topic, _ in cases]
@@ -150,6 +150,11 @@ def who_subscribes_and_reaches_nobody_is_told_why():
             run.stderr.close()
         check(all(why in words for words, (_, _, why) in zip(told, cases)), f"{told}")
         check(took < 30, f"told after {took:.0f} s")
+        for node, lacks_dht in (alone, True), (listening[0], False):
+            error = node.cli("publish", "nobody", "hello").stderr
+            check((b"'public = join', or a network key" in error) == lacks_dht, error.decode())
+        done = alone.cli("subscribe", "nobody", "--timeout", "500ms")
+        check(done.returncode == 5 and b"the time set with --timeout has passed" in done.stderr, done.stderr.decode())
         return f"told after {took:.0f} s"
 
 

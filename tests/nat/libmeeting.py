@@ -111,6 +111,9 @@ def fetch(homes, source, target, name="file"):
     content = os.urandom(200_000)
     homes.path(name).write_bytes(content)
     link = output(source, "share", str(homes.path(name)))
-    output(target, "fetch", link, "-o", str(homes.path(name + ".copy")), "--timeout", "50s")
+    done = target.cli("fetch", link, "-o", str(homes.path(name + ".copy")), "--timeout", "50s", timeout=60)
+    check(done.returncode == 0, f"fetch: exit code {done.returncode}: {done.stderr.decode()}")
+    first = done.stderr.decode().partition("\n")[0]
+    check("cannot be reached" not in first, f"fetch has reported a failure during its first call: {first}")
     check(homes.path(name + ".copy").read_bytes() == content, "the copy differs")
     return link

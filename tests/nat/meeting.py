@@ -20,11 +20,17 @@ def start_node(machine):
 
 
 def nothing_is_sent_to_mainline_by_default():
-    with Homes("portres", nodes=8) as homes:
+    with Homes("portres/portres", nodes=8) as homes:
         alice, packets = homes.machine("a"), homes.capture("a")
         start_node(alice)
+        report = alice.run("doctor")
+        check("or start both nodes with --mainline on" in report, report)
+        alice.run("ping", "a" * 51 + "q", code=3, text="ghostnet connect")
         sender, _ = alice.host("send", "--text", "hello")
         alice.run("connect", "a" * 51 + "q", "--timeout", "2s", code=5, text="--mainline on")
+        (alice.home / "dir").mkdir()
+        alice.run("folder", "add", "dir")
+        alice.run("folder", "status", "dir", "--wait", "--timeout", "1s", code=5, text="--mainline on")
         sender.terminate()
         alice.ends(sender, 130, "--internet")
         check(not any(map(is_mainline, packets())), "a node has contacted Mainline without consent")
@@ -32,6 +38,17 @@ def nothing_is_sent_to_mainline_by_default():
             settings.write("mainline = on\n")
         alice.run("config", "reload")
         wait_for("a Mainline query", lambda: any(map(is_mainline, packets())))
+        wait_for("the new reachability", lambda: "peers find this node through Mainline" in alice.run("status"), 40)
+        report = alice.run("doctor")
+        check(f"seen as       {homes.lab.address('a')}:" in report and "the same port for all" in report, report)
+        bob = homes.machine("b", "mainline = on\n")
+        start_node(bob)
+        bob.run("put", "hello", code=1, text="only on this node")
+        bob.run("kv", "put", "x", "1", code=1, text="a space, a running bootstrap node or 'public = join'")
+        bob.run("kv", "put", "x", "2", "--if-version", "1", code=1, text="has not taken effect")
+        check(bob.run("kv", "get", "x").strip() == "1", "the local value differs from the messages")
+        member = homes.machine("a", f"network = team\nbootstrap = {homes.lab.address('a')}:4747\n")
+        member.run("send", "--internet", "--text", "x", "--timeout", "200ms", code=5, text="omit --internet")
 
 
 def pair_works_through_a_public_node_that_has_a_key():

@@ -282,6 +282,9 @@ def commands_name_the_cause_and_the_option():
         with concurrent.futures.ThreadPoolExecutor() as pool:
             for (_, args, text), done in zip(cases, pool.map(lambda case: case[0].cli(*case[1]), cases)):
                 check(text in done.stderr.decode(), f"{args[0]}: expected {text!r}, got {done.stderr.decode()!r}")
+        _, code = homes.machine("a").host("send", "--internet", "--text", "x")
+        member = homes.machine("b", f"network = team\nbootstrap = {homes.lab.address('c')}:4747\n")
+        member.run("receive", code, "--yes", code=1, text="the sender must omit --internet")
         error = blocked.communicate(timeout=60)[1]
         check(blocked.returncode == 1 and "may block UDP" in error, f"exit code {blocked.returncode}: {error}")
 
