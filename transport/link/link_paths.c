@@ -186,8 +186,8 @@ bool gn_links_retry(struct gn_links *l)
             continue;
         inbound = inbound || c->inbound;
         /* A search ends as soon as any connection to the peer works, so it would never migrate this connection. */
+        follow_other_conn(c);
         if (c->suspected_at == 0 && gn_links_hears(l, &c->peer.id)) {
-            follow_other_conn(c);
             gn_link_conn_suspect(c);
             gn_links_touch(l);
         }

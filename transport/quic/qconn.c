@@ -533,6 +533,7 @@ static int on_path_validation(GN_COMPAT_PATH_VALIDATION)
 
     (void)conn;
     (void)flags;
+    link->is_validating = false;
     link->path.is_lost = false; /* If the path is still lost, the next write reports that again. */
     if (GN_COMPAT_REPORTS_PATH_EARLY && link->inbound) {
         follow_fallback(link, path, result);

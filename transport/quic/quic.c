@@ -386,6 +386,7 @@ static enum gn_err start_migration(struct gn_quic_link *link, const struct gn_ad
     if (rv != 0) {
         return rv == NGTCP2_ERR_NOMEM ? GN_E_NO_MEMORY : GN_E_INVALID;
     }
+    link->is_validating = true;
     link->other_remote = *remote;
     link->other_local = source;
     link->last_port = source.port;
@@ -413,6 +414,11 @@ enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct g
         return GN_E_CLOSED;
     }
     local = local ? local : &any;
+    /* A second migration would discard the validation, which then never ends if requests come faster than responses. */
+    if (!dead && link->is_validating && gn_addr_eq(remote, &link->other_remote) &&
+        gn_addr_eq(local, &link->last_given)) {
+        return GN_E_AGAIN;
+    }
     return is_current_source(link, local) ? GN_E_INVALID : start_migration(link, remote, local, dead, now);
 }
 

@@ -247,8 +247,9 @@ GN_MUST_CHECK enum gn_err gn_quic_dial_host(struct gn_quic *q, gn_quic_conn *out
  * its congestion state. The caller may migrate again if the new path does not respond either.
  *
  * `local` is the new source address, or NULL to let the kernel choose. Returns GN_E_INVALID if `local` equals the
- * current source address or the connection is inbound. Returns GN_E_AGAIN if the handshake is not confirmed or the
- * peer has supplied no spare connection id. In that case, try again after a round trip.
+ * current source address or the connection is inbound. Returns GN_E_AGAIN if the handshake is not confirmed, if the
+ * peer has supplied no spare connection id, or if `dead` is not set and the same path is still being validated. In
+ * that case, try again after a round trip.
  */
 GN_MUST_CHECK enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct gn_addr *remote,
                                           const struct gn_addr *local, bool dead, gn_time_us now);

@@ -157,6 +157,7 @@ struct gn_quic_link {
      * migration replaces the port with the next value of `last_port`. */
     struct gn_addr given, last_given;
     uint16_t last_port;
+    bool is_validating; /* True while an outbound connection validates its migration to `other_remote`. */
     /* True if validation of a new path failed after a migration, so `remote` may differ from the address that ngtcp2
      * is using. */
     bool path_unvalidated;

@@ -191,6 +191,28 @@ static void a_transfer_goes_on_while_its_connection_moves_to_another_path_and_ba
     quic_pair_fini(p);
 }
 
+static void requests_that_come_faster_than_the_round_trip_do_not_restart_a_migration(void **state)
+{
+    struct quic_pair *p = begin(44);
+    const struct gn_addr local = other_local();
+
+    (void)state;
+    p->delay = GN_MS(150);
+    p->relay = gn_addr_relayed(1, 1);
+    quic_pair_start(p);
+    assert_int_equal(gn_quic_dial(p->side[0].q, &p->side[0].conn, gn_quic_id(p->side[1].q), &p->relay, &local, p->now),
+                     GN_OK);
+    (void)quic_pair_run(p, GN_SECONDS(2), NULL);
+    assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, NULL, false, p->now), GN_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_false(quic_pair_run(p, GN_MS(100), moved0));
+        assert_int_equal(gn_quic_migrate(p->side[0].q, p->side[0].conn, &p->side[1].addr, NULL, false, p->now),
+                         GN_E_AGAIN);
+    }
+    assert_true(quic_pair_run(p, GN_MS(150), moved0));
+    quic_pair_fini(p);
+}
+
 /* The listener sends such a reset if a packet with the retired connection id was delayed on the previous path. */
 static void a_reset_for_the_previous_path_is_ignored(void **state)
 {
@@ -559,6 +581,7 @@ int main(void)
         cmocka_unit_test(bbr_is_faster_than_cubic_when_one_packet_in_a_hundred_is_lost),
         cmocka_unit_test(a_transfer_survives_a_nat_that_changes_the_port_in_the_middle),
         cmocka_unit_test(a_transfer_goes_on_while_its_connection_moves_to_another_path_and_back),
+        cmocka_unit_test(requests_that_come_faster_than_the_round_trip_do_not_restart_a_migration),
         cmocka_unit_test(a_reset_for_the_previous_path_is_ignored),
         cmocka_unit_test(a_path_that_leads_nowhere_changes_nothing),
         cmocka_unit_test(a_silent_connection_is_closed_after_the_idle_time_on_both_sides),
