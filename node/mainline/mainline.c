@@ -202,6 +202,13 @@ static void release_ports(void *ctx)
     hold_ports(ctx, NULL);
 }
 
+static void use_spare_port(void *ctx, uint16_t port, const struct gn_punch_packet *packet)
+{
+    const struct gn_node_mainline *m = ctx;
+
+    gn_traversal_spare_port(m->config.traversal, port, packet);
+}
+
 static void note_meeting_step(void *ctx, enum gn_traversal_what what, const struct gn_id *peer,
                               const struct gn_addr *addr, const char *why)
 {
@@ -259,6 +266,7 @@ static const struct gn_meeting_calls meeting_calls = {.send = send_for_meeting,
                                                       .is_named = is_named_peer,
                                                       .hold = hold_ports,
                                                       .release = release_ports,
+                                                      .spare = use_spare_port,
                                                       .note = note_meeting_step,
                                                       .member = dial_member,
                                                       .volunteer = join_volunteer};

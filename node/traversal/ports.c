@@ -1,4 +1,5 @@
-/* node/traversal/ports.c - opens the sockets for a port search, and keeps those that a peer has reached. */
+/* node/traversal/ports.c - opens the sockets for a port search and the spare ports, and keeps those that a peer has
+ * reached. */
 #include "node/traversal/ports.h"
 
 #include <string.h>
@@ -17,7 +18,30 @@ struct port {
     /* The peer that uses this port. The family is GN_ADDR_NONE until a peer's probe has arrived. */
     struct gn_addr remote;
     gn_time_us used_at;
+    uint16_t spare; /* The number of a spare port, or 0 for a port of a search. */
 };
+
+static bool is_search_port(const struct port *port)
+{
+    return port->remote.family == GN_ADDR_NONE && port->spare == 0;
+}
+
+static void free_port(void *data)
+{
+    struct port *port = data;
+
+    gn_alloc_free(port->alloc, port);
+}
+
+static void close_port(struct port *port)
+{
+    if (is_search_port(port))
+        port->ports->probing--;
+    else if (port->remote.family != GN_ADDR_NONE)
+        port->ports->connected--;
+    gn_list_remove(&port->node);
+    gn_uv_udp_close(port->udp, free_port, port);
+}
 
 /* Handles the first probe on a port, and assigns the port to the probe's sender if the probe is valid. The
  * assignment is made before the callback, so that the callback's response leaves from this port. */
@@ -28,13 +52,20 @@ static void on_hit(struct port *port, const struct gn_udp_packet *packet)
     if (p->connected == GN_TRAVERSAL_PORTS_KEPT)
         return;
     port->remote = packet->remote;
+    gn_list_remove(&port->node);
+    gn_list_push_front(&p->ports, &port->node); /* An earlier port may still be assigned to the same sender. */
     if (!p->config.probe(p->config.owner, packet)) {
         port->remote = (struct gn_addr){.family = GN_ADDR_NONE};
         return;
     }
     port->used_at = gn_links_now(p->config.links);
-    p->probing--;
+    p->probing -= port->spare == 0;
     p->connected++;
+    GN_LIST_FOR_SAFE (n, after, &p->ports) {
+        struct port *earlier = GN_CONTAINER_OF(n, struct port, node);
+        if (earlier != port && gn_addr_eq(&earlier->remote, &port->remote))
+            close_port(earlier);
+    }
 }
 
 static void on_packet(void *owner, const struct gn_udp_packet *packet)
@@ -49,44 +80,29 @@ static void on_packet(void *owner, const struct gn_udp_packet *packet)
     }
 }
 
-static void free_port(void *data)
-{
-    struct port *port = data;
-
-    gn_alloc_free(port->alloc, port);
-}
-
-static void close_port(struct port *port)
-{
-    if (port->remote.family == GN_ADDR_NONE)
-        port->ports->probing--;
-    else
-        port->ports->connected--;
-    gn_list_remove(&port->node);
-    gn_uv_udp_close(port->udp, free_port, port);
-}
-
-static bool open_port(struct gn_traversal_ports *p, uint8_t family)
+/* Opens a spare port, or a port for a search if `spare` is 0. Returns NULL on failure. */
+static struct port *open_port(struct gn_traversal_ports *p, uint8_t family, uint16_t spare)
 {
     struct port *port = gn_alloc_zeroed(p->config.alloc, 1, sizeof *port);
     const struct gn_uv_udp_config config = {
         .pool = p->config.pool, .alloc = p->config.alloc, .receive = on_packet, .owner = port, .no_gro = true};
-    const struct gn_addr any = {.family = family};
+    const struct gn_addr any = {.family = family, .port = spare};
 
     if (!port)
-        return false;
+        return NULL;
     port->ports = p;
+    port->spare = spare;
     port->alloc = p->config.alloc;
     if (gn_uv_udp_new(&port->udp, &config)) {
         gn_alloc_free(p->config.alloc, port);
-        return false;
+        return NULL;
     }
     gn_list_push_back(&p->ports, &port->node);
-    p->probing++;
+    p->probing += spare == 0;
     if (gn_uv_udp_open(port->udp, &any) == GN_OK)
-        return true;
+        return port;
     close_port(port);
-    return false;
+    return NULL;
 }
 
 void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_traversal_ports_config *config)
@@ -98,11 +114,11 @@ void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_trave
 
 bool gn_traversal_ports_send_all(struct gn_traversal_ports *p, const struct gn_punch_packet *packet)
 {
-    while (p->probing < GN_PUNCH_PORTS && open_port(p, packet->to.family))
+    while (p->probing < GN_PUNCH_PORTS && open_port(p, packet->to.family, 0))
         ;
     GN_LIST_FOR (n, &p->ports) {
         const struct port *port = GN_CONTAINER_OF(n, struct port, node);
-        if (port->remote.family == GN_ADDR_NONE)
+        if (is_search_port(port))
             gn_uv_udp_send_now(port->udp, &packet->to, 0, packet->bytes, sizeof packet->bytes);
     }
     return p->probing > 0;
@@ -112,9 +128,36 @@ void gn_traversal_ports_end(struct gn_traversal_ports *p)
 {
     GN_LIST_FOR_SAFE (n, after, &p->ports) {
         struct port *port = GN_CONTAINER_OF(n, struct port, node);
-        if (port->remote.family == GN_ADDR_NONE)
+        if (is_search_port(port))
             close_port(port);
     }
+}
+
+static struct port *find_spare(const struct gn_traversal_ports *p, uint16_t spare)
+{
+    GN_LIST_FOR (n, &p->ports) {
+        struct port *port = GN_CONTAINER_OF(n, struct port, node);
+        if (port->spare == spare && port->remote.family == GN_ADDR_NONE)
+            return port;
+    }
+    return NULL;
+}
+
+void gn_traversal_ports_send_spare(struct gn_traversal_ports *p, uint16_t spare, const struct gn_punch_packet *packet)
+{
+    const struct port *port = find_spare(p, spare);
+
+    port = port ? port : open_port(p, packet->to.family, spare);
+    if (port)
+        gn_uv_udp_send_now(port->udp, &packet->to, packet->ttl, packet->bytes, sizeof packet->bytes);
+}
+
+void gn_traversal_ports_end_spare(struct gn_traversal_ports *p, uint16_t spare)
+{
+    struct port *port = find_spare(p, spare);
+
+    if (port)
+        close_port(port);
 }
 
 bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_packet *packet)

@@ -36,7 +36,7 @@ struct gn_traversal_ports_config {
 struct gn_traversal_ports {
     struct gn_traversal_ports_config config;
     struct gn_list ports;
-    size_t probing; /* The number of open ports that no peer has reached yet. */
+    size_t probing; /* The number of open ports of a search that no peer has reached yet. */
     size_t connected;
 };
 
@@ -44,8 +44,13 @@ void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_trave
 /* Opens the extra ports if necessary and sends `packet` from each unassigned port. Returns false if no port could be
  * opened. */
 bool gn_traversal_ports_send_all(struct gn_traversal_ports *p, const struct gn_punch_packet *packet);
-/* Closes the ports that no peer has reached. */
+/* Closes the ports of the search that no peer has reached. */
 void gn_traversal_ports_end(struct gn_traversal_ports *p);
+/* Sends `packet` from the single local port `spare`, which must not be 0. The port is opened if necessary. Nothing is
+ * sent if another socket uses that port. */
+void gn_traversal_ports_send_spare(struct gn_traversal_ports *p, uint16_t spare, const struct gn_punch_packet *packet);
+/* Closes the spare port unless a peer has reached it. */
+void gn_traversal_ports_end_spare(struct gn_traversal_ports *p, uint16_t spare);
 /* Sends `packet` from the port that is assigned to its destination. Returns false if there is no such port. */
 bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_packet *packet);
 /* Closes the ports that no connection has used for a minute. Call this about once a second. */

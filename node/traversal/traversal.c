@@ -493,6 +493,14 @@ void gn_traversal_hold_ports(struct gn_traversal *r, const struct gn_punch_packe
         gn_traversal_ports_end(&r->ports);
 }
 
+void gn_traversal_spare_port(struct gn_traversal *r, uint16_t port, const struct gn_punch_packet *packet)
+{
+    if (packet)
+        gn_traversal_ports_send_spare(&r->ports, port, packet);
+    else
+        gn_traversal_ports_end_spare(&r->ports, port);
+}
+
 /* ---- Startup and shutdown ---- */
 
 static void put_record(void *owner, struct gn_slice piece)

@@ -118,6 +118,12 @@ static void ignore_release(void *ctx)
     (void)ctx;
 }
 
+static void check_spare(void *ctx, uint16_t port, const struct gn_punch_packet *packet)
+{
+    (void)ctx;
+    GN_CHECK(port >= 49152U && (!packet || packet->ttl == GN_PUNCH_TTL));
+}
+
 static void check_step(void *ctx, enum gn_traversal_what what, const struct gn_id *peer, const struct gn_addr *addr,
                        const char *why)
 {
@@ -139,6 +145,7 @@ static const struct gn_meeting_calls calls = {.send = send_datagram,
                                               .is_named = is_named,
                                               .hold = ignore_hold,
                                               .release = ignore_release,
+                                              .spare = check_spare,
                                               .note = check_step,
                                               .member = check_peer,
                                               .volunteer = check_volunteer};

@@ -4,8 +4,11 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/check.h"
+
 #define OPENER_EVERY GN_MS(700)
-#define SEARCH_AFTER GN_MS(1500) /* Time for ordinary probes before a port search starts. */
+#define SEARCH_AFTER GN_MS(1500) /* Time for ordinary probes before the spare port or a port search is tried. */
+#define SPARE_FIRST 49152U       /* The spare port is one of the dynamic ports of RFC 6335. */
 #define SEARCH_EVERY GN_SECONDS(60)
 #define HOLD_EVERY GN_SECONDS(3)
 /* Time for which an attempt responds to probes. A faulty storing node can delay the other side by several polls. */
@@ -56,6 +59,25 @@ static bool needs_search(const struct gn_meeting_attempt *a)
     return share_family(&own->v4, &a->endpoint.v4) && own->ports_vary != a->endpoint.ports_vary;
 }
 
+static bool uses_spare_port(const struct gn_meeting_attempt *a)
+{
+    const struct gn_meeting_endpoint *own = &a->env->endpoint, *peer = &a->endpoint;
+
+    return share_family(&own->v4, &peer->v4) && !share_router(own, peer) && !own->ports_vary && !peer->ports_vary;
+}
+
+static uint16_t spare_port(const struct gn_meeting_attempt *a)
+{
+    return (uint16_t)(SPARE_FIRST | gn_load_u16(a->punch.name));
+}
+
+static void close_spare_port(struct gn_meeting_attempt *a)
+{
+    if (a->has_spare)
+        a->env->calls->spare(a->env->ctx, spare_port(a), NULL);
+    a->has_spare = false;
+}
+
 static bool is_search_enabled(const struct gn_meeting_attempt *a)
 {
     return a->env->endpoint.may_search && a->endpoint.may_search;
@@ -92,6 +114,12 @@ static void send_openers(struct gn_meeting_attempt *a)
         packet.ttl = GN_PUNCH_TTL;
         send_punch_packet(a, &packet);
     }
+    if (uses_spare_port(a)) {
+        gn_punch_probe(&a->punch, &packet, &a->endpoint.v4);
+        packet.ttl = GN_PUNCH_TTL;
+        a->env->calls->spare(a->env->ctx, spare_port(a), &packet);
+        a->has_spare = true;
+    }
     a->opener_at = gn_time_add(a->env->now, OPENER_EVERY);
 }
 
@@ -106,6 +134,18 @@ static void start_probes(struct gn_meeting_attempt *a)
         gn_punch_add_open(&a->punch, &targets[i], a->env->now);
         note_step(a, GN_TRAVERSAL_PROBED, &targets[i]);
     }
+}
+
+/* The probes arrive only if the caller's router preserves the number of the spare port. */
+static void probe_spare_port(struct gn_meeting_attempt *a)
+{
+    struct gn_addr spare = a->endpoint.v4;
+
+    spare.port = spare_port(a);
+    a->spare_at = GN_TIME_NEVER;
+    a->punch.until = gn_time_add(a->env->now, GN_PUNCH_LASTS);
+    gn_punch_add_open(&a->punch, &spare, a->env->now);
+    note_step(a, GN_TRAVERSAL_PROBED, &spare);
 }
 
 /* The node whose ports vary holds many ports open, and the other node probes random ports. */
@@ -129,7 +169,7 @@ static void start_search(struct gn_meeting_attempt *a)
 
 static void stop_schedule(struct gn_meeting_attempt *a)
 {
-    a->opener_at = a->probe_at = a->search_at = a->hold_at = GN_TIME_NEVER;
+    a->opener_at = a->probe_at = a->spare_at = a->search_at = a->hold_at = GN_TIME_NEVER;
 }
 
 void gn_meeting_attempt_end(struct gn_meeting_attempt *a)
@@ -138,6 +178,7 @@ void gn_meeting_attempt_end(struct gn_meeting_attempt *a)
         a->env->searcher = NULL;
         a->env->calls->release(a->env->ctx);
     }
+    close_spare_port(a);
     a->is_active = false;
     sodium_memzero(&a->punch, sizeof a->punch);
 }
@@ -161,6 +202,7 @@ void gn_meeting_attempt_probe_after(struct gn_meeting_attempt *a, gn_time_us del
     if (a->is_open)
         return;
     a->probe_at = gn_time_add(a->env->now, delay);
+    a->spare_at = !a->punch.initiator && uses_spare_port(a) ? gn_time_add(a->probe_at, SEARCH_AFTER) : GN_TIME_NEVER;
     a->search_at = searches ? gn_time_add(a->probe_at, SEARCH_AFTER) : GN_TIME_NEVER;
     a->ends_at = gn_time_add(a->probe_at, searches ? LASTS_WITH_SEARCH : LASTS);
 }
@@ -179,6 +221,8 @@ gn_time_us gn_meeting_attempt_tick(struct gn_meeting_attempt *a)
         send_openers(a);
     if (now >= a->probe_at)
         start_probes(a);
+    if (now >= a->spare_at)
+        probe_spare_port(a);
     if (now >= a->search_at)
         start_search(a);
     if (now >= a->hold_at) {
@@ -188,8 +232,12 @@ gn_time_us gn_meeting_attempt_tick(struct gn_meeting_attempt *a)
     }
     while (gn_punch_next(&a->punch, &packet, now))
         send_punch_packet(a, &packet);
-    return gn_time_min(gn_time_min(gn_time_min(a->opener_at, a->probe_at), gn_time_min(a->search_at, a->hold_at)),
-                       gn_time_min(a->ends_at, gn_punch_deadline(&a->punch)));
+    const gn_time_us due[] = {a->opener_at, a->probe_at, a->spare_at, a->search_at, a->hold_at, a->ends_at};
+    gn_time_us next = gn_punch_deadline(&a->punch);
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(due); i++)
+        next = gn_time_min(next, due[i]);
+    return next;
 }
 
 static void report_path(struct gn_meeting_attempt *a, const struct gn_addr *addr)
@@ -197,6 +245,7 @@ static void report_path(struct gn_meeting_attempt *a, const struct gn_addr *addr
     struct gn_meeting_env *env = a->env;
 
     stop_schedule(a);
+    close_spare_port(a); /* Both sides must use the port that the first probe has reached. */
     a->is_open = true;
     a->ends_at = gn_time_add(env->now, LASTS_AFTER_OPEN);
     a->punch.until = a->ends_at;

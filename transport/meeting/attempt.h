@@ -3,6 +3,10 @@
  * The caller first opens its own NAT with probes that do not reach the host. The host starts to probe when it has read
  * the request. The caller sends ordinary probes only after that time, because some routers change their port after an
  * unsolicited packet. A port search follows if the ports of exactly one router vary.
+ *
+ * An earlier packet may already have made such a router change its port, and each further probe between the same two
+ * ports prolongs that state. The caller therefore also opens a spare port, whose number both sides derive from the
+ * secret. The host probes the spare port if the usual port does not respond.
  */
 #ifndef GN_TRANSPORT_MEETING_ATTEMPT_H
 #define GN_TRANSPORT_MEETING_ATTEMPT_H
@@ -18,7 +22,8 @@ struct gn_meeting_attempt {
     bool is_active;
     bool is_open; /* A path has been reported to the node. The flag outlasts the attempt. */
     struct gn_punch punch;
-    gn_time_us opener_at, probe_at, search_at, hold_at, ends_at;
+    bool has_spare; /* This node is the caller, and has opened the spare port. */
+    gn_time_us opener_at, probe_at, spare_at, search_at, hold_at, ends_at;
 };
 
 /* Ends the previous attempt, and starts to open this node's NAT. */

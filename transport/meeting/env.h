@@ -34,6 +34,9 @@ struct gn_meeting_calls {
     /* These two work like their namesakes in struct gn_traversal_calls. */
     void (*hold)(void *ctx, const struct gn_punch_packet *packet);
     void (*release)(void *ctx);
+    /* Sends a probe from the spare local port `port`, which is opened if necessary. If `packet` is NULL, closes that
+     * port unless the peer has reached it. */
+    void (*spare)(void *ctx, uint16_t port, const struct gn_punch_packet *packet);
     /* Adds a step to the trace. `addr` and `why` may be NULL, and `why` is a string literal. */
     void (*note)(void *ctx, enum gn_traversal_what what, const struct gn_id *peer, const struct gn_addr *addr,
                  const char *why);

@@ -88,12 +88,15 @@ static void full_mailboxes_and_rosters_keep_the_newest_entries(void **state)
 
 struct sent {
     unsigned openers, probes, guesses;
+    uint16_t other_port; /* The last destination port that was not the peer's usual port. */
+    uint16_t spare;      /* The spare port while it is open. */
 };
 
 static void count_sent(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
 {
     struct sent *sent = ctx;
     (void)datagram;
+    sent->other_port = to->port != 1 ? to->port : sent->other_port;
     ++*(to->port != 1 ? &sent->guesses : ttl ? &sent->openers : &sent->probes);
 }
 
@@ -142,6 +145,39 @@ static void a_stranger_cannot_cause_a_port_search(void **state)
     assert_int_equal(stranger.guesses, 0);
     assert_in_range(stranger.probes, 10, 50);
     assert_int_equal(run_caller(true, GN_TIME_NEVER).guesses, GN_PUNCH_GUESSES);
+}
+
+static void note_spare(void *ctx, uint16_t port, const struct gn_punch_packet *packet)
+{
+    struct sent *sent = ctx;
+    assert_true(packet ? packet->ttl == GN_PUNCH_TTL : port == sent->spare);
+    sent->spare = packet ? port : 0;
+}
+
+static struct sent run_between_stable_ports(bool is_caller, gn_time_us until)
+{
+    static const struct gn_meeting_calls calls = {.send = count_sent, .note = ignore_step, .spare = note_spare};
+    static const uint8_t secret[GN_PUNCH_SECRET];
+    struct sent sent = {0};
+    struct gn_rng rng;
+    struct gn_meeting_env env = {.rng = &rng, .calls = &calls, .ctx = &sent, .endpoint.v4 = addr("81.1.1.1:1")};
+    struct gn_meeting_attempt a = {.env = &env, .endpoint.v4 = addr("82.1.1.1:1")};
+    gn_rng_init_test(&rng, 1, 0);
+    gn_meeting_attempt_begin(&a, secret, is_caller);
+    gn_meeting_attempt_probe_after(&a, 0);
+    while (env.now < until)
+        env.now = gn_meeting_attempt_tick(&a);
+    return sent;
+}
+
+static void the_host_falls_back_to_the_spare_port_of_the_caller(void **state)
+{
+    const uint16_t spare = run_between_stable_ports(true, GN_SECONDS(1)).spare;
+    (void)state;
+    assert_in_range(spare, 49152, 65535);
+    assert_int_equal(run_between_stable_ports(false, GN_SECONDS(1)).other_port, 0);
+    assert_int_equal(run_between_stable_ports(false, GN_SECONDS(2)).other_port, spare);
+    assert_int_equal(run_between_stable_ports(true, GN_TIME_NEVER).spare, 0);
 }
 
 static void the_key_of_a_long_code_depends_only_on_its_first_words(void **state)
@@ -197,6 +233,7 @@ int main(void)
         cmocka_unit_test(full_mailboxes_and_rosters_keep_the_newest_entries),
         cmocka_unit_test(no_probe_reaches_the_host_before_it_has_polled),
         cmocka_unit_test(a_stranger_cannot_cause_a_port_search),
+        cmocka_unit_test(the_host_falls_back_to_the_spare_port_of_the_caller),
         cmocka_unit_test(the_key_of_a_long_code_depends_only_on_its_first_words),
         cmocka_unit_test(a_lobby_responds_only_while_a_member_keeps_it_open),
     };

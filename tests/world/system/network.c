@@ -177,11 +177,11 @@ static struct flow *flow_of(unsigned site, const struct gn_addr *inside)
 {
     struct site *s = &network.sites[site];
     const bool v6 = inside->family == GN_ADDR_V6;
-    bool preserve = v6 || inside->port == GN_NAT_PORT;
+    bool preserve = v6 || (s->uplink.nat != GN_NAT_SYMMETRIC && s->uplink.nat != GN_NAT_CARRIER);
     for (size_t i = 0; i < s->flows_len; i++) {
         if (gn_addr_eq(&s->flows[i].inside, inside))
             return &s->flows[i];
-        if (!v6 && s->flows[i].inside.family == GN_ADDR_V4 && s->flows[i].rules.preserve)
+        if (!v6 && s->flows[i].inside.family == GN_ADDR_V4 && s->flows[i].inside.port == inside->port)
             preserve = false; /* Only the first machine gets its own port as the external port. */
     }
     struct flow *f = &s->flows[s->flows_len < FLOWS_MAX ? s->flows_len++ : s->flows_created % FLOWS_MAX];
@@ -203,7 +203,7 @@ static bool translate_outbound(unsigned site, struct packet *p)
         return false;
     if (p->from.family == GN_ADDR_V4) {
         p->from = public_addr(site, GN_ADDR_V4, ROUTER_HOST);
-        p->from.port = port;
+        p->from.port = f->rules.preserve && port == GN_NAT_PORT ? f->inside.port : port;
     }
     return true;
 }
@@ -220,8 +220,12 @@ static bool translate_inbound(struct packet *p)
         if (v6 ? !gn_addr_eq(&f->inside, &p->to) : f->inside.family != GN_ADDR_V4 || !gn_addr_same_ip(&router, &p->to))
             continue;
         /* Every flow is offered the packet, but only the flow that owns the port may suffer a clash. */
-        f->rules.clashes = s->uplink.nat_clashes && !v6 && f->rules.preserve && p->to.port == GN_NAT_PORT;
-        if (gn_nat_in(f->nat, remote_of(&p->from), v6 ? GN_NAT_PORT : p->to.port, &f->rules, scheduler_now())) {
+        const bool is_own_port = f->rules.preserve && p->to.port == f->inside.port;
+        if (f->rules.preserve && !is_own_port && p->to.port == GN_NAT_PORT)
+            continue; /* gn_nat calls every preserved port GN_NAT_PORT. */
+        f->rules.clashes = s->uplink.nat_clashes && !v6 && is_own_port;
+        if (gn_nat_in(f->nat, remote_of(&p->from), is_own_port ? GN_NAT_PORT : p->to.port, &f->rules,
+                      scheduler_now())) {
             p->to = f->inside;
             return true;
         }
