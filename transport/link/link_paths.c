@@ -60,6 +60,10 @@ static bool try_path(struct gn_link_conn *c, const struct gn_addr *addr)
         tried = tried || gn_addr_eq(&o->tried[i], addr);
     if (tried)
         return true;
+    if (gn_links_now(c->links) < c->next_migration_at) { /* A search reports each address only once. */
+        o->waiting = *addr;
+        return true;
+    }
     o->tried[o->tried_len++] = *addr;
     return restart_path(c, addr);
 }
@@ -75,6 +79,10 @@ static void watch_held(struct gn_link_conn *c)
         *o = (struct gn_link_outage){.heard_at = info.heard_at};
         if (c->away) /* The new path would be validated by now, so the packet arrived on the old path. */
             (void)restart_path(c, &c->peer.addr);
+    } else if (o->waiting.family != GN_ADDR_NONE) {
+        const struct gn_addr addr = o->waiting;
+        o->waiting.family = GN_ADDR_NONE;
+        (void)try_path(c, &addr);
     } else if (o->returns < GN_ARRAY_LEN(return_after) && gn_time_sub(now, o->heard_at) >= return_after[o->returns]) {
         (void)restart_path(c, &c->peer.addr);
         if (++o->returns == GN_ARRAY_LEN(return_after))
@@ -93,12 +101,12 @@ static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
     const gn_time_us now = gn_links_now(c->links);
     const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
     const bool dead = gn_link_conn_is_silent(c);
+    if (!c->inbound && dead && c->held_len > 0)
+        return try_path(c, addr);
     if (c->inbound || (!better && !dead) || now < c->next_migration_at)
         /* Only the side that dialled may migrate, and only from a relayed to a direct path or away from a failed
          * path. */
         return true;
-    if (dead && c->held_len > 0)
-        return try_path(c, addr);
     if (gn_addr_eq(&c->peer.addr, addr))
         /* If this node's public address has changed before the handshake was confirmed, the peer may keep sending to
          * the old address. */

@@ -38,7 +38,8 @@ struct gn_link_outage {
     gn_time_us heard_at;     /* Time of that packet. */
     struct gn_addr tried[4]; /* The addresses that the connection has migrated to. */
     size_t tried_len;
-    unsigned returns; /* Number of times that the connection has returned to its last working path. */
+    unsigned returns;       /* Number of times that the connection has returned to its last working path. */
+    struct gn_addr waiting; /* An address that was found during another attempt, and is tried next. */
 };
 
 struct gn_link_conn {
