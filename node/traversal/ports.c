@@ -7,6 +7,7 @@
 #include "transport/udp/demux.h"
 
 #define UNUSED_FOR GN_SECONDS(60)
+#define SILENT_AFTER GN_SECONDS(3)
 
 struct port {
     struct gn_list_node node;
@@ -17,13 +18,18 @@ struct port {
     struct gn_uv_udp *udp;
     /* The peer that uses this port. The family is GN_ADDR_NONE until a peer's probe has arrived. */
     struct gn_addr remote;
-    gn_time_us used_at;
+    gn_time_us used_at, heard_at;
     uint16_t spare; /* The number of a spare port, or 0 for a port of a search. */
 };
 
 static bool is_search_port(const struct port *port)
 {
     return port->remote.family == GN_ADDR_NONE && port->spare == 0;
+}
+
+static bool is_silent_port(const struct port *port)
+{
+    return gn_time_sub(gn_links_now(port->ports->config.links), port->heard_at) >= SILENT_AFTER;
 }
 
 static void free_port(void *data)
@@ -52,6 +58,7 @@ static void on_hit(struct port *port, const struct gn_udp_packet *packet)
     if (p->connected == GN_TRAVERSAL_PORTS_KEPT)
         return;
     port->remote = packet->remote;
+    port->heard_at = gn_links_now(p->config.links);
     gn_list_remove(&port->node);
     gn_list_push_front(&p->ports, &port->node); /* An earlier port may still be assigned to the same sender. */
     if (!p->config.probe(p->config.owner, packet)) {
@@ -73,8 +80,10 @@ static void on_packet(void *owner, const struct gn_udp_packet *packet)
     struct port *port = owner;
 
     if (port->remote.family != GN_ADDR_NONE) {
-        if (gn_addr_eq(&packet->remote, &port->remote))
-            gn_uv_udp_deliver(port->ports->config.udp, packet);
+        if (!gn_addr_eq(&packet->remote, &port->remote))
+            return;
+        port->heard_at = gn_links_now(port->ports->config.links);
+        gn_uv_udp_deliver(port->ports->config.udp, packet);
     } else if (gn_demux_classify(NULL, packet->data, packet->len) == GN_DEMUX_PROBE) {
         on_hit(port, packet);
     }
@@ -168,10 +177,22 @@ bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_p
         const struct port *port = GN_CONTAINER_OF(n, struct port, node);
         if (!gn_addr_eq(&port->remote, &packet->remote))
             continue;
+        /* The port may have become useless, for example after a move. A new attempt therefore uses the main port. */
+        if (is_silent_port(port) && gn_demux_classify(NULL, packet->data, packet->len) == GN_DEMUX_PROBE)
+            return false;
         gn_uv_udp_send_now(port->udp, &packet->remote, 0, packet->data, packet->len);
         return true;
     }
     return false;
+}
+
+void gn_traversal_ports_supersede(struct gn_traversal_ports *p, const struct gn_addr *remote)
+{
+    GN_LIST_FOR_SAFE (n, after, &p->ports) {
+        struct port *port = GN_CONTAINER_OF(n, struct port, node);
+        if (gn_addr_eq(&port->remote, remote) && is_silent_port(port))
+            close_port(port);
+    }
 }
 
 void gn_traversal_ports_tick(struct gn_traversal_ports *p, gn_time_us now)

@@ -53,6 +53,9 @@ void gn_traversal_ports_send_spare(struct gn_traversal_ports *p, uint16_t spare,
 void gn_traversal_ports_end_spare(struct gn_traversal_ports *p, uint16_t spare);
 /* Sends `packet` from the port that is assigned to its destination. Returns false if there is no such port. */
 bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_packet *packet);
+/* Closes the port that is assigned to `remote` if that port receives nothing. Call this when a valid probe from
+ * `remote` has arrived, because the probe has then reached the main port. */
+void gn_traversal_ports_supersede(struct gn_traversal_ports *p, const struct gn_addr *remote);
 /* Closes the ports that no connection has used for a minute. Call this about once a second. */
 void gn_traversal_ports_tick(struct gn_traversal_ports *p, gn_time_us now);
 void gn_traversal_ports_close(struct gn_traversal_ports *p);

@@ -389,8 +389,12 @@ static void on_packet(void *data, enum gn_demux_kind kind, const struct gn_udp_p
 {
     struct gn_traversal *r = data;
 
-    if (!gn_group_is_closing(&r->group))
-        (void)(kind == GN_DEMUX_PROBE ? on_probe(r, packet) : gn_traversal_engine_packet(r->engine, kind, packet));
+    if (gn_group_is_closing(&r->group))
+        return;
+    if (kind != GN_DEMUX_PROBE)
+        (void)gn_traversal_engine_packet(r->engine, kind, packet);
+    else if (on_probe(r, packet))
+        gn_traversal_ports_supersede(&r->ports, &packet->remote);
 }
 
 static bool on_probe_answered(void *data, uint64_t cookie, const struct gn_contact *from)
