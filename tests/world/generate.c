@@ -763,13 +763,13 @@ static void add_services(struct generator *g)
         add_topic(g, i);
 }
 
-void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
+static void generate_any_plan(struct plan *out, uint64_t seed, unsigned nodes, bool always_meets)
 {
     struct generator generator = {.plan = out}, *g = &generator;
     out->seed = seed;
     out->len = 0;
     gn_rng_init_test(&g->rng, seed, 0);
-    const unsigned size = below(g, 200);
+    const unsigned size = always_meets ? 20 : below(g, 200); /* 20 selects 3 to 6 nodes with Mainline. */
     const bool is_swarm = size >= 196;
     g->nodes = is_swarm ? 10 + below(g, 11) : 3 + below(g, size == 0 ? MACHINES_MAX - 2 : size < 12 ? 12 : 4);
     g->nodes = nodes > 0 ? nodes : g->nodes;
@@ -796,4 +796,14 @@ void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
     if (chance(g, 3))
         add(g, g->plan->actions[g->plan->len - 1].at_ms + 1000, "power-cuts node=%u batches=20",
             1 + below(g, g->nodes - 1));
+}
+
+void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
+{
+    generate_any_plan(out, seed, nodes, false);
+}
+
+void generate_mainline_plan(struct plan *out, uint64_t seed, unsigned nodes)
+{
+    generate_any_plan(out, seed, nodes, true);
 }

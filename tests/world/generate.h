@@ -6,6 +6,8 @@
 
 /* Fills `out`. If `nodes` is 0, the seed also chooses the number of nodes, which is usually small. */
 void generate_plan(struct plan *out, uint64_t seed, unsigned nodes);
+/* Works like generate_plan, but a plan with up to six nodes always enables Mainline. */
+void generate_mainline_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but the plan consists of key rotations and faults. */
 void generate_rotation_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but the plan consists of rekeys of a space, writes and faults. */

@@ -20,6 +20,7 @@ static const char usage[] =
     "       world plan SEED           print the plan of a seed\n"
     "\n"
     "  --nodes N  generate plans with N nodes, from 3 to 50, instead of letting each seed choose\n"
+    "  --mainline generate plans that use the Mainline DHT\n"
     "  --rotate   generate plans that rotate the network key\n"
     "  --rekey    generate plans that rekey a space or a folder\n"
     "  --first    end the sweep at the first failure\n"
@@ -148,17 +149,17 @@ static int sweep(const char *range, const struct options *o)
 
 static bool parse_options(struct options *o, int argc, char **argv)
 {
-    static const struct option names[] = {{"nodes", required_argument, NULL, 'n'},
-                                          {"first", no_argument, NULL, 'f'},
-                                          {"rotate", no_argument, NULL, 'r'},
-                                          {"rekey", no_argument, NULL, 'k'},
-                                          {0}};
+    static const struct option names[] = {{"nodes", required_argument, NULL, 'n'}, {"first", no_argument, NULL, 'f'},
+                                          {"mainline", no_argument, NULL, 'm'},    {"rotate", no_argument, NULL, 'r'},
+                                          {"rekey", no_argument, NULL, 'k'},       {0}};
     o->generate = generate_plan;
     for (int option = 0; (option = getopt_long(argc, argv, "v", names, NULL)) != -1;) {
         uint64_t nodes = 0;
         const char *rest = option == 'n' ? parse_number(&nodes, optarg) : NULL;
         if (option == 'v')
             o->verbose++;
+        else if (option == 'm')
+            o->generate = generate_mainline_plan;
         else if (option == 'r')
             o->generate = generate_rotation_plan;
         else if (option == 'k')

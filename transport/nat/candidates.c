@@ -129,6 +129,23 @@ size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct g
     return len;
 }
 
+static const struct gn_addr *find_other_family(const struct gn_addr *addrs, size_t len, uint8_t family)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (addrs[i].family != family && !gn_addr_is_private(&addrs[i])) {
+            return &addrs[i];
+        }
+    }
+    return NULL;
+}
+
+const struct gn_addr *gn_nat_candidates_other_family(const struct gn_nat_candidates *peer, const struct gn_addr *seen)
+{
+    const struct gn_addr *addr = find_other_family(peer->seen, peer->seen_len, seen->family);
+
+    return addr ? addr : find_other_family(peer->addrs, peer->addrs_len, seen->family);
+}
+
 enum gn_err gn_nat_candidates_decode(struct gn_nat_candidates *out, struct gn_slice bytes)
 {
     struct gn_reader r;

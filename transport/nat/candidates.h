@@ -58,6 +58,9 @@ GN_MUST_CHECK enum gn_err gn_nat_candidates_decode(struct gn_nat_candidates *out
  * addresses are ignored, because they could belong to an uninvolved host. */
 size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct gn_nat_candidates *peer,
                                  const struct gn_addr *seen, const struct gn_addr *own);
+/* Returns a public address of the peer that is not in the family of `seen`, or NULL. No relay has confirmed that
+ * address, so the caller must limit the rate of its probes. */
+const struct gn_addr *gn_nat_candidates_other_family(const struct gn_nat_candidates *peer, const struct gn_addr *seen);
 /* Infers the NAT's mapping behaviour from w->seen. Sets `*step` to the port increment, or to 0 if ports are not
  * sequential. */
 enum gn_nat_candidates_port gn_nat_candidates_port(const struct gn_nat_candidates *w, int *step);

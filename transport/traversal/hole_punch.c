@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/list.h"
+#include "base/ratelimit.h"
 #include "transport/nat/candidates.h"
 #include "transport/nat/punch.h"
 #include "transport/traversal/io.h"
@@ -22,6 +23,10 @@
 #define HOLD_EVERY GN_SECONDS(3)
 /* Interval between attempts to migrate the connection. An attempt fails if QUIC has no spare connection id yet. */
 #define MIGRATE_RETRY GN_MS(100)
+/* A peer can name any host as its address in the other IP family. After a burst, a node therefore probes only one such
+ * address in this number of seconds. */
+#define OTHER_FAMILY_EVERY_S 4U
+#define OTHER_FAMILY_BURST 16U
 
 /* Timeout for exchanging addresses with the peer. A round trip through a relay can take 5 s. */
 #define EXCHANGE_TIMEOUT GN_SECONDS(12)
@@ -68,6 +73,7 @@ struct gn_traversal_hole_punch {
     size_t attempts_len;
     struct attempt *searcher; /* The only attempt that is running a port search, or NULL. */
     gn_time_us search_at;     /* Earliest time for the next port search. */
+    struct gn_ratelimit other_family;
 };
 
 static void end_port_search(const struct attempt *a)
@@ -227,6 +233,10 @@ static bool begin_probing(struct attempt *a)
 
     for (size_t i = 0; i < targets_len; i++)
         gn_punch_add(&a->punch, &targets[i], now);
+    const struct gn_addr *other = gn_nat_candidates_other_family(&candidates, &a->seen);
+
+    if (other && gn_ratelimit_take(&d->other_family, OTHER_FAMILY_EVERY_S, now))
+        gn_punch_add(&a->punch, other, now);
     for (size_t i = 0; i < a->punch.targets_len; i++)
         note_attempt_step(a, GN_TRAVERSAL_PROBED, &a->punch.targets[i].addr, NULL);
     a->heard = a->exchange_failed = false;
@@ -542,6 +552,8 @@ enum gn_err gn_traversal_hole_punch_new(struct gn_traversal_hole_punch **out,
         return GN_E_NO_MEMORY;
     d->config = *config;
     gn_list_init(&d->attempts);
+    gn_ratelimit_init(&d->other_family, 1, OTHER_FAMILY_BURST * OTHER_FAMILY_EVERY_S,
+                      gn_traversal_io_now(config->env->io));
     gn_traversal_io_serve(config->env->io, GN_LINK_PUNCH, accept_attempt, d);
     return GN_OK;
 }

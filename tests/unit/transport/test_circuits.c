@@ -187,6 +187,20 @@ static void probes_go_to_the_peer_alone(void **state)
     assert_int_equal(gn_nat_candidates_targets(out, 2, &malicious_node, &seen, &seen), 2);
 }
 
+static void one_public_address_of_the_other_family_is_a_candidate(void **state)
+{
+    const struct gn_addr seen = v4(1, 5000), unique_local = {.family = GN_ADDR_V6, .ip = {0xfd}, .port = 4747},
+                         global = {.family = GN_ADDR_V6, .ip = {0x2a, 1}, .port = 4747};
+    struct gn_nat_candidates peer = {.addrs = {v4(9, 4747), unique_local, global}, .addrs_len = 2};
+
+    (void)state;
+    assert_null(gn_nat_candidates_other_family(&peer, &seen));
+    peer.addrs_len = 3;
+    assert_ptr_equal(gn_nat_candidates_other_family(&peer, &seen), &peer.addrs[2]);
+    peer.seen[peer.seen_len++] = seen;
+    assert_ptr_equal(gn_nat_candidates_other_family(&peer, &global), &peer.seen[0]);
+}
+
 /* So it comes into no table, record or vote: all of them ask. */
 static void the_name_of_a_circuit_is_no_address_for_anybody_else(void **state)
 {
@@ -207,6 +221,7 @@ int main(void)
         cmocka_unit_test(ways_come_back_as_they_were_without_what_cannot_be_dialled),
         cmocka_unit_test(ports_that_others_see_tell_what_the_nat_does),
         cmocka_unit_test(probes_go_to_the_peer_alone),
+        cmocka_unit_test(one_public_address_of_the_other_family_is_a_candidate),
         cmocka_unit_test(the_name_of_a_circuit_is_no_address_for_anybody_else),
     };
 

@@ -119,6 +119,17 @@ static bool check_own_keys(struct problem *out, unsigned owner, unsigned reader)
     return true;
 }
 
+/* Hole punching needs routers that use one port for all peers. A machine with both IP versions may know only its public
+ * IPv6 address, so a direct path to a peer without IPv6 is not promised. */
+static bool allows_direct_path(unsigned node, unsigned peer)
+{
+    const struct machine *a = machine_at(node), *b = machine_at(peer);
+    return !machine_addr(a, GN_ADDR_V4) == !machine_addr(b, GN_ADDR_V4) &&
+           !machine_addr(a, GN_ADDR_V6) == !machine_addr(b, GN_ADDR_V6) &&
+           network_uplink(network_site_of(a))->nat != GN_NAT_SYMMETRIC &&
+           network_uplink(network_site_of(b))->nat != GN_NAT_SYMMETRIC;
+}
+
 /* Every node must reach the next node by its id alone, and read that node's keys. */
 static bool check_network(struct problem *out)
 {
@@ -134,6 +145,9 @@ static bool check_network(struct problem *out)
         if (r->status != 200)
             return unfulfilled(out, "one-network", "node %u cannot connect to node %u: %s", node, peer,
                                text_field(r->json, "detail"));
+        if (strcmp(text_field(r->json, "path"), "direct") != 0 && allows_direct_path(node, peer))
+            return unfulfilled(out, "direct-path", "node %u reaches node %u only through a relay: %s", node, peer,
+                               text_field(r->json, "why"));
         if (!check_own_keys(out, peer, node))
             return false;
     }
