@@ -343,8 +343,10 @@ static int fail_search(const struct gn_temp_node *t, gn_time_us timeout)
     if (t->is_host)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "the code has expired, because nobody used it within %s", waited);
     if (t->internet.failure)
-        return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s: %s. " USED_CODE_HINT, t->peer_role, waited,
-                           t->internet.failure);
+        return gn_cli_fail(GN_EXIT_TIMEOUT,
+                           "cannot connect to %s within %s. The code may have been used already or have expired. The "
+                           "last attempt failed, because %s",
+                           t->peer_role, waited, t->internet.failure);
     if (gn_rendezvous_status(t->rendezvous)->has_unreachable)
         return gn_cli_fail(GN_EXIT_TIMEOUT,
                            "cannot connect to %s within %s. Check that its command is still running. " USED_CODE_HINT,

@@ -77,6 +77,21 @@ static void check_public_network(const struct gn_node *n, const struct gn_api_ma
                        "no volunteer has responded, so no relay is available");
 }
 
+/* Returns true if it has added a finding. */
+static bool check_twin(const struct gn_node *n, struct gn_machine_report *r)
+{
+    struct gn_node_mainline_status status;
+    char addr[GN_ADDR_TEXT_MAX];
+    gn_node_mainline_status(n->mainline, &status);
+    if (status.meeting.listener.twin.family == GN_ADDR_NONE)
+        return false;
+    gn_addr_print(addr, &status.meeting.listener.twin);
+    gn_machine_say(r, "mainline", "fail", "stop one of the two nodes. A second machine needs an identity of its own",
+                   "a node at %s has this node's identity, and takes over its callers. It may be a restored copy",
+                   addr);
+    return true;
+}
+
 void gn_api_mainline_check(const struct gn_node *n, struct gn_machine_report *r)
 {
     struct gn_api_mainline m;
@@ -88,6 +103,8 @@ void gn_api_mainline_check(const struct gn_node *n, struct gn_machine_report *r)
                            "off. With --mainline on, peers behind other routers can find this node without a server");
         return;
     }
+    if (check_twin(n, r))
+        return;
     if (m.problem)
         gn_machine_say(r, "mainline", "fail", "check the Internet connection, the firewall and --mainline-bootstrap",
                        "%s", m.problem);

@@ -86,7 +86,8 @@ static bool is_search_enabled(const struct gn_meeting_attempt *a)
 const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
 {
     if (!needs_search(a))
-        return "a request through Mainline had no effect. The peer may be offline, or the two clocks may differ by "
+        return "the peer has not responded to a request through Mainline. It is probably offline, but the clocks may "
+               "differ by "
                "more than 15 minutes";
     if (!is_search_enabled(a))
         return "one router uses a different port for each destination, and a node runs with --no-search";

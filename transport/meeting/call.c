@@ -38,6 +38,7 @@ struct gn_meeting_call {
     struct gn_meeting_record record;
     int64_t seq;                      /* The version of `record`. */
     bool has_record;                  /* `record` is valid. */
+    bool is_absent;                   /* The latest lookup has found no valid record. */
     bool is_current;                  /* A storing node has returned the record in this round. */
     bool is_reported;                 /* The current search has received the record, or the reason for the failure. */
     bool has_mailbox;                 /* The mailbox has been read in this round. */
@@ -99,6 +100,7 @@ static void start_round(struct gn_meeting_call *c)
 
     if (!c->mailbox_slot.target || c->mailbox_slot.day != day) {
         c->seq = 0;
+        c->is_absent = false;
         gn_meeting_slot_close(&c->mailbox_slot, env);
         if (!gn_meeting_slot_open(&c->record_slot, env, GN_MEETING_RECORD, &c->topic, day) ||
             !gn_meeting_slot_open(&c->mailbox_slot, env, GN_MEETING_MAILBOX, &c->topic, day)) {
@@ -112,6 +114,11 @@ static void start_round(struct gn_meeting_call *c)
     c->others.len = 0;
     c->writes = 0;
     note_call_step(c, GN_TRAVERSAL_MAINLINE_ASKED, NULL);
+    /* A peer can be offline for days. A poll of the known storing nodes needs far fewer queries than a lookup. */
+    if (c->is_absent) {
+        gn_mainline_poll(env->mainline, c->record_slot.target, 4, env->now);
+        return;
+    }
     gn_mainline_get(env->mainline, c->record_slot.target, env->now);
     /* The two lookups run concurrently, unless the peer has already turned out to have no record. */
     if (c->failures == 0 || c->has_record)
@@ -152,6 +159,7 @@ static void accept_record(struct gn_meeting_call *c, const struct gn_mainline_it
     c->record = record;
     c->status.peer = record.id;
     c->has_record = c->is_current = true;
+    c->is_absent = false;
     if (has_moved || (is_new && c->state == PAUSED))
         gn_meeting_call_restart(c);
 }
@@ -160,11 +168,14 @@ static void on_peer_record(void *owner, const struct gn_mainline_event *ev)
 {
     struct gn_meeting_call *c = owner;
 
-    if (ev->item.value.len > 0 && (ev->type == GN_MAINLINE_ITEM || (ev->op == GN_MAINLINE_GET && !ev->err)))
+    const bool is_read = ev->type == GN_MAINLINE_ITEM || (!ev->err && (ev->op == GN_MAINLINE_GET || c->is_absent));
+
+    if (ev->item.value.len > 0 && is_read)
         accept_record(c, &ev->item);
     if (ev->type != GN_MAINLINE_DONE || c->state != READING || c->is_current)
         return;
     c->has_record = false;
+    c->is_absent = !c->status.is_code && (!ev->err || ev->err == GN_E_NOT_FOUND);
     if (ev->err == GN_E_UNREACHABLE)
         fail_in_mainline(c, ev->err);
     else
@@ -308,6 +319,17 @@ static void tick_reading(struct gn_meeting_call *c)
     }
 }
 
+/* The record's expiry shows the peer's clock at the time of the put. A clock that is behind looks like an old record.
+ */
+static const char *explain_silence(const struct gn_meeting_call *c)
+{
+    const gn_wall_s stored_at = c->record.expires - GN_MEETING_RECORD_LASTS_S;
+
+    if (c->record.expires > c->env->wall + GN_MEETING_RECORD_LASTS_S && !gn_meeting_is_recent(stored_at, c->env->wall))
+        return "the peer's clock is more than 15 minutes ahead of this machine's clock";
+    return gn_meeting_attempt_failure(&c->attempt);
+}
+
 static void tick_waiting(struct gn_meeting_call *c)
 {
     const struct gn_meeting_record *r = &c->record;
@@ -331,7 +353,7 @@ static void tick_waiting(struct gn_meeting_call *c)
     if (c->attempt.is_active)
         return;
     if (is_wanted(c) || obstacle)
-        fail_round(c, obstacle ? obstacle : gn_meeting_attempt_failure(&c->attempt), obstacle != NULL);
+        fail_round(c, obstacle ? obstacle : explain_silence(c), obstacle != NULL);
     else
         pause_call(c, round_pauses[0]);
 }

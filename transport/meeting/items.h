@@ -13,6 +13,7 @@
 
 #define GN_MEETING_DAY_S 86400U
 #define GN_MEETING_SKEW_S 900U /* Largest difference between the clocks of two nodes that can still meet. */
+#define GN_MEETING_RECORD_LASTS_S 7200U
 #define GN_MEETING_ADDRS_MAX 4U
 #define GN_MEETING_RELAYS_MAX 2U
 #define GN_MEETING_MAILBOX_REQUESTS 4U

@@ -11,7 +11,6 @@
 #define SEEN_BYTES 16U /* A request is recognized by the start of its ephemeral key. */
 #define POLL_S 5U
 #define CODE_POLL_S 2U /* A waiting user's mailbox is polled twice in this time, in case a packet is lost. */
-#define RECORD_LASTS_S 7200U
 #define PUBLISH_EVERY GN_MINUTES(60)
 #define PUBLISH_GAP GN_SECONDS(1)
 #define RETRY_MIN GN_SECONDS(2)
@@ -28,6 +27,7 @@ struct day {
     gn_time_us publish_at; /* Time of the next put if the record does not change. */
     gn_time_us change_at;  /* Earliest time for the put of a changed record. */
     gn_time_us poll_at;
+    gn_wall_s replaced_expiry; /* The expiry of the record before `published`, or 0. */
     struct gn_backoff retry;
 };
 
@@ -41,6 +41,7 @@ struct gn_meeting_listener {
     gn_time_us reusable_at[REQUESTS_PER_MINUTE];
     uint8_t seen[SEEN_MAX][SEEN_BYTES];
     size_t seen_next;
+    gn_wall_s twin_until; /* The expiry of the record in which status.twin was found. */
     struct gn_meeting_listener_status status;
 };
 
@@ -131,13 +132,30 @@ static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
 
 /* ---- The record ---- */
 
+/* The lookup before a put returns the stored record. If that record is newer than this node's previous one, a copy of
+ * this node has signed it. */
+static void detect_twin(struct day *d, struct gn_slice item)
+{
+    struct gn_meeting_listener *l = d->listener;
+    struct gn_meeting_record record;
+
+    if (d->replaced_expiry == 0 || gn_meeting_record_decode(&record, item, &d->record.keys) ||
+        !gn_id_eq(&record.id, &l->env->self.id) || record.expires <= d->replaced_expiry ||
+        gn_meeting_endpoint_eq(&record.endpoint, &d->published.endpoint))
+        return;
+    l->status.twin = record.endpoint.v4.family != GN_ADDR_NONE ? record.endpoint.v4 : record.endpoint.v6;
+    l->twin_until = record.expires;
+}
+
 static void on_own_record(void *owner, const struct gn_mainline_event *ev)
 {
     struct day *d = owner;
     struct gn_meeting_listener *l = d->listener;
 
-    if (ev->type != GN_MAINLINE_DONE)
+    if (ev->type != GN_MAINLINE_DONE) {
+        detect_twin(d, ev->item.value);
         return;
+    }
     d->has_looked_up = true;
     l->status.err = ev->err == GN_E_NOT_FOUND ? GN_OK : ev->err;
     if (ev->op != GN_MAINLINE_PUT)
@@ -171,7 +189,7 @@ static void build_record(struct gn_meeting_record *out, const struct gn_meeting_
     const struct gn_nat_candidates *own = &env->node.candidates;
 
     *out = (struct gn_meeting_record){.id = env->self.id,
-                                      .expires = env->wall + RECORD_LASTS_S,
+                                      .expires = env->wall + GN_MEETING_RECORD_LASTS_S,
                                       .poll_s = (uint8_t)(l->is_code      ? CODE_POLL_S
                                                           : is_polling(l) ? POLL_S
                                                                           : 0U),
@@ -202,6 +220,7 @@ static void publish_if_due(struct day *d)
     if (is_current && env->now < d->publish_at)
         return;
     d->is_stored = d->is_stored && is_current;
+    d->replaced_expiry = d->published.expires;
     d->published = record;
     d->publish_at = gn_time_add(env->now, PUBLISH_EVERY);
     gn_meeting_record_encode(item, &record, &d->record.keys, &env->self, env->rng);
@@ -285,6 +304,8 @@ struct gn_meeting_listener_status gn_meeting_listener_status(const struct gn_mee
 
     status.is_published = l->days[l->env->wall / GN_MEETING_DAY_S % 2U].is_stored && status.err != GN_E_UNREACHABLE;
     status.is_polling = is_polling(l);
+    if (l->env->wall >= l->twin_until)
+        status.twin.family = GN_ADDR_NONE;
     return status;
 }
 

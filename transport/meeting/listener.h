@@ -16,6 +16,8 @@ struct gn_meeting_listener_status {
     uint64_t requests;    /* Number of requests that the listener has acted on. */
     uint64_t ignored;     /* Number of requests beyond the rate limit. */
     const char *obstacle; /* A string literal if hole punching cannot reach the latest caller, or NULL. */
+    /* The address of another machine that has recently stored a record with this node's identity, or GN_ADDR_NONE. */
+    struct gn_addr twin;
 };
 
 /* Creates a listener for this node's id, or for `code` unless it is NULL. Returns NULL if there is no memory. */

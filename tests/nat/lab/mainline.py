@@ -7,6 +7,7 @@ import base64
 import concurrent.futures
 import os
 import pathlib
+import shutil
 import statistics
 import subprocess
 import sys
@@ -312,7 +313,8 @@ def a_wrong_clock_is_named():
     with Homes("portres/portres", nodes=16) as homes:
         env, move_clock = movable_clock(homes.swarm.dir)
         check(env, move_clock)
-        move_clock(1200 if time.time() % 86400 < 43200 else -1200)  # Both clocks show the same day.
+        offset = 1200 if time.time() % 86400 < 43200 else -1200  # Both clocks show the same day.
+        move_clock(offset)
         alice, bob = homes.machine("a"), homes.machine("b")
         alice.env = {**env, **alice.env}
         wrong, right = homes.node("a", *ON, env=env), homes.node("b", *ON)
@@ -320,9 +322,26 @@ def a_wrong_clock_is_named():
         wait_until_published(wrong, right)
         receiver = bob.start("receive", code, "--yes", "--timeout", "30s")
         error = right.cli("connect", wrong.id, "--timeout", "30s", timeout=60).stderr.decode()
-        check("clocks may differ" in error and error.count("does not respond") == 1, error)
-        bob.ends(receiver, code=5, text="clocks may differ")
+        cause = "clock is more than 15 minutes ahead" if offset > 0 else "clocks may differ"
+        check(cause in error and error.count("does not respond") == 1, error)
+        bob.ends(receiver, code=5, text=cause)
         alice.ends(sender, code=1, text="Internet: the clocks of the two machines differ")
+
+
+def doctor_reports_a_copy_with_the_same_identity():
+    with Homes("portres/portres", nodes=16) as homes:
+        original, copy = homes.node("a", *ON), homes.node("b", *ON)
+        wait_until_published(original)
+        homes.lab.run("renumber", "a", "60.1.45.77")
+        wait_for("the new address", lambda: (mainline_of(original)["ipv4"] or "").startswith("60.1."), 30)
+        time.sleep(3)  # The node stores its new record.
+        check(b"identity, and takes over" not in original.cli("doctor").stdout, "the node takes its own old record for a copy")
+        copy.stop()
+        shutil.copy(f"{original.dir}/identity.key", copy.dir)
+        wait_until_published(copy.start().wait_ready())
+        homes.lab.run("renumber", "a", "62.3.45.77")  # Without a change, the next check would be in an hour.
+        expected = f"a node at {homes.lab.address('b')}:".encode()
+        wait_for("the finding", lambda: expected in original.cli("doctor").stdout, 40)
 
 
 def commands_report_that_mainline_is_unreachable():
@@ -379,4 +398,4 @@ if __name__ == "__main__":
          a_punched_hole_does_not_make_a_member_public, members_join_through_a_public_member,
          two_callers_reach_one_host_concurrently, ipv6_connects_two_symmetric_routers, commands_name_the_cause_and_the_option,
          a_used_code_is_named_and_mainline_is_not_blamed, a_wrong_clock_is_named, commands_report_that_mainline_is_unreachable,
-         options_and_settings_of_codes_are_explained)
+         doctor_reports_a_copy_with_the_same_identity, options_and_settings_of_codes_are_explained)
