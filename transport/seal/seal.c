@@ -193,7 +193,12 @@ void gn_seal_timer(struct gn_seal *s, gn_time_us now, gn_wall_s wall)
     bool due = now >= context->epochs.next_at;
 
     note_time(s, now, wall);
+    const gn_wall_s own_wall = wall;
+
     wall = gn_seal_clock_wall(&context->clock, now, wall);
+    if (wall == own_wall) { /* A key with the peers' time could have a higher number than the next run's key. */
+        gn_seal_epochs_check_correction(&context->epochs, now, wall);
+    }
     apply_clock_verdict(s);
     gn_seal_initiator_timer(&s->initiator, now);
     if (gn_seal_epochs_timer(&context->epochs, &context->net, &context->rng, now, wall)) {

@@ -9,7 +9,8 @@
 #define LABEL "ghostnet/1 e"
 #define LABEL_LEN (sizeof LABEL - 1U)
 #define SIGNED_LEN (LABEL_LEN + 16U + 32U + 32U + 8U)
-#define UNSIGNED_LEN 40U /* Size of the key and the epoch number, which precede the signature. */
+#define CORRECTION_MIN_S 5U /* The first key is replaced if the clock is advanced by more than this. */
+#define UNSIGNED_LEN 40U    /* Size of the key and the epoch number, which precede the signature. */
 
 uint64_t gn_seal_epoch_number(const uint8_t record[GN_SEAL_EPOCH_RECORD])
 {
@@ -117,6 +118,13 @@ static bool clock_has_jumped(const struct gn_seal_epochs *e, gn_time_us now, gn_
     gn_wall_s off = wall > expected ? wall - expected : expected - wall;
 
     return off > GN_SEAL_CLOCK_JUMP_S;
+}
+
+void gn_seal_epochs_check_correction(struct gn_seal_epochs *e, gn_time_us now, gn_wall_s wall)
+{
+    if (!e->kept[1].live && wall > e->wall_ref + gn_time_sub(now, e->now_ref) / GN_SECONDS(1) + CORRECTION_MIN_S) {
+        e->next_at = now;
+    }
 }
 
 bool gn_seal_epochs_timer(struct gn_seal_epochs *e, const struct gn_seal_net *net, struct gn_rng *rng, gn_time_us now,

@@ -69,6 +69,10 @@ void gn_seal_epochs_fini(struct gn_seal_epochs *e);
  * must wipe everything that was derived from expired keys. */
 bool gn_seal_epochs_timer(struct gn_seal_epochs *e, const struct gn_seal_net *net, struct gn_rng *rng, gn_time_us now,
                           gn_wall_s wall);
+/* Makes the next key due if the machine's own clock has been advanced since the first key was created. A machine often
+ * starts with a clock that is behind, and peers refuse its first key if they know a higher number from the previous
+ * run. Call this before gn_seal_epochs_timer. */
+void gn_seal_epochs_check_correction(struct gn_seal_epochs *e, gn_time_us now, gn_wall_s wall);
 /* Returns the retained short-lived key that has this tag, or NULL. */
 const struct gn_seal_epoch *gn_seal_epochs_find(const struct gn_seal_epochs *e, const uint8_t dst_tag[4]);
 

@@ -253,12 +253,16 @@ static void wall_clock_a_day_wrong_isolates_and_its_correction_heals(void **stat
     }
 }
 
-static void small_steps_of_the_wall_clock_change_nothing(void **state)
+static void small_steps_of_the_wall_clock_replace_only_the_first_key(void **state)
 {
     struct seal_trio *t = *state;
-    struct gn_contact b = seal_contact(&t->b);
+    const struct gn_contact first = seal_contact(&t->b);
     uint8_t epk[32];
 
+    t->w.wall += 100;
+    gn_seal_timer(t->b.seal, t->w.now, t->w.wall);
+    const struct gn_contact b = seal_contact(&t->b);
+    assert_memory_not_equal(first.epk, b.epk, 32);
     gn_seal_timer(t->b.seal, t->w.now, t->w.wall + 1700);
     gn_seal_timer(t->b.seal, t->w.now, t->w.wall);
     gn_seal_epoch_key(t->b.seal, epk);
@@ -350,7 +354,7 @@ int main(void)
         T(known_peer_is_keyed_again_after_a_new_client_key),
         T(client_key_is_new_after_a_million_packets),
         T(wall_clock_a_day_wrong_isolates_and_its_correction_heals),
-        T(small_steps_of_the_wall_clock_change_nothing),
+        T(small_steps_of_the_wall_clock_replace_only_the_first_key),
         T(numbers_of_epochs_grow_though_the_clock_goes_back),
         T(monotonic_clock_that_jumps_forward_a_day_is_survived),
         T(monotonic_clock_that_goes_back_does_no_harm),
