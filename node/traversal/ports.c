@@ -29,7 +29,10 @@ static bool is_search_port(const struct port *port)
 
 static bool is_silent_port(const struct port *port)
 {
-    return gn_time_sub(gn_links_now(port->ports->config.links), port->heard_at) >= SILENT_AFTER;
+    const struct gn_links *links = port->ports->config.links;
+
+    return gn_time_sub(gn_links_now(links), port->heard_at) >= SILENT_AFTER &&
+           !gn_links_hears_addr(links, &port->remote);
 }
 
 static void free_port(void *data)
@@ -49,12 +52,27 @@ static void close_port(struct port *port)
     gn_uv_udp_close(port->udp, free_port, port);
 }
 
+static bool has_working_port(const struct gn_traversal_ports *p, const struct gn_addr *remote)
+{
+    GN_LIST_FOR (n, &p->ports) {
+        const struct port *port = GN_CONTAINER_OF(n, struct port, node);
+        if (gn_addr_eq(&port->remote, remote) && !is_silent_port(port))
+            return true;
+    }
+    return false;
+}
+
 /* Handles the first probe on a port, and assigns the port to the probe's sender if the probe is valid. The
  * assignment is made before the callback, so that the callback's response leaves from this port. */
 static void on_hit(struct port *port, const struct gn_udp_packet *packet)
 {
     struct gn_traversal_ports *p = port->ports;
 
+    /* If two peers call each other, the second search must not take the port away from their connection. */
+    if (has_working_port(p, &packet->remote)) {
+        (void)p->config.probe(p->config.owner, packet);
+        return;
+    }
     if (p->connected == GN_TRAVERSAL_PORTS_KEPT)
         return;
     port->remote = packet->remote;

@@ -224,3 +224,13 @@ bool gn_links_hears(const struct gn_links *l, const struct gn_id *peer)
     }
     return false;
 }
+
+bool gn_links_hears_addr(const struct gn_links *l, const struct gn_addr *addr)
+{
+    GN_LIST_FOR (n, &l->conns) {
+        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (c->connected && !c->closing && gn_addr_eq(&c->peer.addr, addr) && !gn_link_conn_is_silent(c))
+            return true;
+    }
+    return false;
+}
