@@ -10,6 +10,10 @@
 #define SEARCH_AFTER GN_MS(1500) /* Time for ordinary probes before the spare port or a port search is tried. */
 #define SPARE_FIRST 49152U       /* The spare port is one of the dynamic ports of RFC 6335. */
 #define SEARCH_EVERY GN_SECONDS(60)
+/* The side that holds ports probes only one port of the peer, and all of its peers need it for their searches. */
+#define HOLDING_EVERY GN_SECONDS(20)
+#define SEARCH_RETRY GN_MS(500)
+#define SEARCH_LEAST GN_SECONDS(10) /* No search starts with less than this time left in its attempt. */
 #define HOLD_EVERY GN_SECONDS(3)
 /* Time for which an attempt responds to probes. A faulty storing node can delay the other side by several polls. */
 #define LASTS GN_SECONDS(14)
@@ -83,6 +87,12 @@ static bool is_search_enabled(const struct gn_meeting_attempt *a)
     return a->env->endpoint.may_search && a->endpoint.may_search;
 }
 
+bool gn_meeting_attempt_must_wait(const struct gn_meeting_attempt *a)
+{
+    return a->is_trusted && needs_search(a) && is_search_enabled(a) &&
+           (a->env->searcher || a->env->now < a->env->search_at);
+}
+
 const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
 {
     if (!needs_search(a))
@@ -154,11 +164,15 @@ static void start_search(struct gn_meeting_attempt *a)
 {
     struct gn_meeting_env *env = a->env;
 
-    a->search_at = GN_TIME_NEVER;
-    if (env->searcher || env->now < env->search_at)
+    /* The peer may be searching already, so an attempt that has to wait can still succeed. */
+    if (env->searcher || env->now < env->search_at) {
+        a->search_at = gn_time_add(env->now, SEARCH_RETRY);
+        a->search_at = gn_time_add(a->search_at, SEARCH_LEAST) < a->ends_at ? a->search_at : GN_TIME_NEVER;
         return;
+    }
+    a->search_at = GN_TIME_NEVER;
     env->searcher = a;
-    env->search_at = gn_time_add(env->now, SEARCH_EVERY);
+    env->search_at = gn_time_add(env->now, env->endpoint.ports_vary ? HOLDING_EVERY : SEARCH_EVERY);
     note_step(a, GN_TRAVERSAL_SEARCH, NULL);
     if (env->endpoint.ports_vary) {
         gn_punch_hold(&a->punch, env->now);

@@ -38,6 +38,8 @@ bool gn_meeting_attempt_receive(struct gn_meeting_attempt *a, const uint8_t prob
                                 const struct gn_addr *from);
 /* Returns a string literal that explains why no probe can pass between two endpoints, or NULL if one may pass. */
 const char *gn_meeting_attempt_obstacle(const struct gn_meeting_endpoint *own, const struct gn_meeting_endpoint *peer);
+/* Returns true if another attempt with the same peer would need a port search, which this node cannot start yet. */
+bool gn_meeting_attempt_must_wait(const struct gn_meeting_attempt *a);
 /* Returns a string literal that explains why the attempt has found no path. */
 const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a);
 

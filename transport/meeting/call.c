@@ -360,7 +360,10 @@ static void tick_waiting(struct gn_meeting_call *c)
 
 gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
 {
-    if (c->state == PAUSED && is_wanted(c) && c->env->now >= c->next_at)
+    /* A request would use up the peer's port search, even if this node cannot take part. */
+    const bool must_wait = c->failures > 0 && c->has_record && gn_meeting_attempt_must_wait(&c->attempt);
+
+    if (c->state == PAUSED && is_wanted(c) && c->env->now >= c->next_at && !must_wait)
         start_round(c);
     if (is_wanted(c) && !c->is_reported && c->search != 0 && (c->state != READING || c->is_current))
         report_to_search(c);
