@@ -213,6 +213,19 @@ static void begin_search(struct attempt *a, const struct gn_nat_candidates *peer
     a->next_at = gn_time_add(now, GN_PUNCH_SEARCH_LASTS);
 }
 
+/* A relay reports a new address sooner than the DHT's vote does, which may never end in a small network. */
+static struct gn_addr own_public_addr(const struct attempt *a)
+{
+    const struct gn_traversal_hole_punch_config *c = &a->hole_punch->config;
+    const struct gn_addr observed = gn_traversal_io_observed(c->env->io);
+    struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX];
+
+    for (size_t i = c->seen(c->owner, seen); i-- > 0;)
+        if (gn_addr_same_ip(&seen[i], &a->seen))
+            return seen[i];
+    return observed;
+}
+
 /* Parses the peer's candidates and starts probing. Returns false if the message is malformed. */
 static bool begin_probing(struct attempt *a)
 {
@@ -228,7 +241,7 @@ static bool begin_probing(struct attempt *a)
     if (!a->initiator)
         memcpy(a->secret, a->message + 1, sizeof a->secret);
     gn_punch_begin(&a->punch, a->secret, a->initiator, d->config.env->rng, now);
-    const struct gn_addr own = gn_traversal_io_observed(d->config.env->io);
+    const struct gn_addr own = own_public_addr(a);
     const size_t targets_len = gn_nat_candidates_targets(targets, GN_PUNCH_TARGETS_MAX, &candidates, &a->seen, &own);
 
     for (size_t i = 0; i < targets_len; i++)
