@@ -152,6 +152,11 @@ void gn_mainline_close(struct gn_mainline *m, struct gn_mainline_target *t)
     free_target(m, t);
 }
 
+bool gn_mainline_is_scarce(struct gn_mainline_target *t)
+{
+    return gn_mainline_lookup_is_scarce(&t->lookup);
+}
+
 bool gn_mainline_is_busy(const struct gn_mainline_target *t)
 {
     return t->current.phase != GN_MAINLINE_IDLE;

@@ -138,6 +138,9 @@ struct gn_mainline_target *gn_mainline_open_swarm(struct gn_mainline *m, const u
 void gn_mainline_close(struct gn_mainline *m, struct gn_mainline_target *t);
 /* Returns true from the start of an operation until its GN_MAINLINE_DONE event. */
 bool gn_mainline_is_busy(const struct gn_mainline_target *t);
+/* Returns true if the target's latest lookup has found few storing nodes. Such a lookup has probably met only dead
+ * nodes near the key, and a later one may find other nodes. The next put then starts with a lookup. */
+bool gn_mainline_is_scarce(struct gn_mainline_target *t);
 
 /* Each of the following functions starts an operation, which ends within 30 s. If the target is busy, the new operation
  * replaces the running one, which then has no GN_MAINLINE_DONE event. */

@@ -71,6 +71,13 @@ unsigned gn_mainline_lookup_storing(struct gn_mainline_lookup *l)
     return (unsigned)count;
 }
 
+bool gn_mainline_lookup_is_scarce(struct gn_mainline_lookup *l)
+{
+    struct gn_mainline_candidate *storing[GN_MAINLINE_K];
+    const size_t f = l->sides[0].search.responses > 0 ? 0 : 1;
+    return gn_mainline_search_storing(&l->sides[f].search, storing) < GN_MAINLINE_K / 2;
+}
+
 /* The arguments of one step. */
 struct step {
     struct gn_mainline_lookup *lookup;

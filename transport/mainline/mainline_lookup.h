@@ -48,5 +48,7 @@ struct gn_mainline_candidate *gn_mainline_lookup_receive(struct gn_mainline_look
                                                          const struct gn_krpc_response *r);
 /* Returns the number of storing nodes in both families. */
 unsigned gn_mainline_lookup_storing(struct gn_mainline_lookup *l);
+/* Returns true if the lookup has found fewer than four storing nodes in IPv4, or in IPv6 if IPv4 is silent. */
+bool gn_mainline_lookup_is_scarce(struct gn_mainline_lookup *l);
 
 #endif

@@ -111,7 +111,7 @@ void gn_mainline_target_start(struct gn_mainline_target *t, struct gn_mainline_r
     if (request->op == GN_MAINLINE_POLL)
         start_poll(t, rpc, request->count, now);
     else if (request->op == GN_MAINLINE_PUT && t->tokens_valid && rpc->moved_at <= t->lookup.started_at &&
-             now < t->lookup.started_at + TOKEN_LIFETIME)
+             now < t->lookup.started_at + TOKEN_LIFETIME && !gn_mainline_lookup_is_scarce(&t->lookup))
         start_write(t);
     else
         start_lookup(t, rpc, now);

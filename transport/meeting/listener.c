@@ -162,7 +162,7 @@ static void on_own_record(void *owner, const struct gn_mainline_event *ev)
         return;
     d->is_stored = !ev->err;
     d->change_at = gn_time_add(l->env->now, PUBLISH_GAP);
-    if (ev->err)
+    if (ev->err || gn_mainline_is_scarce(ev->target))
         d->publish_at = gn_time_add(l->env->now, gn_backoff_next(&d->retry, l->env->rng));
     else
         gn_backoff_reset(&d->retry);
