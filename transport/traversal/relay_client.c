@@ -50,7 +50,8 @@ struct slot {
 struct refused {
     struct gn_id id;
     gn_time_us until;
-    bool was_silent; /* True if the relay never responded to the request. */
+    bool was_silent;     /* True if the relay never responded to the request. */
+    struct gn_addr addr; /* The address at which it was silent. The delay does not apply to a new address. */
 };
 
 struct gn_traversal_relay_client {
@@ -73,8 +74,9 @@ static void rest_relay(struct gn_traversal_relay_client *client, const struct gn
 
 /* The delay doubles with each failure. The first failures may be caused by a change of this node's own network or by a
  * restart of the relay, which can be the only one that peers of the other address family can reach. */
-static void rest_silent_relay(struct gn_traversal_relay_client *client, const struct gn_id *id, bool has_relay)
+static void rest_silent_relay(struct gn_traversal_relay_client *client, const struct gn_contact *relay, bool has_relay)
 {
+    const struct gn_id *id = &relay->id;
     struct refused *entry = &client->refused[client->refused_next];
     gn_time_us wait = AGAIN_REFUSED;
 
@@ -87,6 +89,7 @@ static void rest_silent_relay(struct gn_traversal_relay_client *client, const st
     else
         rest_relay(client, id, wait > AGAIN_REFUSED ? AGAIN_REFUSED : AGAIN_LOST_LAST);
     entry->was_silent = true;
+    entry->addr = relay->addr;
 }
 
 /* A node that has just started refuses until it knows that it is reachable, which takes a few seconds. A node without
@@ -122,8 +125,8 @@ static bool has_slot(const struct gn_traversal_relay_client *client, const struc
 
 static bool may_ask_relay(const struct gn_traversal_relay_client *client, const struct gn_contact *peer, gn_time_us now)
 {
-    for (size_t i = 0; i < REFUSED_MAX; i++)
-        if (client->refused[i].until > now && gn_id_eq(&client->refused[i].id, &peer->id))
+    for (const struct refused *r = client->refused; r < client->refused + REFUSED_MAX; r++)
+        if (r->until > now && gn_id_eq(&r->id, &peer->id) && (!r->was_silent || gn_addr_eq(&r->addr, &peer->addr)))
             return false;
     return !has_slot(client, &peer->id);
 }
@@ -280,7 +283,7 @@ static void on_closed(void *user, enum gn_err err)
         /* The request was sent on a dead connection, but the relay responds on another one, so it is not silent. */
         rest_relay(client, &p->relay.id, AGAIN_LOST_LAST);
     else
-        rest_silent_relay(client, &p->relay.id, relays_len > 0);
+        rest_silent_relay(client, &p->relay, relays_len > 0);
     drop_circuits(client, &p->relay.id);
     *p = (struct slot){.client = client};
     if (was_up)
