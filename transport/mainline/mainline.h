@@ -79,6 +79,7 @@ struct gn_mainline_event {
      * operation's function documents. */
     enum gn_err err;
     unsigned nodes;              /* Number of storing nodes that responded to a read, or that accepted a write. */
+    unsigned nodes_v6;           /* For an announce, the number of those nodes that have an IPv6 address. */
     const struct gn_addr *peers; /* The distinct public addresses that a get_peers or an announce has found. */
     size_t peers_len;
     size_t peers_confirmed; /* Number of addresses at the start of `peers` that several responses contained. */

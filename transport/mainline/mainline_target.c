@@ -250,6 +250,7 @@ static void report_result(struct gn_mainline_target *t, struct gn_mainline_rpc *
         ev->nodes = op->accepted[0] + op->accepted[1];
     else
         ev->nodes = op->looked_up ? gn_mainline_lookup_storing(&t->lookup) : op->responses;
+    ev->nodes_v6 = op->request.op == GN_MAINLINE_ANNOUNCE ? op->accepted[1] : 0;
     if (t->method != GN_KRPC_GET) {
         ev->peers = t->peers;
         ev->peers_len = op->peers_len;

@@ -37,6 +37,13 @@ static void contact_volunteers(struct gn_meeting_volunteers *v, uint64_t groups[
     }
 }
 
+/* A node with only one IP version finds only the announcements in that version. */
+static bool lacks_family(const struct gn_meeting_env *env, const struct gn_mainline_event *ev)
+{
+    return (env->endpoint.v4.family != GN_ADDR_NONE && ev->nodes == ev->nodes_v6) ||
+           (env->endpoint.v6.family != GN_ADDR_NONE && ev->nodes_v6 == 0);
+}
+
 static void on_swarm(void *owner, const struct gn_mainline_event *ev)
 {
     struct gn_meeting_volunteers *v = owner;
@@ -47,7 +54,7 @@ static void on_swarm(void *owner, const struct gn_mainline_event *ev)
     if (ev->op == GN_MAINLINE_ANNOUNCE) {
         v->is_announced = !ev->err;
         /* If the address has changed meanwhile, the next announcement is already due. */
-        if (ev->err)
+        if (ev->err || lacks_family(env, ev))
             v->announce_at = gn_time_min(v->announce_at, gn_time_add(env->now, ANNOUNCE_RETRY));
         return;
     }
