@@ -28,9 +28,10 @@ struct audience {
 
 struct version {
     unsigned author, size;
-    bool is_retired;     /* A user has replaced or removed a copy, or a power cut has destroyed the only copy. */
-    bool is_private;     /* The author's user had made the file private, and no user has made a copy readable. */
-    uint64_t private_on; /* A bit for each node whose user has made its copy private. */
+    unsigned overwritten; /* The version that a power cut can bring back in the same inode, or 0. */
+    bool is_retired;      /* A user has replaced or removed a copy, or a power cut has destroyed the only copy. */
+    bool is_private;      /* The author's user had made the file private, and no user has made a copy readable. */
+    uint64_t private_on;  /* A bit for each node whose user has made its copy private. */
     bool was_damaged, may_spread;
     unsigned damaged_on;
     struct audience audience;
@@ -417,6 +418,7 @@ static void run_edit(struct action *a)
         (struct version){.author = node,
                          .audience = audiences[node],
                          .size = a->args[2],
+                         .overwritten = old && a->args[3] == 1 ? old->version : 0,
                          .is_private = was_asked && !(mode & READABLE) && volume_stores_modes(machine_at(node))};
     may_widen[file] = may_widen[file] || (!old && was_created[file]);
     was_created[file] = true;
@@ -492,7 +494,8 @@ static void run_chmod(struct action *a)
     if (!e || !volume_stores_modes(machine_at(node)) || !begin_edit(path, node, names[file]))
         return;
     may_widen[file] = may_widen[file] || (mode & ~e->mode & READABLE);
-    versions[e->version].is_private = versions[e->version].is_private && !(mode & READABLE);
+    for (unsigned v = e->version; v != 0 && (mode & READABLE); v = versions[v].overwritten)
+        versions[v].is_private = false;
     if ((e->mode & READABLE) && !(mode & READABLE))
         versions[e->version].private_on |= UINT64_C(1) << node;
     const int fd = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
