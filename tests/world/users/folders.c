@@ -28,6 +28,7 @@ struct member {
 static struct {
     char id[ID_MAX]; /* Empty until the folder has been added. */
     bool requested, was_restored;
+    bool owner_forgot;     /* The owner was restored from a backup that is older than the folder. */
     gn_time_us drafted_at; /* When the members wrote their last files after a rekey, or 0. */
     struct member members[MACHINES_MAX];
 } folder;
@@ -267,6 +268,13 @@ static bool can_be_synced(void)
     return members > 1;
 }
 
+/* A ticket names only the owner. Without a DHT, a new member learns of the other members only from the owner. */
+static bool is_stranded(const struct response *r)
+{
+    return folder.owner_forgot && nodes_server() == SERVER_NONE &&
+           strstr(text_field(r->json, "detail"), "waiting for its first sync");
+}
+
 /* Follows the guide's advice for the folder's state. Returns false if the member is not ready yet. */
 static bool attend(struct member *m, struct problem *out)
 {
@@ -282,9 +290,10 @@ static bool attend(struct member *m, struct problem *out)
     if (accept_status(&observer, r))
         return true;
     replace_unavailable(m, json_object_get(r->json, "problems"));
+    folder.owner_forgot = folder.owner_forgot || (r->status == 404 && !m->ticket && folder.was_restored);
     if (r->status == 404 && m->ticket)
         add(m);
-    else if (r->status == 404 && folder.was_restored) /* The owner's backup is older than the folder. */
+    else if ((r->status == 404 && folder.was_restored) || is_stranded(r))
         m->invited = false;
     else if (is_paused || (is_missing && folder.was_restored))
         client_send(&(struct call){.node = m->node}, "POST /v1/folders/%s/%s", folder.id,
