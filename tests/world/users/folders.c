@@ -298,7 +298,7 @@ static bool attend(struct member *m, struct problem *out)
     else if (is_paused || (is_missing && folder.was_restored))
         client_send(&(struct call){.node = m->node}, "POST /v1/folders/%s/%s", folder.id,
                     is_paused ? "resume" : "confirm");
-    else if (m->is_reader && (lockout.has_rekeyed || folder.was_restored) && !has_local_edits(m) &&
+    else if (m->is_reader && (lockout.has_rekeyed || (folder.was_restored && can_be_synced())) && !has_local_edits(m) &&
              strcmp(state, "blocked") == 0)
         client_send(&(struct call){.node = m->node, .json = json_object()}, "POST /v1/folders/%s/revert", folder.id);
     else if (r->status == 200 && !is_missing && !can_be_synced())
