@@ -97,8 +97,7 @@ const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
 {
     if (!needs_search(a))
         return "the peer has not responded to a request through Mainline. It is probably offline, but the clocks may "
-               "differ by "
-               "more than 15 minutes";
+               "differ by more than 15 minutes";
     if (!is_search_enabled(a))
         return "one router uses a different port for each destination, and a node runs with --no-search";
     return "the peer is offline, or its port was not found. A port search needs 'ghostnet name' on both nodes";

@@ -414,7 +414,7 @@ enum gn_err gn_quic_migrate(struct gn_quic *q, gn_quic_conn conn, const struct g
         return GN_E_CLOSED;
     }
     local = local ? local : &any;
-    /* A second migration would discard the validation, which then never ends if requests come faster than responses. */
+    /* A second migration would restart the validation, so frequent calls could prevent it from ever finishing. */
     if (!dead && link->is_validating && gn_addr_eq(remote, &link->other_remote) &&
         gn_addr_eq(local, &link->last_given)) {
         return GN_E_AGAIN;
