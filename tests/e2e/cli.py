@@ -17,6 +17,7 @@ import termios
 import threading
 import time
 
+from libfull import full_device
 from libswarm import PATIENCE, PROGRAM, SANITIZED, Node, Swarm, check, main, run, wait_for
 
 KEY = "a" * 52
@@ -487,6 +488,7 @@ def a_node_in_a_terminal_ends_with_it():
 
 def an_answer_that_cannot_be_written_is_exit_1():
     key = ask("put", "-", stdin=b"x" * 65536)[0].decode().strip()
+    ask("kv", "put", "listed", "value")
     for args in ("status", "peers", f"get {key}", "help", "config show", "version", "id --json", "kv list", "help --man"):
         done = shell(f"$G {args} --data-dir $D >/dev/full")
         check(done.returncode == 1 and b"No space left" in done.stderr, f"{args} >/dev/full: {done}")
@@ -512,8 +514,11 @@ def an_answer_that_cannot_be_written_is_exit_1():
     check(done.returncode == 1 and b"cannot read from stdin" in done.stderr, f"stdin closed: {done}")
     done = shell("$G put - --data-dir $D < /")
     check(done.returncode == 1 and b"cannot read from stdin" in done.stderr, f"stdin a folder: {done}")
-    done = shell(f"$G get {key} --data-dir $D -o /nonexistent/x; $G get {key} --data-dir $D -o /dev/full")
-    check(done.returncode == 1 and b"No such file" in done.stderr and b"No space left" in done.stderr, f"-o: {done}")
+    done = shell(f"$G get {key} --data-dir $D -o /nonexistent/x")
+    check(done.returncode == 1 and b"No such file" in done.stderr, f"-o: {done}")
+    if full_device(full := os.path.join(swarm.dir, "full")):
+        done = shell(f"$G get {key} --data-dir $D -o {full}")
+        check(done.returncode == 1 and b"No space left" in done.stderr, f"-o: {done}")
 
 
 def on_terminal(*args, env=None, node=None, seconds=20):

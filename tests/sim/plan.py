@@ -9,6 +9,9 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../e2e"))
+from libfull import full_device  # noqa: E402 - The import needs the path above.
+
 PROGRAM = os.environ["GN_PROGRAM"]
 failures = 0
 folder = tempfile.TemporaryDirectory(prefix="gn-plan-")
@@ -79,7 +82,7 @@ edit("a.plan", " start fresh", " strat fresh", "typo.plan")
 check(one_line(sim("replay", "typo.plan"), 1, "typo.plan:", "strat"), "an unknown action is refused")
 check(one_line(sim("replay", "missing.plan"), 3, "missing.plan"), "a plan that is not there: exit code 3")
 check(one_line(sim("replay", "."), 1, "."), "a folder is no plan")
-for name in ("/nonexistent/x.plan", "/dev/full"):
+for name in ["/nonexistent/x.plan"] + ["full"] * full_device("full"):
     check(one_line(sim("run", "kv", *SMALL, "--record", name), 1, name), f"{name} cannot be written to, and that is told")
 run = sim("replay", "a.plan", "--memory", "200KiB", "--json")
 check(run.returncode == 1 and "nodes up" in run.stderr, "a memory limit tells how many nodes fit")
@@ -231,7 +234,7 @@ for arguments, said in ((["nonsense"], "nonsense"), (["kv", "--nodes", "3"], "fr
                         (["kv", "--seeds", "1.."], "1.."), (["kv", "--seeds", "1..2..3"], "1..2..3"),
                         (["kv", "--seeds", "1..99999999999999999999"], "1..9"), (["kv", "--seeds", "1..9000000"], "at most"), (["kv", "-j", "0"], "0"), ([], "SCENARIO")):
     check(one_line(sim("sweep", *arguments), 2, said), f"sim sweep {' '.join(arguments)}: refused in one line")
-check(one_line(sim("sweep", "kv", "--plans", "/dev/null/x"), 1, "/dev/null/x"), "a folder that cannot be written to")
+check(one_line(sim("sweep", "kv", "--plans", "a.plan/x"), 1, "a.plan/x"), "a folder that cannot be written to")
 for command in ("run kv", "run gossip", "run kv-history", "replay a.plan", "shrink a.plan", "diff a.plan a.plan", "sweep kv"):
     check(one_line(sim(*command.split(), "--timeout", "10ms"), 2, "--timeout"), f"sim {command}: --timeout is refused")
 

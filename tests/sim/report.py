@@ -15,6 +15,9 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../e2e"))
+from libfull import full_device  # noqa: E402 - The import needs the path above.
+
 PROGRAM = os.environ["GN_PROGRAM"]
 SOURCE = os.path.abspath(os.environ.get("GN_SOURCE_DIR", "."))
 TOOLS = os.path.join(SOURCE, "build/tools")
@@ -320,9 +323,9 @@ run = sim("run", "churn", *small, "--report", "kept.html", "--baseline", "empty.
 check(run.returncode == 1 and "not a simulator report" in run.stderr, "a baseline that is no report is refused")
 check(read("kept.html") == "kept" and not [n for n in os.listdir(".") if ".part" in n],
       "a report that was there is kept, and nothing is left over")
-if os.path.exists("/dev/full"):
+if full_device("full"):
     for kind in ("html", "json"):
-        os.symlink("/dev/full", "full." + kind)
+        os.symlink("full", "full." + kind)
         run = sim("run", "lookup", "--nodes", "20", "--duration", "1m", "--report", "full." + kind)
         check(run.returncode == 1 and "no space left" in run.stderr and "trace hash" in run.stdout,
               f"a full disk is told ({kind}), and the figures are printed all the same")

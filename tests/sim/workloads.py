@@ -10,6 +10,9 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../e2e"))
+from libfull import full_device  # noqa: E402 - The import needs the path above.
+
 PROGRAM = os.path.abspath(os.environ["GN_PROGRAM"])
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "examples" / "sim" / "workloads"
 failures = 0
@@ -156,7 +159,7 @@ def mistakes_are_refused():
             ("[users]\nput_every = 1m\nrecords = providers\nrenew = no\nttl = 25h\n", (), "at most 24h"),
             ("", ("--operations", "never.csv", "--copies", "missing/c.csv"), "missing/c.csv"),
             ("", ("--copies-every", "1m"), "requires --copies"),
-            ("[users]\nlookup_every = 5s\n", ("--operations", "/dev/full"), "cannot write /dev/full")):
+            *[("[users]\nlookup_every = 5s\n", ("--operations", "full"), "cannot write full")] * full_device("full")):
         done = sim("run", scenario(text), *options)
         check(done.returncode != 0 and message in done.stderr and not os.path.exists("never.csv"), f"refused: {message}")
 
