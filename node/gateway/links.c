@@ -222,9 +222,12 @@ void gn_gateway_links_accept(void *links, struct gn_bridge *b)
         gn_bridge_respond(b, "out of memory");
         return;
     }
-    if (all->strangers_len == GN_GATEWAY_STRANGERS_MAX)
-        abort_link(GN_CONTAINER_OF(gn_list_first(&all->strangers), struct gn_gateway_link, node), GN_E_FULL,
+    if (all->strangers_len == GN_GATEWAY_STRANGERS_MAX) {
+        struct gn_list_node *oldest = gn_list_first(&all->strangers);
+        GN_CHECK(oldest != NULL);
+        abort_link(GN_CONTAINER_OF(oldest, struct gn_gateway_link, node), GN_E_FULL,
                    "too many streams have not registered a link");
+    }
     *l = (struct gn_gateway_link){
         .all = all, .stream = b, .has_ticket = b->request.has_proof, .since = gn_os_clock_now()};
     gn_list_init(&l->exchanges);
