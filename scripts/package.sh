@@ -10,14 +10,15 @@ set -euo pipefail
 # shellcheck source=tarball.sh
 . scripts/tarball.sh
 
-# Puts the commit's time into the package version, so that apt treats a later commit as an upgrade.
+# Puts the commit's time into the package version, so that apt treats a later commit as an upgrade. Only the latest entry
+# gets the commit's date, because each entry must be newer than the previous one.
 stamp_changelog() {
     local version date
     git rev-parse HEAD >/dev/null 2>&1 || return 0 # A copy without git was stamped when it was made.
     version=$(sed -n 's/^project(ghostnet VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
     version+=+git$(TZ=UTC git log -1 --date=format-local:%Y%m%d.%H%M%S --format=%cd.%h)
     date=$(TZ=UTC git log -1 --date='format-local:%a, %d %b %Y %H:%M:%S +0000' --format=%cd)
-    sed -i "1s/(.*)/($version)/; s/^\\( -- .*>\\).*/\\1  $date/" "$1/debian/changelog"
+    sed -i "1s/(.*)/($version)/; 1,/^ -- /s/^\\( -- .*>\\).*/\\1  $date/" "$1/debian/changelog"
 }
 
 # build_packages FOLDER: builds FOLDER/*.deb from the source in FOLDER/src.
@@ -110,4 +111,5 @@ try_ceiling() {
     tests/package/vm.sh "$1" /packages/tests/package/ceiling.sh
 }
 
-cmd_package "$@"
+# tests/lint/changelog.sh sources this file for its functions.
+if [ "${BASH_SOURCE[0]}" = "$0" ]; then cmd_package "$@"; fi
