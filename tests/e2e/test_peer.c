@@ -21,6 +21,7 @@ struct rig {
     char folder[64];
     struct gn_peer *one, *two;
     char why[GN_PEER_WHY_MAX];
+    _Atomic unsigned fetching; /* The number of threads that have started a fetch. */
 };
 
 static const char *path(const struct rig *r, const char *name)
@@ -154,6 +155,7 @@ static void nap(void *data, const struct gn_peer_message *message)
 {
     struct heard *h = data;
     (void)message;
+    h->left = false;
     h->times++;
     (void)usleep(200000);
     h->left = true;
@@ -172,9 +174,10 @@ static void unsubscribing_waits_for_the_callback(void **state)
     while (h.times == 0)
         (void)usleep(1000);
     assert_int_equal(gn_peer_unsubscribe(r.one, r.why, "tea"), GN_OK);
+    const unsigned times = h.times;
     assert_true(h.left);
-    assert_int_equal(h.times, 1);
     end(&r);
+    assert_int_equal(h.times, times);
 }
 
 static void count_when_released(void *data, const struct gn_peer_message *message)
@@ -308,6 +311,7 @@ static void who_is_gone_or_unknown_is_an_error_in_time(void **state)
 static void *fetch_for_ever(void *data)
 {
     struct rig *r = data;
+    r->fetching++;
     const enum gn_err err = gn_peer_fetch(r->two, NULL, "ghost:" FOREIGN, "/tmp/never");
     return err == GN_E_CANCELLED || err == GN_E_CLOSED ? NULL : r;
 }
@@ -324,8 +328,11 @@ static void closing_ends_the_calls_of_other_threads(void **state)
     config.data_dir = path(&r, "two");
     config.listen = "127.0.0.1:0";
     assert_int_equal(gn_peer_new(&r.two, r.why, &config), GN_OK);
+    r.fetching = 0;
     for (size_t i = 0; i < 3; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, fetch_for_ever, &r), 0);
+    while (r.fetching < 3)
+        (void)usleep(1000);
     (void)usleep(300000); /* they wait by then, or it is tested less */
     assert_int_equal(gn_peer_close(r.two), GN_OK);
     for (size_t i = 0; i < 3; i++) {
@@ -354,7 +361,11 @@ static void the_program_keeps_its_signals_and_hears_the_log(void **state)
                                           NULL}; /* a server over TCP: it writes to sockets */
     struct gn_peer_config config;
     struct heard h = {0};
+    static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
     (void)state;
+    /* A process that is started in the background or by nohup inherits ignored signals. */
+    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++)
+        assert_true(signal(signals[i], SIG_DFL) != SIG_ERR);
     begin(&r);
     gn_peer_config_init(&config);
     config.data_dir = path(&r, "two");
@@ -363,7 +374,6 @@ static void the_program_keeps_its_signals_and_hears_the_log(void **state)
     config.log = on_log;
     config.log_data = &h;
     assert_int_equal(gn_peer_new(&r.two, r.why, &config), GN_OK);
-    static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
     for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
         assert_int_equal(sigaction(signals[i], NULL, &action), 0);
         assert_true(action.sa_handler == SIG_DFL);

@@ -39,6 +39,11 @@ static void counted_free(void *ctx, void *p)
     free(p);
 }
 
+bool gn_failing_alloc_is_balanced(void *f)
+{
+    return ((const struct gn_failing_alloc *)f)->live == 0;
+}
+
 void gn_failing_alloc_init(struct gn_failing_alloc *f, uint64_t fail_at)
 {
     *f = (struct gn_failing_alloc){

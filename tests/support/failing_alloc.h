@@ -29,4 +29,7 @@ struct gn_failing_alloc {
 /* The struct must not move afterwards. */
 void gn_failing_alloc_init(struct gn_failing_alloc *f, uint64_t fail_at);
 
+/* Returns true if every allocation has been freed. The signature suits world_run_until. */
+bool gn_failing_alloc_is_balanced(void *f);
+
 #endif

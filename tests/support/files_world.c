@@ -13,6 +13,8 @@
 #include "base/rng.h"
 #include "storage/store/lmdb_store.h"
 
+#define SETTLING_ITERATIONS 8U
+
 /* ---- the loop ---- */
 
 static void on_late(uv_timer_t *t)
@@ -62,6 +64,9 @@ void world_run_for(struct world *w, unsigned ms)
     arm(w, ms);
     while (!w->late)
         (void)uv_run(&w->loop, UV_RUN_ONCE);
+    /* On a busy machine, the time can pass in one iteration. Work that needs several iterations must still finish. */
+    for (unsigned i = 0; i < SETTLING_ITERATIONS; i++)
+        (void)uv_run(&w->loop, UV_RUN_NOWAIT);
 }
 
 /* ---- the world ---- */

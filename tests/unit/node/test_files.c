@@ -99,6 +99,16 @@ static void a_file_of_fifty_mebibytes_arrives(void **state)
     assert_true(a.parts > 0);
 }
 
+static uint64_t bytes_read_by_process(void)
+{
+    char line[64] = "";
+    FILE *io = fopen("/proc/self/io", "r");
+    assert_non_null(io);
+    assert_non_null(fgets(line, sizeof line, io));
+    (void)fclose(io);
+    return strtoull(line + strlen("rchar:"), NULL, 10);
+}
+
 static void a_sparse_file_of_ten_gibibytes_is_shared_without_reading_holes(void **state)
 {
     (void)state;
@@ -107,10 +117,10 @@ static void a_sparse_file_of_ten_gibibytes_is_shared_without_reading_holes(void 
     assert_int_equal(ftruncate(fd, (off_t)10 << 30U), 0);
     assert_int_equal(pwrite(fd, "end", 3, ((off_t)10 << 30U) - 3), 3);
     (void)close(fd);
-    gn_time_us began = gn_os_clock_now();
+    const uint64_t before = bytes_read_by_process();
     share(0, src);
     assert_int_equal(a.size, UINT64_C(10) << 30U);
-    assert_true(gn_os_clock_now() - began < GN_SECONDS(40));
+    assert_in_range(bytes_read_by_process() - before, 1, UINT64_C(1) << 30U);
 }
 
 /* ---- what is listed ---- */

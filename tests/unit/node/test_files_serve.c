@@ -182,19 +182,26 @@ static void a_client_that_reads_nothing_holds_no_more_than_its_share(void **stat
 
 #define DEAF 40U /* streams: more than all buffers are for */
 
+static bool serves_all_deaf_clients(void *data)
+{
+    struct gn_files_stats stats;
+    (void)data;
+    gn_files_stats(w.nodes[0].files, &stats);
+    return stats.streams == DEAF + 1U;
+}
+
 static void clients_that_read_nothing_do_not_stop_the_others(void **state)
 {
     static struct client deaf[DEAF];
-    struct gn_files_stats stats;
     (void)state;
     assert_int_equal(world_share(&w, 0, &a, src), GN_OK);
     struct client first;
     open_client(&first); /* the connection stands */
     for (unsigned i = 0; i < DEAF; i++)
         open_deaf(&deaf[i], 2, &a.root);
-    world_run_for(&w, 1000);
-    gn_files_stats(w.nodes[0].files, &stats);
-    assert_int_equal(stats.streams, DEAF + 1U);
+    assert_true(world_run_until(&w, serves_all_deaf_clients, NULL));
+    world_run_for(&w, 1000); /* The deaf clients use up their buffers. */
+    assert_true(serves_all_deaf_clients(NULL));
     (void)snprintf(uri, sizeof uri, "%s", a.link);
     assert_int_equal(world_fetch_all(&w, 1, &a, uri, dst), GN_OK);
     assert_true(world_same(src, dst));

@@ -453,8 +453,8 @@ static void a_host_without_memory_at_any_moment_fails_or_works_and_leaks_nothing
         }
         bool failed = failing.failed > 0;
         world_node_stop(&w, 0);
-        world_run_for(&w, 1); /* a failed start closes what it had opened in the loop's next turn */
-        assert_int_equal(failing.live, 0);
+        /* A failed start needs several iterations of the loop to close its handles. */
+        assert_true(world_run_until(&w, gn_failing_alloc_is_balanced, &failing));
         if (!failed)
             break;
         assert_true(n < 2000);

@@ -63,8 +63,7 @@ static void the_nat_probe_without_memory_says_so_and_leaks_nothing(void **state)
         const enum gn_err err = gn_traversal_nat_new(&n, &config);
         assert_int_equal(err, failing.failed ? GN_E_NO_MEMORY : GN_OK);
         gn_traversal_nat_close(n);
-        world_run_for(&w, 50);
-        assert_int_equal(failing.live, 0);
+        assert_true(world_run_until(&w, gn_failing_alloc_is_balanced, &failing));
         if (!failing.failed)
             break;
     }

@@ -11,8 +11,10 @@
 
 static void need_support(void)
 {
-    if (!gn_sha256_pair_supported())
+    if (!gn_sha256_pair_supported()) {
+        print_message("SKIPPED: this processor has no SHA instructions\n");
         skip(); /* the tree then hashes leaf by leaf: see the last test */
+    }
 }
 
 static void expect_nettle(const uint8_t got[32], const uint8_t *data, size_t len)

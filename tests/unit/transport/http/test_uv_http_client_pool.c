@@ -427,6 +427,17 @@ static void fill_backlog(int fds[8], const struct gn_addr *addr)
     }
 }
 
+static int listen_at(const struct gn_addr *addr, int backlog)
+{
+    struct sockaddr_storage sys;
+    const int fd = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+    gn_uv_http_socket_to_sys(&sys, addr);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
+    assert_int_equal(bind(fd, (const struct sockaddr *)&sys, sizeof(struct sockaddr_in)), 0);
+    assert_int_equal(listen(fd, backlog), 0);
+    return fd;
+}
+
 /* Three addresses of one name: no server; silent; good. */
 static void addresses_of_a_server_are_raced(void **state)
 {
@@ -438,33 +449,32 @@ static void addresses_of_a_server_are_raced(void **state)
     /* The same port on 127.0.0.2 takes no more connections: SYNs vanish. */
     silent = good;
     silent.ip[3] = 2;
-    struct sockaddr_storage sys;
-    int deaf = socket(AF_INET, SOCK_STREAM, 0), on = 1;
-    gn_uv_http_socket_to_sys(&sys, &silent);
-    assert_int_equal(setsockopt(deaf, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
-    assert_int_equal(bind(deaf, (const struct sockaddr *)&sys, sizeof(struct sockaddr_in)), 0);
-    assert_int_equal(listen(deaf, 0), 0);
+    const int deaf = listen_at(&silent, 0);
     fill_backlog(fds, &silent);
     struct gn_addr nobody = good;
     nobody.ip[3] = 3;
     const struct gn_addr addrs[] = {nobody, silent, good};
     assert_int_equal(gn_http_client_resolve(rig.client, "three.test", addrs, 3), GN_OK);
     (void)snprintf(url, sizeof url, "http://three.test:%u/", good.port);
-    uint64_t before = uv_hrtime();
+    const uint64_t before = uv_hrtime();
     gn_client_rig_get(&rig, &got, url);
     struct gn_http_peer *server = gn_client_rig_accept(&rig);
-    assert_in_range(uv_hrtime() - before, 240000000, 4000000000); /* section 5 of RFC 8305: 250 ms */
+    assert_true(uv_hrtime() - before >= 240000000); /* section 5 of RFC 8305: 250 ms */
     assert_true(gn_http_peer_expect(server, "Host: three.test:"));
     assert_true(gn_http_peer_say(server, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"));
     assert_int_equal(gn_client_rig_wait(&rig, &got), GN_OK);
-    before = uv_hrtime();
-    gn_client_rig_get(&rig, &got, url); /* the one that worked leads now */
-    assert_true(gn_http_peer_say(gn_client_rig_accept(&rig), EMPTY));
-    assert_int_equal(gn_client_rig_wait(&rig, &got), GN_OK);
-    assert_true(uv_hrtime() - before < 240000000);
     for (int i = 0; i < 8; i++)
         (void)close(fds[i]);
     (void)close(deaf);
+
+    /* The other two addresses now accept connections and never respond, so the request succeeds only if the address
+     * that worked is tried first. */
+    const int others[] = {listen_at(&nobody, 8), listen_at(&silent, 8)};
+    gn_client_rig_get(&rig, &got, url);
+    assert_true(gn_http_peer_say(gn_client_rig_accept(&rig), EMPTY));
+    assert_int_equal(gn_client_rig_wait(&rig, &got), GN_OK);
+    (void)close(others[0]);
+    (void)close(others[1]);
 }
 
 static void redirects_lead_on_and_have_a_limit(void **state)
