@@ -18,6 +18,8 @@
 #   tests/bench/bench_X.c        -> bench_X           not run as a test
 # Scripts whose names begin with lib or _ are helper modules, and are not registered.
 
+# The system's Python is preferred, because the tests import modules from the system's packages.
+find_program(Python3_EXECUTABLE python3 HINTS /usr/bin)
 find_package(Python3 COMPONENTS Interpreter)
 set(all_folders gn_node gn_rpc gn_transport gn_storage gn_overlay gn_base)
 set(tests_dir ${PROJECT_SOURCE_DIR}/tests)
@@ -108,45 +110,15 @@ set(test_environment
     "GN_PROGRAM=${program}"
     "GN_BUILD_DIR=${PROJECT_BINARY_DIR}" "GN_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "GN_PRESET=${GN_PRESET}")
 
-# gn_is_background(OUT NAME LABEL PROGRAM) sets OUT if the test only computes, so that no delay can change its result. Scripts
-# must be listed here, because most of them have time limits.
-function(gn_is_background out name label program)
-    if(label MATCHES "^(step|fuzz-replay)$" OR (label STREQUAL "sim" AND TARGET ${program})
-            OR name MATCHES "^(unit_overlay|unit_sim|sim_plan|world)_"
-            OR name MATCHES "^(sim_(compilers|mutants)|lint_(32_bits|banned|exports|format|headers|new_files|tidy|.*_vectors))$")
-        set(${out} ON PARENT_SCOPE)
-    else()
-        set(${out} OFF PARENT_SCOPE)
-    endif()
-endfunction()
+# These tests need more than the plain build, so only `./dev test --all` runs them.
+set(extended_tests "^(lint_.*|nat_.*|world_revert_.*|sim_(compilers|mutants|report))$")
 
-# gn_schedule(NAME LABEL BACKGROUND) assigns a test to the foreground or background slots that `./dev test` defines, and sets
-# its place in the order. Long tests start first, so that no core is idle at the end.
-function(gn_schedule name label background)
-    if(background AND label MATCHES "^(lint|sim)$")
-        set_tests_properties(${name} PROPERTIES RESOURCE_GROUPS background:1 COST 90)
-    elseif(background)
-        set_tests_properties(${name} PROPERTIES RESOURCE_GROUPS background:1 COST 80)
-    elseif(label STREQUAL "nat") # These tests depend on timing. On two cores, only background tests run beside them.
-        set_tests_properties(${name} PROPERTIES RESOURCE_GROUPS foreground:2 COST 100 PROCESSORS 3)
-    elseif(label MATCHES "^(e2e|interop|sim)$")
-        set_tests_properties(${name} PROPERTIES RESOURCE_GROUPS foreground:1 COST 50)
-    else()
-        set_tests_properties(${name} PROPERTIES RESOURCE_GROUPS foreground:1)
-    endif()
-endfunction()
-
-# gn_register(NAME LABEL TIMEOUT COMMAND...) adds a test. Exit code 77 marks the test as skipped. In a sanitizer build, the
-# name gets a suffix such as @asan, so that one ctest run can cover two builds.
+# gn_register(NAME LABEL TIMEOUT COMMAND...) adds a test. Exit code 77 marks the test as skipped.
 function(gn_register name label timeout)
     set(command ${ARGN})
-    gn_is_background(background ${name} ${label} ${ARGV3})
     if(TARGET ${ARGV3})
         list(TRANSFORM command REPLACE ".+" "$<TARGET_FILE:${ARGV3}>" AT 0)
         list(PREPEND command ${GN_TEST_WRAPPER})
-    endif()
-    if(GN_SANITIZE)
-        string(APPEND name @${GN_PRESET})
     endif()
     set(environment ${test_environment})
     if(label STREQUAL "sim") # This check costs 25% of a simulation's time. Unit and step tests still use it.
@@ -155,14 +127,12 @@ function(gn_register name label timeout)
     if(CMAKE_CROSSCOMPILING) # An emulator is about ten times slower.
         math(EXPR timeout "${timeout} * 10")
     endif()
-    if(background) # The test uses only the CPU time that other tests leave idle, so its limit applies to CPU time.
-        list(PREPEND command sh -c "ulimit -t ${timeout} && exec nice -n 19 \"$@\"" sh)
-        math(EXPR timeout "${timeout} + 1800")
+    if(name MATCHES "${extended_tests}")
+        list(APPEND label extended)
     endif()
     add_test(NAME ${name} COMMAND ${command})
-    set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
+    set_tests_properties(${name} PROPERTIES LABELS "${label}" TIMEOUT ${timeout} SKIP_RETURN_CODE 77
         ENVIRONMENT "${environment}")
-    gn_schedule(${name} ${label} ${background})
 endfunction()
 
 # gn_scripts(KIND TIMEOUT) registers every shell and Python script in tests/KIND as a test.
@@ -176,6 +146,9 @@ function(gn_scripts kind timeout)
         gn_test_name(name ${kind} ${script})
         if(script MATCHES "\\.py$")
             gn_register(${name} ${kind} ${timeout} ${Python3_EXECUTABLE} ${script})
+            if(kind STREQUAL "e2e") # tests/runner asks these scripts for their cases.
+                set_property(TEST ${name} APPEND PROPERTY LABELS cases)
+            endif()
         else()
             gn_register(${name} ${kind} ${timeout} bash ${script})
         endif()

@@ -48,5 +48,5 @@ python3 tests/mixed/mixed.py "$folder/wrapped/ghostnet"
 python3 tests/mixed/cross.py "$folder/wrapped/ghostnet" "${large[@]}"
 if $unit; then
     ninja -C "$folder" -j "$jobs" unit_tests >&2
-    run_ctest "$folder" -L '^unit$'
+    run_tests "$folder" -L unit
 fi

@@ -163,8 +163,6 @@ def a_running_transfer_ends_and_the_device_cannot_rotate_the_key():
 
 
 def a_restored_node_repeats_a_removal_before_it_serves_data():
-    if not os.environ.get("GN_LONG"):
-        return "SKIPPED: GN_LONG is not set"
     with Swarm() as swarm:
         owner, friend, lost = swarm.start(3)
         phrase, backup, echo = pathlib.Path(swarm.dir, "phrase"), f"{swarm.dir}/backup", Echo()

@@ -26,7 +26,6 @@ PROMTOOL = shutil.which("promtool", path=f"{os.environ['PATH']}:{ROOT / 'build/t
 SKIPPED = "SKIPPED: promtool is missing (./dev test unpacks it)"
 MINUTES = 60
 ABSENT = "a" * 52
-expected_somewhere = set()
 
 
 def scrape(node):
@@ -52,7 +51,6 @@ def series_of(before, after):
 
 def expect_alerts(before, after, *names):
     """Checks that exactly these alerts fire."""
-    expected_somewhere.update(names)
     firing = {"expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": f"{MINUTES}m",
               "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in names]}
     test = {"interval": "1m", "input_series": list(series_of(before, after)), "promql_expr_test": [firing]}
@@ -190,7 +188,6 @@ def a_wrong_clock_is_reported():
     with Swarm() as swarm:
         env, move = movable_clock(swarm.dir)
         if not env:
-            expected_somewhere.add("GhostnetClockWrong")
             return f"SKIPPED: {move}"
         swarm.start(3)
         move(3600)
@@ -227,13 +224,14 @@ def sick_spaces_and_folders_are_reported():
             owner.ask("PUT", f"/v1/kv/{space}/k?wait=3&timeout=1", b"v")
             wait_for("the member that left", lambda: shows(owner, "ghostnet_space_member_up", lambda up: not up), 30)
             wait_for("the full replica", lambda: shows(full, "ghostnet_space_incomplete", bool), 30)
+            wait_for("the lag of the full replica", lambda: any(
+                value for sample, value in scrape(owner).items() if "member_lag" in sample and full.id in sample), 30)
         samples = {sample: value for sample, value in scrape(full).items() if sample.startswith("ghostnet_space_incomplete")}
         expect_alerts(samples, samples, "GhostnetSpaceIncomplete")
 
 
 def every_rule_has_a_situation():
-    if not expected_somewhere:
-        return "SKIPPED: no situation was run"
+    expected_somewhere = set(re.findall(r'"(Ghostnet[A-Z]\w+)"', pathlib.Path(__file__).read_text()))
     rules = set(re.findall(r"alert: (\w+)", RULES.read_text()))
     check(rules == expected_somewhere, f"no situation for {rules - expected_somewhere}")
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """The dashboard, clicked through in headless Chromium by dashboard.mjs. Needs chromium, node, playwright-core and axe-core, which
-./dev test installs; set GN_SHOTS to a folder to get a picture of a failure."""
+./dev test --all installs; set GN_SHOTS to a folder to get a picture of a failure."""
 import json
 import os
 import shutil
 import subprocess
 
-from libswarm import PATIENCE, Swarm, check, main
+from libswarm import PATIENCE, Swarm, check, extended, main
 
 SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 TOOLS = os.path.abspath(os.path.join(SOURCE, "build/tools"))
@@ -31,9 +31,10 @@ def missing():
     return None if shutil.which("chromium") else "chromium is missing"
 
 
+@extended
 def people_click_through_the_dashboard():
     if missing():
-        return f"SKIPPED: {missing()} (./dev test installs it)"
+        return f"SKIPPED: {missing()} (./dev test --all installs it)"
     with Swarm() as swarm:
         node, other, *_ = swarm.start(4)
         theirs = json.loads(other.ask("POST", "/v1/files?name=theirs.txt", b"a file of another node\n" * 999, BYTES)[2])

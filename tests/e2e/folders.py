@@ -1,13 +1,10 @@
 """Synced folders on real nodes, through the commands. The engine's rules are tested in the simulator."""
-import concurrent.futures
-import functools
 import json
 import os
 import pathlib
 import resource
 import shutil
 import subprocess
-import sys
 import time
 
 from disks import enter_namespace
@@ -216,8 +213,5 @@ def a_full_or_missing_disk_loses_nothing():
 
 if __name__ == "__main__":
     enter_namespace()
-    tests = [test for test in (changes_arrive_and_survive_a_kill, mistakes_are_refused_and_a_restored_node_is_paused,
-                               links_open_files_and_a_lack_of_descriptors_do_no_harm, a_full_or_missing_disk_loses_nothing)
-             if test.__name__ in (sys.argv[1:] or [test.__name__])]
-    with concurrent.futures.ThreadPoolExecutor() as pool:  # The tests mostly wait, so they run at the same time.
-        main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])
+    main(changes_arrive_and_survive_a_kill, mistakes_are_refused_and_a_restored_node_is_paused,
+         links_open_files_and_a_lack_of_descriptors_do_no_harm, a_full_or_missing_disk_loses_nothing)

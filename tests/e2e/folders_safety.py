@@ -1,14 +1,11 @@
 """A synced folder can hold the only copy of a file, so it reports no false success and spreads no change that no user made."""
-import concurrent.futures
 import contextlib
-import functools
 import json
 import os
 import pathlib
 import shutil
 import struct
 import subprocess
-import sys
 import time
 
 from disks import enter_namespace
@@ -284,7 +281,7 @@ def members_have_names_and_disappear_when_they_leave():
 
 if __name__ == "__main__":
     enter_namespace()
-    tests = [test for test in (
+    main(
         wait_fails_and_names_a_member_that_is_stuck,
         check_repairs_a_bad_sector,
         received_files_keep_local_permissions_and_follow_their_directory,
@@ -296,6 +293,4 @@ if __name__ == "__main__":
         restore_at_undoes_a_bad_hour_on_all_members,
         a_member_keeps_only_the_selected_paths_and_deletes_nothing_else,
         members_have_names_and_disappear_when_they_leave,
-    ) if test.__name__ in (sys.argv[1:] or [test.__name__])]
-    with concurrent.futures.ThreadPoolExecutor(3) as pool:  # The tests mostly wait, so they run at the same time.
-        main(*[functools.wraps(test)(functools.partial(pool.submit(test).result)) for test in tests])
+    )

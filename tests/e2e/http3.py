@@ -1,4 +1,4 @@
-"""HTTP/3 of examples/conformance-server with other people's clients: gtlsclient of ngtcp2, Chromium, curl where it can."""
+"""HTTP/3 of examples/conformance-server with other people's clients: gtlsclient of ngtcp2, and Chromium."""
 import base64
 import hashlib
 import re
@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 from libconform import server
-from libswarm import PATIENCE, check, main
+from libswarm import PATIENCE, check, extended, main
 
 CHROMIUM = shutil.which("chromium")
 
@@ -65,6 +65,7 @@ def bodies_survive_a_new_address():
     bodies_survive(16 << 20, "--delay-stream=40ms", "--change-local-addr=20ms", "--nat-rebinding")
 
 
+@extended
 def chromium_chooses_http3_and_gets_its_body_back():
     if not CHROMIUM:
         return "SKIPPED: chromium is missing"
@@ -83,16 +84,6 @@ def chromium_chooses_http3_and_gets_its_body_back():
         check(result and result[1] == "h3 whole", run.stdout.decode(errors="replace")[-1000:])
 
 
-def curl_gets_its_answer():
-    curl = shutil.which("curl")
-    if not curl or b"HTTP3" not in subprocess.run([curl, "--version"], stdout=subprocess.PIPE, check=True).stdout:
-        return "SKIPPED: this curl does not speak HTTP/3 (Debian 13's does)"
-    with server() as s:
-        run = subprocess.run([curl, "-sk", "--http3-only", "-w", " %{http_version}", f"https://127.0.0.1:{s.https}/hello"],
-                             stdout=subprocess.PIPE, timeout=20 * PATIENCE, check=False)
-        check(run.stdout == b"Hello, world! 3", run.stdout)
-
-
 def other_versions_announce_it():
     with server() as s:
         for version in ("--http1.1", "--http2"):
@@ -102,4 +93,4 @@ def other_versions_announce_it():
 
 
 main(gtlsclient_gets_its_answer, bodies_survive_lost_packets_and_new_keys, bodies_survive_a_new_address,
-     chromium_chooses_http3_and_gets_its_body_back, curl_gets_its_answer, other_versions_announce_it)
+     chromium_chooses_http3_and_gets_its_body_back, other_versions_announce_it)

@@ -10,7 +10,7 @@ import sys
 
 import dashboard
 from libdays import movable_clock
-from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, extended, main, wait_for
 from spaces import get, join, put
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
@@ -200,6 +200,7 @@ def the_counter_and_the_set_of_the_guide_merge_concurrent_changes():
             check(losers(node, space) == [], f"the recipes caused the conflicts {losers(node, space)}")
 
 
+@extended
 def the_dashboard_restores_and_dismisses_losing_writes():
     if SANITIZED or dashboard.missing():
         return f"SKIPPED: {dashboard.missing() or 'the plain build runs the browser'}"

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 
 from libconform import server
-from libswarm import PATIENCE, check, main
+from libswarm import PATIENCE, check, extended, main
 
 BUILD = os.environ["GN_BUILD_DIR"]
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "languages")
@@ -86,10 +86,12 @@ def python_clients_are_served():
     client_is_served(PYTHON, os.path.join(HERE, "client.py"), at_least=2)
 
 
+@extended
 def node_clients_are_served():
     return missing("node") or client_is_served("node", os.path.join(HERE, "client.mjs"), at_least=4)
 
 
+@extended
 def go_clients_are_served():
     if missing("go"):
         return missing("go")
@@ -97,6 +99,7 @@ def go_clients_are_served():
         return client_is_served(compiled("client.go", folder), at_least=3)
 
 
+@extended
 def java_clients_are_served():
     return missing("javac") or client_is_served("java", os.path.join(HERE, "Client.java"), at_least=6)
 
@@ -105,10 +108,12 @@ def python_servers_are_understood():
     server_is_understood("Python", "HTTP/1.1", PYTHON, os.path.join(HERE, "server.py"))
 
 
+@extended
 def node_servers_are_understood():
     return missing("node") or server_is_understood("Node", "HTTP/2", "node", os.path.join(HERE, "server.mjs"))
 
 
+@extended
 def go_servers_are_understood():
     if missing("go"):
         return missing("go")

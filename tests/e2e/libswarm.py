@@ -2,6 +2,7 @@
 import http.client
 import json
 import os
+import random
 import re
 import shutil
 import signal
@@ -220,13 +221,29 @@ def wait_for(what, condition, seconds=10):
         time.sleep(0.05)
 
 
-def main(*tests):
-    """Runs functions as tests; their names are the claims. One that returns "SKIPPED: why" was not run."""
+def extended(test):
+    """Marks a case that needs a browser, another language or an earlier release. Only `./dev test --all` runs such a case."""
+    test.labels = ["extended"]
+    return test
+
+
+def main(*tests, in_order=False):
+    """Runs functions as tests; their names are the claims. One that returns "SKIPPED: why" was not run.
+
+    The script's arguments select cases. With --list, the cases and their labels are printed for tests/runner, which runs
+    each case in its own process. Cases that depend on each other need `in_order`, and are not listed."""
     passed = failed = skipped = 0
     wanted = sys.argv[1:]
+    labels = {test.__name__: getattr(test, "labels", []) for test in tests}
+    if wanted == ["--list"]:
+        print("" if in_order else json.dumps(labels), end="")
+        sys.exit(0)
+    if unknown := set(wanted) - set(labels):
+        sys.exit(f"no case is named {', '.join(sorted(unknown))}")
     for test in tests:
         if wanted and test.__name__ not in wanted:
             continue
+        random.seed(test.__name__)
         began = time.monotonic()
         try:
             note = test() or ""

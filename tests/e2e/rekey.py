@@ -1,6 +1,6 @@
 """rekey.py - `kv space rekey` and `folder rekey` lock a device out, and the remaining members follow by themselves.
 
-GN_LONG=1 adds the tests that wait for offline members. GN_OLD_PROGRAM can name the programs of earlier releases, separated by colons."""
+GN_OLD_PROGRAM can name the programs of earlier releases, separated by colons."""
 import json
 import os
 import pathlib
@@ -11,7 +11,7 @@ import sys
 
 from folders import Member, say, settle, tree
 from libdays import preloaded
-from libswarm import PROGRAM, Node, Swarm, check, main, wait_for
+from libswarm import PROGRAM, Node, Swarm, check, extended, main, wait_for
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bindings/python"))
 import ghostnet  # noqa: E402
@@ -276,6 +276,7 @@ def slips_change_nothing_and_a_suspicious_member_gets_no_key():
         check(code == 0 and states(state(owner, space))[thief.id] != "removed", text)
 
 
+@extended
 def a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade():
     programs = os.environ.get("GN_OLD_PROGRAM")
     if not programs:
@@ -314,8 +315,7 @@ def a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade():
 
 
 if __name__ == "__main__":
-    LONG = (an_offline_member_follows_through_another_member_and_keeps_its_writes,
-            concurrent_rekeys_and_a_restored_member_end_with_one_key) if os.environ.get("GN_LONG") else ()
     main(a_removed_device_receives_nothing_later_also_under_a_new_id, a_member_that_was_left_out_returns_with_its_writes,
-         slips_change_nothing_and_a_suspicious_member_gets_no_key, *LONG,
+         slips_change_nothing_and_a_suspicious_member_gets_no_key, an_offline_member_follows_through_another_member_and_keeps_its_writes,
+         concurrent_rekeys_and_a_restored_member_end_with_one_key,
          a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)

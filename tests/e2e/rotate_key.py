@@ -9,7 +9,7 @@ import resource
 import signal
 import subprocess
 
-from libswarm import PROGRAM, Node, Swarm, check, main, run, wait_for
+from libswarm import PROGRAM, Node, Swarm, check, extended, main, run, wait_for
 
 ROUTE = "/v1/network/rotate-key"
 
@@ -197,6 +197,7 @@ def an_offline_member_returns_by_pairing():
         check(reaches(away, desk) and plan(desk)[away.id] == "ready", "the member is not back")
 
 
+@extended
 def a_member_of_an_earlier_release_is_named_in_the_plan():
     program = os.environ.get("GN_OLD_PROGRAM")
     if not program:

@@ -106,7 +106,7 @@ def avahi_sees_them():
     missing = [tool for tool in ("avahi-daemon", "avahi-browse", "dbus-daemon") if not shutil.which(tool)]
     if missing:
         check(os.environ.get("CI") != "true", f"{missing} not found")
-        return f"SKIPPED: {', '.join(missing)} not found (./dev test unpacks them)"
+        return f"SKIPPED: {', '.join(missing)} not found (./dev test --all unpacks them)"
     with lan(3) as (lab, swarm):
         a, b = swarm.start_in("a", "b")
         told = subprocess.run(lab.inside("c") + ["unshare", "-m", "bash", "-c", BROWSE], capture_output=True, text=True, timeout=60, check=False)

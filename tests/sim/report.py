@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """report.py - the report of a run: what --json says, equal for equal seeds; and one page that shows it, by itself.
 
-What a browser makes of the page is seen by report.mjs, when there are chromium, node and playwright-core (./dev test
+What a browser makes of the page is seen by report.mjs, when there are chromium, node and playwright-core (./dev test --all
 installs them); set GN_SHOTS to a folder to get pictures."""
 import base64
 import hashlib
@@ -60,7 +60,7 @@ class Browser:
         missing = [name for name, there in tools.items() if not there]
         self.process = None
         if missing:
-            print(f"SKIPPED: what a browser shows: {', '.join(missing)} missing (./dev test installs it)")
+            print(f"SKIPPED: what a browser shows: {', '.join(missing)} missing (./dev test --all installs it)")
             return
         env = dict(os.environ, GN_SOURCE_DIR=SOURCE, GN_TOOLS=TOOLS, GN_CHROMIUM=tools["chromium"])
         self.process = subprocess.Popen(["node", os.path.join(SOURCE, "tests/sim/report.mjs")], env=env, text=True,

@@ -9,14 +9,6 @@
 #include "storage/blob/merkle.h"
 #include "tests/unit/storage/fixtures.h"
 
-static void need_support(void)
-{
-    if (!gn_sha256_pair_supported()) {
-        print_message("SKIPPED: this processor has no SHA instructions\n");
-        skip(); /* the tree then hashes leaf by leaf: see the last test */
-    }
-}
-
 static void expect_nettle(const uint8_t got[32], const uint8_t *data, size_t len)
 {
     uint8_t want[32];
@@ -30,7 +22,6 @@ static void expect_nettle(const uint8_t got[32], const uint8_t *data, size_t len
 static void empty_messages_have_the_digest_of_the_standard(void **state)
 {
     (void)state;
-    need_support();
     uint8_t a[32], b[32];
     char text[65];
     gn_sha256_pair(a, b, (const uint8_t *)"", (const uint8_t *)"", 0);
@@ -42,7 +33,6 @@ static void empty_messages_have_the_digest_of_the_standard(void **state)
 static void each_of_two_messages_gets_its_own_digest_at_any_length_and_alignment(void **state)
 {
     (void)state;
-    need_support();
     struct gn_rng rng;
     gn_rng_init_test(&rng, 7, 1);
     const size_t size = (size_t)64 * 300 + 64;
@@ -94,5 +84,9 @@ int main(void)
         cmocka_unit_test(each_of_two_messages_gets_its_own_digest_at_any_length_and_alignment),
         cmocka_unit_test(an_odd_number_of_leaves_and_a_short_last_one_hash_as_one_by_one),
     };
+    if (!gn_sha256_pair_supported()) {
+        print_message("This processor has no SHA instructions, so only the fallback is tested.\n");
+        cmocka_set_test_filter("an_odd_number_of_leaves_*");
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

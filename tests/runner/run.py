@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""run.py BUILD... - runs the tests of the builds concurrently, and prints failures, skips, the slowest tests and the count."""
+import argparse
+import contextlib
+import json
+import os
+import pathlib
+import re
+import signal
+import sys
+import time
+from typing import Any
+
+from catalog import Test, registered_tests, split_into_cases
+from scheduler import Result, run_tests
+
+# Tests that wait long start first, and short computations start last, so that no processor is idle at the end.
+ORDER = ("nat", "e2e", "lint", "sim", "unit")
+PROGRESS_SECONDS = 30
+Record = dict[str, Any]
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("builds", metavar="BUILD", nargs="+", type=pathlib.Path, help="a build folder, such as build/dev")
+    parser.add_argument("-R", "--match", metavar="REGEX", type=re.compile, default="", help="run the tests whose names match")
+    parser.add_argument("-L", "--labels", metavar="A,B", help="run the tests that have one of these labels")
+    parser.add_argument("--without", metavar="LABEL", help="omit the tests that have this label")
+    parser.add_argument("--repeat", metavar="N", type=int, default=1, help="run each test N times; every run must pass")
+    parser.add_argument("--results", metavar="FILE", type=pathlib.Path, help="write the results and times to this JSON file")
+    parser.add_argument("--complete", metavar="FILE", type=pathlib.Path,
+                        help="omit the tests that passed according to these results, and fail if a test ran in no build")
+    parser.add_argument("-j", "--cores", metavar="N", type=int, default=len(os.sched_getaffinity(0)), help="the number of processors to use")
+    args = parser.parse_args()
+    if args.cores < 1 or args.repeat < 1:
+        parser.error("expected a positive number for --cores and --repeat")
+    for build in args.builds:
+        if not (build / "CTestTestfile.cmake").is_file():
+            parser.error(f"{build} is not a build folder with tests")
+    return args
+
+
+def select_tests(args: argparse.Namespace, earlier: list[Record]) -> list[Test]:
+    tests = [test for build in args.builds for test in registered_tests(build)
+             if not args.labels or test.labels & set(args.labels.split(","))]
+    passed = {(record["name"], record["build"]) for record in earlier if record["status"] == "passed"}
+    tests = [test for test in split_into_cases(tests, args.cores)
+             if args.match.search(str(test)) and args.without not in test.labels and (test.name, test.build) not in passed]
+    return sorted(tests, key=lambda test: [label not in test.labels for label in ORDER]) * args.repeat
+
+
+def status_of(result: Result) -> str:
+    return "failed" if result.failure else "skipped" if result.skips else "passed"
+
+
+def record_of(result: Result) -> Record:
+    return {"name": result.test.name, "build": result.test.build, "status": status_of(result),
+            "seconds": round(result.seconds, 2), "cpu_seconds": round(result.cpu_seconds, 2)}
+
+
+def run_with_progress(tests: list[Test], cores: int) -> list[Result]:
+    results = []
+    started = reported = time.monotonic()
+    with contextlib.closing(run_tests(tests, cores)) as finished:
+        for result in finished:
+            results.append(result)
+            if result.failure:
+                print(f"FAILED {result.test}: {result.failure}\n{result.output.rstrip()}\n", flush=True)
+            if time.monotonic() - reported >= PROGRESS_SECONDS:
+                reported = time.monotonic()
+                print(f"   {len(results)} of {len(tests)} tests after {reported - started:.0f} s", flush=True)
+    print(f"   {len(results)} tests in {time.monotonic() - started:.0f} s")
+    return results
+
+
+def summarize(results: list[Result], earlier: list[Record], must_run: bool) -> bool:
+    """Prints the summary, and returns whether the run succeeded."""
+    statuses = [status_of(result) for result in results]
+    ran = {record["name"] for record in [*earlier, *map(record_of, results)] if record["status"] != "skipped"}
+    print("The slowest tests:")
+    for result in sorted(results, key=lambda result: -result.seconds)[:5]:
+        print(f"{result.seconds:7.1f} s  {result.test}")
+    for index, result in enumerate(results):
+        if result.failure:
+            print(f"FAILED {result.test}: {result.failure}")
+        elif result.test.name not in ran and must_run:
+            statuses[index] = "failed"
+            print(f"FAILED {result.test} ran in no build: {result.skips[0]}")
+        elif result.test.name not in ran:
+            print(f"skipped {result.test}: {result.skips[0]}")
+    print(", ".join(f"{statuses.count(status)} {status}" for status in ("passed", "failed", "skipped")))
+    return "failed" not in statuses
+
+
+def main() -> int:
+    args = parse_arguments()
+    earlier = json.loads(args.complete.read_text()) if args.complete else []
+    if args.results:
+        args.results.unlink(missing_ok=True)  # An interrupted run must not leave older results behind.
+    tests = select_tests(args, earlier)
+    if not tests:
+        sys.exit("run.py: no test matches the selection")
+    results = run_with_progress(tests, args.cores)
+    if args.results:
+        args.results.write_text(json.dumps([record_of(result) for result in results], indent=1))
+    return 0 if summarize(results, earlier, args.complete is not None) else 1
+
+
+if __name__ == "__main__":
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda received, _: sys.exit(128 + received))
+    sys.exit(main())
