@@ -1,9 +1,8 @@
 """Wrong clocks with real nodes: who has one joins, is told, and is believed at once when it is set right."""
 import os
 import signal
-import time
 
-from libdays import movable_clock
+from libdays import movable_clock, run_due_timers
 from libswarm import Swarm, check, main, wait_for
 
 HOUR, DAY = 3600, 86400
@@ -97,13 +96,14 @@ def a_clock_that_was_years_ahead_has_lost_nothing():
         value = node.put(b"for all")["key"]
         records = node.json("GET", "/v1/node")["records"]
         check(records >= 2, f"{records} records")
-        move(3 * 365 * DAY)
-        time.sleep(65)  # what has expired is removed every minute
-        node.kill()
-        node.start().wait_ready()
-        time.sleep(2)
-        check(node.json("GET", "/v1/node")["records"] == records, "records were removed")
-        move(0)
+        for elapsed in (65, 130):  # Expired records are removed every minute.
+            move(3 * 365 * DAY, elapsed)
+            run_due_timers(node)
+            check(node.json("GET", "/v1/node")["records"] == records, "records were removed")
+            node.kill()
+            node.start().wait_ready()
+        check(node.json("GET", "/v1/node")["records"] == records, "records were removed at the start")
+        move(-elapsed, elapsed)
         wait_for("the key", lambda: node.ask("GET", "/v1/kv/own/k")[2] == b"mine", 15)
         check(node.get(value) == b"for all" and first.get(value) == b"for all", "a value is lost")
         wait_for("it to be published again", lambda: "clock.republish" in open(node.dir + ".log").read(), 15)
@@ -127,7 +127,8 @@ def what_a_member_refused_for_its_date_comes_when_the_clock_is_right():
             move(seconds)
             check(b.ask("PUT", f"/v1/kv/{space}/early", b"w")[0] == 200, "the write before the first sync was refused")
             a.process.send_signal(signal.SIGCONT)
-            time.sleep(3)
+            wait_for("a sync with the wrong clock", lambda: any(
+                event in node.tail() for node in (a, b) for event in ("spaces.clock", "spaces.refused")), 30)
             move(0)
             check(b.ask("PUT", f"/v1/kv/{space}/l", b"w")[0] == 200, "it may not write")
             wait_for("the key", lambda: b.ask("GET", f"/v1/kv/{space}/k")[2] == b"v", 5)

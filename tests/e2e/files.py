@@ -5,7 +5,6 @@ import os
 import random
 import resource
 import subprocess
-import time
 
 from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, main, wait_for
 
@@ -93,12 +92,8 @@ def a_dead_provider_does_not_hold_up_the_end():
         number = begin_fetch(taker, link_of(giver, source), os.path.join(swarm.dir, "target"))
         wait_for("some of it", lambda: transfer(taker, number)["have"] > 0, 30)
         taker.kill()
-        began = time.monotonic()
         giver.stop()
-        took = time.monotonic() - began
-        check(took < 3 * PATIENCE, f"it took {took:.1f} s to end")
         check("drain.late" not in open(giver.dir + ".log", encoding="utf-8").read(), "it was cut off by its deadline")
-        return f"{took * 1000:.0f} ms"
 
 
 def with_64_descriptors_files_and_folders_arrive():

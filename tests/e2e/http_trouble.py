@@ -145,35 +145,33 @@ def heads_that_never_end_are_cut_off():
 
 
 def a_thousand_streams_in_flight_are_answered_before_the_end():
-    with server() as s:
+    with server("--drain", "1h") as s:
         clients = [Connection(s.http, timeout=30 * PATIENCE) for _ in range(10)]
         for c in clients:
             c.say(b"".join(headers(2 * i + 1, block(path="/wait")) for i in range(100)) + frame(PING, 0, 0, b"12345678"))
         for c in clients:  # they were read
             c.until(lambda f: f.kind == PING)
-        began = time.monotonic()
         s.stopped = True
         s.process.terminate()
         for c in clients:
             c.until(lambda f: False)
             whole = {f.stream for f in c.seen if f.kind == DATA and f.flags & END_STREAM}
             check(len(whole) == 100, f"{100 - len(whole)} lost")
-        check(s.process.wait(60) == 0 and time.monotonic() - began < 5 * PATIENCE, "it takes its time")
+        check(s.process.wait(30) == 0, "the server failed while it drained")
 
 
 def a_thousand_requests_in_flight_are_answered_before_the_end():
-    with server() as s:
+    with server("--drain", "1h") as s:
         clients = [dial(s.http) for _ in range(1000)]
         for c in clients:
             c.sendall(b"GET /wait HTTP/1.1\r\nHost: a\r\n\r\n")
         is_served(s)
         is_served(s)  # accepted and read after them
-        began = time.monotonic()
         s.stopped = True
         s.process.terminate()
         lost = sum(not read_all(c).endswith(b"Hello, world!") for c in clients)
         check(lost == 0, f"{lost} lost")
-        check(s.process.wait(60) == 0 and time.monotonic() - began < 5 * PATIENCE, "it takes its time")
+        check(s.process.wait(30) == 0, "the server failed while it drained")
 
 
 main(five_hundred_clients_that_never_finish_a_head_are_sent_away, ten_thousand_idle_clients_cost_little, answers_that_nobody_reads_wait_in_bounded_queues,

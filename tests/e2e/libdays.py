@@ -15,18 +15,20 @@ MOVED_CLOCK = r"""
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
-/* One clock, moved by the seconds in the file $GN_CLOCK_MOVED. */
+/* The file $GN_CLOCK_MOVED has two numbers of seconds. The first moves the clock MOVED, and the second moves all clocks. */
 int clock_gettime(clockid_t which, struct timespec *t)
 {
-    char text[32] = {0};
+    char text[64] = {0}, *rest;
     long rc = syscall(SYS_clock_gettime, which, t);
-    if (rc == 0 && (which == MOVED || (MOVED == CLOCK_REALTIME && which == CLOCK_REALTIME_COARSE))) {
-        int fd = open(getenv("GN_CLOCK_MOVED"), O_RDONLY | O_CLOEXEC);
-        if (fd >= 0 && read(fd, text, sizeof text - 1) > 0)
-            t->tv_sec += atol(text);
-        if (fd >= 0)
-            close(fd);
+    int fd = open(getenv("GN_CLOCK_MOVED"), O_RDONLY | O_CLOEXEC);
+    if (rc == 0 && fd >= 0 && read(fd, text, sizeof text - 1) > 0) {
+        long moved = strtol(text, &rest, 10);
+        if (which == MOVED || (MOVED == CLOCK_REALTIME && which == CLOCK_REALTIME_COARSE))
+            t->tv_sec += moved;
+        t->tv_sec += atol(rest);
     }
+    if (fd >= 0)
+        close(fd);
     return (int)rc;
 }
 time_t time(time_t *out)
@@ -47,8 +49,8 @@ SLOW_NAMES = r"""
 int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints, struct addrinfo **out)
 {
     (void)host, (void)service, (void)hints, (void)out;
-    sleep(60);
-    return EAI_AGAIN;
+    for (;;)
+        pause();
 }
 """
 
@@ -84,18 +86,25 @@ def preloaded(folder, source):
 
 def movable_clock(folder, clock="CLOCK_REALTIME"):
     """(environment, move): a node started with this environment has a wall clock, or another one, that move(seconds) sets ahead.
+    move(seconds, elapsed) also advances all clocks by `elapsed` seconds, which must never decrease: see run_due_timers.
     (None, why) where that cannot be."""
     env, why = preloaded(folder, f"#define MOVED {clock}\n{MOVED_CLOCK}")
     if not env:
         return None, why
     moved = os.path.join(folder, "moved")
 
-    def move(seconds):
-        open(moved + ".new", "w").write(str(seconds))
+    def move(seconds, elapsed=0):
+        open(moved + ".new", "w").write(f"{seconds} {elapsed}")
         os.rename(moved + ".new", moved)
 
     move(0)
     return dict(env, GN_CLOCK_MOVED=moved), move
+
+
+def run_due_timers(node):
+    """The first request wakes the node's event loop, which runs its timers before it reads the second request."""
+    for _ in range(2):
+        node.json("GET", "/v1/node")
 
 
 def ip(*args):

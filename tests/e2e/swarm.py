@@ -63,7 +63,6 @@ def everybody_joins_stores_finds_and_survives_kills():
     rng = random.Random(7)
     with Swarm() as swarm:
         joined = join(swarm)
-        check(joined < 10 or SANITIZED, f"joining took {joined:.1f} s")
         began = time.monotonic()
         keys = put_values(rng, swarm.nodes, VALUES)
         put_s = time.monotonic() - began

@@ -1,7 +1,7 @@
 """watch.py - what a running node takes for a change of its network, and what not."""
 import time
 
-from libdays import ip, movable_clock, start_inside, two_namespaces
+from libdays import ip, movable_clock, run_due_timers, start_inside, two_namespaces
 from libswarm import Node, Swarm, check, main, wait_for
 
 
@@ -36,8 +36,9 @@ def a_machine_that_slept_takes_its_network_for_another_one():
         node = Node(swarm, 0, env=env).start().wait_ready()
         move(3600)
         wait_for("the sleep in the log", lambda: changes(node) == 1, 10)
-        move(3605)  # as long as the processor was busy
-        time.sleep(6)
+        for elapsed in range(1, 8):
+            move(3605, elapsed)  # as long as the processor was busy
+            run_due_timers(node)
         check(changes(node) == 1, "it woke up twice")
 
 

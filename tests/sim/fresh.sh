@@ -1,9 +1,9 @@
 #!/bin/bash
-# fresh.sh - seeds that nobody has tried yet, a few of each scenario; they are printed, and failures leave their plans.
+# fresh.sh - sweeps a few seeds of each scenario, and saves the plans of failures. `./dev soak` tries random seeds.
 set -euo pipefail
 folder=${GN_BUILD_DIR:?}/fresh-plans
 mkdir -p "$folder"
-seed=$((RANDOM << 30 | RANDOM << 15 | RANDOM)) failed=0
+seed=20000000000000 failed=0
 for scenario in churn bamboo kv crash partition flash-crowd nat; do
     duration=4m
     case $scenario in crash | partition) duration=24m ;; esac # what fails has ten minutes to recover
