@@ -67,3 +67,13 @@ else()
 endif()
 gn_register(world_sweep sim 600 bash ${tests_dir}/world/determinism.sh $<TARGET_FILE:world> ${world_seeds})
 gn_register(world_rotation sim 300 world sweep 1-4 --rotate)
+
+# Each patch undoes a fix, and the plan beside the patch must then fail.
+if(NOT GN_SANITIZE AND NOT GN_COVERAGE)
+    file(GLOB world_reverts CONFIGURE_DEPENDS ${tests_dir}/world/reverts/*.patch)
+    foreach(patch IN LISTS world_reverts)
+        cmake_path(GET patch STEM stem)
+        string(REPLACE "-" "_" name ${stem})
+        gn_register(world_revert_${name} sim 600 ${Python3_EXECUTABLE} ${tests_dir}/world/reverts.py --saved ${PROJECT_BINARY_DIR} ${stem})
+    endforeach()
+endif()

@@ -2,7 +2,8 @@
 """reverts.py BUILD [NAME...] - checks that the whole-node simulator finds known bugs.
 
 Each patch in reverts/ undoes one fix. The script compiles patched copies of the source files, links them into a copy of
-the simulator, sweeps seeds until one fails only with the patch, and shrinks its plan. The source tree is not changed."""
+the simulator, sweeps seeds until one fails only with the patch, and shrinks its plan. That plan is saved beside the patch,
+unless the saved plan still finds the bug. With --saved, the script only replays the saved plans."""
 import argparse
 import json
 import pathlib
@@ -57,6 +58,26 @@ def find_failing_seed(patched: pathlib.Path, original: pathlib.Path, seed: int, 
     return None
 
 
+def fault_of_plan(plan: pathlib.Path, patched: pathlib.Path, original: pathlib.Path) -> str:
+    """Returns an empty string if the plan violates the invariant in its first line, and does so only with the patch."""
+    invariant = re.match(r"# ([\w-]+):", plan.read_text()) if plan.exists() else None
+    if not invariant:
+        return "the plan is missing, or its first line does not name an invariant"
+    if f"\n  {invariant[1]}:" not in output_of(patched, "replay", plan):
+        return f"the plan does not violate the invariant {invariant[1]} with the patch"
+    return "" if ": passed after" in output_of(original, "replay", plan) else "the plan also fails without the patch"
+
+
+def check_saved(build: pathlib.Path, patch: pathlib.Path) -> bool:
+    with tempfile.TemporaryDirectory() as name:
+        fault = fault_of_plan(patch.with_suffix(".plan"), build_patched(build, patch, pathlib.Path(name)), build / "world")
+    if fault:
+        print(f"{patch.stem}: {fault}. `./dev world reverts {patch.stem}` searches for a new plan.", flush=True)
+    else:
+        print(f"{patch.stem}: found by the saved plan", flush=True)
+    return not fault
+
+
 def check(build: pathlib.Path, patch: pathlib.Path, first_seed: int) -> bool:
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
@@ -70,9 +91,11 @@ def check(build: pathlib.Path, patch: pathlib.Path, first_seed: int) -> bool:
         print(f"{patch.stem}: found by seed {seed} after {cpu_seconds() - started:.0f} CPU s", flush=True)
         (folder / "plan").write_text(output_of(patched, "shrink", *options, seed))
         print((folder / "plan").read_text(), flush=True)
-        if "FAILED" in output_of(build / "world", "replay", folder / "plan"):
-            print(f"{patch.stem}: the shrunk plan also fails without the patch", flush=True)
+        if fault := fault_of_plan(folder / "plan", patched, build / "world"):
+            print(f"{patch.stem}: {fault}", flush=True)
             return False
+        if fault_of_plan(patch.with_suffix(".plan"), patched, build / "world"):
+            patch.with_suffix(".plan").write_text((folder / "plan").read_text())
         return True
 
 
@@ -81,9 +104,11 @@ def main() -> int:
     parser.add_argument("build", type=pathlib.Path, help="the build folder")
     parser.add_argument("names", nargs="*", help="the patches to try; the default is all of them")
     parser.add_argument("--seed", type=int, default=1, help="the first seed of each sweep")
-    args = parser.parse_args()
+    parser.add_argument("--saved", action="store_true", help="replay the saved plans instead of sweeping seeds")
+    args = parser.parse_intermixed_args()
     patches = [HERE / "reverts" / f"{name}.patch" for name in args.names] or sorted((HERE / "reverts").glob("*.patch"))
-    return 0 if all([check(args.build.resolve(), patch, args.seed) for patch in patches]) else 1
+    build = args.build.resolve()
+    return 0 if all([check_saved(build, patch) if args.saved else check(build, patch, args.seed) for patch in patches]) else 1
 
 
 if __name__ == "__main__":
