@@ -129,6 +129,8 @@ function(gn_register name label timeout)
     endif()
     if(name MATCHES "${extended_tests}")
         list(APPEND label extended)
+    elseif(GN_SANITIZE AND name MATCHES "^sim_(attack|scenarios)$") # With sanitizers, only `./dev soak` has time for these.
+        list(APPEND label soak)
     endif()
     add_test(NAME ${name} COMMAND ${command})
     set_tests_properties(${name} PROPERTIES LABELS "${label}" TIMEOUT ${timeout} SKIP_RETURN_CODE 77
