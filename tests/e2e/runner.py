@@ -52,9 +52,11 @@ def a_timeout_fails_although_the_test_then_exits_with_0():
 
 
 def each_case_of_a_script_is_a_test_and_a_broken_script_fails():
-    with builds(label="cases", dev={"script": SCRIPT}, asan={"broken": "exit 1"}) as folder:
+    with builds(label="cases", dev={"script": SCRIPT}, asan={"broken": "exit 1", "script": "exit 77"}) as folder:
         expect(folder, "dev --without extended", 0, "skipped script:skips", "1 passed, 0 failed, 1 skipped")
-        expect(folder, "dev asan", 1, "FAILED script:fails", "FAILED broken@asan", "1 passed, 2 failed, 1 skipped")
+        expect(folder, "dev asan", 1, "FAILED script:fails", "FAILED broken@asan", "1 passed, 2 failed, 2 skipped")
+        (folder / "none.json").write_text("[]")
+        expect(folder, "dev asan --complete none.json", 1, "FAILED script:skips ran in no build", "1 passed, 3 failed, 1 skipped")
 
 
 def a_complete_run_fails_only_for_tests_that_ran_in_no_build():

@@ -77,6 +77,7 @@ def summarize(results: list[Result], earlier: list[Record], must_run: bool) -> b
     """Prints the summary, and returns whether the run succeeded."""
     statuses = [status_of(result) for result in results]
     ran = {record["name"] for record in [*earlier, *map(record_of, results)] if record["status"] != "skipped"}
+    ran |= {name.partition(":")[0] for name in ran}  # One build can skip a whole script whose cases another build lists.
     print("The slowest tests:")
     for result in sorted(results, key=lambda result: -result.seconds)[:5]:
         print(f"{result.seconds:7.1f} s  {result.test}")
