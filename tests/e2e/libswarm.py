@@ -15,7 +15,7 @@ import time
 PROGRAM = os.environ.get("GN_PROGRAM", "build/dev/ghostnet")
 SANITIZED = os.environ.get("GN_PRESET", "") in ("asan", "tsan") or "wrapped" in PROGRAM
 os.environ["GHOSTNET_SYSTEM_DIR"] = ""  # No test may reach a system service that is installed on this machine.
-PATIENCE = 6 if SANITIZED else 1  # sanitizers and valgrind are slow, not wrong
+PATIENCE = 6 if SANITIZED or os.environ.get("GN_PRESET") == "cov" else 1  # Instrumented programs are several times slower.
 
 
 class Failure(Exception):
