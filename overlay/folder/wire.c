@@ -44,8 +44,8 @@ bool gn_folder_wire_accept(struct gn_folder_wire_session *session, const struct 
 static void apply_key_stream(uint8_t bytes[GN_FOLDER_WIRE_REQUEST], struct gn_folder_wire_session *session)
 {
     uint8_t number[8], stream[GN_FOLDER_WIRE_REQUEST];
-    const struct gn_slice piece = gn_slice_of(number, sizeof number);
     gn_store_u64(number, session->requests++);
+    const struct gn_slice piece = gn_slice_of(number, sizeof number);
     gn_hash_pieces(stream, sizeof stream, session->key, sizeof session->key, &piece, 1);
     for (size_t i = 0; i < sizeof stream; i++)
         bytes[i] ^= stream[i];
