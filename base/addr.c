@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/slice.h"
 
 static const uint8_t mapped_prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
@@ -145,6 +146,16 @@ uint64_t gn_addr_client(const struct gn_addr *a)
     return prefix_number(a, 8);
 }
 
+uint64_t gn_addr_host(const struct gn_addr *a)
+{
+    return a->family == GN_ADDR_V6 ? gn_hash_table(a->ip, sizeof a->ip) : gn_addr_client(a);
+}
+
+uint64_t gn_addr_limit_group(const struct gn_addr *a, bool has_network_key)
+{
+    return has_network_key ? gn_addr_host(a) : gn_addr_group(a);
+}
+
 uint64_t gn_addr_wide_group(const struct gn_addr *a)
 {
     if (gn_addr_is_relayed(a)) {
@@ -175,6 +186,11 @@ bool gn_addr_is_loopback(const struct gn_addr *a)
     return a->family == GN_ADDR_V6 && v6_is_loopback(a->ip);
 }
 
+bool gn_addr_is_reserved(const struct gn_addr *a)
+{
+    return a->family == GN_ADDR_V4 && a->ip[0] >= 240 && gn_load_u32(a->ip) != UINT32_MAX;
+}
+
 bool gn_addr_is_private(const struct gn_addr *a)
 {
     const uint8_t *ip = a->ip;
@@ -182,7 +198,7 @@ bool gn_addr_is_private(const struct gn_addr *a)
     if (a->family == GN_ADDR_V4) {
         return ip[0] == 127 || ip[0] == 10 || (ip[0] == 172 && (ip[1] & 0xf0) == 16) ||
                (ip[0] == 192 && ip[1] == 168) || (ip[0] == 100 && (ip[1] & 0xc0) == 64) ||
-               (ip[0] == 169 && ip[1] == 254);
+               (ip[0] == 169 && ip[1] == 254) || gn_addr_is_reserved(a);
     }
     if (a->family == GN_ADDR_V6) {
         return v6_is_loopback(ip) || (ip[0] & 0xfe) == 0xfc || (ip[0] == 0xfe && (ip[1] & 0xc0) == 0x80);
@@ -206,7 +222,7 @@ bool gn_addr_is_usable(const struct gn_addr *a)
         return false;
     }
     if (a->family == GN_ADDR_V4) {
-        return ip[0] != 0 && ip[0] < 224; /* Addresses from 224.0.0.0 up are multicast, reserved or broadcast. */
+        return (ip[0] != 0 && ip[0] < 224) || gn_addr_is_reserved(a); /* 224.0.0.0/4 is multicast. */
     }
     if (a->family == GN_ADDR_V6) {
         return memcmp(ip, zero, sizeof zero) != 0 && ip[0] != 0xff && !(ip[0] == 0xfe && (ip[1] & 0xc0) == 0x80) &&

@@ -34,18 +34,25 @@ uint64_t gn_addr_group_wider(uint64_t group);
 /* Returns a number that identifies one client. This is the entire address for IPv4, and the /64 for IPv6, because a
  * machine can use any address in its /64. */
 uint64_t gn_addr_client(const struct gn_addr *a);
+/* Returns a number that identifies the entire IP address. For IPv6 it is a hash, which an attacker can make collide. */
+uint64_t gn_addr_host(const struct gn_addr *a);
+/* Returns the number under which a limit counts the address. That is the subnet, because one attacker may own all of
+ * it. In a network with a key, all peers are members, so each IP address counts separately. */
+uint64_t gn_addr_limit_group(const struct gn_addr *a, bool has_network_key);
 /* Returns a number that identifies the address's /16 for IPv4 or its /32 for IPv6. Peers that confirm that a node is
  * reachable must be in different networks of this size. */
 uint64_t gn_addr_wide_group(const struct gn_addr *a);
 /* Returns true for an address in 127.0.0.0/8 and for ::1. */
 bool gn_addr_is_loopback(const struct gn_addr *a);
-/* Returns true for an RFC 1918, RFC 6598 (100.64/10), link-local, unique local or loopback address. */
+/* Returns true for an address in 240.0.0.0/4 other than the broadcast address. Only private networks route these. */
+bool gn_addr_is_reserved(const struct gn_addr *a);
+/* Returns true for an RFC 1918, RFC 6598 (100.64/10), reserved, link-local, unique local or loopback address. */
 bool gn_addr_is_private(const struct gn_addr *a);
 /* Returns true if a peer at `source` can know that `offered` is reachable from this machine. Only a peer with a private
  * address can offer a private address, and only a peer on loopback can offer a loopback address. */
 bool gn_addr_is_in_scope(const struct gn_addr *offered, const struct gn_addr *source);
 /* Returns true if packets may be sent to the address. Returns false for port 0, and for unspecified, multicast,
- * reserved, broadcast and relayed addresses. Link-local IPv6 addresses are also unusable, because they need a zone
+ * broadcast and relayed addresses. Link-local IPv6 addresses are also unusable, because they need a zone
  * that struct gn_addr cannot hold. */
 bool gn_addr_is_usable(const struct gn_addr *a);
 

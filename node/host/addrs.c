@@ -291,8 +291,14 @@ static bool is_listed(const struct gn_addr *addr, const struct gn_addr *addrs, s
     return false;
 }
 
-/* Builds the list of advertised addresses, with the announced addresses first. Loopback is included only if there is
- * no other address, or if a socket is bound to it. */
+static bool is_last_resort(const struct gn_addr *addr)
+{
+    /* Earlier releases reject a whole provider record if it has a reserved address. */
+    return gn_addr_is_loopback(addr) || gn_addr_is_reserved(addr);
+}
+
+/* Builds the list of advertised addresses, with the announced addresses first. A loopback or reserved address is
+ * included only if there is no better address, or if a socket is bound to it. */
 static void set_advertised(struct gn_addrs_self *s, const struct list *candidates, const struct gn_addr *bound,
                            size_t bound_len)
 {
@@ -301,7 +307,7 @@ static void set_advertised(struct gn_addrs_self *s, const struct list *candidate
         gn_addrs_order(ordered, GN_SELF_ADDRS_MAX - s->announced_len, candidates->addrs, candidates->len);
     s->advertised_len = gn_addrs_order(s->advertised, GN_SELF_ADDRS_MAX, s->outer, s->announced_len);
     for (size_t i = 0; i < len; i++)
-        if (!gn_addr_is_loopback(&ordered[i]) || s->advertised_len == 0 || gn_addr_is_loopback(&s->advertised[0]) ||
+        if (!is_last_resort(&ordered[i]) || s->advertised_len == 0 || gn_addr_is_loopback(&s->advertised[0]) ||
             is_listed(&ordered[i], bound, bound_len))
             s->advertised[s->advertised_len++] = ordered[i];
 }
