@@ -308,6 +308,11 @@ static bool view_is_high_churn(void *ctx)
     return gn_rpc_is_high_churn(&((const struct gn_overlay *)ctx)->kad.rpc);
 }
 
+static bool view_relies_on(void *ctx, const struct gn_addr *addr)
+{
+    return gn_table_relies_on(&((const struct gn_overlay *)ctx)->kad.table, addr);
+}
+
 static void view_updated(void *ctx)
 {
     gn_merge_note_update(&((struct gn_overlay *)ctx)->kad, true);
@@ -353,6 +358,7 @@ static const struct gn_server_calls server_calls = {
     .reach = view_reach,
     .is_foreign = view_is_foreign,
     .is_high_churn = view_is_high_churn,
+    .relies_on = view_relies_on,
     .updated = view_updated,
     .is_merging = view_is_merging,
 };
@@ -391,6 +397,7 @@ static void init_kad(struct gn_kad *k, struct gn_overlay_own *own, const struct 
     k->counters = config->counters ? config->counters : &own->counters;
     k->sent = config->mode == GN_MODE_AUTO || k->own_book ? &own->sent : NULL;
     gn_table_init(&k->table, env->alloc, k->book, &config->self, config->allow_private);
+    k->table.has_network_key = config->has_network_key;
     k->table.refresh_s = k->tuning.refresh_s;
     gn_rtt_first_init(&k->first);
     gn_rpc_init(&k->rpc, env->alloc);

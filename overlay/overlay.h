@@ -49,6 +49,7 @@ struct gn_overlay_config {
     /* Accept peers with loopback and private addresses. On a private network they are exempt from the limits on
      * nodes per subnet. */
     bool allow_private;
+    bool has_network_key;        /* Only members can send packets, so no limit per subnet applies. */
     uint64_t store_bytes_max;    /* Maximum size of the record store. 0 selects 64 MiB. */
     uint32_t keys_per_group_max; /* Maximum number of records from one /24 or /48. 0 selects 1,000. */
     /* Maximum number of provider records per key, at most 512. 0 selects 500. One /24 or /48 subnet may use an

@@ -116,7 +116,7 @@ void gn_gossip_outbox_clear(struct gn_gossip_outbox *box);
 
 struct gn_gossip_config {
     struct gn_id self;
-    /* Accept peers with loopback and private addresses, and exempt them from the limits on peers per subnet. */
+    /* Accept peers with loopback and private addresses. */
     bool allow_private;
     uint32_t topics_max;   /* Maximum number of joined topics. 0 selects GN_GOSSIP_TOPICS_MAX. */
     uint32_t cache_bytes;  /* Size of each topic's message cache in bytes. 0 selects 1 MiB. */

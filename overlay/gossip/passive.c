@@ -5,8 +5,6 @@
 
 #include "base/check.h"
 
-#define GROUP_MAX 4U /* Maximum number of members from one /24 or /48 subnet. */
-
 struct gn_gossip_passive {
     const struct gn_gossip_core *core;
     /* The members of the passive view in order of insertion, oldest first. */
@@ -27,14 +25,8 @@ void gn_gossip_passive_remove(struct gn_gossip_passive *p, const struct gn_id *i
 
 static bool is_acceptable(const struct gn_gossip_passive *p, const struct gn_gossip_member *m)
 {
-    unsigned alike = 0;
-    if (!gn_addr_is_usable(&m->addr) || gn_id_eq(&m->id, &p->core->config.self))
-        return false;
-    if (p->core->config.allow_private)
-        return true;
-    for (size_t i = 0; i < p->len; i++)
-        alike += gn_addr_group(&p->members[i].addr) == gn_addr_group(&m->addr);
-    return !gn_addr_is_private(&m->addr) && alike < GROUP_MAX;
+    return gn_addr_is_usable(&m->addr) && !gn_id_eq(&m->id, &p->core->config.self) &&
+           (p->core->config.allow_private || !gn_addr_is_private(&m->addr));
 }
 
 /* Returns the member's subnet (/24 or /48). All private addresses count as one subnet, because any peer can invent

@@ -237,9 +237,10 @@ uint8_t gn_bucket_group_hash(uint64_t group)
     return (uint8_t)((group * UINT64_C(0x9e3779b97f4a7c15)) >> 56U);
 }
 
-unsigned gn_bucket_count_group(const struct gn_bucket *b, const struct gn_book *book, unsigned len, uint64_t group,
-                               const struct gn_id *except)
+unsigned gn_bucket_count_alike(const struct gn_bucket *b, const struct gn_book *book, unsigned len,
+                               const struct gn_contact *c, enum gn_bucket_alike by)
 {
+    const uint64_t group = gn_addr_group(&c->addr);
     const uint8_t *groups = len > 0 ? groups_of(b) : NULL;
     uint8_t hash = gn_bucket_group_hash(group);
     unsigned n = 0;
@@ -253,7 +254,9 @@ unsigned gn_bucket_count_group(const struct gn_bucket *b, const struct gn_book *
         i = (unsigned)(found - groups);
         const struct gn_contact *contact = gn_book_get(book, b->links[i].contact);
 
-        n += gn_addr_group(&contact->addr) == group && !gn_id_eq(&contact->id, except);
+        n += (by == GN_BUCKET_SAME_IP ? gn_addr_same_ip(&contact->addr, &c->addr)
+                                      : gn_addr_group(&contact->addr) == group) &&
+             !gn_id_eq(&contact->id, &c->id);
     }
     return n;
 }

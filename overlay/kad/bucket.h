@@ -164,9 +164,12 @@ unsigned gn_bucket_next_silent(const struct gn_bucket *b, const struct gn_bucket
                                unsigned from);
 /* Returns an 8-bit hash of a subnet, as returned by gn_addr_group. */
 uint8_t gn_bucket_group_hash(uint64_t group);
-/* Counts the nodes of one subnet (/24 or /48) among the first `len` entries, ignoring the node `except`. */
-unsigned gn_bucket_count_group(const struct gn_bucket *b, const struct gn_book *book, unsigned len, uint64_t group,
-                               const struct gn_id *except);
+
+enum gn_bucket_alike { GN_BUCKET_SAME_SUBNET, GN_BUCKET_SAME_IP };
+
+/* Counts the nodes other than `c` among the first `len` entries that share its subnet or its IP address. */
+unsigned gn_bucket_count_alike(const struct gn_bucket *b, const struct gn_book *book, unsigned len,
+                               const struct gn_contact *c, enum gn_bucket_alike by);
 
 /* The filter that gn_bucket_nearest_add applies. */
 struct gn_bucket_wanted {

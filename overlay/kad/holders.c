@@ -32,6 +32,19 @@ static unsigned count_new_networks(const struct gn_kad *k, const struct gn_looku
     return n;
 }
 
+/* Removes the surplus nodes (lookup.h) from `slots`, and returns the new length. */
+static size_t remove_surplus(const struct gn_lookup *l, uint8_t *slots, size_t len)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        if (!l->nodes[slots[i]].is_surplus) {
+            slots[kept++] = slots[i];
+        }
+    }
+    return kept;
+}
+
 size_t gn_holders_of(const struct gn_kad *k, const struct gn_lookup *l, uint8_t out[GN_HOLDERS_MAX])
 {
     uint8_t all[GN_LOOKUP_NODES_WIDE];
@@ -44,7 +57,12 @@ size_t gn_holders_of(const struct gn_kad *k, const struct gn_lookup *l, uint8_t 
     if ((k->without & GN_WITHOUT_REGION) != 0 || k->tuning.replicas != 0) {
         return n;
     }
-    while (end < len && l->nodes[all[end]].distance < reach) {
+    /* Each surplus node among the closest is backed by one more node that is not surplus. */
+    for (size_t i = 0; i < n; i++) {
+        wanted += l->nodes[all[i]].is_surplus;
+    }
+    len = n + remove_surplus(l, all + n, len - n);
+    while (end < len && (end < wanted || l->nodes[all[end]].distance < reach)) {
         end++;
     }
     /* If too many nodes are near the key, take the farthest of them, because the nodes of a Sybil attack would be

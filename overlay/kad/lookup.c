@@ -96,18 +96,24 @@ static void note_group(struct gn_lookup *l, uint8_t hash)
     l->groups[hash / 64U] |= UINT64_C(1) << (hash % 64U);
 }
 
-/* Counts the shortlist nodes that are in the subnet of `addr` and are not dead. `farthest` receives the position of
- * the farthest such node on `path` that was not queried yet, or l->len. */
-static unsigned count_in_group(const struct gn_kad *k, const struct gn_lookup *l, const struct gn_addr *addr,
-                               unsigned path, unsigned *farthest)
+/* The shortlist nodes that share a subnet with a new node and are not dead. */
+struct alike {
+    unsigned counted;  /* Number of nodes that count towards GN_LOOKUP_PER_GROUP. */
+    unsigned farthest; /* Position of the farthest counted node on the path that was not queried yet, or l->len. */
+    unsigned closer;   /* Number of nodes that are closer to the target than the new node. */
+    unsigned demoted;  /* Slot of the node that the new node makes surplus, or GN_LOOKUP_NO_SLOT. */
+};
+
+static struct alike find_alike(const struct gn_kad *k, const struct gn_lookup *l, const struct gn_addr *addr,
+                               unsigned position, unsigned path)
 {
     uint64_t group = gn_addr_group(addr);
     uint8_t hash = gn_bucket_group_hash(group);
-    unsigned n = 0;
+    struct alike a = {.farthest = l->len, .demoted = GN_LOOKUP_NO_SLOT};
+    unsigned rank = 0;
 
-    *farthest = l->len;
-    if ((l->groups[hash / 64U] >> (hash % 64U) & 1U) == 0 || (k->table.exempt_private && gn_addr_is_private(addr))) {
-        return 0;
+    if ((l->groups[hash / 64U] >> (hash % 64U) & 1U) == 0 || gn_table_is_exempt(&k->table, addr)) {
+        return a;
     }
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *node = &l->nodes[l->order[i]];
@@ -116,28 +122,36 @@ static unsigned count_in_group(const struct gn_kad *k, const struct gn_lookup *l
             gn_addr_group(&contact_at(k, l, l->order[i])->addr) != group) {
             continue;
         }
-        n++;
-        *farthest = node->state == GN_LOOKUP_NEW && node->path == path ? i : *farthest;
+        a.closer += i < position;
+        if (++rank == GN_LOOKUP_PER_GROUP && i >= position) {
+            a.demoted = l->order[i];
+        }
+        if (!gn_table_is_narrow(&k->table) || gn_addr_same_ip(&contact_at(k, l, l->order[i])->addr, addr)) {
+            a.counted++;
+            a.farthest = node->state == GN_LOOKUP_NEW && node->path == path ? i : a.farthest;
+        }
     }
-    return n;
+    return a;
 }
 
-/* Returns true if a path has used its share of the shortlist. `farthest` receives the position of the path's
- * farthest node that was not queried yet, or l->len. */
-static bool is_path_full(const struct gn_lookup *l, unsigned path, unsigned *farthest)
+/* Returns true if a path has used its share of the shortlist. `victim` receives the position of the path's farthest
+ * node that was not queried yet, or l->len. A surplus node is chosen before any other. */
+static bool is_path_full(const struct gn_lookup *l, unsigned path, unsigned *victim)
 {
+    bool found_surplus = false;
     unsigned n = 0;
 
-    *farthest = l->len;
+    *victim = l->len;
     if (l->goal.paths == 1 && l->len < l->cap) {
         return false;
     }
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *node = &l->nodes[l->order[i]];
 
-        if (node->path == path) {
-            n++;
-            *farthest = node->state == GN_LOOKUP_NEW ? i : *farthest;
+        n += node->path == path;
+        if (node->path == path && node->state == GN_LOOKUP_NEW && (node->is_surplus || !found_surplus)) {
+            found_surplus = node->is_surplus;
+            *victim = i;
         }
     }
     return n >= l->cap / l->goal.paths;
@@ -159,18 +173,21 @@ static bool is_cell_full(const struct gn_lookup *l, unsigned position, uint32_t 
     return n >= GN_LOOKUP_PER_CELL;
 }
 
-/* Makes space for a node at `position`, and returns false if the node should not be added. A path evicts only its
- * own nodes, so a malicious node cannot displace the results of other paths. */
-static bool make_shortlist_room(struct gn_kad *k, struct gn_lookup *l, unsigned position, const struct gn_addr *addr,
+/* Makes space for a node at `*position`, and updates that position. Returns false if the node should not be added. A
+ * path evicts only its own nodes, so a malicious node cannot displace the results of other paths. */
+static bool make_shortlist_room(struct gn_kad *k, struct gn_lookup *l, unsigned *position, const struct alike *alike,
                                 unsigned path)
 {
-    unsigned victim;
+    const bool is_surplus = alike->closer >= GN_LOOKUP_PER_GROUP;
+    unsigned victim = alike->farthest;
 
-    if (count_in_group(k, l, addr, path, &victim) >= GN_LOOKUP_PER_GROUP || is_path_full(l, path, &victim)) {
-        if (victim >= l->len || victim < position) {
+    if (alike->counted >= GN_LOOKUP_PER_GROUP || is_path_full(l, path, &victim)) {
+        if (victim >= l->len ||
+            (l->nodes[l->order[victim]].is_surplus == is_surplus ? victim < *position : is_surplus)) {
             return false;
         }
         remove_at(k, l, victim);
+        *position -= victim < *position;
     }
     return l->len < l->cap;
 }
@@ -217,9 +234,13 @@ static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handl
         l->nodes[known].known_by |= (uint8_t)(1U << o->path);
         return false;
     }
+    const struct alike alike = find_alike(k, l, &c->addr, position, o->path);
     if ((l->goal.cell != 0 && is_cell_full(l, position, distance)) ||
-        !make_shortlist_room(k, l, position, &c->addr, o->path)) {
+        !make_shortlist_room(k, l, &position, &alike, o->path)) {
         return false;
+    }
+    if (alike.demoted != GN_LOOKUP_NO_SLOT && alike.counted < GN_LOOKUP_PER_GROUP) {
+        l->nodes[alike.demoted].is_surplus = true;
     }
     while (l->gaps > 0 && l->nodes[slot].contact != 0) {
         slot++;
@@ -233,6 +254,7 @@ static bool lookup_list_add(struct gn_kad *k, struct gn_lookup *l, gn_book_handl
     l->nodes[slot] = (struct gn_lookup_node){.contact = gn_book_hold(k->book, contact),
                                              .distance = distance,
                                              .group = group,
+                                             .is_surplus = alike.closer >= GN_LOOKUP_PER_GROUP,
                                              .from = (uint8_t)o->from,
                                              .path = (uint8_t)o->path,
                                              .known_by = (uint8_t)(1U << o->path),
@@ -327,7 +349,7 @@ static void lookup_list_grow(struct gn_kad *k, struct gn_lookup *l)
  * neighbours return the same partly dead k nodes. The extra contacts are queried only if needed. */
 #define SEEDS 40U
 /* A lookup that searches around a suspected Sybil cluster starts with more contacts, because the closest ones may
- * all belong to the cluster. */
+ * all belong to the cluster. The same applies if they may all be surplus nodes of one subnet. */
 #define SEEDS_SIDE GN_TABLE_WIDEST
 
 /* ---- Starting a lookup ---- */
@@ -361,7 +383,7 @@ static void note_rtts(const struct gn_kad *k, struct gn_lookup *l)
 void gn_lookup_start(struct gn_kad *k, struct gn_lookup *l, const struct gn_lookup_goal *goal)
 {
     gn_book_handle seeds[SEEDS_SIDE];
-    size_t cap = goal->is_side ? SEEDS_SIDE : SEEDS;
+    size_t cap = goal->is_side || k->table.has_surplus ? SEEDS_SIDE : SEEDS;
     struct gn_table_filter filter = {.target = &goal->target, .which = GN_TABLE_LIKELY, .now = k->now};
     size_t n = gn_table_closest(&k->table, seeds, cap, &filter);
 
@@ -475,25 +497,48 @@ static unsigned answers_needed(const struct gn_lookup *l)
     return l->goal.farther ? GN_LOOKUP_NODES : wanted;
 }
 
+/* Counts the useful nodes of a path while the shortlist is scanned from the closest node outwards. */
+struct tally {
+    unsigned all;
+    unsigned diverse; /* Number of nodes that are not surplus. */
+};
+
+static void tally_node(struct tally *t, const struct gn_lookup_node *n, bool is_useful)
+{
+    t->all += is_useful;
+    t->diverse += is_useful && !n->is_surplus;
+}
+
+/* Returns true if the lookup needs a reply from `n` although it has `closer` closer nodes. */
+static bool is_needed(const struct gn_lookup *l, const struct gn_lookup_node *n, unsigned closer)
+{
+    return closer < answers_needed(l) || n->distance < l->goal.reach;
+}
+
+static bool is_skipped(const struct gn_lookup *l, const struct gn_lookup_node *n, unsigned path, const struct tally *t)
+{
+    return (n->known_by >> path & 1U) == 0 || (n->is_surplus && !is_needed(l, n, t->all));
+}
+
 /* Returns the shortlist index of the closest unqueried node on a path, or GN_LOOKUP_NO_SLOT. A node farther than
  * goal.reach is skipped if enough closer nodes have replied or are expected to reply. */
 static unsigned next_on_path(const struct gn_lookup *l, unsigned path)
 {
-    unsigned good = 0;
+    struct tally good = {0};
 
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        if (good >= answers_needed(l) && n->distance >= l->goal.reach) {
+        if (!is_needed(l, n, good.diverse)) {
             break;
         }
-        if ((n->known_by >> path & 1U) == 0) {
+        if (is_skipped(l, n, path, &good)) {
             continue;
         }
         if (n->state == GN_LOOKUP_NEW) {
             return l->order[i];
         }
-        good += n->state == GN_LOOKUP_ANSWERED || n->state == GN_LOOKUP_ASKED;
+        tally_node(&good, n, n->state == GN_LOOKUP_ANSWERED || n->state == GN_LOOKUP_ASKED);
     }
     return GN_LOOKUP_NO_SLOT;
 }
@@ -886,23 +931,23 @@ static bool is_awaited(const struct gn_lookup *l, const struct gn_lookup_node *n
 
 static bool is_path_finished(const struct gn_lookup *l, unsigned path)
 {
-    unsigned answered = 0;
+    struct tally answered = {0};
     bool is_nearest = true; /* True while no closer node on any path has replied. */
 
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        if (answered >= answers_needed(l) && n->distance >= l->goal.reach) {
+        if (!is_needed(l, n, answered.diverse)) {
             break;
         }
         is_nearest = is_nearest && n->state != GN_LOOKUP_ANSWERED;
-        if ((n->known_by >> path & 1U) == 0) {
+        if (is_skipped(l, n, path, &answered)) {
             continue;
         }
         if (is_awaited(l, n, is_nearest)) {
             return false;
         }
-        answered += n->state == GN_LOOKUP_ANSWERED;
+        tally_node(&answered, n, n->state == GN_LOOKUP_ANSWERED);
     }
     return true;
 }
@@ -963,7 +1008,7 @@ bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l)
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
         struct gn_call *call = n->state == GN_LOOKUP_LATE ? gn_rpc_get(k, n->call) : NULL;
 
-        answered += n->state == GN_LOOKUP_ANSWERED;
+        answered += n->state == GN_LOOKUP_ANSWERED && !n->is_surplus;
         if (call) {
             call->extended = call->extended || l->answers < GN_KAD_K / 2U;
             late = true;

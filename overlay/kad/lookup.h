@@ -16,6 +16,10 @@
  * paths. Each node is queried by one path, and the contacts that it returns belong to that path, so a malicious node
  * misleads only one path. Each path has its own share of the shortlist and of alpha, and must finish by itself.
  *
+ * The shortlist has at most two nodes of one subnet. While the routing table is narrow (table.h), that limit applies
+ * to each IP address, and the nodes after the two closest of a subnet are surplus. A surplus node never evicts or
+ * stands in for a node that is not surplus, so one subnet cannot keep a lookup from reaching the others.
+ *
  * A lookup can also have a reach. It then queries all nodes within that distance, however many there are
  * (docs/design/dht.md, "Hostile nodes").
  */
@@ -101,7 +105,8 @@ struct gn_lookup_node {
     uint8_t rtt_steps; /* Round-trip time in units of GN_LOOKUP_RTT_STEP_US. Set only if goal.quick is nonzero. */
     bool has_token : 1;
     bool resent : 1;
-    bool moved : 1; /* The node has already been tried at another address. */
+    bool is_surplus : 1; /* The shortlist has GN_LOOKUP_PER_GROUP closer nodes of the same subnet. */
+    bool moved : 1;      /* The node has already been tried at another address. */
     bool by_stream : 1;
     bool token_renewed : 1; /* A second write token has been requested. */
     bool busy : 1;          /* The node replied BUSY, so it did not check its store. */

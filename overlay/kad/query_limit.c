@@ -36,13 +36,6 @@ void gn_query_limit_fini(struct gn_query_limit *l)
     gn_ratelimit_table_fini(&l->ips);
 }
 
-/* Returns a key for an IPv4 address or an IPv6 /64. The two cannot collide, because no routable /64 starts with 32
- * zero bits. */
-static uint64_t number_of(const struct gn_addr *addr)
-{
-    return addr->family == GN_ADDR_V6 ? gn_load_u64(addr->ip) : gn_load_u32(addr->ip);
-}
-
 bool gn_query_limit_is_exempt(const struct gn_query_limit *l, const struct gn_addr *addr)
 {
     return l->allow_private && (gn_addr_is_private(addr) || gn_addr_is_loopback(addr));
@@ -57,7 +50,7 @@ static bool is_banned(const struct gn_query_limit *l, uint64_t number, gn_time_u
 
 bool gn_query_limit_is_banned(const struct gn_query_limit *l, const struct gn_addr *addr, gn_time_us now)
 {
-    return is_banned(l, number_of(addr), now);
+    return is_banned(l, gn_addr_client(addr), now);
 }
 
 static struct gn_query_limit_bans *begin_bans(struct gn_query_limit *l)
@@ -114,7 +107,7 @@ static void count_strike(struct gn_query_limit *l, uint64_t number, gn_time_us n
     (void)!gn_map_set(&b->until, &number, &until);
 }
 
-bool gn_query_limit_admit(struct gn_query_limit *l, const struct gn_addr *addr, gn_time_us now)
+bool gn_query_limit_admit(struct gn_query_limit *l, const struct gn_addr *addr, bool is_relied_on, gn_time_us now)
 {
     uint64_t number;
 
@@ -126,7 +119,7 @@ bool gn_query_limit_admit(struct gn_query_limit *l, const struct gn_addr *addr, 
         gn_ratelimit_table_trim(&l->ips, now);
         gn_ratelimit_table_trim(&l->groups, now);
     }
-    number = number_of(addr);
+    number = is_relied_on ? gn_addr_host(addr) : gn_addr_client(addr);
     if (is_banned(l, number, now)) {
         return false;
     }
@@ -134,5 +127,8 @@ bool gn_query_limit_admit(struct gn_query_limit *l, const struct gn_addr *addr, 
         count_strike(l, number, now);
         return false;
     }
-    return gn_ratelimit_table_take(&l->groups, gn_addr_group(addr), 1, now) && gn_ratelimit_take(&l->node, 1, now);
+    /* One subnet's burst is kept in reserve for the subnets that stay within their limit. */
+    const bool may_exceed = is_relied_on && gn_ratelimit_level(&l->node, now) > GN_SERVER_BURST_GROUP;
+    return (gn_ratelimit_table_take(&l->groups, gn_addr_group(addr), 1, now) || may_exceed) &&
+           gn_ratelimit_take(&l->node, 1, now);
 }

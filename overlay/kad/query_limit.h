@@ -48,8 +48,10 @@ struct gn_query_limit {
 void gn_query_limit_init(struct gn_query_limit *l, const struct gn_alloc *alloc, struct gn_rng *rng, bool allow_private,
                          gn_time_us now);
 void gn_query_limit_fini(struct gn_query_limit *l);
-/* Counts one query. Returns false if the query must be dropped. */
-bool gn_query_limit_admit(struct gn_query_limit *l, const struct gn_addr *addr, gn_time_us now);
+/* Counts one query. Returns false if the query must be dropped. If the node relies on the sender's subnet
+ * (gn_table_relies_on), each IPv6 address counts separately, and the subnet may use all of the total rate that other
+ * subnets leave unused. */
+bool gn_query_limit_admit(struct gn_query_limit *l, const struct gn_addr *addr, bool is_relied_on, gn_time_us now);
 bool gn_query_limit_is_banned(const struct gn_query_limit *l, const struct gn_addr *addr, gn_time_us now);
 bool gn_query_limit_is_exempt(const struct gn_query_limit *l, const struct gn_addr *addr);
 

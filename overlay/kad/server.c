@@ -381,11 +381,18 @@ static enum gn_err answer_probe(struct gn_server *s, struct gn_outbox *box, cons
     return gn_server_reply_status(&s->context, box, query, status);
 }
 
+static bool is_relied_on(const struct gn_server *s, const struct gn_addr *addr)
+{
+    return s->context.view.calls->relies_on && s->context.view.calls->relies_on(s->context.view.ctx, addr);
+}
+
 static struct gn_server_writer writer_at(const struct gn_server *s, const struct gn_addr *addr, gn_time_us now,
                                          gn_wall_s wall)
 {
-    return (struct gn_server_writer){
-        .group = gn_addr_group(addr), .exempt = gn_query_limit_is_exempt(&s->limit, addr), .now = now, .wall = wall};
+    return (struct gn_server_writer){.group = gn_addr_group(addr),
+                                     .exempt = gn_query_limit_is_exempt(&s->limit, addr) || is_relied_on(s, addr),
+                                     .now = now,
+                                     .wall = wall};
 }
 
 /* Checks that the writer really receives packets at its source address. Sets `may` if it does, and otherwise sends
@@ -477,7 +484,7 @@ enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct g
     struct gn_server_request query;
     bool txid_known;
 
-    if (!gn_query_limit_admit(&s->limit, &in->addr, now)) {
+    if (!gn_query_limit_admit(&s->limit, &in->addr, is_relied_on(s, &in->addr), now)) {
         s->context.counters->rate_limited++;
         return GN_E_LIMIT;
     }

@@ -73,6 +73,8 @@ struct gn_server_calls {
     /* Returns true if `dialled` is certainly not a local address, which means that the query was forwarded. May be
      * NULL. */
     bool (*is_foreign)(void *ctx, const struct gn_addr *dialled);
+    /* Returns true if the subnet of `addr` may exceed its rate limit and quotas (gn_table_relies_on). May be NULL. */
+    bool (*relies_on)(void *ctx, const struct gn_addr *addr);
     /* Returns true if the network has high churn (gn_rpc_is_high_churn). May be NULL. */
     bool (*is_high_churn)(void *ctx);
     /* Reports that a later version of a mutable record has been stored. May be NULL. */

@@ -338,14 +338,17 @@ size_t gn_table_closest(const struct gn_table *t, gn_book_handle *out, size_t ca
 
 static bool cluster_is_sound(const struct gn_table *t, const uint32_t *count)
 {
+    unsigned subnets = 0;
+
     for (unsigned hash = 0; hash < 256U; hash++) {
         unsigned cluster = t->cluster[hash / 2U] >> (hash % 2U * 4U) & 15U;
 
         if (cluster != count[hash] && cluster != 15U) {
             return false;
         }
+        subnets += cluster != 0;
     }
-    return true;
+    return subnets == t->subnets;
 }
 
 struct sums {
@@ -613,6 +616,7 @@ void gn_table_fini(struct gn_table *t)
     t->buckets_len = 0;
     t->buckets_cap = 0;
     t->len = 0;
+    t->subnets = 0;
     memset(t->cluster, 0, sizeof t->cluster);
 }
 
@@ -682,9 +686,14 @@ bool gn_table_is_near(const struct gn_table *t, const struct gn_id *id)
 
 /* ---- Address diversity ---- */
 
-static bool is_exempt(const struct gn_table *t, const struct gn_addr *a)
+bool gn_table_is_exempt(const struct gn_table *t, const struct gn_addr *addr)
 {
-    return t->exempt_private && gn_addr_is_private(a);
+    return t->has_network_key || (t->exempt_private && gn_addr_is_private(addr));
+}
+
+bool gn_table_is_narrow(const struct gn_table *t)
+{
+    return t->subnets < GN_KAD_K;
 }
 
 /* Returns the number of entries whose subnet has this hash, saturating at 15. If the count is low, the table need
@@ -696,6 +705,7 @@ static unsigned cluster_of(const struct gn_table *t, uint8_t hash)
 
 static void join_cluster(struct gn_table *t, uint8_t hash)
 {
+    t->subnets = (uint16_t)(t->subnets + (cluster_of(t, hash) == 0));
     if (cluster_of(t, hash) < 15U) {
         t->cluster[hash / 2U] = (uint8_t)(t->cluster[hash / 2U] + (1U << (hash % 2U * 4U)));
     }
@@ -706,29 +716,67 @@ static void leave_cluster(struct gn_table *t, uint8_t hash)
     if (cluster_of(t, hash) < 15U) { /* A saturated counter is never decremented, because its true value is unknown. */
         GN_CHECK(cluster_of(t, hash) > 0);
         t->cluster[hash / 2U] = (uint8_t)(t->cluster[hash / 2U] - (1U << (hash % 2U * 4U)));
+        t->subnets = (uint16_t)(t->subnets - (cluster_of(t, hash) == 0));
     }
 }
 
-static bool is_diverse(const struct gn_table *t, const struct gn_contact *c)
+/* Counts the entries other than `c` that share its subnet or IP address. Stops after the bucket that reaches `most`. */
+static unsigned count_alike(const struct gn_table *t, const struct gn_contact *c, enum gn_bucket_alike by,
+                            unsigned most)
 {
-    const struct gn_bucket *own = bucket_of(t, &c->id);
-    uint64_t group = gn_addr_group(&c->addr);
-    unsigned cluster = cluster_of(t, gn_bucket_group_hash(group)), in_table = 0;
+    unsigned n = 0;
 
-    if (cluster < GN_TABLE_BUCKET_PER_GROUP || is_exempt(t, &c->addr)) {
+    GN_CHECK(t->buckets || t->buckets_len == 0);
+    for (unsigned i = 0; i < t->buckets_len && n < most; i++) {
+        n += gn_bucket_count_alike(&t->buckets[i], t->book, t->buckets[i].len, c, by);
+    }
+    return n;
+}
+
+static unsigned count_alike_in_bucket(const struct gn_table *t, const struct gn_contact *c, enum gn_bucket_alike by)
+{
+    const struct gn_bucket *b = bucket_of(t, &c->id);
+
+    return b ? gn_bucket_count_alike(b, t->book, gn_bucket_held(b), c, by) : 0;
+}
+
+/* Returns true if the contact is within the limits for its subnet or IP address. */
+static bool is_diverse(const struct gn_table *t, const struct gn_contact *c, enum gn_bucket_alike by)
+{
+    unsigned cluster = cluster_of(t, gn_bucket_group_hash(gn_addr_group(&c->addr)));
+
+    if (cluster < GN_TABLE_BUCKET_PER_GROUP || gn_table_is_exempt(t, &c->addr)) {
         return true;
     }
-    if (own && gn_bucket_count_group(own, t->book, gn_bucket_held(own), group, &c->id) >= GN_TABLE_BUCKET_PER_GROUP) {
+    if (count_alike_in_bucket(t, c, by) >= GN_TABLE_BUCKET_PER_GROUP) {
         return false;
     }
-    if (cluster < GN_TABLE_PER_GROUP) {
-        return true;
+    return cluster < GN_TABLE_PER_GROUP || count_alike(t, c, by, GN_TABLE_PER_GROUP) < GN_TABLE_PER_GROUP;
+}
+
+/* Returns true if the table accepts the contact although its subnet has reached its limits. */
+static bool may_be_surplus(const struct gn_table *t, const struct gn_contact *c)
+{
+    return gn_table_is_narrow(t) && count_alike_in_bucket(t, c, GN_BUCKET_SAME_SUBNET) < GN_KAD_K &&
+           is_diverse(t, c, GN_BUCKET_SAME_IP);
+}
+
+/* Returns the index of the last surplus node among the first `len` of a bucket, or GN_BUCKET_NOWHERE. */
+static unsigned find_surplus(const struct gn_table *t, const struct gn_bucket *b, unsigned len)
+{
+    for (unsigned i = t->has_surplus ? len : 0; i > 0; i--) {
+        if (!is_diverse(t, contact_at(t, b, i - 1U), GN_BUCKET_SAME_SUBNET)) {
+            return i - 1U;
+        }
     }
-    GN_CHECK(t->buckets || t->buckets_len == 0);
-    for (unsigned i = 0; i < t->buckets_len; i++) {
-        in_table += gn_bucket_count_group(&t->buckets[i], t->book, t->buckets[i].len, group, &c->id);
-    }
-    return in_table < GN_TABLE_PER_GROUP;
+    return GN_BUCKET_NOWHERE;
+}
+
+bool gn_table_relies_on(const struct gn_table *t, const struct gn_addr *addr)
+{
+    return gn_table_is_exempt(t, addr) ||
+           (t->has_surplus && count_alike(t, &(struct gn_contact){.addr = *addr}, GN_BUCKET_SAME_SUBNET,
+                                          GN_TABLE_PER_GROUP + 1U) > GN_TABLE_PER_GROUP);
 }
 
 /* ---- Adding and removing entries ---- */
@@ -844,10 +892,32 @@ static void drop_entry(struct gn_table *t, struct gn_bucket *b, unsigned at)
     GN_CHECK_SLOW(gn_bucket_is_sound(b, t->book, &t->self, (unsigned)(b - t->buckets)));
 }
 
+static void drop_node(struct gn_table *t, struct gn_bucket *b, unsigned at)
+{
+    if (at < b->len) {
+        drop_entry(t, b, at);
+    } else {
+        drop_replacement(t, b, at);
+    }
+}
+
+/* Restores the limits per subnet. The farthest buckets lose their nodes first. */
+static void drop_surplus(struct gn_table *t)
+{
+    for (struct gn_bucket *b = t->buckets; b < t->buckets + t->buckets_len; b++) {
+        unsigned at;
+
+        while ((at = find_surplus(t, b, gn_bucket_held(b))) != GN_BUCKET_NOWHERE) {
+            drop_node(t, b, at);
+        }
+    }
+    t->has_surplus = false;
+}
+
 /* Inserts a new entry and takes over its reference. Returns true if it entered the bucket instead of the replacement
  * cache. */
 static bool place_table_entry(struct gn_table *t, unsigned index, const struct gn_table_entry *e, uint16_t head,
-                              uint32_t now_s)
+                              bool is_surplus, uint32_t now_s)
 {
     struct gn_bucket *b = &t->buckets[index];
     unsigned cap = gn_table_bucket_cap(index);
@@ -861,7 +931,12 @@ static bool place_table_entry(struct gn_table *t, unsigned index, const struct g
         count_table_event(t, &t->counters.added);
         return true;
     }
-    unsigned victim = choice_of_victim(t, index, e, head, now_s);
+    /* A surplus node never evicts another node, and is the first to be evicted. */
+    unsigned victim = GN_BUCKET_NOWHERE;
+    if (!is_surplus) {
+        victim = find_surplus(t, b, b->len);
+        victim = victim != GN_BUCKET_NOWHERE ? victim : choice_of_victim(t, index, e, head, now_s);
+    }
     if (victim == GN_BUCKET_NOWHERE) {
         put_replacement(t, b, e, head);
         return false;
@@ -900,7 +975,7 @@ static void refresh_entry(struct gn_table *t, struct gn_bucket *b, unsigned at, 
     gn_bucket_set(b, &t->clock, at, &e, gn_bucket_head_at(b, at));
 }
 
-bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rtt_us, gn_time_us now)
+static bool record_reply(struct gn_table *t, gn_book_handle contact, gn_time_us rtt_us, gn_time_us now)
 {
     const struct gn_contact *c = gn_book_get(t->book, contact);
     unsigned index = gn_id_common_bits(&t->self, &c->id);
@@ -915,14 +990,16 @@ bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rt
     unsigned at = search_bucket(t, b, &c->id, gn_bucket_held(b));
     bool known = at < b->len, replacement = !known && at != GN_BUCKET_NOWHERE;
 
-    bool stayed = known && gn_addr_group(&contact_at(t, b, at)->addr) == gn_addr_group(&c->addr);
-    if (!stayed && !is_diverse(t, c)) {
+    bool stayed = known && gn_addr_same_ip(&contact_at(t, b, at)->addr, &c->addr);
+    bool is_surplus = !stayed && !is_diverse(t, c, GN_BUCKET_SAME_SUBNET);
+    if (is_surplus && !may_be_surplus(t, c)) {
         count_table_event(t, &t->counters.refused_diversity);
         if (known) { /* The node has moved to a subnet that already has the maximum number of entries. */
             drop_entry(t, b, at);
         }
         return false;
     }
+    t->has_surplus = t->has_surplus || is_surplus;
     if (known) {
         unmark_check(t, b, at);
         note_life(t, silent_s(gn_bucket_answered_s(b, &t->clock, at), now_s), false);
@@ -936,7 +1013,17 @@ bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rt
     GN_CHECK_SLOW(search_bucket(t, b, &c->id, gn_bucket_held(b)) == GN_BUCKET_NOWHERE);
     hold_entry_contact(t, &e, contact);
     sample_entry_rtt(&e, rtt_us);
-    return place_table_entry(t, index, &e, gn_bucket_head(&c->id, index), now_s);
+    return place_table_entry(t, index, &e, gn_bucket_head(&c->id, index), is_surplus, now_s);
+}
+
+bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rtt_us, gn_time_us now)
+{
+    const bool is_in_bucket = record_reply(t, contact, rtt_us, now);
+
+    if (t->has_surplus && !gn_table_is_narrow(t)) {
+        drop_surplus(t);
+    }
+    return is_in_bucket;
 }
 
 void gn_table_missed(struct gn_table *t, const struct gn_id *id, gn_time_us now)
@@ -990,11 +1077,7 @@ bool gn_table_forget(struct gn_table *t, const struct gn_id *id)
     if (at == GN_BUCKET_NOWHERE) {
         return false;
     }
-    if (at >= b->len) {
-        drop_replacement(t, b, at);
-        return true;
-    }
-    drop_entry(t, b, at);
+    drop_node(t, b, at);
     return true;
 }
 
@@ -1009,7 +1092,8 @@ static bool has_slot(const struct gn_table *t, unsigned index, const struct gn_c
     if (at != GN_BUCKET_NOWHERE) { /* A known node needs a ping only if it has timed out or moved. */
         return at < b->len && (gn_bucket_misses(b, at) > 0 || !gn_addr_eq(&contact_at(t, b, at)->addr, &c->addr));
     }
-    if (b->len < gn_table_bucket_cap(index)) {
+    if (b->len < gn_table_bucket_cap(index) ||
+        (find_surplus(t, b, b->len) != GN_BUCKET_NOWHERE && is_diverse(t, c, GN_BUCKET_SAME_SUBNET))) {
         return true;
     }
     if (b->replacements_len > 0) { /* The replacement cache will fill any vacancy without an extra ping. */
@@ -1031,5 +1115,6 @@ bool gn_table_wants(const struct gn_table *t, const struct gn_contact *c, gn_tim
         return false;
     }
     /* The limit on nodes per subnet is checked last, because that check may scan the whole table. */
-    return has_slot(t, index, c, gn_time_seconds(now)) && is_diverse(t, c);
+    return has_slot(t, index, c, gn_time_seconds(now)) &&
+           (is_diverse(t, c, GN_BUCKET_SAME_SUBNET) || may_be_surplus(t, c));
 }

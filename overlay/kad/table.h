@@ -6,8 +6,10 @@
  * A full bucket evicts dead nodes first. Otherwise it keeps a node in every sub-range of its ids, and then prefers
  * low round-trip times. The node that loses moves to the bucket's replacement cache.
  *
- * One address group (/24 or /48) may have 2 nodes in a bucket and 3 in the table. Private addresses are exempt on a
- * private network.
+ * One address group (/24 or /48) may have 2 nodes in a bucket and 3 in the table. A table with fewer than k
+ * subnets is narrow, and these limits would starve it. They then apply to each IP address, and a subnet may have k
+ * nodes in a bucket. These surplus nodes give way to nodes of other subnets, and are removed when the table reaches k
+ * subnets. There are no limits with a network key, or for private addresses on a private network.
  */
 #ifndef GN_OVERLAY_KAD_TABLE_H
 #define GN_OVERLAY_KAD_TABLE_H
@@ -46,6 +48,8 @@ struct gn_table {
     uint16_t refresh_s; /* Initial interval between refreshes of a bucket. */
     /* Private addresses are exempt from the limits on nodes per subnet, because the whole network is private. */
     bool exempt_private;
+    bool has_network_key;      /* All addresses are exempt from the limits on nodes per subnet. */
+    uint16_t subnets;          /* Number of nonzero counts in `cluster`, which approximates the number of subnets. */
     struct gn_bucket *buckets; /* The buckets. The array ends at the last bucket in use. */
     unsigned buckets_len;
     unsigned buckets_cap;
@@ -58,6 +62,7 @@ struct gn_table {
     uint32_t ping_interval_s;
     struct gn_suspects suspects; /* The entries and replacements that have timed out since their last reply. */
     bool counted;                /* `counters` has changed. The code that collects the counters resets both fields. */
+    bool has_surplus; /* A node has been admitted beyond the limits of its subnet since the table became narrow. */
     /* For each 8-bit subnet hash, a 4-bit count of the entries and replacements that have it. The counts saturate at
      * 15. */
     uint8_t cluster[128];
@@ -101,6 +106,14 @@ bool gn_table_is_live(const struct gn_table *t, struct gn_table_entry e, gn_time
 size_t gn_table_live_len(const struct gn_table *t, gn_time_us now);
 /* Returns true if at least `wanted` entries are live. */
 bool gn_table_has_live(const struct gn_table *t, size_t wanted, gn_time_us now);
+
+/* Returns true if the number of nodes in the subnet of `addr` is not limited at all. */
+bool gn_table_is_exempt(const struct gn_table *t, const struct gn_addr *addr);
+/* Returns true if the table has fewer than k subnets. */
+bool gn_table_is_narrow(const struct gn_table *t);
+/* Returns true if the subnet of `addr` is exempt or has surplus nodes in the table. Such a subnet may be most of the
+ * network, so it needs more than one subnet's share of queries and storage. */
+bool gn_table_relies_on(const struct gn_table *t, const struct gn_addr *addr);
 
 enum gn_table_which {
     GN_TABLE_LIKELY, /* Live entries that have been idle for less than the median peer lifetime. */

@@ -19,6 +19,8 @@ static bool start(struct step_net *n, struct node *node)
     enum gn_err err;
 
     config.allow_private = n->config.local;
+    config.has_network_key = n->config.has_network_key;
+    config.keys_per_group_max = n->config.keys_per_group_max;
     config.book = n->config.shared_book ? &n->book : NULL;
     if (n->config.local) {
         config.mode = n->config.mode;
@@ -50,6 +52,11 @@ static void set_addr(const struct step_net *n, struct node *node, unsigned numbe
         a->ip[0] = 127;
         a->ip[3] = 1;
         a->port = (uint16_t)(20000U + number);
+        return;
+    }
+    if (number < n->config.one_subnet) {
+        *a = (struct gn_addr){.family = n->config.ipv6 ? GN_ADDR_V6 : GN_ADDR_V4, .ip = {42, 200}, .port = 4000};
+        a->ip[n->config.ipv6 ? 15 : 3] = (uint8_t)(number + 1U);
         return;
     }
     a->ip[0] = (uint8_t)(20U + number % 60U); /* another /16 for each, nearly */

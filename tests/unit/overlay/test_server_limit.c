@@ -140,13 +140,13 @@ static void the_list_of_bans_is_bounded_and_forgets_the_ended(void **state)
     for (unsigned i = 0; i < GN_QUERY_LIMIT_BANS_MAX + 50; i++) {
         gn_store_u32(addr.ip, 0x50000000U + i * 256);
         for (unsigned k = 0; k < GN_SERVER_BURST_IP + GN_SERVER_STRIKES + 1U; k++) {
-            (void)gn_query_limit_admit(&l, &addr, T0);
+            (void)gn_query_limit_admit(&l, &addr, false, T0);
         }
         banned += gn_query_limit_is_banned(&l, &addr, T0) ? 1U : 0U;
     }
     assert_int_equal(banned, GN_QUERY_LIMIT_BANS_MAX);
     for (unsigned k = 0; k < GN_SERVER_BURST_IP + GN_SERVER_STRIKES + 1U; k++) { /* later the ended ones make place */
-        (void)gn_query_limit_admit(&l, &addr, T0 + GN_SERVER_BAN_US + GN_SECONDS(11));
+        (void)gn_query_limit_admit(&l, &addr, false, T0 + GN_SERVER_BAN_US + GN_SECONDS(11));
     }
     assert_true(gn_query_limit_is_banned(&l, &addr, T0 + GN_SERVER_BAN_US + GN_SECONDS(11)));
     gn_query_limit_fini(&l);
@@ -444,6 +444,26 @@ static void a_full_outbox_loses_answers_but_no_state(void **state)
     end(&w);
 }
 
+static void a_subnet_that_the_node_relies_on_gets_the_rate_that_others_leave(void **state)
+{
+    struct gn_addr addr = test_addr("[2001:db8::1]:1");
+    const struct gn_addr other = test_addr("198.51.100.1:1");
+    struct gn_query_limit l;
+    struct gn_rng rng;
+    unsigned admitted = 0;
+
+    (void)state;
+    gn_rng_init_test(&rng, 4, 4);
+    gn_query_limit_init(&l, gn_alloc_default(), &rng, false, T0);
+    for (unsigned i = 0; i < GN_SERVER_BURST_NODE; i++) {
+        addr.ip[15] = (uint8_t)(i % 40U);
+        admitted += gn_query_limit_admit(&l, &addr, true, T0);
+    }
+    assert_int_equal(admitted, GN_SERVER_BURST_NODE - GN_SERVER_BURST_GROUP);
+    assert_true(gn_query_limit_admit(&l, &other, false, T0));
+    gn_query_limit_fini(&l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -460,6 +480,7 @@ int main(void)
         cmocka_unit_test(any_allocation_may_fail),
         cmocka_unit_test(creation_without_memory_fails_cleanly),
         cmocka_unit_test(a_full_outbox_loses_answers_but_no_state),
+        cmocka_unit_test(a_subnet_that_the_node_relies_on_gets_the_rate_that_others_leave),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -172,6 +172,16 @@ static void every_prefix_below_a_bucket_keeps_a_node(void **state)
     end(&f);
 }
 
+/* Adds nodes of new subnets to deep buckets until the table has this many subnets. */
+static void widen(struct fixture *f, unsigned subnets)
+{
+    while (f->table.subnets < subnets) {
+        const struct gn_contact c = contact(10U + f->table.counters.added % 8U, f->table.counters.added);
+
+        assert_true(answered(f, &c, GN_MS(10)));
+    }
+}
+
 static void an_address_group_gets_two_of_a_bucket_and_three_of_the_table(void **state)
 {
     struct fixture f;
@@ -179,6 +189,7 @@ static void an_address_group_gets_two_of_a_bucket_and_three_of_the_table(void **
 
     (void)state;
     begin(&f, false);
+    widen(&f, GN_KAD_K);
     for (unsigned n = 0; n < 4; n++) {
         struct gn_contact c = contact(0, n);
 
@@ -602,6 +613,59 @@ static void failing_memory_refuses_but_breaks_nothing(void **state)
     }
 }
 
+static const struct gn_addr crowded = {.family = GN_ADDR_V4, .ip = {9, 9, 9, 0}, .port = 4000};
+
+/* Offers k + 1 nodes of one subnet, which share `hosts` addresses, to a bucket. Returns the length of the bucket. */
+static unsigned offer_subnet(struct fixture *f, unsigned bucket, unsigned hosts)
+{
+    for (unsigned n = 0; n <= GN_KAD_K; n++) {
+        struct gn_contact c = contact(bucket, n);
+
+        c.addr = crowded;
+        c.addr.ip[3] = (uint8_t)(bucket * 32U + n % hosts);
+        (void)answered(f, &c, GN_MS(1));
+    }
+    return f->table.buckets[bucket].len;
+}
+
+static void surplus_nodes_of_a_subnet_give_way_to_other_subnets(void **state)
+{
+    const struct gn_contact other = contact(4, 99);
+    struct fixture f;
+
+    (void)state;
+    begin(&f, false);
+    assert_int_equal(offer_subnet(&f, 0, 1), GN_TABLE_BUCKET_PER_GROUP);
+    assert_false(gn_table_relies_on(&f.table, &crowded));
+    assert_int_equal(offer_subnet(&f, 1, 32), GN_KAD_K);
+    assert_int_equal(offer_subnet(&f, 4, 32), GN_KAD_K);
+    assert_true(gn_table_wants(&f.table, &other, f.now));
+    assert_true(answered(&f, &other, GN_MS(300)));
+    assert_int_equal(offer_subnet(&f, 4, 32), GN_KAD_K);
+    assert_int_not_equal(gn_table_find(&f.table, &other.id).contact, 0);
+    widen(&f, GN_KAD_K - 1U);
+    assert_true(gn_table_relies_on(&f.table, &crowded));
+    assert_false(gn_table_relies_on(&f.table, &other.addr));
+    widen(&f, GN_KAD_K);
+    assert_false(gn_table_relies_on(&f.table, &crowded));
+    assert_int_equal(offer_subnet(&f, 4, 32), GN_TABLE_BUCKET_PER_GROUP + 1U);
+    assert_int_equal(offer_subnet(&f, 0, 32) + offer_subnet(&f, 1, 32), GN_TABLE_PER_GROUP - GN_TABLE_BUCKET_PER_GROUP);
+    end(&f);
+}
+
+static void a_network_key_removes_the_limits_per_subnet(void **state)
+{
+    struct fixture f;
+
+    (void)state;
+    begin(&f, false);
+    f.table.has_network_key = true;
+    widen(&f, GN_KAD_K);
+    assert_int_equal(offer_subnet(&f, 0, 1), GN_KAD_K + 1U);
+    assert_true(gn_table_relies_on(&f.table, &crowded));
+    end(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -623,6 +687,8 @@ int main(void)
         cmocka_unit_test(idle_ranges_are_named_once_and_random_ids_fall_into_them),
         cmocka_unit_test(network_change_checks_each_peer_once),
         cmocka_unit_test(failing_memory_refuses_but_breaks_nothing),
+        cmocka_unit_test(surplus_nodes_of_a_subnet_give_way_to_other_subnets),
+        cmocka_unit_test(a_network_key_removes_the_limits_per_subnet),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
