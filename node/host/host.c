@@ -1111,6 +1111,7 @@ static enum gn_err make_seal(struct gn_host *h)
                                     /* An unanswered query stays pending here for longer than in the overlay. */
                                     .pending_max = 4U * GN_RPC_CALLS_MAX,
                                     .clock = true,
+                                    .has_network_key = h->config.overlay.has_network_key,
                                     .hidden = h->config.hidden};
     memcpy(config.identity_seed, h->config.identity_seed, sizeof config.identity_seed);
     memcpy(config.net_id, h->config.net_id, sizeof config.net_id);
@@ -1208,6 +1209,7 @@ static enum gn_err make_links(struct gn_host *h)
     config.quic.alloc = h->config.alloc;
     config.quic.log = h->config.log;
     config.quic.conns_max = h->config.connections_max;
+    config.quic.has_network_key = h->config.overlay.has_network_key;
     config.quic.cc = h->config.congestion;
     config.quic.budget = h->config.budget;
     h->hour = gn_seal_hour(h->seal);

@@ -549,6 +549,7 @@ static enum gn_err open_tunnel_server(struct gn_traversal *r)
                                                    .cert = c->cert,
                                                    .key = c->key,
                                                    .own = c->own_cert,
+                                                   .has_network_key = c->own_network,
                                                    .tunnel = c->tunnel};
 
     return c->exits.family == GN_ADDR_NONE ? GN_OK : gn_tunnel_server_new(&r->exits, &config);

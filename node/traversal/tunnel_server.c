@@ -218,7 +218,7 @@ static void on_request(struct gn_exchange *x)
     static const struct gn_uv_ws_handler handler = {.on_message = on_message, .on_close = on_ws_close};
     static const char *const protocols[] = {GN_TRAVERSAL_TUNNEL_PROTOCOL, NULL};
     struct gn_tunnel_server *e = x->server_app;
-    const uint64_t group = gn_addr_group(&x->request.peer);
+    const uint64_t group = gn_addr_limit_group(&x->request.peer, e->config.has_network_key);
     const struct gn_uv_ws_config config = {.alloc = e->config.alloc,
                                            .loop = e->config.loop,
                                            .terms = {.protocols = protocols},

@@ -44,6 +44,7 @@ struct gn_tunnel_server_config {
     struct gn_addr listen;  /* The TCP address to listen on. */
     const char *cert, *key; /* The PEM files of the certificate. If `own` is set, missing files are created. */
     bool own;
+    bool has_network_key; /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
     /* The packet filter's settings. The server fills in `alloc`, `hash_key` and `self`. */
     struct gn_tunnel_config tunnel;
 };

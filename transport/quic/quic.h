@@ -65,6 +65,7 @@ struct gn_quic_config {
     /* In a network that uses hidden mode, points to the number of hours since 1970, which the caller keeps up to
      * date. Otherwise NULL. */
     const uint64_t *hour;
+    bool has_network_key; /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
     uint8_t rng_seed[32]; /* Secret seed for the endpoint's random number generator. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;

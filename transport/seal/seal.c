@@ -41,6 +41,7 @@ enum gn_err gn_seal_new(struct gn_seal **out, const struct gn_seal_config *confi
     context->now = now;
     context->wall = wall;
     context->wall_at = now;
+    context->has_network_key = context->clock.has_network_key = config->has_network_key;
     context->clock.on = config->clock;
     gn_seal_epochs_init(&context->epochs, config->identity_seed, &context->net, &context->rng, now,
                         config->epoch ? config->epoch : wall);

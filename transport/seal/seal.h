@@ -51,6 +51,7 @@ struct gn_seal_config {
     /* Enables hidden mode, in which an outsider cannot discover members by replaying a captured packet. All nodes of
      * the network must use the same value. */
     bool hidden;
+    bool has_network_key; /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
 };
 
 struct gn_seal_counters {

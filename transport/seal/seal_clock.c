@@ -22,14 +22,14 @@ static bool is_possible(uint64_t wall)
 }
 
 /* Returns the group to which an address belongs when peers vote on the time. Each group has one vote, so that a
- * single host cannot cast many. Public addresses are grouped by /24 or /48. Each private IP address is its own
+ * single host cannot cast many. Public addresses are grouped by gn_addr_limit_group. Each private IP address is its own
  * group, and so is each loopback port. */
-static uint64_t group_of(const struct gn_addr *from)
+static uint64_t group_of(const struct gn_seal_clock *c, const struct gn_addr *from)
 {
     struct gn_addr source = *from;
 
     if (!gn_addr_is_private(from)) {
-        return gn_addr_group(from);
+        return gn_addr_limit_group(from, c->has_network_key);
     }
     if (!gn_addr_is_loopback(from)) {
         source.port = 0;
@@ -65,7 +65,7 @@ static void note_voice(struct gn_seal_clock *c, const struct gn_addr *from, gn_t
 {
     bool exact = first == last;
 
-    struct gn_seal_voice *v = voice_of(c, group_of(from));
+    struct gn_seal_voice *v = voice_of(c, group_of(c, from));
     if (v->exact && !exact) {
         return;
     }

@@ -40,7 +40,8 @@ struct gn_seal_voice {
 };
 
 struct gn_seal_clock {
-    bool on; /* If false, the local clock is always trusted. */
+    bool on;              /* If false, the local clock is always trusted. */
+    bool has_network_key; /* Each IP address has a vote. */
     struct gn_seal_voice voices[GN_SEAL_CLOCK_VOICES];
     uint32_t len;
     /* Total time for which the machine was suspended. Monotonic time plus this value is called steady time. */

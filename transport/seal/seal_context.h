@@ -24,6 +24,7 @@ struct gn_seal_context {
     struct gn_seal_epochs epochs;
     struct gn_seal_clock clock;
     struct gn_seal_hidden hidden;
+    bool has_network_key;
     gn_time_us now; /* The monotonic time that the caller passed to the function that is running. */
     gn_wall_s wall; /* The machine's wall clock at the monotonic time wall_at. */
     gn_time_us wall_at;

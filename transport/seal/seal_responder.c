@@ -127,7 +127,8 @@ static bool may_cost_dh(struct gn_seal_responder *r, struct visit *v)
         send_seal_retry(r, v);
         return false;
     }
-    if (!gn_ratelimit_table_take(&r->loaded_groups, gn_addr_group(v->in->from), 1, v->in->now)) {
+    if (!gn_ratelimit_table_take(&r->loaded_groups, gn_addr_limit_group(v->in->from, r->context->has_network_key), 1,
+                                 v->in->now)) {
         r->context->counters.dropped_rate++;
         return false;
     }

@@ -438,7 +438,7 @@ static bool may_probe(struct gn_traversal_dial *f, const struct gn_addr *addr, g
 
     if (is_private && gn_ratelimit_level(&f->private_probes, now) == 0)
         return false;
-    return gn_ratelimit_table_take(&f->probes, gn_addr_group(addr), 1, now) &&
+    return gn_ratelimit_table_take(&f->probes, gn_addr_limit_group(addr, f->env->has_network_key), 1, now) &&
            (!is_private || gn_ratelimit_take(&f->private_probes, 1, now));
 }
 

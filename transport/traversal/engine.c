@@ -293,6 +293,7 @@ static enum gn_err make_parts(struct gn_traversal_engine *e, const struct gn_tra
     const struct gn_traversal_relay_server_config server = {.env = &e->env,
                                                             .relay = {.circuit_rate = c->own_network ? 0 : CIRCUIT_RATE,
                                                                       .circuit_burst = CIRCUIT_BURST,
+                                                                      .has_network_key = c->own_network,
                                                                       .rate = c->relay_rate,
                                                                       .month = c->relay_month},
                                                             .willing = is_willing,
@@ -373,8 +374,12 @@ static enum gn_err make_engine(struct gn_traversal_engine **out, const struct re
     e->relay = c->relay;
     e->publish_at = GN_TIME_NEVER;
     e->started_at = b->now;
-    e->env = (struct gn_traversal_env){
-        .alloc = c->alloc, .log = c->log, .circuits = &e->circuits, .rng = &e->rng, .self = c->self};
+    e->env = (struct gn_traversal_env){.alloc = c->alloc,
+                                       .log = c->log,
+                                       .circuits = &e->circuits,
+                                       .rng = &e->rng,
+                                       .self = c->self,
+                                       .has_network_key = c->own_network};
     enum gn_err err = gn_traversal_io_new(&e->env.io, &io);
 
     if (!err)

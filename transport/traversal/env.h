@@ -86,6 +86,7 @@ struct gn_traversal_env {
     struct gn_traversal_trace *trace;
     struct gn_rng *rng;
     struct gn_id self;
+    bool has_network_key; /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
 };
 
 #endif

@@ -274,6 +274,25 @@ static void a_node_that_reserves_anew_keeps_its_circuits(void **state)
     end(r);
 }
 
+static void with_a_network_key_one_subnet_may_use_the_whole_relay(void **state)
+{
+    struct gn_relay *r = begin((struct gn_relay_config){.has_network_key = true});
+    const struct gn_contact home = node(0);
+    struct gn_relay_end ends[2];
+    unsigned reservations = 0, circuits = 0;
+
+    (void)state;
+    for (unsigned i = 0; i < GN_RELAY_RESERVATIONS_MAX + 2U; i++) {
+        struct gn_contact c = node(i);
+        c.addr = (struct gn_addr){.family = GN_ADDR_V6, .ip = {0x2a, [15] = (uint8_t)i}, .port = 4747};
+        reservations += gn_relay_reserve(r, &c, NULL) == GN_OK;
+        circuits += gn_relay_connect(r, ends, &c, NULL, &home.id, 0) == GN_OK;
+    }
+    assert_int_equal(reservations, GN_RELAY_RESERVATIONS_MAX);
+    assert_int_equal(circuits, GN_RELAY_PER_TARGET_MAX);
+    end(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -288,6 +307,7 @@ int main(void)
         cmocka_unit_test(one_group_of_addresses_cannot_take_all_circuits_to_a_node),
         cmocka_unit_test(circuits_end_when_idle_and_with_the_reservation),
         cmocka_unit_test(a_node_that_reserves_anew_keeps_its_circuits),
+        cmocka_unit_test(with_a_network_key_one_subnet_may_use_the_whole_relay),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

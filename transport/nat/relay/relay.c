@@ -67,16 +67,21 @@ enum gn_err gn_relay_new(struct gn_relay **out, const struct gn_relay_config *co
 
 /* ---- Reservations ---- */
 
+static uint64_t client_number(const struct gn_relay *r, const struct gn_addr *addr)
+{
+    return r->config.has_network_key ? gn_addr_host(addr) : gn_addr_client(addr);
+}
+
 static uint32_t count_client(const struct gn_relay *r, const struct gn_contact *peer)
 {
-    const uint64_t client = gn_addr_client(&peer->addr);
+    const uint64_t client = client_number(r, &peer->addr);
     uint32_t cursor = 0, n = 0;
     void *value = NULL;
 
     while (gn_map_next(&r->reservations, &cursor, NULL, &value)) {
         const struct reservation *other = value;
 
-        n += gn_addr_client(&other->peer.addr) == client && !gn_id_eq(&other->peer.id, &peer->id);
+        n += client_number(r, &other->peer.addr) == client && !gn_id_eq(&other->peer.id, &peer->id);
     }
     return n;
 }
@@ -200,7 +205,7 @@ enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], co
                              void *user, const struct gn_id *target, gn_time_us now)
 {
     struct reservation *v = gn_map_get(&r->reservations, target);
-    const uint64_t group = gn_addr_group(&initiator->addr);
+    const uint64_t group = gn_addr_limit_group(&initiator->addr, r->config.has_network_key);
 
     if (!v || gn_id_eq(&initiator->id, target)) {
         return GN_E_NOT_FOUND;

@@ -32,6 +32,7 @@ struct gn_relay;
 struct gn_relay_config {
     const struct gn_alloc *alloc;
     uint8_t rng_seed[32];
+    bool has_network_key;      /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
     uint32_t reservations_max; /* Maximum number of reservations. 0 selects GN_RELAY_RESERVATIONS_MAX. */
     /* Rate limit of each circuit in bytes per second, for both directions together. 0 means no limit. */
     uint64_t circuit_rate;
