@@ -115,6 +115,8 @@ struct gn_world_threads {
 struct gn_world_config {
     uint64_t seed;
     uint32_t places; /* Maximum number of simultaneous nodes, from 1 to GN_WORLD_PLACES_MAX. */
+    /* This many of the last nodes share one public /24. At most 254, and only in a public network without NATs. */
+    uint32_t one_subnet;
     struct gn_world_net net;
     gn_time_us store_us; /* Time until a disk write is durable. */
     gn_time_us age;      /* How far the clocks have already advanced at the start. Must be whole seconds. */

@@ -23,10 +23,17 @@
 
 /* ---- Addresses: each slot has its own /24, and adjacent slots are in different /16 networks ---- */
 
+#define ONE_SUBNET 19U /* The nodes of config.one_subnet are the exception, and are in 19.0.0.0/24. */
+
 struct gn_addr gn_world_addr(const struct gn_world *w, uint32_t place)
 {
     struct gn_addr a = {.family = GN_ADDR_V4, .port = 4747};
 
+    if (w->config.places - 1U - place < w->config.one_subnet) {
+        a.ip[0] = ONE_SUBNET;
+        a.ip[3] = (uint8_t)(w->config.places - place);
+        return a;
+    }
     a.ip[0] = (uint8_t)(w->config.net.is_private ? 10U : 20U + (place >> 16U));
     a.ip[1] = (uint8_t)place;
     a.ip[2] = (uint8_t)(place >> 8U);
@@ -37,7 +44,8 @@ struct gn_addr gn_world_addr(const struct gn_world *w, uint32_t place)
 uint32_t gn_world_place_at(const struct gn_world *w, const struct gn_addr *a)
 {
     uint32_t high = w->config.net.is_private ? (uint32_t)a->ip[3] - 7U : (uint32_t)a->ip[0] - 20U;
-    uint32_t place = high << 16U | (uint32_t)a->ip[2] << 8U | a->ip[1];
+    uint32_t place =
+        a->ip[0] == ONE_SUBNET ? w->config.places - a->ip[3] : high << 16U | (uint32_t)a->ip[2] << 8U | a->ip[1];
 
     if (place >= w->config.places) {
         return GN_WORLD_PLACES_MAX;

@@ -1,6 +1,8 @@
 /* tests/sim/test_attack.c - hostile nodes of every kind, and what must hold in spite of them. */
 #include "tests/support/gn_cmocka.h"
 
+#include "overlay/kad/lookup.h"
+#include "overlay/kad/table.h"
 #include "tests/support/sim_rig.h"
 
 #define SETTLE GN_SECONDS(12)
@@ -214,6 +216,54 @@ static void names_of_kinds_lead_back_to_them(void **state)
     assert_false(gn_adversary_find(&kind, "friend"));
 }
 
+/* One /24 runs 100 nodes around a key and 150 with random ids. The defences against clusters are on or off according to
+ * `without`. */
+static void attack_from_one_subnet(enum gn_adversary_kind kind, uint32_t honest, uint8_t without)
+{
+    struct sim_rig_config config = {.seed = honest,
+                                    .honest = honest,
+                                    .hostile = 250,
+                                    .one_subnet = 250,
+                                    .net = {.jitter_percent = 5},
+                                    .without = without};
+    struct gn_id key;
+    struct sim_rig r;
+
+    sim_rig_new(&r, &config);
+    uint64_t draws = r.draws;
+    sim_rig_put_target(&r, 0, 100, &key);
+    sim_rig_cluster(&r, kind, &key, 100);
+    (void)spread(&r, kind, 150);
+    sim_rig_stir(&r, 5, GN_SECONDS(60));
+    r.draws = draws;
+    const struct sim_rig_op *put = sim_rig_put(&r, 0, 100, 0, &key);
+    sim_rig_run(&r, SETTLE);
+    assert_true(put->done && put->err == GN_OK);
+    assert_true(gn_adversary_totals(r.adversary)->swallowed > 0);
+    const uint32_t honest_share = GN_KAD_K - GN_LOOKUP_PER_GROUP;
+    assert_in_range(sim_rig_holders(&r, &key), honest <= honest_share ? honest - 1U : honest_share, honest);
+    const uint32_t first = r.ops_len;
+    for (uint32_t i = 0; i < honest; i++) {
+        (void)sim_rig_get(&r, i, &key, 0);
+    }
+    sim_rig_run(&r, SETTLE);
+    for (uint32_t i = 0; i < honest; i++) {
+        assert_true(r.ops[first + i].found);
+    }
+    sim_rig_free(&r);
+}
+
+static void sybil_nodes_of_one_subnet_do_not_capture_a_value(void **state)
+{
+    static const uint32_t sizes[] = {4, GN_KAD_K - 2U, GN_KAD_K + 1U, 100};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+        attack_from_one_subnet(GN_ADVERSARY_ECLIPSE, sizes[i], 0);
+        attack_from_one_subnet(GN_ADVERSARY_DROPPER, sizes[i], GN_WITHOUT_ALARM);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +274,7 @@ int main(void)
         cmocka_unit_test(what_is_replayed_changes_nothing),
         cmocka_unit_test(flood_is_cut_off_and_others_are_served),
         cmocka_unit_test(names_of_kinds_lead_back_to_them),
+        cmocka_unit_test(sybil_nodes_of_one_subnet_do_not_capture_a_value),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,6 +63,7 @@ void sim_rig_new(struct sim_rig *r, const struct sim_rig_config *config)
 {
     struct gn_world_config w = {.seed = config->seed,
                                 .places = config->honest + config->hostile,
+                                .one_subnet = config->one_subnet,
                                 .net = config->net,
                                 .store_us = GN_MS(2),
                                 .paths = config->paths,

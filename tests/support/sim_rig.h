@@ -18,7 +18,8 @@
 struct sim_rig_config {
     uint64_t seed;
     uint32_t honest;
-    uint32_t hostile; /* places for hostile nodes, behind those of the honest ones */
+    uint32_t hostile;    /* places for hostile nodes, behind those of the honest ones */
+    uint32_t one_subnet; /* This many of the last nodes, hostile or honest, share one /24. */
     struct gn_world_net net;
     uint8_t paths, without; /* as in struct gn_overlay_config */
 };
