@@ -233,7 +233,7 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
          .metavar = "HOST:PORT",
          .type = GN_CONF_ADDR,
          .repeatable = true,
-         .help = "public address to advertise, such as a forwarded port or a cloud address; one per address family"},
+         .help = "address to advertise, such as a forwarded port or a cloud address; one per address family"},
     [GN_CONF_SEARCH] = {.section = "nat",
                         .name = "search",
                         .flag = "no-search",

@@ -269,8 +269,12 @@ static enum gn_err check_announce(char why[GN_WHY_MAX], const struct gn_config *
     struct gn_addr first = {.family = GN_ADDR_NONE}, a;
     for (size_t i = 0; i < gn_config_len(c, GN_CONF_ANNOUNCE); i++) {
         const char *text = gn_config_text_at(c, GN_CONF_ANNOUNCE, i);
-        if (gn_addr_parse(&a, text, strlen(text)) || !gn_addr_is_usable(&a) || gn_addr_is_private(&a))
-            return reject_value(why, "--announce", text, "expected a public IP address and a port");
+        if (gn_addr_parse(&a, text, strlen(text)) || !gn_addr_is_usable(&a))
+            return reject_value(why, "--announce", text, "expected a unicast IP address and a port");
+        if (gn_addr_is_private(&a) &&
+            (!gn_config_bool(c, GN_CONF_PRIVATE) || strcmp(gn_config_text(c, GN_CONF_PUBLIC), "off") != 0))
+            return reject_value(why, "--announce", text,
+                                "expected a public IP address, unless 'private-addresses' is yes and 'public' is off");
         if (i > 1 || first.family == a.family)
             return gn_why_fail(why, GN_E_LIMIT, "cannot use --announce", text,
                                "give at most one address per address family");

@@ -148,10 +148,10 @@ bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);
 /* Returns true if this node may send its contact to `to`, because it is reachable in that address family or private
  * network. */
 bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to);
-/* Finds the address to advertise. If the address at which peers see this node is not proved reachable, but a
- * different external address of the family is, sets `out` to that external address. Otherwise sets the family of
- * `out` to GN_ADDR_NONE. */
-void gn_probe_reached(const struct gn_kad *k, struct gn_addr *out, uint8_t family);
+/* Finds the address to advertise to the peer at `to`. If the address at which peers see this node is not proved
+ * reachable, but a different external address of the family is, sets `out` to that external address. Between private
+ * addresses, no proof is needed. Otherwise sets the family of `out` to GN_ADDR_NONE. */
+void gn_probe_reached(const struct gn_kad *k, struct gn_addr *out, const struct gn_addr *to);
 /* Returns true if any address of this node is proved or presumed reachable from the Internet. */
 bool gn_probe_is_public(const struct gn_kad *k);
 /* Returns true if this node has chosen to be a server without any proof. */

@@ -18,17 +18,20 @@ bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to)
     return false;
 }
 
-void gn_probe_reached(const struct gn_kad *k, struct gn_addr *out, uint8_t family)
+void gn_probe_reached(const struct gn_kad *k, struct gn_addr *out, const struct gn_addr *to)
 {
     const struct gn_probe *p = k->probe;
 
     out->family = GN_ADDR_NONE;
-    if (!p || gn_proof_holds(&p->proofs[gn_probe_seen_at(family)])) {
+    if (!p || gn_proof_holds(&p->proofs[gn_probe_seen_at(to->family)])) {
         return;
     }
     for (unsigned i = GN_PROBE_SEEN; i < GN_PROBE_PROOFS; i++) {
-        if (gn_proof_holds(&p->proofs[i]) && p->proofs[i].addr.family == family) {
-            *out = p->proofs[i].addr;
+        const struct gn_proof *a = &p->proofs[i];
+
+        if (a->addr.family == to->family &&
+            (gn_proof_holds(a) || (gn_addr_is_private(&a->addr) && gn_addr_is_private(to)))) {
+            *out = a->addr;
             return;
         }
     }

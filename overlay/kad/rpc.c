@@ -175,7 +175,7 @@ static void fill_address_fields(const struct gn_kad *k, const struct gn_call *ca
         q->dialled = *to;
     }
     if (k->server && q->method != GN_MSG_PROBE_ME) {
-        gn_probe_reached(k, &q->reached, to->family);
+        gn_probe_reached(k, &q->reached, to);
     }
 }
 

@@ -190,6 +190,28 @@ static void a_lookup_queries_private_addresses_only_from_local_peers(void **stat
     assert_true(is_queried(&service, &local));
 }
 
+static void an_announced_private_port_is_sent_only_to_private_peers(void **state)
+{
+    const struct gn_addr known[] = {home, {.family = GN_ADDR_V4, .ip = {240, 0, 5, 2}, .port = 24747}};
+    struct gn_input in = {.type = GN_IN_SELF};
+    struct script s;
+
+    (void)state;
+    script_begin_at(&s, GN_MODE_SERVER, &home);
+    in.u.self = (struct gn_input_self){.contact = {.id = s.self, .addr = known[1]},
+                                       .addrs = &known[1],
+                                       .addrs_len = 1,
+                                       .known = known,
+                                       .own_len = 1,
+                                       .outer_len = 1};
+    assert_int_equal(script_step(&s, &in), GN_OK);
+    hear(&s, &carrier, &home);
+    assert_true(gn_addr_eq(&s.sent[0].q.reached, &known[1]));
+    hear(&s, &stranger, &home);
+    assert_int_equal(s.sent[0].q.reached.family, GN_ADDR_NONE);
+    script_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +220,7 @@ int main(void)
         cmocka_unit_test(a_node_on_loopback_needs_nobody_to_tell),
         cmocka_unit_test(candidates_that_waited_while_their_bucket_filled_are_not_pinged),
         cmocka_unit_test(a_lookup_queries_private_addresses_only_from_local_peers),
+        cmocka_unit_test(an_announced_private_port_is_sent_only_to_private_peers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

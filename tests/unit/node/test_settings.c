@@ -115,7 +115,7 @@ static void settings_that_contradict_each_other_are_told(void **state)
         {GN_CONF_NETWORK_HIDDEN, "yes", GN_CONF_NETWORK_HIDDEN, "--network-key"},
         {GN_CONF_NETWORK_KEY, "/nonexistent/k", GN_CONF_NETWORK_KEY, "network key /nonexistent/k"},
         {GN_CONF_API_KEY, "/nonexistent/k", GN_CONF_API_CERT, "--api-key requires --api-cert"},
-        {GN_CONF_ANNOUNCE, "192.168.1.5:4747", GN_CONF_ANNOUNCE, "public IP address"},
+        {GN_CONF_ANNOUNCE, "224.0.0.5:4747", GN_CONF_ANNOUNCE, "unicast IP address"},
     };
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(cases); i++) {
@@ -127,6 +127,23 @@ static void settings_that_contradict_each_other_are_told(void **state)
         assert_int_equal(gn_config_set(&c, why, cases[i].set, cases[i].value, GN_CONF_FROM_FILE), GN_OK);
         assert_int_not_equal(gn_settings_check(why, &c, cases[i].check), GN_OK);
         assert_non_null(strstr(why, cases[i].why));
+        gn_config_fini(&c);
+    }
+}
+
+static void only_a_private_network_may_announce_a_private_address(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        struct gn_config c;
+        char why[GN_WHY_MAX] = "";
+        assert_int_equal(gn_config_init(&c), GN_OK);
+        assert_int_equal(gn_config_set(&c, why, GN_CONF_ANNOUNCE, "192.168.1.5:24747", GN_CONF_FROM_FILE), GN_OK);
+        assert_int_equal(gn_settings_check(why, &c, GN_CONF_ANNOUNCE), GN_OK);
+        assert_int_equal(
+            gn_config_set(&c, why, i ? GN_CONF_PUBLIC : GN_CONF_PRIVATE, i ? "join" : "no", GN_CONF_FROM_FILE), GN_OK);
+        assert_int_not_equal(gn_settings_check(why, &c, GN_CONF_ANNOUNCE), GN_OK);
+        assert_non_null(strstr(why, "public IP address"));
         gn_config_fini(&c);
     }
 }
@@ -179,6 +196,7 @@ int main(void)
         cmocka_unit_test(a_changed_key_is_refused_with_what_was_done_to_it),
         cmocka_unit_test(a_certificate_and_a_key_that_do_not_fit_are_told_apart),
         cmocka_unit_test(settings_that_contradict_each_other_are_told),
+        cmocka_unit_test(only_a_private_network_may_announce_a_private_address),
         cmocka_unit_test(two_listeners_on_one_port_are_told),
         cmocka_unit_test(a_certificate_that_nothing_uses_may_be_gone),
     };
