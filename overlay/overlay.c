@@ -480,6 +480,15 @@ static bool is_silence(enum gn_err err)
            err != GN_E_REFUSED;
 }
 
+/* Returns true if the recipient of a query is taken for a DHT server. The recipient of an explicit PING or a dial-back
+ * may be a client, which must not enter the routing table, and whose silence is not a sign of a failure. */
+static bool is_sent_to_server(struct gn_kad *k, const struct gn_call *call, const struct gn_id *to)
+{
+    return (call->purpose.owner != GN_CALL_PROBE &&
+            (call->purpose.owner != GN_CALL_PING || gn_op_is_bootstrap(k, call->purpose.op))) ||
+           gn_table_find(&k->table, to).contact != 0;
+}
+
 /* A timeout counts against a table entry only if the query was sent to the entry's address. The peer may have moved
  * while the query was pending, or another node may have supplied an outdated address. */
 static void note_timeout(struct gn_kad *k, const struct gn_contact *to)
@@ -509,7 +518,7 @@ static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
 
     if (call->stage == GN_CALL_DEAD) {
         gn_rpc_end(k, call);
-        if (is_silence(copy.err)) {
+        if (is_silence(copy.err) && is_sent_to_server(k, &copy, &gn_book_get(k->book, to)->id)) {
             note_timeout(k, gn_book_get(k->book, to));
         }
         if (is_silence(copy.err) && instead != 0) {
@@ -544,10 +553,6 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
 {
     struct gn_kad *k = &o->kad;
     gn_time_us took = gn_time_sub(k->now, call->sent_at);
-    /* The target of an explicit PING or a dial-back may be a client, which must not enter the routing table. */
-    bool may_enter = call->purpose.owner != GN_CALL_PROBE &&
-                     (call->purpose.owner != GN_CALL_PING || gn_op_is_bootstrap(k, call->purpose.op));
-
     const gn_time_us sample = gn_rpc_sample_of(call, k->now);
 
     note_heard(k, &in->from);
@@ -557,7 +562,7 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
     if (call->first && call->measured) {
         gn_rtt_first_sample(&k->first, took);
     }
-    if ((may_enter || gn_table_find(&k->table, &in->from.id).contact != 0) && gn_addr_is_usable(&in->from.addr)) {
+    if (is_sent_to_server(k, call, &in->from.id) && gn_addr_is_usable(&in->from.addr)) {
         note_answered_contact(o, &in->from, sample);
         gn_publish_server_replied(k->publish, &in->from.addr, k->now);
     }

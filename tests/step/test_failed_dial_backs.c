@@ -1,0 +1,63 @@
+/* tests/step/test_failed_dial_backs.c - a dial-back that a NAT drops is not a sign of a partition. */
+#include "tests/support/gn_cmocka.h"
+
+#include "tests/support/step_script.h"
+
+#define SERVERS 4U
+#define CLIENTS 4U
+
+static void fail_dial_back(struct script *s, struct gn_contact client)
+{
+    const struct gn_msg_query q = {.method = GN_MSG_PROBE_ME, .txid = 1, .has_nonce = true};
+    struct gn_input in = {.type = GN_IN_QUERY};
+    uint8_t body[GN_DATAGRAM_BODY_MAX];
+    size_t len = 0;
+
+    assert_int_equal(gn_msg_query_encode(body, &len, sizeof body, &q), GN_OK);
+    in.u.query = (struct gn_input_query){.addr = client.addr,
+                                         .addr_proved = true,
+                                         .has_self = true,
+                                         .self = client,
+                                         .reply_max = 1000,
+                                         .body = gn_slice_of(body, len)};
+    s->sent_len = 0;
+    assert_int_equal(script_step(s, &in), GN_OK);
+    assert_int_equal(s->sent_len, 1);
+    assert_true(gn_id_eq(&s->sent[0].to.id, &client.id));
+    s->sent[0].open = false;
+}
+
+static void clients_are_not_queried_after_their_dial_backs_fail(void **state)
+{
+    static uint8_t bytes[GN_RECORD_BYTES_MAX];
+    struct gn_command update = {.type = GN_CMD_PUT};
+    struct script s;
+
+    (void)state;
+    script_begin(&s, GN_MODE_SERVER);
+    script_meet(&s, SERVERS);
+    update.record = script_record(&s, bytes, GN_RECORD_MUTABLE, 2, "new", &update.target);
+    script_command(&s, &update);
+    script_answer_all(&s);
+    for (unsigned second = 0; second < 120; second++) {
+        if (second < CLIENTS) {
+            fail_dial_back(&s, script_peer(SERVERS + 1U + second));
+        }
+        s.sent_len = 0;
+        script_wait_us(&s, GN_SECONDS(1));
+        script_answer_all(&s);
+        for (size_t i = 0; i < s.sent_len; i++) {
+            assert_in_range(s.sent[i].to.id.b[1], 1, SERVERS); /* This byte is the peer's number. */
+        }
+    }
+    assert_int_equal(gn_overlay_counters(s.o)->timeouts_hard, CLIENTS);
+    script_end(&s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(clients_are_not_queried_after_their_dial_backs_fail),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
