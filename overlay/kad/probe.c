@@ -683,6 +683,14 @@ static void note_requester(struct gn_kad *k, const struct gn_contact *node)
     p->requesters[at].at = k->now;
 }
 
+/* The servers of a data centre start together, and each needs a dial-back. For a public subnet on which this node
+ * relies, only the server's limit on PROBE_ME queries applies. */
+static bool may_help(struct gn_kad *k, struct gn_ratelimit *limit, const struct gn_addr *subject)
+{
+    return (!gn_addr_is_private(subject) && gn_table_relies_on(&k->table, subject)) ||
+           gn_ratelimit_take(limit, 1, k->now);
+}
+
 static enum gn_err forward_probe(struct gn_kad *k, const struct gn_server_probe *wanted)
 {
     const struct gn_contact *subject = &wanted->subject;
@@ -698,7 +706,7 @@ static enum gn_err forward_probe(struct gn_kad *k, const struct gn_server_probe 
     if (to == 0) {
         return GN_E_NOT_FOUND;
     }
-    if (!gn_ratelimit_take(&k->probe->passing, 1, k->now)) {
+    if (!may_help(k, &k->probe->passing, &subject->addr)) {
         return GN_E_FULL;
     }
     memcpy(q.nonce, wanted->nonce, sizeof q.nonce);
@@ -721,7 +729,7 @@ enum gn_err gn_probe_help(struct gn_kad *k, const struct gn_server_probe *wanted
         note_requester(k, &wanted->subject);
         return err;
     }
-    if (!gn_ratelimit_take(&k->probe->dialling, 1, k->now)) {
+    if (!may_help(k, &k->probe->dialling, &wanted->subject.addr)) {
         return GN_E_FULL;
     }
     memcpy(ping.nonce, wanted->nonce, sizeof ping.nonce);

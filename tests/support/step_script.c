@@ -81,6 +81,13 @@ void script_begin_at(struct script *s, enum gn_overlay_mode mode, const struct g
     begin(s, (struct gn_overlay_config){.mode = mode, .allow_private = true}, own);
 }
 
+void script_begin_with_key(struct script *s, enum gn_overlay_mode mode)
+{
+    const struct gn_addr own = script_peer(0).addr;
+
+    begin(s, (struct gn_overlay_config){.mode = mode, .has_network_key = true}, &own);
+}
+
 void script_end(struct script *s)
 {
     assert_true(gn_overlay_is_sound(s->o));

@@ -45,6 +45,8 @@ struct script {
 void script_begin(struct script *s, enum gn_overlay_mode mode);
 /* The same with private addresses as peers, at this address. */
 void script_begin_at(struct script *s, enum gn_overlay_mode mode, const struct gn_addr *own);
+/* Like script_begin, in a network with a key. */
+void script_begin_with_key(struct script *s, enum gn_overlay_mode mode);
 /* Checks that nothing leaked. */
 void script_end(struct script *s);
 enum gn_err script_step(struct script *s, struct gn_input *in);

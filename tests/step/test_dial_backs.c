@@ -1,4 +1,4 @@
-/* tests/step/test_failed_dial_backs.c - a dial-back that a NAT drops is not a sign of a partition. */
+/* tests/step/test_dial_backs.c - the dial-backs that a server sends for other nodes. */
 #include "tests/support/gn_cmocka.h"
 
 #include "tests/support/step_script.h"
@@ -6,7 +6,8 @@
 #define SERVERS 4U
 #define CLIENTS 4U
 
-static void fail_dial_back(struct script *s, struct gn_contact client)
+/* Requests a dial-back, checks that it is sent, and leaves it without a reply. */
+static void expect_dial_back(struct script *s, struct gn_contact client)
 {
     const struct gn_msg_query q = {.method = GN_MSG_PROBE_ME, .txid = 1, .has_nonce = true};
     struct gn_input in = {.type = GN_IN_QUERY};
@@ -41,7 +42,7 @@ static void clients_are_not_queried_after_their_dial_backs_fail(void **state)
     script_answer_all(&s);
     for (unsigned second = 0; second < 120; second++) {
         if (second < CLIENTS) {
-            fail_dial_back(&s, script_peer(SERVERS + 1U + second));
+            expect_dial_back(&s, script_peer(SERVERS + 1U + second));
         }
         s.sent_len = 0;
         script_wait_us(&s, GN_SECONDS(1));
@@ -54,10 +55,23 @@ static void clients_are_not_queried_after_their_dial_backs_fail(void **state)
     script_end(&s);
 }
 
+static void members_that_start_together_are_all_dialled_back(void **state)
+{
+    struct script s;
+
+    (void)state;
+    script_begin_with_key(&s, GN_MODE_SERVER);
+    for (unsigned i = 1; i <= 40; i++) {
+        expect_dial_back(&s, script_peer(i));
+    }
+    script_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_are_not_queried_after_their_dial_backs_fail),
+        cmocka_unit_test(members_that_start_together_are_all_dialled_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
