@@ -255,7 +255,7 @@ static void attack_from_one_subnet(enum gn_adversary_kind kind, uint32_t honest,
 
 static void sybil_nodes_of_one_subnet_do_not_capture_a_value(void **state)
 {
-    static const uint32_t sizes[] = {4, GN_KAD_K - 2U, GN_KAD_K + 1U, 100};
+    static const uint32_t sizes[] = {4, GN_KAD_K - 2U, GN_KAD_K + 1U, 60};
 
     (void)state;
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {

@@ -1,6 +1,7 @@
 /* tests/sim/test_gossip_trial.c - small topics, with seeds that once went wrong. */
 #include "tests/support/gn_cmocka.h"
 
+#include "overlay/gossip/gossip.h"
 #include "sim/models/gossip/trial.h"
 
 static void nothing_is_violated(const char *scenario, gn_time_us duration, uint64_t seed)
@@ -64,6 +65,24 @@ static void a_run_that_is_ended_early_has_members(void **state)
     gn_gtrial_free(t);
 }
 
+static void messages_reach_all_members_just_above_the_size_of_both_views(void **state)
+{
+    (void)state;
+    struct gn_gtrial_options o = {.scenario = gn_gtrial_find("chatter"),
+                                  .nodes = GN_GOSSIP_ACTIVE_MAX + GN_GOSSIP_PASSIVE_MAX + 2U,
+                                  .duration = GN_MINUTES(1),
+                                  .seed = 1};
+    struct gn_gtrial_report r;
+    struct gn_gtrial *t = NULL;
+    assert_int_equal(gn_gtrial_new(&t, &o), GN_OK);
+    while (!gn_gtrial_is_over(t))
+        assert_int_equal(gn_gtrial_run(t), GN_OK);
+    gn_gtrial_report(t, &r);
+    assert_true(r.messages > 500);
+    assert_int_equal(r.reach_mean_ppm, 1000000);
+    gn_gtrial_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -71,6 +90,7 @@ int main(void)
         cmocka_unit_test(nobody_stays_alone_after_a_crash_of_most),
         cmocka_unit_test(a_message_has_its_time_and_not_more),
         cmocka_unit_test(a_run_that_is_ended_early_has_members),
+        cmocka_unit_test(messages_reach_all_members_just_above_the_size_of_both_views),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

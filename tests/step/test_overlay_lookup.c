@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/warm_start.h"
 #include "tests/support/step_script.h"
 
 static void six_queries_at_once_to_the_nearest_first(void **state)
@@ -128,7 +129,7 @@ static void lookup_frontier_takes_two_of_a_network(void **state)
 
     (void)state;
     script_begin(&s, GN_MODE_CLIENT);
-    script_meet(&s, 3);
+    script_meet(&s, 20); /* The limit applies once the routing table has k subnets. */
     script_command(&s, &c);
     for (unsigned i = 0; i < 16; i++) { /* all in one /24, all nearer than anybody else */
         struct gn_contact *x = &r.contacts[r.contacts_len++];
@@ -145,7 +146,7 @@ static void lookup_frontier_takes_two_of_a_network(void **state)
     }
     assert_int_equal(cluster, 2);
     assert_true(s.done);
-    assert_int_equal(s.end.closest_len, 5);
+    assert_int_equal(s.end.closest_len, 16);
     /* The two nearest of the cluster, not the first two named. */
     assert_int_equal(s.end.closest[0].id.b[1], 15);
     assert_int_equal(s.end.closest[1].id.b[1], 14);
@@ -589,6 +590,24 @@ static void clock_that_jumps_back_keeps_timeouts_their_length(void **state)
     script_end(&s);
 }
 
+static void a_network_above_4096_nodes_gets_nine_queries_at_a_time(void **state)
+{
+    (void)state;
+    for (unsigned large = 0; large < 2; large++) {
+        struct script s;
+        struct gn_command c = {.type = GN_CMD_FIND, .target = script_peer(9).id};
+
+        script_begin(&s, GN_MODE_CLIENT);
+        script_meet(&s, 20);
+        gn_overlay_assume_size(s.o, large ? 4400 : 4000, s.now);
+        script_command(&s, &c);
+        assert_int_equal(script_open_len(&s), large ? 9 : 6);
+        script_answer_all(&s);
+        assert_int_equal(s.end.closest_len, 16);
+        script_end(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -612,6 +631,7 @@ int main(void)
         cmocka_unit_test(unknown_inputs_and_broken_snapshots_change_nothing),
         cmocka_unit_test(reply_that_cannot_be_read_counts_against_its_sender),
         cmocka_unit_test(clock_that_jumps_back_keeps_timeouts_their_length),
+        cmocka_unit_test(a_network_above_4096_nodes_gets_nine_queries_at_a_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

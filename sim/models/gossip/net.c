@@ -138,8 +138,7 @@ static uint32_t place_of_addr(const struct gn_addr *a)
     return (uint32_t)a->ip[3] << 16U | (uint32_t)a->ip[2] << 8U | a->ip[1];
 }
 
-/* Returns the address of the member with index `place`. Adjacent indexes get different subnets, because a member
- * remembers only a few peers per subnet. */
+/* Returns the address of the member with index `place`. Adjacent indexes get different subnets. */
 static struct gn_addr addr_of_place(uint32_t place)
 {
     return (struct gn_addr){.ip = {11, (uint8_t)place, (uint8_t)(place >> 8U), (uint8_t)(place >> 16U)},

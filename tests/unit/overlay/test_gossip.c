@@ -418,6 +418,18 @@ static void memory_may_run_out_at_any_moment(void **state)
     }
 }
 
+static void a_message_reaches_one_member_more_than_the_active_view_holds(void **state)
+{
+    struct gossip_bus *b = begin(GN_GOSSIP_ACTIVE_MAX + 2U);
+    const uint8_t byte = 1;
+    (void)state;
+    assert_int_equal(gossip_bus_say(b, 0, &byte, 1), GN_OK);
+    gossip_bus_run(b, GN_SECONDS(5));
+    for (size_t m = 0; m < b->len; m++)
+        assert_int_equal(b->members[m].heard_len, 1);
+    end(b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -438,6 +450,7 @@ int main(void)
         cmocka_unit_test(an_old_message_is_refused_though_it_is_signed),
         cmocka_unit_test(after_a_partition_both_sides_hear_what_they_missed),
         cmocka_unit_test(memory_may_run_out_at_any_moment),
+        cmocka_unit_test(a_message_reaches_one_member_more_than_the_active_view_holds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -69,7 +69,7 @@ static void snapshot_comes_back_as_it_was(void **state)
     (void)state;
     begin(&f, false);
     for (unsigned bucket = 0; bucket < 8; bucket++) {
-        for (unsigned i = 0; i < 40; i++) {
+        for (unsigned i = 0; i < 81; i++) {
             c = contact(bucket, i);
             if (i == 5) {
                 c.addr = (struct gn_addr){.family = GN_ADDR_V6, .port = 99, .ip = {0x20, 1, (uint8_t)bucket, 7}};
@@ -88,7 +88,8 @@ static void snapshot_comes_back_as_it_was(void **state)
         }
         n++;
     }
-    assert_int_equal(n, f.table.len < GN_TABLE_SAVE_MAX ? f.table.len : GN_TABLE_SAVE_MAX);
+    assert_int_equal(f.table.len, GN_TABLE_SAVE_MAX + 1U);
+    assert_int_equal(n, GN_TABLE_SAVE_MAX);
     f.now += GN_MINUTES(20);
     assert_int_equal(gn_table_save(&f.table, bytes, sizeof bytes, f.now), 3); /* none lives */
     end(&f);
