@@ -4,7 +4,7 @@
 #   podman run -d --name node -p 4747:4747/udp -v ghostnet:/data ghostnet --announce 203.0.113.7:4747
 #   podman exec node ghostnet id
 #
-# The node sees only the container's address, so set --announce to the public address of the published port. Pass other
+# The node sees only the container's address, so set --announce to the address of the published port. Pass other
 # options after the image name, or set them in /data/ghostnet/config.ini. The node's identity is stored in /data, so never
 # mount that volume in two containers. To upgrade, remove the container and run the new image with the same volume.
 #
