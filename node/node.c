@@ -244,7 +244,7 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX], const stru
                                     .congestion = congestion_control_of(n->config)};
     config.overlay.mode = overlay_mode_of(n->config);
     config.overlay.allow_private = gn_config_bool(n->config, GN_CONF_PRIVATE);
-    config.overlay.has_network_key = *gn_config_text(n->config, GN_CONF_NETWORK_KEY) != '\0';
+    config.overlay.without = *gn_config_text(n->config, GN_CONF_NETWORK_KEY) ? GN_WITHOUT_SUBNET_LIMITS : 0;
     config.overlay.store_bytes_max = gn_config_number(n->config, GN_CONF_STORE_MAX);
     enum gn_err err = read_addrs(n->config, why, listen, &config.listen_len, GN_CONF_LISTEN);
     if (!err)

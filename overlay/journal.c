@@ -168,9 +168,7 @@ static void code_journal_head(struct coder *x, struct gn_journal_head *h)
     gn_codec_raw(&x->codec, h->seed, sizeof h->seed);
     gn_codec_raw(&x->codec, c->self.b, sizeof c->self.b);
     c->mode = (enum gn_overlay_mode)gn_codec_up_to(&x->codec, c->mode, GN_MODE_SERVER);
-    const uint64_t flags = gn_codec_up_to(&x->codec, (c->allow_private ? 1U : 0U) | (c->has_network_key ? 2U : 0U), 3);
-    c->allow_private = (flags & 1U) != 0;
-    c->has_network_key = (flags & 2U) != 0;
+    c->allow_private = gn_codec_flag(&x->codec, c->allow_private);
     c->store_bytes_max = gn_codec_num(&x->codec, c->store_bytes_max);
     c->keys_per_group_max = (uint32_t)gn_codec_up_to(&x->codec, c->keys_per_group_max, UINT32_MAX);
     c->providers_per_key_max = (uint32_t)gn_codec_up_to(&x->codec, c->providers_per_key_max, UINT32_MAX);

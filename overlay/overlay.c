@@ -397,7 +397,7 @@ static void init_kad(struct gn_kad *k, struct gn_overlay_own *own, const struct 
     k->counters = config->counters ? config->counters : &own->counters;
     k->sent = config->mode == GN_MODE_AUTO || k->own_book ? &own->sent : NULL;
     gn_table_init(&k->table, env->alloc, k->book, &config->self, config->allow_private);
-    k->table.has_network_key = config->has_network_key;
+    k->table.has_network_key = (config->without & GN_WITHOUT_SUBNET_LIMITS) != 0;
     k->table.refresh_s = k->tuning.refresh_s;
     gn_rtt_first_init(&k->first);
     gn_rpc_init(&k->rpc, env->alloc);

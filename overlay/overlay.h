@@ -19,13 +19,14 @@ enum gn_overlay_mode {
     GN_MODE_SERVER, /* Acts as a server from the start, without a reachability test. */
 };
 
-/* Flags that turn features off, so that their benefit can be measured. */
+/* Flags that turn features off, mostly so that their benefit can be measured. */
 enum gn_overlay_without {
-    GN_WITHOUT_REGION = 1U << 0,       /* Store and look up values only on the 16 closest nodes. */
-    GN_WITHOUT_ALARM = 1U << 1,        /* Do not detect Sybil clusters around a target. */
-    GN_WITHOUT_OPTIMISM = 1U << 2,     /* Write only after the lookup has finished, and wait for all replies. */
-    GN_WITHOUT_SWEEP = 1U << 3,        /* Run a separate lookup for every republished key. */
-    GN_WITHOUT_KEY_TRANSFER = 1U << 4, /* Do not fetch missing records from neighbours. */
+    GN_WITHOUT_REGION = 1U << 0,        /* Store and look up values only on the 16 closest nodes. */
+    GN_WITHOUT_ALARM = 1U << 1,         /* Do not detect Sybil clusters around a target. */
+    GN_WITHOUT_OPTIMISM = 1U << 2,      /* Write only after the lookup has finished, and wait for all replies. */
+    GN_WITHOUT_SWEEP = 1U << 3,         /* Run a separate lookup for every republished key. */
+    GN_WITHOUT_KEY_TRANSFER = 1U << 4,  /* Do not fetch missing records from neighbours. */
+    GN_WITHOUT_SUBNET_LIMITS = 1U << 5, /* Apply no limits per subnet. A node sets this if its network has a key. */
 };
 
 /* Overrides for the Kademlia parameters. A zero field selects the default of docs/reference/protocol.md, which
@@ -49,7 +50,6 @@ struct gn_overlay_config {
     /* Accept peers with loopback and private addresses. On a private network they are exempt from the limits on
      * nodes per subnet. */
     bool allow_private;
-    bool has_network_key;        /* Only members can send packets, so no limit per subnet applies. */
     uint64_t store_bytes_max;    /* Maximum size of the record store. 0 selects 64 MiB. */
     uint32_t keys_per_group_max; /* Maximum number of records from one /24 or /48. 0 selects 1,000. */
     /* Maximum number of provider records per key, at most 512. 0 selects 500. One /24 or /48 subnet may use an

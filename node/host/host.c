@@ -1103,6 +1103,11 @@ static bool on_wants_self(void *owner, const struct gn_contact *self, struct gn_
     return !h->overlay || gn_overlay_wants_sender(h->overlay, self, body);
 }
 
+static bool has_network_key(const struct gn_host *h)
+{
+    return (h->config.overlay.without & GN_WITHOUT_SUBNET_LIMITS) != 0;
+}
+
 static enum gn_err make_seal(struct gn_host *h)
 {
     struct gn_seal_config config = {.alloc = h->config.alloc,
@@ -1111,16 +1116,17 @@ static enum gn_err make_seal(struct gn_host *h)
                                     /* An unanswered query stays pending here for longer than in the overlay. */
                                     .pending_max = 4U * GN_RPC_CALLS_MAX,
                                     .clock = true,
-                                    .has_network_key = h->config.overlay.has_network_key,
                                     .hidden = h->config.hidden};
     memcpy(config.identity_seed, h->config.identity_seed, sizeof config.identity_seed);
     memcpy(config.net_id, h->config.net_id, sizeof config.net_id);
     gn_rng_bytes(&h->rng, config.rng_seed, sizeof config.rng_seed);
     enum gn_err err = gn_seal_new(&h->seal, &config, gn_os_clock_now(), gn_os_clock_wall());
     sodium_memzero(&config, sizeof config);
-    if (!err)
-        gn_seal_set_wants(h->seal, on_wants_self, h);
-    return err;
+    if (err)
+        return err;
+    gn_seal_set_wants(h->seal, on_wants_self, h);
+    gn_seal_set_keyed(h->seal, has_network_key(h));
+    return GN_OK;
 }
 
 static void on_store_answer(void *owner, const struct gn_store_answer *answer)
@@ -1209,7 +1215,6 @@ static enum gn_err make_links(struct gn_host *h)
     config.quic.alloc = h->config.alloc;
     config.quic.log = h->config.log;
     config.quic.conns_max = h->config.connections_max;
-    config.quic.has_network_key = h->config.overlay.has_network_key;
     config.quic.cc = h->config.congestion;
     config.quic.budget = h->config.budget;
     h->hour = gn_seal_hour(h->seal);
@@ -1223,6 +1228,7 @@ static enum gn_err make_links(struct gn_host *h)
     if (err)
         return err;
     h->links = gn_uv_links_links(h->uv_links);
+    gn_quic_set_keyed(gn_links_quic(h->links), has_network_key(h));
     gn_links_set_directory(h->links, list_table_addrs, h);
     host_query_start(h);
     return GN_OK;

@@ -19,7 +19,7 @@ static bool start(struct step_net *n, struct node *node)
     enum gn_err err;
 
     config.allow_private = n->config.local;
-    config.has_network_key = n->config.has_network_key;
+    config.without = n->config.has_network_key ? GN_WITHOUT_SUBNET_LIMITS : 0;
     config.keys_per_group_max = n->config.keys_per_group_max;
     config.book = n->config.shared_book ? &n->book : NULL;
     if (n->config.local) {

@@ -85,7 +85,7 @@ void script_begin_with_key(struct script *s, enum gn_overlay_mode mode)
 {
     const struct gn_addr own = script_peer(0).addr;
 
-    begin(s, (struct gn_overlay_config){.mode = mode, .has_network_key = true}, &own);
+    begin(s, (struct gn_overlay_config){.mode = mode, .without = GN_WITHOUT_SUBNET_LIMITS}, &own);
 }
 
 void script_end(struct script *s)

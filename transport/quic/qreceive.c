@@ -275,8 +275,7 @@ static void read_first(struct gn_quic *q, const ngtcp2_version_cid *vc, const st
             return;
         }
     } else {
-        if (!gn_ratelimit_table_take(&q->initials, gn_addr_limit_group(&packet->remote, q->config.has_network_key), 1,
-                                     now)) {
+        if (!gn_ratelimit_table_take(&q->initials, gn_addr_limit_group(&packet->remote, q->has_network_key), 1, now)) {
             c->dropped_initial_rate++;
             return;
         }

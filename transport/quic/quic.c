@@ -316,6 +316,11 @@ enum gn_err gn_quic_dial_host(struct gn_quic *q, gn_quic_conn *out, const char *
     return len == 0 || len > HOST_MAX ? GN_E_INVALID : dial_addr(q, out, &target, remote, local, now);
 }
 
+void gn_quic_set_keyed(struct gn_quic *q, bool has_network_key)
+{
+    q->has_network_key = has_network_key;
+}
+
 void gn_quic_set_foreign(struct gn_quic *q, struct gn_tls_cred *cred)
 {
     GN_CHECK(q->config.foreign && cred);

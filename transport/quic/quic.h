@@ -65,7 +65,6 @@ struct gn_quic_config {
     /* In a network that uses hidden mode, points to the number of hours since 1970, which the caller keeps up to
      * date. Otherwise NULL. */
     const uint64_t *hour;
-    bool has_network_key; /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
     uint8_t rng_seed[32]; /* Secret seed for the endpoint's random number generator. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
@@ -287,6 +286,8 @@ enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time
 /* Replaces the X.509 credentials (config.foreign) that the endpoint uses for new connections. The endpoint takes a
  * reference to `cred`. */
 void gn_quic_set_foreign(struct gn_quic *q, struct gn_tls_cred *cred);
+/* Declares whether the network has a key. With a key, the limits per subnet apply to each IP address instead. */
+void gn_quic_set_keyed(struct gn_quic *q, bool has_network_key);
 /* Copies the endpoint's counters to `out`. */
 void gn_quic_counters(const struct gn_quic *q, struct gn_quic_counters *out);
 

@@ -230,6 +230,7 @@ struct gn_quic {
     struct gn_list released;
     struct gn_heap timers;
     struct gn_ratelimit_table initials;
+    bool has_network_key;
     struct gn_ratelimit resets;
     gn_quic_conn last_id;
     uint32_t live, half_open, closed_len;

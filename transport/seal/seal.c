@@ -41,7 +41,6 @@ enum gn_err gn_seal_new(struct gn_seal **out, const struct gn_seal_config *confi
     context->now = now;
     context->wall = wall;
     context->wall_at = now;
-    context->has_network_key = context->clock.has_network_key = config->has_network_key;
     context->clock.on = config->clock;
     gn_seal_epochs_init(&context->epochs, config->identity_seed, &context->net, &context->rng, now,
                         config->epoch ? config->epoch : wall);
@@ -53,6 +52,11 @@ enum gn_err gn_seal_new(struct gn_seal **out, const struct gn_seal_config *confi
     gn_seal_responder_init(&s->responder, context, &s->initiator, cache_limit(config->responder_cache, RESPONDER_CACHE),
                            now);
     return GN_OK;
+}
+
+void gn_seal_set_keyed(struct gn_seal *s, bool has_network_key)
+{
+    s->context.has_network_key = s->context.clock.has_network_key = has_network_key;
 }
 
 void gn_seal_set_wants(struct gn_seal *s, gn_seal_wants_fn fn, void *owner)

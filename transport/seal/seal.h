@@ -51,7 +51,6 @@ struct gn_seal_config {
     /* Enables hidden mode, in which an outsider cannot discover members by replaying a captured packet. All nodes of
      * the network must use the same value. */
     bool hidden;
-    bool has_network_key; /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
 };
 
 struct gn_seal_counters {
@@ -112,6 +111,8 @@ void gn_seal_free(struct gn_seal *s);
 typedef bool (*gn_seal_wants_fn)(void *owner, const struct gn_contact *self, struct gn_slice body);
 /* Sets the filter for sender identities. Without a filter, every identity is verified. */
 void gn_seal_set_wants(struct gn_seal *s, gn_seal_wants_fn fn, void *owner);
+/* Declares whether the network has a key. With a key, the limits per subnet apply to each IP address instead. */
+void gn_seal_set_keyed(struct gn_seal *s, bool has_network_key);
 
 /* Returns this node's id, which is valid until gn_seal_free. */
 const struct gn_id *gn_seal_id(const struct gn_seal *s);

@@ -231,6 +231,19 @@ static void epochs_follow_the_network(void **state)
     }
 }
 
+static void with_a_network_key_one_subnet_corrects_a_clock(void **state)
+{
+    struct gn_seal_clock c = {.on = true, .has_network_key = true};
+
+    (void)state;
+    for (unsigned i = 1; i <= GN_SEAL_CLOCK_QUORUM; i++) {
+        const struct gn_addr from = seal_addr(80, 1, 1, i, 4747);
+
+        gn_seal_clock_hear(&c, &from, wall, now);
+    }
+    expect(&c, GN_SEAL_TIME_WRONG, HOUR, wall + HOUR);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +260,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(old_epochs_are_refused_by_a_node_that_knows_the_time, seal_trio_setup,
                                         seal_trio_teardown),
         cmocka_unit_test_setup_teardown(epochs_follow_the_network, seal_trio_setup, seal_trio_teardown),
+        cmocka_unit_test(with_a_network_key_one_subnet_corrects_a_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
