@@ -992,9 +992,21 @@ static enum gn_err accept_found_record(struct gn_kad *k, struct gn_op *op, struc
     return GN_OK;
 }
 
+/* The copies of surplus nodes do not count for a mutable record, so one subnet cannot end a read with an old version.
+ */
 static bool get_is_enough(const struct gn_op *op)
 {
-    return op->kind == GN_RECORD_IMMUTABLE ? op->read.replies > 0 : op->read.replies >= op->replies_min;
+    unsigned surplus = 0;
+
+    if (op->kind == GN_RECORD_IMMUTABLE) {
+        return op->read.replies > 0;
+    }
+    for (unsigned i = 0; i < op->lookup.len; i++) {
+        const struct gn_lookup_node *n = &op->lookup.nodes[op->lookup.order[i]];
+
+        surplus += n->is_surplus && (n->holds == GN_LOOKUP_HOLDS_BEST || n->holds == GN_LOOKUP_HOLDS_OLDER);
+    }
+    return op->read.replies >= op->replies_min + surplus;
 }
 
 static void get_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)

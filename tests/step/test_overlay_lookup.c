@@ -487,6 +487,39 @@ static void best_of_three_wins_and_the_others_are_repaired(void **state)
     script_end(&s);
 }
 
+static void old_copies_from_one_subnet_do_not_end_a_read(void **state)
+{
+    struct script s;
+    uint8_t a[256], b[256];
+    struct gn_command c = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE};
+    struct gn_msg_reply referral = {.status = GN_MSG_NOT_FOUND, .contacts_len = 8};
+    struct gn_msg_reply copy = {.status = GN_MSG_OK, .values_len = 1, .has_token = true};
+
+    (void)state;
+    script_begin(&s, GN_MODE_CLIENT);
+    script_meet(&s, 2);
+    copy.values[0] = script_record(&s, a, GN_RECORD_MUTABLE, 4, "older", &c.target);
+    const struct gn_slice newer = script_record(&s, b, GN_RECORD_MUTABLE, 5, "newer", &c.target);
+    script_command(&s, &c);
+    script_store_answer(&s, GN_E_NOT_FOUND, NULL);
+    for (uint8_t i = 0; i < referral.contacts_len; i++) {
+        referral.contacts[i] = script_peer(10U + i);
+        memcpy(referral.contacts[i].addr.ip, (uint8_t[]){99, 1, 2, i}, 4);
+    }
+    script_answer(&s, &s.sent[0], &referral);
+    for (size_t i = 2; i < s.sent_len; i++) {
+        script_answer(&s, &s.sent[i], &copy);
+    }
+    assert_false(s.done);
+    assert_int_equal(s.sent_len, 10);
+    copy.values[0] = newer;
+    script_answer(&s, &s.sent[1], &copy);
+    assert_true(s.done);
+    assert_memory_equal(s.record, newer.data, newer.len);
+    script_answer_all(&s);
+    script_end(&s);
+}
+
 static void value_too_big_for_a_datagram_is_fetched_on_a_stream(void **state)
 {
     struct script s;
@@ -627,6 +660,7 @@ int main(void)
         cmocka_unit_test(slow_store_is_not_waited_for),
         cmocka_unit_test(what_could_not_be_looked_for_is_not_said_to_be_missing),
         cmocka_unit_test(best_of_three_wins_and_the_others_are_repaired),
+        cmocka_unit_test(old_copies_from_one_subnet_do_not_end_a_read),
         cmocka_unit_test(value_too_big_for_a_datagram_is_fetched_on_a_stream),
         cmocka_unit_test(unknown_inputs_and_broken_snapshots_change_nothing),
         cmocka_unit_test(reply_that_cannot_be_read_counts_against_its_sender),
