@@ -38,7 +38,7 @@ static void check_sockets(struct gn_node *n, struct gn_machine_report *r)
 static void check_peers(struct gn_node *n, struct gn_machine_report *r)
 {
     size_t peers = gn_overlay_peers_len(gn_host_overlay(n->host));
-    size_t wanted = gn_config_len(n->config, GN_CONF_BOOTSTRAP);
+    size_t wanted = n->bootstrap ? gn_bootstrap_others(n->bootstrap) : 0;
     struct gn_traversal_status reach;
     enum gn_err err = GN_OK;
     const char *failed = n->bootstrap ? gn_bootstrap_failure(n->bootstrap, &err) : NULL;
@@ -64,7 +64,9 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
             gn_host_is_local(n->host) || gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN)
                 ? "pass another node's address with --bootstrap ID@HOST:PORT"
                 : "pass another node's address with --bootstrap ID@HOST:PORT, or start both nodes with --mainline on",
-            "no peers are known, and no bootstrap peer is configured");
+            "no peers are known, and %s",
+            gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "the bootstrap setting leads only to this node"
+                                                            : "no bootstrap peer is configured");
     else
         gn_machine_say(r, "peers", "fail",
                        "check that the bootstrap peers are running, that UDP is not blocked, and that the network name "

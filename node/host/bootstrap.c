@@ -6,9 +6,13 @@
 #include <string.h>
 
 #include "base/backoff.h"
+#include "base/check.h"
+#include "base/list.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/config/addr_defaults.h"
+#include "node/host/responders.h"
+#include "node/host/seeds.h"
 #include "node/loop/loop.h"
 #include "node/traversal/resolve.h"
 
@@ -16,15 +20,12 @@
 #define FIRST_ROUND GN_SECONDS(3) /* Startup does not wait longer than this for a bootstrap node. */
 #define ROUND GN_SECONDS(10)
 #define LONGEST_WAIT GN_SECONDS(12)
-#define CHECK_EVERY GN_SECONDS(15) /* How often a bootstrap node that has responded is checked again. */
+#define CHECK_EVERY GN_SECONDS(15) /* The interval between the rounds of a bootstrap name. */
 /* After a network change, the routing table needs some seconds to notice which of its addresses no longer work. Checks
  * are more frequent during that time. */
 #define CHECK_UNSETTLED GN_SECONDS(3)
 #define UNSETTLED_FOR GN_SECONDS(30)
-#define HEALTHY_PEERS 16U /* With this many live peers, the node is assumed to be well connected. */
-/* Interval at which a node that is already well connected retries a bootstrap node that has failed. */
-#define HEALTHY_WAIT GN_MINUTES(10)
-#define PEERS_SAMPLED 64U
+#define FEW_PEERS UINT64_C(16) /* A node with more live peers skips some rounds. */
 /* Interval of the periodic timer. It is chosen so that the second tick comes just after FIRST_ROUND has expired. */
 #define TICK GN_MS(1800)
 #define TEXT_MAX 384U
@@ -32,20 +33,21 @@
 struct configured {
     struct gn_bootstrap *bootstrap;
     char text[TEXT_MAX]; /* The node's address as configured. It is a copy, because a reload replaces the settings. */
-    /* The contact that last responded. The family is GN_ADDR_NONE until a response has arrived. */
-    struct gn_contact contact;
-    enum gn_err err;            /* The result of the last attempt. */
-    bool joining;               /* True while an attempt to join is in progress. */
-    struct gn_resolve *resolve; /* The periodic DNS lookup that is in progress, or NULL. */
+    struct gn_seeds seeds;
+    struct gn_addr last_addr; /* The address that responded last. */
+    enum gn_err err;          /* The result of the last attempt to join. */
+    bool has_joined;          /* The last attempt to join has succeeded. */
+    bool is_connected;        /* In addition, an address led to a live peer when the latest round began. */
+    bool joining;             /* True while a round is in progress. */
     struct gn_backoff backoff;
-    gn_time_us ended_at; /* When the last attempt ended. */
-    gn_time_us due_at;   /* When the next attempt or check is due. */
+    gn_time_us due_at; /* When the next round is due, or 0 before the first round. */
 };
 
 struct gn_bootstrap {
     struct gn_bootstrap_config config;
     struct configured peers[GN_CONF_VALUES_MAX];
     size_t peers_len;
+    struct gn_list joinings;
     struct gn_group group; /* Each attempt in progress holds the group. */
     struct gn_alarm timer;
     struct gn_rng rng;
@@ -59,29 +61,50 @@ struct gn_bootstrap {
 static void free_bootstrap(void *data)
 {
     struct gn_bootstrap *b = data;
+    for (size_t i = 0; i < GN_CONF_VALUES_MAX; i++)
+        gn_seeds_fini(&b->peers[i].seeds);
     gn_rng_wipe(&b->rng);
     free(b);
 }
 
-/* ---- Joining through one peer ---- */
+/* Returns a copy of the routing table, which the caller frees. The copy is empty if memory runs out. */
+static struct gn_peer_info *copy_table(const struct gn_bootstrap *b, size_t *len)
+{
+    const struct gn_overlay *overlay = gn_host_overlay(b->config.host);
+    struct gn_peer_info first;
+    const size_t cap = gn_overlay_peers(overlay, &first, 1);
+    struct gn_peer_info *peers = calloc(cap + 1U, sizeof *peers);
+    *len = peers ? gn_overlay_peers(overlay, peers, cap) : 0;
+    return peers;
+}
+
+static bool is_own_id(const struct gn_bootstrap *b, const struct gn_id *id)
+{
+    return gn_id_eq(id, gn_host_id(b->config.host));
+}
+
+/* ---- Joining through one name ---- */
 
 struct joining;
 
 struct attempt {
     struct joining *joining;
-    struct gn_contact contact;
+    struct gn_contact contact; /* An unknown id is filled in when a node responds. */
+    bool loops_back;           /* A configured address has led to this node. */
 };
 
 struct joining {
+    struct gn_list_node node;
     struct gn_bootstrap *bootstrap;
+    struct configured *configured; /* NULL if the peer was passed to gn_bootstrap_peer. */
     /* The callback that receives the result. It is set to NULL once the result has been reported. */
     gn_bootstrap_fn fn;
     void *data;
     gn_time_us timeout_us;
     /* The peer's id, if known. The address is set only if the peer was given by IP address. */
     struct gn_contact contact;
-    /* One attempt for each address of the name. All attempts run concurrently. */
-    struct attempt attempts[GN_RESOLVE_ADDRS_MAX];
+    /* One attempt for each chosen address of the name. All attempts run concurrently. */
+    struct attempt attempts[GN_SEEDS_CHOSEN_MAX];
     size_t len;     /* The number of entries in `attempts`. */
     size_t running; /* Unfinished attempts, plus one while run_attempts is starting them. */
     enum gn_err err;
@@ -96,13 +119,40 @@ static void report_join(struct joining *j, enum gn_err err, const struct gn_cont
         fn(j->data, err, peer, rtt);
 }
 
+static void free_joining(struct joining *j)
+{
+    gn_list_remove(&j->node);
+    gn_group_release(&j->bootstrap->group);
+    free(j);
+}
+
 static void end_attempt(struct joining *j)
 {
     if (--j->running > 0)
         return;
     report_join(j, j->err, NULL, 0);
-    gn_group_release(&j->bootstrap->group);
-    free(j);
+    free_joining(j);
+}
+
+static void note_responder(struct joining *j, const struct gn_contact *from)
+{
+    for (struct attempt *a = j->attempts; a < j->attempts + j->len; a++) {
+        if (!gn_addr_eq(&a->contact.addr, &from->addr) ||
+            !(gn_id_is_zero(&a->contact.id) || gn_id_eq(&a->contact.id, &from->id)))
+            continue;
+        a->contact = *from;
+        if (j->configured) {
+            a->loops_back = is_own_id(j->bootstrap, &from->id);
+            gn_seeds_note_reply(&j->configured->seeds, from, a->loops_back, gn_os_clock_now());
+        }
+    }
+}
+
+static void on_responder(void *owner, const struct gn_contact *from)
+{
+    struct gn_bootstrap *b = owner;
+    GN_LIST_FOR (n, &b->joinings)
+        note_responder(GN_CONTAINER_OF(n, struct joining, node), from);
 }
 
 static void on_op(void *data, const struct gn_op_event *ev)
@@ -111,15 +161,10 @@ static void on_op(void *data, const struct gn_op_event *ev)
     struct joining *j = a->joining;
     if (ev->type != GN_OPEV_DONE)
         return;
-    struct gn_contact peer = a->contact;
-    if (!ev->err && ev->closest_len > 0 && gn_id_is_zero(&peer.id))
-        for (size_t i = 0; i < ev->closest_len; i++)
-            if (gn_addr_eq(&ev->closest[i].addr, &peer.addr))
-                peer = ev->closest[i];
     if (ev->err)
         j->err = ev->err;
-    else
-        report_join(j, GN_OK, &peer, ev->rtt_us);
+    else if (!a->loops_back)
+        report_join(j, GN_OK, &a->contact, ev->rtt_us);
     end_attempt(j);
 }
 
@@ -159,31 +204,77 @@ static bool family_open(const struct gn_bootstrap *b, uint8_t family)
     return false;
 }
 
+static enum gn_err replace_seeds(const struct gn_bootstrap *b, struct gn_seeds *seeds, const struct gn_addr *addrs,
+                                 size_t len)
+{
+    struct gn_addr *usable = calloc(len, sizeof *usable);
+    size_t usable_len = 0;
+    if (!usable)
+        return GN_E_NO_MEMORY;
+    for (size_t i = 0; i < len; i++)
+        if (family_open(b, addrs[i].family))
+            usable[usable_len++] = addrs[i];
+    const enum gn_err err = gn_seeds_replace(seeds, usable, usable_len);
+    free(usable);
+    return err;
+}
+
+/* Compares the addresses with the routing table. Other live peers do not prove that this node is connected to the
+ * name's network, because they may form a separate one. `id` is the configured id, or zero. */
+static void match_configured(struct configured *c, const struct gn_id *id)
+{
+    const struct gn_bootstrap *b = c->bootstrap;
+    struct gn_addr own[GN_HOST_ADDRS_MAX];
+    struct gn_seeds_view view = {.own = own};
+    struct gn_peer_info *peers = copy_table(b, &view.peers_len);
+    view.peers = peers;
+    if (gn_id_is_zero(id) || is_own_id(b, id))
+        view.own_len = gn_host_addrs(b->config.host, own);
+    c->is_connected = gn_seeds_match(&c->seeds, &view) && c->has_joined;
+    free(peers);
+}
+
+static void choose_attempts(struct joining *j, struct gn_seeds *seeds)
+{
+    struct gn_addr chosen[GN_SEEDS_CHOSEN_MAX];
+    const bool is_connected = j->configured && j->configured->is_connected;
+    const size_t len = gn_seeds_choose(seeds, chosen, &j->bootstrap->rng, is_connected, gn_os_clock_now());
+    for (size_t i = 0; i < len; i++)
+        add_attempt(j, &chosen[i]);
+    if (is_connected)
+        j->timeout_us = FIRST_ROUND; /* The address is probably outdated if it does not respond quickly. */
+}
+
 static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
 {
     struct joining *j = owner;
-    const bool draining = j->bootstrap->stopped; /* During a shutdown, the host may already be closed. */
-    for (size_t i = 0; !draining && i < len; i++)
-        if (family_open(j->bootstrap, addrs[i].family))
-            add_attempt(j, &addrs[i]);
-    /* This error is reported if no attempt can be started. */
-    j->err = draining ? GN_E_CANCELLED : err ? err : GN_E_UNREACHABLE;
+    struct gn_seeds temporary = {0}, *seeds = j->configured ? &j->configured->seeds : &temporary;
+    if (j->bootstrap->stopped) /* During a shutdown, the host may already be closed. */
+        err = GN_E_CANCELLED;
+    if (!err)
+        err = replace_seeds(j->bootstrap, seeds, addrs, len);
+    if (j->configured && !j->bootstrap->stopped)
+        match_configured(j->configured, &j->contact.id);
+    if (!err)
+        choose_attempts(j, seeds);
+    gn_seeds_fini(&temporary);
+    j->err = err ? err : GN_E_UNREACHABLE; /* This error is reported if no attempt can be started. */
     run_attempts(j);
 }
 
-enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time_us timeout_us, gn_bootstrap_fn fn,
-                              void *data)
+static enum gn_err begin_joining(struct gn_bootstrap *b, struct configured *configured, const char *typed,
+                                 gn_time_us timeout_us, gn_bootstrap_fn fn, void *data)
 {
     char text[TEXT_MAX];
-    if (!b)
-        return GN_E_CLOSED;
     if (gn_typed_peer(text, sizeof text, typed))
         return GN_E_LIMIT;
     struct joining *j = calloc(1, sizeof *j);
     if (!j)
         return GN_E_NO_MEMORY;
     gn_group_hold(&b->group);
+    gn_list_push_back(&b->joinings, &j->node);
     j->bootstrap = b;
+    j->configured = configured;
     j->fn = fn;
     j->data = data;
     j->timeout_us = timeout_us;
@@ -200,27 +291,25 @@ enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time
         else if (!family_open(b, j->contact.addr.family))
             err = GN_E_UNREACHABLE;
         else {
-            add_attempt(j, &j->contact.addr);
-            run_attempts(j);
+            on_resolved(j, GN_OK, &j->contact.addr, 1);
             return GN_OK;
         }
     }
     struct gn_resolve *resolve = NULL;
     if (!err)
         err = gn_resolve_begin(&resolve, b->config.loop, gn_alloc_default(), host_port, on_resolved, j);
-    if (err) {
-        gn_group_release(&b->group);
-        free(j);
-    }
+    if (err)
+        free_joining(j);
     return err;
 }
 
-/* ---- Checking the configured bootstrap nodes ---- */
+enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time_us timeout_us, gn_bootstrap_fn fn,
+                              void *data)
+{
+    return b ? begin_joining(b, NULL, typed, timeout_us, fn, data) : GN_E_CLOSED;
+}
 
-struct table_sample {
-    struct gn_peer_info peers[PEERS_SAMPLED];
-    size_t len, live;
-};
+/* ---- The rounds of the configured bootstrap names ---- */
 
 /* Saves the routing table whenever its size has doubled, so that a node that is killed in its first minutes can find
  * its peers again. */
@@ -240,7 +329,7 @@ static void end_first_wait(struct gn_bootstrap *b)
         return;
     b->first_round_done = true;
     b->joined = b->joined || gn_overlay_peers_len(gn_host_overlay(b->config.host)) > 0;
-    if (b->peers_len > 0 && !b->joined)
+    if (!gn_bootstrap_done(b))
         GN_LOG(
             b->config.log, GN_LOG_WARN, "bootstrap.nobody", GN_F_U64("configured", b->peers_len),
             GN_F_STR("advice",
@@ -263,8 +352,8 @@ static void note_failure(struct configured *c, enum gn_err err)
     GN_LOG(b->config.log, err == c->err ? GN_LOG_DEBUG : GN_LOG_WARN, "bootstrap.failed", GN_F_STR("peer", c->text),
            GN_F_ERR("err", err));
     c->err = err;
-    c->ended_at = gn_os_clock_now();
-    c->due_at = gn_time_add(c->ended_at, gn_backoff_next(&c->backoff, &b->rng));
+    c->has_joined = false;
+    c->due_at = gn_time_add(gn_os_clock_now(), gn_backoff_next(&c->backoff, &b->rng));
 }
 
 static gn_time_us next_check(const struct gn_bootstrap *b, gn_time_us now)
@@ -275,13 +364,13 @@ static gn_time_us next_check(const struct gn_bootstrap *b, gn_time_us now)
 static void note_success(struct configured *c, const struct gn_contact *peer, gn_time_us rtt)
 {
     struct gn_bootstrap *b = c->bootstrap;
-    const bool changed = c->err || !gn_addr_eq(&c->contact.addr, &peer->addr);
+    const bool changed = !c->has_joined || (!c->is_connected && !gn_addr_eq(&c->last_addr, &peer->addr));
     GN_LOG(b->config.log, changed ? GN_LOG_INFO : GN_LOG_DEBUG, "bootstrap.answered", GN_F_ID("id", &peer->id),
            GN_F_ADDR("addr", &peer->addr), GN_F_U64("rtt_us", rtt));
-    c->contact = *peer;
+    c->last_addr = peer->addr;
     c->err = GN_OK;
-    c->ended_at = gn_os_clock_now();
-    c->due_at = next_check(b, c->ended_at);
+    c->has_joined = true;
+    c->due_at = next_check(b, gn_os_clock_now());
     gn_backoff_reset(&c->backoff);
     b->joined = true;
     b->config.on_ready(b->config.owner); /* One responding bootstrap node is enough to finish the startup. */
@@ -294,10 +383,12 @@ static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, 
     c->joining = false;
     if (gn_group_is_closing(&b->group))
         return;
-    if (err)
-        note_failure(c, err);
-    else
+    if (!err)
         note_success(c, peer, rtt);
+    else if (gn_seeds_are_self(&c->seeds))
+        c->err = GN_OK;
+    else if (!c->is_connected)
+        note_failure(c, err);
     if (gn_alarm_is_set(&b->timer) && !is_any_joining(b))
         end_first_wait(b);
 }
@@ -306,71 +397,23 @@ static void join_configured(struct configured *c)
 {
     struct gn_bootstrap *b = c->bootstrap;
     c->joining = true;
-    const enum gn_err err = gn_bootstrap_peer(b, c->text, b->first_round_done ? ROUND : FIRST_ROUND, on_peer, c);
+    const enum gn_err err = begin_joining(b, c, c->text, b->first_round_done ? ROUND : FIRST_ROUND, on_peer, c);
     if (err)
         on_peer(c, err, NULL, 0);
 }
 
-static void on_name_checked(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)
+/* All nodes may share one bootstrap node, so a node with many live peers runs a round only with the probability
+ * (FEW_PEERS / live)^3. A routing table grows ever more slowly with the network, and the third power keeps the rounds
+ * of all nodes together at a few in each interval. One round is enough to connect two networks. */
+static bool skips_round(struct gn_bootstrap *b)
 {
-    struct configured *c = owner;
-    c->resolve = NULL;
+    size_t len = 0;
+    uint64_t live = 0;
+    struct gn_peer_info *peers = copy_table(b, &len);
     for (size_t i = 0; i < len; i++)
-        if (gn_addr_eq(&addrs[i], &c->contact.addr))
-            return;
-    if (!err && !c->bootstrap->stopped)
-        join_configured(c);
-}
-
-/* Resolves the bootstrap node's host name again, and rejoins if the name no longer resolves to the address that
- * responded. The check itself sends no packet to the node. */
-static void check_name(struct configured *c)
-{
-    char text[TEXT_MAX];
-    struct gn_addr numeric;
-    if (gn_typed_peer(text, sizeof text, c->text))
-        return;
-    const char *at = strchr(text, '@'), *host_port = at ? at + 1 : text;
-    if (gn_addr_parse(&numeric, host_port, strlen(host_port)) != GN_OK)
-        (void)!gn_resolve_begin(&c->resolve, c->bootstrap->config.loop, gn_alloc_default(), host_port, on_name_checked,
-                                c); /* If the lookup cannot start, the next check tries again. */
-}
-
-static void sample_table(const struct gn_bootstrap *b, struct table_sample *out)
-{
-    const size_t all = gn_overlay_peers(gn_host_overlay(b->config.host), out->peers, PEERS_SAMPLED);
-    out->len = all < PEERS_SAMPLED ? all : PEERS_SAMPLED;
-    out->live = 0;
-    for (size_t i = 0; i < out->len; i++)
-        out->live += out->peers[i].live;
-}
-
-/* Returns true if `peer` is live in the routing table. A match of either id or address is enough, because the table
- * may list another address for the peer, and its id may be unknown. */
-static bool is_live(const struct table_sample *table, const struct gn_contact *peer)
-{
-    for (size_t i = 0; i < table->len; i++) {
-        const struct gn_contact *known = &table->peers[i].contact;
-        if (table->peers[i].live && (gn_id_eq(&known->id, &peer->id) || gn_addr_eq(&known->addr, &peer->addr)))
-            return true;
-    }
-    return false;
-}
-
-/* Decides whether to contact a bootstrap node again. A small routing table does not prove that this node is
- * connected to the network, because all of those peers may be on its LAN. */
-static void check_configured(struct configured *c, const struct table_sample *table, gn_time_us now)
-{
-    const bool has_replied = !c->err && c->contact.addr.family != GN_ADDR_NONE;
-    c->due_at = next_check(c->bootstrap, now);
-    if (table->live >= HEALTHY_PEERS && c->ended_at != 0) {
-        if (!has_replied && gn_time_sub(now, c->ended_at) >= HEALTHY_WAIT)
-            join_configured(c);
-    } else if (has_replied && is_live(table, &c->contact)) {
-        check_name(c);
-    } else {
-        join_configured(c);
-    }
+        live += peers[i].live && !peers[i].replacement;
+    free(peers);
+    return live > FEW_PEERS && gn_rng_below(&b->rng, live * live * live) >= FEW_PEERS * FEW_PEERS * FEW_PEERS;
 }
 
 /* Updates the list of bootstrap nodes from the settings. An entry with an attempt in progress is updated by a later
@@ -383,7 +426,7 @@ static void read_settings(struct gn_bootstrap *b)
         const char *text = gn_config_text_at(b->config.settings, GN_CONF_BOOTSTRAP, i);
         if (c->joining || (c->bootstrap && strncmp(c->text, text, sizeof c->text - 1) == 0))
             continue;
-        gn_resolve_cancel(c->resolve);
+        gn_seeds_fini(&c->seeds);
         *c = (struct configured){.bootstrap = b};
         (void)snprintf(c->text, sizeof c->text, "%s", text);
         gn_backoff_init(&c->backoff, FIRST_WAIT, LONGEST_WAIT);
@@ -392,21 +435,21 @@ static void read_settings(struct gn_bootstrap *b)
 
 static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
 {
-    struct table_sample table = {.len = 0};
     const uint64_t changes = gn_host_network_changes(b->config.host);
     read_settings(b);
     for (size_t i = 0; i < b->peers_len; i++) {
         struct configured *c = &b->peers[i];
+        const bool is_first = c->due_at == 0;
         if (changes != b->network_changes) {
             gn_backoff_reset(&c->backoff);
             c->due_at = now;
             b->unsettled_until = gn_time_add(now, UNSETTLED_FOR);
         }
-        if (c->joining || c->resolve || now < c->due_at)
+        if (c->joining || now < c->due_at)
             continue;
-        if (table.len == 0)
-            sample_table(b, &table);
-        check_configured(c, &table, now);
+        c->due_at = next_check(b, now);
+        if (is_first || !skips_round(b))
+            join_configured(c);
     }
     b->network_changes = changes;
 }
@@ -442,6 +485,8 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
     b->first_until = gn_time_add(gn_os_clock_now(), FIRST_ROUND + GN_MS(500));
     gn_group_init(&b->group, config->loop, NULL, free_bootstrap, b);
     gn_alarm_init(&b->timer, &b->group, on_timer, b);
+    gn_list_init(&b->joinings);
+    gn_host_watch_responders(config->host, on_responder, b);
     *out = b;
     check_due_peers(b, gn_os_clock_now());
     gn_alarm_repeat(&b->timer, TICK, TICK);
@@ -464,6 +509,7 @@ static void log_reload_result(void *data, enum gn_err err, const struct gn_conta
 void gn_bootstrap_reload(struct gn_bootstrap *b, const struct gn_config *settings)
 {
     b->config.settings = settings;
+    read_settings(b);
     for (size_t i = 0; i < gn_config_len(settings, GN_CONF_BOOTSTRAP); i++) {
         const char *text = gn_config_text_at(settings, GN_CONF_BOOTSTRAP, i);
         const enum gn_err err = gn_bootstrap_peer(b, text, ROUND, log_reload_result, b);
@@ -474,37 +520,59 @@ void gn_bootstrap_reload(struct gn_bootstrap *b, const struct gn_config *setting
 
 void gn_bootstrap_stop(struct gn_bootstrap *b)
 {
-    if (b)
-        b->stopped = true;
+    if (!b || b->stopped)
+        return;
+    b->stopped = true;
+    gn_host_watch_responders(b->config.host, NULL, NULL);
+}
+
+size_t gn_bootstrap_others(const struct gn_bootstrap *b)
+{
+    size_t others = 0;
+    for (size_t i = 0; i < b->peers_len; i++)
+        others += !gn_seeds_are_self(&b->peers[i].seeds);
+    return others;
+}
+
+size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b)
+{
+    size_t most = 0;
+    for (size_t i = 0; i < b->peers_len; i++) {
+        const size_t nodes = strchr(b->peers[i].text, '@') ? 1U : gn_seeds_count_nodes(&b->peers[i].seeds);
+        most = nodes > most ? nodes : most;
+    }
+    return most;
 }
 
 bool gn_bootstrap_done(const struct gn_bootstrap *b)
 {
-    return b->joined || (b->first_round_done && gn_config_len(b->config.settings, GN_CONF_BOOTSTRAP) == 0);
+    return b->joined || (b->first_round_done && gn_bootstrap_others(b) == 0);
 }
 
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr)
 {
     for (size_t i = 0; i < b->peers_len; i++)
-        if (gn_addr_eq(&b->peers[i].contact.addr, addr))
+        if (gn_seeds_has_peer(&b->peers[i].seeds, addr))
             return true;
     return false;
 }
 
 const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err)
 {
-    for (size_t i = 0; i < b->peers_len; i++)
-        if (!b->peers[i].err)
+    const struct configured *first = NULL;
+    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
+        if (gn_seeds_are_self(&c->seeds))
+            continue;
+        if (!c->err)
             return NULL;
-    *err = b->peers[0].err;
-    return b->peers_len > 0 ? b->peers[0].text : NULL;
+        first = first ? first : c;
+    }
+    *err = first ? first->err : GN_OK;
+    return first ? first->text : NULL;
 }
 
 void gn_bootstrap_close(struct gn_bootstrap *b)
 {
-    if (!b)
-        return;
-    gn_group_close(&b->group, NULL, NULL);
-    for (size_t i = 0; i < GN_CONF_VALUES_MAX; i++)
-        gn_resolve_cancel(b->peers[i].resolve);
+    if (b)
+        gn_group_close(&b->group, NULL, NULL);
 }

@@ -1,5 +1,8 @@
-/* node/host/bootstrap.h - joins the network through the configured bootstrap nodes, and contacts them again when
- * they are lost or change their address.
+/* node/host/bootstrap.h - joins the network through the configured bootstrap names, and keeps using them as a source
+ * of peers.
+ *
+ * Each name has periodic rounds for the node's whole life. A round resolves the name, and joins through the addresses
+ * that node/host/seeds.h chooses. Two networks that share a name therefore merge.
  *
  * All functions must be called on the event loop's thread.
  */
@@ -30,17 +33,22 @@ struct gn_bootstrap_config {
 GN_MUST_CHECK enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstrap_config *config);
 /* Switches to reloaded settings and contacts every bootstrap node that they list. */
 void gn_bootstrap_reload(struct gn_bootstrap *b, const struct gn_config *settings);
-/* Stops the periodic checks and cancels attempts that are still resolving a name. `b` may be NULL. */
+/* Stops the periodic checks and cancels attempts that are still resolving a name. The host must still be open. `b` may
+ * be NULL. */
 void gn_bootstrap_stop(struct gn_bootstrap *b);
 /* Closes `b`, which must have been stopped. The memory is freed when the last attempt has ended. `b` may be NULL. */
 void gn_bootstrap_close(struct gn_bootstrap *b);
 
-/* Returns true if the node has joined at least once, or if no bootstrap node is configured. */
+/* Returns the number of bootstrap settings, without those that lead only to this node. */
+size_t gn_bootstrap_others(const struct gn_bootstrap *b);
+/* Estimates the number of other nodes behind the bootstrap name that has the most addresses. */
+size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b);
+/* Returns true if another node has responded at least once, or if no bootstrap setting leads to another node. */
 bool gn_bootstrap_done(const struct gn_bootstrap *b);
-/* Returns true if a configured bootstrap node last responded from `addr`. */
+/* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);
-/* If the last attempt failed for every bootstrap node, returns the first node's address as configured and stores its
- * error in `err`. Otherwise returns NULL. */
+/* If the last attempt failed for every other bootstrap node, returns the first node's address as configured and stores
+ * its error in `err`. Otherwise returns NULL. */
 const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err);
 
 typedef void (*gn_bootstrap_fn)(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt_us);

@@ -17,6 +17,7 @@
 #include "node/host/identity.h"
 #include "node/host/journal.h"
 #include "node/host/replies.h"
+#include "node/host/responders.h"
 #include "node/host/store.h"
 #include "node/loop/loop.h"
 #include "overlay/kad/recent_sends.h"
@@ -91,6 +92,8 @@ struct gn_host {
     struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
     gn_op_id next_op;
     const struct gn_host_watcher *watcher; /* The observer of commands and stored records, or NULL. */
+    gn_host_responder_fn on_responder;
+    void *responder_owner;
     struct gn_host_command_entry *commands, **commands_end;
     /* If the overlay had no capacity for the first queued command, the time of the next attempt. Otherwise 0. */
     gn_time_us commands_retry_at;
@@ -673,6 +676,12 @@ void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet)
         gn_uv_links_receive(h->uv_links, packet);
 }
 
+void gn_host_watch_responders(struct gn_host *h, gn_host_responder_fn fn, void *owner)
+{
+    h->on_responder = fn;
+    h->responder_owner = owner;
+}
+
 void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, const struct gn_udp_packet *packet),
                              void *owner)
 {
@@ -782,6 +791,8 @@ static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct
             gn_nat_type_hear(&h->nat_type, &ev.from.addr, &ev.observed, now);
         if (h->paths && h->paths->answered(h->paths->data, ev.cookie, &ev.from))
             return;
+        if (h->on_responder)
+            h->on_responder(h->responder_owner, &ev.from);
         struct gn_input in = {.type = GN_IN_REPLY};
         in.u.reply = (struct gn_input_reply){
             .txid = ev.cookie, .from = ev.from, .observed = ev.observed, .via = GN_VIA_DATAGRAM, .body = ev.body};

@@ -34,52 +34,57 @@ bool gn_resolve_is_host_port(const char *text)
 }
 
 struct addr_list {
-    struct gn_addr addrs[GN_RESOLVE_ADDRS_MAX];
+    struct gn_addr *addrs; /* The array has a slot for every result. */
     size_t len;
 };
 
-static void append_addr(struct addr_list *list, const struct gn_addr *addr)
+/* Returns false if the address is unusable or already listed. */
+static bool append_addr(struct addr_list *list, const struct addrinfo *result, uint16_t port)
 {
+    struct sockaddr_storage found = {0};
+    struct gn_addr addr = {.family = GN_ADDR_NONE};
+
+    if (result->ai_addrlen > sizeof found)
+        return false;
+    memcpy(&found, result->ai_addr, result->ai_addrlen);
+    (void)gn_os_sockaddr_get(&addr, &found);
+    addr.port = port;
+    if (!gn_addr_is_usable(&addr))
+        return false;
     for (size_t i = 0; i < list->len; i++)
-        if (gn_addr_eq(&list->addrs[i], addr))
-            return;
-    if (list->len < GN_RESOLVE_ADDRS_MAX)
-        list->addrs[list->len++] = *addr;
+        if (gn_addr_eq(&list->addrs[i], &addr))
+            return false;
+    list->addrs[list->len++] = addr;
+    return true;
 }
 
-static void collect_addrs(struct addr_list *out, const struct addrinfo *results, uint16_t port)
+static enum gn_err collect_addrs(const struct gn_resolve *r, struct addr_list *out, const struct addrinfo *results)
 {
-    struct addr_list preferred = {.len = 0}, other = {.len = 0};
+    const struct addrinfo *next[2] = {results, results}; /* The cursors of the preferred and the other family. */
+    size_t count = 0;
 
-    for (const struct addrinfo *a = results; a; a = a->ai_next) {
-        struct sockaddr_storage found = {0};
-        struct gn_addr addr = {.family = GN_ADDR_NONE};
-        if (a->ai_addrlen > sizeof found)
-            continue;
-        memcpy(&found, a->ai_addr, a->ai_addrlen);
-        (void)gn_os_sockaddr_get(&addr, &found);
-        addr.port = port;
-        if (gn_addr_is_usable(&addr))
-            append_addr(a->ai_family == results->ai_family ? &preferred : &other, &addr);
-    }
-    for (size_t i = 0; i < GN_RESOLVE_ADDRS_MAX; i++) {
-        if (i < preferred.len)
-            append_addr(out, &preferred.addrs[i]);
-        if (i < other.len)
-            append_addr(out, &other.addrs[i]);
-    }
+    for (const struct addrinfo *a = results; a; a = a->ai_next)
+        count++;
+    out->addrs = gn_alloc_zeroed(r->alloc, count, sizeof *out->addrs);
+    if (!out->addrs)
+        return GN_E_NO_MEMORY;
+    for (unsigned turn = 0; next[0] || next[1]; turn ^= 1U)
+        for (bool added = false; next[turn] && !added; next[turn] = next[turn]->ai_next)
+            added =
+                (next[turn]->ai_family == results->ai_family) == (turn == 0) && append_addr(out, next[turn], r->port);
+    return out->len > 0 ? GN_OK : GN_E_NOT_FOUND;
 }
 
 static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *results)
 {
     struct gn_resolve *r = request->data;
     struct addr_list list = {.len = 0};
+    const enum gn_err err = status || !results ? GN_E_NOT_FOUND : collect_addrs(r, &list, results);
 
-    if (!status)
-        collect_addrs(&list, results, r->port);
     uv_freeaddrinfo(results);
     if (r->fn)
-        r->fn(r->owner, list.len == 0 ? GN_E_NOT_FOUND : GN_OK, list.addrs, list.len);
+        r->fn(r->owner, err, list.addrs, list.len);
+    gn_alloc_free(r->alloc, list.addrs);
     gn_alloc_free(r->alloc, r);
 }
 

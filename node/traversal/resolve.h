@@ -13,15 +13,14 @@
 #include "base/alloc.h"
 
 #define GN_RESOLVE_TEXT_MAX 256U /* The maximum size of HOST:PORT, including the terminating zero. */
-#define GN_RESOLVE_ADDRS_MAX 16U
 
 struct gn_resolve;
-/* Receives at least one address, or GN_E_NOT_FOUND and no addresses. The array is valid only during the call. */
+/* Receives at least one address, or else GN_E_NOT_FOUND or GN_E_NO_MEMORY. The array is valid only during the call. */
 typedef void (*gn_resolve_fn)(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len);
 
 /* Returns true if `text` has the form HOST:PORT. HOST may be a name, an IPv4 address or an IPv6 address in brackets. */
 bool gn_resolve_is_host_port(const char *text);
-/* Resolves the name without caching. `fn` is called from the event loop with the distinct usable addresses. The
+/* Resolves the name without caching. `fn` is called from the event loop with all distinct usable addresses. The
  * address families alternate, starting with the one that the system prefers (RFC 8305, section 4). Returns
  * GN_E_INVALID if `text` is not HOST:PORT. */
 GN_MUST_CHECK enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const struct gn_alloc *alloc,

@@ -1,0 +1,50 @@
+/* node/host/seeds.h - tracks the addresses of one bootstrap name, and chooses the addresses to contact.
+ *
+ * The module performs no I/O. The list is as long as the resolver's result, which a DNS message limits to 64 KiB.
+ */
+#ifndef GN_NODE_HOST_SEEDS_H
+#define GN_NODE_HOST_SEEDS_H
+
+#include "base/rng.h"
+#include "overlay/overlay.h"
+
+#define GN_SEEDS_CHOSEN_MAX 16U
+/* The pause after an address was contacted. It doubles while the address is silent, and is longest after a reply. */
+#define GN_SEEDS_PAUSE_MIN GN_SECONDS(15)
+#define GN_SEEDS_PAUSE_MAX GN_MINUTES(10)
+
+struct gn_seed;
+
+/* A zeroed struct is an empty list. */
+struct gn_seeds {
+    struct gn_seed *items;
+    size_t len;
+};
+
+/* This node's own addresses and its routing table. */
+struct gn_seeds_view {
+    const struct gn_addr *own;
+    size_t own_len;
+    const struct gn_peer_info *peers;
+    size_t peers_len;
+};
+
+void gn_seeds_fini(struct gn_seeds *s);
+/* Replaces the addresses. An address that remains keeps its state. After GN_E_NO_MEMORY, the list is unchanged. */
+GN_MUST_CHECK enum gn_err gn_seeds_replace(struct gn_seeds *s, const struct gn_addr *addrs, size_t len);
+/* Marks the addresses that belong to this node or to live peers. Returns true if any address leads to a live peer. */
+bool gn_seeds_match(struct gn_seeds *s, const struct gn_seeds_view *view);
+void gn_seeds_note_reply(struct gn_seeds *s, const struct gn_contact *from, bool is_self, gn_time_us now);
+/* Fills `out` with random addresses other than this node's, and returns their number. A node that `is_connected`
+ * through this name gets at most one address, which is neither paused nor that of a live peer. */
+size_t gn_seeds_choose(struct gn_seeds *s, struct gn_addr out[GN_SEEDS_CHOSEN_MAX], struct gn_rng *rng,
+                       bool is_connected, gn_time_us now);
+
+/* Returns true if the list is not empty, and every address leads to this node. */
+bool gn_seeds_are_self(const struct gn_seeds *s);
+/* Returns true if `addr` is in the list, and another node has responded there. */
+bool gn_seeds_has_peer(const struct gn_seeds *s, const struct gn_addr *addr);
+/* Estimates the number of other nodes behind the name. A node may have an address in each family. */
+size_t gn_seeds_count_nodes(const struct gn_seeds *s);
+
+#endif
