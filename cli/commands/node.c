@@ -250,6 +250,8 @@ static void print_health(const json_t *health)
     const double lost = gn_cli_number(health, "messages_lost"), unheard = gn_cli_number(health, "messages_unheard");
     if (json_is_true(json_object_get(health, "isolated")))
         (void)printf("warning      no peer responds (see 'ghostnet doctor')\n");
+    if (gn_cli_number(health, "peers_missing") > 0)
+        (void)printf("warning      too few peers respond (see 'ghostnet doctor')\n");
     if (shrunk > 0)
         (void)printf("warning      the network has shrunk by about %.0f%% within the last hour\n", shrunk);
     if (records > 0)

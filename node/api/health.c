@@ -53,6 +53,8 @@ void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
          health.isolated},
         {"ghostnet_peers_responding", "Peers in the routing table whose latest query did not time out.",
          (double)health.peers_responding},
+        {"ghostnet_peers_missing", "Expected peers that this node lacks. 0 if at least half of them respond.",
+         (double)health.peers_missing},
         {"ghostnet_network_shrinkage_ratio",
          "Share of the network that has recently disappeared. 0 if the fall is small.",
          (double)health.shrunk_percent / 100},
@@ -63,6 +65,21 @@ void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
     emit_samples(gauges, GN_ARRAY_LEN(gauges), false, emit, data);
     if (n->topics)
         emit_topics(n->topics, emit, data);
+}
+
+/* The size estimate lags behind a network that was scaled down, so only a bootstrap name can prove a failure. */
+static void report_missing_peers(const struct gn_node *n, struct gn_machine_report *r, const struct gn_api_health *h)
+{
+    const bool is_named =
+        n->bootstrap && gn_health_missing_peers(h->peers_responding, gn_bootstrap_named_nodes(n->bootstrap)) > 0;
+    const uint64_t expected = h->peers_responding + h->peers_missing;
+    gn_machine_say(r, "peers", is_named ? "fail" : "warn",
+                   "check that the other nodes are running, that they use the same network key, and that UDP is not "
+                   "blocked between the machines",
+                   "too few peers respond, so values get too few copies: expected %llu from %s, got %llu",
+                   (unsigned long long)expected,
+                   is_named ? "the addresses of the bootstrap name" : "the network's estimated size",
+                   (unsigned long long)h->peers_responding);
 }
 
 bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
@@ -76,6 +93,8 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, "peers", peers > 1 || gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "fail" : "warn",
                        "check this machine's network connection and firewall, and that the other nodes are running",
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
+    if (health.peers_missing > 0)
+        report_missing_peers(n, r, &health);
     if (health.shrunk_percent > 0)
         gn_machine_say(r, "size", "warn",
                        "check whether nodes have stopped or the network is split. 'ghostnet republish' restores the "
@@ -91,5 +110,5 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        "check that subscribers read their messages fast enough, and publish less on slow connections",
                        "topic messages were lost in the last hour, %llu since the node started",
                        (unsigned long long)health.messages_lost);
-    return has_lost_peers;
+    return has_lost_peers || health.peers_missing > 0;
 }

@@ -5,8 +5,7 @@
 #include "node/api/api.h"
 
 void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data);
-/* Adds a line for each problem. Returns true if no known peer responds, in which case the line `peers` has been added.
- */
+/* Adds a line for each problem. Returns true if too few peers respond, in which case it has added the line `peers`. */
 bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r);
 
 #endif

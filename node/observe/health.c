@@ -6,6 +6,7 @@
 #include "node/topics/topics.h"
 #include "overlay/health.h"
 #include "overlay/kad/publish.h"
+#include "overlay/kad/table.h"
 
 #define PEAK_PERIOD GN_MINUTES(30)
 #define PEAK_MIN 5U /* In a smaller network, single nodes that stop would look like a collapse. */
@@ -48,6 +49,19 @@ static uint64_t sample_shrinkage(struct gn_health *h, const struct gn_overlay *o
     return peers > nodes ? peers : nodes;
 }
 
+uint64_t gn_health_missing_peers(uint64_t responding, uint64_t others)
+{
+    const uint64_t expected = others < GN_KAD_K ? others : GN_KAD_K;
+    return expected >= PEAK_MIN && responding > 0 && 2U * responding < expected ? expected - responding : 0;
+}
+
+static uint64_t estimate_other_nodes(const struct gn_overlay *overlay, const struct gn_bootstrap *bootstrap)
+{
+    const uint64_t size = gn_overlay_network_size(overlay, NULL);
+    const uint64_t named = bootstrap ? gn_bootstrap_named_nodes(bootstrap) : 0;
+    return size > named ? size - 1U : named;
+}
+
 void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_host *host,
                       const struct gn_bootstrap *bootstrap, const struct gn_topics *topics)
 {
@@ -62,11 +76,13 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
         dht.isolated = true;
     gn_overlay_publish_stats(overlay, &records);
     const uint64_t shrunk = sample_shrinkage(h, overlay, dht.responding, now);
+    const uint64_t missing = gn_health_missing_peers(dht.responding, estimate_other_nodes(overlay, bootstrap));
     const uint64_t lost = gn_time_sub(messages.missed, messages.late) + messages.dropped;
     h->lost_at = lost > h->lost ? now : h->lost_at;
     h->lost = lost;
     *out = (struct gn_api_health){.isolated = dht.isolated,
                                   .peers_responding = dht.isolated ? 0 : dht.responding,
+                                  .peers_missing = dht.isolated ? 0 : missing,
                                   .shrunk_percent = dht.isolated ? 0 : shrunk,
                                   .under_replicated = records.under_replicated,
                                   .messages_lost = lost,

@@ -1,4 +1,4 @@
-/* node/observe/health.h - detects isolation, a shrinking network, records with too few copies and lost messages. */
+/* node/observe/health.h - detects isolation, a shrinking network, too few peers or copies, and lost messages. */
 #ifndef GN_NODE_OBSERVE_HEALTH_H
 #define GN_NODE_OBSERVE_HEALTH_H
 
@@ -26,6 +26,9 @@ struct gn_health {
  * be NULL. */
 void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_host *host,
                       const struct gn_bootstrap *bootstrap, const struct gn_topics *topics);
+/* A node should know as many peers as a value has copies, or all `others` in a smaller network. Returns the shortfall
+ * if fewer than half of those peers respond. Returns 0 otherwise, and for an isolated node or a very small network. */
+uint64_t gn_health_missing_peers(uint64_t responding, uint64_t others);
 /* Pings a peer if none has replied for 30 s, and looks up this node's id if the ping fails. An idle node would
  * otherwise notice its isolation only with its next periodic lookup. The result appears in later samples. */
 void gn_health_verify(struct gn_health *h, struct gn_host *host);

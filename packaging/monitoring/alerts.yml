@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has lost {{ $value | humanizePercentage }} of its network"
           description: "Check whether nodes have stopped or the network is split. Run 'ghostnet republish' to restore the copies of the node's values."
+      - alert: GhostnetTooFewPeers
+        expr: ghostnet_peers_missing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lacks {{ $value }} of the peers that its network should give it"
+          description: "Run 'ghostnet doctor'. Check that the other nodes are running, use the same network key, and can be reached over UDP."
       - alert: GhostnetTooFewCopies
         expr: ghostnet_records_under_replicated > 0
         for: 15m

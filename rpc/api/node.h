@@ -21,6 +21,7 @@ struct gn_api_clock {
 struct gn_api_health {
     bool isolated; /* True if the node knows peers, but none of them responds. */
     uint64_t peers_responding;
+    uint64_t peers_missing;    /* Number of expected peers that the node lacks, or 0 if it has at least half of them. */
     uint64_t shrunk_percent;   /* Share of the network that has recently disappeared, or 0 if the fall is small. */
     uint64_t under_replicated; /* Number of this node's records that too few peers have stored. */
     uint64_t messages_lost;    /* Number of topic messages that subscribers on this node did not receive. */

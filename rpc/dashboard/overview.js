@@ -25,6 +25,7 @@ function healthOf(node, nat) {
   if (nat.checks.some((c) => c.status === "fail")) return ["fail", "A health check has failed"];
   if (node.peers === 0) return ["warn", "No peers known"];
   if (node.health?.shrunk_percent > 0) return ["warn", `The network has shrunk by about ${node.health.shrunk_percent}%`];
+  if (node.health?.peers_missing > 0) return ["warn", "Too few peers respond"];
   return ["ok", `Ready, ${count(node.peers, "peer")} known`];
 }
 

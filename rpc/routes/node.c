@@ -10,8 +10,8 @@ static GN_JSON_TABLE(clock_json, struct gn_api_clock, NULL, GN_FIELD(state, .cho
                      GN_FIELD(ahead_s), GN_FIELD(peers));
 
 static GN_JSON_TABLE(health_json, struct gn_api_health, NULL, GN_FIELD(isolated), GN_FIELD(peers_responding),
-                     GN_FIELD(shrunk_percent), GN_FIELD(under_replicated), GN_FIELD(messages_lost),
-                     GN_FIELD(messages_unheard), GN_FIELD(lost_recently));
+                     GN_FIELD(peers_missing), GN_FIELD(shrunk_percent), GN_FIELD(under_replicated),
+                     GN_FIELD(messages_lost), GN_FIELD(messages_unheard), GN_FIELD(lost_recently));
 
 static GN_JSON_TABLE(node_json, struct gn_api_node, "Node", GN_FIELD(id), GN_FIELD(version), GN_FIELD(network),
                      GN_FIELD(network_key), GN_FIELD(mode, .choices = "server|client"), GN_FIELD(data_dir),

@@ -17,7 +17,8 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
 from libbursts import request, subscription
-from libdays import movable_clock
+from libdays import movable_clock, preloaded
+from libnames import MANY_ADDRESSES, pool_of
 from libswarm import PROGRAM, Swarm, check, main, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -146,6 +147,18 @@ def a_network_that_loses_half_of_its_nodes_is_reported():
         check(findings(hub)["size"] == "warn" and b"shrunk by about 50%" in hub.cli("status").stdout, f"{findings(hub)}")
 
 
+def a_node_that_reaches_few_addresses_of_its_bootstrap_name_is_reported():
+    with Swarm() as swarm:
+        env, why = preloaded(swarm.dir, MANY_ADDRESSES)
+        if not PROMTOOL or not env:
+            return SKIPPED if env else f"SKIPPED: {why}"
+        hub, = swarm.start(1)
+        node, = swarm.start(1, ["--bootstrap", pool_of(hub, 5)], env)
+        wait_for("the missing peers", lambda: health(node)["peers_missing"] == 4, 30)
+        samples = scrape(node)
+        expect_alerts(samples, samples, "GhostnetTooFewPeers")
+
+
 def lost_topic_messages_are_reported():
     if not PROMTOOL:
         return SKIPPED
@@ -239,6 +252,7 @@ def every_rule_has_a_situation():
 if __name__ == "__main__":
     main(a_healthy_swarm_is_silent_although_values_are_absent,
          an_isolated_node_and_its_missing_copies_are_reported_until_its_peers_return,
+         a_node_that_reaches_few_addresses_of_its_bootstrap_name_is_reported,
          a_network_that_loses_half_of_its_nodes_is_reported, lost_topic_messages_are_reported,
          faults_of_the_machine_and_the_process_are_reported, a_wrong_clock_is_reported, sick_spaces_and_folders_are_reported,
          a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections, every_rule_has_a_situation)
