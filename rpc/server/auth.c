@@ -23,13 +23,9 @@ static struct gn_addr addr_of_host(struct gn_slice host)
     return addr;
 }
 
-static bool is_own_host(const struct gn_exchange_request *req, const struct gn_tls_cred *cred,
-                        struct gn_slice authority)
+static bool is_own_host(const struct gn_exchange_request *req, const struct gn_tls_cred *cred, struct gn_slice host,
+                        uint16_t port)
 {
-    struct gn_slice host;
-    uint16_t port;
-    if (authority.len > GN_AUTH_HOST_MAX || gn_uri_parse_authority(&host, &port, authority))
-        return false; /* The length check is needed because a port may have any number of leading zeros. */
     if (req->secure && cred && gn_tls_cred_is_for(cred, host))
         return true; /* Accept any port, because the listener may be behind port forwarding. */
     if (!req->from_unix && (port ? port : req->secure ? 443 : 80) != req->local.port)
@@ -52,10 +48,14 @@ static bool is_own_origin(const struct gn_exchange_request *req, struct gn_slice
     return gn_slice_eq(rest, req->host);
 }
 
-enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, const struct gn_tls_cred *cred)
+enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, const struct gn_tls_cred *cred,
+                                        bool any_host)
 {
-    struct gn_slice origin;
-    if (!is_own_host(req, cred, req->host))
+    struct gn_slice host, origin;
+    uint16_t port;
+    /* The length check is needed because a port may have any number of leading zeros. */
+    if (req->host.len > GN_AUTH_HOST_MAX || gn_uri_parse_authority(&host, &port, req->host) ||
+        !(any_host || is_own_host(req, cred, host, port)))
         return GN_AUTH_WRONG_HOST;
     enum gn_err err = gn_http_headers_one(&origin, req->headers, "origin");
     if (err == GN_E_NOT_FOUND)

@@ -35,8 +35,9 @@ void gn_auth_secret(struct gn_auth_secret *out, struct gn_slice token);
  * address, and at most GN_AUTH_HOST_MAX bytes long. On TCP, its port must be the listener's port. Other names are
  * rejected, because anyone can point a DNS name at this machine. Over TLS, the names in the certificates of `cred`
  * are also accepted, because the browser has verified them. `cred` may be NULL. The Origin must be absent or match
- * the Host exactly. */
-enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, const struct gn_tls_cred *cred);
+ * the Host exactly. With `any_host`, the Host need only be well-formed. */
+enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, const struct gn_tls_cred *cred,
+                                        bool any_host);
 /* Checks the API token or short-lived browser credential (pass) in the Authorization header, in constant time. A
  * browser cannot add that header to a WebSocket or a download, so the subprotocol "ghostnet.pass.PASS" and the query
  * parameter `pass` are also accepted. */

@@ -57,13 +57,29 @@ static const struct gn_exchange_handler task_handler = {.on_body = on_body, .on_
 
 /* ---- Dispatch ---- */
 
-static bool check_guard(struct gn_rpc_task *t)
+static bool is_health_probe(const struct gn_exchange_request *r)
+{
+    return gn_http_slice_is(r->path, "/healthz") || gn_http_slice_is(r->path, "/readyz");
+}
+
+/* A load balancer or a published port gives the listener a name that the node cannot know. The Host check exists to
+ * stop DNS rebinding, which gains nothing from a health probe, and cannot supply a bearer token. */
+static enum gn_auth_verdict authenticate_request(struct gn_rpc_task *t, enum gn_rpc_right right)
 {
     const struct gn_exchange_request *req = &t->x->request;
-    enum gn_rpc_right right = t->route ? t->route->right : GN_RPC_RIGHT_TOKEN;
-    enum gn_auth_verdict verdict = gn_auth_check_site(req, t->server->cred);
-    if (verdict == GN_AUTH_PASS && !req->from_unix && right != GN_RPC_RIGHT_NONE)
-        verdict = gn_rpc_access_authenticate(t);
+    bool needs_token = !req->from_unix && right != GN_RPC_RIGHT_NONE;
+    enum gn_auth_verdict verdict = gn_auth_check_site(req, t->server->cred, !req->from_unix && is_health_probe(req));
+    if (verdict == GN_AUTH_WRONG_HOST && !req->from_unix && gn_rpc_task_header(t, "authorization")) {
+        verdict = gn_auth_check_site(req, t->server->cred, true);
+        needs_token = true;
+    }
+    return verdict == GN_AUTH_PASS && needs_token ? gn_rpc_access_authenticate(t) : verdict;
+}
+
+static bool check_guard(struct gn_rpc_task *t)
+{
+    const enum gn_rpc_right right = t->route ? t->route->right : GN_RPC_RIGHT_TOKEN;
+    const enum gn_auth_verdict verdict = authenticate_request(t, right);
     if (verdict == GN_AUTH_PASS && t->token_expires != 0 && gn_rpc_expiry_watch(t->server)) {
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
         return false;
@@ -214,8 +230,8 @@ static bool is_urgent(const struct gn_exchange_request *r)
 {
     const bool is_overview =
         r->method == GN_HTTP_GET && has_prefix(r->path, "/v1/") && !memchr(r->path.data + 4, '/', r->path.len - 4U);
-    return gn_http_slice_is(r->path, "/healthz") || gn_http_slice_is(r->path, "/readyz") ||
-           has_prefix(r->path, "/v1/holders/") || (r->from_unix && (is_overview || has_prefix(r->path, "/v1/node/")));
+    return is_health_probe(r) || has_prefix(r->path, "/v1/holders/") ||
+           (r->from_unix && (is_overview || has_prefix(r->path, "/v1/node/")));
 }
 
 static enum gn_err new_http(struct gn_rpc_server *s)

@@ -6,7 +6,7 @@
  * The file mode controls access to the Unix socket. On TCP, a route requires `Authorization: Bearer TOKEN` unless it
  * is marked GN_RPC_RIGHT_NONE. On both, the Host header must name the listener, and the Origin header must be absent
  * or match the host. These checks stop web pages from controlling a node through DNS rebinding or cross-site
- * requests.
+ * requests. On TCP, /healthz, /readyz and requests with a valid bearer token may have any Host.
  */
 #ifndef GN_RPC_SERVER_SERVER_H
 #define GN_RPC_SERVER_SERVER_H

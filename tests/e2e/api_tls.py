@@ -43,7 +43,7 @@ def every_version_is_there_and_guarded():
             status, body = curl(*trust, option, "-H", token, url + "/v1/node")
             check(status == f"200 {version}" and json.loads(body)["id"] == node.id, f"{status} {body}")
             check(curl(*trust, option, url + "/v1/node")[0] == f"401 {version}", "no token")
-            check(curl(*trust, option, "-H", token, "-H", "Host: evil.example", url + "/v1/node")[0].startswith("4"), "a foreign host")
+            check(curl(*trust, option, "-H", "Host: evil.example", url + "/v1/node")[0].startswith("421"), "a foreign host")
             check(curl(*trust, option, "-H", token, "-H", f"Origin: {url}", url + "/v1/node")[0].startswith("200"), "its own page")
             for origin in ("https://evil.example", url.replace("https", "http")):
                 check(curl(*trust, option, "-H", token, "-H", "Origin: " + origin, url + "/v1/node")[0].startswith("403"), origin)
@@ -64,7 +64,7 @@ def certificates_are_given_and_changed_without_a_restart():
         port = int(node.api_tls.rsplit(":", 1)[1])
         check("first" in subject(port), subject(port))
         for name, wanted in (("node.example", "200"), ("evil.example", "421")):  # a browser checks the first, and nobody the second
-            got = curl("-k", "--resolve", f"{name}:{port}:127.0.0.1", f"https://{name}:{port}/healthz")[0]
+            got = curl("-k", "--resolve", f"{name}:{port}:127.0.0.1", f"https://{name}:{port}/")[0]
             check(got.startswith(wanted), f"{name}: {got}")
         long = "a" * 236 + ".node.example"
         for name, wanted in ((long + ":443", "200"), (long + ":0000000000000000443", "421")):  # the page has it in its policy

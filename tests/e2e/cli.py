@@ -914,8 +914,9 @@ def the_tcp_api_wants_a_token_and_no_web_page():
         check(status == 401 and kind == "application/problem+json" and json.loads(body)["status"] == 401, f"{wrong}: {status}")
     for path in ("/healthz", "/readyz"):
         check(get(path)[0] == 200, f"{path} wants a token")
-    for evil in ({"Host": "evil.example"}, {"Host": "evil.example:80"}, {"Origin": "https://evil.example"}, {"Origin": "null"},
-                 {"Origin": "http://127.0.0.1:1"}):
+    for name in ("evil.example", "evil.example:80"):
+        check(get(Host=name)[0] == 421 and get("/", Host=name)[0] == 421, f"{name} is served without a token")
+    for evil in ({"Origin": "https://evil.example"}, {"Origin": "null"}, {"Origin": "http://127.0.0.1:1"}):
         check(get(**good, **evil)[0] in (403, 421), f"{evil} drives the node")
         check(get("/healthz", **evil)[0] in (403, 421), f"{evil} on /healthz")
     check(get(**good, Origin=node.api)[0] == 200, "the same origin")

@@ -42,8 +42,10 @@ def the_api_speaks_http2_on_both_sockets():
         check(status == "404 2" and json.loads(body)["status"] == 404, f"{status} {body}")
         check(call("curl", "-s", "--http2-prior-knowledge", "-o", "/dev/null", "-w", "%{http_code}",
                    node.api + "/v1/node").stdout == b"401", "no token")
-        status, _ = curl(node, "/v1/node", "-H", "Host: evil.example")
-        check(status.startswith("4"), f"a foreign host: {status}")
+        status, _ = curl(node, "/v1/node", "-H", "Host: service.example")
+        check(status.startswith("200"), f"a foreign host with the token: {status}")
+        answer = call("curl", "-s", "--http2-prior-knowledge", "-H", "Host: evil.example", node.api + "/v1/node").stdout
+        check(json.loads(answer)["status"] == 421, f"a foreign host without a token: {answer}")
 
 
 def answers_that_come_before_the_body_is_sent_are_seen():
