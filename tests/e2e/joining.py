@@ -1,0 +1,74 @@
+"""A node is ready only when it has joined, uses every address of a bootstrap name, and reports that it has too few peers."""
+import http.client
+import pathlib
+
+from libdays import preloaded
+from libnames import MANY_ADDRESSES, pool_of
+from libswarm import Node, Swarm, check, main, wait_for
+
+
+def is_ready(node):
+    return node.ask("GET", "/readyz")[0] == 200
+
+
+def restart(node, *bootstrap):
+    node.stop()
+    node.options = ["--listen", node.listen, *(f"--bootstrap={peer}" for peer in bootstrap)]
+    node.start().wait_ready()
+
+
+def a_node_whose_only_bootstrap_peer_is_itself_is_ready():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        for own in (node.listen, node.address):
+            restart(node, own)
+            check(is_ready(node), f"the node is not ready with --bootstrap {own}")
+            doctor = node.cli("doctor")
+            check(b"leads only to this node" in doctor.stdout, f"{doctor.stdout}")
+            check(not node.json("GET", "/v1/node")["health"]["isolated"], "the first node of a network counts as isolated")
+
+
+def a_node_with_another_bootstrap_peer_is_not_ready_until_that_peer_responds():
+    with Swarm() as swarm:
+        node, other = (Node(swarm, index).start().wait_ready() for index in range(2))
+        other.stop()
+        restart(node, node.listen, other.listen)
+        check(not is_ready(node) and node.cli("doctor").returncode == 1, "the node has joined itself")
+        other.options = ["--listen", other.listen]
+        other.start().wait_ready()
+        wait_for("the readiness", lambda: is_ready(node), 60)
+
+
+def a_node_joins_through_the_17th_address_and_reports_the_silent_ones():
+    with Swarm() as swarm:
+        env, why = preloaded(swarm.dir, MANY_ADDRESSES)
+        if not env:
+            return f"SKIPPED: {why}"
+        hub = swarm.start(1)[0]
+        node = Node(swarm, 1, ["--bootstrap", pool_of(hub, 17)], env).start().wait_ready()
+        wait_for("the readiness", lambda: is_ready(node), 120)
+        check(b"\nghostnet_peers_missing 15\n" in node.ask("GET", "/metrics")[2], "the metric does not show the shortfall")
+        check(b"too few peers" in node.cli("status").stdout, "the status does not show the shortfall")
+        doctor = node.cli("doctor")
+        check(doctor.returncode == 1 and b"too few peers respond" in doctor.stdout, f"{doctor.stdout}")
+        check(hub.json("GET", "/v1/node")["health"]["peers_missing"] == 0, "a network of two nodes lacks peers")
+
+
+def a_token_keeps_its_permissions_behind_a_service_name():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        full = pathlib.Path(node.dir, "api.token").read_text().strip()
+        limited = node.cli("token", "new", "monitor", "--read-only").stdout.decode().strip()
+        for method, path, token, expected in (("GET", "/readyz", None, 200), ("GET", "/metrics", limited, 200),
+                                              ("GET", "/v1/node", full, 200), ("POST", "/v1/node/stop", limited, 403),
+                                              ("GET", "/metrics", "wrong", 401), ("GET", "/", None, 421)):
+            client = http.client.HTTPConnection(node.api.removeprefix("http://"), timeout=60)
+            client.request(method, path, headers={"Host": "ghostnet:80", **({"Authorization": f"Bearer {token}"} if token else {})})
+            status = client.getresponse().status
+            client.close()
+            check(status == expected, f"{method} {path}: expected {expected}, got {status}")
+
+
+if __name__ == "__main__":
+    main(a_node_whose_only_bootstrap_peer_is_itself_is_ready, a_node_with_another_bootstrap_peer_is_not_ready_until_that_peer_responds,
+         a_node_joins_through_the_17th_address_and_reports_the_silent_ones, a_token_keeps_its_permissions_behind_a_service_name)
