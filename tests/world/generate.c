@@ -751,6 +751,57 @@ void generate_rekey_plan(struct plan *out, uint64_t seed, unsigned nodes)
         add_rekeyed_space(g);
 }
 
+/* ---- Data centres ---- */
+
+static unsigned fleet_size(struct generator *g)
+{
+    return 20 + below(g, MACHINES_MAX - 20 + 1);
+}
+
+/* Returns the approximate duration of the change. */
+static unsigned add_fleet_change(struct generator *g, unsigned at_ms)
+{
+    enum { SEED, PODS, SCALE, ROLLOUT };
+    const unsigned kind = PICK(g, SEED, SEED, PODS, SCALE, SCALE, ROLLOUT);
+    if (kind == ROLLOUT) {
+        const unsigned pause_s = PICK(g, 0, 1, 3);
+        add(g, at_ms, "rollout pause-s=%u", pause_s);
+        return g->nodes * (pause_s + 1) * 1000;
+    }
+    if (kind == SEED)
+        add(g, at_ms, "replace node=%u volume=empty", SEED_NODE);
+    for (unsigned count = kind == PODS ? 1 + below(g, 6) : 0; count > 0; count--) {
+        const unsigned node = below(g, g->nodes);
+        add(g, at_ms, "replace node=%u volume=%s", node, PICK_WORD(g, "kept", "empty"));
+    }
+    if (kind == SCALE || chance(g, 40)) {
+        g->nodes = fleet_size(g);
+        add(g, at_ms, "scale pods=%u", g->nodes);
+    }
+    return 0;
+}
+
+void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes)
+{
+    struct generator generator = {.plan = out}, *g = &generator;
+    out->seed = seed;
+    out->len = 0;
+    gn_rng_init_test(&g->rng, seed, 2);
+    g->nodes = nodes > 0 ? nodes : fleet_size(g);
+    const char *prefix = PICK_WORD(g, "private", "private", "public", "v6");
+    const unsigned subnets = PICK(g, 1, 1, 2, 2, 3);
+    add(g, 0, "network kind=%s", PICK_WORD(g, "key", "key", "open"));
+    add(g, 0, "datacentre prefix=%s subnets=%u name=%s", prefix, subnets, PICK_WORD(g, "first", "all"));
+    add(g, 1, "scale pods=%u", g->nodes);
+    add(g, 1, "audit");
+    for (unsigned count = 1 + below(g, 3), at_ms = 0; count > 0; count--) {
+        at_ms += PICK(g, 15000, 30000, 90000);
+        const unsigned duration_ms = add_fleet_change(g, at_ms);
+        add(g, at_ms, "audit");
+        at_ms += duration_ms;
+    }
+}
+
 /* ---- Plans ---- */
 
 static void add_services(struct generator *g)

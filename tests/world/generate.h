@@ -12,5 +12,7 @@ void generate_mainline_plan(struct plan *out, uint64_t seed, unsigned nodes);
 void generate_rotation_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but the plan consists of rekeys of a space, writes and faults. */
 void generate_rekey_plan(struct plan *out, uint64_t seed, unsigned nodes);
+/* Works like generate_plan, but the plan changes and audits a data centre, which starts with `nodes` pods. */
+void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes);
 
 #endif

@@ -36,7 +36,7 @@ static struct {
     const char *root;
     bool debug_log;
     enum network_kind network;
-    bool has_default_server, use_mainline;
+    bool has_default_server, use_mainline, are_pods;
     enum server server;
     struct instance instances[MACHINES_MAX];
 } nodes;
@@ -78,6 +78,11 @@ void nodes_path(char out[DISK_PATH_MAX], unsigned node, const char *name)
 
 /* ---- Settings ---- */
 
+void nodes_use_pod_settings(void)
+{
+    nodes.are_pods = true;
+}
+
 void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap)
 {
     nodes.instances[node].bootstrap = bootstrap;
@@ -87,8 +92,8 @@ bool nodes_knows_seed(unsigned node)
 {
     const struct instance *n = &nodes.instances[node];
     const struct machine *seed = machine_at(SEED_NODE), *m = machine_at(node);
-    struct gn_addr named[2];
-    if (node == SEED_NODE)
+    struct gn_addr named[MACHINES_MAX];
+    if (node == SEED_NODE || nodes.are_pods)
         return true;
     if (n->bootstrap_in_use == BOOTSTRAP_NAME)
         return network_resolve(m, named, NETWORK_SEED_NAME) > 0 &&
@@ -131,7 +136,10 @@ static void configure(struct instance *n, unsigned node)
         set(n, GN_CONF_NETWORK_KEY, text);
     }
     n->bootstrap_in_use = nodes.server == SERVER_BOOTSTRAP ? n->bootstrap : BOOTSTRAP_NONE;
-    if (node == SEED_NODE) { /* A configured server has the settings of docs/recipes/public-node.md. */
+    if (nodes.are_pods) {
+        set(n, GN_CONF_MDNS, "no");
+        set(n, GN_CONF_BOOTSTRAP, NETWORK_PODS_NAME ":4747");
+    } else if (node == SEED_NODE) { /* A configured server has the settings of docs/recipes/public-node.md. */
         set(n, GN_CONF_MODE, nodes.has_default_server ? "auto" : "server");
         set(n, GN_CONF_RELAY, nodes.has_default_server ? "auto" : "on");
     } else if (n->bootstrap_in_use == BOOTSTRAP_NAME) {
@@ -256,6 +264,15 @@ void nodes_stop(unsigned node)
     scheduler_add(&n->shutdown, scheduler_now() + SHUTDOWN_POLL);
 }
 
+void nodes_erase(unsigned node)
+{
+    char folder[DISK_PATH_MAX];
+    GN_CHECK(!nodes.instances[node].node);
+    nodes_path(folder, node, "data");
+    disk_remove_tree(folder);
+    nodes.instances[node].id[0] = '\0';
+}
+
 bool nodes_was_started(unsigned node)
 {
     return nodes.instances[node].id[0] != '\0';
@@ -302,6 +319,26 @@ void nodes_copy_key(unsigned node, unsigned from)
     disk_write(file, gn_slice_of(key, len));
     GN_CHECK(!gn_key_history_reinstate(why, folder, gn_slice_of(key, len)));
     gn_alloc_free(gn_alloc_default(), key);
+}
+
+bool nodes_routes_to(unsigned node, unsigned peer)
+{
+    const struct gn_node *from = nodes.instances[node].node, *to = nodes.instances[peer].node;
+    struct gn_addr addr;
+    GN_CHECK(from && to);
+    return gn_host_table_addr(from->host, &addr, gn_host_id(to->host)) &&
+           gn_addr_same_ip(&addr, &machine_at(peer)->addrs[addr.family == GN_ADDR_V6]);
+}
+
+bool nodes_stores_value(unsigned node, const struct gn_id *key)
+{
+    const struct gn_store_key name = {.kind = GN_STORE_IMMUTABLE, .target = *key};
+    struct gn_store_record record;
+    GN_CHECK(nodes.instances[node].node);
+    machine_enter(machine_at(node));
+    const enum gn_err err = gn_store_get(nodes.instances[node].node->store, &record, &name);
+    machine_enter(NULL);
+    return err == GN_OK;
 }
 
 const char *nodes_token(unsigned node)

@@ -24,6 +24,8 @@ enum network_kind nodes_network(void);
 /* Enables Mainline on all nodes, except on the seed node with SERVER_BOOTSTRAP. A volunteer's network has no key. */
 void nodes_use_mainline(enum server server);
 enum server nodes_server(void);
+/* Gives all nodes the same settings, as in a container: NETWORK_PODS_NAME for bootstrapping, and no LAN discovery. */
+void nodes_use_pod_settings(void);
 /* The setting takes effect at the node's next start. */
 void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap);
 /* Returns true if the node's bootstrap setting leads to the seed node's present address. */
@@ -34,6 +36,8 @@ bool nodes_start(unsigned node);
 /* Starts an orderly shutdown. As in the daemon, the node is killed if the shutdown takes five seconds. */
 void nodes_stop(unsigned node);
 void nodes_crash(unsigned node);
+/* Deletes the data folder of a stopped node, which then counts as never started. */
+void nodes_erase(unsigned node);
 bool nodes_was_started(unsigned node);
 /* Returns true if the node's process exists. */
 bool nodes_is_running(unsigned node);
@@ -47,6 +51,10 @@ bool nodes_have_rotated(void);
 struct gn_id nodes_key_digest(unsigned node);
 /* Configures a stopped node with the network key of the node `from`. */
 void nodes_copy_key(unsigned node, unsigned from);
+/* Returns true if the routing table of `node` has the present address of `peer`. Both nodes must be running. */
+bool nodes_routes_to(unsigned node, unsigned peer);
+/* Returns true if the store of a running node has this immutable record. */
+bool nodes_stores_value(unsigned node, const struct gn_id *key);
 /* Returns the API token of a running node. */
 const char *nodes_token(unsigned node);
 /* Fills `out` with the path of `name` on the node's machine. The data folder is named "data". */

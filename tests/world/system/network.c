@@ -37,6 +37,7 @@ struct attachment {
     unsigned site;
     enum families families; /* 0 until the machine is attached. */
     uint8_t host;
+    bool is_pod;
 };
 
 static struct {
@@ -50,6 +51,7 @@ static struct {
     } retired[RETIRED_MAX];
     size_t retired_len;
     struct gn_addr named[2], mainline[2];
+    unsigned named_pods;
     void (*inspect)(const struct machine *m, const struct packet *p);
     void (*receive_outside)(const struct packet *p);
     unsigned split_at;
@@ -140,6 +142,14 @@ void network_attach(struct machine *m, unsigned site, enum families families, ui
     a->site = site;
     a->families = families;
     assign_addrs(m, hits);
+}
+
+void network_attach_pod(struct machine *m, const struct gn_addr *addr)
+{
+    const bool v6 = addr->family == GN_ADDR_V6;
+    network.attachments[m->index] = (struct attachment){.families = v6 ? FAMILY_V6 : FAMILY_V4, .is_pod = true};
+    m->addrs[v6] = *addr;
+    m->addrs[!v6] = (struct gn_addr){.family = GN_ADDR_NONE};
 }
 
 void network_renumber(unsigned site, uint64_t *hits)
@@ -362,7 +372,7 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
     world_count_packet();
     world_hash(to->ip, sizeof to->ip);
     world_hash(data.data, data.len);
-    if (is_multicast(to) || machine_is_on_link(m, to)) {
+    if (is_multicast(to) || machine_is_on_link(m, to) || network.attachments[m->index].is_pod) {
         forward(p, on_lan, scheduler_now() + LAN_DELAY);
         return;
     }
@@ -387,11 +397,32 @@ void network_publish_mainline(const struct gn_addr addrs[2])
     memcpy(network.mainline, addrs, sizeof network.mainline);
 }
 
-int network_resolve(const struct machine *m, struct gn_addr out[2], const char *name)
+void network_publish_pods(unsigned count)
+{
+    network.named_pods = count;
+}
+
+/* As in the C library, the addresses of the caller's own subnet are first (RFC 6724, rule 9). */
+static int resolve_pods(const struct machine *m, struct gn_addr out[MACHINES_MAX])
+{
+    int len = 0;
+    for (unsigned pass = 0; pass < 2; pass++) {
+        for (unsigned i = 0; i < network.named_pods; i++) {
+            const struct gn_addr *addr = &machine_at(i)->addrs[network.attachments[i].families == FAMILY_V6];
+            if (machine_is_on_link(m, addr) == (pass == 0))
+                out[len++] = *addr;
+        }
+    }
+    return len;
+}
+
+int network_resolve(const struct machine *m, struct gn_addr out[MACHINES_MAX], const char *name)
 {
     int len = 0;
     if (network.sites[network_site_of(m)].uplink.down)
         return -1;
+    if (strcmp(name, NETWORK_PODS_NAME) == 0)
+        return resolve_pods(m, out);
     const struct gn_addr *named = strcmp(name, NETWORK_SEED_NAME) == 0       ? network.named
                                   : strcmp(name, NETWORK_MAINLINE_NAME) == 0 ? network.mainline
                                                                              : NULL;

@@ -14,7 +14,8 @@
 #define SITES_MAX 50U
 #define NETWORK_LAN_MTU 1500U
 #define NETWORK_SEED_NAME "seed.example.org"
-#define NETWORK_MAINLINE_NAME "dht.example.org" /* The resolver knows only these two names. */
+#define NETWORK_PODS_NAME "pods.example.org"
+#define NETWORK_MAINLINE_NAME "dht.example.org" /* The resolver knows only these three names. */
 
 enum families { FAMILY_V4 = 1, FAMILY_V6 = 2, FAMILY_BOTH = 3 };
 
@@ -51,6 +52,8 @@ bool network_is_split(void);
 /* Connects the machine to a site. It keeps its addresses if only `families` changes. Packets for an address that it
  * loses are counted in `hits`, which may be NULL. */
 void network_attach(struct machine *m, unsigned site, enum families families, uint64_t *hits);
+/* Connects the machine to site 0 with this one address. Its packets reach every subnet of the site, and never leave. */
+void network_attach_pod(struct machine *m, const struct gn_addr *addr);
 /* Gives the site a new public IPv4 address and IPv6 prefix, and clears its NAT. */
 void network_renumber(unsigned site, uint64_t *hits);
 unsigned network_site_of(const struct machine *m);
@@ -71,7 +74,9 @@ void network_send_from_outside(const struct gn_addr *from, const struct gn_addr 
 void network_publish_mainline(const struct gn_addr addrs[2]);
 /* Points NETWORK_SEED_NAME at the current addresses of `m`. */
 void network_publish_name(const struct machine *m);
+/* Makes NETWORK_PODS_NAME follow the addresses of the first `count` machines. */
+void network_publish_pods(unsigned count);
 /* Fills `out` with the addresses of `name` that `m` can use. Returns their number, or -1 if the uplink is down. */
-int network_resolve(const struct machine *m, struct gn_addr out[2], const char *name);
+int network_resolve(const struct machine *m, struct gn_addr out[MACHINES_MAX], const char *name);
 
 #endif

@@ -48,9 +48,9 @@ int uv_getaddrinfo(uv_loop_t *loop, uv_getaddrinfo_t *req, uv_getaddrinfo_cb get
                    const char *service, const struct addrinfo *hints)
 {
     const struct machine *m = machine_caller();
-    struct gn_addr addrs[2];
+    struct gn_addr addrs[MACHINES_MAX];
     const int len = network_resolve(m, addrs, node);
-    struct resolved *results = world_alloc(2 * sizeof *results);
+    struct resolved *results = world_alloc((len > 0 ? (size_t)len : 1U) * sizeof *results);
     GN_CHECK(getaddrinfo_cb && !service);
     mainline_inspect_name(m, node);
     for (int i = 0; i < len; i++) {

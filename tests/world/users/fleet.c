@@ -1,0 +1,235 @@
+/* tests/world/users/fleet.c - the operator of a data centre, who scales and replaces pods, and audits their network.
+ *
+ * The pods are the nodes from 0 upwards. Each action runs the world until it has finished. */
+#include <string.h>
+
+#include "base/check.h"
+#include "overlay/kad/table.h"
+#include "tests/world/faults.h"
+
+#define SUBNETS_MAX 3U
+#define WRITERS 4U
+#define VALUES_MAX 256U /* The values of further audits are checked only once. */
+#define SETTLE_TIME GN_MINUTES(2)
+#define AUDIT_INTERVAL GN_SECONDS(5)
+#define WRITE_TIME GN_SECONDS(3) /* A put returns before its last copies are written. */
+
+static struct {
+    struct gn_addr prefix; /* The family is GN_ADDR_NONE unless the plan has a data centre. */
+    bool names_all;
+    unsigned subnets, pods, leases, writes;
+    struct gn_id values[VALUES_MAX];
+    size_t values_len;
+} fleet;
+
+/* ---- Changes ---- */
+
+static void run_datacentre(struct action *a)
+{
+    static const struct gn_addr prefixes[] = {{.family = GN_ADDR_V4, .ip = {10, 244}},
+                                              {.family = GN_ADDR_V4, .ip = {81, 62}},
+                                              {.family = GN_ADDR_V6, .ip = {0x2a, 0xff}}};
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        if (nodes_was_started(node))
+            return;
+    fleet.prefix = prefixes[a->args[0]];
+    fleet.subnets = a->args[1] > 0 ? a->args[1] : 1;
+    fleet.names_all = a->args[2] != 0;
+    nodes_use_pod_settings();
+}
+
+static bool is_leased(const struct gn_addr *addr)
+{
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        if (gn_addr_same_ip(&machine_at(node)->addrs[addr->family == GN_ADDR_V6], addr))
+            return true;
+    return false;
+}
+
+static void assign_new_addr(unsigned node)
+{
+    struct gn_addr addr = fleet.prefix;
+    const bool v6 = addr.family == GN_ADDR_V6;
+    addr.ip[v6 ? 7 : 2] = (uint8_t)(node % fleet.subnets);
+    do
+        addr.ip[v6 ? 15 : 3] = (uint8_t)(2U + fleet.leases++ % (2U * MACHINES_MAX)); /* Addresses are reused soon. */
+    while (is_leased(&addr));
+    network_attach_pod(machine_at(node), &addr);
+}
+
+static void await_stop(unsigned node)
+{
+    while (nodes_is_running(node))
+        scheduler_run_until(scheduler_now() + GN_MS(100));
+}
+
+static void run_scale(struct action *a)
+{
+    const unsigned before = fleet.pods;
+    if (fleet.prefix.family == GN_ADDR_NONE || a->args[0] == 0)
+        return;
+    fleet.pods = a->args[0];
+    for (unsigned node = before; node < fleet.pods; node++)
+        assign_new_addr(node);
+    network_publish_pods(fleet.names_all ? fleet.pods : 1);
+    for (unsigned node = before; node < fleet.pods; node++)
+        faults_start(node);
+    for (unsigned node = fleet.pods; node < before; node++)
+        faults_stop(node);
+    for (unsigned node = fleet.pods; node < before; node++) {
+        await_stop(node);
+        nodes_erase(node);
+    }
+}
+
+static void recreate_pod(unsigned node, bool loses_volume)
+{
+    await_stop(node);
+    if (loses_volume)
+        nodes_erase(node);
+    assign_new_addr(node);
+    faults_start(node);
+}
+
+static void run_replace(struct action *a)
+{
+    if (a->args[0] >= fleet.pods)
+        return;
+    faults_crash(a->args[0]);
+    recreate_pod(a->args[0], a->args[1] != 0);
+}
+
+static bool is_ready(unsigned node)
+{
+    return client_wait(&(struct call){.node = node}, "GET /readyz")->status == 200;
+}
+
+/* As in a StatefulSet, the last pod is first, each pod keeps its volume, and it must be ready before the next stops. */
+static void run_rollout(struct action *a)
+{
+    for (unsigned node = fleet.pods; node-- > 0;) {
+        const gn_time_us deadline = scheduler_now() + SETTLE_TIME;
+        faults_stop(node);
+        recreate_pod(node, false);
+        while (!is_ready(node)) {
+            if (scheduler_now() >= deadline)
+                world_fail("ready", "the rollout has stopped, because node %u is not ready", node);
+            scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+        }
+        scheduler_run_until(scheduler_now() + GN_SECONDS(a->args[0]));
+    }
+}
+
+/* ---- Audits ---- */
+
+/* The routing tables must lead from every pod to the first one. This check sends no packet. */
+static bool check_one_network(struct problem *out)
+{
+    unsigned queue[MACHINES_MAX] = {0}, len = 1;
+    bool is_queued[MACHINES_MAX] = {true};
+    for (unsigned i = 0; i < len; i++) {
+        if (!is_ready(queue[i]))
+            return unfulfilled(out, "ready", "node %u is not ready", queue[i]);
+        for (unsigned node = 0; node < fleet.pods; node++) {
+            if (!is_queued[node] && nodes_routes_to(node, queue[i])) {
+                is_queued[node] = true;
+                queue[len++] = node;
+            }
+        }
+    }
+    return len == fleet.pods ||
+           unfulfilled(out, "one-network", "the network of node 0 has only %u of the %u pods", len, fleet.pods);
+}
+
+static struct gn_id parse_id(const char *text)
+{
+    struct gn_id id;
+    GN_CHECK(gn_id_parse(&id, text, strlen(text)) == GN_OK);
+    return id;
+}
+
+/* Each of the GN_KAD_K pods that are closest to the key must store the value. */
+static bool check_copies(struct problem *out, const struct gn_id *key)
+{
+    struct gn_id ids[MACHINES_MAX];
+    unsigned holders = 0, copies = 0;
+    for (unsigned node = 0; node < fleet.pods; node++)
+        ids[node] = parse_id(nodes_id(node));
+    for (unsigned node = 0; node < fleet.pods; node++) {
+        unsigned closer = 0;
+        for (unsigned other = 0; other < fleet.pods; other++)
+            closer += gn_id_closer(key, &ids[other], &ids[node]) < 0;
+        holders += closer < GN_KAD_K;
+        copies += closer < GN_KAD_K && nodes_stores_value(node, key);
+    }
+    return copies == holders ||
+           unfulfilled(out, "replication", "only %u of the %u closest pods store a new value", copies, holders);
+}
+
+/* The writers are spread evenly from the first pod to the last. */
+static bool check_new_values(struct problem *out)
+{
+    struct gn_id keys[WRITERS];
+    char text[32];
+    for (unsigned i = 0; i < WRITERS; i++) {
+        snprintf(text, sizeof text, "value %u of the fleet", fleet.writes++);
+        const struct call call = {.node = i * (fleet.pods - 1) / (WRITERS - 1), .bytes = gn_slice_str(text)};
+        const struct response *r = client_wait(&call, "POST /v1/records");
+        if (r->status != 201)
+            return unfulfilled(out, "replication", "a put on node %u returned %u", r->node, r->status);
+        keys[i] = parse_id(text_field(r->json, "key"));
+    }
+    scheduler_run_until(scheduler_now() + WRITE_TIME);
+    for (unsigned i = 0; i < WRITERS; i++)
+        if (!check_copies(out, &keys[i]))
+            return false;
+    for (unsigned i = 0; i < WRITERS && fleet.values_len < VALUES_MAX; i++)
+        fleet.values[fleet.values_len++] = keys[i];
+    return true;
+}
+
+static bool check_earlier_values(struct problem *out)
+{
+    char key[GN_ID_TEXT_LEN + 1];
+    for (unsigned i = 0; i < fleet.values_len; i++) {
+        const struct call call = {.node = fleet.pods - 1 - i % fleet.pods};
+        gn_id_print(key, &fleet.values[i]);
+        if (client_wait(&call, "GET /v1/records/%s", key)->status != 200)
+            return unfulfilled(out, "record", "node %u cannot read the earlier value %s", call.node, key);
+    }
+    return true;
+}
+
+static bool check_fleet(struct problem *out)
+{
+    return fleet.pods == 0 || (check_one_network(out) && check_earlier_values(out) && check_new_values(out));
+}
+
+static void run_audit(struct action *a)
+{
+    const gn_time_us deadline = scheduler_now() + SETTLE_TIME;
+    struct problem problem;
+    (void)a;
+    for (unsigned node = 0; node < fleet.pods; node++)
+        if (!nodes_is_up(node))
+            return;
+    while (!check_fleet(&problem)) {
+        world_trace("== not yet: %s", problem.detail);
+        if (scheduler_now() >= deadline)
+            world_fail(problem.invariant, "%s", problem.detail);
+        scheduler_run_until(scheduler_now() + AUDIT_INTERVAL);
+    }
+}
+
+static const struct verb verbs[] = {
+    {"datacentre",
+     run_datacentre,
+     {{"prefix", 0, "private|public|v6"}, {"subnets", SUBNETS_MAX, NULL}, {"name", 0, "first|all"}}},
+    {"scale", run_scale, {{"pods", MACHINES_MAX, NULL}}},
+    {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty"}}},
+    {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
+    {"audit", run_audit, {{.name = NULL}}},
+    {.name = NULL},
+};
+
+const struct users fleet_users = {.verbs = verbs, .check = check_fleet};
