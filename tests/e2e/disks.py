@@ -54,7 +54,7 @@ class Disk:
 
     def mount(self):
         if self.kind == "exfat":
-            self.loop = self.run("losetup", "-f", "--show", self.image)
+            self.loop = self.loop or self.run("losetup", "-f", "--show", self.image)
             self.run("mount.exfat-fuse", self.loop, self.path)
         else:
             self.run("mount", "-t", self.kind, "-o", "loop", self.image, self.path)

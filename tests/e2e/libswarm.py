@@ -236,7 +236,7 @@ def main(*tests, in_order=False):
     wanted = sys.argv[1:]
     labels = {test.__name__: getattr(test, "labels", []) for test in tests}
     if wanted == ["--list"]:
-        print("" if in_order else json.dumps(labels), end="")
+        print(json.dumps({} if in_order else labels))
         sys.exit(0)
     if unknown := set(wanted) - set(labels):
         sys.exit(f"no case is named {', '.join(sorted(unknown))}")

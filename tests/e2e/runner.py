@@ -41,9 +41,12 @@ def expect(folder, arguments, code, *texts):
 
 def an_exit_code_a_signal_and_an_empty_selection_fail_the_run():
     with builds(dev={"good": "true", "bad": "echo the cause; exit 3", "killed": "kill -9 $$"}) as folder:
-        expect(folder, "dev", 1, "FAILED bad: exit code 3\nthe cause", "FAILED killed: signal 9", "1 passed, 2 failed, 0 skipped")
+        expect(folder, "dev --results quick.json", 1, "FAILED bad: exit code 3\nthe cause", "FAILED killed: signal 9",
+               "1 passed, 2 failed, 0 skipped")
         expect(folder, "dev -R good --repeat 3", 0, "3 passed, 0 failed")
         expect(folder, "dev -R absent", 1, "no test matches")
+        expect(folder, "dev -R *good", 2, "invalid regular expression")
+        expect(folder, "dev -R good --complete quick.json", 1, "cannot complete the run")
 
 
 def a_timeout_fails_although_the_test_then_exits_with_0():
@@ -52,8 +55,9 @@ def a_timeout_fails_although_the_test_then_exits_with_0():
 
 
 def each_case_of_a_script_is_a_test_and_a_broken_script_fails():
-    with builds(label="cases", dev={"script": SCRIPT}, asan={"broken": "exit 1", "script": "exit 77"}) as folder:
+    with builds(label="cases", dev={"script": SCRIPT}, asan={"broken": "echo {}; test $# = 1", "script": "exit 77"}) as folder:
         expect(folder, "dev --without extended", 0, "skipped script:skips", "1 passed, 0 failed, 1 skipped")
+        expect(folder, "dev -R script:skips", 1, "script:skips: a tool is missing", "0 passed, 0 failed, 1 skipped")
         expect(folder, "dev asan", 1, "FAILED script:fails", "FAILED broken@asan", "1 passed, 2 failed, 2 skipped")
         (folder / "none.json").write_text("[]")
         expect(folder, "dev asan --complete none.json", 1, "FAILED script:skips ran in no build", "1 passed, 3 failed, 1 skipped")
@@ -68,9 +72,11 @@ def a_complete_run_fails_only_for_tests_that_ran_in_no_build():
 
 
 def a_terminated_run_ends_the_children_of_its_tests():
-    with builds(dev={"waits": "flock lock sh -c 'touch started; sleep 100' & wait"}) as folder:
+    with builds(dev={"waits": "trap 'touch interrupted' INT; flock lock sh -c 'touch started; sleep 100' & wait; wait"}) as folder:
         with subprocess.Popen([*RUNNER, "dev"], cwd=folder) as runner:
             wait_for("the test to start", (folder / "dev/started").exists, 60)
+            runner.terminate()
+            wait_for("the interruption", (folder / "dev/interrupted").exists, 60)
             runner.terminate()
         check(runner.returncode == 143, f"exit code {runner.returncode}")
         check(subprocess.run(["flock", "--timeout", "30", folder / "dev/lock", "true"]).returncode == 0, "a child still holds its lock")

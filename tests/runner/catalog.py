@@ -37,12 +37,13 @@ def cases_of(test: Test) -> list[Test]:
     """Returns one test for each case of a script. A script that lists no cases, or fails to list them, runs as one test."""
     if "cases" not in test.labels:
         return [test]
-    listing = subprocess.run([*test.command, "--list"], cwd=test.directory, env=test.environment, stdin=subprocess.DEVNULL,
-                             capture_output=True, text=True, timeout=test.timeout, check=False)
-    if listing.returncode != 0 or not listing.stdout:
+    try:
+        cases = json.loads(subprocess.run([*test.command, "--list"], cwd=test.directory, env=test.environment, stdin=subprocess.DEVNULL,
+                                          capture_output=True, timeout=test.timeout, check=True).stdout)
+    except (subprocess.SubprocessError, ValueError):
         return [test]
     return [dataclasses.replace(test, name=f"{test.name}:{case}", labels=test.labels | set(labels), command=[*test.command, case])
-            for case, labels in json.loads(listing.stdout).items()]
+            for case, labels in cases.items()] or [test]
 
 
 def split_into_cases(tests: list[Test], cores: int) -> list[Test]:

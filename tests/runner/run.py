@@ -17,13 +17,23 @@ from scheduler import Result, run_tests
 # Tests that wait long start first, and short computations start last, so that no processor is idle at the end.
 ORDER = ("nat", "e2e", "lint", "sim", "unit")
 PROGRESS_SECONDS = 30
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 Record = dict[str, Any]
+
+
+def parse_selection(text: str) -> tuple[re.Pattern[str], re.Pattern[str]]:
+    test, _, case = text.partition(":")
+    try:
+        return re.compile(test), re.compile(case)
+    except re.error as error:
+        raise argparse.ArgumentTypeError(f"invalid regular expression '{text}': {error}") from error
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("builds", metavar="BUILD", nargs="+", type=pathlib.Path, help="a build folder, such as build/dev")
-    parser.add_argument("-R", "--match", metavar="REGEX", type=re.compile, default="", help="run the tests whose names match")
+    parser.add_argument("-R", "--match", metavar="TEST[:CASE]", type=parse_selection, default="",
+                        help="run the tests and cases whose names match these regular expressions")
     parser.add_argument("-L", "--labels", metavar="A,B", help="run the tests that have one of these labels")
     parser.add_argument("--without", metavar="LABEL", help="omit the tests that have this label")
     parser.add_argument("--repeat", metavar="N", type=int, default=1, help="run each test N times; every run must pass")
@@ -41,11 +51,12 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def select_tests(args: argparse.Namespace, earlier: list[Record]) -> list[Test]:
+    test_pattern, case_pattern = args.match
     tests = [test for build in args.builds for test in registered_tests(build)
-             if not args.labels or test.labels & set(args.labels.split(","))]
+             if test_pattern.search(test.name) and (not args.labels or test.labels & set(args.labels.split(",")))]
     passed = {(record["name"], record["build"]) for record in earlier if record["status"] == "passed"}
-    tests = [test for test in split_into_cases(tests, args.cores)
-             if args.match.search(str(test)) and args.without not in test.labels and (test.name, test.build) not in passed]
+    tests = [test for test in split_into_cases(tests, args.cores) if case_pattern.search(test.name.partition(":")[2])
+             and args.without not in test.labels and (test.name, test.build) not in passed]
     return sorted(tests, key=lambda test: [label not in test.labels for label in ORDER]) * args.repeat
 
 
@@ -90,12 +101,14 @@ def summarize(results: list[Result], earlier: list[Record], must_run: bool) -> b
         elif result.test.name not in ran:
             print(f"skipped {result.test}: {result.skips[0]}")
     print(", ".join(f"{statuses.count(status)} {status}" for status in ("passed", "failed", "skipped")))
-    return "failed" not in statuses
+    return "passed" in statuses and "failed" not in statuses
 
 
 def main() -> int:
     args = parse_arguments()
     earlier = json.loads(args.complete.read_text()) if args.complete else []
+    if failed := [record["name"] for record in earlier if record["status"] == "failed"]:
+        sys.exit(f"run.py: cannot complete the run in {args.complete}, because these tests failed: {', '.join(failed)}")
     if args.results:
         args.results.unlink(missing_ok=True)  # An interrupted run must not leave older results behind.
     tests = select_tests(args, earlier)
@@ -107,7 +120,13 @@ def main() -> int:
     return 0 if summarize(results, earlier, args.complete is not None) else 1
 
 
+def exit_on_signal(received: int, _: object) -> None:
+    for number in STOP_SIGNALS:  # A second signal must not interrupt the stopping of the tests.
+        signal.signal(number, signal.SIG_IGN)
+    sys.exit(128 + received)
+
+
 if __name__ == "__main__":
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda received, _: sys.exit(128 + received))
+    for stop_signal in STOP_SIGNALS:
+        signal.signal(stop_signal, exit_on_signal)
     sys.exit(main())

@@ -30,7 +30,7 @@ ISOLATE = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh
 class Result:
     test: Test
     failure: str  # The cause of the failure is empty if the test passed or was skipped.
-    skips: list[str]  # These lines of the output report that the test, or a part of the test, did not run.
+    skips: list[str]  # These are the reasons why the test, or a part of the test, did not run.
     output: str
     seconds: float
     cpu_seconds: float
@@ -71,7 +71,7 @@ class Execution:
         with self.output:
             self.output.seek(0)
             output = self.output.read().decode(errors="replace")
-        skips = [line for line in output.splitlines() if "SKIPPED" in line]
+        skips = [line.partition("SKIPPED")[2].lstrip(" :]") for line in output.splitlines() if "SKIPPED" in line]
         failure = ""
         if self.interrupted is not None:
             failure = f"timed out after {self.test.timeout:.0f} s"
