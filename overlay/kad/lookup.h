@@ -18,7 +18,7 @@
  *
  * The shortlist has at most two nodes of one subnet. While the routing table is narrow (table.h), that limit applies
  * to each IP address, and the nodes after the two closest of a subnet are surplus. A surplus node never evicts or
- * stands in for a node that is not surplus, so one subnet cannot keep a lookup from reaching the others.
+ * replaces a node that is not surplus, so one subnet cannot keep a lookup from reaching the others.
  *
  * A lookup can also have a reach. It then queries all nodes within that distance, however many there are
  * (docs/design/dht.md, "Hostile nodes").

@@ -8,7 +8,7 @@
  *
  * One address group (/24 or /48) may have 2 nodes in a bucket and 3 in the table. A table with fewer than k
  * subnets is narrow, and these limits would starve it. They then apply to each IP address, and a subnet may have k
- * nodes in a bucket. These surplus nodes give way to nodes of other subnets, and are removed when the table reaches k
+ * nodes in a bucket. These surplus nodes yield to nodes of other subnets, and are removed when the table reaches k
  * subnets. There are no limits with a network key, or for private addresses on a private network.
  */
 #ifndef GN_OVERLAY_KAD_TABLE_H

@@ -57,7 +57,7 @@ def select_tests(args: argparse.Namespace, earlier: list[Record]) -> list[Test]:
     passed = {(record["name"], record["build"]) for record in earlier if record["status"] == "passed"}
     tests = [test for test in split_into_cases(tests, args.cores) if case_pattern.search(test.name.partition(":")[2])
              and args.without not in test.labels and (test.name, test.build) not in passed]
-    return sorted(tests, key=lambda test: [label not in test.labels for label in ORDER]) * args.repeat
+    return sorted(tests, key=lambda test: [label not in test.labels for label in ORDER])
 
 
 def status_of(result: Result) -> str:
@@ -111,7 +111,7 @@ def main() -> int:
         sys.exit(f"run.py: cannot complete the run in {args.complete}, because these tests failed: {', '.join(failed)}")
     if args.results:
         args.results.unlink(missing_ok=True)  # An interrupted run must not leave older results behind.
-    tests = select_tests(args, earlier)
+    tests = select_tests(args, earlier) * args.repeat
     if not tests:
         sys.exit("run.py: no test matches the selection")
     results = run_with_progress(tests, args.cores)
