@@ -445,6 +445,8 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
         m->equal_at = now;
         m->mark = sync->mark;
         m->differs_at = 0;
+    } else if (sync->refused_there && !m->differs_at) {
+        m->differs_at = now; /* The refused entry may have been written while the previous sync was ending. */
     }
     if (m->equal_at != now || !was_settled)
         m->active_at = now;

@@ -235,11 +235,26 @@ static void a_meeting_refused_because_the_others_goes_on_has_not_failed(void **s
     finish();
 }
 
+static void a_member_that_refuses_an_entry_lags_until_a_sync_succeeds(void **state)
+{
+    struct gn_id space;
+    struct gn_members *members = make(0, &space);
+    const struct gn_contact peer = contact(PLAYED);
+    (void)state;
+    gn_members_add(members, &peer);
+    for (unsigned round = 0; round < 3; round++) {
+        const struct gn_member_sync sync = {.refused_here = GN_KV_REFUSALS, .refused_there = round == 1};
+        gn_members_synced(members, &peer.id, &sync);
+        assert_int_equal(gn_members_find(members, &peer.id)->differs_at != 0, sync.refused_there);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_member_that_was_offline_is_met_when_it_answers_again, start, end),
         cmocka_unit_test_setup_teardown(a_member_that_does_not_answer_holds_nothing_up, start, end),
+        cmocka_unit_test_setup_teardown(a_member_that_refuses_an_entry_lags_until_a_sync_succeeds, start, end),
         cmocka_unit_test_setup_teardown(what_was_answered_goes_on_though_the_other_began_too, start, end),
         cmocka_unit_test_setup_teardown(a_meeting_refused_because_the_others_goes_on_has_not_failed, start, end),
     };
