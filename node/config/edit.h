@@ -13,6 +13,7 @@ struct gn_config_change {
     size_t len;
     /* Returns true for each value in the file that stays. If this field is NULL, no value stays. */
     bool (*keeps)(void *data, const char *value);
+    bool comments_out; /* If true, the line of a value that does not stay becomes a comment. */
 };
 
 struct gn_config_edit {

@@ -140,8 +140,10 @@ static void print_line(struct rewrite *r, const char *text, const struct line *l
     start += strspn(start, " \t");
     const char *end = value_end(start), *comment = end + strspn(end, " \t");
     const bool is_list_head = !*line->value && gn_config_row(r->change->key)->repeatable;
-    if (!line->stays && (is_list_head || r->printed == r->added_len)) {
-        if (*comment == '#' || *comment == ';')
+    if (!line->stays && (is_list_head || r->printed == r->added_len || r->change->comments_out)) {
+        if (r->change->comments_out)
+            (void)fprintf(r->out, "# %.*s\n", (int)strcspn(text, "\n"), text);
+        else if (*comment == '#' || *comment == ';')
             (void)fprintf(r->out, "%.*s\n", (int)strcspn(comment, "\n"), comment);
         r->can_continue = r->can_continue && !line->has_name;
         return;
