@@ -4,11 +4,11 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
 #include "cli/code/supervisor.h"
+#include "cli/commands/prompt.h"
 #include "node/config/edit.h"
 #include "node/mainline/mainline.h"
 #include "node/system/os_datadir.h"
@@ -86,8 +86,7 @@ static bool user_agrees(const struct gn_cli *cli, const char *peer_name)
                    peer_name);
     if (gn_supervisor_can_ask(cli))
         gn_supervisor_ask(cli, question);
-    const char *word = fgets(answer, sizeof answer, stdin) ? gn_cli_trim(answer) : "";
-    return strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0;
+    return fgets(answer, sizeof answer, stdin) && gn_prompt_is_yes(answer);
 }
 
 /* The settings that the user's node needs to find the peer again. */

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/commands/cmd.h"
+#include "cli/commands/prompt.h"
 #include "rpc/json/json.h"
 
 bool gn_supervisor_is_present(const struct gn_cli *cli)
@@ -45,7 +46,7 @@ void gn_supervisor_ask(const struct gn_cli *cli, const char *question)
     if (gn_supervisor_is_present(cli))
         print_report(json_pack("{s:o}", "question", gn_json_text(question)));
     else
-        (void)fprintf(stderr, "%s [y/N] ", question);
+        gn_prompt_print("%s", question);
 }
 
 void gn_supervisor_report(const char *stage, uint64_t done, uint64_t total)

@@ -7,13 +7,13 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/args/misplaced.h"
 #include "cli/code/os_abandoned.h"
+#include "cli/commands/prompt.h"
 #include "node/traversal/traversal.h"
 #include "transport/traversal/relay_limit.h"
 
@@ -515,8 +515,7 @@ int gn_temp_node_ask(struct gn_temp_node *t, const char *question)
     }
     if (code || (!answered && !fgets(answer, sizeof answer, stdin)))
         return code ? code : GN_EXIT_REFUSED;
-    const char *word = gn_cli_trim(answer);
-    return strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0 ? GN_EXIT_DONE : GN_EXIT_REFUSED;
+    return gn_prompt_is_yes(answer) ? GN_EXIT_DONE : GN_EXIT_REFUSED;
 }
 
 void gn_temp_node_report(struct gn_temp_node *t, int code)

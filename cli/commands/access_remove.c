@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "cli/commands/access.h"
+#include "cli/commands/prompt.h"
 #include "cli/commands/rekey.h"
 #include "cli/commands/rotate_key.h"
 
@@ -143,17 +143,9 @@ static json_t *confirm_recipients(const json_t *plan)
 
 static int ask_to_remove(const struct gn_cli *cli, const json_t *plan)
 {
-    char answer[64] = "";
-    if (gn_cli_value(cli, "yes"))
-        return GN_EXIT_DONE;
-    print_report(cli->json || !isatty(STDOUT_FILENO) ? stderr : stdout, plan, "Plan for");
-    if (!isatty(STDIN_FILENO))
-        return gn_cli_fail(GN_EXIT_USAGE, "nothing was changed. To confirm this plan without a terminal, pass --yes");
-    (void)fputs("Remove the device? [y/N] ", stderr);
-    const char *word = fgets(answer, sizeof answer, stdin) ? gn_cli_trim(answer) : "";
-    if (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0)
-        return GN_EXIT_DONE;
-    return gn_cli_fail(GN_EXIT_REFUSED, "nothing was changed");
+    if (!gn_prompt_is_skipped(cli, GN_PROMPT_USAGE_ERROR))
+        print_report(cli->json || !isatty(STDOUT_FILENO) ? stderr : stdout, plan, "Plan for");
+    return gn_prompt_confirm(cli, GN_PROMPT_USAGE_ERROR, "nothing was changed", "Remove the device?");
 }
 
 /* Puts the question about the network key. Sets `*rotates` if the key has changed, or would change after a dry run. */

@@ -4,8 +4,9 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
+
+#include "cli/commands/prompt.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
 
@@ -25,20 +26,15 @@ static int open_terminal(void)
 
 static int confirm(const char *risk, const char *advice)
 {
-    char answer[64] = "";
     const int fd = open_terminal();
     if (fd < 0) {
         gn_cli_warn("%s. %s", risk, advice);
         return GN_EXIT_DONE;
     }
-    (void)fprintf(stderr, "warning: %s. Continue? [y/N] ", risk);
-    if (read(fd, answer, sizeof answer - 1U) <= 0)
-        (void)fputc('\n', stderr);
+    gn_prompt_print("warning: %s. Continue?", risk);
+    const bool agrees = gn_prompt_read(fd);
     (void)close(fd);
-    const char *word = gn_cli_trim(answer);
-    if (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0)
-        return GN_EXIT_DONE;
-    return gn_cli_fail(GN_EXIT_REFUSED, "nothing was stored. %s", advice);
+    return agrees ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_REFUSED, "nothing was stored. %s", advice);
 }
 
 int gn_cli_has_spaces(struct gn_cli *cli, bool *has_spaces)

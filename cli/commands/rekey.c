@@ -3,13 +3,13 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/folder_id.h"
+#include "cli/commands/prompt.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(120)
 #define PREFIX_MIN 6U
@@ -259,17 +259,14 @@ static int post_rekey(const struct rekey *r, json_t **report, json_t *with, bool
     return code;
 }
 
-static bool ask_for_rekey(const json_t *plan)
+static int ask_for_rekey(const struct gn_cli *cli, const json_t *plan)
 {
-    char answer[64] = "";
     const size_t count = count_members(plan, "member");
     print_rekey_report(stderr, plan, true);
-    (void)fprintf(stderr,
-                  "A thief can join under a new id, so check that you know every member that gets the key.\n"
-                  "Give the new key to this node and %zu other member%s? [y/N] ",
-                  count, gn_cli_plural((double)count));
-    const char *word = fgets(answer, sizeof answer, stdin) ? gn_cli_trim(answer) : "";
-    return strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0;
+    return gn_prompt_confirm(cli, GN_PROMPT_PROCEED, "nothing was changed",
+                             "A thief can join under a new id, so check that you know every member that gets the key.\n"
+                             "Give the new key to this node and %zu other member%s?",
+                             count, gn_cli_plural((double)count));
 }
 
 /* Gives the key to exactly the members that the user has seen in the plan. */
@@ -283,8 +280,9 @@ static int rekey_after_question(const struct rekey *r, json_t **report)
             json_array_append(confirmed, json_object_get(json_array_get(members, i), "id")) != 0)
             code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     if (!code)
-        code = ask_for_rekey(plan) ? post_rekey(r, report, confirmed, true, false)
-                                   : gn_cli_fail(GN_EXIT_REFUSED, "nothing was changed");
+        code = ask_for_rekey(r->cli, plan);
+    if (!code)
+        code = post_rekey(r, report, confirmed, true, false);
     json_decref(plan);
     json_decref(confirmed);
     return code;
@@ -294,7 +292,7 @@ static int carry_out_rekey(const struct rekey *r)
 {
     json_t *report = NULL;
     const bool dry_run = gn_cli_value(r->cli, "dry-run") != NULL;
-    const bool asks = !dry_run && !gn_cli_value(r->cli, "yes") && isatty(STDIN_FILENO);
+    const bool asks = !dry_run && !gn_prompt_is_skipped(r->cli, GN_PROMPT_PROCEED);
     const int code = asks ? rekey_after_question(r, &report) : post_rekey(r, &report, r->with, false, dry_run);
     if (!code)
         output_report(r->cli, report, dry_run);

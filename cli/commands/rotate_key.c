@@ -3,12 +3,12 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "cli/code/own_node.h"
+#include "cli/commands/prompt.h"
 #include "rpc/api/network.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(60)
@@ -158,7 +158,6 @@ static const char *find_plan_mistake(const json_t *plan)
 
 static int confirm_plan(const struct rotation *r, const json_t *plan)
 {
-    char answer[64] = "";
     const char *mistake = r->force ? NULL : find_plan_mistake(plan);
     const bool is_busy = count_state(plan, "busy") > 0;
     if (r->yes && !mistake && !is_busy)
@@ -173,18 +172,13 @@ static int confirm_plan(const struct rotation *r, const json_t *plan)
                            "--with PEER to include a member that has no name, --without PEER to lock a member out, or "
                            "--force to leave the members behind",
                            mistake);
-    if (!isatty(STDIN_FILENO))
-        return gn_cli_fail(GN_EXIT_REFUSED, "the network key was not changed. To confirm this plan, pass --yes");
     const size_t ready = count_state(plan, "ready");
-    (void)fprintf(stderr,
-                  "This node and %zu other member%s will restart with the new key. All other devices must pair again.\n"
-                  "A restart ends running commands such as 'expose' and 'kv watch', and resets unsaved limits.\n"
-                  "Rotate the network key? [y/N] ",
-                  ready, gn_cli_plural((double)ready));
-    const char *word = fgets(answer, sizeof answer, stdin) ? gn_cli_trim(answer) : "";
-    return strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0
-               ? GN_EXIT_DONE
-               : gn_cli_fail(GN_EXIT_REFUSED, "the network key was not changed");
+    return gn_prompt_confirm(
+        r->cli, GN_PROMPT_REFUSE, "the network key was not changed",
+        "This node and %zu other member%s will restart with the new key. All other devices must pair again.\n"
+        "A restart ends running commands such as 'expose' and 'kv watch', and resets unsaved limits.\n"
+        "Rotate the network key?",
+        ready, gn_cli_plural((double)ready));
 }
 
 /* Copies the reason for which each skipped member was left out from the plan to the result. */

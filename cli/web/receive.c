@@ -1,7 +1,6 @@
 /* cli/web/receive.c - the command `receive --web`: the upload page, the question, and the messages on the terminal. */
 #include <errno.h>
 #include <poll.h>
-#include <strings.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/cmd.h"
+#include "cli/commands/prompt.h"
 #include "cli/web/inbox.h"
 #include "cli/web/options.h"
 #include "cli/web/page.h"
@@ -63,8 +63,8 @@ static void ask_user(struct web_receiving *s, const struct gn_web_batch *b)
     gn_units_show_size(size, b->selection.total);
     gn_cli_sanitize(address, sizeof address, b->address);
     gn_cli_sanitize(folder, sizeof folder, s->inbox.destination.path);
-    (void)fprintf(stderr, "Receive %zu file%s (%s) from %s into %s/? [y/N] ", b->selection.len,
-                  gn_cli_plural((double)b->selection.len), size, address, folder);
+    gn_prompt_print("Receive %zu file%s (%s) from %s into %s/?", b->selection.len,
+                    gn_cli_plural((double)b->selection.len), size, address, folder);
     s->site.is_question_hidden = false;
     s->site.status.is_asking = true;
 }
@@ -92,13 +92,9 @@ static void on_batch_announced(void *data, struct gn_web_batch *b)
 
 static void read_answer(struct web_receiving *s)
 {
-    char answer[256] = "";
     if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 0) <= 0)
         return;
-    if (read(STDIN_FILENO, answer, sizeof answer - 1U) <= 0)
-        (void)fputc('\n', stderr);
-    const char *word = gn_cli_trim(answer);
-    const bool is_accepted = strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0;
+    const bool is_accepted = gn_prompt_read(STDIN_FILENO);
     gn_web_inbox_decide(&s->inbox, is_accepted);
     s->is_declined = !is_accepted && s->inbox.len == 1 && !gn_cli_value(s->site.cli, "many");
 }
