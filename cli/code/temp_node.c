@@ -253,7 +253,8 @@ int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const 
                                           "machine, which prints the code");
     const bool is_supervised = gn_supervisor_is_present(t->cli);
     gn_supervisor_attach(t->cli);
-    gn_progress_init(&t->bar, is_supervised || (!t->cli->quiet && !t->cli->json && isatty(STDERR_FILENO)));
+    gn_progress_init(&t->bar, t->cli);
+    t->bar.on |= is_supervised;
     t->bar.report = is_supervised ? gn_supervisor_report : NULL;
     if (gn_config_init(&t->settings))
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");

@@ -78,18 +78,14 @@ static void print_report(FILE *out, const json_t *report, const char *heading)
 
 /* ---- Requests ---- */
 
-static int post_removal(struct gn_cli *cli, json_t **report, const json_t *body)
+static int post_removal(struct gn_cli *cli, json_t **report, json_t *body)
 {
-    char *text = json_dumps(body, JSON_COMPACT);
-    if (!text)
-        return gn_cli_fail(GN_EXIT_FAILED, "access remove: out of memory");
-    struct gn_rpc_request request = {.method = "POST", .target = "/v1/access/remove", .body = gn_slice_str(text)};
-    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, report);
+    const int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/access/remove"}, REQUEST_TIMEOUT,
+                                 json_incref(body), report);
     const json_t *steps = code ? NULL : json_object_get(*report, "steps");
     for (size_t i = 0; i < json_array_size(steps); i++)
         gn_cli_rekey_label_roles(cli, json_object_get(json_array_get(steps, i), "members"),
                                  gn_cli_text(json_array_get(steps, i), "id"));
-    free(text);
     return code;
 }
 

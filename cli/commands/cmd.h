@@ -32,6 +32,10 @@ bool gn_cli_has_node(struct gn_cli *cli);
  * `body` is not NULL, *body receives the parsed JSON response, which the caller releases with json_decref. */
 int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_us default_timeout,
                    struct gn_rpc_response *response, json_t **body);
+/* Works like gn_cli_request, and posts `body` as JSON. Takes `body`. A NULL body is reported as a usage error, because
+ * json_pack returns NULL for an argument that is not UTF-8. */
+int gn_cli_post(struct gn_cli *cli, const struct gn_rpc_request *request, gn_time_us default_timeout, json_t *body,
+                json_t **response);
 /* Sends a request with an endless response, and passes each line to request->on_line. Ctrl-C ends it successfully. */
 int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request);
 /* Prints `value` to stdout as one line of JSON. */

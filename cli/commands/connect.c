@@ -101,12 +101,8 @@ static int cmd_connect(struct gn_cli *cli)
     if (cli->timeout_us)
         (void)snprintf(target, sizeof target, "/v1/connect?timeout=%llu", gn_cli_whole_seconds(cli->timeout_us));
     json_t *request = json_pack("{s:s,s:b}", "peer", peer, "explain", explain);
-    char *body = request ? json_dumps(request, JSON_COMPACT) : NULL;
-    json_decref(request);
-    if (!body)
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid peer '%.80s': expected UTF-8 text", peer);
     const struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
-    struct gn_rpc_request rpc_request = {.method = "POST", .target = target, .body = gn_slice_str(body)};
+    struct gn_rpc_request rpc_request = {.target = target};
     if (cli->timeout_us) /* Wait slightly longer than the node, so that its more precise error arrives first. */
         rpc_request.timeout_us = gn_time_add(cli->timeout_us, GN_SECONDS(3));
     if (explain) {
@@ -115,8 +111,7 @@ static int cmd_connect(struct gn_cli *cli)
         rpc_request.on_line = on_line;
         rpc_request.data = &r;
     }
-    code = gn_cli_request(cli, &rpc_request, CONNECT_TIMEOUT, NULL, explain ? NULL : &r.result);
-    free(body);
+    code = gn_cli_post(cli, &rpc_request, CONNECT_TIMEOUT, request, explain ? NULL : &r.result);
     if (!code && r.result)
         print_connected(&r);
     json_decref(r.result);

@@ -34,14 +34,7 @@ static int resolve_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const c
     char target[48] = "/v1/peers";
     if (cli->timeout_us)
         (void)snprintf(target, sizeof target, "/v1/peers?timeout=%llu", gn_cli_whole_seconds(cli->timeout_us));
-    char *body = request ? json_dumps(request, JSON_COMPACT) : NULL;
-    json_decref(request);
-    if (!body)
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid peer '%.80s': expected UTF-8 text", text);
-    struct gn_rpc_request connect = {.method = "POST", .target = target, .body = gn_slice_str(body)};
-    code = gn_cli_request(cli, &connect, GN_CLI_LOOKUP_TIMEOUT, NULL, NULL);
-    free(body);
-    return code;
+    return gn_cli_post(cli, &(struct gn_rpc_request){.target = target}, GN_CLI_LOOKUP_TIMEOUT, request, NULL);
 }
 
 static int cmd_ping(struct gn_cli *cli)

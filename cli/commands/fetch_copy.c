@@ -390,7 +390,7 @@ int gn_cli_fetch_copy(struct gn_cli *cli, json_t **done, const struct gn_file_li
     struct copy c = {
         .cli = cli, .link = link, .link_text = text, .path = path, .folder = link->folder || gn_cli_value(cli, "only")};
     gn_id_print(c.root, &link->root);
-    gn_progress_init(&c.bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    gn_progress_init(&c.bar, cli);
     open_resume(&c);
     int code = list_complete(&c, &c.before);
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX && code == (attempt ? REPEAT_COPY : GN_EXIT_DONE); attempt++) {

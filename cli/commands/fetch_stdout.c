@@ -156,16 +156,13 @@ static int start_transfer(struct piped *p)
 {
     json_t *started = NULL;
     json_t *body = gn_cli_transfer_with_only(p->cli, json_pack("{s:s,s:b}", "link", p->link_text, "separate", 1));
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
+    if (!body)
         return gn_cli_fail(GN_EXIT_FAILED, "invalid link or pattern: expected UTF-8 text");
-    struct gn_rpc_request post = {.method = "POST", .target = "/v1/transfers", .body = gn_slice_str(text)};
-    const int code = gn_cli_request(p->cli, &post, CALL_TIMEOUT, NULL, &started);
+    const int code =
+        gn_cli_post(p->cli, &(struct gn_rpc_request){.target = "/v1/transfers"}, CALL_TIMEOUT, body, &started);
     p->transfer = (uint64_t)gn_cli_number(started, "id");
     notify_cleaner(p, p->transfer);
     json_decref(started);
-    free(text);
     return code;
 }
 
@@ -385,7 +382,8 @@ int gn_cli_fetch_stdout(struct gn_cli *cli, const struct gn_file_link *link, con
     int code = only ? choose_entry(&p)
                     : gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, CALL_TIMEOUT,
                                      NULL, NULL);
-    gn_progress_init(&p.bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO) && !isatty(STDOUT_FILENO));
+    gn_progress_init(&p.bar, cli);
+    p.bar.on &= !isatty(STDOUT_FILENO);
     if (!code)
         code = copy_to_stdout(&p);
     gn_progress_end(&p.bar);

@@ -1,7 +1,6 @@
 /* cli/commands/folder_id.c - finds a synced folder by its id or a path, and sends requests about it. */
 #include "cli/commands/folder_id.h"
 
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,15 +128,7 @@ int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char
 
 int gn_cli_folder_post(struct gn_cli *cli, const char *target, json_t *body, json_t **answer)
 {
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
-        return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid argument: expected UTF-8 text", cli->command->name);
-    struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str(text)};
-    const int code = gn_cli_request(cli, &request, GN_CLI_FOLDER_SLOW, NULL, answer);
-    sodium_memzero(text, strlen(text));
-    free(text);
-    return code;
+    return gn_cli_post(cli, &(struct gn_rpc_request){.target = target}, GN_CLI_FOLDER_SLOW, body, answer);
 }
 
 int gn_cli_folder_target(struct gn_cli *cli, struct gn_rpc_target *target, struct gn_cli_folder *folder,

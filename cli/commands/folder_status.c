@@ -195,7 +195,8 @@ static int cmd_folder_status(struct gn_cli *cli)
     if (code)
         return code;
     (void)snprintf(target, sizeof target, "/v1/folders/%s", folder.id);
-    gn_progress_init(&bar, waits && !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    gn_progress_init(&bar, cli);
+    bar.on &= waits;
     cli->bar = &bar;
     gn_time_us warn_at = gn_time_min(gn_os_clock_now() + MEMBER_GRACE, deadline);
     for (gn_time_us blocked_since = 0;;) {
@@ -302,7 +303,7 @@ static int cmd_folder_check(struct gn_cli *cli)
     code =
         gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = target}, START_TIMEOUT, NULL, &answer);
     (void)snprintf(target, sizeof target, "/v1/folders/%s", folder.id);
-    gn_progress_init(&bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    gn_progress_init(&bar, cli);
     cli->bar = &bar;
     while (!code && is_checking(answer) && gn_os_clock_now() < deadline) {
         (void)snprintf(text, sizeof text, "checked %.0f of %.0f files",

@@ -45,18 +45,15 @@ int gn_cli_invite(struct gn_cli *cli, const char *id, const char *right, const c
         return GN_EXIT_USAGE;
     json_t *body = json_pack("{s:s, s:s, s:s, s:I, s:b}", "space", id, "right", right, "name", name ? name : "",
                              "ttl_s", ttl, "once", gn_cli_value(cli, "once") != NULL);
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
+    if (!body)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --name: expected UTF-8 text");
-    struct gn_rpc_request request = {.method = "POST", .target = "/v1/invitations", .body = gn_slice_str(text)};
-    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &response);
+    const int code =
+        gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/invitations"}, REQUEST_TIMEOUT, body, &response);
     if (!code && cli->json)
         gn_cli_print_json(response);
     else if (!code)
         print_invitation(cli, response);
     json_decref(response);
-    free(text);
     return code;
 }
 

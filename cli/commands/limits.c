@@ -78,13 +78,7 @@ static int change_limit(struct gn_cli *cli, const char *text, json_t **answer)
     json_t *body = json_pack("{s:s%,s:s}", "name", text, (size_t)(equals - text), "value", equals + 1);
     if (gn_cli_value(cli, "save"))
         (void)json_object_set_new(body, "save", json_true());
-    char *bytes = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!bytes)
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid argument '%.60s': expected UTF-8 text", text);
-    struct gn_rpc_request request = {.method = "POST", .target = "/v1/limits", .body = gn_slice_str(bytes)};
-    const int code = gn_cli_request(cli, &request, GN_SECONDS(5), NULL, answer);
-    free(bytes);
+    const int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/limits"}, GN_SECONDS(5), body, answer);
     if (!code && json_is_true(json_object_get(*answer, "needs_restart")))
         gn_cli_say(cli, "saved %.60s, which takes effect when the node restarts", text);
     for (unsigned k = 0; !code && k < GN_CONF_KEYS; k++) {

@@ -379,18 +379,13 @@ static int listen_once(struct gn_cli *cli, const char *service)
         return code;
     const bool built =
         json_object_set_new(body, "accept", json_true()) == 0 && json_object_set_new(body, "once", json_true()) == 0;
-    char *text = built ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
+    if (!built) {
+        json_decref(body);
         return gn_cli_fail(GN_EXIT_FAILED, "pipe: out of memory");
-    struct gn_rpc_request request = {.method = "POST",
-                                     .target = "/v1/services",
-                                     .body = gn_slice_str(text),
-                                     .on_line = on_service_event,
-                                     .data = &l};
+    }
+    const struct gn_rpc_request request = {.target = "/v1/services", .on_line = on_service_event, .data = &l};
     const gn_time_us started = gn_os_clock_now();
-    code = gn_cli_request(cli, &request, 0, NULL, NULL);
-    free(text);
+    code = gn_cli_post(cli, &request, 0, body, NULL);
     if (l.done || code)
         return l.done ? l.code : code;
     if (gn_rpc_client_interrupted(cli->client))

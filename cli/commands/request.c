@@ -225,6 +225,26 @@ static void watch_reader(void)
         (void)pthread_detach(thread);
 }
 
+int gn_cli_post(struct gn_cli *cli, const struct gn_rpc_request *request, gn_time_us default_timeout, json_t *body,
+                json_t **response)
+{
+    if (response)
+        *response = NULL;
+    if (!body)
+        return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid argument: expected UTF-8 text", cli->command->name);
+    char *text = json_dumps(body, JSON_COMPACT);
+    json_decref(body);
+    if (!text)
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    struct gn_rpc_request post = *request;
+    post.method = "POST";
+    post.body = gn_slice_str(text);
+    const int code = gn_cli_request(cli, &post, default_timeout, NULL, response);
+    explicit_bzero(text, post.body.len); /* The body may contain a ticket. */
+    free(text);
+    return code;
+}
+
 int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request)
 {
     cli->listening = true;

@@ -22,15 +22,10 @@ static int allow_root(struct gn_cli *cli, json_t **result, const char *path)
     if (gn_name_escape(escaped, sizeof escaped, gn_slice_str(path), true))
         return gn_cli_fail(GN_EXIT_USAGE, "the path is too long");
     json_t *doc = json_pack("{s:s,s:b}", "path", escaped, "escaped", 1);
-    char *body = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
-    struct gn_rpc_request request = {.method = "POST", .target = "/v1/roots", .body = gn_slice_str(body ? body : "")};
-    const int code = body ? gn_cli_request(cli, &request, ROOTS_TIMEOUT, NULL, result)
-                          : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    const int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/roots"}, ROOTS_TIMEOUT, doc, result);
     if (!code)
         gn_cli_say(cli, "anyone who has a dashboard login or the API token can now read and write the files under %s",
                    path);
-    free(body);
-    json_decref(doc);
     return code;
 }
 

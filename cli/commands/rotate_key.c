@@ -81,17 +81,8 @@ static void print_rotation(const struct gn_cli *cli, const json_t *result)
 /* Takes `body`, which may be NULL after a failed allocation. */
 static int post_rotation(struct gn_cli *cli, json_t **result, json_t *body)
 {
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
-        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
-    struct gn_rpc_request request = {.method = "POST",
-                                     .target = "/v1/network/rotate-key",
-                                     .body = gn_slice_str(text),
-                                     .timeout_us = REQUEST_TIMEOUT};
-    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, result);
-    free(text);
-    return code;
+    const struct gn_rpc_request request = {.target = "/v1/network/rotate-key", .timeout_us = REQUEST_TIMEOUT};
+    return gn_cli_post(cli, &request, REQUEST_TIMEOUT, body, result);
 }
 
 static int request_rotation(const struct rotation *r, json_t **result, json_t *recipients, bool dry_run)

@@ -40,15 +40,10 @@ static int compare_with_node(struct gn_cli *cli, struct view *view, const char *
 {
     char identity[48];
     json_t *response = NULL, *body = gn_cli_with_path(json_object(), path);
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
-        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
-    struct gn_rpc_request request = {.method = "POST", .target = "/v1/storage/stat", .body = gn_slice_str(text)};
     cli->allow_not_found = true;
-    const int code = gn_cli_request(cli, &request, GN_MINUTES(2), NULL, &response);
+    const int code =
+        gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/storage/stat"}, GN_MINUTES(2), body, &response);
     cli->allow_not_found = false;
-    free(text);
     (void)snprintf(identity, sizeof identity, "%" PRIu64 ":%" PRIu64, (uint64_t)st->st_dev, (uint64_t)st->st_ino);
     /* Accept the path if the node is too old to have this API route. */
     view->same = code == GN_EXIT_NOT_FOUND || strcmp(gn_cli_text(response, "identity"), identity) == 0;

@@ -231,7 +231,7 @@ static int upload(struct sender *s, json_t **file)
     gn_name_sanitize(s->name, gn_slice_str(*base ? base : "root"));
     make_target(s, &target);
     struct gn_rpc_request request = {.method = "POST", .target = target.text, .source = produce, .data = s};
-    gn_progress_init(&s->bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    gn_progress_init(&s->bar, cli);
     cli->bar = &s->bar;
     const int code = gn_cli_request(cli, &request, 0, &response, NULL);
     cli->bar = NULL;

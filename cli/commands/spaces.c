@@ -109,7 +109,7 @@ static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
     double entries = 0;
     gn_time_us from = gn_os_clock_now();
     (void)snprintf(id, sizeof id, "%s", gn_cli_text(space, "id"));
-    gn_progress_init(&bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    gn_progress_init(&bar, cli);
     while (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms"))) {
         const double now = gn_cli_number(space, "entries");
         if (now > entries && !cli->timeout_us) /* Progress restarts the timeout, because a large space needs time. */
@@ -160,12 +160,8 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
         (void)json_object_set_new(body, "public", json_boolean(gn_cli_value(cli, "public") != NULL));
     if (!ticket)
         (void)json_object_set_new(body, "sealed", json_boolean(gn_cli_value(cli, "sealed") != NULL));
-    char *text = json_dumps(body, JSON_COMPACT);
-    struct gn_rpc_request request = {
-        .method = "POST", .target = "/v1/spaces", .body = gn_slice_str(text ? text : "{}")};
-    int code = gn_cli_request(cli, &request, ticket ? GN_CLI_JOIN_TIMEOUT : REQUEST_TIMEOUT, NULL, &answer);
-    free(text);
-    json_decref(body);
+    int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/spaces"},
+                           ticket ? GN_CLI_JOIN_TIMEOUT : REQUEST_TIMEOUT, body, &answer);
     if (code)
         return code;
     if (!cli->json)
@@ -288,18 +284,10 @@ static int request_ticket(struct gn_cli *cli, const char *space, const char *rig
     (void)json_object_set_new(body, "right", json_string(right));
     if (name)
         (void)json_object_set_new(body, "name", json_string(name));
-    char *text = json_dumps(body, JSON_COMPACT);
-    json_decref(body);
-    if (!text)
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid --name: expected UTF-8 text");
     gn_rpc_target_init(&target, "/v1/spaces/");
     gn_rpc_target_segment(&target, gn_slice_str(space));
     gn_rpc_target_raw(&target, "/tickets");
-    int code = gn_cli_request(
-        cli, &(struct gn_rpc_request){.method = "POST", .target = target.text, .body = gn_slice_str(text)},
-        REQUEST_TIMEOUT, NULL, answer);
-    free(text);
-    return code;
+    return gn_cli_post(cli, &(struct gn_rpc_request){.target = target.text}, REQUEST_TIMEOUT, body, answer);
 }
 
 static int space_invite(struct gn_cli *cli)

@@ -19,25 +19,14 @@ bool gn_cli_is_storage(const struct gn_cli *cli)
            gn_cli_value(cli, "check");
 }
 
-/* Posts `body` as JSON and returns an exit code. Takes ownership of `body`. */
-static int post_json(struct gn_cli *cli, const char *target, json_t *body, gn_time_us timeout, json_t **answer)
-{
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
-        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
-    struct gn_rpc_request request = {.method = "POST", .target = target, .body = gn_slice_str(text)};
-    const int code = gn_cli_request(cli, &request, timeout, NULL, answer);
-    free(text);
-    return code;
-}
-
 static int pin_file(struct gn_cli *cli, const char *which, bool pinned)
 {
     char target[128], root[GN_ID_TEXT_LEN + 1] = "";
     int code = gn_cli_resolve_id(cli, root, which, &gn_cli_file_ids);
     (void)snprintf(target, sizeof target, "/v1/files/%.52s/pin", root);
-    return code ? code : post_json(cli, target, json_pack("{s:b}", "pinned", (int)pinned), GN_SECONDS(10), NULL);
+    return code ? code
+                : gn_cli_post(cli, &(struct gn_rpc_request){.target = target}, GN_SECONDS(10),
+                              json_pack("{s:b}", "pinned", (int)pinned), NULL);
 }
 
 static void print_list(const json_t *files, const char *what)
@@ -60,7 +49,8 @@ static int collect_garbage(struct gn_cli *cli)
     json_t *body = json_pack("{s:b,s:b}", "dry_run", (int)dry, "force", gn_cli_value(cli, "force") != NULL);
     if (body && gn_cli_value(cli, "down-to"))
         (void)json_object_set_new(body, "keep", json_string(gn_cli_value(cli, "down-to")));
-    const int code = post_json(cli, "/v1/storage/clean", body, GN_MINUTES(30), &answer);
+    const int code =
+        gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/storage/clean"}, GN_MINUTES(30), body, &answer);
     if (code)
         return code;
     const json_t *only_here = json_object_get(answer, "only_here");
@@ -137,8 +127,8 @@ static int check_files(struct gn_cli *cli)
     json_t *answer = NULL;
     const json_t *item = NULL;
     size_t i = 0;
-    int code = post_json(cli, "/v1/storage/check", json_pack("{s:b}", "repair", gn_cli_value(cli, "repair") != NULL),
-                         GN_HOURS(24), &answer);
+    int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/storage/check"}, GN_HOURS(24),
+                           json_pack("{s:b}", "repair", gn_cli_value(cli, "repair") != NULL), &answer);
     if (code)
         return code;
     const double damaged = gn_cli_number(answer, "damaged_files"), repairing = gn_cli_number(answer, "repairing");

@@ -43,17 +43,6 @@ static const char *peer_label(const json_t *object)
     return gn_cli_text(object, *gn_cli_text(object, "peer_name") ? "peer_name" : "peer");
 }
 
-/* Serializes and releases `body`, and returns the text, which the caller frees. Prints an error and returns NULL if
- * `body` is NULL. */
-static char *print_body(json_t *body)
-{
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
-        (void)gn_cli_fail(GN_EXIT_USAGE, "invalid argument: expected UTF-8 text");
-    return text;
-}
-
 /* ---- Tickets ---- */
 
 static void access_target(struct gn_rpc_target *target, const char *service, const char *collection)
@@ -76,19 +65,16 @@ static int print_ticket(struct gn_cli *cli, FILE *out, const char *service, cons
     if (parse_ttl(cli, &ttl))
         return GN_EXIT_USAGE;
     /* A node of an earlier release refuses the field "once", so that field is sent only if it is true. */
-    char *body = print_body(json_pack("{s:s, s:I, s:o*}", "name", name, "ttl_s", ttl, "once",
-                                      gn_cli_value(cli, "once") ? json_true() : NULL));
-    if (!body)
-        return GN_EXIT_USAGE;
+    json_t *body = json_pack("{s:s, s:I, s:o*}", "name", name, "ttl_s", ttl, "once",
+                             gn_cli_value(cli, "once") ? json_true() : NULL);
     access_target(&target, service, "/tickets");
-    struct gn_rpc_request request = {.method = "POST", .target = target.text, .body = gn_slice_str(body)};
-    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &response);
+    const int code =
+        gn_cli_post(cli, &(struct gn_rpc_request){.target = target.text}, REQUEST_TIMEOUT, body, &response);
     if (!code && cli->json && out == stdout)
         gn_cli_print_json(response);
     else if (!code)
         (void)fprintf(out, "%s\n", gn_cli_text(response, "ticket"));
     json_decref(response);
-    free(body);
     return code;
 }
 
@@ -162,14 +148,9 @@ static enum gn_err on_event(void *data, struct gn_slice line)
 static int run_session(struct gn_cli *cli, const char *target, json_t *body, bool exposes)
 {
     struct session s = {.cli = cli, .exposes = exposes};
-    char *text = print_body(body);
-    if (!text)
-        return GN_EXIT_USAGE;
-    struct gn_rpc_request request = {
-        .method = "POST", .target = target, .body = gn_slice_str(text), .on_line = on_event, .data = &s};
     cli->listening = true;
-    const int code = gn_cli_request(cli, &request, 0, NULL, NULL);
-    free(text);
+    const int code =
+        gn_cli_post(cli, &(struct gn_rpc_request){.target = target, .on_line = on_event, .data = &s}, 0, body, NULL);
     if (s.code || code == GN_EXIT_INTERRUPTED || cli->write_error)
         return s.code ? s.code : code == GN_EXIT_INTERRUPTED ? GN_EXIT_DONE : code;
     return code ? code : gn_cli_fail(GN_EXIT_FAILED, "%s: the node has stopped", cli->command->name);

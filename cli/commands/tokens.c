@@ -43,12 +43,10 @@ static int cmd_token_new(struct gn_cli *cli)
     const bool valid =
         body && add_values(cli, body, "spaces", "space") && add_values(cli, body, "topics", "topic") &&
         (!ttl_text || json_object_set_new(body, "ttl", json_integer((json_int_t)(ttl / GN_SECONDS(1)))) == 0);
-    char *text = valid ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
-    if (!text)
-        return gn_cli_fail(GN_EXIT_USAGE, "token new: invalid argument: expected UTF-8 text");
-    struct gn_rpc_request request = {.method = "POST", .target = "/v1/tokens", .body = gn_slice_str(text)};
-    const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &response);
+    if (!valid)
+        json_decref(body);
+    const int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/tokens"}, REQUEST_TIMEOUT,
+                                 valid ? body : NULL, &response);
     if (!code && cli->json) {
         gn_cli_print_json(response);
     } else if (!code) {
@@ -57,7 +55,6 @@ static int cmd_token_new(struct gn_cli *cli)
         print_lifetime(cli, ttl);
     }
     json_decref(response);
-    free(text);
     return code;
 }
 

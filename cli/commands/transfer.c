@@ -80,25 +80,21 @@ static enum gn_err on_line(void *data, struct gn_slice line)
 int gn_cli_transfer_post(struct gn_cli *cli, const char *target, json_t *body, json_t **result)
 {
     struct progress_stream s = {.cli = cli};
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    json_decref(body);
     *result = NULL;
-    if (!text)
+    if (!body)
         return gn_cli_fail(GN_EXIT_FAILED, "invalid path, link or pattern: expected UTF-8 text");
-    gn_progress_init(&s.bar, !cli->quiet && !cli->json && isatty(STDERR_FILENO));
+    gn_progress_init(&s.bar, cli);
     struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
-    struct gn_rpc_request request = {.method = "POST",
-                                     .target = target,
+    struct gn_rpc_request request = {.target = target,
                                      .headers = &accept,
                                      .headers_len = 1,
-                                     .body = gn_slice_str(text),
+
                                      .on_line = on_line,
                                      .data = &s};
     cli->bar = &s.bar;
-    int code = gn_cli_request(cli, &request, IDLE_TIMEOUT, NULL, NULL);
+    int code = gn_cli_post(cli, &request, IDLE_TIMEOUT, body, NULL);
     cli->bar = NULL;
     gn_progress_end(&s.bar);
-    free(text);
     if (!code && !s.result)
         code = gn_cli_fail(
             GN_EXIT_FAILED,

@@ -9,14 +9,15 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "base/utf8.h"
+#include "cli/args/cli.h"
 
 #define DRAW_EVERY GN_MS(100)
 #define LABEL_SHARE 3U /* The label uses at most one third of the line. */
 
-void gn_progress_init(struct gn_progress *p, bool on)
+void gn_progress_init(struct gn_progress *p, const struct gn_cli *cli)
 {
     memset(p, 0, sizeof *p);
-    p->on = on;
+    p->on = !cli->quiet && !cli->json && isatty(STDERR_FILENO);
     p->began = gn_os_clock_now();
 }
 

@@ -8,8 +8,10 @@
 
 #include "base/time.h"
 
+struct gn_cli;
+
 struct gn_progress {
-    bool on;
+    bool on; /* If false, the bar is never drawn. */
     gn_time_us began, drawn;
     gn_time_us first_at; /* The time of the first update, or 0 before it. */
     uint64_t first;      /* The bytes done at the first update. They do not count towards the rate. */
@@ -20,8 +22,8 @@ struct gn_progress {
 
 #define GN_PROGRESS_LINE_MAX 512U
 
-/* Initialises the bar. If `on` is false, the bar is never drawn. */
-void gn_progress_init(struct gn_progress *p, bool on);
+/* Initialises the bar. It is drawn only if stderr is a terminal, and not with --quiet or --json. */
+void gn_progress_init(struct gn_progress *p, const struct gn_cli *cli);
 /* Draws the progress of the operation `label`. A `total` of 0 means unknown. If `rate` is 0, the rate is computed. */
 void gn_progress_update(struct gn_progress *p, const char *label, uint64_t done, uint64_t total, uint64_t rate);
 /* Draws the text `what` and the elapsed time, for a phase that has no measurable progress. */

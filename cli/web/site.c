@@ -224,7 +224,7 @@ static void close_site(struct gn_web_site *s)
 int gn_web_site_run(struct gn_web_site *s)
 {
     int code = GN_EXIT_DONE;
-    gn_progress_init(&s->bar, !s->cli->quiet && !s->cli->json && isatty(STDERR_FILENO));
+    gn_progress_init(&s->bar, s->cli);
     if (gn_cli_value(s->cli, "via"))
         code = gn_web_via_open(&s->via, &s->loop, s->cli);
     else if (uv_loop_init(&s->own_loop) == 0)
