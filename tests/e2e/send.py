@@ -204,11 +204,12 @@ def pairing_joins_a_private_network_and_keeps_old_settings():
         check((bob.data / "config.ini").read_text() == old, "the settings were changed without consent")
 
         second.start().wait_ready()
-        (bob.data / "config.ini").write_text(old + "bootstrap =\n  127.0.0.1:9\n")
+        (bob.data / "config.ini").write_text(old + "bootstrap =\n  127.0.0.1:9\n", newline="\r\n")
         inviter, code = alice.host("pair", "--name", "desk", *via)
         check(bob.run("pair", code, "--replace", "--name", "laptop", *via) == f"{first.id}  desk\n", "wrong id or name")
         alice.ends(inviter, text="paired with laptop")
         check((bob.data / "network.key").read_bytes() == old_key, "the old key was overwritten")
+        check(b"# network = old\r\n" in (bob.data / "config.ini").read_bytes(), "an old setting or its line ending was lost")
         second.wait_ready()
         check(second.cli("ping", "desk").returncode == 0, "the new node is not in the network")
         check([(n["name"], n["id"]) for n in first.json("GET", "/v1/names")["names"]] == [("laptop", second.id)], "wrong names")
