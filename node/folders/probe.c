@@ -22,8 +22,8 @@ struct gn_probe_server {
     struct gn_link_admission admission;
 };
 
-struct member {
-    struct gn_probes *probes; /* NULL if the slot is free. */
+struct gn_probe {
+    struct gn_probes *probes;
     struct gn_id id;
     struct gn_link_stream *stream; /* The probe in flight, or NULL. */
     struct gn_collect in;
@@ -49,7 +49,6 @@ struct gn_probes {
     struct gn_members *table;
     uint8_t key[32];
     struct gn_probe_owner owner;
-    struct member members[GN_MEMBERS_MAX];
 };
 
 /* ---- Messages ---- */
@@ -72,46 +71,44 @@ static bool read_report(const struct gn_probes *p, struct gn_probe_report *out, 
 
 /* ---- The members ---- */
 
-static const struct member *find_member(const struct gn_probes *p, const struct gn_id *id)
+/* Returns the probe of an active member, and creates it if necessary. Returns NULL for a candidate, or without memory.
+ */
+static struct gn_probe *claim_probe(struct gn_probes *p, const struct gn_id *id)
 {
-    for (size_t i = 0; i < GN_MEMBERS_MAX; i++)
-        if (p->members[i].probes && gn_id_eq(&p->members[i].id, id))
-            return &p->members[i];
-    return NULL;
+    struct gn_member *entry = gn_members_record(p->table, id);
+    if (!entry || !entry->is_active || entry->candidate)
+        return NULL;
+    if (entry->probe)
+        return entry->probe;
+    entry->probe = gn_alloc_zeroed(p->server->alloc, 1, sizeof *entry->probe);
+    if (entry->probe)
+        *entry->probe = (struct gn_probe){.probes = p, .id = *id};
+    return entry->probe;
 }
 
-/* Returns the slot of a member that is in the space's table. A slot is reused after its member has left that table. */
-static struct member *claim_member(struct gn_probes *p, const struct gn_id *id)
+static void free_probe(struct gn_probe *m)
 {
-    const struct member *known = find_member(p, id);
-    if (known)
-        return &p->members[known - p->members];
-    struct member *m = p->members;
-    while (m < p->members + GN_MEMBERS_MAX - 1U && m->probes && gn_members_find(p->table, &m->id))
-        m++;
     if (m->stream)
         gn_link_drop(m->stream, GN_LINK_DONE);
-    *m = (struct member){.probes = p, .id = *id};
-    return m;
+    gn_alloc_free(m->probes->server->alloc, m);
 }
 
 /* Returns true if the last probe did not fail, or if the space has heard from the member since. */
-static bool seems_reachable(const struct member *m, const struct gn_member *entry)
+static bool seems_reachable(const struct gn_probe *m, const struct gn_member *entry)
 {
     return m ? !m->failed_at || entry->heard_at > m->failed_at : entry->failures == 0;
 }
 
 /* Returns true if the member is running, but refuses this node because its release cannot follow the last rekey. */
-static bool is_cut_off(const struct gn_probes *p, const struct member *m, const struct gn_member *entry)
+static bool is_cut_off(const struct gn_probes *p, const struct gn_probe *m, const struct gn_member *entry)
 {
     bool needs_upgrade = false;
-    const bool refuses =
-        m && (m->failed_at || m->reported_at) ? m->has_refused : entry->failures > 0 && entry->is_refusing;
+    const bool refuses = m && (m->failed_at || m->reported_at) ? m->has_refused : entry->reach == GN_MEMBER_REFUSING;
     return refuses && p->owner.lacks_rekey(p->owner.data, &entry->id, &needs_upgrade) && needs_upgrade;
 }
 
 /* Returns true if a member that has just refused a probe is probably about to learn of a rekey, and has not left. */
-static bool may_follow_soon(const struct gn_probes *p, const struct member *m)
+static bool may_follow_soon(const struct gn_probes *p, const struct gn_probe *m)
 {
     bool needs_upgrade = false;
     return gn_os_clock_now() - m->left_at < RESPONSE_WAIT &&
@@ -119,7 +116,7 @@ static bool may_follow_soon(const struct gn_probes *p, const struct member *m)
 }
 
 /* Returns true until a probe has shown whether a member that cannot follow the last rekey is running. */
-static bool may_be_cut_off(const struct gn_probes *p, const struct member *m)
+static bool may_be_cut_off(const struct gn_probes *p, const struct gn_probe *m)
 {
     bool needs_upgrade = false;
     return m && m->stream && m->failed_at < m->asked_at &&
@@ -132,7 +129,7 @@ static bool has_work(const struct gn_probe_report *report)
 }
 
 /* Returns true if the member must be notified that this node has become stuck or has recovered. */
-static bool is_news(const struct member *m, const struct gn_probe_report *own)
+static bool is_news(const struct gn_probe *m, const struct gn_probe_report *own)
 {
     return !has_work(own) && (gn_folders_state_is_stuck(own->state) || gn_folders_state_is_stuck(m->sent.state)) &&
            (own->state != m->sent.state || own->cause != m->sent.cause);
@@ -142,7 +139,7 @@ static bool is_news(const struct member *m, const struct gn_probe_report *own)
 
 static void on_response_data(void *user, struct gn_slice data, bool fin)
 {
-    struct member *m = user;
+    struct gn_probe *m = user;
     struct gn_probes *p = m->probes;
     struct gn_probe_report report, own;
     if (!gn_collect_feed(&m->in, &data) && !fin)
@@ -168,7 +165,7 @@ static void on_response_data(void *user, struct gn_slice data, bool fin)
 
 static void on_response_closed(void *user, enum gn_err err)
 {
-    struct member *m = user;
+    struct gn_probe *m = user;
     (void)err;
     m->has_refused = gn_link_was_bad_request(m->stream);
     if (!m->has_left && m->has_refused) { /* The sync shows whether there was a rekey instead. */
@@ -182,7 +179,7 @@ static void on_response_closed(void *user, enum gn_err err)
     m->probes->owner.changed(m->probes->owner.data);
 }
 
-static void ask_member(struct member *m, const struct gn_member *entry, const struct gn_probe_report *own)
+static void ask_member(struct gn_probe *m, const struct gn_member *entry, const struct gn_probe_report *own)
 {
     static const struct gn_link_stream_ops ops = {.data = on_response_data, .closed = on_response_closed};
     const struct gn_contact peer = {.id = entry->id, .addr = entry->addr};
@@ -207,7 +204,7 @@ void gn_probes_refresh(struct gn_probes *p, bool scan)
     p->owner.report(p->owner.data, &own);
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
-        struct member *m = entry->candidate ? NULL : claim_member(p, &entry->id);
+        struct gn_probe *m = claim_probe(p, &entry->id);
         if (m)
             m->wants_scan |= scan;
         if (m && m->stream)
@@ -217,7 +214,7 @@ void gn_probes_refresh(struct gn_probes *p, bool scan)
     }
 }
 
-static void expire_probe(struct member *m, const struct gn_member *entry, gn_time_us now)
+static void expire_probe(struct gn_probe *m, const struct gn_member *entry, gn_time_us now)
 {
     const bool overdue = now - m->asked_at > RESPONSE_WAIT + 4U * entry->rtt;
     if (overdue && m->failed_at <= m->asked_at) {
@@ -235,11 +232,13 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
 {
     const gn_time_us now = gn_os_clock_now();
     bool soon = false;
+    if (own->state == GN_FOLDERS_SYNCING) /* The active members are the sources of the files. */
+        gn_members_widen(p->table);
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
-        if (entry->candidate)
+        struct gn_probe *m = claim_probe(p, &entry->id);
+        if (!m)
             continue;
-        struct member *m = claim_member(p, &entry->id);
         if (m->stream)
             expire_probe(m, entry, now);
         if (m->stream || !seems_reachable(m, entry))
@@ -255,7 +254,7 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
 
 /* ---- Reading the reports ---- */
 
-static bool is_fresh(const struct member *m, gn_time_us since)
+static bool is_fresh(const struct gn_probe *m, gn_time_us since)
 {
     return m && m->reported_at && !m->failed_at && !m->wants_scan && m->reported_at >= since;
 }
@@ -264,7 +263,7 @@ bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
 {
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
-        const struct member *m = find_member(p, &entry->id);
+        const struct gn_probe *m = entry->probe;
         if (!entry->candidate && !is_fresh(m, since) && (seems_reachable(m, entry) || may_be_cut_off(p, m)))
             return true;
     }
@@ -276,7 +275,7 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
     *out = (struct gn_probe_summary){0};
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
-        const struct member *m = find_member(p, &entry->id);
+        const struct gn_probe *m = entry->probe;
         if (!entry->candidate && is_cut_off(p, m, entry)) {
             out->stuck_reason = CUT_OFF_REASON;
             out->stuck = entry->id;
@@ -307,7 +306,7 @@ size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out
     size_t len = 0;
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
-        const struct member *m = find_member(p, &entry->id);
+        const struct gn_probe *m = entry->probe;
         bool needs_upgrade = false;
         if (entry->candidate || (m && m->has_left && !p->owner.lacks_rekey(p->owner.data, &m->id, &needs_upgrade)))
             continue;
@@ -341,9 +340,9 @@ static void respond_to_member(struct gn_probes *p, struct gn_link_stream *stream
     if (send_report(p, stream, &peer.id, &own))
         gn_link_abort(stream, GN_LINK_INTERNAL);
     gn_members_add(p->table, &peer);
-    if (!gn_members_find(p->table, &peer.id))
+    struct gn_probe *m = claim_probe(p, &peer.id);
+    if (!m)
         return;
-    struct member *m = claim_member(p, &peer.id);
     if (m->failed_at && m->stream) {
         gn_link_drop(m->stream, GN_LINK_DONE);
         m->stream = NULL;
@@ -410,6 +409,7 @@ struct gn_probes *gn_probes_new(struct gn_probe_server *server, struct gn_member
     p->server = server;
     p->table = members;
     p->owner = *owner;
+    gn_members_set_probe_free(members, free_probe);
     memcpy(p->key, seal_key, sizeof p->key);
     gn_list_push_back(&server->folders, &p->node);
     return p;
@@ -417,10 +417,12 @@ struct gn_probes *gn_probes_new(struct gn_probe_server *server, struct gn_member
 
 static void forget_reports(struct gn_probes *p)
 {
-    for (size_t i = 0; i < GN_MEMBERS_MAX; i++)
-        if (p->members[i].stream)
-            gn_link_drop(p->members[i].stream, GN_LINK_SHUTDOWN);
-    memset(p->members, 0, sizeof p->members);
+    for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
+        struct gn_member *entry = gn_members_record_at(p->table, i);
+        if (entry->probe)
+            free_probe(entry->probe);
+        entry->probe = NULL;
+    }
 }
 
 void gn_probes_rekey(struct gn_probes *p, const uint8_t key[32])

@@ -74,7 +74,7 @@ static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, co
  * only its own writes. Older releases reveal their writer key in no other way. */
 static void note_publisher(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice entry)
 {
-    const struct gn_member *m = gn_members_find(sp->members, publisher);
+    const struct gn_member *m = gn_members_record(sp->members, publisher);
     struct gn_kv_item item;
     if (m && gn_id_is_zero(&m->writer) && gn_kv_item_decode(&item, entry) == GN_OK)
         gn_members_set_writer(sp->members, publisher, &item.writer);
@@ -97,7 +97,7 @@ static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn
         /* The entry's writer is unknown. A sync will deliver the signed grant that allows it to write. */
         missing |= err == GN_E_NOT_FOUND;
     }
-    gn_members_note_activity(sp->members, NULL);
+    gn_members_note_activity(sp->members);
     if (missing)
         gn_members_want(sp->members, publisher, false);
 }
@@ -121,15 +121,8 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
 static void on_topic_neighbour(void *data, const struct gn_contact *peer, bool up)
 {
     struct gn_announce_space *sp = data;
-    const struct gn_member *lost = up ? NULL : gn_members_find(sp->members, &peer->id);
-    if (lost && !lost->candidate)
-        gn_members_want(sp->members, &peer->id, false); /* The sync shows whether the member has died. */
-    if (!up)
-        gn_members_note_activity(sp->members, &peer->id);
-    if (!up || sp->leaving)
-        return;
-    gn_members_add_candidate(sp->members, peer);
-    gn_members_want(sp->members, &peer->id, true);
+    if (!sp->leaving)
+        gn_members_set_neighbour(sp->members, peer, up);
 }
 
 /* Derives the nonce from random bytes and the plaintext, because a machine that was restored from a snapshot can
@@ -232,7 +225,7 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     if (!sp->wrote || sp->leaving)
         return;
     sp->wrote = false;
-    gn_members_note_activity(sp->members, NULL);
+    gn_members_note_activity(sp->members);
     const bool has_neighbours =
         sp->subscription && gn_gossip_neighbours(gn_topics_gossip(a->env->topics), &sp->topic, NULL, 0) > 0;
     if (!sp->skips_gossip && (!has_neighbours || !publish_written(sp)))
@@ -261,6 +254,7 @@ static void leave_topic(struct gn_announce_space *sp)
     if (sp->subscription)
         gn_topics_unsubscribe(sp->subscription);
     sp->subscription = NULL;
+    gn_members_clear_neighbours(sp->members);
 }
 
 void gn_announce_rekeyed(struct gn_announce_space *sp)

@@ -272,7 +272,7 @@ enum gn_err gn_attachment_find_writer(const struct gn_attachment *a, struct gn_i
     const struct gn_kv_writers *writers = gn_replica_writers(a->parts.replica);
     size_t matches = 0;
     if (gn_id_parse(out, (const char *)text.data, text.len) == GN_OK) {
-        const struct gn_member *m = gn_members_find(a->parts.members, out);
+        const struct gn_member *m = gn_members_record(a->parts.members, out);
         if (m)
             *out = m->writer;
         return gn_kv_writers_find(writers, out) ? GN_OK : GN_E_NOT_FOUND;

@@ -7,8 +7,7 @@
 bool gn_replica_writes_groups(struct gn_replica *r)
 {
     const struct gn_replica_older *older = gn_replica_older(r);
-    return !older->avoids_groups &&
-           (older->releases.len == 0 || !gn_kv_releases_have_older(&older->releases, gn_os_clock_wall()));
+    return !older->avoids_groups && (older->until == 0 || older->until < gn_os_clock_wall());
 }
 
 uint64_t gn_replica_next_version(struct gn_replica *r)

@@ -10,6 +10,7 @@
 #include "base/os_clock.h"
 #include "node/host/identity.h"
 #include "node/spaces/box.h"
+#include "node/spaces/older.h"
 #include "overlay/spaces/epoch_wire.h"
 #include "transport/link/link_admission.h"
 
@@ -82,14 +83,14 @@ static void compare_status(struct gn_epoch_exchange *x, const struct gn_contact 
                            const struct gn_kv_epoch_status *theirs, bool may_fetch)
 {
     struct gn_kv_epoch_status wanted = {.fetches = true};
-    gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_OLD, false);
+    gn_older_observe(x->replica, x->members, &peer->id, false);
     if (peer_proves(x, &peer->id, &theirs->current, gn_replica_ticket(x->replica)->read_key))
         gn_roster_note_informed(x->roster, peer);
     else
         gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_INFORMED, false);
-    struct gn_roster_member *m = gn_roster_find(x->roster, &peer->id);
+    struct gn_member *m = gn_roster_find(x->roster, &peer->id);
     if (m)
-        m->answered_at = gn_os_clock_now();
+        gn_roster_note_answered(x->roster, m);
     for (size_t i = 0; i < theirs->len; i++)
         if (!gn_kv_epochs_covers(records_of(x), &theirs->ids[i]))
             wanted.ids[wanted.len++] = theirs->ids[i];
@@ -217,12 +218,12 @@ static void finish_query(struct query *q)
         GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
                GN_F_ID("space", &gn_replica_ticket(x->replica)->space), GN_F_ERR("err", err));
     drop_query(q);
-    struct gn_roster_member *m = gn_roster_find(x->roster, &peer.id);
+    struct gn_member *m = gn_roster_find(x->roster, &peer.id);
     if (has_status) {
         compare_status(x, &peer, &status, !has_fetched);
     } else if (m) {
-        m->answered_at = gn_os_clock_now();
-        gn_roster_set_flag(x->roster, &peer.id, GN_ROSTER_OLD, false);
+        gn_roster_note_answered(x->roster, m);
+        gn_older_observe(x->replica, x->members, &peer.id, false);
     }
 }
 
@@ -243,11 +244,11 @@ static void on_query_data(void *user, struct gn_slice data, bool fin)
 static void on_query_closed(void *user, enum gn_err err)
 {
     struct query *q = user;
-    struct gn_roster_member *m = gn_roster_find(q->x->roster, &q->peer.id);
+    struct gn_member *m = gn_roster_find(q->x->roster, &q->peer.id);
     (void)err;
     if (m && gn_link_was_bad_request(q->stream)) {
-        m->answered_at = gn_os_clock_now();
-        gn_roster_set_flag(q->x->roster, &m->id, GN_ROSTER_OLD, true);
+        gn_roster_note_answered(q->x->roster, m);
+        gn_older_suspect(m);
     }
     gn_alarm_within(q->x->env->tick, GN_SPACES_SOON);
     free_query(q);
@@ -290,49 +291,50 @@ static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *pe
         drop_query(q);
 }
 
-/* `entry` is the member's row in the member table, or NULL. */
-static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_roster_member *m,
-                         const struct gn_member *entry)
+/* In a large space, a rekey spreads between active members, and each member then reports to the owners. */
+static bool is_partner(const struct gn_epoch_exchange *x, const struct gn_member *m)
+{
+    return m->is_active || (m->flags & GN_ROSTER_OWNER) || gn_roster_len(x->roster) <= GN_MEMBERS_MAX;
+}
+
+static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_member *m)
 {
     const bool lacks_records = gn_epochs_are_missing(x->epochs);
     if (m->flags & GN_ROSTER_REMOVED)
         return false;
     /* A member that refuses a sync may have another read key. */
-    if (m->wants_query || (entry && entry->refused_at > m->asked_at))
+    if (m->wants_query || m->refused_at > m->asked_at)
         return true;
     /* An owner learns the members' releases while they are online. */
-    if (entry && entry->heard_at > m->asked_at && !m->answered_at &&
-        (lacks_records || gn_replica_ticket(x->replica)->is_owner))
+    if (m->heard_at > m->asked_at && !m->answered_at && (lacks_records || gn_replica_ticket(x->replica)->is_owner))
         return true;
     const bool is_pending =
         records_of(x)->len > 0 && (m->flags & GN_ROSTER_CONFIRMED) && !(m->flags & GN_ROSTER_INFORMED);
-    return (is_pending || lacks_records) && (!entry || entry->failures == 0) &&
+    return (is_pending || lacks_records) && m->failures == 0 && is_partner(x, m) &&
            (!m->asked_at || gn_os_clock_now() - m->asked_at >= gn_delay_doubled(PAUSE_MIN, m->attempts, PAUSE_MAX));
 }
 
 static void ask_due_members(struct gn_epoch_exchange *x)
 {
     for (size_t i = 0; i < gn_roster_len(x->roster) && x->queries_len < QUERIES_MAX; i++) {
-        struct gn_roster_member *m = gn_roster_at(x->roster, i);
-        const struct gn_member *entry = gn_members_find(x->members, &m->id);
-        if (!is_query_due(x, m, entry) || has_query(x, &m->id, false) ||
+        struct gn_member *m = gn_roster_at(x->roster, i);
+        if (!is_query_due(x, m) || has_query(x, &m->id, false) ||
             (x->queries_len >= DIALS_MAX && !gn_links_connected(gn_host_links(x->env->host), &m->id)))
             continue;
         m->asked_at = gn_os_clock_now();
         m->attempts += m->attempts < 16U;
         m->wants_query = false;
-        start_query(
-            x,
-            &(struct gn_contact){.id = m->id, .addr = entry ? entry->addr : (struct gn_addr){.family = GN_ADDR_NONE}},
-            NULL);
+        start_query(x, &(struct gn_contact){.id = m->id, .addr = m->addr}, NULL);
     }
 }
 
 void gn_epoch_exchange_ask_all(struct gn_epoch_exchange *x)
 {
     for (size_t i = 0; i < gn_roster_len(x->roster); i++) {
-        gn_roster_at(x->roster, i)->wants_query = true;
-        gn_roster_at(x->roster, i)->attempts = 0;
+        struct gn_member *m = gn_roster_at(x->roster, i);
+        m->wants_query |=
+            !(m->flags & GN_ROSTER_REMOVED) && (is_partner(x, m) || gn_replica_ticket(x->replica)->is_owner);
+        m->attempts = 0;
     }
     gn_alarm_soon(x->env->tick);
 }

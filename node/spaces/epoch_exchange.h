@@ -26,7 +26,7 @@ struct gn_epoch_exchange *gn_epoch_exchange_new(struct gn_epoch_server *server, 
 void gn_epoch_exchange_free(struct gn_epoch_exchange *x);
 /* Starts the queries that are due, and ends those that have timed out. */
 void gn_epoch_exchange_tick(struct gn_epoch_exchange *x);
-/* Schedules a query to every member that is not removed. */
+/* Schedules a query to every member that is not removed. In a large space, only an owner queries inactive members. */
 void gn_epoch_exchange_ask_all(struct gn_epoch_exchange *x);
 /* Resets the responses that refer to records. Call this when the records have changed. */
 void gn_epoch_exchange_reset(struct gn_epoch_exchange *x);

@@ -12,8 +12,8 @@ _Static_assert(GN_API_MEMBERS_MAX == GN_MEMBERS_MAX && GN_API_MEMBER_NAME_MAX > 
 static enum gn_api_member_state state_of(const struct gn_member *m)
 {
     if (m->failures == 0)
-        return m->synced_at ? GN_API_MEMBER_REACHED : GN_API_MEMBER_CONNECTING;
-    return m->is_refusing ? GN_API_MEMBER_REFUSING : GN_API_MEMBER_UNREACHABLE;
+        return m->reach == GN_MEMBER_REACHED ? GN_API_MEMBER_REACHED : GN_API_MEMBER_CONNECTING;
+    return m->reach == GN_MEMBER_REFUSING ? GN_API_MEMBER_REFUSING : GN_API_MEMBER_UNREACHABLE;
 }
 
 /* The owner of the space chose the name, which is shown in terminals and metrics. */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/delay.h"
 #include "base/os_clock.h"
@@ -23,10 +24,20 @@
  * within 30 seconds. */
 #define RECENT_OUTAGE GN_MINUTES(60)
 #define RECENT_BACKOFF_MAX GN_SECONDS(12)
+/* Pause between the dials that take turns. A dial to a departed member is expensive, because it searches the DHT. */
+#define TURN_PAUSE GN_SECONDS(90)
+/* A node that reaches fewer than GN_MEMBERS_MIN members pauses only this long, and not at all in a fresh outage. */
+#define ISOLATED_TURN_PAUSE GN_SECONDS(15)
+#define FRESH_OUTAGE GN_SECONDS(45)
+#define LINGER GN_SECONDS(30)            /* A member stays active for this long after it was needed. */
+#define REPORT_AGE_MAX GN_HOURS(1)       /* A member is reported to other members for this long after a sync. */
+#define OWNER_SYNC_INTERVAL GN_HOURS(12) /* These syncs keep a running member in the full table of an owner. */
+#define DEPARTED_MS UINT64_C(86400000)
 #define FAILURES_MAX 16U
 #define PING_MIN GN_SECONDS(1)
 /* Longest interval between pings, so that members sync within 30 s after a partition has healed. */
 #define PING_MAX GN_SECONDS(15)
+#define PING_SPACING GN_MS(450) /* Average pause between the pings to different members. */
 #define NO_PUSH GN_MINUTES(10)
 #define NO_PUSH_SLOW GN_SECONDS(10)  /* Pause after a large push has timed out, for example on a slow connection. */
 #define PING_DIVISOR 32U             /* The ping interval is the length of the outage divided by this number. */
@@ -35,8 +46,14 @@
 struct gn_members {
     const struct gn_spaces_env *env;
     const struct gn_kv_writers *writers;
-    struct gn_member items[GN_MEMBERS_MAX];
-    size_t len;
+    struct gn_member **records;
+    size_t records_len, records_cap, known_len;
+    struct gn_member *active[GN_MEMBERS_MAX];
+    size_t len;            /* Number of active members. */
+    gn_time_us wide_until; /* See gn_members_widen. */
+    gn_time_us turn_at;    /* When the last of the dials that take turns began, or 0. */
+    gn_time_us owner_sync_at;
+    void (*probe_free)(struct gn_probe *probe);
     bool unsaved, writers_unsaved;
     bool is_incomplete, has_completed;
     gn_members_observer_fn observer;
@@ -47,14 +64,21 @@ struct gn_members *gn_members_new(const struct gn_spaces_env *env, const struct 
 {
     struct gn_members *ms = gn_alloc_zeroed(env->alloc, 1, sizeof *ms);
     if (ms)
-        *ms = (struct gn_members){.env = env, .writers = writers};
+        *ms =
+            (struct gn_members){.env = env,
+                                .writers = writers,
+                                .owner_sync_at = gn_os_clock_now() + gn_rng_jitter(env->rng, OWNER_SYNC_INTERVAL, 50)};
     return ms;
 }
 
 void gn_members_free(struct gn_members *ms)
 {
-    if (ms)
-        gn_alloc_free(ms->env->alloc, ms);
+    if (!ms)
+        return;
+    for (size_t i = 0; i < ms->records_len; i++)
+        gn_alloc_free(ms->env->alloc, ms->records[i]);
+    gn_alloc_free(ms->env->alloc, ms->records);
+    gn_alloc_free(ms->env->alloc, ms);
 }
 
 void gn_members_observe(struct gn_members *ms, gn_members_observer_fn observer, void *data)
@@ -63,13 +87,189 @@ void gn_members_observe(struct gn_members *ms, gn_members_observer_fn observer, 
     ms->observer_data = data;
 }
 
-static void notify_observer(const struct gn_members *ms, const struct gn_member *news)
+void gn_members_set_probe_free(struct gn_members *ms, void (*probe_free)(struct gn_probe *probe))
 {
-    if (ms->observer)
-        ms->observer(ms->observer_data, news);
+    ms->probe_free = probe_free;
 }
 
-/* ---- The list of members ---- */
+static void notify_observer(const struct gn_members *ms, struct gn_member *m, const struct gn_id *old_writer)
+{
+    if (ms->observer && !m->candidate)
+        ms->observer(ms->observer_data, m, old_writer);
+}
+
+/* ---- All records ---- */
+
+size_t gn_members_records_len(const struct gn_members *ms)
+{
+    return ms->records_len;
+}
+
+size_t gn_members_known_len(const struct gn_members *ms)
+{
+    return ms->known_len;
+}
+
+struct gn_member *gn_members_record_at(const struct gn_members *ms, size_t i)
+{
+    GN_CHECK(i < ms->records_len);
+    return ms->records[i];
+}
+
+/* Returns the index of `id` in `list`, or `len`. */
+static size_t index_in(struct gn_member *const *list, size_t len, const struct gn_id *id)
+{
+    size_t i = 0;
+    while (i < len && !gn_id_eq(&list[i]->id, id))
+        i++;
+    return i;
+}
+
+struct gn_member *gn_members_record(const struct gn_members *ms, const struct gn_id *id)
+{
+    size_t i = index_in(ms->active, ms->len, id); /* Nearly all lookups are for active members. */
+    if (i < ms->len)
+        return ms->active[i];
+    i = index_in(ms->records, ms->records_len, id);
+    return i < ms->records_len ? ms->records[i] : NULL;
+}
+
+static bool seems_live(const struct gn_member *m)
+{
+    return !m->candidate && (m->reach == GN_MEMBER_REPORTED || m->reach == GN_MEMBER_REACHED);
+}
+
+/* Moves the record across the boundary between the members and the candidates. */
+static void set_candidate(struct gn_members *ms, struct gn_member *m, bool candidate)
+{
+    if (m->candidate == candidate)
+        return;
+    const size_t from = index_in(ms->records, ms->records_len, &m->id);
+    GN_CHECK(from < ms->records_len && (from < ms->known_len) == candidate);
+    const size_t to = candidate ? --ms->known_len : ms->known_len++;
+    ms->records[from] = ms->records[to];
+    ms->records[to] = m;
+    m->candidate = candidate;
+    ms->unsaved |= m->is_active;
+}
+
+static void free_record(struct gn_members *ms, struct gn_member *m)
+{
+    GN_CHECK(!m->is_active && !m->probe);
+    set_candidate(ms, m, true);
+    const size_t i = index_in(ms->records, ms->records_len, &m->id);
+    ms->records[i] = ms->records[--ms->records_len];
+    gn_alloc_free(ms->env->alloc, m);
+}
+
+#define WORTH_UNMET 1U
+
+/* Ranks a record for a full table. A member that has the key is ranked by the time of its last contact. */
+static uint64_t worth_of(const struct gn_member *m)
+{
+    if (m->is_active)
+        return UINT64_MAX;
+    if (m->first_ms == 0 && m->flags == 0)
+        return m->candidate && m->release == GN_KV_RELEASE_CURRENT ? 0 : WORTH_UNMET;
+    return WORTH_UNMET + (m->flags & GN_ROSTER_REMOVED ? 1U : 2U + m->last_ms);
+}
+
+static void drop_least_record(struct gn_members *ms, uint64_t worth_max)
+{
+    struct gn_member *least = ms->records[0];
+    for (size_t i = 1; i < ms->records_len; i++)
+        least = worth_of(ms->records[i]) < worth_of(least) ? ms->records[i] : least;
+    if (worth_of(least) <= worth_max)
+        free_record(ms, least);
+}
+
+static struct gn_member blank_record(const struct gn_id *id)
+{
+    return (struct gn_member){.id = *id, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
+}
+
+static struct gn_member *new_record(struct gn_members *ms, const struct gn_id *id, bool is_member)
+{
+    if (ms->records_len == GN_MEMBERS_KNOWN_MAX)
+        drop_least_record(ms, is_member ? gn_time_sub(gn_os_clock_wall_ms(), DEPARTED_MS) : WORTH_UNMET);
+    if (gn_array_reserve(ms->env->alloc, &ms->records, &ms->records_cap, ms->records_len + 1U,
+                         (struct gn_array_shape){sizeof(struct gn_member *), 4U, GN_MEMBERS_KNOWN_MAX}))
+        return NULL;
+    struct gn_member *m = gn_alloc_zeroed(ms->env->alloc, 1, sizeof *m);
+    if (!m)
+        return NULL;
+    *m = blank_record(id);
+    ms->records[ms->records_len++] = m;
+    return m;
+}
+
+struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id, bool is_member)
+{
+    struct gn_member *m = gn_members_record(ms, id);
+    if (!m && !gn_id_eq(id, gn_host_id(ms->env->host)))
+        m = new_record(ms, id, is_member);
+    if (m && m->candidate && is_member) {
+        set_candidate(ms, m, false);
+        notify_observer(ms, m, &(struct gn_id){{0}});
+    }
+    return m;
+}
+
+bool gn_members_forget(struct gn_members *ms, const struct gn_id *id)
+{
+    struct gn_member *m = gn_members_record(ms, id), blank = blank_record(id);
+    if (!m || m->candidate)
+        return false;
+    (void)gn_members_remove(ms, id);
+    set_candidate(ms, m, true);
+    blank.release = m->release;
+    blank.release_at = m->release_at;
+    *m = blank;
+    return true;
+}
+
+void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *contact)
+{
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_member *m = gn_addr_is_usable(&contact->addr) ? gn_members_enrol(ms, &contact->id, false) : NULL;
+    /* The report may be older than this node's failure to reach the member. */
+    if (!m || m->is_active || seems_live(m) || (m->flags & GN_ROSTER_REMOVED) ||
+        (m->failures > 0 && now - m->lost_at < REPORT_AGE_MAX))
+        return;
+    (void)gn_members_enrol(ms, &contact->id, true);
+    m->addr = contact->addr;
+    m->reach = GN_MEMBER_REPORTED;
+    m->failures = 0;
+    m->listed_at = now;
+    gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
+}
+
+void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer)
+{
+    struct gn_member *m = gn_members_record(ms, id);
+    if (!m || gn_id_eq(&m->writer, writer) || gn_kv_writers_check(ms->writers, writer, 1) == GN_E_NOT_FOUND)
+        return;
+    const struct gn_id old_writer = m->writer;
+    m->writer = *writer;
+    ms->writers_unsaved = true;
+    notify_observer(ms, m, &old_writer);
+    gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
+}
+
+size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but)
+{
+    const gn_time_us now = gn_os_clock_now();
+    size_t len = 0;
+    for (size_t i = ms->known_len; i-- > 0 && len < GN_MEMBERS_MAX;) {
+        const struct gn_member *m = ms->records[i];
+        if (m->reach == GN_MEMBER_REACHED && now - m->synced_at < REPORT_AGE_MAX && gn_addr_is_usable(&m->addr) &&
+            !gn_id_eq(&m->id, but))
+            out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
+    }
+    return len;
+}
+
+/* ---- The active members ---- */
 
 size_t gn_members_len(const struct gn_members *ms)
 {
@@ -79,118 +279,193 @@ size_t gn_members_len(const struct gn_members *ms)
 const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i)
 {
     GN_CHECK(i < ms->len);
-    return &ms->items[i];
+    return ms->active[i];
 }
 
 const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id)
 {
+    const size_t i = index_in(ms->active, ms->len, id);
+    return i < ms->len ? ms->active[i] : NULL;
+}
+
+static size_t count_active(const struct gn_members *ms, enum gn_member_reach reach)
+{
+    size_t count = 0;
     for (size_t i = 0; i < ms->len; i++)
-        if (gn_id_eq(&ms->items[i].id, id))
-            return &ms->items[i];
-    return NULL;
+        count += !ms->active[i]->candidate && ms->active[i]->reach == reach;
+    return count;
 }
 
-static struct gn_member *find_member(struct gn_members *ms, const struct gn_id *id)
+static void deactivate(struct gn_members *ms, struct gn_member *m)
 {
-    const struct gn_member *m = gn_members_find(ms, id);
-    return m ? &ms->items[m - ms->items] : NULL;
+    const size_t i = index_in(ms->active, ms->len, &m->id);
+    GN_CHECK(m->is_active && i < ms->len);
+    ms->active[i] = ms->active[--ms->len];
+    m->is_active = false;
+    if (m->probe)
+        ms->probe_free(m->probe);
+    m->probe = NULL;
+    ms->unsaved |= !m->candidate;
 }
 
-static bool is_worse(const struct gn_member *a, const struct gn_member *b)
+/* Returns true if the member may become inactive. */
+static bool is_spare(const struct gn_member *m)
 {
-    return a->candidate != b->candidate ? a->candidate : a->failures > b->failures;
+    if (m->is_neighbour || m->must_sync)
+        return false;
+    if (m->failures > 0)
+        return true;
+    return !m->meeting && m->pushes == 0 && !m->wants_query &&
+           (m->reach == GN_MEMBER_REPORTED || (!m->behind && gn_os_clock_now() - m->listed_at >= LINGER));
 }
 
-/* Returns a table entry for a new member. If the table is full, it evicts a peer whose membership is unproven, or
- * otherwise the member that has failed most often. Returns NULL if no member may be evicted. */
-static struct gn_member *find_member_slot(struct gn_members *ms, bool for_candidate)
+/* Activates the member if a slot is free or spare. The spare member with the most failures loses its slot. */
+static void activate(struct gn_members *ms, struct gn_member *m)
 {
     struct gn_member *worst = NULL;
-    if (ms->len < GN_MEMBERS_MAX)
-        return &ms->items[ms->len++];
-    for (size_t i = 0; i < ms->len; i++) {
-        struct gn_member *m = &ms->items[i];
-        if ((!worst || is_worse(m, worst)) && !m->meeting)
-            worst = m;
-    }
-    if (!worst)
-        return NULL;
-    const bool evictable =
-        for_candidate ? worst->candidate && worst->failures > 0 : worst->candidate || worst->failures > 0;
-    return evictable ? worst : NULL;
+    if (m->is_active)
+        return;
+    if (m->reach == GN_MEMBER_DORMANT)
+        m->reach = GN_MEMBER_REPORTED;
+    for (size_t i = 0; ms->len == GN_MEMBERS_MAX && i < ms->len; i++)
+        if (is_spare(ms->active[i]) && (!worst || ms->active[i]->failures > worst->failures))
+            worst = ms->active[i];
+    if (worst)
+        deactivate(ms, worst);
+    if (ms->len == GN_MEMBERS_MAX)
+        return;
+    ms->active[ms->len++] = m;
+    m->is_active = m->behind = true;
+    m->listed_at = gn_os_clock_now();
+    m->after = m->differs_at = 0;
+    ms->unsaved |= !m->candidate;
+    gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
-static void add_member(struct gn_members *ms, const struct gn_contact *contact, bool candidate)
+static struct gn_member *add_member(struct gn_members *ms, const struct gn_contact *contact, bool candidate)
 {
-    struct gn_member *m = find_member(ms, &contact->id);
     const bool has_addr = gn_addr_is_usable(&contact->addr);
     /* A member that is connected through a relay has no address that could be stored. It is dialled by its id. */
     const bool by_id = gn_addr_is_relayed(&contact->addr) || contact->addr.family == GN_ADDR_NONE;
-    if (gn_id_eq(&contact->id, gn_host_id(ms->env->host)) || (!has_addr && !by_id))
-        return;
-    if (!m) {
-        m = find_member_slot(ms, candidate);
-        if (!m && !candidate)
-            notify_observer(ms, &(struct gn_member){.id = contact->id});
-        if (!m)
-            return;
-        *m = (struct gn_member){
-            .id = contact->id, .behind = true, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
-        gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
+    struct gn_member *m = has_addr || by_id ? gn_members_enrol(ms, &contact->id, !candidate) : NULL;
+    if (m && has_addr) {
+        ms->unsaved |= m->is_active && !m->candidate && !gn_addr_eq(&m->addr, &contact->addr);
+        m->addr = contact->addr;
+        gn_links_hint(gn_host_links(ms->env->host), contact);
     }
-    const bool changed = m->candidate || (has_addr && !gn_addr_eq(&m->addr, &contact->addr));
-    m->candidate &= candidate;
-    ms->unsaved |= changed && !m->candidate;
-    if (!has_addr)
-        return;
-    m->addr = contact->addr;
-    gn_links_hint(gn_host_links(ms->env->host), contact);
+    if (m)
+        activate(ms, m);
+    return m;
 }
 
 void gn_members_add(struct gn_members *ms, const struct gn_contact *contact)
 {
-    add_member(ms, contact, false);
+    (void)add_member(ms, contact, false);
 }
 
-void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact)
+void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *contact)
 {
-    add_member(ms, contact, true);
+    struct gn_member *m = add_member(ms, contact, false);
+    if (m)
+        m->must_sync |= !m->synced_at;
+}
+
+void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour)
+{
+    struct gn_member *m = is_neighbour ? add_member(ms, peer, true) : gn_members_record(ms, &peer->id);
+    if (!m)
+        return;
+    m->is_neighbour = is_neighbour;
+    if (!is_neighbour)
+        m->listed_at = m->active_at = gn_os_clock_now();
+    if (is_neighbour || !m->candidate) /* The sync with a lost neighbour shows whether that member has died. */
+        gn_members_want(ms, &peer->id, is_neighbour);
+}
+
+void gn_members_clear_neighbours(struct gn_members *ms)
+{
+    for (size_t i = 0; i < ms->records_len; i++) {
+        struct gn_member *m = ms->records[i];
+        m->listed_at = m->is_neighbour ? gn_os_clock_now() : m->listed_at;
+        m->is_neighbour = false;
+    }
 }
 
 bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
 {
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     if (!m)
         return false;
-    *m = ms->items[--ms->len];
-    ms->unsaved = true;
+    m->reach = GN_MEMBER_DORMANT;
+    m->failures = 0;
+    m->is_neighbour = m->must_sync = false;
+    if (!m->is_active)
+        return false;
+    deactivate(ms, m);
     gn_alarm_soon(ms->env->tick);
     return true;
 }
 
-void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer)
+/* Activates the live member with the most recent news. Returns false if that has not added a live active member. */
+static bool recruit_member(struct gn_members *ms)
 {
-    struct gn_member *m = find_member(ms, id);
-    if ((m && gn_id_eq(&m->writer, writer)) || gn_kv_writers_check(ms->writers, writer, 1) == GN_E_NOT_FOUND)
-        return;
-    if (!m || !m->candidate)
-        notify_observer(ms, &(struct gn_member){.id = *id, .writer = *writer});
-    if (!m)
-        return;
-    m->writer = *writer;
-    ms->writers_unsaved = true;
-    gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
+    struct gn_member *best = NULL;
+    bool has_slot = ms->len < GN_MEMBERS_MAX;
+    for (size_t i = 0; i < ms->len; i++)
+        has_slot |= ms->active[i]->failures > 0 && is_spare(ms->active[i]);
+    for (size_t i = 0; has_slot && i < ms->known_len; i++) {
+        struct gn_member *m = ms->records[i];
+        if (!m->is_active && seems_live(m) &&
+            (!best || gn_time_max(m->listed_at, m->synced_at) >= gn_time_max(best->listed_at, best->synced_at)))
+            best = m;
+    }
+    if (!best)
+        return false;
+    activate(ms, best);
+    GN_CHECK(best->is_active);
+    return true;
 }
 
-size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but)
+/* Brings the number of live active members as close to `target` as possible. */
+static void balance_active(struct gn_members *ms, size_t target)
 {
-    size_t len = 0;
-    for (size_t i = 0; i < ms->len; i++) {
-        const struct gn_member *m = &ms->items[i];
-        if (m->synced_at && m->failures == 0 && gn_addr_is_usable(&m->addr) && !gn_id_eq(&m->id, but))
-            out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
+    size_t live = count_active(ms, GN_MEMBER_REPORTED) + count_active(ms, GN_MEMBER_REACHED);
+    while (live < target && recruit_member(ms))
+        live++;
+    for (size_t i = ms->len; i-- > 0;) {
+        struct gn_member *m = ms->active[i];
+        if ((m->candidate ? m->failures > 0 : seems_live(m) && live > target) && is_spare(m)) {
+            live -= seems_live(m);
+            deactivate(ms, m);
+        }
     }
-    return len;
+}
+
+void gn_members_widen(struct gn_members *ms)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (now >= ms->wide_until)
+        balance_active(ms, GN_MEMBERS_MAX);
+    ms->wide_until = now + LINGER;
+}
+
+void gn_members_tick(struct gn_members *ms)
+{
+    const gn_time_us now = gn_os_clock_now();
+    const bool syncs_owners = now >= ms->owner_sync_at && ms->known_len > GN_MEMBERS_MAX;
+    size_t live = 0;
+    if (now >= ms->owner_sync_at)
+        ms->owner_sync_at = now + OWNER_SYNC_INTERVAL;
+    for (size_t i = ms->records_len; i-- > 0;) {
+        struct gn_member *m = ms->records[i];
+        m->must_sync |= syncs_owners && (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED)) == GN_ROSTER_OWNER;
+        live += seems_live(m);
+        if (m->is_neighbour || m->must_sync)
+            activate(ms, m);
+        else if (m->candidate && !m->is_active && !m->release_at)
+            free_record(ms, m);
+    }
+    balance_active(ms, live <= GN_MEMBERS_MAX || now < ms->wide_until ? GN_MEMBERS_MAX : GN_MEMBERS_MIN);
 }
 
 size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
@@ -198,12 +473,12 @@ size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
     size_t len = 0;
     for (size_t i = 0; ms->unsaved && i < ms->len; i++) {
         char line[GN_CONTACT_TEXT_MAX];
-        if (ms->items[i].candidate)
+        if (ms->active[i]->candidate)
             continue;
-        if (gn_addr_is_usable(&ms->items[i].addr))
-            gn_contact_print(line, &(struct gn_contact){.id = ms->items[i].id, .addr = ms->items[i].addr});
+        if (gn_addr_is_usable(&ms->active[i]->addr))
+            gn_contact_print(line, &(struct gn_contact){.id = ms->active[i]->id, .addr = ms->active[i]->addr});
         else
-            gn_id_print(line, &ms->items[i].id); /* Earlier releases skip a line without an address. */
+            gn_id_print(line, &ms->active[i]->id); /* Earlier releases skip a line without an address. */
         const size_t line_len = strlen(line);
         GN_CHECK(len + line_len < GN_MEMBERS_TEXT_MAX);
         memcpy(text + len, line, line_len);
@@ -235,8 +510,8 @@ size_t gn_members_save_writers(struct gn_members *ms, uint8_t out[GN_MEMBERS_WRI
     struct gn_writer w;
     gn_writer_init(&w, out, GN_MEMBERS_WRITERS_MAX);
     for (size_t i = 0; ms->writers_unsaved && i < ms->len; i++) {
-        gn_writer_bytes(&w, ms->items[i].id.b, GN_ID_BYTES);
-        gn_writer_bytes(&w, ms->items[i].writer.b, GN_ID_BYTES);
+        gn_writer_bytes(&w, ms->active[i]->id.b, GN_ID_BYTES);
+        gn_writer_bytes(&w, ms->active[i]->writer.b, GN_ID_BYTES);
     }
     ms->writers_unsaved = false;
     return w.len;
@@ -250,7 +525,8 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes)
         struct gn_id id, writer;
         gn_reader_copy(&r, id.b, GN_ID_BYTES);
         gn_reader_copy(&r, writer.b, GN_ID_BYTES);
-        if (find_member(ms, &id))
+        const struct gn_member *m = gn_members_find(ms, &id);
+        if (m && gn_id_is_zero(&m->writer))
             gn_members_set_writer(ms, &id, &writer);
     }
     ms->writers_unsaved = false;
@@ -262,7 +538,7 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++) {
-        struct gn_member *m = &ms->items[i];
+        struct gn_member *m = ms->active[i];
         m->active_at = now;
         if (by && gn_id_eq(&m->id, by))
             continue;
@@ -282,8 +558,8 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
 void gn_members_changed_in_bulk(struct gn_members *ms, const struct gn_id *by)
 {
     for (size_t i = 0; i < ms->len; i++)
-        if (ms->items[i].forward_by != 0)
-            ms->items[i].forward_by = ms->items[i].forward_since + FORWARD_DELAY_BULK_MAX;
+        if (ms->active[i]->forward_by != 0)
+            ms->active[i]->forward_by = ms->active[i]->forward_since + FORWARD_DELAY_BULK_MAX;
     gn_members_changed(ms, by);
 }
 
@@ -291,24 +567,23 @@ void gn_members_note_mark(struct gn_members *ms, uint64_t mark)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++) {
-        struct gn_member *m = &ms->items[i];
+        struct gn_member *m = ms->active[i];
         if (m->differs_at || (m->equal_at && m->mark == mark))
             continue;
         m->differs_at = m->active_at = now; /* A sync then follows within the shortest interval, and ends the lag. */
     }
 }
 
-void gn_members_note_activity(struct gn_members *ms, const struct gn_id *id)
+void gn_members_note_activity(struct gn_members *ms)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++)
-        if (!id || gn_id_eq(&ms->items[i].id, id))
-            ms->items[i].active_at = now;
+        ms->active[i]->active_at = now;
 }
 
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once)
 {
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     if (!m)
         return;
     m->behind = true;
@@ -321,7 +596,7 @@ void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once
 void gn_members_retry(struct gn_members *ms)
 {
     for (size_t i = 0; i < ms->len; i++) {
-        struct gn_member *m = &ms->items[i];
+        struct gn_member *m = ms->active[i];
         m->behind = true;
         m->after = m->ping_at = m->forward_by = 0;
         m->failures = m->failures > 0;
@@ -332,7 +607,7 @@ void gn_members_retry(struct gn_members *ms)
 
 void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change)
 {
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     if (!m || m->has >= change)
         return;
     m->behind = true;
@@ -344,14 +619,14 @@ void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t ch
 
 void gn_members_pushing(struct gn_members *ms, const struct gn_id *id)
 {
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     GN_CHECK(m != NULL);
     m->pushes++;
 }
 
 void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t change, enum gn_err err)
 {
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     if (!m)
         return;
     m->pushes -= m->pushes > 0;
@@ -367,7 +642,7 @@ size_t gn_members_have(const struct gn_members *ms, uint64_t change)
 {
     size_t have = 0;
     for (size_t i = 0; i < ms->len; i++)
-        have += ms->items[i].has >= change;
+        have += ms->active[i]->has >= change;
     return have;
 }
 
@@ -382,23 +657,61 @@ bool gn_members_were_offline(const struct gn_members *ms)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++) {
-        const struct gn_member *m = &ms->items[i];
+        const struct gn_member *m = ms->active[i];
         if (m->synced_at && now - m->synced_at <= gn_members_sync_interval(m) + OFFLINE_AFTER)
             return false;
     }
     return true;
 }
 
-bool gn_members_is_due(const struct gn_member *m)
+static bool is_sync_wanted(const struct gn_member *m, gn_time_us now)
+{
+    return now >= m->after && (m->behind || now - m->synced_at >= gn_members_sync_interval(m));
+}
+
+static bool is_isolated(const struct gn_members *ms)
+{
+    return count_active(ms, GN_MEMBER_REACHED) < GN_MEMBERS_MIN;
+}
+
+/* Returns true if the next sync with the member is a retry or a periodic check, and needs a new connection. */
+static bool needs_turn(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
+{
+    const bool is_urgent = m->failures == 0 ? m->behind || m->differs_at
+                                            : m->after == 0 || (now - m->lost_at < FRESH_OUTAGE && is_isolated(ms));
+    return !is_urgent && !gn_links_connected(gn_host_links(ms->env->host), &m->id);
+}
+
+/* The claim to the next turn grows with the wait. A member that has failed less often is more likely to respond. */
+static gn_time_us claim_to_turn(const struct gn_member *m, gn_time_us now)
+{
+    return (now - gn_time_max(m->begun_at, m->synced_at)) / (m->must_sync ? 1U : m->failures + 1U);
+}
+
+bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m)
 {
     const gn_time_us now = gn_os_clock_now();
-    return now >= m->after && (m->behind || now - m->synced_at >= gn_members_sync_interval(m));
+    if (!is_sync_wanted(m, now))
+        return false;
+    if (!needs_turn(ms, m, now))
+        return true;
+    if (ms->turn_at && now - ms->turn_at < (is_isolated(ms) ? ISOLATED_TURN_PAUSE : TURN_PAUSE))
+        return false;
+    for (size_t i = 0; i < ms->len; i++) {
+        const struct gn_member *other = ms->active[i];
+        if (!other->meeting && claim_to_turn(other, now) > claim_to_turn(m, now) && is_sync_wanted(other, now) &&
+            needs_turn(ms, other, now))
+            return false;
+    }
+    return true;
 }
 
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
 {
-    struct gn_member *m = find_member(ms, id);
-    GN_CHECK(m != NULL);
+    struct gn_member *m = gn_members_record(ms, id);
+    GN_CHECK(m && m->is_active);
+    if (needs_turn(ms, m, gn_os_clock_now()))
+        ms->turn_at = gn_os_clock_now();
     m->behind = false;
     m->forward_by = 0;
     m->meeting = true;
@@ -407,38 +720,36 @@ void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
 
 void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting)
 {
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     if (m)
         m->meeting = meeting;
 }
 
 void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt)
 {
-    struct gn_member *m = find_member(ms, id);
-    if (!m) {
-        notify_observer(ms, &(struct gn_member){.id = *id, .heard_at = gn_os_clock_now()});
+    struct gn_member *m = gn_members_record(ms, id);
+    if (!m)
         return;
-    }
     m->heard_at = gn_os_clock_now();
     m->rtt = rtt;
+    notify_observer(ms, m, &m->writer);
 }
 
 void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync)
 {
     const gn_time_us now = gn_os_clock_now();
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     if (!ms->has_completed && !sync->cut && !sync->is_incomplete && sync->refused_here == GN_KV_REFUSALS) {
         ms->has_completed = true;
         gn_alarm_soon(ms->env->tick); /* Requests may be waiting for the first sync. */
     }
-    if (!m) {
-        notify_observer(ms, &(struct gn_member){.id = *id, .synced_at = now});
+    if (!m)
         return;
-    }
-    const bool was_settled = m->synced_at && m->failures == 0;
+    const bool was_settled = m->reach == GN_MEMBER_REACHED;
     m->behind |= sync->cut;
     m->failures = 0;
-    m->silent = false;
+    m->reach = GN_MEMBER_REACHED;
+    m->silent = m->must_sync = false;
     m->last = *sync;
     m->synced_at = now;
     if (!sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS) {
@@ -451,6 +762,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     if (m->equal_at != now || !was_settled)
         m->active_at = now;
     m->after = now + PAUSE;
+    notify_observer(ms, m, &m->writer);
     if (m->behind)
         gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
@@ -458,12 +770,12 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err)
 {
     const gn_time_us now = gn_os_clock_now();
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     if (!m)
         return;
     m->behind = true;
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
-    m->is_refusing = err == GN_E_REFUSED;
+    m->reach = err == GN_E_REFUSED ? GN_MEMBER_REFUSING : GN_MEMBER_UNREACHABLE;
     if (m->failures == 0) {
         m->lost_at = now;
         /* Allow writes to be pushed to this member again, because it may come back with a newer release that
@@ -476,15 +788,16 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     const gn_time_us pause = gn_delay_doubled(first, m->failures - 1U, is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
     m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
     GN_CHECK(m->failures > 0 && m->lost_at > 0);
+    notify_observer(ms, m, &m->writer);
 }
 
 enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
 {
     gn_time_us equal_at = 0;
     for (size_t i = 0; i < ms->len; i++)
-        equal_at = gn_time_max(equal_at, ms->items[i].equal_at);
+        equal_at = gn_time_max(equal_at, ms->active[i]->equal_at);
     for (size_t i = 0; i < ms->len; i++) {
-        const struct gn_member *m = &ms->items[i];
+        const struct gn_member *m = ms->active[i];
         /* Ignore an unreachable member's last sync if a later sync with any member found the replicas equal. */
         if (m->last.refused_here != GN_KV_REFUSALS && (m->failures == 0 || m->synced_at > equal_at))
             return m->last.refused_here;
@@ -494,7 +807,7 @@ enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
 
 void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t change)
 {
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     if (!m || change <= m->has)
         return;
     m->has = change;
@@ -507,8 +820,8 @@ void gn_members_set_incomplete(struct gn_members *ms, bool incomplete)
 {
     ms->is_incomplete = incomplete;
     for (size_t i = 0; i < ms->len && !incomplete; i++)
-        if (ms->items[i].last.is_incomplete)
-            gn_members_want(ms, &ms->items[i].id, false);
+        if (ms->active[i]->last.is_incomplete)
+            gn_members_want(ms, &ms->active[i]->id, false);
 }
 
 bool gn_members_is_incomplete(const struct gn_members *ms)
@@ -531,10 +844,12 @@ bool gn_members_is_lost(const struct gn_member *m, bool silent)
 void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
 {
     const gn_time_us now = gn_os_clock_now();
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     GN_CHECK(m != NULL);
     const gn_time_us lost_for = m->failures > 0 ? now - m->lost_at : 0;
-    const gn_time_us every = gn_time_min(gn_time_max(lost_for / PING_DIVISOR, PING_MIN), PING_MAX);
+    const size_t lost = count_active(ms, GN_MEMBER_UNREACHABLE) + count_active(ms, GN_MEMBER_REFUSING);
+    const gn_time_us least = gn_time_max(PING_MIN, lost * PING_SPACING);
+    const gn_time_us every = gn_time_min(gn_time_max(lost_for / PING_DIVISOR, least), PING_MAX);
     m->ping_at = now + gn_rng_jitter(ms->env->rng, every, 25);
 }
 
@@ -542,11 +857,11 @@ void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
  * refuses to sync is retried with the normal back-off. */
 void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, bool answered, bool was_cut)
 {
-    struct gn_member *m = find_member(ms, &member->id);
-    if (!m)
+    struct gn_member *m = gn_members_record(ms, &member->id);
+    if (!m || !m->is_active)
         return;
     if (answered && (was_cut || m->silent)) {
-        add_member(ms, member, m->candidate); /* Remember the address that responded. */
+        (void)add_member(ms, member, m->candidate); /* Remember the address that responded. */
         gn_members_want(ms, &member->id, true);
     }
     m->silent = !answered;
@@ -568,7 +883,7 @@ static int64_t ahead_ms(const struct gn_member *m)
 
 bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const struct gn_kv_event *event)
 {
-    struct gn_member *m = find_member(ms, id);
+    struct gn_member *m = gn_members_record(ms, id);
     const int64_t before = gn_members_clock_off(ms);
     if (!m || (event->type != GN_KV_EVENT_CLOCK && !gn_kv_clock_agrees(event->clock_ms)))
         /* A member's time that differs from the local clock is accepted only if a writer has signed it in a CLOCK
@@ -596,7 +911,7 @@ int64_t gn_members_clock_off(const struct gn_members *ms)
     size_t known = 0, ahead = 0, behind = 0;
     int64_t one_ahead = 0, one_behind = 0;
     for (size_t i = 0; i < ms->len; i++) {
-        const struct gn_member *m = &ms->items[i];
+        const struct gn_member *m = ms->active[i];
         if (!counts_for_clock(ms, m))
             continue;
         const int64_t off_ms = ahead_ms(m);

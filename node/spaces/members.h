@@ -1,8 +1,10 @@
-/* node/spaces/members.h - the table of a space's other members, with their addresses and their sync schedule.
+/* node/spaces/members.h - the table of a space's other members, with one record for each member.
  *
- * A local change marks the other members as `behind`, and each of them is synced soon. A member that receives the
- * change then marks its own peers in the same way. Members that appear to be up to date are also synced
- * periodically, because a session between equal replicas costs only 400 bytes.
+ * The node syncs only with the active members. In a space of up to GN_MEMBERS_MAX live members, all of them are active.
+ * In a larger space, the active members are the gossip neighbours and the members with pending work.
+ *
+ * A change that gossip cannot carry marks the active members as `behind`, and each of them is synced soon. A member
+ * that receives the change then marks its own active members in the same way.
  *
  * All functions must be called on the event loop's thread.
  */
@@ -20,12 +22,16 @@
 #include "overlay/spaces/ticket.h"
 #include "overlay/spaces/writers.h"
 
-/* Capacity of the member table. When it is full, a peer whose membership is unproven or the member with the most
- * failures is evicted. */
+/* Maximum number of active members. A further member replaces an unreachable or idle member, or stays inactive. */
 #define GN_MEMBERS_MAX 32U
+#define GN_MEMBERS_MIN 3U /* Number of reachable members that stay active in a large space without gossip. */
+/* Maximum number of records. A full table drops a peer that this node has never met, a removed member, or else the
+ * member that has been silent for longest, if that is at least a day. Otherwise a new member is not recorded. */
+#define GN_MEMBERS_KNOWN_MAX 4096U
 #define GN_MEMBERS_TEXT_MAX (GN_MEMBERS_MAX * GN_CONTACT_TEXT_MAX)
 
 struct gn_members;
+struct gn_probe;
 
 #define GN_MEMBERS_WRITERS_MAX (GN_MEMBERS_MAX * 2U * GN_ID_BYTES)
 
@@ -42,12 +48,60 @@ struct gn_member_sync {
     uint64_t adopted; /* Number of entries that this node accepted from writers whose revocation is in progress. */
 };
 
-/* The state of one member. Only members.c modifies it. */
+/* The member's reachability, as observed since this node started. */
+enum gn_member_reach {
+    GN_MEMBER_DORMANT,     /* Nothing indicates that the member is running. */
+    GN_MEMBER_REPORTED,    /* The member is probably running, but no sync has ended yet. */
+    GN_MEMBER_REACHED,     /* The last sync succeeded. */
+    GN_MEMBER_UNREACHABLE, /* The last sync failed. */
+    GN_MEMBER_REFUSING,    /* The member has refused the last sync. */
+};
+
+enum gn_roster_flag {
+    GN_ROSTER_SYNCED = 1U,    /* A sync was completed, so the member has revealed its writer key if it has one. */
+    GN_ROSTER_CONFIRMED = 4U, /* The last rekey had a box for the member. */
+    GN_ROSTER_INFORMED = 8U,  /* The member has proved the current read key. */
+    GN_ROSTER_REMOVED = 16U,  /* A rekey has left the member out, and it has not proved the current key since. */
+    /* The remaining flags are never cleared, because a device can keep a key that it no longer uses. */
+    GN_ROSTER_OWNER = 32U,    /* The member has proved the owner's key. */
+    GN_ROSTER_SWITCHED = 64U, /* The member has proved two writer keys, and neither is the successor of the other. */
+    GN_ROSTER_INVITED_ALONE = 128U, /* The member has redeemed this node's invitation for one device. */
+    GN_ROSTER_INVITED_GROUP = 256U, /* The member has redeemed this node's invitation for several devices. */
+};
+
+/* The record of one member. Each group of fields names the module that modifies the group. */
 struct gn_member {
     struct gn_id id;
+
+    /* roster.c maintains and stores these fields. */
+    unsigned flags;
+    uint64_t first_ms, last_ms; /* Wall-clock times of the first and the last contact with the member, or 0. */
+    uint64_t saved_ms;          /* The stored value of `last_ms`. */
+
+    /* older.c maintains and stores these fields. */
+    enum gn_kv_release release;
+    gn_wall_s release_at; /* When a sync showed the release, or 0. */
+
+    /* epoch_exchange.c schedules its queries with these fields. */
+    gn_time_us asked_at, answered_at;
+    unsigned attempts;
+    bool wants_query;
+
+    /* push.c records the last change of an acknowledged partial push. That change is not recorded in `has`, because an
+     * earlier write may have been replaced by a later write that was not sent. */
+    uint64_t pushed_part;
+
+    struct gn_probe *probe; /* The state that node/folders/probe.c keeps for an active member, or NULL. */
+
+    /* members.c maintains the remaining fields. */
     struct gn_addr addr; /* Last known address, which is only a hint for gn_links_open. */
-    bool behind;         /* True if the replicas may have diverged since the last sync, so a sync is due. */
-    bool meeting;        /* True while a sync session is running. The member cannot be evicted during that time. */
+    enum gn_member_reach reach;
+    gn_time_us listed_at; /* When the member was first reported, became active, or stopped being a neighbour. */
+    bool is_active;
+    bool is_neighbour; /* True while the member is a neighbour in the space's gossip topic. */
+    bool must_sync;    /* True if the member stays active until a sync with it has succeeded. */
+    bool behind;       /* True if the replicas may have diverged since the last sync, so a sync is due. */
+    bool meeting;      /* True while a sync session is running. */
     /* Earliest time for the next sync, which follows from the minimum interval between syncs or from the back-off
      * after a failure. */
     gn_time_us after;
@@ -61,14 +115,13 @@ struct gn_member {
     gn_time_us lost_at;       /* When the current series of failed syncs began. */
     gn_time_us ping_at;       /* Earliest time for the next ping that checks whether the member is back. */
     bool silent;              /* True if the member did not respond to the last ping. */
-    /* True if the peer was seen in the topic, which anyone can join, and has not proved its membership. */
+    /* True if the peer is not known to be a member. Anyone can join the topic, for example. */
     bool candidate;
     gn_time_us heard_at;        /* When the member last sent data in a session, or 0 if it never has. */
     gn_time_us synced_at;       /* When the last session was completed, or 0 if none was. */
     gn_time_us equal_at;        /* When a session last left both replicas equal, or 0 if none has. */
     uint64_t mark;              /* The fingerprint of the local replica at that time. */
     gn_time_us differs_at;      /* When the local replica first differed from `mark`, or 0 while it does not. */
-    bool is_refusing;           /* True if the last session failed because the member refused it. */
     gn_time_us active_at;       /* When the replica last changed, or the member last had a problem. */
     struct gn_member_sync last; /* Outcome of the last completed session. */
     struct gn_id writer; /* The member's writer key. It is zero if the key is unknown or the member is read-only. */
@@ -90,33 +143,52 @@ struct gn_member {
 struct gn_members *gn_members_new(const struct gn_spaces_env *env, const struct gn_kv_writers *writers);
 void gn_members_free(struct gn_members *ms); /* `ms` may be NULL. */
 
-/* Receives the facts that the table does not keep: each writer key, and all news of a member for which the table has no
- * room. `news` has an id, and may have a `writer`, a `heard_at` or a `synced_at`. */
-typedef void (*gn_members_observer_fn)(void *data, const struct gn_member *news);
+/* Reports that a member was added, has sent data, has ended a sync, or has replaced the key `old_writer`. */
+typedef void (*gn_members_observer_fn)(void *data, struct gn_member *m, const struct gn_id *old_writer);
 void gn_members_observe(struct gn_members *ms, gn_members_observer_fn observer, void *data); /* NULL removes it. */
+/* Sets the function that frees the `probe` of a member that becomes inactive. */
+void gn_members_set_probe_free(struct gn_members *ms, void (*probe_free)(struct gn_probe *probe));
 
-/* ---- The list of members ---- */
+/* ---- All records. A pointer is valid until a record is added, or until the next tick. ---- */
 
-size_t gn_members_len(const struct gn_members *ms);
-/* Returns the member at index `i`, which must be less than gn_members_len. The pointer is valid until a member is
- * added. */
-const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i);
-/* Returns the member with this id, or NULL if it is not in the table. */
-const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id);
-/* Adds a member and schedules a sync with it. If the member is already known, updates its address. */
-void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
-/* Adds a peer from the space's gossip topic whose membership is still unproven. Such a candidate is not saved, is
- * not counted as a member, and never evicts a member. */
-void gn_members_add_candidate(struct gn_members *ms, const struct gn_contact *contact);
-/* Removes a member until a sync or a ticket adds it again. Returns false if it is not in the table. */
-bool gn_members_remove(struct gn_members *ms, const struct gn_id *id);
+size_t gn_members_records_len(const struct gn_members *ms);
+/* Returns the number of records that are not candidates. These records have the lowest indexes. */
+size_t gn_members_known_len(const struct gn_members *ms);
+struct gn_member *gn_members_record_at(const struct gn_members *ms, size_t i);
+struct gn_member *gn_members_record(const struct gn_members *ms, const struct gn_id *id); /* Returns NULL if unknown. */
+/* Returns the record for `id`, and creates a dormant record if necessary. A record stays a candidate until `is_member`
+ * is true. Returns NULL for this node's id, if the table is full, or if there is no memory. */
+struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id, bool is_member);
+/* Clears the member's record, except for its release. Returns false if the member is unknown. */
+bool gn_members_forget(struct gn_members *ms, const struct gn_id *id);
+/* Records a member that another member has reported. The unverified address never replaces that of a live member. */
+void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *contact);
 /* Records the key that a member writes with. Keys that have not been granted write access are ignored. */
 void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer);
-/* Fills `out` with the members whose last sync succeeded, except the member `but`. Returns their number. */
+/* Fills `out` with members that were reached recently, except the member `but`. Returns their number. */
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but);
 
-/* Writes the members' ids and addresses to `text` if they have changed since the last call. Returns the length of
- * the text, or 0 if nothing has changed. */
+/* ---- The active members ---- */
+
+size_t gn_members_len(const struct gn_members *ms);
+const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i);
+/* Returns the member with this id, or NULL if it is not active. */
+const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id);
+/* Records a member and its address. An inactive member becomes active if there is a slot, and is then synced. */
+void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
+/* Works like gn_members_add for a peer in a ticket. The peer stays active until a sync has shown this node to it. */
+void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *contact);
+/* Records that a peer has become a gossip neighbour or has stopped being one, and schedules a sync with the peer. */
+void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour);
+void gn_members_clear_neighbours(struct gn_members *ms); /* Records that this node has left the topic. */
+/* Makes a member dormant until a sync or a ticket adds it again. Returns false if it was not active. */
+bool gn_members_remove(struct gn_members *ms, const struct gn_id *id);
+/* Keeps GN_MEMBERS_MAX members active for the next 30 seconds, even in a large space. */
+void gn_members_widen(struct gn_members *ms);
+void gn_members_tick(struct gn_members *ms); /* Activates and deactivates members. */
+
+/* Writes the active members' ids and addresses to `text` if they have changed since the last call. Returns the length
+ * of the text, or 0 if nothing has changed. */
 size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX]);
 void gn_members_load(struct gn_members *ms, struct gn_slice text);
 /* These two functions save and load the members' writer keys, as pairs of a node id and a key. Saving returns 0 if
@@ -133,9 +205,8 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
 void gn_members_changed_in_bulk(struct gn_members *ms, const struct gn_id *by);
 /* Records the current fingerprint of the replica, from which the lag of each member follows. */
 void gn_members_note_mark(struct gn_members *ms, uint64_t mark);
-/* Returns the periodic syncs to their shortest interval. `id` is a member that may have become unreachable, or NULL
- * after a change that gossip has carried. */
-void gn_members_note_activity(struct gn_members *ms, const struct gn_id *id);
+/* Returns the periodic syncs to their shortest interval, after a change that gossip has carried. */
+void gn_members_note_activity(struct gn_members *ms);
 /* Schedules a sync with a member that may have entries that this node lacks. If `at_once` is true, the member's
  * back-off is cancelled. */
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once);
@@ -154,7 +225,9 @@ bool gn_members_were_offline(const struct gn_members *ms);
 
 /* Returns the time from the last sync to the next periodic sync, which is 1 to 30 minutes. */
 gn_time_us gn_members_sync_interval(const struct gn_member *m);
-bool gn_members_is_due(const struct gn_member *m);
+/* Returns true if a sync should start now. Retries and periodic checks that need a new connection take turns, so their
+ * traffic does not depend on the number of members. */
+bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m);
 /* Records that this node is starting a sync with the member. A change after this call schedules another sync. */
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id);
 /* Records whether a sync with the member is running, regardless of which side started it. */
@@ -186,7 +259,8 @@ bool gn_members_have_completed(const struct gn_members *ms);
 /* Returns true if the member is unreachable and a ping is due. `silent` says that a running session with the member
  * has stalled. */
 bool gn_members_is_lost(const struct gn_member *m, bool silent);
-/* Records that a ping is being sent. The interval to the next ping grows with the length of the outage. */
+/* Records that a ping is being sent. The interval to the next ping grows with the length of the outage, and with the
+ * number of unreachable members. */
 void gn_members_pinged(struct gn_members *ms, const struct gn_id *id);
 /* Records whether the member responded to a ping at this address. `was_cut` says that a connection to the member had
  * stalled before the ping. */

@@ -1,4 +1,4 @@
-/* node/spaces/older.c - saves the list of older members, and reacts when such a member appears. */
+/* node/spaces/older.c - stores the members' releases, and reacts when an older member appears. */
 #include "node/spaces/older.h"
 
 #include <stdio.h>
@@ -10,41 +10,84 @@
 #define NOTE_RELEASES "releases"
 #define NAMED_MAX 3U /* Maximum number of members that a message names. */
 
-static bool has_older_member(struct gn_replica *r)
+static struct gn_kv_release_record release_of(const struct gn_member *m)
 {
-    return gn_kv_releases_have_older(&gn_replica_older(r)->releases, gn_os_clock_wall());
+    return (struct gn_kv_release_record){.member = m->id, .at = m->release_at, .release = m->release};
 }
 
-void gn_older_load(struct gn_replica *r, const struct gn_members *members)
+static void set_release(struct gn_member *m, const struct gn_kv_release_record *record)
+{
+    m->release = record->release;
+    m->release_at = record->at;
+}
+
+/* Returns true if the member's release has changed. */
+static bool merge_release(struct gn_members *members, const struct gn_kv_release_record *record)
+{
+    struct gn_member *m = gn_members_enrol(members, &record->member, false);
+    if (!m)
+        return false;
+    struct gn_kv_release_record known = release_of(m);
+    const bool has_changed = gn_kv_releases_merge(&known, record, gn_os_clock_wall());
+    set_release(m, &known);
+    return has_changed;
+}
+
+static gn_wall_s last_older_expiry(const struct gn_members *members)
+{
+    gn_wall_s latest = 0;
+    for (size_t i = 0; i < gn_members_records_len(members); i++) {
+        const struct gn_member *m = gn_members_record_at(members, i);
+        if (m->release != GN_KV_RELEASE_CURRENT && m->release_at > latest)
+            latest = m->release_at;
+    }
+    return latest ? latest + GN_KV_MARK_S : 0;
+}
+
+void gn_older_load(struct gn_replica *r, struct gn_members *members)
 {
     struct gn_replica_older *older = gn_replica_older(r);
-    struct gn_kv_release_record record;
+    struct gn_kv_release_record record = {.at = gn_os_clock_wall(), .release = GN_KV_RELEASE_UNKNOWN};
     struct gn_slice note;
     struct gn_reader in;
     if (gn_replica_note(r, &note, NOTE_RELEASES) == GN_OK) {
         gn_reader_init(&in, note);
         while (gn_kv_releases_decode(&record, &in) == GN_OK)
-            (void)gn_kv_releases_merge(&older->releases, &record, gn_os_clock_wall());
-        return;
+            (void)merge_release(members, &record);
+    } else {
+        for (size_t i = 0; i < gn_members_known_len(members); i++)
+            set_release(gn_members_record_at(members, i), &record);
+        older->unsaved = true;
     }
-    for (size_t i = 0; i < gn_members_len(members); i++)
-        (void)gn_kv_releases_observe(&older->releases, &gn_members_at(members, i)->id, GN_KV_RELEASE_UNKNOWN,
-                                     gn_os_clock_wall());
-    older->unsaved = true;
+    older->until = last_older_expiry(members);
 }
 
-void gn_older_save(struct gn_replica *r)
+struct gn_slice gn_older_encode(const struct gn_members *members, uint8_t out[GN_KV_RELEASES_BYTES_MAX],
+                                bool with_unknown)
+{
+    static const enum gn_kv_release order[] = {GN_KV_RELEASE_UNKNOWN, GN_KV_RELEASE_OLDER, GN_KV_RELEASE_CURRENT};
+    const gn_wall_s wall = gn_os_clock_wall();
+    struct gn_writer w;
+    gn_writer_init(&w, out, GN_KV_RELEASES_BYTES_MAX);
+    for (size_t k = with_unknown ? 0 : 1; k < GN_ARRAY_LEN(order); k++) {
+        for (size_t i = 0; i < gn_members_records_len(members) && w.len < w.cap; i++) {
+            const struct gn_kv_release_record record = release_of(gn_members_record_at(members, i));
+            if (record.release == order[k] && !gn_kv_releases_is_expired(&record, wall))
+                gn_kv_releases_encode(&w, &record);
+        }
+    }
+    return gn_slice_of(out, w.len);
+}
+
+void gn_older_save(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_older *older = gn_replica_older(r);
     uint8_t bytes[GN_KV_RELEASES_BYTES_MAX];
-    struct gn_writer out;
     if (!older->unsaved)
         return;
     older->unsaved = false;
-    gn_writer_init(&out, bytes, sizeof bytes);
-    gn_kv_releases_encode(&older->releases, &out, true, gn_os_clock_wall());
     /* After an error, the next sync with the older member records it again. */
-    (void)!gn_replica_set_note(r, NOTE_RELEASES, gn_slice_of(bytes, out.len));
+    (void)!gn_replica_set_note(r, NOTE_RELEASES, gn_older_encode(members, bytes, true));
 }
 
 static void start_conversion(struct gn_replica *r)
@@ -58,28 +101,41 @@ static void start_conversion(struct gn_replica *r)
         (void)!gn_replica_save(r);
 }
 
-static void note_list_changed(struct gn_replica *r, bool had_older)
+static void note_release_changed(struct gn_replica *r, const struct gn_members *members)
 {
-    gn_replica_older(r)->unsaved = true;
-    if (had_older || !has_older_member(r))
+    struct gn_replica_older *older = gn_replica_older(r);
+    const bool had_older = older->until >= gn_os_clock_wall();
+    older->unsaved = true;
+    older->until = last_older_expiry(members);
+    if (had_older || older->until < gn_os_clock_wall())
         return;
     start_conversion(r);
-    gn_replica_request_sync(r); /* The syncs pass the list on to the other writers. */
+    gn_replica_request_sync(r); /* The syncs pass the record on to the other writers. */
 }
 
-void gn_older_observe(struct gn_replica *r, const struct gn_id *member, bool is_older)
+void gn_older_observe(struct gn_replica *r, struct gn_members *members, const struct gn_id *member, bool is_older)
 {
-    const bool had_older = has_older_member(r);
-    if (gn_kv_releases_observe(&gn_replica_older(r)->releases, member,
-                               is_older ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT, gn_os_clock_wall()))
-        note_list_changed(r, had_older);
+    struct gn_member *m = is_older ? gn_members_enrol(members, member, false) : gn_members_record(members, member);
+    if (!m)
+        return;
+    struct gn_kv_release_record known = release_of(m);
+    if (!gn_kv_releases_observe(&known, is_older ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT, gn_os_clock_wall()))
+        return;
+    set_release(m, &known);
+    note_release_changed(r, members);
 }
 
-void gn_older_merge(struct gn_replica *r, const struct gn_kv_release_record *record)
+void gn_older_suspect(struct gn_member *m)
 {
-    const bool had_older = has_older_member(r);
-    if (gn_kv_releases_merge(&gn_replica_older(r)->releases, record, gn_os_clock_wall()))
-        note_list_changed(r, had_older);
+    if (m->release == GN_KV_RELEASE_CURRENT)
+        m->release_at = 0;
+    m->release = GN_KV_RELEASE_OLDER;
+}
+
+void gn_older_merge(struct gn_replica *r, struct gn_members *members, const struct gn_kv_release_record *record)
+{
+    if (merge_release(members, record))
+        note_release_changed(r, members);
 }
 
 void gn_older_received_group(struct gn_replica *r, const struct gn_id *writer)
@@ -93,12 +149,13 @@ bool gn_older_is_converting(struct gn_replica *r)
     return gn_replica_is_checking(r) && gn_replica_recheck(r)->converts;
 }
 
-void gn_older_list(struct gn_api_replica *out, struct gn_replica *r)
+void gn_older_list(struct gn_api_replica *out, const struct gn_members *members)
 {
-    const struct gn_kv_releases *list = &gn_replica_older(r)->releases;
-    for (size_t i = 0; i < list->len && out->older_len < GN_API_OLDER_MEMBERS_MAX; i++)
-        if (gn_kv_releases_is_older(&list->items[i], gn_os_clock_wall()))
-            out->older[out->older_len++].id = list->items[i].member;
+    for (size_t i = 0; i < gn_members_records_len(members) && out->older_len < GN_API_OLDER_MEMBERS_MAX; i++) {
+        const struct gn_kv_release_record record = release_of(gn_members_record_at(members, i));
+        if (gn_kv_releases_is_older(&record, gn_os_clock_wall()))
+            out->older[out->older_len++].id = record.member;
+    }
 }
 
 bool gn_older_describe(const struct gn_members *members, char *out, size_t cap)

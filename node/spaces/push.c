@@ -27,12 +27,6 @@ struct gn_pushes {
     struct gn_members *members;
     struct gn_list list;
     bool ready; /* True if a push that other writes were waiting for has been acknowledged. */
-    /* For the member with the same index, the last change in an acknowledged partial push. This is not recorded in
-     * gn_member.has, because a write up to that change may have been replaced by a later one that was not sent. */
-    struct {
-        struct gn_id member;
-        uint64_t change;
-    } parts[GN_MEMBERS_MAX];
 };
 
 struct push {
@@ -40,7 +34,6 @@ struct push {
     struct gn_pushes *all;
     struct gn_link_stream *stream;
     struct gn_id member;
-    size_t index; /* The member's index in the member table. */
     uint64_t change;
     bool partial;  /* True if the push ends at `change`, before the end of the changes. */
     bool followed; /* True if further writes are waiting for this push. */
@@ -58,10 +51,9 @@ static void report_push(struct push *p, enum gn_err err)
         return;
     p->reported = true;
     gn_members_pushed(all->members, &p->member, p->partial && !err ? 0 : p->change, err);
-    if (!err && p->partial) {
-        all->parts[p->index].member = p->member;
-        all->parts[p->index].change = p->change;
-    }
+    struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
+    if (m)
+        m->pushed_part = p->change;
     if (p->partial || p->followed) {
         all->ready = true;
         gn_alarm_soon(all->env->tick);
@@ -168,17 +160,16 @@ static void address_push(const struct gn_pushes *all, const struct collection *c
     GN_CHECK(frame.len == GN_KV_HELLO && !frame.overflow);
 }
 
-static enum gn_err send_push(struct gn_pushes *all, size_t index, const struct collection *c, uint64_t last)
+static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, const struct collection *c,
+                             uint64_t last)
 {
     static const struct gn_link_stream_ops ops = {.data = on_push_data, .closed = on_push_closed};
-    const struct gn_member *m = gn_members_at(all->members, index);
     const struct gn_contact peer = {.id = m->id, .addr = m->addr};
     struct push *p = gn_alloc_zeroed(all->env->alloc, 1, sizeof *p);
     if (!p)
         return GN_E_NO_MEMORY;
     *p = (struct push){.all = all,
                        .member = m->id,
-                       .index = index,
                        .change = c->partial ? c->change : last,
                        .partial = c->partial,
                        .len = c->out.len,
@@ -203,7 +194,7 @@ static enum gn_err send_push(struct gn_pushes *all, size_t index, const struct c
  * refused entries gets a full sync instead, because only a sync shows that the problem is resolved. */
 static bool may_push(const struct gn_member *m)
 {
-    return m->synced_at && m->failures == 0 && !m->last.refused_there && gn_os_clock_now() >= m->push_after;
+    return m->reach == GN_MEMBER_REACHED && !m->last.refused_there && gn_os_clock_now() >= m->push_after;
 }
 
 bool gn_pushes_reach_all(const struct gn_pushes *all)
@@ -212,7 +203,7 @@ bool gn_pushes_reach_all(const struct gn_pushes *all)
     for (size_t i = 0; i < len; i++)
         if (!may_push(gn_members_at(all->members, i)))
             return false;
-    return len > 0 && len < GN_MEMBERS_MAX;
+    return len > 0 && gn_members_known_len(all->members) < GN_MEMBERS_MAX;
 }
 
 /* Returns the newest unacknowledged push to the member, or NULL if there is none. */
@@ -231,12 +222,10 @@ struct delivery {
     uint64_t last;
 };
 
-/* Starts a push to the member at `index`, or makes the writes wait for a push that is in flight. */
-static enum gn_err push_to_member(struct gn_pushes *all, struct delivery *d, size_t index)
+/* Starts a push to the member, or makes the writes wait for a push that is in flight. */
+static enum gn_err push_to_member(struct gn_pushes *all, struct delivery *d, const struct gn_member *m)
 {
-    const struct gn_member *m = gn_members_at(all->members, index);
-    const uint64_t part = gn_id_eq(&all->parts[index].member, &m->id) ? all->parts[index].change : 0;
-    const uint64_t after = part > m->has ? part : m->has;
+    const uint64_t after = m->pushed_part > m->has ? m->pushed_part : m->has;
     struct push *newest = newest_push(all, &m->id);
     struct collection *c = &d->small;
     if (newest && !newest->partial && newest->change >= d->last)
@@ -254,7 +243,7 @@ static enum gn_err push_to_member(struct gn_pushes *all, struct delivery *d, siz
         c = &d->large;
         err = encode_push(all, c, after);
     }
-    return err ? err : send_push(all, index, c, d->last);
+    return err ? err : send_push(all, m, c, d->last);
 }
 
 void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
@@ -265,7 +254,7 @@ void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
                          .last = last};
     for (size_t i = 0; i < gn_members_len(all->members) && !gn_group_is_closing(all->env->group); i++) {
         const struct gn_member *m = gn_members_at(all->members, i);
-        if (m->has < last && (!may_push(m) || push_to_member(all, &d, i)))
+        if (m->has < last && (!may_push(m) || push_to_member(all, &d, m)))
             gn_members_hurry(all->members, &m->id, last);
     }
     gn_alloc_free(all->env->alloc, d.small.out.data);
@@ -312,7 +301,8 @@ void gn_pushes_close(struct gn_pushes *all)
 {
     GN_LIST_FOR_SAFE (n, after, &all->list)
         drop_push(GN_CONTAINER_OF(n, struct push, node), GN_E_CANCELLED);
-    memset(all->parts, 0, sizeof all->parts);
+    for (size_t i = 0; i < gn_members_records_len(all->members); i++)
+        gn_members_record_at(all->members, i)->pushed_part = 0;
 }
 
 void gn_pushes_free(struct gn_pushes *all)

@@ -222,11 +222,12 @@ static bool waits_for_members(const struct gn_rekeying *r)
     const struct request *q = r->request;
     for (size_t i = 0; i < gn_members_len(r->members) && gn_os_clock_now() - q->step_at < STEP_MAX; i++) {
         const struct gn_member *entry = gn_members_at(r->members, i);
-        const struct gn_roster_member *m = gn_roster_find(r->roster, &entry->id);
-        if (!m || is_named_lost(q, &m->id) || (entry->failures > 0 && !entry->is_refusing))
+        const struct gn_member *m = gn_roster_find(r->roster, &entry->id);
+        if (!m || is_named_lost(q, &m->id) || entry->reach == GN_MEMBER_UNREACHABLE)
             continue;
-        if (q->done ? m->answered_at >= q->began_at && !(m->flags & (GN_ROSTER_INFORMED | GN_ROSTER_OLD))
-                    : m->answered_at < q->step_at || (entry->last.began_at < q->step_at && entry->failures == 0))
+        if (q->done
+                ? m->answered_at >= q->began_at && !(m->flags & GN_ROSTER_INFORMED) && m->release != GN_KV_RELEASE_OLDER
+                : m->answered_at < q->step_at || (entry->last.began_at < q->step_at && entry->failures == 0))
             return true;
     }
     return false;
@@ -271,10 +272,10 @@ static void report_outcome(struct gn_rekeying *r)
 {
     struct gn_rekey_plan *p = r->request->done;
     for (struct gn_api_rekey_member *out = p->members; out < p->members + p->len; out++) {
-        const struct gn_roster_member *m = gn_roster_find(r->roster, &out->id);
+        const struct gn_member *m = gn_roster_find(r->roster, &out->id);
         if (out->state == GN_API_REKEY_MEMBER && !(m && (m->flags & GN_ROSTER_INFORMED)))
             out->state = GN_API_REKEY_PENDING;
-        out->needs_upgrade = m && (m->flags & GN_ROSTER_OLD);
+        out->needs_upgrade = m && m->release == GN_KV_RELEASE_OLDER;
     }
     end_request(r, p, GN_OK, NULL);
 }

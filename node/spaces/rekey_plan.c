@@ -83,7 +83,7 @@ static struct gn_id current_key(const struct gn_rekey_plan *p, const struct gn_i
 
 /* ---- Members ---- */
 
-static void describe_member(struct gn_rekey_plan *p, size_t i, const struct gn_roster_member *m)
+static void describe_member(struct gn_rekey_plan *p, size_t i, const struct gn_member *m)
 {
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
     struct gn_api_rekey_member *out = &p->members[i];
@@ -94,7 +94,7 @@ static void describe_member(struct gn_rekey_plan *p, size_t i, const struct gn_r
                                                                               : GN_API_REKEY_MEMBER,
                                         .first_seen = m->first_ms / 1000U,
                                         .last_seen = m->last_ms / 1000U,
-                                        .needs_upgrade = (m->flags & GN_ROSTER_OLD) != 0};
+                                        .needs_upgrade = m->release == GN_KV_RELEASE_OLDER};
     p->writers[i] = current_key(p, &m->writer);
     const struct gn_kv_grant *grant = gn_kv_writers_find(writers, &p->writers[i]);
     if (m->flags & GN_ROSTER_OWNER)
@@ -132,7 +132,7 @@ static enum gn_err check_request(struct gn_rekey_plan *p, const struct gn_api_re
 /* Returns true if the member may hold a writer key other than the one in p->writers. */
 static bool may_hold_any_key(const struct gn_rekey_plan *p, size_t member)
 {
-    const struct gn_roster_member *m = gn_roster_find(p->roster, &p->members[member].id);
+    const struct gn_member *m = gn_roster_find(p->roster, &p->members[member].id);
     return p->members[member].role == GN_API_REKEY_UNKNOWN || (m && (m->flags & GN_ROSTER_SWITCHED));
 }
 
@@ -155,7 +155,7 @@ static struct lost_devices survey_lost_devices(struct gn_rekey_plan *p, const st
 {
     struct lost_devices lost = {.first_ms = UINT64_MAX, .last_ms = UINT64_MAX};
     for (size_t i = 0; i < p->len; i++) {
-        const struct gn_roster_member *m = gn_roster_at(p->roster, i);
+        const struct gn_member *m = gn_roster_at(p->roster, i);
         if (!contains(req->without, req->without_len, &m->id))
             continue;
         lost.first_ms = m->first_ms < lost.first_ms ? m->first_ms : lost.first_ms;
@@ -171,7 +171,7 @@ static struct lost_devices survey_lost_devices(struct gn_rekey_plan *p, const st
 /* Returns true if the member gets the key although the request does not list it. */
 static bool is_trusted(const struct gn_rekey_plan *p, size_t member, const struct lost_devices *lost)
 {
-    const struct gn_roster_member *m = gn_roster_at(p->roster, member);
+    const struct gn_member *m = gn_roster_at(p->roster, member);
     const enum gn_api_rekey_role role = p->members[member].role;
     if (p->names.has(p->names.data, &m->id))
         return true;
@@ -226,7 +226,7 @@ static bool suspects_every_key(const struct gn_rekey_plan *p, const struct gn_ap
 {
     bool readmits = false;
     for (size_t i = 0; i < p->len; i++) {
-        const struct gn_roster_member *m = gn_roster_find(p->roster, &p->members[i].id);
+        const struct gn_member *m = gn_roster_find(p->roster, &p->members[i].id);
         if (p->is_leaving[i] && may_hold_any_key(p, i))
             return true;
         readmits |= m && (m->flags & GN_ROSTER_REMOVED) && p->members[i].state == GN_API_REKEY_MEMBER;
@@ -460,6 +460,8 @@ static enum gn_err fill_draft(struct gn_rekey_plan *p, struct draft *d)
         err = add_box(d, gn_host_id(p->env->host));
     for (size_t i = 0; i < p->len && !err; i++)
         err = p->members[i].state == GN_API_REKEY_MEMBER ? add_box(d, &p->members[i].id) : GN_OK;
+    if (!err && d->lists[GN_KV_EPOCH_BOXES].overflow)
+        err = fail_plan(p, GN_E_LIMIT, "too many members: a rekey can have at most 512");
     if (!err)
         err = add_history(p, d);
     return err ? err : add_retired_keys(p, d);

@@ -353,7 +353,7 @@ static struct gn_api_space describe_space(struct space *sp)
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
         out.members += !m->candidate;
-        out.reached += m->synced_at && !m->failures;
+        out.reached += m->reach == GN_MEMBER_REACHED;
         if (m->equal_at && !m->failures)
             out.equal_ago_us = gn_time_min(out.equal_ago_us, now - m->equal_at);
     }
@@ -391,7 +391,7 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
         out->conflicts = gn_losers_count(gn_replica_losers(sp->replica));
         out->conflicts_total = gn_replica_losers(sp->replica)->total;
         out->is_full = gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE;
-        gn_older_list(out, sp->replica);
+        gn_older_list(out, sp->members);
         gn_health_describe_members(out, sp->members, gn_replica_writers(sp->replica));
     }
     return items;
@@ -401,7 +401,7 @@ void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, cons
 {
     const struct space *sp = need_space(s, call, &req->space);
     if (sp)
-        gn_older_observe(sp->replica, &req->peer, false);
+        gn_older_observe(sp->replica, sp->members, &req->peer, false);
     if (sp && gn_rekeying_forget(sp->rekeying, &req->peer))
         gn_api_done(call, NULL);
     else if (sp)
@@ -620,7 +620,7 @@ static void save_members(struct space *sp)
 {
     char text[GN_MEMBERS_TEXT_MAX];
     uint8_t writers[GN_MEMBERS_WRITERS_MAX];
-    gn_older_save(sp->replica);
+    gn_older_save(sp->replica, sp->members);
     size_t len = gn_members_save(sp->members, text);
     if (len > 0)
         (void)!gn_replica_set_note(sp->replica, "members", gn_slice_of(text, len));
@@ -641,7 +641,7 @@ void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct 
     }
     struct space *sp = enter_space(s, call, &ticket);
     for (size_t i = ticket.peers_len; sp && i-- > 0;)
-        gn_members_add(sp->members, &ticket.peers[i]);
+        gn_members_add_inviter(sp->members, &ticket.peers[i]);
     gn_kv_ticket_wipe(&ticket);
     if (sp) {
         save_members(sp); /* Without a DHT, these members are the only way into the space after a crash. */

@@ -248,7 +248,7 @@ struct gn_replica_recheck {
 };
 /* The state of older.c for one replica. */
 struct gn_replica_older {
-    struct gn_kv_releases releases;
+    gn_wall_s until; /* When the last record of an older member expires, or 0. */
     bool unsaved;
     bool avoids_groups; /* True if this node writes format 1 regardless of the members' releases. */
 };

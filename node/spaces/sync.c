@@ -92,7 +92,8 @@ struct exchange {
     gn_time_us authenticated_at;   /* When the peer proved its membership, or 0 if it has not done so. */
     gn_time_us heard_at, sent_at;
     struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
-    struct gn_buffer gathered;                 /* The received part of a push that has not been read yet. */
+    uint8_t releases[GN_KV_RELEASES_BYTES_MAX];
+    struct gn_buffer gathered; /* The received part of a push that has not been read yet. */
     size_t out_len;
     /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
      * non-member uses little memory. */
@@ -328,7 +329,6 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
                                      .crypto = gn_replica_crypto(sp->replica),
                                      .source = gn_replica_source(sp->replica),
                                      .writers = gn_replica_writers(sp->replica),
-                                     .releases = &gn_replica_older(sp->replica)->releases,
                                      .self = *gn_host_id(sp->sync->env->host),
                                      .peer = *peer,
                                      .writer =
@@ -349,8 +349,11 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     GN_CHECK(!m->space && !sp->leaving);
     if (s->exchanges_len >= EXCHANGES_MAX)
         return GN_E_FULL;
-    config->members = m->members;
-    config->members_len = gn_members_reached(sp->members, m->members, &m->peer.id);
+    if (!m->is_push) {
+        config->members = m->members;
+        config->members_len = gn_members_reached(sp->members, m->members, &m->peer.id);
+        config->releases = gn_older_encode(sp->members, m->releases, false);
+    }
     m->out = gn_alloc_resize(s->env->alloc, NULL, OUT_BYTES);
     enum gn_err err = m->out ? gn_kv_session_new(&m->session, config) : GN_E_NO_MEMORY;
     if (err)
@@ -545,7 +548,7 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     gn_members_add(m->space->members, &m->peer);
     gn_members_set_meeting(m->space->members, &m->peer.id, true);
     note_clock(m, event);
-    gn_older_observe(m->space->replica, &m->peer.id, gn_kv_session_is_peer_older(m->session));
+    gn_older_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
     m->superseded |= is_catching_up(m->space, &m->peer.id);
     m->authenticated_at = gn_os_clock_now();
 }
@@ -571,14 +574,10 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
                    GN_F_ERR("err", err));
         return;
     case GN_KV_EVENT_MEMBER:
-        /* An address that another member has reported is unverified, so it must not overwrite the address of a known
-         * member. */
-        if (!gn_members_find(m->space->members, &event->member.id))
-            gn_members_add(m->space->members, &event->member);
+        gn_members_add_reported(m->space->members, &event->member);
         return;
     case GN_KV_EVENT_RELEASE:
-        if (!gn_id_eq(&event->release.member, gn_host_id(m->sync->env->host)))
-            gn_older_merge(m->space->replica, &event->release);
+        gn_older_merge(m->space->replica, m->space->members, &event->release);
         return;
     case GN_KV_EVENT_ENTRY:
         receive_entry(m, event->entry);
@@ -844,18 +843,21 @@ static void ping_lost(struct gn_sync_space *sp)
 static void sync_due_members(struct gn_sync_space *sp)
 {
     const struct gn_sync *s = sp->sync;
+    gn_members_tick(sp->members);
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
         /* Half of the allowed concurrent syncs are reserved for incoming sessions. Members that have failed before
          * get a lower limit, so that they cannot use up the rest. */
         const size_t slots = m->failures > 0 ? EXCHANGES_MAX * 3U / 8U : EXCHANGES_MAX / 2U;
-        if (!gn_members_is_due(m) || has_exchange_with(sp, &m->id) || s->exchanges_len >= slots ||
+        if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || s->exchanges_len >= slots ||
             is_catching_up(sp, &m->id))
             continue;
         gn_members_begin(sp->members, &m->id);
         enum gn_err err = begin_exchange(sp, &(struct gn_contact){.id = m->id, .addr = m->addr});
-        if (err)
-            gn_members_failed(sp->members, &m->id, err);
+        if (!err)
+            continue;
+        gn_members_set_meeting(sp->members, &m->id, false);
+        gn_members_failed(sp->members, &m->id, err);
     }
 }
 

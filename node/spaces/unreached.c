@@ -27,7 +27,7 @@ const char *gn_unreached_explain(char out[GN_UNREACHED_MAX], const struct gn_spa
     size_t len = 0, refused = 0, silent = 0;
     for (size_t i = 0; i < gn_members_len(members); i++) {
         const struct gn_member *m = gn_members_at(members, i);
-        if (m->synced_at && m->failures == 0)
+        if (m->reach == GN_MEMBER_REACHED)
             return m->last.is_incomplete && gn_members_is_incomplete(members)
                        ? "only members that are also waiting for their first sync were reached"
                        : "";

@@ -209,6 +209,8 @@ static void check_awaiting(struct gn_writes *s, const struct gn_writes_space *le
             end_write(w, GN_E_CLOSED);
         else if (now >= w->until)
             end_write(w, GN_E_TIMEOUT);
+        else if (w->wanted > GN_MEMBERS_MIN + 1U)
+            gn_members_widen(w->space->members);
     }
 }
 

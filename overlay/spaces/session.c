@@ -147,14 +147,11 @@ static void write_clock(struct gn_kv_session *s, struct gn_writer *w)
 static void write_releases(struct gn_kv_session *s, struct gn_writer *w)
 {
     s->releases_sent = true;
-    if (!s->config.releases || s->is_peer_older)
+    if (s->config.releases.len == 0 || s->is_peer_older)
         return;
     const size_t at = begin_kv_frame(w, GN_KV_RELEASES_FRAME);
-    gn_kv_releases_encode(s->config.releases, w, false, s->config.wall_ms / 1000U);
-    if (w->len - at == GN_KV_HEADER)
-        w->len = at;
-    else
-        end_kv_frame(w, at);
+    gn_writer_bytes(w, s->config.releases.data, s->config.releases.len);
+    end_kv_frame(w, at);
 }
 
 static void write_members(struct gn_kv_session *s, struct gn_writer *w)

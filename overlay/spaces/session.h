@@ -81,7 +81,7 @@ struct gn_kv_session_config {
     const struct gn_crypto *crypto;
     const struct gn_kv_source *source;
     const struct gn_kv_writers *writers;
-    const struct gn_kv_releases *releases; /* The list for the RELEASES frame, or NULL. */
+    struct gn_slice releases; /* The encoded records for the RELEASES frame. */
     uint8_t read_key[32];
     struct gn_id self, peer;
     const struct gn_id *writer; /* Public key that `crypto` signs with (borrowed), or NULL if this node is read-only. */

@@ -10,7 +10,7 @@
 #include "base/time.h"
 #include "rpc/api/replicas.h"
 
-#define GN_API_REKEY_MEMBERS_MAX 512U
+#define GN_API_REKEY_MEMBERS_MAX 4096U
 
 struct gn_api_rekey {
     struct gn_id space;          /* The id of a space or of a folder. */

@@ -93,17 +93,17 @@ static void check_proof(struct gn_slice in)
 
 static void check_releases(struct gn_slice in)
 {
-    struct gn_kv_releases list = {0};
+    struct gn_kv_release_record known = {0};
     struct gn_kv_release_record record;
     uint8_t bytes[GN_KV_RELEASES_BYTES_MAX];
     struct gn_reader r;
     struct gn_writer w;
     gn_reader_init(&r, in);
     while (gn_kv_releases_decode(&record, &r) == GN_OK)
-        (void)gn_kv_releases_merge(&list, &record, WALL);
+        (void)gn_kv_releases_merge(&known, &record, WALL);
     gn_writer_init(&w, bytes, sizeof bytes);
-    gn_kv_releases_encode(&list, &w, true, WALL);
-    GN_CHECK(!w.overflow && !gn_kv_releases_have_older(&list, WALL + GN_KV_MARK_S + 1U));
+    gn_kv_releases_encode(&w, &known);
+    GN_CHECK(!w.overflow && !gn_kv_releases_is_older(&known, WALL + GN_KV_MARK_S + 1U));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

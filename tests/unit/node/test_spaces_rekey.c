@@ -238,8 +238,10 @@ static void a_member_enters_the_roster_when_the_table_is_full(void **state)
 {
     const struct gn_id writer = invite_writer();
     (void)state;
-    for (uint8_t i = 0; i < GN_MEMBERS_MAX; i++)
-        (void)add_reported(i);
+    for (uint8_t i = 0; i < GN_MEMBERS_MAX; i++) {
+        const struct gn_id busy = add_reported(i);
+        gn_members_set_meeting(parts(0).members, &busy, true);
+    }
     const struct gn_id reader = add_synced(100, NULL), invited = add_reported(101);
     gn_members_set_writer(parts(0).members, &invited, &writer);
     assert_null(gn_members_find(parts(0).members, &reader));
@@ -252,7 +254,7 @@ static void a_member_enters_the_roster_when_the_table_is_full(void **state)
 static void an_older_member_without_a_box_no_longer_prevents_groups(void **state)
 {
     (void)state;
-    gn_older_observe(parts(0).replica, &(struct gn_id){{7}}, true);
+    gn_older_observe(parts(0).replica, parts(0).members, &(struct gn_id){{7}}, true);
     assert_false(gn_replica_writes_groups(parts(0).replica));
     assert_int_equal(rekey_without(NULL), GN_OK);
     assert_true(gn_replica_writes_groups(parts(0).replica));

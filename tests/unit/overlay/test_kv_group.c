@@ -109,25 +109,23 @@ static void a_writer_cannot_sign_the_entry_of_another_writer(void **state)
     assert_false(is_valid(encode_group(&p), &writer.writers.space));
 }
 
-static bool merge(struct gn_kv_releases *list, uint8_t member, gn_wall_s at, enum gn_kv_release release)
+static bool merge(struct gn_kv_release_record *known, gn_wall_s at, enum gn_kv_release release)
 {
-    return gn_kv_releases_merge(list, &(struct gn_kv_release_record){{{member}}, at, release}, WALL);
+    return gn_kv_releases_merge(known, &(struct gn_kv_release_record){known->member, at, release}, WALL);
 }
 
 static void the_latest_record_of_a_release_applies_for_30_days(void **state)
 {
-    struct gn_kv_releases list = {0};
+    struct gn_kv_release_record known = {0};
     (void)state;
-    assert_true(gn_kv_releases_observe(&list, &(struct gn_id){{1}}, GN_KV_RELEASE_UNKNOWN, WALL));
-    assert_true(gn_kv_releases_have_older(&list, WALL));
-    assert_true(merge(&list, 1, WALL - 9U, GN_KV_RELEASE_CURRENT));
-    assert_false(merge(&list, 1, WALL - 10U, GN_KV_RELEASE_OLDER));
-    assert_false(gn_kv_releases_have_older(&list, WALL));
-    assert_true(merge(&list, 1, UINT64_MAX, GN_KV_RELEASE_OLDER));
-    for (unsigned i = 2; i < 2U * GN_KV_RELEASES_MAX; i++) /* These records must not displace the older member. */
-        (void)merge(&list, (uint8_t)i, WALL, GN_KV_RELEASE_CURRENT);
-    assert_true(gn_kv_releases_have_older(&list, WALL + GN_KV_MARK_S));
-    assert_false(gn_kv_releases_have_older(&list, WALL + GN_KV_MARK_S + 1U));
+    assert_true(gn_kv_releases_observe(&known, GN_KV_RELEASE_UNKNOWN, WALL));
+    assert_true(gn_kv_releases_is_older(&known, WALL));
+    assert_true(merge(&known, WALL - 9U, GN_KV_RELEASE_CURRENT));
+    assert_false(merge(&known, WALL - 10U, GN_KV_RELEASE_OLDER));
+    assert_false(gn_kv_releases_is_older(&known, WALL));
+    assert_true(merge(&known, UINT64_MAX, GN_KV_RELEASE_OLDER));
+    assert_true(gn_kv_releases_is_older(&known, WALL + GN_KV_MARK_S));
+    assert_false(gn_kv_releases_is_older(&known, WALL + GN_KV_MARK_S + 1U));
 }
 
 int main(void)

@@ -138,13 +138,10 @@ static void groups_have_these_bytes(void **state)
 static void releases_are_announced_with_these_bytes(void **state)
 {
     uint8_t out[GN_KV_RELEASES_BYTES_MAX], nonce[GN_KV_NONCE];
-    struct gn_kv_releases list = {0};
     struct gn_writer w;
     (void)state;
-    assert_true(gn_kv_releases_observe(&list, &writer.writer.id, GN_KV_RELEASE_OLDER, NOW / 1000U));
-    assert_true(gn_kv_releases_observe(&list, &owner.writer.id, GN_KV_RELEASE_UNKNOWN, NOW / 1000U));
     gn_writer_init(&w, out, sizeof out);
-    gn_kv_releases_encode(&list, &w, false, NOW / 1000U);
+    gn_kv_releases_encode(&w, &(struct gn_kv_release_record){writer.writer.id, NOW / 1000U, GN_KV_RELEASE_OLDER});
     check_bytes("the record of an older member", out, w.len);
     for (uint8_t i = 0; i < sizeof nonce; i++)
         nonce[i] = i;
