@@ -70,9 +70,11 @@ class Node:
         import select
         until = time.monotonic() + seconds * PATIENCE
         line = b""
+        output = select.poll()  # select.select fails for descriptors above 1023.
+        output.register(self.process.stdout, select.POLLIN)
         while not line.endswith(b"\n"):
             left = until - time.monotonic()
-            ready = select.select([self.process.stdout], [], [], max(left, 0))[0] if left > 0 else []
+            ready = output.poll(left * 1000) if left > 0 else []
             byte = os.read(self.process.stdout.fileno(), 1) if ready else b""
             if not byte:
                 raise Failure(f"node {self.index} is not ready: {self.tail()}")

@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+"""members.py - measures spaces of 10, 100 and 1,000 real members on loopback, which all join with one write ticket.
+
+No member may send more than 2 kB/s, including IP and UDP headers, in any minute from two to ten minutes after a write. The same
+limit applies after half of the members were replaced. The owner then removes one member. The spaces are separate networks, and
+are measured during the same minutes. Before that, each of five writes must reach 200 members within one second."""
+import argparse
+import contextlib
+import json
+import pathlib
+import resource
+import selectors
+import statistics
+import sys
+import time
+from collections.abc import Callable
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
+import libswarm  # noqa: E402
+from libswarm import Node, Swarm, Unix, check  # noqa: E402
+
+RATE_MAX = 2000
+DELIVERY_SECONDS_MAX = 1
+FIRST_MINUTE = 2
+HEADER_BYTES = 28
+STARTED_TOGETHER = 10
+
+
+def command(node: Node, *args: str) -> str:
+    done = node.cli(*args, timeout=600)
+    check(done.returncode == 0, f"{args[:3]} exited with {done.returncode}: {done.stderr[-2000:]!r}")
+    return str(done.stdout.decode().strip())
+
+
+def await_all(what: str, nodes: list[Node], condition: Callable[[Node], bool]) -> None:
+    until = time.monotonic() + 300
+    while nodes := [node for node in nodes if not condition(node)]:
+        check(time.monotonic() < until, f"after 300 s, {len(nodes)} members still lack {what}, for example node {nodes[0].index}")
+        time.sleep(0.1 + len(nodes) / 200)
+
+
+class Fleet:
+    """A network whose first node is the bootstrap node and the owner of the space."""
+
+    def __init__(self, swarm: Swarm, size: int) -> None:
+        self.swarm, self.size, self.writes = swarm, size, 0
+        self.owner: Node = swarm.start(1)[0]
+        self.space = command(self.owner, "kv", "space", "new")
+        self.ticket = command(self.owner, "kv", "space", "invite", self.space, "--write")
+        self.fill()
+
+    def fill(self) -> None:
+        while missing := self.size - len(self.swarm.running):
+            first = len(self.swarm.nodes)
+            numbers = range(first, first + min(missing, STARTED_TOGETHER))
+            nodes = [self.swarm.start(1, ["--listen", f"127.1.{i // 250}.{i % 250 + 1}:0"])[0] for i in numbers]
+            for node in nodes:
+                node.json("POST", "/v1/spaces", {"ticket": self.ticket})
+            await_all("the first sync", nodes, lambda node: node.ask("GET", f"/v1/spaces/{self.space}/synced")[0] == 204)
+
+    def replace_half(self) -> None:
+        """Every second member leaves for good. Half of those members crash, and the others stop cleanly."""
+        for i, node in enumerate(self.swarm.running[1::2]):
+            if i % 2:
+                node.kill()
+            else:
+                node.stop(60)
+        self.fill()
+
+    def put(self) -> str:
+        self.writes += 1
+        target = f"/v1/kv/{self.space}/key{self.writes}"
+        status, _, body = self.swarm.running[-1].ask("PUT", target, b"value", {"Content-Type": "application/octet-stream"})
+        check(status < 300, f"the write failed with {status}: {body!r}")
+        return target
+
+    def await_key(self, target: str, nodes: list[Node]) -> None:
+        await_all("the write", nodes, lambda node: node.ask("GET", target)[0] == 200)
+
+    def time_delivery(self) -> float:
+        """Returns the time from the start of a write until the watch of every member has reported the write."""
+        with selectors.DefaultSelector() as watches, contextlib.ExitStack() as stack:
+            for node in self.swarm.running:
+                connection = stack.enter_context(contextlib.closing(Unix(f"{node.dir}/api.sock", 30)))
+                connection.request("GET", f"/v1/kv/{self.space}/watch?mark=1", headers={"Accept": "application/x-ndjson"})
+                response = connection.getresponse()
+                check(b"kv.caught_up" in response.readline(), f"node {node.index} has refused the watch")
+                watches.register(response, selectors.EVENT_READ, response)
+            began = time.monotonic()
+            self.put()
+            while watches.get_map():
+                check(time.monotonic() - began < 120, f"after 120 s, {len(watches.get_map())} members still lack the write")
+                for watch, _ in watches.select(1):
+                    if b"kv.changed" in watch.data.readline():
+                        watches.unregister(watch.fileobj)
+            return time.monotonic() - began
+
+    def time_removal(self) -> float:
+        """Returns the time until all other members have the new key. A later write must reach only those members."""
+        removed = self.swarm.running[1]
+        others = [node for node in self.swarm.running if node is not removed]
+        began = time.monotonic()
+        command(self.owner, "kv", "space", "rekey", self.space, "--without", removed.id, "--joined-before", "now", "--yes")
+        await_all("the new key", others, lambda node: node.json("GET", f"/v1/spaces/{self.space}/rekey")["epoch"] == 1)
+        seconds = time.monotonic() - began
+        target = self.put()
+        self.await_key(target, others)
+        check(removed.ask("GET", target)[0] != 200, "the removed member has received a later write")
+        return seconds
+
+
+class Report:
+    def __init__(self, as_json: bool) -> None:
+        self.as_json, self.has_failed = as_json, False
+
+    def add(self, metric: str, value: float, unit: str, limit: float = float("inf")) -> None:
+        self.has_failed |= value > limit
+        row = {"bench": "members", "system": "ghostnet", "metric": metric, "value": round(value, 2), "unit": unit}
+        verdict = f"  FAILED: the limit is {limit}" if value > limit else ""
+        print(json.dumps(row) if self.as_json else f"{metric:<62} {value:9.2f} {unit}{verdict}", flush=True)
+
+
+def read_sent(node: Node) -> tuple[float, float]:
+    """Returns the current time, and the bytes that the node has sent."""
+    lines = node.ask("GET", "/metrics")[2].decode().splitlines()
+    sent = {line.partition("{")[0]: float(line.split()[-1]) for line in lines if '{direction="out"}' in line}
+    return time.monotonic(), sent["ghostnet_udp_bytes_total"] + HEADER_BYTES * sent["ghostnet_udp_packets_total"]
+
+
+def measure_idle(report: Report, fleets: list[Fleet], phase: str, last_minute: int) -> None:
+    written_at = time.monotonic()
+    for fleet, target in [(fleet, fleet.put()) for fleet in fleets]:
+        fleet.await_key(target, fleet.swarm.running)
+    before: dict[Fleet, list[tuple[float, float]]] = {}
+    minutes: dict[Fleet, list[list[float]]] = {fleet: [] for fleet in fleets}
+    check(time.monotonic() < written_at + 60 * FIRST_MINUTE, "the write needed more than two minutes")
+    for minute in range(FIRST_MINUTE, last_minute + 1):
+        time.sleep(max(0, written_at + 60 * minute - time.monotonic()))
+        for fleet in fleets:
+            nodes = fleet.swarm.running
+            check(len(nodes) == fleet.size, f"{fleet.size - len(nodes)} members have exited")
+            now = [read_sent(node) for node in nodes]
+            if fleet in before:
+                rates = [(b1 - b0) / (t1 - t0) for (t0, b0), (t1, b1) in zip(before[fleet], now)]
+                minutes[fleet].append(rates)
+                print(f"{fleet.size} members, minute {minute}: mean {statistics.mean(rates):.0f} B/s, maximum {max(rates):.0f} B/s "
+                      f"(node {nodes[rates.index(max(rates))].index}), {sum(r > RATE_MAX for r in rates)} above the limit", file=sys.stderr)
+            before[fleet] = now
+    for fleet, rows in minutes.items():
+        report.add(f"{fleet.size} members, {phase}, worst minute, mean", max(map(statistics.mean, rows)), "B/s", RATE_MAX)
+        report.add(f"{fleet.size} members, {phase}, worst minute, busiest member", max(map(max, rows)), "B/s", RATE_MAX)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--sizes", type=int, nargs="*", default=[10, 100, 1000], metavar="N", help="the numbers of members")
+    parser.add_argument("--delivery", type=int, default=200, metavar="N", help="the number of members for the timed writes, or 0")
+    parser.add_argument("--minutes", type=int, default=10, help="end each idle period this many minutes after the write")
+    parser.add_argument("--program", default=libswarm.PROGRAM, help="the ghostnet program to measure")
+    parser.add_argument("--json", action="store_true")
+    args = parser.parse_args()
+    if args.minutes <= FIRST_MINUTE or min(args.sizes, default=3) < 3:
+        parser.error("expected at least 3 minutes and 3 members")
+    libswarm.PROGRAM = args.program
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    report = Report(args.json)
+    if args.delivery > 0:
+        with Swarm() as swarm:
+            fleet = Fleet(swarm, args.delivery)
+            time.sleep(15)  # The last members are still choosing their neighbours.
+            seconds = max(fleet.time_delivery() for _ in range(5))
+            report.add(f"{fleet.size} members, slowest of 5 writes", seconds, "s", DELIVERY_SECONDS_MAX)
+    with contextlib.ExitStack() as stack:
+        # The largest fleet starts first, so that the small fleets get no additional time to become quiet.
+        fleets = [Fleet(stack.enter_context(Swarm()), size) for size in sorted(args.sizes, reverse=True)]
+        if fleets:
+            measure_idle(report, fleets, "idle", args.minutes)
+            for fleet in fleets:
+                fleet.replace_half()
+            measure_idle(report, fleets, "half replaced", args.minutes)
+        for fleet in reversed(fleets):
+            report.add(f"{fleet.size} members, removal", fleet.time_removal(), "s")
+    return int(report.has_failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
