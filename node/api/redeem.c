@@ -10,8 +10,7 @@
 #include "node/spaces/reserve.h"
 #include "node/spaces/service.h"
 #include "node/spaces/store.h"
-
-#define TIMEOUT GN_SECONDS(45) /* The search for a path can take 40 seconds. */
+#include "transport/link/link_request.h"
 
 struct redemption {
     struct gn_node_activity activity;
@@ -19,13 +18,7 @@ struct redemption {
     struct gn_api_call *call;
     struct gn_api_join join;
     struct gn_id issuer, space;
-    struct gn_link_stream *link; /* NULL after the stream has closed. */
-    struct gn_alarm deadline;
-    uint8_t request[GN_SERVICE_REQUEST_MAX];
-    size_t request_len;
-    bool may_repeat;
-    uint8_t response[GN_INVITATION_RESPONSE_MAX];
-    size_t response_len;
+    struct gn_link_request *request;
     const char *texts[]; /* The copies of join.texts, followed by their bytes. */
 };
 
@@ -33,13 +26,9 @@ struct redemption {
 static void detach_redemption(struct redemption *r)
 {
     gn_list_remove(&r->activity.node);
-    gn_alarm_stop(&r->deadline);
-    if (r->link)
-        gn_link_drop(r->link, GN_LINK_DONE);
+    gn_link_request_cancel(r->request);
     r->call->cancel = NULL;
     r->call->work = NULL;
-    sodium_memzero(r->request, sizeof r->request);
-    sodium_memzero(r->response, sizeof r->response);
 }
 
 static void fail_redemption(struct redemption *r, enum gn_err err, const char *reason)
@@ -65,20 +54,21 @@ static void join_with(struct redemption *r, struct gn_kv_ticket *ticket)
     free(r);
 }
 
-static void on_response_data(void *user, struct gn_slice data, bool fin)
+static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
 {
     struct redemption *r = user;
     enum gn_invitation_status status = GN_INVITATION_FAILED;
     struct gn_kv_ticket ticket;
-    const bool fits = data.len <= sizeof r->response - r->response_len;
-    if (fits && data.len > 0) {
-        memcpy(r->response + r->response_len, data.data, data.len);
-        r->response_len += data.len;
-        gn_link_consume(r->link, data.len);
-    }
-    if (fits && !fin)
-        return;
-    if (!fits || gn_invitation_read_response(&status, &ticket, &r->space, gn_slice_of(r->response, r->response_len)))
+    (void)stream;
+    if (err == GN_E_REFUSED || err == GN_E_UNSUPPORTED)
+        fail_redemption(r, GN_E_REFUSED,
+                        "that node has refused the request. It may be busy, or run an earlier release");
+    else if (err == GN_E_TIMEOUT)
+        fail_redemption(r, err, "that node has not responded in time");
+    else if (err)
+        fail_redemption(r, GN_E_UNREACHABLE,
+                        "that node cannot be reached. It must be running, and in the same network as this node");
+    else if (gn_invitation_read_response(&status, &ticket, &r->space, reply))
         fail_redemption(r, GN_E_MALFORMED, "that node has sent an invalid response");
     else if (status == GN_INVITATION_UNKNOWN)
         fail_redemption(r, GN_E_REFUSED,
@@ -89,27 +79,6 @@ static void on_response_data(void *user, struct gn_slice data, bool fin)
         fail_redemption(r, GN_E_REFUSED, "that node cannot create the ticket. Its log names the cause");
     else
         join_with(r, &ticket);
-}
-
-static void send_request(struct redemption *r, bool is_first);
-
-static void on_response_closed(void *user, enum gn_err err)
-{
-    struct redemption *r = user;
-    r->link = NULL;
-    if (r->may_repeat && err != GN_E_REFUSED) {
-        send_request(r, false);
-    } else if (err == GN_E_REFUSED) {
-        fail_redemption(r, err, "that node has refused the request. It may be busy, or run an earlier release");
-    } else {
-        fail_redemption(r, GN_E_UNREACHABLE,
-                        "that node cannot be reached. It must be running, and in the same network as this node");
-    }
-}
-
-static void on_redemption_deadline(void *data)
-{
-    fail_redemption(data, GN_E_TIMEOUT, "that node has not responded within 45 seconds");
 }
 
 static void on_redemption_cancel(struct gn_api_call *call)
@@ -141,40 +110,31 @@ static struct redemption *new_redemption(struct gn_node *n, struct gn_api_call *
     r->call = call;
     r->join = *join;
     gn_list_push_back(&n->activities, &r->activity.node);
-    gn_alarm_init(&r->deadline, &n->group, on_redemption_deadline, r);
-    gn_alarm_after(&r->deadline, TIMEOUT);
     call->work = r;
     call->cancel = on_redemption_cancel;
     return r;
 }
 
-/* A connection or path search that is older than the request can fail although the issuer is running again. The request
- * is then sent once more. That is safe, because the issuer gives the same ticket to a device that it has already
- * admitted. */
-static void send_request(struct redemption *r, bool is_first)
-{
-    static const struct gn_link_stream_ops ops = {.data = on_response_data, .closed = on_response_closed};
-    const struct gn_contact contact = {.id = r->issuer, .addr.family = GN_ADDR_NONE};
-    struct gn_links *links = gn_host_links(r->node->host);
-    const size_t connections = gn_links_len(links);
-    enum gn_err err = gn_links_open(links, &r->link, &contact, GN_LINK_INVITATION, &ops, r);
-    r->may_repeat = is_first && gn_links_len(links) == connections;
-    r->response_len = 0;
-    if (!err)
-        err = gn_link_write(r->link, gn_slice_of(r->request, r->request_len), true);
-    if (err)
-        fail_redemption(r, err, gn_err_text(err));
-}
-
+/* The request is idempotent, because the issuer gives the same ticket to a device that it has already admitted. */
 static void send_proof(struct redemption *r, const struct gn_service_remote *issuer)
 {
     struct gn_service_request request = {.has_proof = false};
+    uint8_t bytes[GN_SERVICE_REQUEST_MAX];
     for (size_t i = 0; i < issuer->hints_len; i++)
         gn_links_hint(gn_host_links(r->node->host), &(struct gn_contact){.id = issuer->peer, .addr = issuer->hints[i]});
     memcpy(request.name, issuer->name, sizeof request.name);
     gn_link_service_prove(&request, issuer->key, gn_host_id(r->node->host), &issuer->peer);
-    r->request_len = gn_link_service_encode(r->request, &request);
-    send_request(r, true);
+    const struct gn_link_request_config config = {.kind = GN_LINK_INVITATION,
+                                                  .peer.id = issuer->peer,
+                                                  .message =
+                                                      gn_slice_of(bytes, gn_link_service_encode(bytes, &request)),
+                                                  .reply_max = GN_INVITATION_RESPONSE_MAX,
+                                                  .done = on_issuer_reply,
+                                                  .user = r};
+    const enum gn_err err = gn_link_request_start(&r->request, gn_host_links(r->node->host), &config);
+    sodium_memzero(bytes, sizeof bytes);
+    if (err)
+        fail_redemption(r, err, gn_err_text(err));
 }
 
 static bool has_room_for(struct gn_spaces *spaces, const struct gn_id *space)

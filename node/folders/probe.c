@@ -5,12 +5,11 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/collect.h"
 #include "base/os_clock.h"
 #include "transport/link/link_admission.h"
+#include "transport/link/link_request.h"
 
 #define RESPONSE_WAIT GN_SECONDS(5) /* A member that is silent for this long counts as unreachable. */
-#define STREAM_LIFE GN_SECONDS(45)  /* A probe keeps dialling for this long. */
 #define INTERVAL_MIN GN_MS(200)     /* The pause between probes grows while a member's report is the same. */
 #define INTERVAL_MAX GN_SECONDS(5)
 #define CUT_OFF_REASON "it has not learned of the rekey, and must be upgraded to follow"
@@ -25,16 +24,14 @@ struct gn_probe_server {
 struct gn_probe {
     struct gn_probes *probes;
     struct gn_id id;
-    struct gn_link_stream *stream; /* The probe in flight, or NULL. */
-    struct gn_collect in;
-    uint8_t response[GN_PROBE_REPORT_BYTES];
-    gn_time_us asked_at;    /* When the last probe began. */
-    gn_time_us reported_at; /* When the last probe that got a response began, or 0. */
-    gn_time_us failed_at;   /* When the member was found to be unreachable, or 0 if it has responded since. */
-    gn_time_us contact_at;  /* When the member last sent a report, or 0. */
-    bool has_left;          /* True if the node is running, but no longer has the folder. */
-    gn_time_us left_at;     /* When `has_left` became true. */
-    bool has_refused;       /* True if the member has refused the last probe. */
+    struct gn_link_request *request; /* The probe in flight, or NULL. */
+    gn_time_us asked_at;             /* When the last probe began. */
+    gn_time_us reported_at;          /* When the last probe that got a response began, or 0. */
+    gn_time_us failed_at;            /* When the member was found to be unreachable, or 0 if it has responded since. */
+    gn_time_us contact_at;           /* When the member last sent a report, or 0. */
+    bool has_left;                   /* True if the node is running, but no longer has the folder. */
+    gn_time_us left_at;              /* When `has_left` became true. */
+    bool has_refused;                /* True if the member has refused the last probe. */
     gn_time_us interval;
     bool ask_again;  /* True if the probe in flight is too old for a caller that wants a new report. */
     bool wants_scan; /* True until the member has responded to a probe that requests a scan. */
@@ -53,12 +50,11 @@ struct gn_probes {
 
 /* ---- Messages ---- */
 
-static enum gn_err send_report(const struct gn_probes *p, struct gn_link_stream *stream, const struct gn_id *to,
-                               const struct gn_probe_report *own)
+static struct gn_slice write_report(const struct gn_probes *p, uint8_t out[GN_PROBE_REPORT_BYTES],
+                                    const struct gn_id *to, const struct gn_probe_report *own)
 {
-    uint8_t bytes[GN_PROBE_REPORT_BYTES];
-    gn_probe_report_encode(bytes, &(struct gn_probe_parties){p->key, gn_host_id(p->server->host), to}, own);
-    return gn_link_write(stream, gn_slice_of(bytes, sizeof bytes), true);
+    gn_probe_report_encode(out, &(struct gn_probe_parties){p->key, gn_host_id(p->server->host), to}, own);
+    return gn_slice_of(out, GN_PROBE_REPORT_BYTES);
 }
 
 /* Returns false if the message does not prove that `from` is a member of the folder. */
@@ -88,8 +84,7 @@ static struct gn_probe *claim_probe(struct gn_probes *p, const struct gn_id *id)
 
 static void free_probe(struct gn_probe *m)
 {
-    if (m->stream)
-        gn_link_drop(m->stream, GN_LINK_DONE);
+    gn_link_request_cancel(m->request);
     gn_alloc_free(m->probes->server->alloc, m);
 }
 
@@ -119,7 +114,7 @@ static bool may_follow_soon(const struct gn_probes *p, const struct gn_probe *m)
 static bool may_be_cut_off(const struct gn_probes *p, const struct gn_probe *m)
 {
     bool needs_upgrade = false;
-    return m && m->stream && m->failed_at < m->asked_at &&
+    return m && m->request && m->failed_at < m->asked_at &&
            p->owner.lacks_rekey(p->owner.data, &m->id, &needs_upgrade) && needs_upgrade;
 }
 
@@ -137,64 +132,56 @@ static bool is_news(const struct gn_probe *m, const struct gn_probe_report *own)
 
 /* ---- Asking ---- */
 
-static void on_response_data(void *user, struct gn_slice data, bool fin)
+static void note_report(struct gn_probe *m, const struct gn_probe_report *report)
+{
+    const struct gn_probes *p = m->probes;
+    const bool same = m->reported_at && report->mark == m->report.mark && report->state == m->report.state;
+    struct gn_probe_report own;
+    m->interval = same ? gn_time_min(m->interval + m->interval / 4U, INTERVAL_MAX) : INTERVAL_MIN;
+    m->report = *report;
+    m->reported_at = m->asked_at;
+    m->wants_scan &= !m->sent_scan;
+    m->contact_at = gn_os_clock_now();
+    m->has_left = false;
+    p->owner.report(p->owner.data, &own);
+    if (own.mark != report->mark && (same || !has_work(report))) /* Gossip has probably lost an entry. */
+        gn_members_want(p->table, &m->id, false);
+}
+
+static void on_probe_reply(void *user, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
 {
     struct gn_probe *m = user;
-    struct gn_probes *p = m->probes;
-    struct gn_probe_report report, own;
-    if (!gn_collect_feed(&m->in, &data) && !fin)
-        return;
-    gn_link_drop(m->stream, GN_LINK_DONE);
-    m->stream = NULL;
-    m->has_refused = false;
-    m->failed_at = read_report(p, &report, gn_slice_of(m->response, m->in.got), &m->id) ? 0 : gn_os_clock_now();
-    if (!m->failed_at) {
-        const bool same = m->reported_at && report.mark == m->report.mark && report.state == m->report.state;
-        m->interval = same ? gn_time_min(m->interval + m->interval / 4U, INTERVAL_MAX) : INTERVAL_MIN;
-        m->report = report;
-        m->reported_at = m->asked_at;
-        m->wants_scan &= !m->sent_scan;
-        m->contact_at = gn_os_clock_now();
-        m->has_left = false;
-        p->owner.report(p->owner.data, &own);
-        if (own.mark != report.mark && (same || !has_work(&report))) /* Gossip has probably lost an entry. */
-            gn_members_want(p->table, &m->id, false);
+    const struct gn_probes *p = m->probes;
+    struct gn_probe_report report;
+    const bool has_report = !err && read_report(p, &report, reply, &m->id);
+    (void)stream;
+    m->has_refused = err == GN_E_UNSUPPORTED;
+    m->ask_again &= !err;
+    m->failed_at = has_report ? 0 : gn_os_clock_now();
+    if (has_report) {
+        note_report(m, &report);
+    } else if (!m->has_left && m->has_refused) { /* The sync shows whether there was a rekey instead. */
+        m->has_left = true;
+        m->left_at = m->failed_at;
+        gn_members_want(p->table, &m->id, false);
     }
     p->owner.changed(p->owner.data);
 }
 
-static void on_response_closed(void *user, enum gn_err err)
-{
-    struct gn_probe *m = user;
-    (void)err;
-    m->has_refused = gn_link_was_bad_request(m->stream);
-    if (!m->has_left && m->has_refused) { /* The sync shows whether there was a rekey instead. */
-        m->has_left = true;
-        m->left_at = gn_os_clock_now();
-        gn_members_want(m->probes->table, &m->id, false);
-    }
-    m->stream = NULL;
-    m->failed_at = gn_os_clock_now();
-    m->ask_again = false;
-    m->probes->owner.changed(m->probes->owner.data);
-}
-
 static void ask_member(struct gn_probe *m, const struct gn_member *entry, const struct gn_probe_report *own)
 {
-    static const struct gn_link_stream_ops ops = {.data = on_response_data, .closed = on_response_closed};
-    const struct gn_contact peer = {.id = entry->id, .addr = entry->addr};
+    uint8_t bytes[GN_PROBE_REPORT_BYTES];
     m->asked_at = gn_os_clock_now();
     m->ask_again = false;
-    gn_collect_begin(&m->in, m->response, sizeof m->response);
     m->sent = *own;
     m->sent.wants_scan = m->sent_scan = m->wants_scan;
-    if (gn_links_open(gn_host_links(m->probes->server->host), &m->stream, &peer, GN_LINK_FOLDER_STATE, &ops, m)) {
-        m->stream = NULL;
-    } else if (send_report(m->probes, m->stream, &m->id, &m->sent)) {
-        gn_link_drop(m->stream, GN_LINK_INTERNAL);
-        m->stream = NULL;
-    }
-    if (!m->stream)
+    const struct gn_link_request_config config = {.kind = GN_LINK_FOLDER_STATE,
+                                                  .peer = {.id = entry->id, .addr = entry->addr},
+                                                  .message = write_report(m->probes, bytes, &m->id, &m->sent),
+                                                  .reply_max = sizeof bytes,
+                                                  .done = on_probe_reply,
+                                                  .user = m};
+    if (gn_link_request_start(&m->request, gn_host_links(m->probes->server->host), &config))
         m->failed_at = m->asked_at;
 }
 
@@ -207,7 +194,7 @@ void gn_probes_refresh(struct gn_probes *p, bool scan)
         struct gn_probe *m = claim_probe(p, &entry->id);
         if (m)
             m->wants_scan |= scan;
-        if (m && m->stream)
+        if (m && m->request)
             m->ask_again = true;
         else if (m)
             ask_member(m, entry, &own);
@@ -222,10 +209,8 @@ static void expire_probe(struct gn_probe *m, const struct gn_member *entry, gn_t
         m->has_refused = false;
     }
     /* A member that has come back may be reached sooner on a new stream. */
-    if (now - m->asked_at > STREAM_LIFE || (overdue && entry->heard_at > m->failed_at)) {
-        gn_link_drop(m->stream, GN_LINK_DONE);
-        m->stream = NULL;
-    }
+    if (overdue && entry->heard_at > m->failed_at)
+        gn_link_request_cancel(m->request);
 }
 
 bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
@@ -239,9 +224,9 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
         struct gn_probe *m = claim_probe(p, &entry->id);
         if (!m)
             continue;
-        if (m->stream)
+        if (m->request)
             expire_probe(m, entry, now);
-        if (m->stream || !seems_reachable(m, entry))
+        if (m->request || !seems_reachable(m, entry))
             continue;
         const bool unknown = !m->reported_at || m->failed_at || (entry->failures > 0 && entry->lost_at > m->asked_at);
         const bool differs = !has_work(own) && (has_work(&m->report) || m->report.mark != own->mark);
@@ -334,20 +319,18 @@ static void respond_to_member(struct gn_probes *p, struct gn_link_stream *stream
 {
     const struct gn_contact peer = *gn_link_peer(stream);
     struct gn_probe_report own;
+    uint8_t bytes[GN_PROBE_REPORT_BYTES];
     if (theirs->wants_scan)
         p->owner.scan(p->owner.data);
     p->owner.report(p->owner.data, &own);
-    if (send_report(p, stream, &peer.id, &own))
+    if (gn_link_write(stream, write_report(p, bytes, &peer.id, &own), true))
         gn_link_abort(stream, GN_LINK_INTERNAL);
     gn_members_add(p->table, &peer);
     struct gn_probe *m = claim_probe(p, &peer.id);
     if (!m)
         return;
-    if (m->failed_at && m->stream) {
-        gn_link_drop(m->stream, GN_LINK_DONE);
-        m->stream = NULL;
-    }
     if (m->failed_at) { /* The member is back, but its report counts only after it has responded to a probe. */
+        gn_link_request_cancel(m->request);
         m->failed_at = m->reported_at = 0;
         gn_members_want(p->table, &peer.id, true);
     }

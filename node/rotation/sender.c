@@ -8,22 +8,20 @@
 #include "base/os_random.h"
 #include "node/rotation/messages.h"
 #include "rpc/json/table.h"
-#include "transport/link/links.h"
+#include "transport/link/link_request.h"
 
 struct recipient {
     struct gn_rotation_sender *sender;
     struct gn_api_rotation_member *member; /* Its state is the result if nothing further arrives. */
-    struct gn_link_stream *stream;
-    bool is_awaited, is_repeated;
+    struct gn_link_request *request;
+    struct gn_link_stream *stream; /* The stream that holds the reservation, or NULL. */
+    bool is_awaited;
 };
 
 struct gn_rotation_sender {
     struct gn_rotation_sender **slot;
     struct gn_api_call *call;
     struct gn_rotation_member *self;
-    struct gn_links *links;
-    uint8_t request[GN_ROTATION_REQUEST_MAX];
-    size_t request_len;
     struct gn_group group;
     struct gn_alarm stage_end;
     bool dry_run, is_key_sent;
@@ -43,9 +41,11 @@ static void free_sender(void *owner)
 /* Ends the streams, which makes the recipients restart if they have the key, and finishes the call. */
 static void finish_rotation(struct gn_rotation_sender *s, enum gn_err err, const char *why)
 {
-    for (size_t i = 0; i < s->recipients_len; i++)
+    for (size_t i = 0; i < s->recipients_len; i++) {
+        gn_link_request_cancel(s->recipients[i].request);
         if (s->recipients[i].stream)
             gn_link_drop(s->recipients[i].stream, GN_LINK_DONE);
+    }
     const struct gn_api_rotation result = {.members = s->members,
                                            .members_len = s->members_len,
                                            .key_file = s->is_key_sent ? s->key_file : NULL,
@@ -75,56 +75,44 @@ static void on_recipient_data(void *user, struct gn_slice data, bool fin)
     gn_link_consume(r->stream, data.len);
     if (!r->is_awaited || data.len == 0)
         return;
-    r->member->state = gn_rotation_reply_decode(data.data[0], r->sender->is_key_sent);
+    r->member->state = gn_rotation_reply_decode(data.data[0], true);
     stop_awaiting(r);
-}
-
-static void open_recipient(struct recipient *r);
-
-/* Sends the request once more, because the connection may date from before a restart of the recipient. */
-static void repeat_request(struct recipient *r)
-{
-    const struct gn_rotation_sender *s = r->sender;
-    r->is_repeated = true;
-    open_recipient(r);
-    if (!r->stream || gn_link_write(r->stream, gn_slice_of(s->request, s->request_len), s->dry_run))
-        stop_awaiting(r);
 }
 
 static void on_recipient_closed(void *user, enum gn_err err)
 {
     struct recipient *r = user;
-    if ((err == GN_E_CLOSED || err == GN_E_TIMEOUT) && r->is_awaited && !r->sender->is_key_sent && !r->is_repeated) {
-        repeat_request(r);
-        return;
-    }
-    if (r->member->state == GN_API_ROTATION_OFFLINE && gn_link_was_bad_request(r->stream))
-        r->member->state = GN_API_ROTATION_UNSUPPORTED;
-    else if (r->member->state == GN_API_ROTATION_READY && !r->sender->dry_run)
+    (void)err;
+    if (r->member->state == GN_API_ROTATION_READY)
         r->member->state = GN_API_ROTATION_OFFLINE; /* The reservation ends with the stream. */
     r->stream = NULL;
     stop_awaiting(r);
 }
 
-static void open_recipient(struct recipient *r)
+static void on_first_reply(void *user, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
 {
     static const struct gn_link_stream_ops ops = {.data = on_recipient_data, .closed = on_recipient_closed};
-    if (gn_links_open(r->sender->links, &r->stream, &(struct gn_contact){.id = r->member->id}, GN_LINK_ROTATION, &ops,
-                      r))
-        r->stream = NULL;
+    struct recipient *r = user;
+    stop_awaiting(r);
+    if (err == GN_E_UNSUPPORTED)
+        r->member->state = GN_API_ROTATION_UNSUPPORTED;
+    else if (reply.len > 0)
+        r->member->state = gn_rotation_reply_decode(reply.data[0], false);
+    if (err || r->sender->dry_run)
+        return;
+    r->stream = stream;
+    gn_link_hand_over(stream, &ops, r);
 }
 
-/* Sends `message` to all recipients. A recipient that does not reply within `timeout` keeps the state `silent`. */
-static void begin_stage(struct gn_rotation_sender *s, struct gn_slice message, enum gn_api_rotation_state silent,
-                        gn_time_us timeout)
+static void send_key_to_recipients(struct gn_rotation_sender *s, struct gn_slice key)
 {
     for (size_t i = 0; i < s->recipients_len; i++) {
         struct recipient *r = &s->recipients[i];
-        r->member->state = silent;
-        r->is_awaited = r->stream && gn_link_write(r->stream, message, s->dry_run) == GN_OK;
+        r->member->state = GN_API_ROTATION_UNCONFIRMED;
+        r->is_awaited = r->stream && gn_link_write(r->stream, key, false) == GN_OK;
         s->awaited += r->is_awaited;
     }
-    gn_alarm_after(&s->stage_end, s->awaited > 0 ? timeout : 0);
+    gn_alarm_after(&s->stage_end, s->awaited > 0 ? GN_ROTATION_SAVE_TIMEOUT : 0);
 }
 
 /* ---- Stages ---- */
@@ -153,7 +141,7 @@ static enum gn_err send_new_key(struct gn_rotation_sender *s, char why[GN_WHY_MA
               : gn_rotation_member_commit(s->self, s->key_file, why, &key);
     s->is_key_sent = !err;
     if (!err)
-        begin_stage(s, gn_slice_of(key.b, sizeof key.b), GN_API_ROTATION_UNCONFIRMED, GN_ROTATION_SAVE_TIMEOUT);
+        send_key_to_recipients(s, gn_slice_of(key.b, sizeof key.b));
     sodium_memzero(&key, sizeof key);
     return err;
 }
@@ -187,17 +175,25 @@ void gn_rotation_sender_stop(struct gn_rotation_sender *s)
 static void contact_recipients(struct gn_rotation_sender *s, const struct gn_rotation_sender_config *config)
 {
     const struct gn_rotation_request request = {.reserves = !s->dry_run, .removed = *config->removed};
-    s->links = config->links;
-    s->request_len = gn_rotation_request_encode(s->request, &request);
+    uint8_t bytes[GN_ROTATION_REQUEST_MAX];
+    struct gn_link_request_config first = {.kind = GN_LINK_ROTATION,
+                                           .message = gn_slice_of(bytes, gn_rotation_request_encode(bytes, &request)),
+                                           .has_more = !s->dry_run,
+                                           .reply_max = 1,
+                                           .done = on_first_reply};
     for (size_t i = 0; i < s->members_len; i++) {
         s->members[i] = config->members[i];
         if (s->members[i].state != GN_API_ROTATION_READY)
             continue;
         struct recipient *r = &s->recipients[s->recipients_len++];
         *r = (struct recipient){.sender = s, .member = &s->members[i]};
-        open_recipient(r);
+        r->member->state = GN_API_ROTATION_OFFLINE;
+        first.peer.id = r->member->id;
+        first.user = r;
+        r->is_awaited = gn_link_request_start(&r->request, config->links, &first) == GN_OK;
+        s->awaited += r->is_awaited;
     }
-    begin_stage(s, gn_slice_of(s->request, s->request_len), GN_API_ROTATION_OFFLINE, config->timeout);
+    gn_alarm_after(&s->stage_end, s->awaited > 0 ? config->timeout : 0);
 }
 
 void gn_rotation_sender_start(struct gn_rotation_sender **slot, struct gn_api_call *call,

@@ -13,6 +13,7 @@
 #include "node/spaces/older.h"
 #include "overlay/spaces/epoch_wire.h"
 #include "transport/link/link_admission.h"
+#include "transport/link/link_request.h"
 
 #define QUERIES_MAX 40U   /* Maximum number of queries of one space. The others wait. */
 #define DIALS_MAX 8U      /* A member without a connection is dialled only while fewer queries than this are open. */
@@ -20,7 +21,6 @@
 #define RESPONSES_MAX 32U /* Maximum number of responses with records that are being sent. More are refused. */
 #define WRITE_MAX ((size_t)32768)
 #define SILENCE GN_SECONDS(15)
-#define DIAL_MAX GN_SECONDS(45)
 #define PAUSE_MIN \
     GN_SECONDS(1) /* The pause between queries to a member that lacks the key doubles up to PAUSE_MAX. \
                    */
@@ -101,27 +101,26 @@ static void compare_status(struct gn_epoch_exchange *x, const struct gn_contact 
 
 /* ---- Asking ---- */
 
-enum stage { STATUS, ITEM, BODY };
+enum stage { ITEM, BODY };
 
 struct query {
     struct gn_list_node node;
     struct gn_epoch_exchange *x;
-    struct gn_link_stream *stream;
+    struct gn_link_request *request; /* NULL after the status has arrived. */
+    struct gn_link_stream *stream;   /* The stream on which records follow the status, or NULL. */
     struct gn_contact peer;
     bool fetches;
     uint8_t key[32]; /* The key of the contact proof. */
     gn_time_us heard_at;
     enum stage stage;
     struct gn_collect in;
-    uint8_t buffer[GN_KV_EPOCH_STATUS];
+    uint8_t buffer[GN_KV_EPOCH_ITEM];
     struct gn_kv_epoch_status status;
     enum gn_kv_epoch_delivery delivery;
     struct gn_kv_epoch arriving;
     size_t items; /* Number of records and notices that have arrived. */
     struct gn_kv_epochs received;
 };
-
-_Static_assert(GN_KV_EPOCH_ITEM <= GN_KV_EPOCH_STATUS, "the start of a record must fit into the buffer");
 
 static void free_query(struct query *q)
 {
@@ -137,7 +136,9 @@ static void free_query(struct query *q)
 
 static void drop_query(struct query *q)
 {
-    gn_link_drop(q->stream, GN_LINK_DONE);
+    gn_link_request_cancel(q->request);
+    if (q->stream)
+        gn_link_drop(q->stream, GN_LINK_DONE);
     free_query(q);
 }
 
@@ -194,17 +195,11 @@ static enum gn_err end_record(struct query *q)
 /* Handles the part of the response that has just become complete. */
 static enum gn_err read_stage(struct query *q)
 {
-    enum gn_err err = GN_OK;
     if (q->stage == ITEM)
         return begin_record(q);
-    if (q->stage == BODY)
-        err = end_record(q);
-    else if (gn_kv_epoch_wire_decode(&q->status, gn_slice_of(q->buffer, GN_KV_EPOCH_STATUS)) ||
-             !peer_proves(q->x, &q->peer.id, &q->status.contact, q->key))
-        return GN_E_AUTH;
     q->stage = ITEM;
-    gn_collect_begin(&q->in, q->buffer, GN_KV_EPOCH_ITEM);
-    return err;
+    gn_collect_begin(&q->in, q->buffer, sizeof q->buffer);
+    return end_record(q);
 }
 
 static void finish_query(struct query *q)
@@ -212,19 +207,14 @@ static void finish_query(struct query *q)
     struct gn_epoch_exchange *x = q->x;
     const struct gn_contact peer = q->peer;
     const struct gn_kv_epoch_status status = q->status;
-    const bool has_status = q->stage == ITEM && q->in.got == 0, has_fetched = q->fetches;
-    const enum gn_err err = has_status && q->received.len > 0 ? gn_epochs_adopt(x->epochs, &q->received) : GN_OK;
+    const bool is_complete = q->stage == ITEM && q->in.got == 0, has_fetched = q->fetches;
+    const enum gn_err err = is_complete && q->received.len > 0 ? gn_epochs_adopt(x->epochs, &q->received) : GN_OK;
     if (err && err != GN_E_STALE)
         GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
                GN_F_ID("space", &gn_replica_ticket(x->replica)->space), GN_F_ERR("err", err));
     drop_query(q);
-    struct gn_member *m = gn_roster_find(x->roster, &peer.id);
-    if (has_status) {
+    if (is_complete)
         compare_status(x, &peer, &status, !has_fetched);
-    } else if (m) {
-        gn_roster_note_answered(x->roster, m);
-        gn_older_observe(x->replica, x->members, &peer.id, false);
-    }
 }
 
 static void on_query_data(void *user, struct gn_slice data, bool fin)
@@ -243,14 +233,30 @@ static void on_query_data(void *user, struct gn_slice data, bool fin)
 
 static void on_query_closed(void *user, enum gn_err err)
 {
-    struct query *q = user;
-    struct gn_member *m = gn_roster_find(q->x->roster, &q->peer.id);
     (void)err;
-    if (m && gn_link_was_bad_request(q->stream)) {
-        gn_roster_note_answered(q->x->roster, m);
-        gn_older_suspect(m);
+    free_query(user);
+}
+
+static void on_status_reply(void *user, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
+{
+    static const struct gn_link_stream_ops ops = {.data = on_query_data, .closed = on_query_closed};
+    struct query *q = user;
+    struct gn_epoch_exchange *x = q->x;
+    if (reply.len == GN_KV_EPOCH_STATUS && gn_kv_epoch_wire_decode(&q->status, reply) == GN_OK &&
+        peer_proves(x, &q->peer.id, &q->status.contact, q->key)) {
+        q->stream = stream;
+        gn_link_hand_over(stream, &ops, q);
+        return;
     }
-    gn_alarm_within(q->x->env->tick, GN_SPACES_SOON);
+    struct gn_member *m = gn_roster_find(x->roster, &q->peer.id);
+    if (m && err == GN_E_UNSUPPORTED) {
+        gn_roster_note_answered(x->roster, m);
+        gn_older_suspect(m);
+    } else if (m && !err && reply.len < GN_KV_EPOCH_STATUS) { /* The member does not know the space. */
+        gn_roster_note_answered(x->roster, m);
+        gn_older_observe(x->replica, x->members, &m->id, false);
+    }
+    gn_alarm_within(x->env->tick, GN_SPACES_SOON);
     free_query(q);
 }
 
@@ -268,7 +274,6 @@ static bool has_query(const struct gn_epoch_exchange *x, const struct gn_id *pee
 static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *peer,
                         const struct gn_kv_epoch_status *wanted)
 {
-    static const struct gn_link_stream_ops ops = {.data = on_query_data, .closed = on_query_closed};
     const struct gn_kv_epochs *set = records_of(x);
     uint8_t request[GN_KV_EPOCH_STATUS];
     if (wanted && (x->fetches_len >= FETCHES_MAX || has_query(x, &peer->id, true)))
@@ -276,19 +281,23 @@ static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *pe
     struct query *q = gn_alloc_zeroed(x->env->alloc, 1, sizeof *q);
     if (!q)
         return;
-    *q = (struct query){.x = x, .peer = *peer, .fetches = wanted != NULL, .heard_at = gn_os_clock_now()};
+    *q = (struct query){.x = x, .peer = *peer, .fetches = wanted != NULL};
     /* Every member that has records knows the space's first read key. */
     memcpy(q->key, set->len ? set->items[0].lists[GN_KV_EPOCH_OLD_KEYS].data : gn_replica_ticket(x->replica)->read_key,
            sizeof q->key);
-    gn_collect_begin(&q->in, q->buffer, GN_KV_EPOCH_STATUS);
+    gn_collect_begin(&q->in, q->buffer, sizeof q->buffer);
     gn_list_push_back(&x->queries, &q->node);
     x->queries_len++;
     x->fetches_len += q->fetches;
     write_status(x, request, &peer->id, q->key, wanted);
-    if (gn_links_open(gn_host_links(x->env->host), &q->stream, peer, GN_LINK_EPOCH, &ops, q))
+    const struct gn_link_request_config config = {.kind = GN_LINK_EPOCH,
+                                                  .peer = *peer,
+                                                  .message = gn_slice_of(request, sizeof request),
+                                                  .reply_max = GN_KV_EPOCH_STATUS,
+                                                  .done = on_status_reply,
+                                                  .user = q};
+    if (gn_link_request_start(&q->request, gn_host_links(x->env->host), &config))
         free_query(q);
-    else if (gn_link_write(q->stream, gn_slice_of(request, sizeof request), true))
-        drop_query(q);
 }
 
 /* In a large space, a rekey spreads between active members, and each member then reports to the owners. */
@@ -526,7 +535,7 @@ void gn_epoch_exchange_tick(struct gn_epoch_exchange *x)
     const gn_time_us now = gn_os_clock_now();
     GN_LIST_FOR_SAFE (n, after, &x->queries) {
         struct query *q = GN_CONTAINER_OF(n, struct query, node);
-        if (now - q->heard_at > (gn_link_stands(q->stream) ? SILENCE + 4U * gn_link_pto(q->stream) : DIAL_MAX))
+        if (q->stream && now - q->heard_at > SILENCE + 4U * gn_link_pto(q->stream))
             drop_query(q);
     }
     GN_LIST_FOR_SAFE (n, after, &x->responses) {

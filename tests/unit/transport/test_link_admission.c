@@ -1,9 +1,12 @@
-/* tests/unit/transport/test_link_admission.c - the first message of a stream is collected within limits. */
+/* tests/unit/transport/test_link_admission.c - the first message of a stream and its reply are collected within limits.
+ */
 #include <string.h>
 
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/quic_pair.h"
 #include "transport/link/link_admission.h"
+#include "transport/link/link_disconnect.h"
+#include "transport/link/link_request.h"
 
 #define STREAMS (GN_LINK_ADMISSION_MAX + 1U)
 
@@ -21,6 +24,9 @@ static struct {
     struct end clients[STREAMS], server;
     unsigned admitted;
     char message[16];
+    struct gn_link_request *request;
+    enum gn_err result;
+    char reply[4];
 } rig;
 
 static gn_time_us now_of(void *ctx)
@@ -213,6 +219,74 @@ static void rejected_streams_count_towards_the_total_limit(void **state)
 #define FIXED(test) cmocka_unit_test_setup_teardown(test, begin, end)
 #define VARIABLE(test) cmocka_unit_test_prestate_setup_teardown(test, begin, end, &rig)
 
+/* Takes the stream over if the reply has the maximum size. */
+static void on_reply(void *user, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
+{
+    struct end *e = user;
+    assert_null(rig.request);
+    rig.result = err;
+    if (reply.len > 0)
+        memcpy(rig.reply, reply.data, reply.len);
+    e->stream = stream;
+    if (reply.len == 3)
+        gn_link_hand_over(stream, &ops, e);
+}
+
+static void request(const char *text)
+{
+    const struct gn_link_request_config config = {
+        .kind = GN_LINK_FOLDER,
+        .peer = {.id = *gn_quic_id(rig.pair.side[1].q), .addr = rig.pair.side[1].addr},
+        .message = gn_slice_str(text),
+        .reply_max = 3,
+        .done = on_reply,
+        .user = &rig.clients[0]};
+    rig.result = GN_E_AGAIN;
+    assert_int_equal(gn_link_request_start(&rig.request, rig.links[0], &config), GN_OK);
+    run_seconds(2);
+}
+
+static void a_reply_ends_with_the_stream_or_at_its_maximum_size(void **state)
+{
+    (void)state;
+    request("nnnn");
+    assert_int_equal(rig.result, GN_OK);
+    assert_string_equal(rig.reply, "no");
+    request("yyyy");
+    assert_int_equal(gn_link_write(rig.server.stream, gn_slice_str("abcde"), false), GN_OK);
+    run_seconds(50);
+    assert_string_equal(rig.reply, "abc");
+    assert_string_equal(rig.clients[0].received, "de");
+}
+
+static void a_request_fails_if_it_is_rejected_or_gets_no_reply(void **state)
+{
+    (void)state;
+    request("y");
+    assert_int_equal(rig.result, GN_E_UNSUPPORTED);
+    request("yyyy");
+    gn_link_keep_alive(rig.server.stream, GN_SECONDS(5));
+    run_seconds(40);
+    assert_non_null(rig.request);
+    run_seconds(5);
+    assert_int_equal(rig.result, GN_E_TIMEOUT);
+    assert_int_equal(rig.admitted, 1);
+}
+
+static void a_request_on_an_earlier_connection_is_repeated_once(void **state)
+{
+    (void)state;
+    request("nnnn");
+    request("yyyy");
+    for (unsigned i = 0; i < 2; i++) {
+        assert_non_null(rig.request);
+        gn_link_disconnect(rig.links[1], gn_quic_id(rig.pair.side[0].q));
+        run_seconds(4);
+        assert_int_equal(rig.admitted, 3);
+    }
+    assert_int_equal(rig.result, GN_E_CLOSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +297,9 @@ int main(void)
         FIXED(incomplete_and_rejected_streams_expire),
         FIXED(a_peer_with_too_many_incomplete_messages_loses_its_oldest_stream),
         FIXED(rejected_streams_count_towards_the_total_limit),
+        FIXED(a_reply_ends_with_the_stream_or_at_its_maximum_size),
+        FIXED(a_request_fails_if_it_is_rejected_or_gets_no_reply),
+        FIXED(a_request_on_an_earlier_connection_is_repeated_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
