@@ -15,7 +15,7 @@ struct export
     struct gn_rpc_target listing;
     bool as_pairs;
     size_t printed;
-    bool is_incomplete, is_offline; /* The state of the replica when the first page was read. */
+    bool is_incomplete, is_offline, is_damaged; /* The state of the replica when the first page was read. */
 };
 
 static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
@@ -90,6 +90,10 @@ static int next_page(const struct export *ex, json_t **page, const char *prefix)
 
 static int report_export(const struct export *ex)
 {
+    if (ex->is_damaged)
+        return gn_cli_fail(
+            GN_EXIT_FAILED,
+            "kv export: the output may lack keys, because this replica was damaged. See 'ghostnet doctor'");
     if (ex->is_incomplete && !ex->is_offline)
         return gn_cli_fail(GN_EXIT_FAILED,
                            "kv export: this replica is incomplete, because it has never synced. The output has only "
@@ -119,6 +123,7 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
     for (bool more = true; more && !code; more = json_is_true(json_object_get(page, "more"))) {
         const bool is_first = !page;
         code = next_page(&ex, &page, prefix);
+        ex.is_damaged |= json_is_true(json_object_get(page, "damaged"));
         if (is_first) {
             ex.is_incomplete = json_is_true(json_object_get(page, "incomplete"));
             ex.is_offline = json_is_true(json_object_get(page, "offline"));

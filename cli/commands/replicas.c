@@ -159,6 +159,7 @@ static void print_replica(const json_t *replica)
     (void)printf("             %.*s: %zu other member%s%s\n", *name ? 32 : 8, *name ? name : gn_cli_text(replica, "id"),
                  len, gn_cli_plural((double)len),
                  json_is_true(json_object_get(replica, "full"))         ? ", incomplete because the replica is full"
+                 : json_is_true(json_object_get(replica, "damaged"))    ? ", incomplete because it was damaged"
                  : json_is_true(json_object_get(replica, "incomplete")) ? ", incomplete because it has never synced"
                                                                         : "");
     char conflicts[CONFLICTS_TEXT_MAX];

@@ -13,6 +13,7 @@
 #include "node/api/rekey.h"
 #include "node/api/replicas.h"
 #include "node/host/advice.h"
+#include "node/spaces/service.h"
 #include "node/system/checks.h"
 #include "node/traversal/traversal.h"
 
@@ -100,17 +101,42 @@ static void check_packets(struct gn_node *n, struct gn_machine_report *r)
                        "the kernel's UDP buffers are sometimes full");
 }
 
-static void check_machine(struct gn_node *n, struct gn_machine_report *r)
+static void check_stores(struct gn_node *n, struct gn_machine_report *r)
 {
+    const struct gn_spaces_storage spaces = n->spaces ? gn_spaces_storage(n->spaces) : (struct gn_spaces_storage){0};
+    const size_t before = r->len;
+    char id[GN_ID_TEXT_LEN + 1];
     struct gn_host_counters c;
     gn_host_counters(n->host, &c);
+    gn_id_print(id, &spaces.damaged);
+    if (c.store_last_error)
+        gn_machine_say(r, "store", "fail", c.store_last_error == GN_E_NO_SPACE ? "free some space" : "check the disk",
+                       "the last write failed: %s", gn_store_error_text(n->store));
+    if (spaces.failure == GN_E_CORRUPT)
+        gn_machine_say(r, "store", "fail",
+                       "the node tries a repair every minute, which needs room for a copy of spaces/",
+                       "the database of the spaces is damaged");
+    else if (spaces.failure)
+        gn_machine_say(r, "store", "fail",
+                       spaces.failure == GN_E_NO_SPACE ? "free some disk space, or raise spaces-max" : "check the disk",
+                       "the last write to a space failed: %s", gn_err_text(spaces.failure));
+    if (spaces.locked > 0)
+        gn_machine_say(r, "store", "fail", "join each missing space or folder with a new ticket, or restore a backup",
+                       "damage has destroyed the permissions of %zu replica%s, which the node serves to nobody",
+                       spaces.locked, spaces.locked == 1 ? "" : "s");
+    if (!gn_id_is_zero(&spaces.damaged))
+        gn_machine_say(r, "store", "fail",
+                       "start another member, restore a backup, or accept the loss with 'ghostnet kv space offline ID'",
+                       "damage may have removed entries of %s", id);
+    if (r->len == before)
+        gn_machine_say(r, "store", "ok", NULL, "%llu commits, no error", (unsigned long long)c.store_commits);
+}
+
+static void check_machine(struct gn_node *n, struct gn_machine_report *r)
+{
     gn_machine_check_descriptors(r);
     gn_machine_check_disk(r, n->dir.path);
-    if (c.store_last_error)
-        gn_machine_say(r, "store", "fail", "free some space, then check the log", "the last write failed: %s",
-                       gn_store_error_text(n->store));
-    else
-        gn_machine_say(r, "store", "ok", NULL, "%llu commits, no error", (unsigned long long)c.store_commits);
+    check_stores(n, r);
     struct gn_seal_time time;
     gn_host_time(n->host, &time);
     gn_machine_check_clock(r, &time);

@@ -47,7 +47,7 @@ static double gauge_value(enum gauge gauge, const struct gn_api_replica *r, cons
     case ENTRIES:
         return (double)r->entries;
     case INCOMPLETE:
-        return r->is_full || (r->state.incomplete && !r->state.offline);
+        return r->is_full || r->state.damaged || (r->state.incomplete && !r->state.offline);
     case CONFLICTS:
         return (double)r->conflicts;
     case CONFLICTS_TOTAL:
@@ -67,7 +67,8 @@ static void emit_replica_gauge(enum gauge gauge, const struct gn_api_replica *r,
 {
     static const char *const texts[GAUGES][2] = {
         {"ghostnet_space_entries", "Entries in the replica of a space, including tombstones."},
-        {"ghostnet_space_incomplete", "1 if the replica has never synced, or lacks entries that it could not store."},
+        {"ghostnet_space_incomplete",
+         "1 if the replica has never synced, is damaged, or lacks entries that it could not store."},
         {"ghostnet_space_conflicts", "Losing writes that this node lists for a space, counted up to 10,000."},
         {"ghostnet_space_conflicts_total", "Losing writes that this node has found in a space."},
         {"ghostnet_space_member_up", "0 if the last sync with a member of a space failed."},

@@ -19,7 +19,7 @@
 #include "node/system/own_files.h"
 #include "overlay/folder/disk.h"
 #include "storage/blob/os_blob_folder.h"
-#include "storage/spaces/lmdb_space.h"
+#include "storage/spaces/lmdb_repair.h"
 #include "storage/store/lmdb_store.h"
 
 #define ENTRIES_AT_ONCE 128U
@@ -250,7 +250,10 @@ static enum gn_err settle_folders(struct settling *s, char why[GN_LMDB_STORE_WHY
                                   const struct gn_lmdb_store_options *options)
 {
     struct gn_space_store *db = NULL;
-    enum gn_err err = gn_lmdb_space_open(&db, why, gn_alloc_default(), options);
+    bool repaired = false;
+    enum gn_err err = gn_lmdb_repair_open(&db, &repaired, why, gn_alloc_default(), options);
+    if (repaired)
+        gn_backup_notice(s->notices, "the restored database spaces/ was damaged, and has been rebuilt");
     if (err)
         return err;
     for (uint32_t space = 0; !err;) {

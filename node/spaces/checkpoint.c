@@ -22,7 +22,7 @@ void gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *
 {
     const gn_time_us now = gn_os_clock_now();
     if (!db || !gn_lmdb_space_is_logged(db)) {
-        c->latest = 0;
+        *c = (struct gn_spaces_checkpoint){0};
         return;
     }
     if (c->latest == 0 || c->change != gn_lmdb_space_last_change(db)) {
@@ -30,8 +30,10 @@ void gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *
         c->due = gn_time_min(c->latest, now + CHECKPOINT_QUIET);
         c->change = gn_lmdb_space_last_change(db);
     }
-    if (now >= c->due)
-        c->due = c->latest = make_checkpoint(db, env, true) ? now + CHECKPOINT_RETRY : 0;
+    if (now >= c->due) {
+        c->err = make_checkpoint(db, env, true);
+        c->due = c->latest = c->err ? now + CHECKPOINT_RETRY : 0;
+    }
     if (c->latest != 0)
         gn_alarm_at(alarm, c->due);
 }

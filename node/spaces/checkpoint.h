@@ -13,6 +13,7 @@ struct gn_spaces_checkpoint {
     gn_time_us latest; /* The time of the next checkpoint if the writes continue, or 0 if the log is empty. */
     gn_time_us due;
     uint64_t change; /* The store's last change number when `due` was set. */
+    enum gn_err err; /* The result of the last attempt, while the log is not empty. */
 };
 
 /* Makes a checkpoint if one is due, and sets `alarm` to the time of the next one. Call this after each commit, and when

@@ -214,5 +214,8 @@ enum gn_err gn_groups_pack(struct gn_groups *g, struct gn_writer *out, struct gn
     err = gn_lmdb_space_changes(g->db, g->number, number - 1U, pack_consecutive_row, &p);
     while (!err && p.missing)
         err = pack_row_by_place(g, &p, record.places[next_missing(&p)]);
-    return !err && out->overflow ? GN_E_CORRUPT : err;
+    if (err || out->overflow)
+        return err ? err : GN_E_CORRUPT;
+    packed->present = record.proof.present;
+    return GN_OK;
 }

@@ -65,6 +65,7 @@ GN_MUST_CHECK enum gn_err gn_groups_release(struct gn_groups *g, uint64_t refere
 /* The description of an encoded group. */
 struct gn_groups_packed {
     size_t entries;
+    uint64_t present; /* Bit i is set if entry i was encoded. It is 0 after an error. */
     uint64_t through; /* All changes from the group's number up to this change number belong to the group. */
 };
 /* Encodes the stored entries of the closed group `number`. GN_KV_ITEM_MAX bytes are always enough. Returns GN_E_CORRUPT

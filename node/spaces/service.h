@@ -16,8 +16,15 @@ struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const str
 /* Waits for the replica's first sync, as gn_first_sync_wait does. */
 void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req,
                                 bool gives_up);
-/* Allows an incomplete replica to be used as it is, and finishes `call` without a result. */
+/* Allows an incomplete or damaged replica to be used as it is, and finishes `call` without a result. */
 void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
+
+struct gn_spaces_storage {
+    enum gn_err failure;  /* See gn_spaces_store_failure. */
+    size_t locked;        /* The number of locked replicas (repair.h). */
+    struct gn_id damaged; /* The first space or folder that waits for a refill, or zero. */
+};
+struct gn_spaces_storage gn_spaces_storage(const struct gn_spaces *s);
 
 /* Describes the replicas of all spaces that are not reserved, without local names. Returns an array of `*len` items
  * that the caller frees, or NULL if there is no memory. */

@@ -6,6 +6,8 @@
  */
 #include "node/spaces/spaces.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -26,6 +28,7 @@
 #include "node/spaces/push.h"
 #include "node/spaces/recheck.h"
 #include "node/spaces/rekey.h"
+#include "node/spaces/repair.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/revoke.h"
 #include "node/spaces/service.h"
@@ -52,6 +55,7 @@ struct space {
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
     struct gn_writes_space *writes;
+    struct gn_repair repair;
     gn_time_us opened_at;           /* When the space was created, joined or loaded from disk. */
     struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
     uint64_t mark_change; /* The store's last change, and the time, when the members were last given the fingerprint. */
@@ -68,6 +72,7 @@ struct gn_spaces {
     char *path; /* Folder of the store. */
     struct gn_spaces_store *store;
     struct gn_spaces_expiry expiry;
+    gn_time_us repair_at; /* The earliest time of the next repair of the store. */
     struct gn_sync *sync;
     struct gn_announce *announce;
     struct gn_writes *writes;
@@ -135,6 +140,13 @@ static struct space *need_open_space(const struct gn_spaces *s, struct gn_api_ca
     return NULL;
 }
 
+/* Works like need_space, but also accepts the space of a folder. */
+static struct space *need_any_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id)
+{
+    struct space *sp = gn_group_is_closing(s->env.group) ? NULL : find_space(s, id);
+    return sp ? sp : need_space(s, call, id);
+}
+
 /* Fails a call with `err` and the store's error message. */
 static void fail_call(const struct gn_spaces *s, struct gn_api_call *call, enum gn_err err)
 {
@@ -144,10 +156,20 @@ static void fail_call(const struct gn_spaces *s, struct gn_api_call *call, enum 
 
 /* ---- The first sync ---- */
 
+/* A damaged replica is incomplete, but no request waits for its refill. */
+static struct gn_api_replica_state replica_state_of(const struct space *sp)
+{
+    struct gn_api_replica_state state = gn_first_sync_state(sp->first_sync);
+    state.damaged = gn_repair_is_damaged(&sp->repair);
+    if (state.damaged && !state.incomplete)
+        state.incomplete = state.offline = true;
+    return state;
+}
+
 struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const struct gn_id *space)
 {
     const struct space *sp = find_space(s, space);
-    return sp && !sp->reserved ? gn_first_sync_state(sp->first_sync) : (struct gn_api_replica_state){0};
+    return sp && !sp->reserved ? replica_state_of(sp) : (struct gn_api_replica_state){0};
 }
 
 void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req,
@@ -160,10 +182,12 @@ void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, c
 
 void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)
 {
-    const struct space *sp = need_space(s, call, space);
-    if (!sp)
+    struct space *sp = need_any_space(s, call, space);
+    if (!sp || (!gn_repair_is_damaged(&sp->repair) && refuse_reserved(sp, call)))
         return;
-    const enum gn_err err = gn_first_sync_allow_offline(sp->first_sync);
+    enum gn_err err = gn_repair_accept(&sp->repair);
+    if (!err && !sp->reserved)
+        err = gn_first_sync_allow_offline(sp->first_sync);
     if (err)
         fail_call(s, call, err);
     else
@@ -320,6 +344,8 @@ static const char *describe_problem(struct space *sp)
     const char *sync_error = gn_sync_error(sp->sync);
     if (gn_rekeying_is_removed(sp->rekeying))
         return GN_REKEYING_REMOVED;
+    if (gn_repair_is_damaged(&sp->repair))
+        return GN_REPAIR_DAMAGED;
     if (why == GN_KV_REFUSED_SPACE)
         return gn_sync_store_error(sp->sync);
     if (why != GN_KV_REFUSALS && !*sync_error)
@@ -386,7 +412,7 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
             continue;
         struct gn_api_replica *out = &items[(*len)++];
         out->id = gn_replica_ticket(sp->replica)->space;
-        out->state = gn_first_sync_state(sp->first_sync);
+        out->state = replica_state_of(sp);
         out->entries = gn_replica_count(sp->replica, &mark);
         out->conflicts = gn_losers_count(gn_replica_losers(sp->replica));
         out->conflicts_total = gn_replica_losers(sp->replica)->total;
@@ -395,6 +421,18 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
         gn_health_describe_members(out, sp->members, gn_replica_writers(sp->replica));
     }
     return items;
+}
+
+struct gn_spaces_storage gn_spaces_storage(const struct gn_spaces *s)
+{
+    struct gn_spaces_storage out = {.failure = gn_spaces_store_failure(s->store),
+                                    .locked = gn_repair_count_locked(s->store)};
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (gn_repair_is_damaged(&sp->repair) && gn_id_is_zero(&out.damaged))
+            out.damaged = gn_replica_ticket(sp->replica)->space;
+    }
+    return out;
 }
 
 void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_member *req)
@@ -510,6 +548,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     gn_older_load(replica, sp->members);
     gn_rekeying_resume(sp->rekeying);
     gn_replica_older(replica)->avoids_groups = sp->reserved; /* A folder has few entries, and has its own conflicts. */
+    gn_repair_load(&sp->repair, replica, sp->members);
     gn_alarm_within(s->env.tick, GN_SPACES_SOON);
     *out = sp;
     return GN_OK;
@@ -590,11 +629,29 @@ void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct 
     }
 }
 
+/* Loads the replica of the ticket's space if it is locked. */
+static enum gn_err unlock_space(struct gn_spaces *s, struct space **out, const struct gn_kv_ticket *ticket)
+{
+    struct gn_replica *replica = NULL;
+    const uint32_t number = gn_repair_find_locked(s->store, &ticket->space);
+    if (number == 0)
+        return GN_OK;
+    enum gn_err err = gn_replica_unlock(&replica, s->store, number, ticket);
+    if (!err)
+        err = add_space(s, out, replica);
+    return err ? err : gn_revocations_load((*out)->revocations);
+}
+
 /* Joins the ticket's space, or adds the ticket's permissions if this node is already a member. On an error, fails
  * the call and returns NULL. */
 static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, const struct gn_kv_ticket *t)
 {
     struct space *sp = find_space(s, &t->space);
+    enum gn_err err = sp ? GN_OK : unlock_space(s, &sp, t);
+    if (err) {
+        fail_call(s, call, err);
+        return NULL;
+    }
     if (!sp)
         return install_space(s, call, t, NULL);
     if (refuse_reserved(sp, call))
@@ -608,7 +665,7 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
                     "unencrypted data. Leave the space and join again");
         return NULL;
     }
-    enum gn_err err = gn_rekeying_offer(sp->rekeying, t);
+    err = gn_rekeying_offer(sp->rekeying, t);
     if (!err)
         err = gn_replica_improve(sp->replica, t);
     if (err)
@@ -704,13 +761,6 @@ struct gn_rekeying *gn_spaces_rekeying(const struct gn_spaces *s, const struct g
 {
     const struct space *sp = find_space(s, space);
     return sp ? sp->rekeying : NULL;
-}
-
-/* Works like need_space, but also accepts the space of a folder. */
-static const struct space *need_any_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id)
-{
-    const struct space *sp = gn_group_is_closing(s->env.group) ? NULL : find_space(s, id);
-    return sp ? sp : need_space(s, call, id);
 }
 
 void gn_spaces_rekey(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_rekey *req,
@@ -836,6 +886,21 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
     note_mark(sp);
     save_members(sp);
     gn_first_sync_tick(sp->first_sync);
+    gn_repair_tick(&sp->repair);
+}
+
+static void repair_spaces(struct gn_spaces *s)
+{
+    if (!gn_repair_store(s->store, &s->repair_at, &s->env))
+        return;
+    GN_LIST_FOR (n, &s->spaces) {
+        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (sp->leave_call)
+            continue;
+        (void)!gn_replica_commit_rights(sp->replica); /* The copy in memory is intact. */
+        gn_repair_load(&sp->repair, sp->replica, sp->members);
+        gn_replica_check_again(sp->replica); /* The damage may have interrupted a check. */
+    }
 }
 
 static void on_tick_alarm(void *owner)
@@ -849,6 +914,7 @@ static void on_tick_alarm(void *owner)
     s->lost = gn_spaces_store_lost(s->store);
     gn_alarm_within(s->env.tick, GN_MS(TICK_MS));
     gn_writes_check_waits(s->writes);
+    repair_spaces(s);
     GN_LIST_FOR_SAFE (n, after, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
         if (sp->leave_call)
@@ -915,6 +981,18 @@ static void free_spaces(void *data)
     gn_alloc_free(s->env.alloc, s);
 }
 
+/* The store is opened only if its folder exists, so a node without spaces uses no resources for it. */
+static enum gn_err resume_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY_MAX])
+{
+    char file[PATH_MAX];
+    (void)snprintf(file, sizeof file, "%s/data.mdb", s->path);
+    if (access(s->path, F_OK) != 0)
+        return GN_OK;
+    if (access(file, F_OK) != 0)
+        GN_LOG(s->env.log, GN_LOG_WARN, "spaces.store.missing", GN_F_STR("path", file));
+    return load_spaces(s, why);
+}
+
 enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX],
                           const struct gn_spaces_config *config)
 {
@@ -951,8 +1029,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     s->writes = s->store ? gn_writes_new(&s->env, s->store, need_writes, s) : NULL;
     if (!s->writes || !s->sync || !s->announce || !s->epoch_server)
         return GN_E_NO_MEMORY;
-    /* The store is opened only if its folder exists, so a node without spaces uses no resources for it. */
-    return access(path, F_OK) == 0 ? load_spaces(s, why) : GN_OK;
+    return resume_spaces(s, why);
 }
 
 void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data)

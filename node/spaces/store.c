@@ -12,6 +12,7 @@
 #include "node/spaces/source.h"
 #include "overlay/spaces/epoch.h"
 #include "overlay/spaces/validate.h"
+#include "storage/spaces/lmdb_repair.h"
 
 #define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
 /* A commit blocks the event loop. If it takes longer than QUICK_COMMIT, the next commit waits for the excess time, so
@@ -181,8 +182,10 @@ static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
         (void)gn_spaces_store_commit(s);
     if (!gn_lmdb_space_in_batch(s->db)) {
         enum gn_err err = gn_lmdb_space_begin(s->db, use_reserve);
-        if (err)
+        if (err) {
+            s->why_last = err;
             return err;
+        }
         s->batch_uses_reserve = use_reserve;
     }
     s->batch_len++;
@@ -217,6 +220,14 @@ uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s)
 enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s)
 {
     return s->why_lost;
+}
+
+enum gn_err gn_spaces_store_failure(const struct gn_spaces_store *s)
+{
+    if (s->db && gn_lmdb_space_is_damaged(s->db))
+        return GN_E_CORRUPT;
+    /* Other damage has been repaired since the batch failed. */
+    return s->why_last && s->why_last != GN_E_CORRUPT ? s->why_last : s->checkpoint.err;
 }
 
 uint64_t gn_spaces_store_last_change(const struct gn_spaces_store *s)
@@ -465,7 +476,7 @@ static enum gn_err save_rights(struct gn_replica *r)
     const size_t cap = r->writers.len * GN_KV_GRANT_MAX + 1U;
     uint8_t *grants = gn_alloc_zeroed(s->env->alloc, 1, cap);
     enum gn_err err = grants ? GN_OK : GN_E_NO_MEMORY;
-    GN_CHECK(gn_lmdb_space_in_batch(s->db));
+    gn_lmdb_space_bypass_log(s->db); /* A damaged log must not undo a revocation or a rekey. */
     gn_kv_ticket_print(text, &r->ticket);
     if (!err)
         err = gn_lmdb_space_set_info(s->db, r->number, NOTE_TICKET, gn_slice_str(text));
@@ -854,8 +865,7 @@ enum gn_err gn_replica_drop(struct gn_replica *r, bool *done)
     return drop_entries_of_space(r->store, done, r->number);
 }
 
-/* Finishes deleting a space that the node was leaving when it stopped. */
-static enum gn_err finish_leaving(struct gn_spaces_store *s, uint32_t number)
+enum gn_err gn_spaces_store_discard(struct gn_spaces_store *s, uint32_t number)
 {
     enum gn_err err = GN_OK;
     for (bool done = false; !done && !err;)
@@ -863,26 +873,33 @@ static enum gn_err finish_leaving(struct gn_spaces_store *s, uint32_t number)
     return err;
 }
 
-static enum gn_err load_replica(struct gn_spaces_store *s, uint32_t number)
+bool gn_spaces_store_is_locked(struct gn_spaces_store *s, uint32_t number)
 {
-    struct gn_replica *r = NULL;
+    struct gn_slice info;
+    return gn_lmdb_space_info(s->db, &info, number, NOTE_TICKET) == GN_E_NOT_FOUND ||
+           gn_lmdb_space_info(s->db, &info, number, NOTE_WRITERS) == GN_E_NOT_FOUND;
+}
+
+/* Uses `spare`, which may be NULL, if the stored ticket is missing. */
+static enum gn_err load_replica(struct gn_spaces_store *s, struct gn_replica **out, uint32_t number,
+                                const struct gn_kv_ticket *spare)
+{
     struct gn_kv_ticket ticket;
     struct gn_slice info;
     struct gn_reader in;
     struct gn_kv_grant grant;
     enum gn_err err = gn_lmdb_space_info(s->db, &info, number, NOTE_TICKET);
-    if (!err && info.len == 0)
-        return finish_leaving(s, number);
     if (!err && gn_kv_ticket_parse(&ticket, (const char *)info.data, info.len))
         err = GN_E_CORRUPT;
-    if (!err)
-        err = add_replica(s, &r, number, &ticket);
+    if (!err || (err == GN_E_NOT_FOUND && spare))
+        err = add_replica(s, out, number, err ? spare : &ticket);
     gn_kv_ticket_wipe(&ticket);
-    if (!err)
-        err = gn_lmdb_space_info(s->db, &info, number, NOTE_WRITERS);
     if (err)
-        /* The ticket and the grants are saved together, so neither can be missing. */
-        return err == GN_E_NOT_FOUND ? GN_E_CORRUPT : err;
+        return err;
+    struct gn_replica *r = *out;
+    err = gn_lmdb_space_info(s->db, &info, number, NOTE_WRITERS);
+    if (err)
+        return err == GN_E_NOT_FOUND ? GN_OK : err; /* A sync delivers the grants again. */
     gn_reader_init(&in, info);
     while (gn_reader_left(&in) > 0 && gn_kv_grant_decode(&grant, &in) == GN_OK)
         /* The signature is verified again, because the data on disk may have been altered. */
@@ -890,6 +907,33 @@ static enum gn_err load_replica(struct gn_spaces_store *s, uint32_t number)
     if (gn_lmdb_space_info(s->db, &info, number, NOTE_CHECKING) == GN_OK && info.len > 0)
         gn_replica_check_again(r); /* The node stopped before the check had finished. */
     return GN_OK;
+}
+
+enum gn_err gn_replica_unlock(struct gn_replica **out, struct gn_spaces_store *s, uint32_t number,
+                              const struct gn_kv_ticket *ticket)
+{
+    *out = NULL;
+    const enum gn_err err = load_replica(s, out, number, ticket);
+    if (err && *out)
+        gn_replica_free(*out);
+    return err;
+}
+
+/* Loads a replica unless it is locked. Deletes a replica that the node was leaving, or that is locked and empty. */
+static enum gn_err resume_replica(struct gn_spaces_store *s, uint32_t number)
+{
+    static const uint8_t first[GN_KV_PLACE];
+    struct gn_replica *r = NULL;
+    struct gn_space_entry row;
+    struct gn_slice ticket;
+    if (gn_lmdb_space_info(s->db, &ticket, number, NOTE_TICKET) == GN_OK && ticket.len == 0)
+        return gn_spaces_store_discard(s, number);
+    if (!gn_spaces_store_is_locked(s, number))
+        return load_replica(s, &r, number, NULL);
+    GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.locked",
+           GN_F_STR("why", "damage has destroyed a space's ticket or grants"));
+    return gn_lmdb_space_next(s->db, &row, number, first) == GN_E_NOT_FOUND ? gn_spaces_store_discard(s, number)
+                                                                            : GN_OK;
 }
 
 /* Advances the change counter to the current time in microseconds. If the folder was restored from an older copy,
@@ -914,12 +958,15 @@ enum gn_err gn_spaces_store_open(struct gn_spaces_store *s, char why[GN_LMDB_STO
     why[0] = '\0';
     if (s->db)
         return GN_OK;
-    enum gn_err err = gn_lmdb_space_open(&s->db, why, s->env->alloc, &s->options);
+    bool repaired = false;
+    enum gn_err err = gn_lmdb_repair_open(&s->db, &repaired, why, s->env->alloc, &s->options);
+    if (repaired)
+        GN_LOG(s->env->log, GN_LOG_WARN, "spaces.store.repaired", GN_F_STR("found", "at the start"));
     if (!err && gn_lmdb_space_has_dropped_record(s->db))
         GN_LOG(s->env->log, GN_LOG_WARN, "spaces.log.truncated",
                GN_F_STR("why", "the last record of spaces/log is incomplete or damaged, and its writes were dropped"));
     while (!err && (err = gn_lmdb_space_number(s->db, &number, number)) == GN_OK) {
-        err = load_replica(s, number);
+        err = resume_replica(s, number);
         if (err)
             (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%.200s: the metadata of a space is damaged", s->options.path);
     }

@@ -72,6 +72,8 @@ bool gn_spaces_store_in_batch(const struct gn_spaces_store *s);
 /* Returns the number of batches that failed to reach the disk. */
 uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s);
 enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s); /* Returns the error of the last such batch. */
+/* Returns the error of the last batch or checkpoint, or GN_E_CORRUPT while the store awaits a repair. */
+enum gn_err gn_spaces_store_failure(const struct gn_spaces_store *s);
 /* These two functions return the last change number that was assigned, and the last change number that is on disk. */
 uint64_t gn_spaces_store_last_change(const struct gn_spaces_store *s);
 uint64_t gn_spaces_store_last_durable(const struct gn_spaces_store *s);
@@ -104,6 +106,13 @@ void gn_replica_free(struct gn_replica *r); /* Frees the memory of the replica, 
 GN_MUST_CHECK enum gn_err gn_replica_leave(struct gn_replica *r);
 /* Deletes one batch of the replica's entries from disk. Sets `*done` when nothing is left. */
 GN_MUST_CHECK enum gn_err gn_replica_drop(struct gn_replica *r, bool *done);
+/* Returns true if the stored replica `number` has lost its ticket or its grants (repair.h). */
+bool gn_spaces_store_is_locked(struct gn_spaces_store *s, uint32_t number);
+/* Loads a locked replica, with `ticket` in place of a lost ticket. gn_replica_improve then saves the permissions. */
+GN_MUST_CHECK enum gn_err gn_replica_unlock(struct gn_replica **out, struct gn_spaces_store *s, uint32_t number,
+                                            const struct gn_kv_ticket *ticket);
+/* Deletes a stored replica that is not loaded. */
+GN_MUST_CHECK enum gn_err gn_spaces_store_discard(struct gn_spaces_store *s, uint32_t number);
 
 /* Writes a note to the open batch. A note is a named value that another module stores with the replica. `name` can
  * be up to 16 bytes long. */

@@ -249,7 +249,7 @@ static void abort_exchange(struct exchange *m, enum gn_err err)
     if (m->space && (err == GN_E_CORRUPT || err == GN_E_IO))
         set_space_problem(m->space, "spaces.store.failed",
                           err == GN_E_IO ? "cannot sync, because reading the replica from the disk failed"
-                                         : "cannot sync, because the replica contains corrupt data. Restore a backup");
+                                         : "cannot sync, because the replica contains corrupt data");
     gn_link_abort(m->stream, gn_err_class(err) == GN_ERR_CLASS_PEER ? GN_LINK_BAD_REQUEST
                              : err == GN_E_FULL                     ? GN_LINK_BUSY
                                                                     : GN_LINK_INTERNAL);

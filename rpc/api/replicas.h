@@ -10,6 +10,7 @@ struct gn_api_replica_state {
     /* The space was joined, and its replica has not yet synced with a complete replica. Keys may be missing. */
     bool incomplete;
     bool offline;    /* The replica is incomplete, and the user has chosen to use it anyway. */
+    bool damaged;    /* The replica is incomplete, because damage on the disk may have removed entries. */
     uint64_t cursor; /* A watch that resumes after this cursor reports every later change. */
 };
 

@@ -128,7 +128,7 @@ export function keys(space, empty, writable = true, changes = null) {
     const { deleted } = await api.ask("DELETE", `/v1/kv/${space}?prefix=${encodeURIComponent(prefix)}`);
     toast(`Deleted ${count(deleted, "key")}.`);
   }));
-  const incomplete = h("p", { class: "note", hidden: true }, "This replica has never synced, so keys may be missing.");
+  const incomplete = h("p", { class: "note", hidden: true }, "This replica has never synced or was damaged, so keys may be missing.");
   async function load() {
     const turn = ++asked, answer = await api.get(`/v1/kv/${space}?limit=${most}&prefix=${encodeURIComponent(begin.value)}`);
     if (turn !== asked) return; // A newer request has replaced this one.

@@ -9,11 +9,9 @@
 
 /* The rows are in GN_SPACE_SYSTEM, so that a store of an earlier format needs no new table:
  *
- *   RECORD, space u32, kind u8, key -> checksum, ends u64, value
- *   DUE, ends u64, the key of the record's row -> empty value
+ *   GN_SPACE_AUX_RECORD, space u32, kind u8, key -> checksum, ends u64, value
+ *   GN_SPACE_AUX_DUE, ends u64, the key of the record's row -> empty value
  */
-#define RECORD 'r'
-#define DUE 'x'
 #define RECORD_HEAD 6U
 #define DUE_HEAD 9U
 
@@ -29,7 +27,7 @@ static void make_aux_key(struct aux_key *k, const struct gn_space_aux_id *id)
 {
     uint8_t *record = k->bytes + DUE_HEAD;
     GN_CHECK(id->key.len <= GN_SPACE_AUX_KEY_MAX);
-    record[0] = RECORD;
+    record[0] = GN_SPACE_AUX_RECORD;
     gn_store_u32(record + 1, id->space);
     record[5] = (uint8_t)id->kind;
     if (id->key.len > 0)
@@ -44,7 +42,7 @@ static MDB_val aux_record_key(const struct aux_key *k)
 
 static MDB_val aux_due_key(struct aux_key *k, gn_wall_s ends)
 {
-    k->bytes[0] = DUE;
+    k->bytes[0] = GN_SPACE_AUX_DUE;
     gn_store_u64(k->bytes + 1, ends);
     return gn_lmdb_env_val(k->bytes, DUE_HEAD + k->record_len);
 }
@@ -63,6 +61,16 @@ static enum gn_err decode_aux(struct gn_space_tables *t, struct gn_space_aux *ou
     out->ends = gn_load_u64(row.data);
     out->value = gn_slice_of(row.data + 8, row.len - 8U);
     return GN_OK;
+}
+
+size_t gn_lmdb_aux_index_key(uint8_t *out, struct gn_slice key, struct gn_slice row)
+{
+    if (row.len < 8U || key.len > RECORD_HEAD + GN_SPACE_AUX_KEY_MAX || gn_load_u64(row.data) == UINT64_MAX)
+        return 0;
+    out[0] = GN_SPACE_AUX_DUE;
+    memcpy(out + 1, row.data, 8);
+    memcpy(out + DUE_HEAD, key.data, key.len);
+    return DUE_HEAD + key.len;
 }
 
 static enum gn_err read_aux(struct gn_space_tables *t, struct gn_space_aux *out, const struct aux_key *k)
@@ -188,7 +196,7 @@ static enum gn_err first_aux_key(struct gn_space_tables *t, struct aux_key *k, s
 
 enum gn_err gn_lmdb_aux_expire(struct gn_space_tables *t, size_t *removed, gn_wall_s now, size_t limit)
 {
-    static const uint8_t prefix[1] = {DUE};
+    static const uint8_t prefix[1] = {GN_SPACE_AUX_DUE};
     for (; *removed < limit; ++*removed) {
         struct aux_key k = {0};
         enum gn_err err = first_aux_key(t, &k, 0, gn_lmdb_env_val(prefix, sizeof prefix));
@@ -203,7 +211,7 @@ enum gn_err gn_lmdb_aux_expire(struct gn_space_tables *t, size_t *removed, gn_wa
 
 enum gn_err gn_lmdb_aux_drop(struct gn_space_tables *t, size_t *removed, uint32_t space, size_t limit)
 {
-    uint8_t prefix[5] = {RECORD};
+    uint8_t prefix[5] = {GN_SPACE_AUX_RECORD};
     gn_store_u32(prefix + 1, space);
     for (; *removed < limit; ++*removed) {
         struct aux_key k = {0};

@@ -64,5 +64,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_aux_list_nested(struct gn_space_tables *t, con
  * `*removed` reaches `limit`. The first removes expired records, and the second removes the records of a space. */
 GN_MUST_CHECK enum gn_err gn_lmdb_aux_expire(struct gn_space_tables *t, size_t *removed, gn_wall_s now, size_t limit);
 GN_MUST_CHECK enum gn_err gn_lmdb_aux_drop(struct gn_space_tables *t, size_t *removed, uint32_t space, size_t limit);
+/* Writes the key of the index row for a record's row to `out`, which needs GN_SPACE_ROW_KEY_MAX bytes. `row` is the
+ * value without its checksum. Returns the length of the key, or 0 if the record has no index row. */
+size_t gn_lmdb_aux_index_key(uint8_t *out, struct gn_slice key, struct gn_slice row);
 
 #endif

@@ -11,12 +11,8 @@
 #include "storage/store/lmdb_format.h"
 
 #define CHANGE_BYTES 8U
-#define NAMED_BYTES 6U
 #define GN_SPACE_DUE 28U /* Size in bytes of a key in the GN_SPACE_EXPIRY table. */
 
-/* The records that report a space's removed entries are stored as the entries of a second space, whose number has
- * this bit set. They therefore have change numbers and expire like entries, and earlier releases ignore them. */
-#define REMOVALS 0x80000000U
 #define GAPS_MAX 256U
 /* Size of the record for one skipped range of change numbers. It holds the last number before the range (u64) and
  * the last number in the range (u64). */
@@ -101,7 +97,7 @@ static enum gn_err decode_entry(struct gn_space_store *s, MDB_txn *txn, struct g
     if (key.mv_size != 4U + CHANGE_BYTES || gn_lmdb_format_unwrap(&row, slice_of(key), slice_of(value)))
         return space_damaged(s, "an entry");
     const size_t head_len = gn_space_row_head_of(&head, row);
-    out->removed = (gn_load_u32(key.mv_data) & REMOVALS) != 0;
+    out->removed = (gn_load_u32(key.mv_data) & GN_SPACE_REMOVALS) != 0;
     out->change = gn_load_u64((const uint8_t *)key.mv_data + 4);
     if ((head_len > 0 && !read_head(s, txn, s->expanded, head_len, gn_load_u32(key.mv_data), head)) ||
         gn_space_row_decode(out, s->expanded, row))
@@ -122,7 +118,7 @@ static enum gn_err follow_place_row(struct gn_space_store *s, MDB_txn *txn, stru
         if (gn_lmdb_format_unwrap(&row, slice_of(key), slice_of(value)) || gn_space_row_decode_format_1(out, row))
             return space_damaged(s, "an entry");
         memcpy(out->place, place, GN_SPACE_PLACE);
-        out->removed = (space & REMOVALS) != 0;
+        out->removed = (space & GN_SPACE_REMOVALS) != 0;
         return GN_OK;
     }
     const struct gn_space_key change = change_key(space, gn_load_u64(value.mv_data));
@@ -242,11 +238,11 @@ struct walk {
     void *data;
 };
 
-/* Finds the entry called `name` among the entries whose key hashes start with the NAMED_BYTES of `prefix`. */
+/* Finds the entry called `name` among the entries whose key hashes start with the GN_SPACE_NAMED_BYTES of `prefix`. */
 static enum gn_err find_named_entry(const struct walk *w, struct gn_space_entry *e, struct gn_slice name,
                                     const uint8_t *prefix)
 {
-    const struct gn_space_key from = space_key_of(gn_load_u32(w->from.bytes), prefix, NAMED_BYTES);
+    const struct gn_space_key from = space_key_of(gn_load_u32(w->from.bytes), prefix, GN_SPACE_NAMED_BYTES);
     MDB_val key = space_key_val(&from), value;
     MDB_cursor *cursor = NULL;
     enum gn_err err = GN_E_NOT_FOUND;
@@ -271,7 +267,7 @@ static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry 
 {
     const struct gn_slice name = gn_slice_of((const uint8_t *)key.mv_data + 4, key.mv_size - 4U);
     const bool by_name = w->table == GN_SPACE_KEYS;
-    if (by_name && value.mv_size == NAMED_BYTES)
+    if (by_name && value.mv_size == GN_SPACE_NAMED_BYTES)
         return find_named_entry(w, e, name, value.mv_data);
     if (value.mv_size != GN_SPACE_PLACE)
         return by_name ? space_damaged(w->s, "an index") : decode_entry(w->s, w->txn, e, key, value);
@@ -297,6 +293,7 @@ static enum gn_err walk_index(const struct walk *w)
         if (key.mv_size < w->prefix_len || memcmp(key.mv_data, w->from.bytes, w->prefix_len) != 0)
             break;
         err = follow_index_row(w, &e, key, place);
+        s->db.env.is_damaged |= err == GN_E_NOT_FOUND; /* Damage may have changed the row, and hidden a key. */
         more = err == GN_E_NOT_FOUND || (!err && w->visit(w->data, &e));
         err = err == GN_E_NOT_FOUND ? GN_OK : err;
     }
@@ -368,9 +365,9 @@ enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint6
     enum gn_err err = GN_OK;
     /* Visit the entries and the removal records together, in the order of their change numbers. Each round visits
      * one of the two sequences up to the next change number of the other sequence. */
-    for (uint32_t from = space; !err && !m.stopped && m.before != UINT64_MAX; from ^= REMOVALS) {
+    for (uint32_t from = space; !err && !m.stopped && m.before != UINT64_MAX; from ^= GN_SPACE_REMOVALS) {
         m.before = UINT64_MAX;
-        err = gn_lmdb_space_changes(s, from ^ REMOVALS, m.after, note_first_change, &m.before);
+        err = gn_lmdb_space_changes(s, from ^ GN_SPACE_REMOVALS, m.after, note_first_change, &m.before);
         if (!err)
             err = gn_lmdb_space_changes(s, from, m.after, visit_merged, &m);
     }
@@ -499,7 +496,18 @@ enum gn_err gn_lmdb_space_open(struct gn_space_store **out, char why[GN_LMDB_STO
 
 bool gn_lmdb_space_has_dropped_record(const struct gn_space_store *s)
 {
-    return s->db.log.has_dropped_record;
+    return s->db.log.loaded.has_torn_end;
+}
+
+bool gn_lmdb_space_is_damaged(const struct gn_space_store *s)
+{
+    return s->db.env.is_damaged;
+}
+
+enum gn_err gn_lmdb_space_reopen(struct gn_space_store *s, uint64_t last_change)
+{
+    s->change = s->committed_change = last_change;
+    return gn_lmdb_tables_reopen(&s->db);
 }
 
 void gn_lmdb_space_close(struct gn_space_store *s)
@@ -561,6 +569,12 @@ void gn_lmdb_space_rollback(struct gn_space_store *s)
     s->change = s->committed_change;
 }
 
+void gn_lmdb_space_bypass_log(struct gn_space_store *s)
+{
+    GN_CHECK(s->db.in_batch);
+    s->db.log.is_usable = false;
+}
+
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
 {
     return s->db.in_batch;
@@ -596,7 +610,7 @@ static void due_key(uint8_t out[GN_SPACE_DUE], uint32_t space, const struct gn_s
 /* Returns true if `value`, from a row of the name index, refers to the key hash `place`. */
 static bool names_place(MDB_val value, const uint8_t place[GN_SPACE_PLACE])
 {
-    return (value.mv_size == NAMED_BYTES || value.mv_size == GN_SPACE_PLACE) &&
+    return (value.mv_size == GN_SPACE_NAMED_BYTES || value.mv_size == GN_SPACE_PLACE) &&
            memcmp(value.mv_data, place, value.mv_size) == 0;
 }
 
@@ -635,13 +649,13 @@ static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct 
 static int index_name(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
 {
     const struct gn_space_key name = space_key_of(space, e->key.data, e->key.len);
-    MDB_val key = space_key_val(&name), place = gn_lmdb_env_val(e->place, NAMED_BYTES);
+    MDB_val key = space_key_val(&name), place = gn_lmdb_env_val(e->place, GN_SPACE_NAMED_BYTES);
     int rc = gn_lmdb_tables_insert(&s->db, GN_SPACE_KEYS, key, &place);
     if (rc != MDB_KEYEXIST)
         return rc;
     if (names_place(place, e->place))
         return 0;
-    return gn_lmdb_tables_put(&s->db, GN_SPACE_KEYS, key, gn_lmdb_env_val(e->place, NAMED_BYTES));
+    return gn_lmdb_tables_put(&s->db, GN_SPACE_KEYS, key, gn_lmdb_env_val(e->place, GN_SPACE_NAMED_BYTES));
 }
 
 /* Adds an entry to the sums and to all indexes except the key hash index. */
@@ -661,7 +675,7 @@ static int share_head(struct gn_space_store *s, bool *shared, uint32_t space, co
 {
     uint8_t bytes[GN_SPACE_HEAD_MAX], buffer[GN_LMDB_FORMAT_SUM + GN_SPACE_HEAD_MAX];
     uint16_t head = 0;
-    const size_t len = space & REMOVALS ? 0 : gn_space_row_head(bytes, &head, e);
+    const size_t len = space & GN_SPACE_REMOVALS ? 0 : gn_space_row_head(bytes, &head, e);
     *shared = false;
     if (len == 0)
         return 0;
@@ -736,6 +750,23 @@ enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const
     return rc == MDB_NOTFOUND ? space_damaged(s, "an index") : gn_lmdb_env_error(&s->db.env, rc, "writing");
 }
 
+enum gn_err gn_lmdb_space_reindex(struct gn_space_store *s, struct gn_slice key, struct gn_slice value)
+{
+    struct gn_space_entry e = {0}, old = {0};
+    const enum gn_err err = decode_entry(s, s->db.env.write, &e, gn_lmdb_env_val(key.data, key.len),
+                                         gn_lmdb_env_val(value.data, value.len));
+    if (err)
+        return err;
+    const uint32_t space = gn_load_u32(key.data);
+    const struct gn_space_key at = space_key_of(space, e.place, GN_SPACE_PLACE);
+    const bool has_old = read_entry(s, s->db.env.write, &old, space, e.place) == GN_OK;
+    int rc = has_old && old.change < e.change ? unindex_entry(s, space, &old, true) : 0;
+    if (rc == 0 && !(has_old && old.change == e.change))
+        rc = gn_lmdb_tables_put(&s->db, GN_SPACE_ENTRIES, space_key_val(&at),
+                                gn_lmdb_env_val(key.data + 4, CHANGE_BYTES));
+    return gn_lmdb_env_error(&s->db.env, rc ? rc : index_entry(s, space, &e), "writing");
+}
+
 /* ---- Change numbers from which a watch cannot resume ---- */
 
 /* Reads a row of the system table. A missing row is read as an empty value. */
@@ -756,7 +787,7 @@ static enum gn_err read_system_row(struct gn_space_store *s, struct gn_slice *ou
 static MDB_val horizon_key(uint8_t out[HORIZON_KEY], uint32_t space)
 {
     memcpy(out, "horizon", 8);
-    gn_store_u32(out + 7, space & ~REMOVALS);
+    gn_store_u32(out + 7, space & ~GN_SPACE_REMOVALS);
     return gn_lmdb_env_val(out, HORIZON_KEY);
 }
 
@@ -850,7 +881,8 @@ enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space, cons
     err = gn_lmdb_space_remove(s, space, record.place);
     if (err)
         return err;
-    return gn_lmdb_space_is_tight(s) ? gn_lmdb_space_forget(s, space) : gn_lmdb_space_put(s, space | REMOVALS, &record);
+    return gn_lmdb_space_is_tight(s) ? gn_lmdb_space_forget(s, space)
+                                     : gn_lmdb_space_put(s, space | GN_SPACE_REMOVALS, &record);
 }
 
 static enum gn_err remove_expired_entry(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
@@ -932,7 +964,7 @@ enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t sp
     *done = false;
     for (size_t i = 0; i < GN_SPACE_DROP; i++) {
         uint8_t place[GN_SPACE_PLACE];
-        enum gn_err err = first_to_drop(s, &e, space | REMOVALS);
+        enum gn_err err = first_to_drop(s, &e, space | GN_SPACE_REMOVALS);
         if (err == GN_E_NOT_FOUND)
             err = first_to_drop(s, &e, space);
         if (err == GN_E_NOT_FOUND) {
@@ -943,7 +975,7 @@ enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t sp
         if (err)
             return err;
         memcpy(place, e.place, sizeof place);
-        err = gn_lmdb_space_remove(s, e.removed ? space | REMOVALS : space, place);
+        err = gn_lmdb_space_remove(s, e.removed ? space | GN_SPACE_REMOVALS : space, place);
         if (err)
             return err == GN_E_NOT_FOUND ? space_damaged(s, "an index") : err;
     }

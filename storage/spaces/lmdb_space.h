@@ -25,7 +25,8 @@
 #include "base/time.h"
 #include "storage/store/lmdb_store.h"
 
-#define GN_SPACE_FORMAT 4U         /* The newest format of the store. */
+#define GN_SPACE_FORMAT_LOG 5U     /* The format of a store while its log exists. */
+#define GN_SPACE_FORMAT 4U         /* The newest format of the rows. */
 #define GN_SPACE_FORMAT_COMPACT 3U /* The format of a store that needs nothing from a newer format. */
 #define GN_SPACE_PLACE 16U
 #define GN_SPACE_KEY_MAX 255U
@@ -54,11 +55,14 @@ struct gn_space_entry {
 struct gn_space_store;
 struct gn_space_tables;
 
-/* Opens the store. The options and errors are the same as for gn_lmdb_store_open. */
+/* Opens the store without repairing it (lmdb_repair.h). The options and errors are the same as for gn_lmdb_store_open.
+ */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_open(struct gn_space_store **out, char why[GN_LMDB_STORE_WHY_MAX],
                                              const struct gn_alloc *alloc, const struct gn_lmdb_store_options *options);
 /* Directly after gn_lmdb_space_open, returns true if the last record of the log was incomplete or damaged. */
 bool gn_lmdb_space_has_dropped_record(const struct gn_space_store *s);
+/* Returns true if damage was found, and has not been repaired yet. */
+bool gn_lmdb_space_is_damaged(const struct gn_space_store *s);
 /* Rolls back an open batch, makes a checkpoint without `keep_log` if the disk allows it, and frees the store. */
 void gn_lmdb_space_close(struct gn_space_store *s);
 /* Returns the details of the last error. Never returns NULL. */
@@ -75,6 +79,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool rem
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_commit(struct gn_space_store *s);
 void gn_lmdb_space_rollback(struct gn_space_store *s);
+/* Makes the open batch commit directly to the database, so that the loss of the log cannot undo the batch. */
+void gn_lmdb_space_bypass_log(struct gn_space_store *s);
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s);
 /* Returns true if some committed batches are only in the write-ahead log. They use memory until the next checkpoint. */
 bool gn_lmdb_space_is_logged(const struct gn_space_store *s);
@@ -169,5 +175,14 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_number(struct gn_space_store *s, uint32_
 /* Removes up to GN_SPACE_DROP entries and auxiliary records of a space. When none is left, also removes the space's
  * metadata and sets `*done`. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space);
+
+/* ---- Operations for lmdb_repair.c ---- */
+
+/* Adds a stored entry to the indexes and the sums, and removes an earlier entry with the same key hash. `key` and
+ * `value` are a copy of the entry's row. Call this for all rows in order. Returns GN_E_CORRUPT, and writes nothing, if
+ * the row cannot be decoded. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_reindex(struct gn_space_store *s, struct gn_slice key, struct gn_slice value);
+/* Continues with the file that has replaced the database. No batch may be open. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_reopen(struct gn_space_store *s, uint64_t last_change);
 
 #endif

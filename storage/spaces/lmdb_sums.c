@@ -106,7 +106,7 @@ static enum gn_err write_sum(struct gn_space_sums *s, MDB_cursor *cursor, const 
     const struct gn_slice name = sum_key(key_bytes, delta->range);
     struct gn_set_sum sum;
     const enum gn_err err = read_sum(s, cursor, &sum, name);
-    /* A damaged sum stays damaged, and is reported when it is read. An error here would block all later checkpoints. */
+    /* A damaged sum stays damaged until the store is repaired. An error here would block all later checkpoints. */
     if (err)
         return err == GN_E_CORRUPT ? GN_OK : err;
     const bool is_stored = sum.count != 0;

@@ -5,8 +5,8 @@
  * that cannot use the log is committed by a checkpoint.
  *
  * While the log is in use, the row "log" holds its epoch and the format of the other rows, and the row "format" holds
- * GN_SPACE_FORMAT, so that releases without a log refuse the store. Each checkpoint stores a new epoch, and thereby
- * invalidates the records that it contains in the same atomic step.
+ * GN_SPACE_FORMAT_LOG, so that releases that cannot read the log refuse the store. Each checkpoint stores a new epoch,
+ * and thereby invalidates the records that it contains in the same atomic step.
  */
 #include "storage/spaces/lmdb_tables.h"
 
@@ -32,10 +32,10 @@
 static const char *const table_names[GN_SPACE_TABLES] = {"system",  "info",   "entries", "keys",
                                                          "changes", "expiry", "sums"};
 
-static const struct gn_lmdb_schema schema = {.format = "ghostnet spaces",
+static const struct gn_lmdb_schema schema = {.format = GN_SPACE_FORMAT_NAME,
                                              .version = GN_SPACE_FORMAT_COMPACT,
                                              .oldest = 1,
-                                             .newest = GN_SPACE_FORMAT,
+                                             .newest = GN_SPACE_FORMAT_LOG,
                                              .tables = table_names,
                                              .tables_len = GN_SPACE_TABLES};
 
@@ -198,7 +198,7 @@ static enum gn_err write_log_row(struct gn_space_tables *t, const uint64_t *epoc
     gn_lmdb_format_wrap(row, gn_slice_str("log"), gn_slice_of(data, sizeof data));
     int rc = epoch ? store_row(t, GN_SPACE_SYSTEM, key, &value, 0) : delete_row(t, GN_SPACE_SYSTEM, key);
     if (rc == 0 || rc == MDB_NOTFOUND)
-        rc = gn_lmdb_env_set_version(&t->env, epoch ? GN_SPACE_FORMAT : t->batch_format);
+        rc = gn_lmdb_env_set_version(&t->env, epoch ? GN_SPACE_FORMAT_LOG : t->batch_format);
     return gn_lmdb_env_error(&t->env, rc, "writing");
 }
 
@@ -218,8 +218,10 @@ static enum gn_err checkpoint(struct gn_space_tables *t, bool keep_log)
     uint64_t epoch = 0;
     const bool is_large = estimate_dirty_bytes(t) >= LARGE_CHECKPOINT;
     const uint64_t log_bytes = wanted_log_bytes(t);
-    keep_log = keep_log && gn_lmdb_env_room(&t->env) >= ROOM_MIN && gn_os_random_fill(&epoch, sizeof epoch) == GN_OK &&
-               gn_space_log_create(&t->log) == 0;
+    const bool has_old_log = t->log.loaded.len > 0 && !t->log.loaded.has_magic; /* Such a file must be deleted first. */
+    keep_log = keep_log && !has_old_log && gn_lmdb_env_room(&t->env) >= ROOM_MIN &&
+               gn_os_random_fill(&epoch, sizeof epoch) == GN_OK && gn_space_log_create(&t->log) == 0;
+    epoch = gn_wal_record_next_epoch(t->log.epoch, epoch);
     t->log.is_usable = false; /* After an error, it is unknown which epoch the disk holds. */
     t->may_have_log |= keep_log;
     enum gn_err err = write_log_row(t, keep_log ? &epoch : NULL);
@@ -287,18 +289,13 @@ static enum gn_err load_log(struct gn_space_tables *t)
     enum gn_err err = gn_lmdb_env_read(&t->env, &txn);
     if (!err)
         err = read_log_row(t, txn, &epoch, &t->format);
-    if (err == GN_E_NOT_FOUND && is_database_unused(t, txn) && gn_space_log_size(t->env.path) > 0)
+    if (err == GN_E_NOT_FOUND && is_database_unused(t, txn) && gn_space_log_size(t->env.path) > (int64_t)GN_WAL_BLOCK)
         return refuse_lost_database(t, t->env.path);
     if (err)
         return err == GN_E_NOT_FOUND ? GN_OK : err;
-    const int rc = gn_space_log_load(&t->log, epoch);
-    if (rc == ENOENT || rc == EBADMSG) {
-        (void)snprintf(t->env.why, sizeof t->env.why,
-                       "%.120s/" GN_SPACE_LOG_FILE " is %s. It holds the last writes before the node stopped. To "
-                       "continue without them, put an empty file in its place.",
-                       t->env.path, rc == ENOENT ? "missing" : "damaged");
-        return GN_E_CORRUPT;
-    }
+    const int rc = gn_space_log_load(&t->log, epoch, t->env.opened_version >= GN_SPACE_FORMAT_LOG);
+    if (rc == ENOENT || rc == EBADMSG)
+        return gn_lmdb_env_damaged(&t->env, "the log");
     t->may_have_log = rc == 0;
     t->needs_checkpoint = t->log.durable_len > 0;
     return gn_lmdb_env_error(&t->env, rc, "reading the log");
@@ -327,6 +324,24 @@ void gn_lmdb_tables_close(struct gn_space_tables *t)
     abort_transaction(t);
     gn_space_log_fini(&t->log);
     gn_lmdb_env_close(&t->env);
+}
+
+enum gn_err gn_lmdb_tables_reopen(struct gn_space_tables *t)
+{
+    GN_CHECK(!t->in_batch);
+    gn_space_log_remove(&t->log);
+    abort_transaction(t);
+    t->may_have_log = t->env.is_damaged = false;
+    t->format = t->batch_format = GN_SPACE_FORMAT;
+    return gn_lmdb_env_recover(&t->env);
+}
+
+enum gn_space_table gn_lmdb_tables_find(struct gn_slice name)
+{
+    unsigned table = 0;
+    while (table < GN_SPACE_TABLES && !gn_slice_eq(name, gn_slice_str(table_names[table])))
+        table++;
+    return (enum gn_space_table)table;
 }
 
 /* ---- Reading ---- */
@@ -426,17 +441,38 @@ static void begin_write(struct gn_space_tables *t)
     t->has_writes = true;
 }
 
-/* Adds an operation to the open record if its result `rc` is 0. Returns `rc`. */
-static int log_operation(struct gn_space_tables *t, int rc, enum gn_wal_action action, enum gn_space_table table,
-                         MDB_val key, MDB_val value)
+static void add_operation(struct gn_space_tables *t, enum gn_wal_action action, enum gn_space_table table, MDB_val key,
+                          MDB_val value)
 {
     const struct gn_wal_operation op = {.action = action,
                                         .table = (uint8_t)table,
                                         .key = gn_slice_of(key.mv_data, key.mv_size),
                                         .value = gn_slice_of(value.mv_data, value.mv_size)};
+    gn_space_log_add(&t->log, &op);
+}
+
+static int update_mirror(struct gn_space_tables *t, enum gn_wal_action action, MDB_val key, MDB_val value)
+{
+    uint8_t bytes[1U + GN_SPACE_ROW_KEY_MAX] = {GN_SPACE_MIRROR};
+    GN_CHECK(key.mv_size < sizeof bytes && value.mv_size <= sizeof t->scratch);
+    memcpy(bytes + 1, key.mv_data, key.mv_size);
+    key = gn_lmdb_env_val(bytes, 1U + key.mv_size);
+    value.mv_data = memmove(t->scratch, value.mv_data, value.mv_size); /* The value may point into the database. */
+    const int rc =
+        action == GN_WAL_PUT ? store_row(t, GN_SPACE_SYSTEM, key, &value, 0) : delete_row(t, GN_SPACE_SYSTEM, key);
     if (rc == 0)
-        gn_space_log_add(&t->log, &op);
-    return rc;
+        add_operation(t, action, GN_SPACE_SYSTEM, key, value);
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+/* If the result `rc` of an operation is 0, adds the operation to the open record and repeats it for a mirror row. */
+static int log_operation(struct gn_space_tables *t, int rc, enum gn_wal_action action, enum gn_space_table table,
+                         MDB_val key, MDB_val value)
+{
+    if (rc)
+        return rc;
+    add_operation(t, action, table, key, value);
+    return table == GN_SPACE_INFO ? update_mirror(t, action, key, value) : 0;
 }
 
 int gn_lmdb_tables_put(struct gn_space_tables *t, enum gn_space_table table, MDB_val key, MDB_val value)

@@ -14,6 +14,16 @@
 #include "storage/store/lmdb_env.h"
 
 #define GN_SPACE_SCRATCH 73792U
+#define GN_SPACE_FORMAT_NAME "ghostnet spaces"
+/* The records that report a space's removed entries are stored as the entries of a second space, whose number has
+ * this bit set. They therefore have change numbers and expire like entries, and earlier releases ignore them. */
+#define GN_SPACE_REMOVALS 0x80000000U
+#define GN_SPACE_NAMED_BYTES 6U
+#define GN_SPACE_ROW_KEY_MAX 511U /* LMDB's limit. */
+
+/* The first byte of a key in GN_SPACE_SYSTEM. No sync can replace metadata, so each row of GN_SPACE_INFO has a mirror
+ * row with the same value, whose key is GN_SPACE_MIRROR followed by the original key. */
+enum { GN_SPACE_MIRROR = 'm', GN_SPACE_AUX_RECORD = 'r', GN_SPACE_AUX_DUE = 'x' };
 
 /* Entries are stored in the order of their change numbers. New entries therefore fill consecutive pages, and only the
  * small index rows are written to random pages.
@@ -23,7 +33,7 @@
 enum gn_space_table {
     /* Store-wide rows: the format version ("format"), the epoch of the log ("log"), the last change number ("change"),
      * the skipped change numbers
-     * ("gaps"), for each space the last forgotten deletion ("horizon"), and the rows of lmdb_aux.c. */
+     * ("gaps"), for each space the last forgotten deletion ("horizon"), the mirror rows, and the rows of lmdb_aux.c. */
     GN_SPACE_SYSTEM,
     /* Metadata: space u32, name -> checksum, value. The name of a head (space_row.h) is a zero byte and its number. */
     GN_SPACE_INFO,
@@ -61,6 +71,10 @@ struct gn_space_tables {
 GN_MUST_CHECK enum gn_err gn_lmdb_tables_open(struct gn_space_tables *t, const struct gn_alloc *alloc,
                                               const struct gn_lmdb_store_options *options);
 void gn_lmdb_tables_close(struct gn_space_tables *t);
+/* Deletes the log, and opens the file that has replaced the database. After an error, the next batch tries again. */
+GN_MUST_CHECK enum gn_err gn_lmdb_tables_reopen(struct gn_space_tables *t);
+/* Returns the table called `name`, or GN_SPACE_TABLES. */
+enum gn_space_table gn_lmdb_tables_find(struct gn_slice name);
 
 /* Returns the transaction to read from. Data from the previous read becomes invalid. */
 GN_MUST_CHECK enum gn_err gn_lmdb_tables_read(struct gn_space_tables *t, MDB_txn **txn);

@@ -41,7 +41,7 @@ void gn_space_log_fini(struct gn_space_log *log)
 static int read_records(struct gn_space_log *log, int fd)
 {
     struct stat st;
-    size_t file_len = 0, len = 0;
+    size_t file_len = 0;
     if (fstat(fd, &st) != 0)
         return errno;
     if (st.st_size == 0)
@@ -52,13 +52,12 @@ static int read_records(struct gn_space_log *log, int fd)
         return ENOMEM;
     if (gn_os_io_read_at(fd, file, cap, &file_len, 0))
         return errno;
-    if (gn_wal_record_scan(&len, gn_slice_of(file, file_len), log->epoch))
-        return EBADMSG;
+    log->loaded = gn_wal_record_scan(file, file_len, log->epoch);
+    const size_t len = log->loaded.len;
     /* A killed process may have written a record without syncing it. Without this sync, the node could acknowledge
      * the record's entries to other members, and then lose them in a power cut. */
     if (len > 0 && !log->no_sync && fdatasync(fd) != 0)
         return errno;
-    log->has_dropped_record = file_len - len >= sizeof log->epoch && gn_load_u64(file + len) == log->epoch;
     gn_buffer_grow(&log->records, len);
     log->durable_len = len;
     return 0;
@@ -79,7 +78,7 @@ bool gn_space_log_lacks_database(const char *folder)
     return gn_space_log_size(folder) >= 0 && access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-int gn_space_log_load(struct gn_space_log *log, uint64_t epoch)
+int gn_space_log_load(struct gn_space_log *log, uint64_t epoch, bool needs_magic)
 {
     char path[PATH_MAX];
     name_log(log, path);
@@ -89,7 +88,7 @@ int gn_space_log_load(struct gn_space_log *log, uint64_t epoch)
         return errno;
     const int rc = read_records(log, fd);
     (void)close(fd);
-    return rc;
+    return rc == 0 && (log->loaded.has_gap || (needs_magic && !log->loaded.has_magic)) ? EBADMSG : rc;
 }
 
 struct gn_slice gn_space_log_durable(const struct gn_space_log *log)
@@ -103,9 +102,9 @@ void gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *o
 {
     const size_t head = log->records.len == log->durable_len ? GN_WAL_RECORD_HEAD : 0;
     const size_t len = head + GN_WAL_OPERATION_HEAD + op->key.len + op->value.len;
-    uint8_t *room = log->is_usable && log->records.len + len + GN_WAL_RECORD_TAIL <= log->limit
-                        ? gn_buffer_room(&log->records, log->alloc, len + GN_WAL_RECORD_TAIL)
-                        : NULL;
+    const size_t end = log->records.len + len + GN_WAL_RECORD_TAIL;
+    const bool fits = end <= log->limit && log->offset + end - log->durable_len <= GN_SPACE_LOG_MAX;
+    uint8_t *room = log->is_usable && fits ? gn_buffer_room(&log->records, log->alloc, len + GN_WAL_RECORD_TAIL) : NULL;
     log->is_usable = room != NULL;
     if (!room)
         return;
@@ -116,7 +115,7 @@ void gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *o
 /* Writes the open record, and fills the rest of the step with zeros if the record has extended the file. */
 static int write_record(struct gn_space_log *log)
 {
-    const size_t end = log->records.len;
+    const size_t len = log->records.len - log->durable_len, end = log->offset + len;
     const size_t zeros = end > log->allocated ? STEP - end % STEP : 0;
     if (zeros > 0) {
         uint8_t *room = gn_buffer_room(&log->records, log->alloc, zeros);
@@ -126,7 +125,7 @@ static int write_record(struct gn_space_log *log)
         log->allocated = end + zeros;
     }
     const uint8_t *record = log->records.data + log->durable_len;
-    return gn_os_io_write_at(log->fd, record, end + zeros - log->durable_len, log->durable_len) ? errno : 0;
+    return gn_os_io_write_at(log->fd, record, len + zeros, log->offset) ? errno : 0;
 }
 
 int gn_space_log_commit(struct gn_space_log *log)
@@ -141,13 +140,14 @@ int gn_space_log_commit(struct gn_space_log *log)
         rc = errno;
     if (rc == 0) {
         log->number++;
+        log->offset += gn_wal_record_padded(log->records.len - log->durable_len);
         log->durable_len = log->records.len;
         return 0;
     }
     /* Linux marks the pages as clean after a failed sync, so a later sync would succeed without writing them. No
      * record may follow this one, and the next epoch starts with an empty file. The record is also invalidated, so
      * that a restart does not replay a batch that was reported as failed. */
-    (void)!gn_os_io_write_at(log->fd, no_record, sizeof no_record, log->durable_len);
+    (void)!gn_os_io_write_at(log->fd, no_record, sizeof no_record, log->offset);
     log->is_usable = false;
     log->allocated = 0;
     return rc;
@@ -169,7 +169,8 @@ int gn_space_log_create(struct gn_space_log *log)
     const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
     if (fd < 0)
         return errno;
-    if (!log->no_sync && (fsync(fd) != 0 || gn_os_file_sync_dir(log->folder))) {
+    if (gn_os_io_write_at(fd, GN_WAL_MAGIC, sizeof GN_WAL_MAGIC, 0) ||
+        (!log->no_sync && (fdatasync(fd) != 0 || gn_os_file_sync_dir(log->folder)))) {
         (void)close(fd);
         return EIO;
     }
@@ -180,7 +181,10 @@ int gn_space_log_create(struct gn_space_log *log)
 void gn_space_log_restart(struct gn_space_log *log, uint64_t epoch, uint64_t wanted)
 {
     GN_CHECK(log->fd >= 0);
-    const bool keeps_size = log->allocated == STEP;
+    /* Many small batches use a block each, and would be slower if the file had to grow again in each epoch. */
+    const size_t blocks = (log->number * GN_WAL_BLOCK / STEP + 1U) * STEP;
+    const size_t kept = blocks < GN_SPACE_LOG_MIN ? blocks : GN_SPACE_LOG_MIN;
+    const bool keeps_size = log->allocated > 0 && log->allocated <= kept;
     gn_buffer_fini(&log->records, log->alloc);
     log->epoch = epoch;
     log->limit = wanted < GN_SPACE_LOG_MIN   ? GN_SPACE_LOG_MIN
@@ -188,7 +192,8 @@ void gn_space_log_restart(struct gn_space_log *log, uint64_t epoch, uint64_t wan
                                              : (size_t)wanted;
     log->number = 0;
     log->durable_len = 0;
-    log->allocated = log->allocated > 0 ? STEP : 0;
+    log->offset = GN_WAL_BLOCK;
+    log->allocated = keeps_size ? log->allocated : log->allocated > 0 ? kept : GN_WAL_BLOCK;
     log->is_usable = keeps_size || ftruncate(log->fd, (off_t)log->allocated) == 0;
 }
 

@@ -25,11 +25,12 @@ struct gn_space_log {
     struct gn_buffer records; /* The durable records, followed by the record of the open batch. */
     size_t durable_len;
     size_t limit;     /* The records of this epoch must fit into this many bytes. */
+    size_t offset;    /* The position of the next record in the file. */
     size_t allocated; /* The file has been written up to this offset, so a sync need not change its metadata. */
     /* True if the open batch can be committed to the log. After an error, after gn_space_log_load and when the log
      * is full, it is false until gn_space_log_restart. */
     bool is_usable;
-    bool has_dropped_record; /* gn_space_log_load has found an incomplete or damaged last record. */
+    struct gn_wal_scan loaded; /* The findings of gn_space_log_load. */
 };
 
 /* Borrows `alloc` and `folder`. Does not touch the disk. */
@@ -42,8 +43,9 @@ int64_t gn_space_log_size(const char *folder);
  */
 bool gn_space_log_lacks_database(const char *folder);
 
-/* Reads the records of `epoch`, and syncs the file. Returns EBADMSG if a record other than the last is damaged. */
-int gn_space_log_load(struct gn_space_log *log, uint64_t epoch);
+/* Reads the intact records of `epoch`, and syncs the file. Returns EBADMSG if acknowledged records may be missing.
+ * `needs_magic` is false for a log of format 4. */
+int gn_space_log_load(struct gn_space_log *log, uint64_t epoch, bool needs_magic);
 struct gn_slice gn_space_log_durable(const struct gn_space_log *log);
 
 /* Adds an operation to the record of the open batch. Clears log->is_usable if the operation does not fit. */
@@ -52,7 +54,7 @@ void gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *o
 int gn_space_log_commit(struct gn_space_log *log);
 void gn_space_log_rollback(struct gn_space_log *log);
 
-/* Creates the file durably if it is missing, and leaves its contents unchanged. */
+/* Creates the file durably if it is missing, and leaves its records unchanged. The file must not have format 4. */
 int gn_space_log_create(struct gn_space_log *log);
 /* These two functions discard all records, which LMDB must have committed. The first starts a new epoch in the
  * created file, with room for about `wanted` bytes. The second deletes the file. */

@@ -186,7 +186,7 @@ static uint64_t read_group(struct gn_reader *r, unsigned flags, uint64_t change)
     return flags & HAS_GROUP ? gn_reader_u64(r) : 0;
 }
 
-enum gn_err gn_space_row_decode(struct gn_space_entry *out, uint8_t buffer[GN_SPACE_SMALL_MAX], struct gn_slice row)
+enum gn_err gn_space_row_peek(struct gn_space_entry *out, struct gn_slice row)
 {
     struct gn_reader r;
     gn_reader_init(&r, row);
@@ -208,12 +208,20 @@ enum gn_err gn_space_row_decode(struct gn_space_entry *out, uint8_t buffer[GN_SP
         return GN_E_CORRUPT;
     if (!(flags & HAS_KEY))
         out->key = gn_slice_of(out->bytes.data + offset, key_len);
+    return check_sizes(out, &r);
+}
+
+enum gn_err gn_space_row_decode(struct gn_space_entry *out, uint8_t buffer[GN_SPACE_SMALL_MAX], struct gn_slice row)
+{
+    if (gn_space_row_peek(out, row))
+        return GN_E_CORRUPT;
+    const unsigned flags = row.data[FLAGS_AT];
     if ((flags & COMPACT) && !expand_entry(out, buffer, flags))
         return GN_E_CORRUPT;
     out->is_hash_derived = !(flags & HAS_HASH);
     if (out->is_hash_derived)
         out->hash = hash_bytes(out->bytes);
-    return check_sizes(out, &r);
+    return GN_OK;
 }
 
 enum gn_err gn_space_row_decode_format_1(struct gn_space_entry *out, struct gn_slice row)

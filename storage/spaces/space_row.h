@@ -43,6 +43,8 @@ size_t gn_space_row_head_of(uint16_t *head, struct gn_slice row);
  * the row is invalid. */
 GN_MUST_CHECK enum gn_err gn_space_row_decode(struct gn_space_entry *out, uint8_t buffer[GN_SPACE_SMALL_MAX],
                                               struct gn_slice row);
+/* Works like gn_space_row_decode, but needs no head, and leaves out->bytes and out->hash incomplete. */
+GN_MUST_CHECK enum gn_err gn_space_row_peek(struct gn_space_entry *out, struct gn_slice row);
 /* Decodes a row in format 1. The slices in `*out` point into `row`. Returns GN_E_CORRUPT if the row is invalid. */
 GN_MUST_CHECK enum gn_err gn_space_row_decode_format_1(struct gn_space_entry *out, struct gn_slice row);
 

@@ -8,6 +8,7 @@
 
 #define NUMBER_AT 8U
 #define LENGTH_AT 12U
+#define LATER_EPOCHS 4096U /* A copy of the log is recognized as too new for this many checkpoints. */
 #define FRAME_BYTES (GN_WAL_RECORD_HEAD + GN_WAL_RECORD_TAIL)
 
 void gn_wal_record_write_operation(uint8_t *out, const struct gn_wal_operation *op)
@@ -67,17 +68,45 @@ static size_t intact_record_len(struct gn_slice file, size_t at, uint64_t epoch)
     return gn_load_u64(record + covered) == gn_hash_table(record, covered) ? covered + GN_WAL_RECORD_TAIL : 0;
 }
 
-enum gn_err gn_wal_record_scan(size_t *len, struct gn_slice file, uint64_t epoch)
+uint64_t gn_wal_record_next_epoch(uint64_t epoch, uint64_t random)
 {
-    *len = 0;
-    for (uint32_t number = 0;; number++) {
-        const size_t record_len = intact_record_len(file, *len, epoch);
-        if (record_len == 0 || gn_load_u32(file.data + *len + NUMBER_AT) != number)
-            break;
-        *len += record_len;
+    return epoch == 0 ? random : ((epoch >> 32U) + 1U) << 32U | (uint32_t)random;
+}
+
+size_t gn_wal_record_padded(size_t len)
+{
+    return (len + GN_WAL_BLOCK - 1U) / GN_WAL_BLOCK * GN_WAL_BLOCK;
+}
+
+/* A program that copies the files of a running node one after another can produce such a log. */
+static bool has_later_epoch(struct gn_slice file, uint64_t epoch)
+{
+    if (file.len < GN_WAL_BLOCK + FRAME_BYTES)
+        return false;
+    const uint64_t found = gn_load_u64(file.data + GN_WAL_BLOCK);
+    return (uint32_t)((found >> 32U) - (epoch >> 32U) - 1U) < LATER_EPOCHS &&
+           intact_record_len(file, GN_WAL_BLOCK, found) > 0;
+}
+
+struct gn_wal_scan gn_wal_record_scan(uint8_t *file, size_t file_len, uint64_t epoch)
+{
+    const struct gn_slice all = gn_slice_of(file, file_len);
+    struct gn_wal_scan scan = {.has_magic = file_len >= sizeof GN_WAL_MAGIC &&
+                                            memcmp(file, GN_WAL_MAGIC, sizeof GN_WAL_MAGIC) == 0,
+                               .has_gap = has_later_epoch(all, epoch)};
+    uint32_t number = 0;
+    for (size_t at = 0; at + sizeof epoch <= file_len; at = scan.has_magic ? gn_wal_record_padded(at) : at) {
+        const size_t len = intact_record_len(all, at, epoch);
+        if (len == 0) {
+            const uint64_t wrong_bits = gn_load_u64(file + at++) ^ epoch;
+            scan.has_torn_end |= (wrong_bits & (wrong_bits - 1U)) == 0; /* The damaged bit may be in the epoch. */
+            continue;
+        }
+        scan.has_gap |= gn_load_u32(file + at + NUMBER_AT) != number++;
+        scan.has_torn_end = false;
+        memmove(file + scan.len, file + at, len);
+        scan.len += len;
+        at += len;
     }
-    for (size_t at = *len; at < file.len; at++)
-        if (intact_record_len(file, at, epoch) > 0)
-            return GN_E_CORRUPT;
-    return GN_OK;
+    return scan;
 }

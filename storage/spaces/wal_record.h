@@ -3,9 +3,13 @@
  *   record: epoch u64 | number u32 | n u32 | operations, n bytes | checksum u64
  *   operation: action u8 | table u8 | k u16 | v u32 | key, k bytes | value, v bytes
  *
- * A record holds one batch. The checksum covers all preceding bytes of the record. The epoch is a random number that
- * changes whenever the log restarts at offset 0, and the records of an epoch are numbered from 0. Neither a record of
- * an earlier epoch nor a stored value that imitates a record can therefore be taken for a current record.
+ * A record holds one batch. The checksum covers all preceding bytes of the record. The epoch changes whenever the log
+ * restarts, and the records of an epoch are numbered from 0. The upper half of an epoch counts from a random start, and
+ * the lower half is random. Neither a record of an earlier epoch nor a stored value that imitates a record can
+ * therefore be taken for a current record.
+ *
+ * In format 5, the file's first block holds GN_WAL_MAGIC, and each record starts a new block, so that no write touches
+ * the block of an acknowledged record. Format 4 has neither the first block nor any padding.
  */
 #ifndef GN_STORAGE_SPACES_WAL_RECORD_H
 #define GN_STORAGE_SPACES_WAL_RECORD_H
@@ -17,6 +21,8 @@
 #include "base/err.h"
 #include "base/slice.h"
 
+#define GN_WAL_MAGIC "ghostnet log 5\n"
+#define GN_WAL_BLOCK ((size_t)4096)
 #define GN_WAL_RECORD_HEAD 16U
 #define GN_WAL_RECORD_TAIL 8U
 #define GN_WAL_OPERATION_HEAD 8U
@@ -45,8 +51,17 @@ GN_MUST_CHECK enum gn_err gn_wal_record_read_operation(struct gn_wal_operation *
 void gn_wal_record_finish(uint8_t *record, size_t len, uint64_t epoch, uint32_t number);
 /* Consumes one record of `r`, which must hold only records that are known to be intact, and returns its operations. */
 struct gn_slice gn_wal_record_take(struct gn_reader *r);
-/* Sets `*len` to the length of the intact records of `epoch` at the start of `file`. A power cut can damage only the
- * last record. Returns GN_E_CORRUPT if an intact record follows a damaged record, because data has then been lost. */
-GN_MUST_CHECK enum gn_err gn_wal_record_scan(size_t *len, struct gn_slice file, uint64_t epoch);
+
+struct gn_wal_scan {
+    size_t len; /* The total length of the intact records. */
+    bool has_magic;
+    bool has_torn_end; /* The last record is incomplete or damaged, which a power cut can cause. */
+    bool has_gap;      /* A record is missing before an intact one, or a later epoch has overwritten the file. */
+};
+/* Moves the intact records of `epoch` to the start of `file`, without padding. */
+struct gn_wal_scan gn_wal_record_scan(uint8_t *file, size_t file_len, uint64_t epoch);
+/* Returns the epoch that follows `epoch`, which is 0 if there has been none. */
+uint64_t gn_wal_record_next_epoch(uint64_t epoch, uint64_t random);
+size_t gn_wal_record_padded(size_t len); /* Rounds `len` up to whole blocks. */
 
 #endif

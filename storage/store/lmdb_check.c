@@ -21,7 +21,7 @@
  * allocated and freed again. */
 #define TAIL_SLACK 65536U
 
-enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_OVERFLOW = 4, PAGE_META = 8, PAGE_KIND = 0x6f };
+enum { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_OVERFLOW = 4, PAGE_META = 8 };
 enum { NODE_BIG = 1, NODE_SUBTREE = 2, NODE_DUP = 4 };
 enum { TREE_INTEGER_KEYS = 8 };
 
@@ -74,6 +74,11 @@ struct check {
     /* Bitmap of the bytes in the current page that B-tree entries occupy. Each bit stands for two bytes. */
     uint8_t taken[PAGE_MAX / 16U];
     bool in_free; /* True while the tree of free pages is being checked. */
+    /* The remaining fields describe the table that is being salvaged. */
+    uint64_t rows;
+    uint8_t last_key[KEY_MAX];
+    size_t last_key_len;
+    bool is_after_separator; /* True if `last_key` is from a branch page, so that the next key may equal it. */
 };
 
 static enum gn_err report_corrupt(struct check *c, const char *why)
@@ -181,7 +186,7 @@ static enum gn_err check_overflow(struct check *c, uint64_t page, uint64_t len)
         return e;
     const struct page_head head = load_page_head(c, bytes);
     /* The value may have more overflow pages than it needs, because it can shrink within one transaction. */
-    if (head.number != page || (head.flags & PAGE_KIND) != PAGE_OVERFLOW || head.overflow_count < needed)
+    if (head.number != page || head.flags != PAGE_OVERFLOW || head.overflow_count < needed)
         return report_corrupt(c, "an overflow page is damaged");
     return claim_pages(c, page, head.overflow_count);
 }
@@ -222,6 +227,12 @@ static size_t node_at(const struct check *c, const uint8_t *page, size_t index)
 }
 
 static enum gn_err walk_tree(struct check *c, const struct tree_head *t, bool main_tree);
+static enum gn_err salvage_table(struct check *c, const struct tree_head *t);
+
+static bool is_salvaging(const struct check *c)
+{
+    return c->visitor && c->visitor->on_damage;
+}
 
 /* Returns the size of the node at offset `at`, including padding, or 0 if it extends past the end of the page. */
 static size_t node_len(const struct check *c, const uint8_t *page, size_t at, bool leaf)
@@ -290,7 +301,7 @@ static enum gn_err check_leaf_node(struct check *c, const uint8_t *page, size_t 
         if (c->visitor && !c->visitor->on_table(c->visitor->data, key))
             return GN_E_CANCELLED;
         const struct tree_head sub = load_tree_head(c, page + data);
-        return walk_tree(c, &sub, false);
+        return is_salvaging(c) ? salvage_table(c, &sub) : walk_tree(c, &sub, false);
     }
     if (e == GN_OK && c->in_free)
         return check_free_list(c, offset, len);
@@ -312,7 +323,7 @@ static enum gn_err read_page(struct check *c, uint8_t *page, size_t *keys, uint6
     if (e != GN_OK)
         return e;
     const struct page_head head = load_page_head(c, page);
-    if (head.number != number || (head.flags & PAGE_KIND) != (leaf ? PAGE_LEAF : PAGE_BRANCH))
+    if (head.number != number || head.flags != (leaf ? PAGE_LEAF : PAGE_BRANCH))
         return report_corrupt(c, "a page has the wrong number or type");
     if (head.lower < page_head_len(c) || head.lower > head.upper || head.upper > c->page_size || head.lower % 2U != 0)
         return report_corrupt(c, "the bounds of a page are damaged");
@@ -397,6 +408,116 @@ static enum gn_err walk_tree(struct check *c, const struct tree_head *t, bool ma
     }
 }
 
+/* ---- Salvaging ---- */
+
+/* Reports damage to the visitor, and returns only other errors. */
+static enum gn_err tolerate(struct check *c, enum gn_err e)
+{
+    if (e == GN_E_CORRUPT)
+        c->visitor->on_damage(c->visitor->data);
+    return e == GN_E_CORRUPT ? GN_OK : e;
+}
+
+/* A key that is out of order hides other rows from LMDB's search. */
+static void check_order(struct check *c, const uint8_t *key, size_t len, bool is_separator)
+{
+    const int order = memcmp(key, c->last_key, len < c->last_key_len ? len : c->last_key_len);
+    if (order < 0 || (order == 0 && len + c->is_after_separator <= c->last_key_len))
+        c->visitor->on_damage(c->visitor->data);
+    memcpy(c->last_key, key, len);
+    c->last_key_len = len;
+    c->is_after_separator = is_separator;
+}
+
+/* Returns false unless node `index` is completely inside the used part of its page. */
+static bool load_node(const struct check *c, struct node_head *out, const uint8_t *page, size_t index, bool leaf)
+{
+    const size_t at = node_at(c, page, index);
+    if (at < load_page_head(c, page).upper || at + sizeof *out > c->page_size || node_len(c, page, at, leaf) == 0)
+        return false;
+    memcpy(out, page + at, sizeof *out);
+    return out->key_len <= KEY_MAX;
+}
+
+/* Visits the readable rows under the page `number`, which is at `level` in a tree of `depth` levels. */
+static enum gn_err salvage_page(struct check *c, uint64_t number, size_t level, size_t depth)
+{
+    size_t keys = 0;
+    if (level == DEPTH_MAX / 2U)
+        return tolerate(c, GN_E_CORRUPT);
+    uint8_t *page = page_buffer(c, DEPTH_MAX / 2U + level);
+    if (!page)
+        return GN_E_NO_MEMORY;
+    memset(page, 0, page_head_len(c)); /* A page that cannot be claimed then has no nodes. */
+    enum gn_err e = tolerate(c, read_page(c, page, &keys, number, level + 1U == depth));
+    const struct page_head head = load_page_head(c, page);
+    const bool leaf = head.flags == PAGE_LEAF || (head.flags != PAGE_BRANCH && level + 1U == depth);
+    const size_t end = head.lower < c->page_size ? head.lower : (size_t)c->page_size;
+    for (size_t i = 0; e == GN_OK && page_head_len(c) + 2U * i + 2U <= end; i++) {
+        struct node_head node;
+        uint64_t child = 0;
+        if (!load_node(c, &node, page, i, leaf)) {
+            e = tolerate(c, GN_E_CORRUPT);
+            continue;
+        }
+        if (leaf || i > 0) /* LMDB ignores the first key of a branch page. */
+            check_order(c, page + node_at(c, page, i) + sizeof node, node.key_len, !leaf);
+        c->rows += leaf;
+        if (leaf)
+            e = tolerate(c, check_leaf_node(c, page, node_at(c, page, i), number, false));
+        else if (branch_child(c, &child, page, i) == GN_OK)
+            e = salvage_page(c, child, level + 1U, depth);
+    }
+    return e;
+}
+
+static enum gn_err salvage_table(struct check *c, const struct tree_head *t)
+{
+    const bool is_empty = t->root == (c->word == 8U ? UINT64_MAX : UINT32_MAX);
+    c->rows = c->last_key_len = 0;
+    const enum gn_err e = is_empty ? GN_OK : salvage_page(c, t->root, 0, t->depth);
+    const bool is_head_intact = t->flags == 0 && t->entries == c->rows && is_empty == (t->depth == 0);
+    return e != GN_OK || is_head_intact ? e : tolerate(c, GN_E_CORRUPT);
+}
+
+static enum gn_err salvage_orphans(struct check *c)
+{
+    enum gn_err e = GN_OK;
+    for (uint64_t number = 2; e == GN_OK && number <= c->last_page && number < c->file_pages; number++) {
+        uint8_t bytes[16] = {0};
+        if (!is_seen(c, number))
+            e = read_at(c, bytes, sizeof bytes, number * c->page_size);
+        const struct page_head head = load_page_head(c, bytes);
+        if (e == GN_OK && head.number == number && head.flags == PAGE_LEAF)
+            e = salvage_page(c, number, 0, 1);
+    }
+    return e;
+}
+
+/* ---- The whole file ---- */
+
+static enum gn_err walk_free_pages(struct check *c, const struct meta_head *meta)
+{
+    c->in_free = true;
+    const enum gn_err e = walk_tree(c, &meta->trees[0], false);
+    c->in_free = false;
+    return e;
+}
+
+static enum gn_err walk_trees(struct check *c, const struct meta_head *meta)
+{
+    const bool finds_orphans = is_salvaging(c) && c->visitor->finds_orphans;
+    const enum gn_err free_err = finds_orphans ? walk_free_pages(c, meta) : GN_OK;
+    const enum gn_err e = walk_tree(c, &meta->trees[1], true);
+    if (e != GN_OK)
+        return e;
+    if (!is_salvaging(c))
+        return walk_free_pages(c, meta);
+    if (!c->visitor->on_table(c->visitor->data, gn_slice_of(NULL, 0)))
+        return GN_E_CANCELLED;
+    return tolerate(c, !finds_orphans ? walk_free_pages(c, meta) : free_err ? free_err : salvage_orphans(c));
+}
+
 /* Returns the word size of a file that begins with `bytes`. The magic number follows the page header, whose length
  * depends on the word size. */
 static size_t word_size(const uint8_t bytes[META_PAGE_LEN])
@@ -428,6 +549,9 @@ static enum gn_err read_meta(struct check *c, struct meta_head *out, uint64_t fi
             return report_corrupt(c, "the header has an invalid page size");
         c->page_size = size;
     }
+    /* LMDB alternates between the two pages. A wrong number could select the older one, and undo a commit. */
+    if (metas[0].txn + 1U - metas[1].txn > 2U || (metas[0].txn == metas[1].txn && metas[0].txn > 0))
+        return report_corrupt(c, "the header has an invalid transaction number");
     *out = metas[metas[1].txn > metas[0].txn ? 1 : 0];
     c->file_pages = file_len / c->page_size;
     c->last_page = out->last_page;
@@ -452,10 +576,7 @@ static enum gn_err walk_file(struct check *c)
         e = c->seen ? GN_OK : GN_E_NO_MEMORY;
     }
     if (e == GN_OK)
-        e = walk_tree(c, &meta.trees[1], true);
-    c->in_free = true; /* The free lists are checked last, when all used pages are known. */
-    if (e == GN_OK)
-        e = walk_tree(c, &meta.trees[0], false);
+        e = walk_trees(c, &meta);
     for (size_t i = 0; i < DEPTH_MAX; i++)
         gn_alloc_free(c->alloc, c->pages[i]);
     gn_alloc_free(c->alloc, c->seen);

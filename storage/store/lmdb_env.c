@@ -23,6 +23,9 @@
 #define HEADROOM (UINT64_C(128) * 1024U * 1024U)
 #define RESERVE_MIN (UINT64_C(1024) * 1024U)
 #define FULL_BELOW UINT64_C(262144) /* A disk with fewer free bytes than this counts as full. */
+/* LMDB reports a short write as EIO. A file system can cut a write short while it still reports this many free bytes.
+ */
+#define SHORT_WRITE_BELOW (UINT64_C(8) << 20)
 /* Disk space preallocated past the end of the file, because a removal writes new pages before it frees old ones. */
 #define DISK_RESERVE UINT64_C(524288)
 #define PATH_LEN_MAX 4000U
@@ -76,6 +79,7 @@ static enum gn_err code_of(int rc)
 enum gn_err gn_lmdb_env_error(struct gn_lmdb_env *env, int rc, const char *what)
 {
     enum gn_err e = code_of(rc);
+    env->is_damaged |= e == GN_E_CORRUPT;
     if (rc == MDB_MAP_FULL && !env->disk_full && env->map_bytes < env->limit)
         (void)snprintf(env->why, sizeof env->why,
                        "%s: cannot map more than %llu bytes. Raise the address space limit (ulimit -v or LimitAS)",
@@ -93,6 +97,7 @@ enum gn_err gn_lmdb_env_error(struct gn_lmdb_env *env, int rc, const char *what)
 enum gn_err gn_lmdb_env_damaged(struct gn_lmdb_env *env, const char *part)
 {
     (void)snprintf(env->why, sizeof env->why, "%.160s: %s is damaged", env->path, part);
+    env->is_damaged = true;
     return GN_E_CORRUPT;
 }
 
@@ -102,11 +107,15 @@ static enum gn_err fail_env(struct gn_lmdb_env *env, enum gn_err e, const char *
     return e;
 }
 
-/* Returns true if the disk is nearly full. This is needed because LMDB reports a short write on a full disk as EIO. */
-static bool disk_is_full(const struct gn_lmdb_env *env)
+static bool has_less_free_than(const struct gn_lmdb_env *env, uint64_t bytes)
 {
     struct statvfs fs;
-    return statvfs(env->path, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < FULL_BELOW;
+    return statvfs(env->path, &fs) == 0 && (uint64_t)fs.f_bavail * fs.f_frsize < bytes;
+}
+
+static bool disk_is_full(const struct gn_lmdb_env *env)
+{
+    return has_less_free_than(env, FULL_BELOW);
 }
 
 /* ---- Opening ---- */
@@ -326,7 +335,7 @@ static enum gn_err make_file(struct gn_lmdb_env *env, const char *file, bool con
     close_env(env);
     if (rc == 0 && rename(fresh, file) != 0)
         rc = errno;
-    if (rc == EIO && disk_is_full(env))
+    if (rc == EIO && has_less_free_than(env, SHORT_WRITE_BELOW))
         rc = ENOSPC;
     if (rc != 0)
         (void)unlink(fresh);
@@ -335,6 +344,9 @@ static enum gn_err make_file(struct gn_lmdb_env *env, const char *file, bool con
         gn_lmdb_env_error(env, rc, convert ? "converting the store to this machine's word size" : "creating the store");
     if (e == GN_OK)
         e = gn_os_file_sync_dir(env->path);
+    name_file(env, folder, ".."); /* The store's own folder may be new, too. */
+    if (e == GN_OK && !env->no_sync && access(folder, R_OK) == 0)
+        e = gn_os_file_sync_dir(folder);
     return e == GN_OK || rc != 0 ? e : fail_env(env, e, gn_err_text(e));
 }
 
@@ -659,9 +671,9 @@ enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env)
         return GN_E_IO;
     int rc = mdb_txn_commit(txn);
     /* Sync through error_fd to detect a lost write. This is needed even if LMDB returned a different error. */
-    if (rc != 0 && !env->no_sync && (fdatasync(env->error_fd) != 0 || rc == EIO))
-        env->needs_recovery = true;
-    if (rc == EIO && disk_is_full(env))
+    const bool has_lost_write = rc != 0 && !env->no_sync && fdatasync(env->error_fd) != 0;
+    env->needs_recovery |= has_lost_write || (rc == EIO && !env->no_sync);
+    if (rc == EIO && has_less_free_than(env, has_lost_write ? FULL_BELOW : SHORT_WRITE_BELOW))
         rc = ENOSPC;
     if (rc == 0)
         keep_reserve(env);

@@ -47,6 +47,7 @@ struct gn_lmdb_env {
     int error_fd;
     /* True if the disk has lost a write. The file must be synced and reopened before the next write. */
     bool needs_recovery;
+    bool is_damaged;         /* True if a read has found damage. The store that repairs the file clears this flag. */
     uint32_t opened_version; /* The version in the "format" row when the file was opened. */
     char why[GN_LMDB_STORE_WHY_MAX];
 };

@@ -163,22 +163,53 @@ def a_batch_that_does_not_fit_leaves_nothing():
         check(batch(node, space, fillers(1))[0] == 200 and len(node.json("GET", f"/v1/kv/{space}")["entries"]) == 1, "keys are left")
 
 
-def a_damaged_replica_is_not_reported_as_a_full_disk():
+def damage(node, text):
+    with open(os.path.join(node.dir, "spaces", "data.mdb"), "r+b") as f:
+        data = f.read()
+        check(text in data, f"the store lacks {text}")
+        f.seek(0)
+        f.write(data.replace(text, text.swapcase()))
+
+
+def restart(node):
+    node.id = None
+    node.start().wait_ready()
+
+
+def store_fails(node):
+    return any(c["name"] == "store" and c["status"] == "fail" for c in node.json("GET", "/v1/nat")["checks"])
+
+
+def a_damaged_replica_is_reported_until_a_member_has_refilled_it():
     with Swarm() as swarm:
         (a, b), space, _ = team(swarm, 2)
-        put(a, space, "key", "about to be damaged")
-        wait_equal([a, b], space)
+        batch(a, space, [{"key": "key", "value": "about to be damaged"}, *fillers(3)], "?wait=2")
+        a.stop()
         b.stop()
-        with open(os.path.join(b.dir, "spaces", "data.mdb"), "r+b") as f:
-            data = f.read().replace(b"about to be", b"it has been")
-            f.seek(0)
-            f.write(data)
-        b.id = None
-        b.start().wait_ready()
+        damage(a, b"about to be")
+        restart(a)
+        export = a.cli("kv", "export", "--space", space)
+        check(export.returncode == 1 and len(export.stdout.splitlines()) == 3 and store_fails(a), f"{export}")
+        restart(b)
         b.json("POST", "/v1/peers", {"address": a.address})
-        check(batch(a, space, [{"key": "key", "value": "new"}])[0] == 200, "the write failed")
-        trouble = wait_for("a warning", lambda: "corrupt data" in (t := b.json("GET", "/v1/spaces")["spaces"][0]["trouble"] or "") and t, 30)
-        check("full" not in trouble, trouble)
+        wait_for("the refill", lambda: not store_fails(a), 30)
+        damage(b, b"about to be")  # The running node loses the entry's whole group, which the writer has signed again.
+        wait_for("the repair", lambda: b.cli("kv", "export", "--space", space).stdout.count(b"\n") == 4, 30)
+        wait_equal([a, b], space)
+
+
+def a_replica_without_its_ticket_is_locked_until_the_node_joins_again():
+    with Swarm() as swarm:
+        (a,), space, _ = team(swarm, 1)
+        put(a, space, "key", "value")
+        ticket = a.json("POST", f"/v1/spaces/{space}/tickets", {"right": "owner"})["ticket"]
+        a.stop()
+        damage(a, b"ticket")
+        restart(a)
+        check(a.json("GET", "/v1/spaces")["spaces"] == [] and store_fails(a), "the space is served")
+        a.json("POST", "/v1/spaces", {"ticket": ticket})
+        a.cli("kv", "space", "offline", space)
+        check(a.cli("kv", "get", "key", "--space", space).stdout.strip() == b"value" and not store_fails(a), "the key is lost")
 
 
 def deleting_a_prefix_removes_exactly_its_keys_on_all_members():
@@ -254,6 +285,7 @@ def export_and_import_copy_a_space_of_several_batches():
 if __name__ == "__main__":
     main(a_batch_is_applied_entirely_or_not_at_all, concurrent_batches_leave_equal_replicas_and_one_winner,
          killing_the_node_never_leaves_half_a_batch, import_reads_files_as_people_write_them,
-         a_batch_that_does_not_fit_leaves_nothing, a_damaged_replica_is_not_reported_as_a_full_disk,
+         a_batch_that_does_not_fit_leaves_nothing, a_damaged_replica_is_reported_until_a_member_has_refilled_it,
+         a_replica_without_its_ticket_is_locked_until_the_node_joins_again,
          large_batches_reach_the_members_in_several_pushes, the_acknowledgement_of_a_failed_write_does_not_count_for_the_next_write,
          deleting_a_prefix_removes_exactly_its_keys_on_all_members, export_and_import_copy_a_space_of_several_batches)

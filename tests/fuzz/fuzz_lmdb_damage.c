@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/slice.h"
+#include "storage/store/lmdb_check.h"
 #include "storage/store/lmdb_store.h"
 #include "storage/store/store.h"
 
@@ -134,11 +135,45 @@ static void use(struct gn_store *s)
     (void)!gn_store_expire(s, &removed, 40, 100);
 }
 
+static bool accept_table(void *data, struct gn_slice name)
+{
+    (void)data;
+    (void)name;
+    return true;
+}
+
+static bool accept_row(void *data, struct gn_slice key, struct gn_slice value)
+{
+    (void)data;
+    if (key.len == 0 || key.len + value.len > image.len)
+        abort();
+    return true;
+}
+
+static void note_damage(void *is_damaged)
+{
+    *(bool *)is_damaged = true;
+}
+
+/* Salvaging must notice all damage that the strict check finds. */
+static void salvage(bool finds_orphans)
+{
+    bool is_damaged = false, foreign = false;
+    const char *why = NULL;
+    const struct gn_lmdb_visitor visitor = {accept_table, accept_row, note_damage, finds_orphans, &is_damaged};
+    const int fd = open(image.file, O_RDONLY | O_CLOEXEC);
+    if (gn_lmdb_check_visit(gn_alloc_default(), fd, &visitor) == GN_OK && !is_damaged &&
+        gn_lmdb_check_file(&why, &foreign, gn_alloc_default(), fd) != GN_OK)
+        abort();
+    (void)close(fd);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (!image.bytes)
         make_image();
     write_image(data, size);
+    salvage(size % 2U);
     struct gn_store *s = open_store();
     if (s)
         use(s);

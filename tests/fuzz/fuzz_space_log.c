@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "storage/spaces/lmdb_audit.h"
 #include "storage/spaces/wal_record.h"
 #include "tests/support/fuzz.h"
 
@@ -19,6 +20,7 @@ static void check_operations(struct gn_slice operations)
     GN_CHECK(again);
     gn_reader_init(&r, operations);
     while (gn_reader_left(&r) > 0 && gn_wal_record_read_operation(&op, &r) == GN_OK) {
+        GN_CHECK(gn_lmdb_audit_row(op.table % GN_SPACE_TABLES, op.key, op.value).data.len <= op.value.len);
         gn_wal_record_write_operation(again + len, &op);
         len += GN_WAL_OPERATION_HEAD + op.key.len + op.value.len;
     }
@@ -26,36 +28,39 @@ static void check_operations(struct gn_slice operations)
     free(again);
 }
 
-static void check_file(struct gn_slice file, uint64_t epoch)
+static struct gn_wal_scan check_file(struct gn_slice file, uint64_t epoch)
 {
     struct gn_reader r;
-    size_t len = 0;
-    if (gn_wal_record_scan(&len, file, epoch))
-        return;
-    GN_CHECK(len <= file.len);
-    gn_reader_init(&r, gn_slice_of(file.data, len));
+    uint8_t *copy = malloc(file.len);
+    GN_CHECK(copy);
+    const struct gn_wal_scan scan = gn_wal_record_scan(memcpy(copy, file.data, file.len), file.len, epoch);
+    GN_CHECK(scan.len <= file.len);
+    gn_reader_init(&r, gn_slice_of(copy, scan.len));
     while (gn_reader_left(&r) > 0)
         check_operations(gn_wal_record_take(&r));
+    free(copy);
+    return scan;
 }
 
 /* A fuzzer cannot guess a checksum, so the input is also wrapped in two valid records, of which one is then damaged. */
-static void check_damage(const uint8_t *data, size_t size)
+static void check_damage(const uint8_t *data, size_t size, bool has_blocks)
 {
     const size_t record = size + FRAME, at = gn_load_u16(data) % (2U * record);
+    const size_t first = has_blocks ? GN_WAL_BLOCK : 0, step = has_blocks ? gn_wal_record_padded(record) : record;
     const uint64_t epoch = gn_load_u64(data) ^ UINT64_C(0x9e3779b97f4a7c15);
-    uint8_t *file = malloc(2U * record);
-    size_t len = 0;
+    uint8_t *file = calloc(1, first + 2U * step);
     GN_CHECK(file);
+    memcpy(file, GN_WAL_MAGIC, has_blocks ? sizeof GN_WAL_MAGIC : 0);
     for (uint32_t number = 0; number < 2; number++) {
-        memcpy(file + number * record + GN_WAL_RECORD_HEAD, data, size);
-        gn_wal_record_finish(file + number * record, record, epoch, number);
+        memcpy(file + first + number * step + GN_WAL_RECORD_HEAD, data, size);
+        gn_wal_record_finish(file + first + number * step, record, epoch, number);
     }
-    const struct gn_slice whole = gn_slice_of(file, 2U * record);
-    GN_CHECK(gn_wal_record_scan(&len, whole, epoch) == GN_OK && len == whole.len);
-    check_file(whole, epoch);
-    file[at] ^= data[2] | 1U;
-    const enum gn_err err = gn_wal_record_scan(&len, whole, epoch);
-    GN_CHECK(at < record ? err == GN_E_CORRUPT : err == GN_OK && len == record);
+    const struct gn_slice whole = gn_slice_of(file, first + 2U * step);
+    struct gn_wal_scan scan = check_file(whole, epoch);
+    GN_CHECK(!scan.has_gap && scan.len == 2U * record);
+    file[first + at / record * step + at % record] ^= data[2] | 1U;
+    scan = check_file(whole, epoch);
+    GN_CHECK(scan.has_gap == (at < record) && scan.len == record);
     free(file);
 }
 
@@ -64,6 +69,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size < 8U)
         return 0;
     check_file(gn_slice_of(data, size), gn_load_u64(data));
-    check_damage(data, size);
+    check_damage(data, size, data[3] & 1U);
     return 0;
 }

@@ -273,6 +273,8 @@ class Space:
             query = {"prefix": prefix or None, "after": found[-1].key if found else after or None,
                      "limit": None if limit is None else min(limit - len(found), 1000)}
             page = await self._http.call(Request("GET", route, self.id, query=query))
+            if page.get("damaged"):
+                raise errors.Incomplete(f"{errors.INCOMPLETE}, because it was damaged. See 'ghostnet doctor'", "UNREACHABLE")
             if page.get("incomplete") and not page["offline"]:
                 raise errors.Incomplete(f"{errors.INCOMPLETE}, because it has never synced. Call wait_synced or work_offline",
                                         "UNREACHABLE")

@@ -4,6 +4,7 @@
 
 #include "base/os_file.h"
 #include "storage/spaces/lmdb_space.h"
+#include "storage/spaces/wal_record.h"
 #include "tests/support/failing_disk.h"
 #include "tests/unit/storage/fixtures.h"
 
@@ -85,7 +86,7 @@ static void assert_keys(struct gn_space_store *store, uint32_t expected)
     assert_int_equal(all.count, expected);
 }
 
-/* Copies the files as a killed process leaves them. If `damaged` is not 0, the log's byte at that offset is changed. */
+/* Copies the files as a killed process leaves them. If `damaged` is not 0, that byte of the first record is changed. */
 static void copy_files(size_t damaged)
 {
     static const char *const names[] = {"data.mdb", "log"};
@@ -97,7 +98,7 @@ static void copy_files(size_t damaged)
         if (gn_os_file_read(gn_alloc_default(), &bytes, &len, temp_dir_join(&live, path, names[i]), 1U << 30U))
             continue;
         if (i == 1 && damaged > 0)
-            bytes[damaged] ^= 1U;
+            bytes[GN_WAL_BLOCK + damaged] ^= 1U;
         write_file(temp_dir_join(&killed, path, names[i]), bytes, len);
         gn_alloc_free(gn_alloc_default(), bytes);
     }
@@ -136,7 +137,7 @@ static void a_killed_store_has_the_newest_format_until_its_log_is_replayed(void 
     commit_keys(0, 5);
     assert_true(gn_lmdb_space_is_logged(s));
     copy_files(0);
-    assert_int_equal(format_of_copy(), GN_SPACE_FORMAT);
+    assert_int_equal(format_of_copy(), GN_SPACE_FORMAT_LOG);
     assert_copy_has_keys(5, 0);
     assert_int_equal(format_of_copy(), GN_SPACE_FORMAT_COMPACT);
     assert_int_not_equal(access(temp_dir_join(&killed, path, "log"), F_OK), 0);
@@ -164,22 +165,6 @@ static void a_rollback_keeps_the_earlier_batches_of_the_transaction(void **state
     commit_keys(5, 7);
     copy_files(0);
     assert_copy_has_keys(7, 0);
-}
-
-static void a_missing_or_damaged_log_is_reported(void **state)
-{
-    struct gn_space_store *copy = NULL;
-    char path[512];
-    (void)state;
-    commit_keys(0, 5);
-    copy_files(40);
-    assert_int_equal(open_in(&copy, &killed, 0), GN_E_CORRUPT);
-    assert_non_null(strstr(why, "/log is damaged"));
-    assert_int_equal(unlink(temp_dir_join(&killed, path, "log")), 0);
-    assert_int_equal(open_in(&copy, &killed, 0), GN_E_CORRUPT);
-    assert_non_null(strstr(why, "/log is missing"));
-    write_file(path, "", 0);
-    assert_copy_has_keys(1, 0);
 }
 
 static void a_log_without_its_database_is_reported_and_kept(void **state)
@@ -313,7 +298,6 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(the_records_of_an_earlier_epoch_are_not_replayed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_rollback_keeps_the_earlier_batches_of_the_transaction, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_missing_or_damaged_log_is_reported, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_without_its_database_is_reported_and_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(a_damaged_last_record_is_dropped_and_reported, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_log_is_emptied_and_is_replayed_under_a_lower_size_limit, setup,

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "storage/spaces/lmdb_space.h"
+#include "storage/spaces/lmdb_repair.h"
 #include "tests/world/faults.h"
 
 #define POWER_KEYS 24U
@@ -87,10 +87,13 @@ static void check_images(void)
         char why[GN_LMDB_STORE_WHY_MAX];
         struct gn_space_store *db = NULL;
         struct reading r = {0};
+        bool repaired = false;
         user.cuts++;
         power_write_image(user.image, survivors);
-        if (gn_lmdb_space_open(&db, why, gn_alloc_default(), &options))
+        if (gn_lmdb_repair_open(&db, &repaired, why, gn_alloc_default(), &options))
             world_fail("power-cut", "the store does not open after cut %u: %s", user.cuts, why);
+        if (repaired)
+            world_fail("power-cut", "the store is damaged after cut %u", user.cuts);
         for (uint32_t space = 0; gn_lmdb_space_number(db, &space, space) == GN_OK;)
             read_space(&r, db, space);
         gn_lmdb_space_close(db);

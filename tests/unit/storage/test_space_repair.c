@@ -1,0 +1,259 @@
+/* tests/unit/storage/test_space_repair.c - the repair of the store of spaces after damage to its files. */
+#include <errno.h>
+
+#include "base/os_file.h"
+#include "storage/spaces/lmdb_aux.h"
+#include "storage/spaces/lmdb_repair.h"
+#include "storage/spaces/wal_record.h"
+#include "tests/support/failing_disk.h"
+#include "tests/unit/storage/fixtures.h"
+
+#define SPACE 7U
+#define KEYS 120U
+#define LOGGED_KEYS 4U /* The last keys are only in the log, each in a record of its own. */
+
+struct image {
+    uint8_t *bytes;
+    size_t len;
+};
+
+static struct temp_dir dir;
+static struct image database, log_file, later_log;
+static struct gn_space_store *s;
+static bool repaired;
+
+static enum gn_err open_store(void)
+{
+    char why[GN_LMDB_STORE_WHY_MAX];
+    const struct gn_lmdb_store_options options = {.path = dir.path, .no_sync = true};
+    return gn_lmdb_repair_open(&s, &repaired, why, gn_alloc_default(), &options);
+}
+
+/* The result is valid until the next call. */
+static struct gn_space_entry entry_of(uint32_t key)
+{
+    static char bytes[5000], name[16];
+    snprintf(name, sizeof name, "key-%03u", key);
+    snprintf(bytes + 60, 16, "value-%03u", key);
+    struct gn_space_entry e = {.key = gn_slice_str(name),
+                               .ends = key % 3U ? UINT64_MAX : 1000U + key,
+                               .bytes = gn_slice_of(bytes, key == 9 ? sizeof bytes : 100)};
+    gn_store_u32(e.place, key * 2654435761U);
+    gn_store_u32(e.hash.b, key);
+    return e;
+}
+
+static void commit_keys(uint32_t first, uint32_t end)
+{
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    for (uint32_t key = first; key < end; key++) {
+        struct gn_space_entry e = entry_of(key);
+        assert_int_equal(gn_lmdb_space_put(s, SPACE, &e), GN_OK);
+    }
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+}
+
+static struct image read_image(const char *name)
+{
+    char path[512];
+    struct image out;
+    assert_int_equal(
+        gn_os_file_read(gn_alloc_default(), &out.bytes, &out.len, temp_dir_join(&dir, path, name), 1U << 24U), GN_OK);
+    return out;
+}
+
+static void write_images(void)
+{
+    char path[512];
+    (void)unlink(temp_dir_join(&dir, path, "data.mdb"));
+    write_file(path, database.bytes, database.len);
+    write_file(temp_dir_join(&dir, path, "log"), log_file.bytes, log_file.len);
+}
+
+static int setup(void **state)
+{
+    const struct gn_space_aux record = {{SPACE, GN_SPACE_AUX_CONFLICT, gn_slice_str("k")}, gn_slice_str("loser"), 5};
+    (void)state;
+    temp_dir_make(&dir);
+    assert_int_equal(open_store() || gn_lmdb_space_begin(s, false), GN_OK);
+    assert_int_equal(gn_lmdb_space_set_info(s, SPACE, "ticket", gn_slice_str("secret")), GN_OK);
+    assert_int_equal(gn_lmdb_aux_put(gn_lmdb_space_tables(s), &record) || gn_lmdb_space_commit(s), GN_OK);
+    commit_keys(0, KEYS - LOGGED_KEYS);
+    assert_int_equal(gn_lmdb_space_checkpoint(s, true), GN_OK);
+    for (uint32_t key = KEYS - LOGGED_KEYS; key < KEYS; key++)
+        commit_keys(key, key + 1U);
+    database = read_image("data.mdb");
+    log_file = read_image("log");
+    log_file.len = (1U + LOGGED_KEYS) * GN_WAL_BLOCK;
+    assert_int_equal(gn_lmdb_space_checkpoint(s, true), GN_OK);
+    commit_keys(0, KEYS);
+    later_log = read_image("log");
+    gn_lmdb_space_close(s);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    gn_alloc_free(gn_alloc_default(), database.bytes);
+    gn_alloc_free(gn_alloc_default(), log_file.bytes);
+    gn_alloc_free(gn_alloc_default(), later_log.bytes);
+    temp_dir_remove(&dir);
+    return 0;
+}
+
+static bool add_to_sum(void *sum, const struct gn_space_entry *e)
+{
+    gn_set_sum_add(sum, &e->hash);
+    return true;
+}
+
+/* Checks that all indexes agree, that a loss is marked, and that writes work. Returns the number of lost keys. */
+static uint64_t check_and_close(void)
+{
+    struct gn_set_sum found = {0}, listed = {0}, changed = {0}, summed = {0}, sums[16];
+    struct gn_space_entry e;
+    struct gn_slice note = {0};
+    size_t expired = 0;
+    for (uint32_t key = 0; key < KEYS; key++) {
+        const struct gn_space_entry expected = entry_of(key);
+        const enum gn_err err = gn_lmdb_space_get(s, &e, SPACE, expected.place);
+        assert_true(err == GN_E_NOT_FOUND || (!err && gn_slice_eq(e.bytes, expected.bytes) && add_to_sum(&found, &e)));
+    }
+    assert_int_equal(gn_lmdb_space_list(s, SPACE, note, note, add_to_sum, &listed), GN_OK);
+    assert_int_equal(gn_lmdb_space_changes(s, SPACE, 0, add_to_sum, &changed), GN_OK);
+    assert_int_equal(gn_lmdb_space_sums(s, sums, SPACE, (uint8_t[GN_SPACE_PLACE]){0}, 0), GN_OK);
+    for (size_t i = 0; i < 16; i++)
+        gn_set_sum_join(&summed, &sums[i]);
+    assert_true(gn_set_sum_eq(&found, &listed) && gn_set_sum_eq(&found, &changed) && gn_set_sum_eq(&found, &summed));
+    assert_int_equal(gn_lmdb_space_info(s, &note, SPACE, "ticket"), GN_OK);
+    const bool is_marked = gn_lmdb_space_info(s, &note, SPACE, GN_SPACE_INFO_DAMAGED) == GN_OK;
+    assert_true(found.count == KEYS || is_marked);
+    commit_keys(0, KEYS);
+    assert_int_equal(gn_lmdb_space_begin(s, true) || gn_lmdb_space_expire(s, &expired, 9999, KEYS), GN_OK);
+    assert_in_range(expired, KEYS / 3U + !is_marked, KEYS / 3U + 1U);
+    assert_false(gn_lmdb_space_is_damaged(s));
+    gn_lmdb_space_close(s);
+    return KEYS - found.count;
+}
+
+static uint64_t count_lost_keys(void)
+{
+    write_images();
+    assert_int_equal(open_store(), GN_OK);
+    return check_and_close();
+}
+
+static uint8_t *find_in_database(const char *text)
+{
+    uint8_t *at = memmem(database.bytes, database.len, text, strlen(text));
+    assert_non_null(at);
+    return at;
+}
+
+/* Only the two header pages, the list of tables and the number of the format cannot be repaired. */
+static void check_damage_at(size_t at)
+{
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const uint8_t *start = database.bytes + at / page * page;
+    write_images();
+    const enum gn_err err = open_store();
+    if (!err)
+        (void)check_and_close();
+    else if (err != GN_E_VERSION && at >= 2U * page && !memmem(start, page, "changes", 7) &&
+             !memmem(start, page, "expiry", 6))
+        fail_msg("damage at the offset %zu was not repaired", at);
+}
+
+static void a_changed_bit_never_loses_a_key_silently(void **state)
+{
+    const size_t step = getenv("GN_SEEDS") ? 1 : 397;
+    (void)state;
+    for (size_t at = 0; at < database.len; at += step) {
+        database.bytes[at] ^= (uint8_t)(1U << at % 7U);
+        check_damage_at(at);
+        database.bytes[at] ^= (uint8_t)(1U << at % 7U);
+    }
+}
+
+static void a_blank_page_loses_only_its_own_rows(void **state)
+{
+    uint8_t saved[4096];
+    unsigned refusals = 0;
+    (void)state;
+    for (size_t at = 0; at < database.len; at += sizeof saved) {
+        memcpy(saved, database.bytes + at, sizeof saved);
+        memset(database.bytes + at, 0, sizeof saved);
+        write_images();
+        if (open_store() == GN_OK)
+            assert_true(check_and_close() <= (size_t)sysconf(_SC_PAGESIZE) / 100U);
+        else
+            refusals++;
+        memcpy(database.bytes + at, saved, sizeof saved);
+    }
+    assert_in_range(refusals, 3, 4);
+}
+
+static void the_intact_records_of_a_damaged_log_are_kept(void **state)
+{
+    (void)state;
+    assert_true(count_lost_keys() == 0 && !repaired);
+    log_file.bytes[2U * GN_WAL_BLOCK + 40U] ^= 1U;
+    assert_true(count_lost_keys() == 1 && repaired);
+    log_file.bytes[0] ^= 1U;
+    assert_int_equal(count_lost_keys(), 1);
+}
+
+static void a_blank_missing_or_later_log_is_a_marked_loss(void **state)
+{
+    char path[512];
+    (void)state;
+    memset(log_file.bytes, 0, log_file.len);
+    assert_int_equal(count_lost_keys(), LOGGED_KEYS);
+    write_images();
+    assert_int_equal(unlink(temp_dir_join(&dir, path, "log")) || open_store(), 0);
+    assert_int_equal(check_and_close(), LOGGED_KEYS);
+    write_images();
+    write_file(path, later_log.bytes, later_log.len);
+    assert_int_equal(open_store(), GN_OK);
+    assert_int_equal(check_and_close(), LOGGED_KEYS);
+}
+
+static void a_log_of_format_4_is_replayed(void **state)
+{
+    (void)state;
+    log_file.len = gn_wal_record_scan(log_file.bytes, log_file.len, gn_load_u64(log_file.bytes + GN_WAL_BLOCK)).len;
+    for (uint8_t *at; (at = memmem(database.bytes, database.len, "spaces\0\0\0\5", 10));)
+        at[9] = 4;
+    assert_true(count_lost_keys() == 0 && !repaired);
+}
+
+static void a_failed_repair_loses_nothing_and_can_be_repeated_in_the_open_store(void **state)
+{
+    char path[512];
+    (void)state;
+    *find_in_database("value-050") ^= 1U;
+    write_images();
+    gn_failing_disk_arm(1, ENOSPC, true);
+    assert_int_equal(open_store(), GN_OK);
+    assert_true(gn_failing_disk_disarm() && gn_lmdb_space_is_damaged(s) && !repaired);
+    assert_int_equal(gn_lmdb_repair_store(s), GN_OK);
+    assert_int_equal(check_and_close(), 1);
+    assert_int_equal(access(temp_dir_join(&dir, path, "damaged.mdb"), F_OK), 0);
+    assert_true(open_store() == GN_OK && !repaired);
+    gn_lmdb_space_close(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_changed_bit_never_loses_a_key_silently, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_blank_page_loses_only_its_own_rows, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_intact_records_of_a_damaged_log_are_kept, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_blank_missing_or_later_log_is_a_marked_loss, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_log_of_format_4_is_replayed, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_failed_repair_loses_nothing_and_can_be_repeated_in_the_open_store, setup,
+                                        teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
