@@ -54,8 +54,9 @@ enum gn_auth_verdict gn_auth_check_site(const struct gn_exchange_request *req, c
     struct gn_slice host, origin;
     uint16_t port;
     /* The length check is needed because a port may have any number of leading zeros. */
-    if (req->host.len > GN_AUTH_HOST_MAX || gn_uri_parse_authority(&host, &port, req->host) ||
-        !(any_host || is_own_host(req, cred, host, port)))
+    const bool is_valid = req->host.len <= GN_AUTH_HOST_MAX && gn_uri_parse_authority(&host, &port, req->host) == GN_OK;
+    /* HAProxy's health checks use HTTP/1.0, and send no Host header. */
+    if (any_host ? !is_valid && req->host.len > 0 : !is_valid || !is_own_host(req, cred, host, port))
         return GN_AUTH_WRONG_HOST;
     enum gn_err err = gn_http_headers_one(&origin, req->headers, "origin");
     if (err == GN_E_NOT_FOUND)

@@ -1,6 +1,7 @@
 """A node is ready only when it has joined, uses every address of a bootstrap name, and reports that it has too few peers."""
 import http.client
 import pathlib
+import socket
 
 from libdays import preloaded
 from libnames import MANY_ADDRESSES, pool_of
@@ -67,6 +68,9 @@ def a_token_keeps_its_permissions_behind_a_service_name():
             status = client.getresponse().status
             client.close()
             check(status == expected, f"{method} {path}: expected {expected}, got {status}")
+        with socket.create_connection((client.host, client.port), timeout=60) as probe:
+            probe.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
+            check(b" 200 " in probe.makefile("rb").readline(), "a health check without a Host header failed")
 
 
 if __name__ == "__main__":
