@@ -9,6 +9,7 @@ struct gn_overlay_health {
     /* The routing table is not empty, but every peer in it has timed out, or no peer has replied since a lookup
      * failed. */
     bool isolated;
+    bool is_narrow;      /* The limits per subnet are relaxed (overlay/kad/table.h). */
     gn_time_us heard_at; /* Time of the latest reply from any peer, rounded down to a second. */
 };
 

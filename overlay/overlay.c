@@ -91,6 +91,7 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
             out->responding += gn_bucket_misses(&t->buckets[i], at) == 0;
         }
     }
+    out->is_narrow = gn_table_is_narrow(t);
     out->isolated = t->len > 0 && (out->responding == 0 || o->kad.rpc.lookup_unanswered);
 }
 
@@ -829,6 +830,10 @@ static enum gn_err on_self(struct gn_overlay *o, const struct gn_input *in)
         return GN_E_INVALID;
     }
     k->addr = in->u.self.contact.addr;
+    memset(k->table.own_groups, 0, sizeof k->table.own_groups);
+    for (size_t i = n; i-- > 0;) {
+        k->table.own_groups[in->u.self.addrs[i].family == GN_ADDR_V6] = gn_addr_group(&in->u.self.addrs[i]);
+    }
     gn_probe_self(k, &in->u.self);
     gn_publish_set_addrs(k->publish, in->u.self.addrs, n, k->now);
     return GN_OK;

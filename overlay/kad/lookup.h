@@ -16,7 +16,7 @@
  * paths. Each node is queried by one path, and the contacts that it returns belong to that path, so a malicious node
  * misleads only one path. Each path has its own share of the shortlist and of alpha, and must finish by itself.
  *
- * The shortlist has at most two nodes of one subnet. While the routing table is narrow (table.h), that limit applies
+ * The shortlist has at most two nodes of one subnet. If the subnet may have surplus nodes (table.h), that limit applies
  * to each IP address, and the nodes after the two closest of a subnet are surplus. A surplus node never evicts or
  * replaces a node that is not surplus, so one subnet cannot keep a lookup from reaching the others.
  *

@@ -696,6 +696,11 @@ bool gn_table_is_narrow(const struct gn_table *t)
     return t->subnets < GN_KAD_K;
 }
 
+bool gn_table_admits_surplus(const struct gn_table *t, const struct gn_addr *addr)
+{
+    return gn_table_is_narrow(t) || gn_addr_group(addr) == t->own_groups[addr->family == GN_ADDR_V6];
+}
+
 /* Returns the number of entries whose subnet has this hash, saturating at 15. If the count is low, the table need
  * not be scanned. */
 static unsigned cluster_of(const struct gn_table *t, uint8_t hash)
@@ -757,7 +762,7 @@ static bool is_diverse(const struct gn_table *t, const struct gn_contact *c, enu
 /* Returns true if the table accepts the contact although its subnet has reached its limits. */
 static bool may_be_surplus(const struct gn_table *t, const struct gn_contact *c)
 {
-    return gn_table_is_narrow(t) && count_alike_in_bucket(t, c, GN_BUCKET_SAME_SUBNET) < GN_KAD_K &&
+    return gn_table_admits_surplus(t, &c->addr) && count_alike_in_bucket(t, c, GN_BUCKET_SAME_SUBNET) < GN_KAD_K &&
            is_diverse(t, c, GN_BUCKET_SAME_IP);
 }
 
@@ -774,9 +779,9 @@ static unsigned find_surplus(const struct gn_table *t, const struct gn_bucket *b
 
 bool gn_table_relies_on(const struct gn_table *t, const struct gn_addr *addr)
 {
-    return gn_table_is_exempt(t, addr) ||
-           (t->has_surplus && count_alike(t, &(struct gn_contact){.addr = *addr}, GN_BUCKET_SAME_SUBNET,
-                                          GN_TABLE_PER_GROUP + 1U) > GN_TABLE_PER_GROUP);
+    return gn_table_is_exempt(t, addr) || (t->has_surplus && gn_table_is_narrow(t) &&
+                                           count_alike(t, &(struct gn_contact){.addr = *addr}, GN_BUCKET_SAME_SUBNET,
+                                                       GN_TABLE_PER_GROUP + 1U) > GN_TABLE_PER_GROUP);
 }
 
 /* ---- Adding and removing entries ---- */
@@ -901,17 +906,24 @@ static void drop_node(struct gn_table *t, struct gn_bucket *b, unsigned at)
     }
 }
 
-/* Restores the limits per subnet. The farthest buckets lose their nodes first. */
+/* Restores the limits of the other subnets. The farthest buckets lose their nodes first. */
 static void drop_surplus(struct gn_table *t)
 {
-    for (struct gn_bucket *b = t->buckets; b < t->buckets + t->buckets_len; b++) {
-        unsigned at;
+    bool remains = false;
 
-        while ((at = find_surplus(t, b, gn_bucket_held(b))) != GN_BUCKET_NOWHERE) {
-            drop_node(t, b, at);
+    for (struct gn_bucket *b = t->buckets; b < t->buckets + t->buckets_len; b++) {
+        unsigned at = gn_bucket_held(b);
+
+        while ((at = find_surplus(t, b, at)) != GN_BUCKET_NOWHERE) {
+            if (gn_table_admits_surplus(t, &contact_at(t, b, at)->addr)) {
+                remains = true;
+            } else {
+                drop_node(t, b, at);
+                at = gn_bucket_held(b);
+            }
         }
     }
-    t->has_surplus = false;
+    t->has_surplus = remains;
 }
 
 /* Inserts a new entry and takes over its reference. Returns true if it entered the bucket instead of the replacement
@@ -1018,9 +1030,10 @@ static bool record_reply(struct gn_table *t, gn_book_handle contact, gn_time_us 
 
 bool gn_table_answered(struct gn_table *t, gn_book_handle contact, gn_time_us rtt_us, gn_time_us now)
 {
+    const bool was_narrow = gn_table_is_narrow(t);
     const bool is_in_bucket = record_reply(t, contact, rtt_us, now);
 
-    if (t->has_surplus && !gn_table_is_narrow(t)) {
+    if (was_narrow && !gn_table_is_narrow(t)) {
         drop_surplus(t);
     }
     return is_in_bucket;

@@ -9,7 +9,8 @@
  * One address group (/24 or /48) may have 2 nodes in a bucket and 3 in the table. A table with fewer than k
  * subnets is narrow, and these limits would starve it. They then apply to each IP address, and a subnet may have k
  * nodes in a bucket. These surplus nodes yield to nodes of other subnets, and are removed when the table reaches k
- * subnets. There are no limits with a network key, or for private addresses on a private network.
+ * subnets. Only this node's own subnet keeps its surplus nodes, so that a data centre remains a complete DHT when it
+ * loses the rest of the network. There are no limits with a network key, or for private addresses on a private network.
  */
 #ifndef GN_OVERLAY_KAD_TABLE_H
 #define GN_OVERLAY_KAD_TABLE_H
@@ -62,7 +63,8 @@ struct gn_table {
     uint32_t ping_interval_s;
     struct gn_suspects suspects; /* The entries and replacements that have timed out since their last reply. */
     bool counted;                /* `counters` has changed. The code that collects the counters resets both fields. */
-    bool has_surplus; /* A node has been admitted beyond the limits of its subnet since the table became narrow. */
+    bool has_surplus;            /* The table may hold nodes beyond the limits of their subnet. */
+    uint64_t own_groups[2];      /* The subnets of this node's preferred IPv4 and IPv6 addresses, or 0. */
     /* For each 8-bit subnet hash, a 4-bit count of the entries and replacements that have it. The counts saturate at
      * 15. */
     uint8_t cluster[128];
@@ -111,8 +113,10 @@ bool gn_table_has_live(const struct gn_table *t, size_t wanted, gn_time_us now);
 bool gn_table_is_exempt(const struct gn_table *t, const struct gn_addr *addr);
 /* Returns true if the table has fewer than k subnets. */
 bool gn_table_is_narrow(const struct gn_table *t);
-/* Returns true if the subnet of `addr` is exempt or has surplus nodes in the table. Such a subnet may be most of the
- * network, so it needs more than one subnet's share of queries and storage. */
+/* Returns true if the subnet of `addr` may have surplus nodes. */
+bool gn_table_admits_surplus(const struct gn_table *t, const struct gn_addr *addr);
+/* Returns true if the subnet of `addr` is exempt, or has surplus nodes in a narrow table. Such a subnet may be most of
+ * the network, so it needs more than one subnet's share of queries and storage. */
 bool gn_table_relies_on(const struct gn_table *t, const struct gn_addr *addr);
 
 enum gn_table_which {

@@ -653,6 +653,23 @@ static void surplus_nodes_of_a_subnet_give_way_to_other_subnets(void **state)
     end(&f);
 }
 
+static void a_wide_table_keeps_the_surplus_nodes_of_its_own_subnet(void **state)
+{
+    const struct gn_contact other = contact(4, 99);
+    struct fixture f;
+
+    (void)state;
+    begin(&f, false);
+    f.table.own_groups[0] = gn_addr_group(&crowded);
+    assert_int_equal(offer_subnet(&f, 4, 32), GN_KAD_K);
+    widen(&f, GN_KAD_K);
+    assert_int_equal(f.table.buckets[4].len, GN_KAD_K);
+    assert_int_equal(offer_subnet(&f, 1, 32), GN_KAD_K);
+    assert_true(answered(&f, &other, GN_MS(300)));
+    assert_false(gn_table_relies_on(&f.table, &crowded));
+    end(&f);
+}
+
 static void a_network_key_removes_the_limits_per_subnet(void **state)
 {
     struct fixture f;
@@ -688,6 +705,7 @@ int main(void)
         cmocka_unit_test(network_change_checks_each_peer_once),
         cmocka_unit_test(failing_memory_refuses_but_breaks_nothing),
         cmocka_unit_test(surplus_nodes_of_a_subnet_give_way_to_other_subnets),
+        cmocka_unit_test(a_wide_table_keeps_the_surplus_nodes_of_its_own_subnet),
         cmocka_unit_test(a_network_key_removes_the_limits_per_subnet),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
