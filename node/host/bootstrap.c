@@ -28,6 +28,8 @@
 #define FEW_PEERS UINT64_C(16) /* A node with more live peers skips some rounds. */
 /* Interval of the periodic timer. It is chosen so that the second tick comes just after FIRST_ROUND has expired. */
 #define TICK GN_MS(1800)
+#define SAMPLE_PAUSE_MIN GN_SECONDS(4)
+#define SAMPLE_CONTACTS 3U /* The node joins through this many contacts of an unknown responder. */
 #define TEXT_MAX 384U
 
 struct configured {
@@ -41,6 +43,8 @@ struct configured {
     bool joining;             /* True while a round is in progress. */
     struct gn_backoff backoff;
     gn_time_us due_at; /* When the next round is due, or 0 before the first round. */
+    struct gn_backoff sample_backoff;
+    gn_time_us sample_at;
 };
 
 struct gn_bootstrap {
@@ -430,6 +434,7 @@ static void read_settings(struct gn_bootstrap *b)
         *c = (struct configured){.bootstrap = b};
         (void)snprintf(c->text, sizeof c->text, "%s", text);
         gn_backoff_init(&c->backoff, FIRST_WAIT, LONGEST_WAIT);
+        gn_backoff_init(&c->sample_backoff, SAMPLE_PAUSE_MIN, GN_SEEDS_PAUSE_MAX);
     }
 }
 
@@ -454,6 +459,47 @@ static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
     b->network_changes = changes;
 }
 
+/* ---- Sampling the addresses ---- */
+
+static void join_through(struct gn_bootstrap *b, const struct gn_contact *contact)
+{
+    const struct gn_command command = {.type = GN_CMD_BOOTSTRAP, .contact = *contact, .timeout_us = FIRST_ROUND};
+    gn_op_id op = 0;
+    (void)!gn_host_command(b->config.host, &op, &command, NULL, NULL); /* A later sample tries again. */
+}
+
+/* Behind a load balancer, the main port cannot reach the responder, but it can reach the responder's contacts. */
+static void on_sample(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply)
+{
+    struct gn_bootstrap *b = owner;
+    struct gn_addr known;
+    if (is_own_id(b, &from->id) || gn_host_table_addr(b->config.host, &known, &from->id))
+        return;
+    join_through(b, &(struct gn_contact){.addr = from->addr});
+    for (size_t i = 0; i < reply->contacts_len && i < SAMPLE_CONTACTS; i++) {
+        const struct gn_contact *c = &reply->contacts[i];
+        if (!is_own_id(b, &c->id) && !gn_addr_eq(&c->addr, &from->addr) && gn_addr_is_in_scope(&c->addr, &from->addr))
+            join_through(b, c);
+    }
+}
+
+/* Starts at most one sample. A setting with an id needs none, because no other node may respond there. */
+static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
+{
+    struct gn_addr addr;
+    for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
+        if (now < c->sample_at || strchr(c->text, '@') || !gn_seeds_choose_sample(&c->seeds, &addr, &b->rng))
+            continue;
+        const bool is_skipped = skips_round(b);
+        c->sample_at = gn_time_add(now, is_skipped ? CHECK_EVERY : gn_backoff_next(&c->sample_backoff, &b->rng));
+        if (!is_skipped)
+            gn_host_sample(b->config.host, gn_rng_u64(&b->rng), &addr);
+        return;
+    }
+}
+
+/* ---- The service ---- */
+
 static void on_timer(void *data)
 {
     struct gn_bootstrap *b = data;
@@ -468,10 +514,12 @@ static void on_timer(void *data)
     b->joined = b->joined || peers > 0;
     save_table(b, peers);
     check_due_peers(b, now);
+    sample_due_name(b, now);
 }
 
 enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstrap_config *config)
 {
+    static const struct gn_host_responders responders = {.on_reply = on_responder, .on_sample = on_sample};
     *out = NULL;
     struct gn_bootstrap *b = calloc(1, sizeof *b);
     if (!b)
@@ -486,7 +534,7 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
     gn_group_init(&b->group, config->loop, NULL, free_bootstrap, b);
     gn_alarm_init(&b->timer, &b->group, on_timer, b);
     gn_list_init(&b->joinings);
-    gn_host_watch_responders(config->host, on_responder, b);
+    gn_host_watch_responders(config->host, &responders, b);
     *out = b;
     check_due_peers(b, gn_os_clock_now());
     gn_alarm_repeat(&b->timer, TICK, TICK);

@@ -4,6 +4,9 @@
  * Each name has periodic rounds for the node's whole life. A round resolves the name, and joins through the addresses
  * that node/host/seeds.h chooses. Two networks that share a name therefore merge.
  *
+ * An address that has led to one node may now lead to another: the node was replaced, or the address belongs to a load
+ * balancer. The addresses are therefore sampled, and the node joins through every responder that it does not know.
+ *
  * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_HOST_BOOTSTRAP_H

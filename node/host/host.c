@@ -20,6 +20,7 @@
 #include "node/host/responders.h"
 #include "node/host/store.h"
 #include "node/loop/loop.h"
+#include "overlay/health.h"
 #include "overlay/kad/recent_sends.h"
 #include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
@@ -92,7 +93,7 @@ struct gn_host {
     struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
     gn_op_id next_op;
     const struct gn_host_watcher *watcher; /* The observer of commands and stored records, or NULL. */
-    gn_host_responder_fn on_responder;
+    const struct gn_host_responders *responders;
     void *responder_owner;
     struct gn_host_command_entry *commands, **commands_end;
     /* If the overlay had no capacity for the first queued command, the time of the next attempt. Otherwise 0. */
@@ -102,6 +103,7 @@ struct gn_host {
     /* A second UDP socket, for testing whether peers are reachable (dial-backs) and for some probes. NULL until it
      * is first needed. */
     struct gn_uv_udp *second_port;
+    struct gn_uv_udp *sample_port; /* The socket of the latest gn_host_sample, or NULL. */
     /* Addresses that recently exchanged packets other than DHT queries with this host. */
     struct gn_recent_sends contacted;
     struct gn_addr contacted_last;
@@ -595,21 +597,29 @@ static void on_second_port_packet(void *owner, const struct gn_udp_packet *packe
     host_receive(h, h->second_port, packet);
 }
 
-static void open_second_port(struct gn_host *h)
+/* Opens a free port on each listen address. Returns NULL if memory runs out. `log` may be NULL. */
+static struct gn_uv_udp *open_extra_port(struct gn_host *h, const struct gn_log *log,
+                                         void (*receive)(void *owner, const struct gn_udp_packet *))
 {
-    struct gn_uv_udp_config config = {.pool = h->config.pool,
-                                      .alloc = h->config.alloc,
-                                      .log = h->config.log,
-                                      .receive = on_second_port_packet,
-                                      .owner = h};
-    if (gn_uv_udp_new(&h->second_port, &config) != GN_OK)
-        return;
+    const struct gn_uv_udp_config config = {
+        .pool = h->config.pool, .alloc = h->config.alloc, .log = log, .receive = receive, .owner = h};
+    struct gn_uv_udp *udp = NULL;
+    if (gn_uv_udp_new(&udp, &config) != GN_OK)
+        return NULL;
     for (size_t i = 0; i < h->listen_addrs_len; i++) {
         struct gn_addr any = h->listen_addrs[i];
         any.port = 0;
-        if (gn_uv_udp_open(h->second_port, &any) != GN_OK)
-            continue; /* The error is logged, and the main port is used for this family. */
+        (void)!gn_uv_udp_open(udp, &any); /* After an error, the other family remains usable. */
     }
+    return udp;
+}
+
+static void close_extra_port(struct gn_host *h, struct gn_uv_udp *udp)
+{
+    if (!udp)
+        return;
+    gn_group_hold(&h->group);
+    gn_uv_udp_close(udp, gn_group_release, &h->group);
 }
 
 /* Returns the socket from which to test whether a peer of this address family is reachable. This is the second port,
@@ -618,7 +628,7 @@ static struct gn_uv_udp *dial_back_socket(struct gn_host *h, uint8_t family)
 {
     struct gn_addr bound;
     if (!h->second_port)
-        open_second_port(h);
+        h->second_port = open_extra_port(h, h->config.log, on_second_port_packet);
     return h->second_port && gn_uv_udp_bound(h->second_port, &bound, family) == GN_OK ? h->second_port : h->udp;
 }
 
@@ -639,19 +649,21 @@ void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths)
     h->paths = paths;
 }
 
-static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, uint64_t cookie, const struct gn_contact *to)
+/* Sends a query of which the overlay knows nothing. The query introduces this host if it names its address. */
+static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, const struct gn_msg_query *query,
+                       const struct gn_contact *to)
 {
-    uint8_t body[64], packet[GN_SEAL_DATAGRAM_MAX];
+    uint8_t body[128], packet[GN_SEAL_DATAGRAM_MAX];
     size_t body_len = 0, len = 0;
     const gn_time_us now = gn_os_clock_now();
-    const struct gn_msg_query ping = {.txid = cookie, .method = GN_MSG_PING};
 
-    if (gn_group_is_closing(&h->group) || gn_msg_query_encode(body, &body_len, sizeof body, &ping))
+    if (gn_group_is_closing(&h->group) || gn_msg_query_encode(body, &body_len, sizeof body, query))
         return;
-    const struct gn_seal_request request = {.cookie = cookie,
+    const struct gn_seal_request request = {.cookie = query->txid,
                                             .to = to,
                                             .body = gn_slice_of(body, body_len),
-                                            .brief = true,
+                                            .introduce = query->reached.family != GN_ADDR_NONE,
+                                            .brief = query->method == GN_MSG_PING,
                                             .expires_at = gn_time_add(now, PROBE_TIMEOUT)};
     if (gn_seal_query(h->seal, packet, &len, &request, now))
         return;
@@ -661,25 +673,20 @@ static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, uint64_t cookie
 
 void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *to)
 {
-    send_probe(h, h->udp, cookie, to);
+    send_probe(h, h->udp, &(struct gn_msg_query){.txid = cookie, .method = GN_MSG_PING}, to);
 }
 
 void gn_host_probe_aside(struct gn_host *h, uint64_t cookie, const struct gn_contact *to)
 {
+    const struct gn_msg_query ping = {.txid = cookie, .method = GN_MSG_PING};
     if (!gn_group_is_closing(&h->group))
-        send_probe(h, dial_back_socket(h, to->addr.family), cookie, to);
+        send_probe(h, dial_back_socket(h, to->addr.family), &ping, to);
 }
 
 void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet)
 {
     if (h->links && !gn_group_is_closing(&h->group))
         gn_uv_links_receive(h->uv_links, packet);
-}
-
-void gn_host_watch_responders(struct gn_host *h, gn_host_responder_fn fn, void *owner)
-{
-    h->on_responder = fn;
-    h->responder_owner = owner;
 }
 
 void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, const struct gn_udp_packet *packet),
@@ -791,8 +798,8 @@ static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct
             gn_nat_type_hear(&h->nat_type, &ev.from.addr, &ev.observed, now);
         if (h->paths && h->paths->answered(h->paths->data, ev.cookie, &ev.from))
             return;
-        if (h->on_responder)
-            h->on_responder(h->responder_owner, &ev.from);
+        if (h->responders)
+            h->responders->on_reply(h->responder_owner, &ev.from);
         struct gn_input in = {.type = GN_IN_REPLY};
         in.u.reply = (struct gn_input_reply){
             .txid = ev.cookie, .from = ev.from, .observed = ev.observed, .via = GN_VIA_DATAGRAM, .body = ev.body};
@@ -879,6 +886,46 @@ static void on_writable(void *owner)
     struct gn_host *h = owner;
     if (h->links && !gn_group_is_closing(&h->group))
         gn_links_pump(h->links);
+}
+
+/* ---- Responders ---- */
+
+void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders *calls, void *owner)
+{
+    h->responders = calls;
+    h->responder_owner = owner;
+}
+
+/* The port answers no query, so that no routing table takes it for this host's address. */
+static void on_sample_port_packet(void *owner, const struct gn_udp_packet *packet)
+{
+    struct gn_host *h = owner;
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_seal_event ev;
+    struct gn_msg_reply reply;
+    if (!h->responders || gn_demux_classify(NULL, packet->data, packet->len) != GN_DEMUX_SEALED)
+        return;
+    gn_seal_receive(h->seal, &ev, &packet->remote, gn_slice_of(packet->data, packet->len), now, host_clock(h, now));
+    if (ev.type == GN_SEAL_SEND)
+        (void)gn_uv_udp_send_one(h->sample_port, &ev.addr, NULL, ev.packet.data, ev.packet.len);
+    else if (ev.type == GN_SEAL_REPLY && gn_msg_reply_decode(&reply, ev.body) == GN_OK)
+        h->responders->on_sample(h->responder_owner, &ev.from, &reply);
+}
+
+void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr)
+{
+    struct gn_msg_query query = {.txid = txid, .method = GN_MSG_FIND_NODE, .target = *gn_host_id(h)};
+    struct gn_overlay_health health;
+    GN_CHECK(!gn_group_is_closing(&h->group));
+    gn_overlay_health(h->overlay, &health);
+    close_extra_port(h, h->sample_port);
+    h->sample_port = open_extra_port(h, NULL, on_sample_port_packet);
+    /* Two nodes without peers have no contacts for each other, so such a node asks to be contacted. */
+    for (size_t i = h->addrs.advertised_len; i-- > 0 && health.responding == 0;)
+        if (h->addrs.advertised[i].family == addr->family)
+            query.reached = h->addrs.advertised[i];
+    if (h->sample_port)
+        send_probe(h, h->sample_port, &query, &(struct gn_contact){.addr = *addr});
 }
 
 /* ---- Effects of the overlay ---- */
@@ -1299,10 +1346,8 @@ void gn_host_close(struct gn_host *h, void (*closed)(void *data), void *data)
     host_cancel_ops(h);
     end_journal(h);
     gn_group_close_handle(&h->group, &h->idle);
-    if (h->second_port) {
-        gn_group_hold(&h->group);
-        gn_uv_udp_close(h->second_port, gn_group_release, &h->group);
-    }
+    close_extra_port(h, h->second_port);
+    close_extra_port(h, h->sample_port);
     if (h->links)
         gn_uv_links_close(h->uv_links, on_links_closed, h);
     else

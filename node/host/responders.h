@@ -1,14 +1,24 @@
-/* node/host/responders.h - reports which node has responded at an address. host.c implements this function. */
+/* node/host/responders.h - reports which node responds at an address. host.c implements these functions. */
 #ifndef GN_NODE_HOST_RESPONDERS_H
 #define GN_NODE_HOST_RESPONDERS_H
 
 #include "base/contact.h"
+#include "overlay/msg/msg.h"
 
 struct gn_host;
 
-typedef void (*gn_host_responder_fn)(void *owner, const struct gn_contact *from);
-/* `fn` receives the authenticated sender of each DHT reply in a datagram, before the overlay does. The sender can be
- * this host itself. `fn` must not change the host. NULL removes the callback. */
-void gn_host_watch_responders(struct gn_host *h, gn_host_responder_fn fn, void *owner);
+/* `from` is authenticated, and can be this host itself. The callbacks may only queue commands. */
+struct gn_host_responders {
+    /* Receives the sender of each DHT reply in a datagram, before the overlay does. */
+    void (*on_reply)(void *owner, const struct gn_contact *from);
+    /* Receives the reply to gn_host_sample, which the overlay never sees. */
+    void (*on_sample)(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply);
+};
+
+/* NULL removes the callbacks. */
+void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders *calls, void *owner);
+/* Asks any node at `addr` for this host's neighbours, once, and abandons the previous sample. The query leaves from a
+ * new port, because a load balancer sends all packets of one port to the same node. `txid` must be random. */
+void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr);
 
 #endif

@@ -115,6 +115,15 @@ size_t gn_seeds_choose(struct gn_seeds *s, struct gn_addr out[GN_SEEDS_CHOSEN_MA
     return len;
 }
 
+bool gn_seeds_choose_sample(const struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng)
+{
+    uint64_t found = 0;
+    for (size_t i = 0; i < s->len; i++)
+        if (!s->items[i].is_own && gn_rng_below(rng, ++found) == 0)
+            *out = s->items[i].addr;
+    return found > 0;
+}
+
 bool gn_seeds_are_self(const struct gn_seeds *s)
 {
     for (size_t i = 0; i < s->len; i++)

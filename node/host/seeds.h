@@ -39,6 +39,8 @@ void gn_seeds_note_reply(struct gn_seeds *s, const struct gn_contact *from, bool
  * through this name gets at most one address, which is neither paused nor that of a live peer. */
 size_t gn_seeds_choose(struct gn_seeds *s, struct gn_addr out[GN_SEEDS_CHOSEN_MAX], struct gn_rng *rng,
                        bool is_connected, gn_time_us now);
+/* Chooses a random address that this node does not advertise. Returns false if there is none. */
+bool gn_seeds_choose_sample(const struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng);
 
 /* Returns true if the list is not empty, and every address leads to this node. */
 bool gn_seeds_are_self(const struct gn_seeds *s);

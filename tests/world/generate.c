@@ -769,7 +769,7 @@ static unsigned add_fleet_change(struct generator *g, unsigned at_ms)
         return g->nodes * (pause_s + 1) * 1000;
     }
     if (kind == SEED)
-        add(g, at_ms, "replace node=%u volume=empty", SEED_NODE);
+        add(g, at_ms, "replace node=%u volume=%s", SEED_NODE, PICK_WORD(g, "empty", "reinstalled"));
     for (unsigned count = kind == PODS ? 1 + below(g, 6) : 0; count > 0; count--) {
         const unsigned node = below(g, g->nodes);
         add(g, at_ms, "replace node=%u volume=%s", node, PICK_WORD(g, "kept", "empty"));
@@ -791,7 +791,7 @@ void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes)
     const char *prefix = PICK_WORD(g, "private", "private", "public", "v6");
     const unsigned subnets = PICK(g, 1, 1, 2, 2, 3);
     add(g, 0, "network kind=%s", PICK_WORD(g, "key", "key", "open"));
-    add(g, 0, "datacentre prefix=%s subnets=%u name=%s", prefix, subnets, PICK_WORD(g, "first", "all"));
+    add(g, 0, "datacentre prefix=%s subnets=%u name=%s", prefix, subnets, PICK_WORD(g, "first", "all", "balancer"));
     add(g, 1, "scale pods=%u", g->nodes);
     add(g, 1, "audit");
     for (unsigned count = 1 + below(g, 3), at_ms = 0; count > 0; count--) {

@@ -52,6 +52,8 @@ static struct {
     size_t retired_len;
     struct gn_addr named[2], mainline[2];
     unsigned named_pods;
+    struct gn_addr balancer; /* The family is GN_ADDR_NONE unless the name of the pods leads to a load balancer. */
+    struct gn_addr balanced[MACHINES_MAX][2]; /* Its clients: each pod's main port, and one other port. */
     void (*inspect)(const struct machine *m, const struct packet *p);
     void (*receive_outside)(const struct packet *p);
     unsigned split_at;
@@ -361,6 +363,29 @@ static void trace_packet(const struct machine *m, const struct packet *p)
     world_trace("    node %u sends %zu bytes from port %u to %s", m->index, p->len, p->from.port, to);
 }
 
+static const struct gn_addr *backend_of(const struct gn_addr *client)
+{
+    const uint64_t draw = gn_draw(network.seed, remote_of(client).ip, GN_DRAW_LOSS, client->port);
+    return &machine_at((unsigned)(draw % network.named_pods))->addrs[client->family == GN_ADDR_V6];
+}
+
+/* The balancer chooses a pod from the hash of the client's address and port. That pod sees the client's own address.
+ * Its packets return from the balancer's address, until the client contacts the pod directly. */
+static void translate_balanced(const struct machine *m, struct packet *p)
+{
+    struct gn_addr *client = &network.balanced[m->index][p->from.port != p->to.port];
+    if (gn_addr_same_ip(&p->to, &network.balancer)) {
+        *client = p->from;
+        memcpy(p->to.ip, backend_of(client)->ip, sizeof p->to.ip);
+        return;
+    }
+    if (gn_addr_eq(client, &p->from) && gn_addr_same_ip(backend_of(client), &p->to) && !gn_addr_eq(client, &p->to))
+        *client = (struct gn_addr){.family = GN_ADDR_NONE};
+    for (unsigned i = 0; i < MACHINES_MAX && gn_addr_same_ip(backend_of(&p->to), &p->from); i++)
+        if (gn_addr_eq(&network.balanced[i][0], &p->to) || gn_addr_eq(&network.balanced[i][1], &p->to))
+            memcpy(p->from.ip, network.balancer.ip, sizeof p->from.ip);
+}
+
 void network_send(struct machine *m, const struct gn_addr *from, const struct gn_addr *to, struct gn_slice data,
                   unsigned ttl)
 {
@@ -372,6 +397,8 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
     world_count_packet();
     world_hash(to->ip, sizeof to->ip);
     world_hash(data.data, data.len);
+    if (network.balancer.family == to->family)
+        translate_balanced(m, p);
     if (is_multicast(to) || machine_is_on_link(m, to) || network.attachments[m->index].is_pod) {
         forward(p, on_lan, scheduler_now() + LAN_DELAY);
         return;
@@ -402,10 +429,19 @@ void network_publish_pods(unsigned count)
     network.named_pods = count;
 }
 
+void network_balance_pods(const struct gn_addr *addr)
+{
+    network.balancer = *addr;
+}
+
 /* As in the C library, the addresses of the caller's own subnet are first (RFC 6724, rule 9). */
 static int resolve_pods(const struct machine *m, struct gn_addr out[MACHINES_MAX])
 {
     int len = 0;
+    if (network.balancer.family != GN_ADDR_NONE) {
+        out[0] = network.balancer;
+        return 1;
+    }
     for (unsigned pass = 0; pass < 2; pass++) {
         for (unsigned i = 0; i < network.named_pods; i++) {
             const struct gn_addr *addr = &machine_at(i)->addrs[network.attachments[i].families == FAMILY_V6];

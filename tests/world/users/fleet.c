@@ -35,6 +35,11 @@ static void run_datacentre(struct action *a)
     fleet.prefix = prefixes[a->args[0]];
     fleet.subnets = a->args[1] > 0 ? a->args[1] : 1;
     fleet.names_all = a->args[2] != 0;
+    if (a->args[2] == 2) {
+        struct gn_addr balancer = fleet.prefix;
+        balancer.ip[2] = balancer.ip[3] = 99;
+        network_balance_pods(&balancer);
+    }
     nodes_use_pod_settings();
 }
 
@@ -82,21 +87,23 @@ static void run_scale(struct action *a)
     }
 }
 
-static void recreate_pod(unsigned node, bool loses_volume)
+static void recreate_pod(unsigned node, bool loses_volume, bool keeps_addr)
 {
     await_stop(node);
     if (loses_volume)
         nodes_erase(node);
-    assign_new_addr(node);
+    if (!keeps_addr)
+        assign_new_addr(node);
     faults_start(node);
 }
 
+/* A pod gets a new address. A server that is reinstalled loses its volume, but keeps its address. */
 static void run_replace(struct action *a)
 {
     if (a->args[0] >= fleet.pods)
         return;
     faults_crash(a->args[0]);
-    recreate_pod(a->args[0], a->args[1] != 0);
+    recreate_pod(a->args[0], a->args[1] != 0, a->args[1] == 2);
 }
 
 static bool is_ready(unsigned node)
@@ -110,7 +117,7 @@ static void run_rollout(struct action *a)
     for (unsigned node = fleet.pods; node-- > 0;) {
         const gn_time_us deadline = scheduler_now() + SETTLE_TIME;
         faults_stop(node);
-        recreate_pod(node, false);
+        recreate_pod(node, false, false);
         while (!is_ready(node)) {
             if (scheduler_now() >= deadline)
                 world_fail("ready", "the rollout has stopped, because node %u is not ready", node);
@@ -224,9 +231,9 @@ static void run_audit(struct action *a)
 static const struct verb verbs[] = {
     {"datacentre",
      run_datacentre,
-     {{"prefix", 0, "private|public|v6"}, {"subnets", SUBNETS_MAX, NULL}, {"name", 0, "first|all"}}},
+     {{"prefix", 0, "private|public|v6"}, {"subnets", SUBNETS_MAX, NULL}, {"name", 0, "first|all|balancer"}}},
     {"scale", run_scale, {{"pods", MACHINES_MAX, NULL}}},
-    {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty"}}},
+    {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
     {"audit", run_audit, {{.name = NULL}}},
     {.name = NULL},
