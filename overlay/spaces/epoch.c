@@ -8,6 +8,9 @@
 #include "base/hash.h"
 
 #define FORMAT 1U
+#define FORMAT_LARGE 2U
+#define SMALL_BOXES_MAX (GN_KV_EPOCH_SMALL_MAX + 1U)
+#define SMALL_SUPERSEDED_MAX 1023U
 #define SIG 64U
 #define UNSIGNED_HEADER (GN_KV_EPOCH_HEADER - SIG)
 #define MESSAGE (12U + 2U * GN_ID_BYTES)
@@ -15,9 +18,9 @@
 static const struct {
     size_t size, max;
 } shapes[GN_KV_EPOCH_LISTS] = {
-    [GN_KV_EPOCH_TAGS] = {GN_KV_EPOCH_DIGEST, 513},
-    [GN_KV_EPOCH_BOXES] = {GN_ID_BYTES + GN_KV_EPOCH_SEALED, 513},
-    [GN_KV_EPOCH_SUPERSEDED] = {GN_ID_BYTES, 1023},
+    [GN_KV_EPOCH_TAGS] = {GN_KV_EPOCH_DIGEST, GN_KV_EPOCH_MEMBERS_MAX + 1U},
+    [GN_KV_EPOCH_BOXES] = {GN_ID_BYTES + GN_KV_EPOCH_SEALED, GN_KV_EPOCH_MEMBERS_MAX + 1U},
+    [GN_KV_EPOCH_SUPERSEDED] = {GN_ID_BYTES, 16383},
     [GN_KV_EPOCH_OLD_KEYS] = {32, 16},
     [GN_KV_EPOCH_RETIRED] = {GN_ID_BYTES, 256},
     [GN_KV_EPOCH_SUCCESSORS] = {GN_ID_BYTES + GN_KV_EPOCH_SEALED + GN_KV_EPOCH_GRANT, 256},
@@ -36,6 +39,12 @@ size_t gn_kv_epoch_items_max(enum gn_kv_epoch_list list)
 
 /* ---- One record ---- */
 
+bool gn_kv_epoch_is_large(const struct gn_slice lists[GN_KV_EPOCH_LISTS])
+{
+    return lists[GN_KV_EPOCH_BOXES].len > SMALL_BOXES_MAX * shapes[GN_KV_EPOCH_BOXES].size ||
+           lists[GN_KV_EPOCH_SUPERSEDED].len > SMALL_SUPERSEDED_MAX * shapes[GN_KV_EPOCH_SUPERSEDED].size;
+}
+
 static void encode_epoch_message(uint8_t out[MESSAGE], const struct gn_id *space, const struct gn_id *id)
 {
     struct gn_writer w;
@@ -53,7 +62,8 @@ enum gn_err gn_kv_epoch_decode_header(struct gn_kv_epoch *out, const uint8_t hea
     size_t body_max = 0;
     memset(out, 0, sizeof *out);
     gn_reader_init(&r, gn_slice_of(header, UNSIGNED_HEADER));
-    if (gn_reader_u8(&r) != FORMAT)
+    const uint8_t format = gn_reader_u8(&r);
+    if (format != FORMAT && format != FORMAT_LARGE)
         return GN_E_VERSION;
     out->number = gn_reader_u32(&r);
     out->time = gn_reader_u64(&r);
@@ -113,7 +123,7 @@ void gn_kv_epoch_encode(uint8_t *out, const struct gn_kv_epoch *e, const struct 
         gn_writer_bytes(&body, e->lists[i].data, e->lists[i].len);
     }
     gn_writer_init(&w, out, UNSIGNED_HEADER);
-    gn_writer_u8(&w, FORMAT);
+    gn_writer_u8(&w, gn_kv_epoch_is_large(e->lists) ? FORMAT_LARGE : FORMAT);
     gn_writer_u32(&w, e->number);
     gn_writer_u64(&w, e->time);
     const size_t notice_len = 4U + e->lists[GN_KV_EPOCH_TAGS].len;
@@ -143,6 +153,12 @@ void gn_kv_epoch_tag(uint8_t out[GN_KV_EPOCH_DIGEST], const struct gn_id *secret
     const struct gn_slice pieces[] = {gn_slice_of(secret_hash->b, GN_ID_BYTES), gn_slice_of(node->b, GN_ID_BYTES)};
     gn_hash_pieces(hash, sizeof hash, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
     memcpy(out, hash, GN_KV_EPOCH_DIGEST);
+}
+
+void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node)
+{
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 X"), gn_slice_of(node->b, GN_ID_BYTES)};
+    gn_hash_pieces(out->b, GN_ID_BYTES, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
 }
 
 bool gn_kv_epoch_leaves_out(const struct gn_kv_epoch *e, const uint8_t *notice, const struct gn_id *node)
@@ -248,6 +264,18 @@ uint32_t gn_kv_epochs_number(const struct gn_kv_epochs *set)
     for (size_t i = 0; i < set->len; i++)
         number = set->items[i].number > number ? set->items[i].number : number;
     return number;
+}
+
+bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *node)
+{
+    struct gn_id mark;
+    if (!set)
+        return false;
+    gn_kv_epoch_removal_mark(&mark, node);
+    for (const struct gn_kv_epoch *e = set->items; e < set->items + set->len; e++)
+        if (gn_kv_epoch_find(e, GN_KV_EPOCH_SUPERSEDED, mark.b) && !gn_kv_epoch_find(e, GN_KV_EPOCH_BOXES, node->b))
+            return true;
+    return false;
 }
 
 bool gn_kv_epochs_refuse(const struct gn_kv_epochs *set, const struct gn_kv_entry *e)

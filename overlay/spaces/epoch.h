@@ -2,12 +2,13 @@
  *
  * docs/design/access.md explains the design, and docs/reference/protocol.md, "Rekeying", specifies the format:
  *
- *   header:  format 1 u8 | number u32 | time u64 | notice length u32 | body length u32 | hash of the secret 32 |
+ *   header:  format u8 | number u32 | time u64 | notice length u32 | body length u32 | hash of the secret 32 |
  *            hash of the notice 32 | hash of the body 32 | sig 64
  *   body:    for each enum gn_kv_epoch_list: count u32 | items
  *
  * sig = Ed25519(owner, "ghostnet/1 E" | space | BLAKE2b-256(the header before the signature)). That hash is the id of
  * the record. The notice is the first list of the body, and shows a node whether the record leaves it out.
+ * Format 2 only allows longer lists, and is used only if a record does not fit format 1.
  */
 #ifndef GN_OVERLAY_SPACES_EPOCH_H
 #define GN_OVERLAY_SPACES_EPOCH_H
@@ -18,12 +19,14 @@
 #define GN_KV_EPOCH_SEALED 80U /* Size of a 32-byte secret in a sealed box. */
 #define GN_KV_EPOCH_GRANT 146U /* Size of a padded grant. */
 #define GN_KV_EPOCH_DIGEST 12U
-#define GN_KV_EPOCHS_MAX 4U /* Maximum number of concurrent records. */
+#define GN_KV_EPOCHS_MAX 4U           /* Maximum number of concurrent records. */
+#define GN_KV_EPOCH_MEMBERS_MAX 4096U /* Maximum number of recipients, excluding the signer. */
+#define GN_KV_EPOCH_SMALL_MAX 512U    /* The same limit in format 1. */
 
 enum gn_kv_epoch_list {
     GN_KV_EPOCH_TAGS,       /* For each box, a salted hash of the node id. */
     GN_KV_EPOCH_BOXES,      /* node id 32 | the secret, sealed to that id */
-    GN_KV_EPOCH_SUPERSEDED, /* The ids of all earlier records. */
+    GN_KV_EPOCH_SUPERSEDED, /* The ids of all earlier records, and the removal marks of all removed nodes. */
     GN_KV_EPOCH_OLD_KEYS,   /* The space's first read key, followed by the most recent ones. */
     GN_KV_EPOCH_RETIRED,    /* The writer keys whose entries are valid only if they are listed. */
     GN_KV_EPOCH_SUCCESSORS, /* retired key 32 | a masked seed, sealed to that key | the seed's grant, padded with zeros
@@ -58,12 +61,17 @@ GN_MUST_CHECK enum gn_err gn_kv_epoch_decode_header(struct gn_kv_epoch *out, con
 GN_MUST_CHECK enum gn_err gn_kv_epoch_decode_body(struct gn_kv_epoch *e, uint8_t *bytes);
 /* Returns the size of a record with these lists. */
 size_t gn_kv_epoch_size(const struct gn_slice lists[GN_KV_EPOCH_LISTS]);
+/* Returns true if lists of these lengths need format 2. */
+bool gn_kv_epoch_is_large(const struct gn_slice lists[GN_KV_EPOCH_LISTS]);
 /* Writes a signed record of gn_kv_epoch_size bytes from the `number`, `time`, `secret` and `lists` of `e`. */
 void gn_kv_epoch_encode(uint8_t *out, const struct gn_kv_epoch *e, const struct gn_id *space,
                         const struct gn_crypto *owner);
 
 void gn_kv_epoch_hash_secret(struct gn_id *out, const uint8_t secret[32]);
 void gn_kv_epoch_tag(uint8_t out[GN_KV_EPOCH_DIGEST], const struct gn_id *secret_hash, const struct gn_id *node);
+/* Computes the item with which a record marks `node` as removed. It looks like the id of a record, so that release
+ * 0.2.0 copies it into each later record. */
+void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node);
 /* Returns true if the e->notice_len bytes at `notice` belong to the header in `e`, and have no tag for `node`. */
 bool gn_kv_epoch_leaves_out(const struct gn_kv_epoch *e, const uint8_t *notice, const struct gn_id *node);
 /* Masks or unmasks the seed of a successor with the record's secret, so that opening it needs that secret, too. */
@@ -90,6 +98,8 @@ void gn_kv_epochs_read_key(uint8_t out[32], const struct gn_kv_epoch *items, siz
 uint32_t gn_kv_epochs_number(const struct gn_kv_epochs *set); /* Returns the highest number, or 0. */
 /* Returns the first item that gn_kv_epoch_find finds in any record. `set` may be NULL. */
 const uint8_t *gn_kv_epochs_find(const struct gn_kv_epochs *set, enum gn_kv_epoch_list list, const uint8_t key[32]);
+/* Returns true if any record marks `node` as removed, and has no box for it. `set` may be NULL. */
+bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *node);
 /* Returns true if the entry's writer key is retired, and no record lists the entry. `set` may be NULL. */
 bool gn_kv_epochs_refuse(const struct gn_kv_epochs *set, const struct gn_kv_entry *e);
 
