@@ -1,4 +1,4 @@
-/* node/names/names.c - stores the local names, and the former names of spaces, as two values in the node's store.
+/* node/names/names.c - stores local names, former names of spaces and removed peers as three values in the store.
  *
  * Each value is a format number (1 byte), followed by the entries: kind (1), id (32), name length (1) and name.
  */
@@ -26,6 +26,7 @@ struct gn_names {
     struct gn_store *store;
     struct list current;
     struct list former; /* Oldest first. A name stays in this list when it is assigned again. */
+    struct list removed;
 };
 
 static bool is_same_name(struct gn_slice a, struct gn_slice b)
@@ -73,6 +74,11 @@ struct gn_slice gn_names_former_entries(const struct gn_names *names)
     return entries_of(&names->former);
 }
 
+struct gn_slice gn_names_removed_entries(const struct gn_names *names)
+{
+    return entries_of(&names->removed);
+}
+
 /* ---- Lookups ---- */
 
 static bool find_in(const struct list *list, struct gn_api_name *out, struct gn_slice name)
@@ -102,13 +108,23 @@ bool gn_names_find_peer(const struct gn_names *names, struct gn_id *out, struct 
     return true;
 }
 
-struct gn_slice gn_names_of(const struct gn_names *names, const struct gn_id *id)
+static struct gn_slice name_in(const struct list *list, const struct gn_id *id)
 {
     struct gn_api_name entry;
-    for (struct gn_slice rest = gn_names_entries(names); gn_names_next(&entry, &rest);)
+    for (struct gn_slice rest = entries_of(list); gn_names_next(&entry, &rest);)
         if (gn_id_eq(&entry.id, id))
             return entry.name;
     return gn_slice_of(NULL, 0);
+}
+
+struct gn_slice gn_names_of(const struct gn_names *names, const struct gn_id *id)
+{
+    return name_in(&names->current, id);
+}
+
+bool gn_names_is_removed(const struct gn_names *names, const struct gn_id *peer)
+{
+    return name_in(&names->removed, peer).len > 0;
 }
 
 const char *gn_names_expand_peer(const struct gn_names *names, char buffer[GN_NAMES_ADDRESS_MAX], const char *text)
@@ -180,24 +196,31 @@ static enum gn_err add_former(struct gn_names *names, const struct gn_api_name *
     return save_list(names, &names->former, value, w.len);
 }
 
-/* Removes the name of `id`, adds the entry `added` unless it is NULL, and saves the list. The previous name of a space
- * is saved as a former name first, so that no crash can leave that name in neither list. */
-static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id, const struct gn_api_name *added)
+/* Removes the entry of `id`, adds the entry `added` unless it is NULL, and saves the list. */
+static enum gn_err replace_in(struct gn_names *names, struct list *list, const struct gn_id *id,
+                              const struct gn_api_name *added)
 {
     struct gn_api_name entry;
     struct gn_writer w;
-    const bool retires = gn_names_find(names, &entry, gn_names_of(names, id)) && entry.kind == GN_API_NAME_SPACE &&
-                         !(added && is_same_name(added->name, entry.name));
-    const enum gn_err err = retires ? add_former(names, &entry) : GN_OK;
-    uint8_t *value = err ? NULL : begin_list(&w, &names->current);
+    uint8_t *value = begin_list(&w, list);
     if (!value)
-        return err ? err : GN_E_NO_MEMORY;
-    for (struct gn_slice rest = gn_names_entries(names); gn_names_next(&entry, &rest);)
+        return GN_E_NO_MEMORY;
+    for (struct gn_slice rest = entries_of(list); gn_names_next(&entry, &rest);)
         if (!gn_id_eq(&entry.id, id))
             write_entry(&w, &entry);
     if (added)
         write_entry(&w, added);
-    return save_list(names, &names->current, value, w.len);
+    return save_list(names, list, value, w.len);
+}
+
+/* The previous name of a space is saved as a former name first, so that no crash can leave it in neither list. */
+static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id, const struct gn_api_name *added)
+{
+    struct gn_api_name entry;
+    const bool retires = gn_names_find(names, &entry, gn_names_of(names, id)) && entry.kind == GN_API_NAME_SPACE &&
+                         !(added && is_same_name(added->name, entry.name));
+    const enum gn_err err = retires ? add_former(names, &entry) : GN_OK;
+    return err ? err : replace_in(names, &names->current, id, added);
 }
 
 enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_name *entry)
@@ -225,6 +248,25 @@ enum gn_err gn_names_set(struct gn_names *names, const struct gn_api_name *entry
 enum gn_err gn_names_remove(struct gn_names *names, const struct gn_id *id)
 {
     return gn_names_of(names, id).len > 0 ? replace_entry(names, id, NULL) : GN_E_NOT_FOUND;
+}
+
+enum gn_err gn_names_mark_removed(struct gn_names *names, const struct gn_id *peer, struct gn_slice label)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    struct gn_api_name entry;
+    size_t count = 0;
+    for (struct gn_slice rest = entries_of(&names->removed); gn_names_next(&entry, &rest); count++)
+        if (gn_id_eq(&entry.id, peer))
+            return GN_OK;
+    gn_id_print(id, peer);
+    entry = (struct gn_api_name){
+        .kind = GN_API_NAME_PEER, .id = *peer, .name = gn_names_is_valid(label) ? label : gn_slice_of(id, 8)};
+    return count < GN_NAMES_REMOVED_MAX ? replace_in(names, &names->removed, peer, &entry) : GN_E_LIMIT;
+}
+
+enum gn_err gn_names_readmit(struct gn_names *names, const struct gn_id *peer)
+{
+    return gn_names_is_removed(names, peer) ? replace_in(names, &names->removed, peer, NULL) : GN_OK;
 }
 
 /* ---- Lifetime ---- */
@@ -255,11 +297,16 @@ enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_
     *out = NULL;
     if (!names)
         return GN_E_NO_MEMORY;
-    *names = (struct gn_names){
-        .host = host, .store = store, .current.stored_as = "names", .former.stored_as = "names.former"};
+    *names = (struct gn_names){.host = host,
+                               .store = store,
+                               .current.stored_as = "names",
+                               .former.stored_as = "names.former",
+                               .removed.stored_as = "names.removed"};
     enum gn_err err = load_list(&names->current, store);
     if (!err)
         err = load_list(&names->former, store);
+    if (!err)
+        err = load_list(&names->removed, store);
     if (err)
         gn_names_free(names);
     else
@@ -273,5 +320,6 @@ void gn_names_free(struct gn_names *names)
         return;
     free(names->current.value);
     free(names->former.value);
+    free(names->removed.value);
     free(names);
 }

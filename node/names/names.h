@@ -1,4 +1,4 @@
-/* node/names/names.h - the local names of peers and spaces.
+/* node/names/names.h - the local names of peers and spaces, and the peers that the user has removed.
  *
  * The node's user assigns names, and the ticket of a space can suggest one. Peers and spaces share one
  * set of names, each id has at most one name, and names are compared without regard to case. The names are kept in
@@ -11,6 +11,7 @@
 #include "rpc/api/names.h"
 
 #define GN_NAMES_MAX 1024U
+#define GN_NAMES_REMOVED_MAX 4096U
 #define GN_NAMES_SYNTAX "1 to 32 letters, digits, '.', '_' or '-', starting with a letter or digit"
 
 struct gn_host;
@@ -46,10 +47,20 @@ GN_MUST_CHECK enum gn_err gn_names_check(const struct gn_names *names, const str
  * return a database error. */
 GN_MUST_CHECK enum gn_err gn_names_remove(struct gn_names *names, const struct gn_id *id);
 
+/* Records durably that this node refuses `peer`. `label` is kept for display if it is a valid name. Returns GN_E_LIMIT
+ * if GN_NAMES_REMOVED_MAX peers are removed already, or a database error. */
+GN_MUST_CHECK enum gn_err gn_names_mark_removed(struct gn_names *names, const struct gn_id *peer,
+                                                struct gn_slice label);
+/* Deletes that record if it exists. Can return a database error. */
+GN_MUST_CHECK enum gn_err gn_names_readmit(struct gn_names *names, const struct gn_id *peer);
+bool gn_names_is_removed(const struct gn_names *names, const struct gn_id *peer);
+
 /* Returns all names in encoded form, for iteration with gn_names_next. The slice is valid until the names change. */
 struct gn_slice gn_names_entries(const struct gn_names *names);
 /* Works like gn_names_entries for the former names of spaces. Some of these names may be in use again. */
 struct gn_slice gn_names_former_entries(const struct gn_names *names);
+/* Works like gn_names_entries for the removed peers. Each has its label or the start of its id as its name. */
+struct gn_slice gn_names_removed_entries(const struct gn_names *names);
 /* Decodes the first entry of `entries` and advances the slice. Returns false at the end or at an invalid entry. */
 bool gn_names_next(struct gn_api_name *out, struct gn_slice *entries);
 

@@ -13,6 +13,7 @@
 #include "base/os_clock.h"
 #include "base/os_compat_socket.h"
 #include "node/host/host.h"
+#include "node/names/names.h"
 #include "node/streams/socket.h"
 #include "transport/udp/os_sockaddr.h"
 
@@ -87,7 +88,7 @@ static bool record_device(struct gn_services *all, const struct gn_service *serv
 static gn_wall_s access_until(const struct gn_services *all, const struct gn_service *service, const struct gn_id *peer,
                               const struct gn_service_request *request)
 {
-    if (!service)
+    if (!service || gn_names_is_removed(all->names, peer))
         return 0;
     if (service->spec.anyone || (service->checks_callers && !request->has_proof) ||
         gn_spec_allows(&service->spec, peer))

@@ -17,6 +17,7 @@
 #define GN_SERVICE_DEFAULT_TICKET "default"
 
 struct gn_host;
+struct gn_names;
 
 struct gn_service {
     struct gn_list_node node;
@@ -41,6 +42,7 @@ struct gn_service {
 struct gn_services {
     struct gn_bridges *bridges;
     struct gn_host *host;
+    const struct gn_names *names; /* No service admits a peer that is recorded here as removed. */
     const char *data_dir;
     struct gn_service_tickets tickets;
     struct gn_list list;

@@ -175,6 +175,7 @@ enum gn_err gn_node_streams_new(struct gn_node_streams **out, const struct gn_no
                                      .data = &s->forwards};
     s->services = (struct gn_services){.bridges = &s->bridges,
                                        .host = config->host,
+                                       .names = config->names,
                                        .data_dir = config->data_dir,
                                        .tickets = {.alloc = config->alloc, .store = config->store}};
     const enum gn_err err = gn_service_tickets_load(&s->services.tickets);
