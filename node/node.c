@@ -512,6 +512,8 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
                                             .limit_bytes = gn_config_number(n->config, GN_CONF_SPACES_MAX)};
     if (!err)
         err = gn_spaces_new(&n->spaces, detail, &config);
+    if (!err)
+        gn_spaces_set_names(n->spaces, n->names);
     if (err)
         describe_store_error(why, err, path, detail);
     return err;

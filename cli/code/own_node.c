@@ -71,6 +71,17 @@ static const json_t *find_entry(const json_t *names, const char *field, const ch
     return NULL;
 }
 
+static int readmit_through_api(struct gn_cli *cli, const char *id)
+{
+    char target[GN_ID_TEXT_LEN + 32U];
+    (void)snprintf(target, sizeof target, "/v1/access/removed/%s", id);
+    cli->allow_not_found = true;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target},
+                                    REQUEST_TIMEOUT, NULL, NULL);
+    cli->allow_not_found = false;
+    return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+}
+
 static int name_through_api(char out[GN_API_NAME_MAX + 1U], struct gn_cli *cli, const struct gn_id *peer,
                             const char *wanted)
 {
@@ -89,7 +100,7 @@ static int name_through_api(char out[GN_API_NAME_MAX + 1U], struct gn_cli *cli, 
     if (!code && !known)
         code = gn_cli_request(cli, &put, REQUEST_TIMEOUT, NULL, NULL);
     json_decref(response);
-    return code;
+    return code ? code : readmit_through_api(cli, id);
 }
 
 static enum gn_err name_in_store(char out[GN_API_NAME_MAX + 1U], struct gn_store *store, const struct gn_id *peer,
@@ -107,6 +118,8 @@ static enum gn_err name_in_store(char out[GN_API_NAME_MAX + 1U], struct gn_store
         print_candidate(out, wanted, n);
         err = gn_names_set(names, &(struct gn_api_name){.name = gn_slice_str(out), .id = *peer});
     }
+    if (!err)
+        err = gn_names_readmit(names, peer);
     gn_names_free(names);
     return err;
 }

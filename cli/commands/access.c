@@ -1,12 +1,78 @@
-/* cli/commands/access.c - the command `access`, which lists all permissions. */
+/* cli/commands/access.c - the commands `access` and `access readmit`, and the lookup of the listed devices. */
 #include "cli/commands/access.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "cli/commands/names.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
+#define PREFIX_MIN 6U
+
+static int request_access(struct gn_cli *cli, json_t **response)
+{
+    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/access"}, REQUEST_TIMEOUT, NULL,
+                          response);
+}
+
+/* ---- Finding a device ---- */
+
+/* A peer without a permission is missing from the list of devices. */
+static const struct gn_cli_ids other_peers = {.target = "/v1/peers",
+                                              .array = "peers",
+                                              .member = "id",
+                                              .what = "device",
+                                              .command = "access",
+                                              .name_kind = "peer",
+                                              .forms = "a local name, a label, an id of 52 characters"};
+
+/* The name of a rekey's member is its label, unless the member has a local name. */
+static bool is_called(const json_t *device, const char *text)
+{
+    const json_t *permissions = json_object_get(device, "permissions");
+    for (size_t i = 0; i < json_array_size(permissions); i++)
+        if (strcmp(gn_cli_text(json_object_get(json_array_get(permissions, i), "admission"), "label"), text) == 0)
+            return true;
+    return strcmp(gn_cli_text(device, "name"), text) == 0 || strcmp(gn_cli_text(device, "label"), text) == 0 ||
+           strcmp(gn_cli_text(json_object_get(device, "admission"), "label"), text) == 0 ||
+           (strlen(text) >= PREFIX_MIN && strncmp(gn_cli_text(device, "id"), text, strlen(text)) == 0);
+}
+
+int gn_cli_find_device(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1U], const json_t *members, const char *text)
+{
+    json_t *response = NULL;
+    size_t matches = 0;
+    int code = gn_cli_read_id(id, text) == GN_OK ? GN_EXIT_DONE : gn_cli_find_name(cli, id, gn_slice_str(text), "peer");
+    if (code != GN_EXIT_NOT_FOUND)
+        return code;
+    code = members ? GN_EXIT_DONE : request_access(cli, &response);
+    const json_t *devices = members ? members : json_object_get(response, "devices");
+    for (size_t i = 0; i < json_array_size(devices) && *text; i++)
+        if (is_called(json_array_get(devices, i), text) && matches++ == 0)
+            (void)snprintf(id, GN_ID_TEXT_LEN + 1U, "%s", gn_cli_text(json_array_get(devices, i), "id"));
+    json_decref(response);
+    if (matches > 1)
+        return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' matches %zu devices. Give an id from 'ghostnet access' instead",
+                           text, matches);
+    return code || matches == 1 ? code : gn_cli_resolve_id(cli, id, text, &other_peers);
+}
+
+int gn_cli_collect_devices(struct gn_cli *cli, json_t *out, const json_t *members, const char *option)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    int code = GN_EXIT_DONE;
+    for (size_t i = 0; !code && i < cli->given_len; i++) {
+        if (strcmp(cli->given[i].option->name, option) != 0)
+            continue;
+        code = gn_cli_find_device(cli, id, members, cli->given[i].value);
+        if (!code && json_array_append_new(out, json_string(id)) != 0)
+            code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    }
+    return code;
+}
+
+/* ---- access ---- */
 
 void gn_cli_describe_resource(char out[GN_CLI_RESOURCE_MAX], const json_t *resource)
 {
@@ -19,16 +85,32 @@ void gn_cli_describe_resource(char out[GN_CLI_RESOURCE_MAX], const json_t *resou
 
 static void print_permission(const json_t *permission)
 {
-    char resource[GN_CLI_RESOURCE_MAX];
+    const json_t *admission = json_object_get(permission, "admission");
+    const char *kind = gn_cli_text(permission, "kind");
+    const bool is_member = strcmp(gn_cli_text(permission, "basis"), "id") == 0 &&
+                           (strcmp(kind, "folder") == 0 || strcmp(kind, "space") == 0);
+    char resource[GN_CLI_RESOURCE_MAX], label[160];
+    gn_cli_sanitize(label, sizeof label, gn_cli_text(admission, "label"));
     gn_cli_describe_resource(resource, permission);
-    (void)printf("  %-10s  %s\n", gn_cli_text(permission, "right"), resource);
+    (void)printf("  %-10s  %s", gn_cli_text(permission, "right"), resource);
+    if (is_member && *gn_cli_text(admission, "id"))
+        (void)printf("; admitted by the %s %s%s%s%s", gn_cli_text(admission, "kind"), gn_cli_text(admission, "id"),
+                     *label ? " (" : "", label, *label ? ")" : "");
+    else if (is_member)
+        (void)fputs("; admission unknown", stdout);
+    (void)putchar('\n');
 }
 
 static void print_device(const json_t *device)
 {
     const json_t *permissions = json_object_get(device, "permissions");
     const char *name = gn_cli_text(device, "name");
-    (void)printf("device %s%s%s\n", name, *name ? " " : "", gn_cli_text(device, "id"));
+    char label[160];
+    gn_cli_sanitize(label, sizeof label, *name ? "" : gn_cli_text(device, "label"));
+    (void)printf("device %s%s%s%s%s%s\n", name, *name ? " " : "", gn_cli_text(device, "id"), *label ? " (" : "", label,
+                 *label ? ")" : "");
+    if (json_is_true(json_object_get(device, "removed")))
+        (void)puts("  removed; this node refuses the device until you run 'ghostnet access readmit'");
     for (size_t i = 0; i < json_array_size(permissions); i++)
         print_permission(json_array_get(permissions, i));
     if (json_array_size(permissions) == 0)
@@ -97,8 +179,7 @@ static void print_list(const json_t *response, const char *field, void (*print)(
 static int cmd_access(struct gn_cli *cli)
 {
     json_t *response = NULL;
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/access"},
-                                    REQUEST_TIMEOUT, NULL, &response);
+    const int code = request_access(cli, &response);
     if (!code && cli->json) {
         gn_cli_print_json(response);
     } else if (!code) {
@@ -122,4 +203,35 @@ const struct gn_cli_command gn_cli_cmd_access = {
             "tickets and API tokens with their expiry. Prints no secret.\n\n"
             "To lock out a device, see 'ghostnet help access remove'.",
     .run = cmd_access,
+};
+
+/* ---- access readmit ---- */
+
+static int cmd_access_readmit(struct gn_cli *cli)
+{
+    char id[GN_ID_TEXT_LEN + 1U], target[GN_ID_TEXT_LEN + 32U];
+    int code = gn_cli_find_device(cli, id, NULL, cli->args[0]);
+    if (code)
+        return code;
+    (void)snprintf(target, sizeof target, "/v1/access/removed/%s", id);
+    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target}, REQUEST_TIMEOUT, NULL,
+                          NULL);
+    if (!code)
+        gn_cli_say(
+            cli,
+            "this node no longer refuses the device. To return it to a folder or space, run 'rekey' with --with %s",
+            id);
+    return code;
+}
+
+const struct gn_cli_command gn_cli_cmd_access_readmit = {
+    .name = "access readmit",
+    .args = "PEER",
+    .summary = "stop refusing a device that was removed",
+    .help = "Lets services, shares and invitations admit PEER again. The permissions that 'access remove' has\n"
+            "ended are not restored. Never readmit the id of a stolen device. Restore its backup with\n"
+            "'ghostnet restore --new-identity' instead.",
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_access_readmit,
 };

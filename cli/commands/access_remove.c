@@ -11,14 +11,6 @@
 
 #define REQUEST_TIMEOUT GN_MINUTES(5)
 
-static const struct gn_cli_ids device_ids = {.target = "/v1/access",
-                                             .array = "devices",
-                                             .member = "id",
-                                             .what = "device",
-                                             .command = "access",
-                                             .name_kind = "peer",
-                                             .forms = "a local name, an id of 52 characters"};
-
 static bool has_state(const json_t *item, const char *state)
 {
     return strcmp(gn_cli_text(item, "state"), state) == 0;
@@ -99,20 +91,6 @@ static int require_network_key(struct gn_cli *cli)
     else if (!code)
         gn_cli_say(cli, "the network key has already been rotated without the device, so it is not rotated again");
     json_decref(node);
-    return code;
-}
-
-static int add_kept(struct gn_cli *cli, json_t *keep)
-{
-    char id[GN_ID_TEXT_LEN + 1];
-    int code = GN_EXIT_DONE;
-    for (size_t i = 0; !code && i < cli->given_len; i++) {
-        if (strcmp(cli->given[i].option->name, "with") != 0)
-            continue;
-        code = gn_cli_resolve_id(cli, id, cli->given[i].value, &device_ids);
-        if (!code)
-            (void)json_array_append_new(keep, json_string(id));
-    }
     return code;
 }
 
@@ -213,11 +191,13 @@ static int cmd_access_remove(struct gn_cli *cli)
 {
     char id[GN_ID_TEXT_LEN + 1];
     json_t *plan = NULL, *result = NULL;
-    int code = gn_cli_resolve_id(cli, id, cli->args[0], &device_ids);
+    int code = gn_cli_find_device(cli, id, NULL, cli->args[0]);
     if (code)
         return code;
     json_t *body = json_pack("{s:s, s:b, s:[]}", "peer", id, "dry_run", true, "keep");
-    code = add_kept(cli, json_object_get(body, "keep"));
+    code = gn_cli_collect_devices(cli, json_object_get(body, "keep"), NULL, "with");
+    if (!code)
+        code = gn_cli_rekey_add_options(cli, body);
     if (!code)
         code = post_removal(cli, &plan, body);
     if (!code && gn_cli_value(cli, "rotate-key") && !json_is_true(json_object_get(plan, "network_key")))
@@ -227,7 +207,8 @@ static int cmd_access_remove(struct gn_cli *cli)
         code = ask_to_remove(cli, plan);
     if (acts && !code) {
         (void)json_object_del(body, "dry_run");
-        (void)json_object_set_new(body, "confirmed", confirm_recipients(plan));
+        if (!gn_cli_value(cli, "yes")) /* Only a user who has seen the plan has agreed to leave members out. */
+            (void)json_object_set_new(body, "confirmed", confirm_recipients(plan));
         code = post_removal(cli, &result, body);
     }
     if (!code)
@@ -242,6 +223,8 @@ static const struct gn_cli_option remove_options[] = {
     {"yes", 'y', NULL, "do not ask; the network key is then rotated only with --rotate-key"},
     {"dry-run", 0, NULL, "show the plan, and change nothing"},
     {"with", 0, "PEER", "give the new keys to this member although the plan leaves it out; can be repeated"},
+    GN_CLI_JOINED_BEFORE_OPTION(""),
+    {"force", 0, NULL, "proceed although the rekeys or the rotation leave members behind"},
     {"rotate-key", 0, NULL, "also replace the network key, as 'ghostnet network rotate-key' does"},
     {0},
 };
@@ -255,7 +238,9 @@ const struct gn_cli_command gn_cli_cmd_access_remove = {
             "and transfers. In a private network, a second question offers to rotate the network key.\n\n"
             "Check the members that get the new keys, because a thief can join under a new id. The exit code is\n"
             "6 if the device keeps some access, such as to a folder that another node owns, and 1 if a step has\n"
-            "failed. The command can be repeated at any time, and then performs the remaining steps.",
+            "failed. The command can be repeated at any time, and then performs the remaining steps.\n"
+            "This node refuses PEER until you run 'ghostnet access readmit'. For example:\n"
+            "  ghostnet access remove laptop",
     .options = remove_options,
     .args_min = 1,
     .args_max = 1,

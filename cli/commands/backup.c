@@ -272,6 +272,7 @@ static int cmd_restore(struct gn_cli *cli)
         return code;
     const struct gn_backup_job job = {.folder = cli->data_dir,
                                       .file = cli->args[0],
+                                      .new_identity = gn_cli_value(cli, "new-identity") != NULL,
                                       .passphrase = gn_slice_str(passphrase),
                                       .notices = &(struct gn_backup_notices){.say = print_notice, .data = cli}};
     warn_about_recorded_removals(cli->data_dir);
@@ -280,12 +281,16 @@ static int cmd_restore(struct gn_cli *cli)
     if (err)
         return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
     explain_revoking_again(cli);
+    if (job.new_identity)
+        gn_cli_say(cli, "the node has a new id, so its own keys and its links to the old id no longer work. Pair it "
+                        "again, and join each rekeyed folder and space with a new invitation");
     gn_cli_say(cli, "restored the node into %s. Start it with 'ghostnet run', and do not start the original node again",
                cli->data_dir);
     return GN_EXIT_DONE;
 }
 
 static const struct gn_cli_option restore_options[] = {
+    {"new-identity", 0, NULL, "give the node a new id, because the original machine was lost or stolen"},
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {0},
 };

@@ -106,8 +106,7 @@ const struct gn_cli_command gn_cli_cmd_folder_trash = {
     .run = cmd_folder_trash,
 };
 
-/* Parses a local date and time, "@" and seconds since 1970, or a duration before now. */
-static bool parse_time(json_int_t *out, const char *text)
+bool gn_cli_parse_time(json_int_t *out, const char *text)
 {
     static const char *const formats[] = {"%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M",
                                           "%Y-%m-%d"};
@@ -138,7 +137,7 @@ static int restore_state(struct gn_cli *cli, const char *when)
     char relative[PATH_MAX] = "";
     json_t *answer = NULL;
     json_int_t at = 0;
-    if (!parse_time(&at, when))
+    if (!gn_cli_parse_time(&at, when))
         return gn_cli_fail(GN_EXIT_USAGE,
                            "invalid --at '%s': expected a time such as '2026-03-01 14:30', or an age such as 2h", when);
     const char *path = NULL;

@@ -8,11 +8,11 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/units.h"
+#include "cli/commands/access.h"
 #include "cli/commands/folder_id.h"
 #include "cli/commands/prompt.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(120)
-#define PREFIX_MIN 6U
 #define NAME_MAX_SHOWN 160U
 
 struct rekey {
@@ -50,7 +50,9 @@ static void print_rekey_member(FILE *out, const json_t *m, const char *outcome)
     const double first_seen = gn_cli_number(m, "first_seen"), age = (double)gn_os_clock_wall() - first_seen;
     gn_cli_sanitize(name, sizeof name, gn_cli_text(m, "name"));
     (void)fprintf(out, "%.8s  %-16s  %-7s  %s", gn_cli_text(m, "id"), name, gn_cli_text(m, "role"), outcome);
-    if (is_in_state(m, "unconfirmed"))
+    if (has_flag(m, "forgotten"))
+        (void)fputs("; forgotten", out);
+    else if (is_in_state(m, "unconfirmed"))
         (void)fputs("; may be the thief", out);
     if (first_seen > 0) {
         gn_units_show_duration(ago, GN_SECONDS(age > 1 ? (uint64_t)age : 1U));
@@ -134,8 +136,8 @@ void gn_cli_rekey_label_roles(struct gn_cli *cli, json_t *members, const char *i
 static void explain_state(const struct gn_cli *cli, const json_t *report, bool is_folder)
 {
     if (has_flag(report, "removed"))
-        gn_cli_say(cli, "a rekey has left this node out, or its ticket was issued before a rekey. Ask a member for a "
-                        "new ticket");
+        gn_cli_say(cli, "a rekey has left this node out, or its ticket was issued before a rekey. Join again with a "
+                        "new ticket, or ask the owner for 'rekey --with'");
     else
         gn_cli_rekey_warn_pending(count_members(report, "pending"), is_folder);
     if (has_flag(report, "merged"))
@@ -143,7 +145,7 @@ static void explain_state(const struct gn_cli *cli, const json_t *report, bool i
                     "their keys, so rekey once more with --old-tickets");
 }
 
-/* Returns NULL if the request fails. The caller releases the result. */
+/* Omits the forgotten members. Returns NULL if the request fails. The caller releases the result. */
 static json_t *request_state(struct gn_cli *cli, const char *collection, const char *id)
 {
     char target[GN_ID_TEXT_LEN + 32];
@@ -152,7 +154,11 @@ static json_t *request_state(struct gn_cli *cli, const char *collection, const c
     cli->allow_not_found = true; /* The node may run an earlier release. */
     if (gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target}, GN_SECONDS(15), NULL, &report))
         return NULL;
-    gn_cli_rekey_label_roles(cli, count_members(report, "pending") > 0 ? json_object_get(report, "members") : NULL, id);
+    json_t *members = json_object_get(report, "members");
+    for (size_t i = json_array_size(members); i-- > 0;)
+        if (has_flag(json_array_get(members, i), "forgotten"))
+            (void)json_array_remove(members, i);
+    gn_cli_rekey_label_roles(cli, count_members(report, "pending") > 0 ? members : NULL, id);
     return report;
 }
 
@@ -185,7 +191,7 @@ void gn_cli_rekey_print_pending(struct gn_cli *cli, const char *collection, cons
 static const char *why_left_out(const json_t *member)
 {
     if (has_flag(member, "shares_ticket"))
-        return "it uses the write ticket of a removed device";
+        return "it uses the invitation or write ticket of a removed device";
     return gn_cli_number(member, "first_seen") > 0 ? "it may have joined with a removed device's ticket or invitation"
                                                    : "it has never synced with this node";
 }
@@ -195,7 +201,7 @@ void gn_cli_rekey_warn_left_out(const json_t *members, const char *group, const 
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
         const char *id = gn_cli_text(m, "id");
-        if (is_in_state(m, "unconfirmed"))
+        if (is_in_state(m, "unconfirmed") && !has_flag(m, "forgotten"))
             gn_cli_warn("%.8s got no key, because %s. If the device is yours, run 'ghostnet %s rekey %s --with %s'", id,
                         why_left_out(m), group, space, id);
     }
@@ -212,48 +218,31 @@ static void explain_outcome(const struct rekey *r, const json_t *report)
     gn_cli_rekey_warn_left_out(members, r->group, r->id);
 }
 
-/* ---- Arguments ---- */
-
-/* Finds a peer by its name or id prefix in the list of members, or else among this node's peers. */
-static int find_rekey_peer(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1U], const json_t *members, const char *text)
-{
-    size_t matches = 0;
-    for (size_t i = 0; i < json_array_size(members) && *text; i++) {
-        const json_t *m = json_array_get(members, i);
-        if (strcmp(gn_cli_text(m, "name"), text) != 0 &&
-            (strlen(text) < PREFIX_MIN || strncmp(gn_cli_text(m, "id"), text, strlen(text)) != 0))
-            continue;
-        (void)snprintf(id, GN_ID_TEXT_LEN + 1U, "%s", gn_cli_text(m, "id"));
-        matches++;
-    }
-    if (matches > 1)
-        return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' matches %zu members. Give an id from 'rekey --status' instead", text,
-                           matches);
-    return matches == 1 ? GN_EXIT_DONE : gn_cli_resolve_id(cli, id, text, &gn_cli_peer_ids);
-}
-
-static int collect_rekey_peers(const struct rekey *r, const json_t *state)
-{
-    char id[GN_ID_TEXT_LEN + 1U];
-    int code = GN_EXIT_DONE;
-    for (size_t i = 0; !code && i < r->cli->given_len; i++) {
-        const char *option = r->cli->given[i].option->name;
-        json_t *list = strcmp(option, "without") == 0 ? r->without : strcmp(option, "with") == 0 ? r->with : NULL;
-        if (list)
-            code = find_rekey_peer(r->cli, id, json_object_get(state, "members"), r->cli->given[i].value);
-        if (list && !code && json_array_append_new(list, json_string(id)) != 0)
-            code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
-    }
-    return code;
-}
-
 /* ---- Requests ---- */
+
+int gn_cli_rekey_add_options(const struct gn_cli *cli, json_t *body)
+{
+    const char *when = gn_cli_value(cli, "joined-before");
+    json_int_t at = (json_int_t)gn_os_clock_wall();
+    if (when && strcmp(when, "now") != 0 && !gn_cli_parse_time(&at, when))
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "invalid --joined-before '%.60s': expected a time such as '2026-03-01 14:30', an age such as 2h, or 'now'",
+            when);
+    if ((when && json_object_set_new(body, "joined_before", json_integer(at)) != 0) ||
+        (gn_cli_value(cli, "force") && json_object_set_new(body, "force", json_true()) != 0))
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    return GN_EXIT_DONE;
+}
 
 static int post_rekey(const struct rekey *r, json_t **report, json_t *with, bool exact, bool dry_run)
 {
     json_t *body =
         json_pack("{s:O,s:O,s:b,s:b}", "without", r->without, "with", with, "exact", exact, "dry_run", dry_run);
-    const int code = gn_cli_folder_post(r->cli, r->target, body, report);
+    int code = gn_cli_rekey_add_options(r->cli, body);
+    if (!code)
+        code = gn_cli_folder_post(r->cli, r->target, json_incref(body), report);
+    json_decref(body);
     if (!code)
         gn_cli_rekey_label_roles(r->cli, json_object_get(*report, "members"), r->id);
     return code;
@@ -265,8 +254,9 @@ static int ask_for_rekey(const struct gn_cli *cli, const json_t *plan)
     print_rekey_report(stderr, plan, true);
     return gn_prompt_confirm(cli, GN_PROMPT_PROCEED, "nothing was changed",
                              "A thief can join under a new id, so check that you know every member that gets the key.\n"
-                             "Give the new key to this node and %zu other member%s?",
-                             count, gn_cli_plural((double)count));
+                             "Give the new key to this node and %zu other member%s%s?",
+                             count, gn_cli_plural((double)count),
+                             count_members(plan, "unconfirmed") > 0 ? ", and lock out all others" : "");
 }
 
 /* Gives the key to exactly the members that the user has seen in the plan. */
@@ -315,7 +305,9 @@ static int run_rekey(struct gn_cli *cli, const char *group, const char *collecti
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = r.target}, REQUEST_TIMEOUT, NULL,
                               &state);
     if (!code)
-        code = collect_rekey_peers(&r, state);
+        code = gn_cli_collect_devices(cli, r.without, json_object_get(state, "members"), "without");
+    if (!code)
+        code = gn_cli_collect_devices(cli, r.with, json_object_get(state, "members"), "with");
     if (!code && changes) {
         code = carry_out_rekey(&r);
     } else if (!code) {
@@ -341,7 +333,11 @@ static int cmd_folder_rekey(struct gn_cli *cli)
     return code ? code : run_rekey(cli, "folder", "folders", folder.id);
 }
 
-static const struct gn_cli_option folder_rekey_options[] = {GN_CLI_REKEY_OPTIONS(""), {0}};
+static const struct gn_cli_option folder_rekey_options[] = {
+    GN_CLI_REKEY_OPTIONS(""),
+    {"force", 0, NULL, "proceed although a running member gets no key, or a --without id is unknown"},
+    {0},
+};
 
 const struct gn_cli_command gn_cli_cmd_folder_rekey = {
     .name = "folder rekey",
@@ -351,8 +347,10 @@ const struct gn_cli_command gn_cli_cmd_folder_rekey = {
             "Old tickets stop working. The removed device keeps the files that it already has, and each member\n"
             "is protected from the moment at which it learns of the rekey. Only the owner can rekey.\n\n"
             "On a terminal, the command lists the members and asks. A member that may be the thief under a new id\n"
-            "gets no key unless it has a local name ('peers name') or is given with --with.\n"
-            "PEER is an id, its first 6 characters, or a name.\n\n" GN_CLI_FOLDER_HELP,
+            "gets no key unless it has a local name ('peers name') or you pass --with or --joined-before.\n"
+            "Without the question, leaving out a running member requires --force.\n"
+            "PEER is an id, its first 6 characters, a local name, or the name of its ticket. For example:\n"
+            "  ghostnet folder rekey Notes --without laptop\n\n" GN_CLI_FOLDER_HELP,
     .options = folder_rekey_options,
     .args_min = 1,
     .args_max = 1,

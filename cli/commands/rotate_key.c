@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "cli/code/own_node.h"
+#include "cli/commands/access.h"
 #include "cli/commands/prompt.h"
 #include "rpc/api/network.h"
 
@@ -91,8 +92,8 @@ static int request_rotation(const struct rotation *r, json_t **result, json_t *r
     const json_int_t timeout =
         (json_int_t)(seconds < GN_API_ROTATION_TIMEOUT_MAX_S ? seconds : GN_API_ROTATION_TIMEOUT_MAX_S);
     return post_rotation(r->cli, result,
-                         json_pack("{s:O,s:O,s:b,s:I}", "without", r->without, "recipients", recipients, "dry_run",
-                                   dry_run, "timeout", timeout));
+                         json_pack("{s:O,s:O,s:b,s:I,s:o*}", "without", r->without, "recipients", recipients, "dry_run",
+                                   dry_run, "timeout", timeout, "force", r->force ? json_true() : NULL));
 }
 
 int gn_cli_distrust_peer(struct gn_cli *cli, const char *id)
@@ -121,6 +122,8 @@ static void advise_on_plan(const struct rotation *r, const json_t *plan)
             gn_cli_warn("%.8s is a bootstrap peer or relay, and would not get the key. Members behind NAT would lose "
                         "each other",
                         id);
+        if (json_is_true(json_object_get(m, "exposed")) && !has_state(m, "ready"))
+            gn_cli_warn("%.8s may still sync with a removed device, and could no longer learn of a rekey", id);
         if (has_state(m, "unknown"))
             (void)fprintf(stderr,
                           "If %.8s is yours, pass its id to --with, or run here:\n  ghostnet peers name NAME %s\n", id,
@@ -132,24 +135,12 @@ static void advise_on_plan(const struct rotation *r, const json_t *plan)
     json_decref(node);
 }
 
-/* Returns the reason why a script must not carry out the plan without --force, or NULL. */
-static const char *find_plan_mistake(const json_t *plan)
-{
-    const json_t *members = json_object_get(plan, "members");
-    const size_t others = json_array_size(members) - count_state(plan, "removed");
-    for (size_t i = 0; i < json_array_size(members); i++)
-        if (is_lost_server(json_array_get(members, i)))
-            return "a bootstrap peer or relay would not get the key";
-    if (count_state(plan, "untrusted") > 0)
-        return "a running member does not accept a key from this node";
-    if (others > count_state(plan, "ready") + count_state(plan, "offline"))
-        return "a running member would not get the key";
-    return others > 0 && count_state(plan, "ready") == 0 ? "no other member would get the key" : NULL;
-}
-
 static int confirm_plan(const struct rotation *r, const json_t *plan)
 {
-    const char *mistake = r->force ? NULL : find_plan_mistake(plan);
+    const json_t *obstacle = json_object_get(plan, "obstacle");
+    const char *mistake = r->force   ? NULL
+                          : obstacle ? json_string_value(obstacle)
+                                     : "the node must be restarted after its upgrade";
     const bool is_busy = count_state(plan, "busy") > 0;
     if (r->yes && !mistake && !is_busy)
         return GN_EXIT_DONE;
@@ -157,6 +148,11 @@ static int confirm_plan(const struct rotation *r, const json_t *plan)
     advise_on_plan(r, plan);
     if (is_busy)
         return gn_cli_fail(GN_EXIT_FAILED, "the network key was not changed, because another rotation is running");
+    if (!r->force && json_is_true(json_object_get(plan, "needs_force")))
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "the network key was not changed, because %s. Rekey with 'ghostnet access remove', start "
+                           "that member, and repeat the command. To leave the member behind, pass --force",
+                           mistake);
     if (r->yes)
         return gn_cli_fail(GN_EXIT_REFUSED,
                            "the network key was not changed, because %s. Run 'ghostnet network rotate-key' with "
@@ -243,25 +239,14 @@ static int run_rotation(const struct rotation *r)
 
 int gn_cli_rotate_key(struct gn_cli *cli, const char *without_id, json_t *with, bool yes, bool dry_run)
 {
-    const struct rotation r = {
-        .cli = cli, .without = json_pack("[s]", without_id), .with = with, .yes = yes, .dry_run = dry_run};
+    const struct rotation r = {.cli = cli,
+                               .without = json_pack("[s]", without_id),
+                               .with = with,
+                               .yes = yes,
+                               .force = gn_cli_value(cli, "force") != NULL,
+                               .dry_run = dry_run};
     const int code = run_rotation(&r);
     json_decref(r.without);
-    return code;
-}
-
-/* Appends the ids of the peers that the repeatable option `option` names. */
-static int collect_peer_option(struct gn_cli *cli, json_t *out, const char *option)
-{
-    char id[GN_ID_TEXT_LEN + 1U];
-    int code = GN_EXIT_DONE;
-    for (size_t i = 0; !code && i < cli->given_len; i++) {
-        if (strcmp(cli->given[i].option->name, option) != 0)
-            continue;
-        code = gn_cli_resolve_id(cli, id, cli->given[i].value, &gn_cli_peer_ids);
-        if (!code && json_array_append_new(out, json_string(id)) != 0)
-            code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
-    }
     return code;
 }
 
@@ -273,9 +258,9 @@ static int cmd_network_rotate_key(struct gn_cli *cli)
                                .yes = gn_cli_value(cli, "yes") != NULL,
                                .force = gn_cli_value(cli, "force") != NULL,
                                .dry_run = gn_cli_value(cli, "dry-run") != NULL};
-    int code = collect_peer_option(cli, r.without, "without");
+    int code = gn_cli_collect_devices(cli, r.without, NULL, "without");
     if (!code)
-        code = collect_peer_option(cli, r.with, "with");
+        code = gn_cli_collect_devices(cli, r.with, NULL, "with");
     if (!code)
         code = run_rotation(&r);
     json_decref(r.without);
@@ -288,7 +273,7 @@ static const struct gn_cli_option rotate_key_options[] = {
     {"with", 0, "PEER", "also give the key to this peer, which has no name; can be repeated"},
     {"dry-run", 0, NULL, "only show who would get the key"},
     {"yes", 'y', NULL, "do not ask for confirmation"},
-    {"force", 0, NULL, "with --yes: continue although a server or a running member is left behind"},
+    {"force", 0, NULL, "leave behind a server, a running member, or a member that lacks a rekey"},
     {0},
 };
 

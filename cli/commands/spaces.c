@@ -437,7 +437,7 @@ static const struct action {
     {"invite", " ID", 1, 1, "write owner storage-only name expires once", space_invite},
     {"writers", " ID", 1, 1, "", space_writers},
     {"revoke", " ID WRITER", 2, 1, "erase force", space_revoke},
-    {"rekey", " ID", 1, 1, "without with old-tickets dry-run status yes", gn_cli_rekey_space},
+    {"rekey", " ID", 1, 1, "without with old-tickets joined-before force dry-run status yes", gn_cli_rekey_space},
     {"leave", " ID", 1, 1, "", space_leave},
     {"name", " NAME ID", 2, 2, "", space_name},
     {"unname", " NAME", 1, 0, "", space_unname},
@@ -542,7 +542,8 @@ static const struct gn_cli_option kv_space_options[] = {
     GN_CLI_INVITATION_OPTIONS,
     {"erase", 0, NULL, "with revoke: also remove every entry that the writer has written"},
     {"force", 0, NULL,
-     "with revoke: proceed even if no member is reachable; entries that exist only on the writer's node are lost"},
+     "with revoke: proceed even if no member is reachable; entries that exist only on the writer's node are lost. With "
+     "rekey: proceed although a running member gets no key"},
     GN_CLI_REKEY_OPTIONS("with rekey: "),
     {0},
 };

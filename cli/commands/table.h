@@ -59,6 +59,7 @@
     X(folder_leave) \
     X(access) \
     X(access_remove) \
+    X(access_readmit) \
     X(access_revoke) \
     X(dashboard) \
     X(token_new) \

@@ -223,6 +223,7 @@ struct gn_peer_member {
 };
 #define GN_PEER_REKEY_DRY_RUN 1U /* Only reports who would get the key. */
 #define GN_PEER_REKEY_EXACT 2U   /* Only the members in `with` get the key. */
+#define GN_PEER_REKEY_FORCE 4U   /* Proceeds although a running member gets no key. */
 /* Each list holds ids or local names, ends with NULL, and may itself be NULL. */
 struct gn_peer_rekey {
     const char *const *without; /* The members to lock out. */

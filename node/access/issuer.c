@@ -180,12 +180,12 @@ static enum gn_err readmit_device(const struct gn_issuer *issuer, struct gn_kv_t
 
 /* The device has the keys from now on, even if it never syncs. It must therefore be listed as a member. */
 static void list_as_member(const struct gn_issuer *issuer, const struct gn_kv_ticket *ticket,
-                           const struct gn_contact *device, bool is_alone)
+                           const struct gn_contact *device, const struct gn_api_admission *admission)
 {
     struct gn_spaces_parts parts;
     if (!gn_spaces_parts(issuer->config.spaces, &ticket->space, &parts))
         return;
-    gn_rekeying_note_invited(gn_spaces_rekeying(issuer->config.spaces, &ticket->space), &device->id, is_alone);
+    gn_rekeying_note_invited(gn_spaces_rekeying(issuer->config.spaces, &ticket->space), &device->id, admission);
     gn_members_add(parts.members, device);
     if (ticket->can_write)
         gn_members_set_writer(parts.members, &device->id, &ticket->grant.writer);
@@ -195,7 +195,8 @@ static enum gn_invitation_status redeem_for(struct gn_issuer *issuer, struct gn_
                                             const struct gn_service_request *request, const struct gn_contact *device)
 {
     const struct gn_invitation *invitation = NULL;
-    char why[GN_API_DETAIL_MAX], id[GN_SERVICE_NAME_MAX + 1];
+    char why[GN_API_DETAIL_MAX];
+    struct gn_api_admission admission = {.kind = GN_API_ADMISSION_INVITATION};
     for (size_t i = 0; !invitation && i < issuer->list.len; i++) {
         const struct gn_service_ticket *t = &issuer->list.items[i].ticket;
         if (strcmp(t->service, request->name) == 0 &&
@@ -204,23 +205,26 @@ static enum gn_invitation_status redeem_for(struct gn_issuer *issuer, struct gn_
     }
     if (!invitation || !is_invitation_open(issuer, invitation))
         return GN_INVITATION_UNKNOWN;
+    if (gn_rekeying_refuses(gn_spaces_rekeying(issuer->config.spaces, &invitation->space), &device->id))
+        return GN_INVITATION_REMOVED;
     const bool is_known = gn_service_ticket_has_device(&invitation->ticket, &device->id);
     if (!is_known && gn_service_ticket_is_full(&invitation->ticket))
         return GN_INVITATION_USED;
-    const bool is_alone = invitation->ticket.once;
-    memcpy(id, invitation->ticket.name, sizeof id);
+    (void)snprintf(admission.id, sizeof admission.id, "%.16s", invitation->ticket.name);
+    (void)snprintf(admission.label, sizeof admission.label, "%s", invitation->writer_name);
     const enum gn_err err = is_known ? readmit_device(issuer, out, why, invitation, &device->id)
                                      : admit_device(issuer, out, why, invitation, &device->id);
     if (is_known && err == GN_E_PERMISSION)
         return GN_INVITATION_UNKNOWN;
     if (err) {
-        GN_LOG(issuer->config.log, GN_LOG_WARN, "invitation.failed", GN_F_STR("invitation", id), GN_F_STR("why", why));
+        GN_LOG(issuer->config.log, GN_LOG_WARN, "invitation.failed", GN_F_STR("invitation", admission.id),
+               GN_F_STR("why", why));
         return GN_INVITATION_FAILED;
     }
     if (!is_known)
-        GN_LOG(issuer->config.log, GN_LOG_INFO, "invitation.used", GN_F_STR("invitation", id),
+        GN_LOG(issuer->config.log, GN_LOG_INFO, "invitation.used", GN_F_STR("invitation", admission.id),
                GN_F_ID("peer", &device->id));
-    list_as_member(issuer, out, device, is_alone);
+    list_as_member(issuer, out, device, &admission);
     return GN_INVITATION_ACCEPTED;
 }
 

@@ -39,7 +39,7 @@ enum gn_err gn_invitation_parse(struct gn_service_remote *issuer, struct gn_id *
 enum gn_err gn_invitation_read_response(enum gn_invitation_status *status, struct gn_kv_ticket *ticket,
                                         const struct gn_id *space, struct gn_slice response)
 {
-    if (response.len == 0 || response.data[0] > GN_INVITATION_FAILED)
+    if (response.len == 0 || response.data[0] > GN_INVITATION_REMOVED)
         return GN_E_MALFORMED;
     *status = (enum gn_invitation_status)response.data[0];
     if (*status != GN_INVITATION_ACCEPTED)

@@ -18,6 +18,7 @@ enum gn_invitation_status {
     GN_INVITATION_UNKNOWN = 1,  /* The invitation has ended, or the caller has not proved its secret. */
     GN_INVITATION_USED = 2,     /* Other devices have used up the invitation. */
     GN_INVITATION_FAILED = 3,   /* The issuer cannot create or store the ticket. */
+    GN_INVITATION_REMOVED = 4,  /* The caller has been removed. */
 };
 
 /* Prints an invitation that starts with `scheme`. issuer->name is the id of the space. */

@@ -21,7 +21,7 @@ static int compare_device(const void *id, const void *device)
     return memcmp(id, &((const struct gn_api_device *)device)->id, sizeof(struct gn_id));
 }
 
-/* Lists the devices that have a permission, and then the other named peers. Returns their number. */
+/* Lists the devices that have a permission, and then the other named or removed peers. Returns their number. */
 static size_t list_devices(const struct gn_node *n, struct gn_api_device *out, struct gn_permissions *p)
 {
     struct gn_api_name entry;
@@ -39,6 +39,13 @@ static size_t list_devices(const struct gn_node *n, struct gn_api_device *out, s
     for (struct gn_slice rest = gn_names_entries(n->names); gn_names_next(&entry, &rest);)
         if (entry.kind == GN_API_NAME_PEER && !bsearch(&entry.id, out, sorted, sizeof *out, compare_device))
             out[len++] = (struct gn_api_device){.id = entry.id, .name = entry.name};
+    for (struct gn_slice rest = gn_names_removed_entries(n->names); gn_names_next(&entry, &rest);)
+        if (gn_names_of(n->names, &entry.id).len == 0 && !bsearch(&entry.id, out, sorted, sizeof *out, compare_device))
+            out[len++] = (struct gn_api_device){.id = entry.id};
+    for (size_t i = 0; i < len; i++) {
+        out[i].label = gn_permissions_label(p, n, &out[i].id);
+        out[i].is_removed = gn_names_is_removed(n->names, &out[i].id);
+    }
     return len;
 }
 
@@ -46,7 +53,8 @@ static void list_access(void *node, struct gn_api_call *call)
 {
     struct gn_permissions p;
     const enum gn_err err = gn_permissions_collect(&p, node);
-    struct gn_api_device *devices = err ? NULL : calloc(p.granted_len + GN_NAMES_MAX, sizeof *devices);
+    struct gn_api_device *devices =
+        err ? NULL : calloc(p.granted_len + GN_NAMES_MAX + GN_NAMES_REMOVED_MAX, sizeof *devices);
     if (devices)
         gn_api_done(call, &(struct gn_api_access){.devices = devices,
                                                   .devices_len = list_devices(node, devices, &p),
@@ -60,4 +68,5 @@ static void list_access(void *node, struct gn_api_call *call)
     gn_permissions_fini(&p);
 }
 
-const struct gn_api_ops gn_api_access_ops = {.access = list_access, .access_remove = gn_api_access_remove};
+const struct gn_api_ops gn_api_access_ops = {
+    .access = list_access, .access_remove = gn_api_access_remove, .access_readmit = gn_api_access_readmit};

@@ -5,34 +5,42 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "node/api/api.h"
+#include "node/api/rekey.h"
+#include "node/rotation/plan.h"
 #include "node/rotation/sender.h"
 
 #define DEFAULT_TIMEOUT_S 10U
 #define REMOVALS_SHOWN 4U
+#define ROSTER_MAX 65536U /* A rotation that would list more peers fails. */
 
 struct roster {
     const struct gn_node *node;
     const struct gn_key_set *removed;
     struct gn_api_rotation_member *items;
-    size_t len;
+    size_t len, cap;
+    enum gn_err err;
 };
 
-/* Adds a peer with the given state, unless the roster has that peer already. Returns NULL for this node's id. */
+/* Adds a peer with the given state, unless the roster has that peer already. Returns NULL for this node's id, and after
+ * an error. */
 static struct gn_api_rotation_member *add_to_roster(struct roster *r, const struct gn_id *id,
                                                     enum gn_api_rotation_state state)
 {
     for (size_t i = 0; i < r->len; i++)
         if (gn_id_eq(&r->items[i].id, id))
             return &r->items[i];
-    if (gn_id_eq(id, &r->node->identity.id))
+    if (!r->err)
+        r->err = GN_ARRAY_RESERVE(gn_alloc_default(), &r->items, &r->cap, r->len + 1U, 16U, ROSTER_MAX);
+    if (r->err || gn_id_eq(id, &r->node->identity.id))
         return NULL;
     const struct gn_slice name = gn_names_of(r->node->names, id);
     struct gn_api_rotation_member *m = &r->items[r->len++];
-    m->id = *id;
-    m->state = gn_key_set_has(r->removed, id) ? GN_API_ROTATION_REMOVED : state;
+    *m = (struct gn_api_rotation_member){.id = *id,
+                                         .state = gn_key_set_has(r->removed, id) ? GN_API_ROTATION_REMOVED : state};
     if (name.len > 0)
         (void)snprintf(m->name, sizeof m->name, "%.*s", (int)name.len, (const char *)name.data);
     return m;
@@ -59,8 +67,26 @@ static void add_known_servers(struct roster *r, const struct gn_traversal_status
     }
 }
 
-/* Lists the peers of the request, the named peers, and the peers that this node is in contact with. The caller frees
- * r->items. */
+/* A member without the new network key can no longer learn of a rekey, but can still reach the removed device. */
+static void add_exposed_members(void *roster, const char *kind, const struct gn_api_rekey_report *report)
+{
+    struct roster *r = roster;
+    const struct gn_api_rekey_member *end = report->members + report->members_len;
+    bool needs_rekey = false;
+    (void)kind;
+    for (const struct gn_api_rekey_member *m = report->members; m < end; m++)
+        needs_rekey |= m->state != GN_API_REKEY_REMOVED && gn_key_set_has(r->removed, &m->id);
+    for (const struct gn_api_rekey_member *m = report->members; m < end; m++) {
+        const bool is_exposed = m->state == GN_API_REKEY_PENDING || (needs_rekey && m->state == GN_API_REKEY_MEMBER);
+        struct gn_api_rotation_member *peer =
+            is_exposed && !m->is_forgotten ? add_to_roster(r, &m->id, GN_API_ROTATION_UNKNOWN) : NULL;
+        if (peer)
+            peer->is_exposed = peer->state != GN_API_ROTATION_REMOVED;
+    }
+}
+
+/* Lists the peers of the request, the named peers, the exposed members, and the peers that this node is in contact
+ * with. The caller frees r->items. */
 static enum gn_err fill_roster(struct roster *r, struct gn_node *n, const struct gn_api_rotate_key *req)
 {
     struct gn_api_name entry;
@@ -70,13 +96,6 @@ static enum gn_err fill_roster(struct roster *r, struct gn_node *n, const struct
     struct gn_api_peer *peers = gn_api_list_peers(n, &peers_len);
     if (peers_len > 0 && !peers)
         return GN_E_NO_MEMORY;
-    r->items = calloc(req->without_len + req->recipients_len + GN_NAMES_MAX + peers_len + reach.relays_len +
-                          GN_CONF_VALUES_MAX,
-                      sizeof *r->items);
-    if (!r->items) {
-        free(peers);
-        return GN_E_NO_MEMORY;
-    }
     for (size_t i = 0; i < req->without_len; i++)
         add_to_roster(r, &req->without[i], GN_API_ROTATION_REMOVED);
     for (size_t i = 0; i < req->recipients_len; i++)
@@ -91,7 +110,8 @@ static enum gn_err fill_roster(struct roster *r, struct gn_node *n, const struct
             add_to_roster(r, &peers[i].contact.id, GN_API_ROTATION_UNKNOWN);
     add_known_servers(r, &reach);
     free(peers);
-    return GN_OK;
+    const enum gn_err err = gn_api_rekey_visit(n, add_exposed_members, r);
+    return err ? err : r->err;
 }
 
 /* Adds the peers that the request removes to `removed`. Returns a message if the request is invalid. */
@@ -160,7 +180,12 @@ static void rotate_network_key(void *node, struct gn_api_call *call, const struc
     }
     if (!err)
         err = why ? GN_E_INVALID : fill_roster(&roster, n, req);
+    if (!err && !req->dry_run && !req->force && gn_rotation_plan_strands(roster.items, roster.len)) {
+        err = GN_E_REFUSED;
+        why = "the network key was not changed, because " GN_ROTATION_STRANDS;
+    }
     if (err) {
+        gn_alloc_free(gn_alloc_default(), roster.items);
         gn_api_fail(call, err, why);
         return;
     }
@@ -174,7 +199,7 @@ static void rotate_network_key(void *node, struct gn_api_call *call, const struc
         .dry_run = req->dry_run,
         .timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : DEFAULT_TIMEOUT_S)};
     gn_rotation_sender_start(&n->rotation_sender, call, &config);
-    free(roster.items);
+    gn_alloc_free(gn_alloc_default(), roster.items);
 }
 
 /* Returns a text if the members that this node relies on do not respond, and NULL otherwise. The removed device and

@@ -10,7 +10,7 @@
 #include "node/folders/folders.h"
 #include "node/gateway/gateway.h"
 #include "node/rotation/key_history.h"
-#include "node/spaces/members.h"
+#include "node/spaces/epochs.h"
 #include "node/spaces/service.h"
 #include "node/spaces/store.h"
 #include "node/streams/streams.h"
@@ -103,6 +103,38 @@ static struct gn_api_open_ticket describe_issued(const struct gn_service_ticket 
 
 /* ---- Spaces and folders ---- */
 
+/* Omits a successor key without a user, because no ticket contains that key. */
+static void collect_write_tickets(const struct collector *c, const struct gn_api_rekey_report *report)
+{
+    struct gn_spaces_parts parts;
+    if (!gn_spaces_parts(c->node->spaces, &c->space.id, &parts))
+        return;
+    const struct gn_kv_writers *writers = gn_replica_writers(parts.replica);
+    struct gn_id *devices = calloc(report->members_len + 1U, sizeof *devices);
+    c->out->has_failed |= !devices;
+    for (size_t i = 0; devices && i < writers->len; i++) {
+        const struct gn_kv_grant *grant = &writers->items[i];
+        char id[GN_ID_TEXT_LEN + 1], name[GN_KV_GRANT_NAME_MAX + 1U] = "";
+        struct gn_api_open_ticket ticket = {.type = "ticket",
+                                            .id = id,
+                                            .name = name,
+                                            .resource = c->space,
+                                            .right = "write",
+                                            .expires = UINT64_MAX,
+                                            .devices = devices};
+        if (grant->until != GN_KV_VERSION_MAX || gn_kv_writers_is_retired(writers, &grant->writer))
+            continue;
+        gn_id_print(id, &grant->writer);
+        memcpy(name, grant->name, grant->name_len);
+        for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++)
+            if (m->state != GN_API_REKEY_REMOVED && gn_id_eq(&m->writer, &grant->writer))
+                devices[ticket.devices_len++] = m->id;
+        if (ticket.devices_len > 0 || !gn_epochs_is_successor(writers->epochs, &grant->writer))
+            add_ticket(c, ticket);
+    }
+    free(devices);
+}
+
 static void on_members(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     static const char *const rights[] = {[GN_API_REKEY_UNKNOWN] = "member",
@@ -113,33 +145,14 @@ static void on_members(struct gn_api_call *call, enum gn_err err, const char *de
     const struct gn_api_rekey_report *report = result;
     (void)detail;
     c->out->has_failed |= err && err != GN_E_NOT_FOUND;
-    for (size_t i = 0; !err && i < report->members_len; i++)
-        if (report->members[i].state != GN_API_REKEY_REMOVED)
-            add_granted(c, c->space, rights[report->members[i].role], &report->members[i].id);
-}
-
-static void collect_write_tickets(const struct collector *c)
-{
-    struct gn_spaces_parts parts;
-    if (!gn_spaces_parts(c->node->spaces, &c->space.id, &parts))
+    if (err)
         return;
-    const struct gn_kv_writers *writers = gn_replica_writers(parts.replica);
-    for (size_t i = 0; i < writers->len; i++) {
-        const struct gn_kv_grant *grant = &writers->items[i];
-        struct gn_id devices[GN_MEMBERS_MAX];
-        char id[GN_ID_TEXT_LEN + 1], name[GN_KV_GRANT_NAME_MAX + 1U] = "";
-        struct gn_api_open_ticket ticket = {
-            .type = "ticket", .id = id, .name = name, .resource = c->space, .right = "write", .devices = devices};
-        if (grant->until != GN_KV_VERSION_MAX || gn_kv_writers_is_retired(writers, &grant->writer))
-            continue;
-        gn_id_print(id, &grant->writer);
-        memcpy(name, grant->name, grant->name_len);
-        for (size_t k = 0; k < gn_members_len(parts.members); k++)
-            if (gn_id_eq(&gn_members_at(parts.members, k)->writer, &grant->writer))
-                devices[ticket.devices_len++] = gn_members_at(parts.members, k)->id;
-        ticket.expires = UINT64_MAX;
-        add_ticket(c, ticket);
-    }
+    for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++)
+        if (m->state != GN_API_REKEY_REMOVED && !gn_id_is_zero(&m->id))
+            add_permission(
+                c, &(struct gn_api_permission){
+                       .resource = c->space, .right = rights[m->role], .peer = m->id, .admission = m->admission});
+    collect_write_tickets(c, report);
 }
 
 static void collect_space(struct collector *c, enum gn_api_access_kind kind, const struct gn_id *id,
@@ -153,7 +166,6 @@ static void collect_space(struct collector *c, enum gn_api_access_kind kind, con
     c->space = (struct gn_api_resource){.kind = kind, .id = *id, .name = copy_text(c, name)};
     gn_spaces_rekey_state(c->node->spaces, &(struct gn_api_call){.finish = on_members, .asker = c}, id);
     add_open(c, c->space, "read", GN_API_BY_TICKET);
-    collect_write_tickets(c);
     for (const struct gn_invitation *invitation; (invitation = gn_issuer_next(c->node->issuer, &cursor));) {
         struct gn_api_open_ticket ticket =
             describe_issued(&invitation->ticket, "invitation", c->space, rights[invitation->right]);
@@ -343,4 +355,16 @@ enum gn_err gn_permissions_collect(struct gn_permissions *out, struct gn_node *n
     out->tickets = (void *)out->tickets_bytes.data;
     out->tickets_len = gn_buffer_slice(&out->tickets_bytes).len / sizeof *out->tickets;
     return out->has_failed ? GN_E_NO_MEMORY : GN_OK;
+}
+
+const char *gn_permissions_label(struct gn_permissions *p, const struct gn_node *n, const struct gn_id *peer)
+{
+    struct gn_api_name entry;
+    for (size_t i = 0; i < p->granted_len; i++)
+        if (*p->granted[i].admission.label && gn_id_eq(&p->granted[i].peer, peer))
+            return p->granted[i].admission.label;
+    for (struct gn_slice rest = gn_names_removed_entries(n->names); gn_names_next(&entry, &rest);)
+        if (gn_id_eq(&entry.id, peer))
+            return gn_permissions_copy(p, entry.name.data, entry.name.len);
+    return NULL;
 }

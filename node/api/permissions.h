@@ -26,4 +26,8 @@ const void *gn_permissions_copy(struct gn_permissions *p, const void *data, size
 /* Returns true if the node's settings allow `peer` to use the permanent service or the gateway called `service`. */
 bool gn_permissions_is_configured(const struct gn_node *n, const char *service, const struct gn_id *peer);
 
+/* Returns the first label among the admissions of `peer`, or else the label that it had at its removal. Returns NULL if
+ * there is none. The result belongs to `p`. */
+const char *gn_permissions_label(struct gn_permissions *p, const struct gn_node *n, const struct gn_id *peer);
+
 #endif

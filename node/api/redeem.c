@@ -75,6 +75,10 @@ static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, 
                         "it has expired, or was revoked or ended by a rekey. Ask for a new invitation");
     else if (status == GN_INVITATION_USED)
         fail_redemption(r, GN_E_REFUSED, "it has been used up by another device. Ask for a new invitation");
+    else if (status == GN_INVITATION_REMOVED)
+        fail_redemption(
+            r, GN_E_REFUSED,
+            "this node's id was removed there. Ask to be readmitted, or use 'restore --new-identity' on a new machine");
     else if (status == GN_INVITATION_FAILED)
         fail_redemption(r, GN_E_REFUSED, "that node cannot create the ticket. Its log names the cause");
     else

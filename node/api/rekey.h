@@ -1,8 +1,14 @@
-/* node/api/rekey.h - the check of `ghostnet doctor` for rekeyed spaces and folders. */
+/* node/api/rekey.h - the state of the rekeys of all spaces and folders, and its check in `ghostnet doctor`. */
 #ifndef GN_NODE_API_REKEY_H
 #define GN_NODE_API_REKEY_H
 
 #include "node/api/replicas.h"
+#include "rpc/api/rekey.h"
+
+/* `kind` is "space" or "folder". */
+typedef void (*gn_api_rekey_visit_fn)(void *data, const char *kind, const struct gn_api_rekey_report *report);
+/* Passes the report of each space and folder to `visit`. Returns an error if a report was skipped. */
+enum gn_err gn_api_rekey_visit(const struct gn_node *n, gn_api_rekey_visit_fn visit, void *data);
 
 /* Adds a warning for each space or folder that has left this node out, or whose rekey is not complete. */
 void gn_api_rekey_check(struct gn_node *n, struct gn_machine_report *report);

@@ -84,7 +84,7 @@ static void remove_from_service(struct removal *r, struct gn_api_removal_step *s
     const bool was_configured = gn_permissions_is_configured(n, name, &r->peer);
     if (was_configured && !r->dry_run)
         disallow_in_settings(r, cause);
-    (void)snprintf(why, sizeof why, "the device is refused only until the next reload or restart: %s", cause);
+    (void)snprintf(why, sizeof why, "the device is refused, but the settings still list it: %s", cause);
     end_step(r, step, !r->dry_run && gn_permissions_is_configured(n, name, &r->peer) ? GN_E_REFUSED : GN_OK,
              was_configured ? "stop allowing the device, in the configuration file, and reload that file"
                             : "stop allowing the device",
@@ -215,13 +215,19 @@ static bool is_member(const struct removal *r, const struct gn_id *space, const 
 
 static void start_rekey(struct removal *r, size_t index, const struct gn_api_access_remove *req)
 {
-    struct gn_id kept[GN_API_REKEY_MEMBERS_MAX];
+    struct gn_id *kept = calloc(req->keep_len + 1U, sizeof *kept);
+    if (!kept) {
+        end_step(r, &r->steps[index], GN_E_NO_MEMORY, "", NULL);
+        return;
+    }
     struct gn_api_rekey rekey = {.space = r->steps[index].permission.resource.id,
                                  .without = &r->peer,
                                  .without_len = 1,
                                  .keep = kept,
-                                 .dry_run = r->dry_run};
-    for (size_t i = 0; i < req->keep_len && i < GN_API_REKEY_MEMBERS_MAX; i++)
+                                 .dry_run = r->dry_run,
+                                 .force = req->force,
+                                 .joined_before = req->joined_before};
+    for (size_t i = 0; i < req->keep_len; i++)
         if (is_member(r, &rekey.space, &req->keep[i]))
             kept[rekey.keep_len++] = req->keep[i];
     for (size_t i = 0; i < req->confirmed_len; i++) {
@@ -234,6 +240,7 @@ static void start_rekey(struct removal *r, size_t index, const struct gn_api_acc
     r->rekeyings[index] = (struct rekeying){.call.finish = on_rekeyed, .removal = r, .step = &r->steps[index]};
     r->pending++;
     gn_api_rekey_ops.rekey(r->node, &r->rekeyings[index].call, &rekey);
+    free(kept);
 }
 
 /* ---- The operation ---- */
@@ -270,12 +277,29 @@ static void list_steps(struct removal *r)
     }
 }
 
+/* The record outlasts every command that allows the device again. It appears as a step only if it cannot be saved. */
+static void record_removal(struct removal *r)
+{
+    char why[GN_WHY_MAX];
+    const char *label = gn_permissions_label(&r->permissions, r->node, &r->peer);
+    const enum gn_err err = gn_names_mark_removed(r->node->names, &r->peer, gn_slice_str(label ? label : ""));
+    if (!err)
+        return;
+    (void)snprintf(why, sizeof why, "cannot record the removal: %s",
+                   err == GN_E_LIMIT ? "4096 devices are removed already. Readmit a device that no longer exists"
+                                     : gn_err_text(err));
+    r->steps[r->len].permission =
+        (struct gn_api_permission){.resource = {.kind = GN_API_ACCESS_NETWORK, .name = ""}, .right = "use"};
+    set_outcome(r, &r->steps[r->len++], GN_API_STEP_FAILED, why);
+}
+
 static void run_steps(struct removal *r, const struct gn_api_access_remove *req)
 {
     list_steps(r);
     for (size_t i = 0; i < r->len; i++)
         run_local_step(r, &r->steps[i]);
     if (!r->dry_run) {
+        record_removal(r);
         refuse_in_services(r);
         gn_link_disconnect(gn_host_links(r->node->host), &r->peer);
         GN_LOG(&r->node->log, GN_LOG_INFO, "access.removing", GN_F_ID("peer", &r->peer), GN_F_U64("steps", r->len));
@@ -329,4 +353,25 @@ void gn_api_access_remove(void *node, struct gn_api_call *call, const struct gn_
     free(r->rekeyings);
     free(r);
     gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+}
+
+void gn_api_access_readmit(void *node, struct gn_api_call *call, const struct gn_id *peer)
+{
+    struct gn_node *n = node;
+    char why[GN_WHY_MAX] = "";
+    bool was_removed = false;
+    enum gn_err err = n->closing ? GN_E_CLOSED : gn_key_history_readmit(&was_removed, why, n->dir.path, peer);
+    if (!err && !was_removed && !gn_names_is_removed(n->names, peer)) {
+        gn_api_fail(call, GN_E_NOT_FOUND,
+                    "this node has not removed that device. To readmit it to a folder or space, use 'rekey --with'");
+        return;
+    }
+    if (!err)
+        err = gn_names_readmit(n->names, peer);
+    if (err) {
+        gn_api_fail(call, err, *why ? why : NULL);
+        return;
+    }
+    GN_LOG(&n->log, GN_LOG_INFO, "access.readmitted", GN_F_ID("peer", peer));
+    gn_api_done(call, NULL);
 }

@@ -6,5 +6,7 @@
 
 /* Finishes `call` with a struct gn_api_removal, also if steps have failed. Cancelling the call stops no step. */
 void gn_api_access_remove(void *node, struct gn_api_call *call, const struct gn_api_access_remove *req);
+/* Fails with GN_E_NOT_FOUND if the device is not removed. */
+void gn_api_access_readmit(void *node, struct gn_api_call *call, const struct gn_id *peer);
 
 #endif

@@ -20,12 +20,20 @@ static bool resolve_peers(const struct gn_node *n, struct gn_api_call *call, str
     }
     for (size_t i = 0; i < req->to_len; i++) {
         const struct gn_slice text = req->to[i];
-        if (gn_names_find_peer(n->names, &out[i], text) ||
-            (text.len == GN_ID_TEXT_LEN && gn_id_parse(&out[i], (const char *)text.data, text.len) == GN_OK))
-            continue;
-        gn_api_explain_unknown_peer(why, sizeof why, n->names, text);
-        gn_api_fail(call, GN_E_INVALID, why);
-        return false;
+        if (!gn_names_find_peer(n->names, &out[i], text) &&
+            (text.len != GN_ID_TEXT_LEN || gn_id_parse(&out[i], (const char *)text.data, text.len))) {
+            gn_api_explain_unknown_peer(why, sizeof why, n->names, text);
+            gn_api_fail(call, GN_E_INVALID, why);
+            return false;
+        }
+        if (gn_names_is_removed(n->names, &out[i])) {
+            (void)snprintf(
+                why, sizeof why,
+                "cannot share with %.*s, because that device was removed. See 'ghostnet help access readmit'",
+                (int)text.len, (const char *)text.data);
+            gn_api_fail(call, GN_E_REFUSED, why);
+            return false;
+        }
     }
     return true;
 }

@@ -495,6 +495,8 @@ static enum gn_err move_into_place(struct restoring *r)
                          "a backup of an earlier release has no API tokens and no generated certificates. "
                          "Create limited tokens again with 'ghostnet token new'. It also does not record a network "
                          "key: if the node ran with --network-key, pass that option at the first start");
+    if (!err && r->job->new_identity)
+        err = gn_datadir_replace_identity(r->top);
     return err ? err : place_file(r, IDENTITY_FILE);
 }
 

@@ -26,6 +26,7 @@ struct gn_backup_job {
     const char *file;   /* The backup. */
     struct gn_slice passphrase;
     const struct gn_backup_notices *notices; /* Receives everything that was left out. May be NULL. */
+    bool new_identity;                       /* A restore creates an identity instead of using the saved one. */
     /* The other fields apply only to saving. */
     bool is_running; /* The databases are read from the copies in GN_BACKUP_COPIES. */
     bool no_content; /* The uploads and downloads in the data folder are left out. */

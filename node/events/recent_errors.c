@@ -17,6 +17,7 @@ static const struct {
     {"spaces.locked", "join the missing space or folder with a new ticket, or restore a backup"},
     {"spaces.log.truncated", "no action needed after a crash or a power cut. Otherwise, check the disk"},
     {"spaces.refused", "see 'ghostnet kv space list'"},
+    {"spaces.removed", "join again with a new ticket, or ask the owner for 'rekey --with'"},
     {"spaces.clock", "set this machine's clock"},
     {"spaces.", "free some space, or check the disk that holds the data folder"},
     {"folder.", "see 'ghostnet folder list'"},

@@ -45,7 +45,7 @@ static bool resolve_peers(struct gn_peer_op *op, struct gn_id out[GN_API_REKEY_M
     struct gn_api_name named;
     for (*len = 0; texts && texts[*len]; ++*len) {
         if (*len == GN_API_REKEY_MEMBERS_MAX) {
-            gn_api_fail(&op->call, GN_E_LIMIT, "too many members: a rekey can have at most 512");
+            gn_api_fail(&op->call, GN_E_LIMIT, GN_API_REKEY_TOO_MANY);
             return false;
         }
         if (gn_id_parse(&out[*len], texts[*len], strlen(texts[*len])) == GN_OK)
@@ -63,17 +63,25 @@ static void begin_rekey(struct gn_peer_op *op)
 {
     const struct peer_lists *lists = op->args.pointer;
     const uint64_t flags = op->args.number;
-    struct gn_id without[GN_API_REKEY_MEMBERS_MAX], with[GN_API_REKEY_MEMBERS_MAX];
+    struct gn_id *without = calloc(2, GN_API_REKEY_MEMBERS_MAX * sizeof *without);
+    if (!without) {
+        gn_api_fail(&op->call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    struct gn_id *with = without + GN_API_REKEY_MEMBERS_MAX;
     struct gn_api_rekey request = {.without = without,
                                    .keep = with,
                                    .exact = flags & GN_PEER_REKEY_EXACT,
-                                   .dry_run = flags & GN_PEER_REKEY_DRY_RUN};
-    if (flags & ~(uint64_t)(GN_PEER_REKEY_EXACT | GN_PEER_REKEY_DRY_RUN))
-        gn_api_fail(&op->call, GN_E_INVALID, "unknown flags: expected GN_PEER_REKEY_EXACT or GN_PEER_REKEY_DRY_RUN");
+                                   .dry_run = flags & GN_PEER_REKEY_DRY_RUN,
+                                   .force = flags & GN_PEER_REKEY_FORCE};
+    if (flags & ~(uint64_t)(GN_PEER_REKEY_EXACT | GN_PEER_REKEY_DRY_RUN | GN_PEER_REKEY_FORCE))
+        gn_api_fail(&op->call, GN_E_INVALID,
+                    "unknown flags: expected GN_PEER_REKEY_EXACT, GN_PEER_REKEY_DRY_RUN or GN_PEER_REKEY_FORCE");
     else if (gn_peer_resolve_space(op, &request.space) &&
              resolve_peers(op, without, &request.without_len, lists->without) &&
              resolve_peers(op, with, &request.keep_len, lists->with))
         gn_api_rekey_ops.rekey(op->peer->node, &op->call, &request);
+    free(without);
 }
 
 enum gn_err gn_peer_space_rekey(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_member ***members,

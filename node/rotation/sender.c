@@ -7,6 +7,7 @@
 
 #include "base/os_random.h"
 #include "node/rotation/messages.h"
+#include "node/rotation/plan.h"
 #include "rpc/json/table.h"
 #include "transport/link/link_request.h"
 
@@ -46,10 +47,13 @@ static void finish_rotation(struct gn_rotation_sender *s, enum gn_err err, const
         if (s->recipients[i].stream)
             gn_link_drop(s->recipients[i].stream, GN_LINK_DONE);
     }
-    const struct gn_api_rotation result = {.members = s->members,
-                                           .members_len = s->members_len,
-                                           .key_file = s->is_key_sent ? s->key_file : NULL,
-                                           .restarts = !s->dry_run && gn_rotation_member_release(s->self)};
+    const struct gn_api_rotation result = {
+        .members = s->members,
+        .members_len = s->members_len,
+        .key_file = s->is_key_sent ? s->key_file : NULL,
+        .obstacle = s->dry_run ? gn_rotation_plan_obstacle(s->members, s->members_len) : NULL,
+        .needs_force = s->dry_run && gn_rotation_plan_strands(s->members, s->members_len),
+        .restarts = !s->dry_run && gn_rotation_member_release(s->self)};
     *s->slot = NULL;
     s->call->cancel = NULL;
     if (err)

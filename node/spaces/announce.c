@@ -67,7 +67,8 @@ static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, co
 {
     const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
     const struct gn_slice pieces[] = {gn_slice_str(label), gn_slice_of(ticket->space.b, GN_ID_BYTES)};
-    gn_hash_pieces(out->b, sizeof out->b, ticket->read_key, sizeof ticket->read_key, pieces, GN_ARRAY_LEN(pieces));
+    gn_hash_pieces(out->b, sizeof out->b, gn_replica_traffic_key(sp->replica, NULL), sizeof ticket->read_key, pieces,
+                   GN_ARRAY_LEN(pieces));
 }
 
 /* Learns a member's writer key from an entry that the member has published, which works because a member publishes

@@ -248,8 +248,9 @@ const struct gn_kv_ticket *gn_attachment_ticket(const struct gn_attachment *a)
 void gn_attachment_channel_key(const struct gn_attachment *a, uint8_t out[32])
 {
     const struct gn_kv_ticket *ticket = gn_replica_ticket(a->parts.replica);
-    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 F"), gn_slice_of(ticket->read_key, 32)};
-    if (ticket->epoch == 0)
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 F"),
+                                      gn_slice_of(gn_replica_traffic_key(a->parts.replica, NULL), 32)};
+    if (ticket->epoch == 0 && gn_replica_key_state(a->parts.replica) == GN_REPLICA_KEY_CURRENT)
         memcpy(out, ticket->seal_key, 32);
     else
         gn_hash_pieces(out, 32, ticket->seal_key, 32, pieces, GN_ARRAY_LEN(pieces));

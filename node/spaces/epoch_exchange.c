@@ -70,8 +70,7 @@ static void write_status(const struct gn_epoch_exchange *x, uint8_t out[GN_KV_EP
         status.ids[status.len] = records_of(x)->items[status.len].id;
     gn_kv_epoch_wire_prove(&status.contact, &parties, contact_key);
     gn_kv_epoch_wire_prove(&status.current, &parties, ticket->read_key);
-    if (offered)
-        gn_kv_epoch_wire_prove(&status.offered, &parties, offered);
+    gn_kv_epoch_wire_prove(&status.offered, &parties, offered ? offered : ticket->read_key);
     gn_kv_epoch_wire_encode(out, &status);
 }
 
@@ -91,6 +90,7 @@ static void compare_status(struct gn_epoch_exchange *x, const struct gn_contact 
     struct gn_member *m = gn_roster_find(x->roster, &peer->id);
     if (m)
         gn_roster_note_answered(x->roster, m);
+    gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_SMALL_REKEYS, gn_id_is_zero(&theirs->offered));
     for (size_t i = 0; i < theirs->len; i++)
         if (!gn_kv_epochs_covers(records_of(x), &theirs->ids[i]))
             wanted.ids[wanted.len++] = theirs->ids[i];
@@ -317,8 +317,8 @@ static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_memb
     /* An owner learns the members' releases while they are online. */
     if (m->heard_at > m->asked_at && !m->answered_at && (lacks_records || gn_replica_ticket(x->replica)->is_owner))
         return true;
-    const bool is_pending =
-        records_of(x)->len > 0 && (m->flags & GN_ROSTER_CONFIRMED) && !(m->flags & GN_ROSTER_INFORMED);
+    const bool is_pending = records_of(x)->len > 0 && (m->flags & GN_ROSTER_CONFIRMED) &&
+                            !(m->flags & (GN_ROSTER_INFORMED | GN_ROSTER_FORGOTTEN));
     return (is_pending || lacks_records) && m->failures == 0 && is_partner(x, m) &&
            (!m->asked_at || gn_os_clock_now() - m->asked_at >= gn_delay_doubled(PAUSE_MIN, m->attempts, PAUSE_MAX));
 }
@@ -424,6 +424,8 @@ static enum gn_kv_epoch_delivery choose_delivery(const struct gn_epoch_exchange 
     const struct gn_kv_epochs *set = records_of(x);
     bool is_entitled = true;
     uint8_t key[32];
+    if (gn_replica_refuses(x->replica, peer))
+        return GN_KV_EPOCH_NOTICE;
     if (peer_proves(x, peer, &request->current, current) || peer_proves(x, peer, &request->offered, current))
         return GN_KV_EPOCH_OPEN;
     for (const struct gn_kv_epoch *other = set->items; other < set->items + set->len; other++) {

@@ -35,6 +35,7 @@ struct gn_epochs {
     struct gn_kv_epochs set;
     uint8_t bank;
     struct gn_id withheld, offered; /* Each is zero if there is none. */
+    struct gn_id unsaved;           /* A record that has arrived but could not be stored, or zero. */
 };
 
 void gn_epochs_discard(struct gn_kv_epochs *set, const struct gn_alloc *alloc)
@@ -212,6 +213,18 @@ struct gn_id gn_epochs_current_writer(const struct gn_epochs *ep, const struct g
     return grant.writer;
 }
 
+bool gn_epochs_is_successor(const struct gn_kv_epochs *set, const struct gn_id *writer)
+{
+    struct gn_kv_grant grant;
+    for (size_t i = 0; set && i < set->len; i++) {
+        const struct gn_slice list = set->items[i].lists[GN_KV_EPOCH_SUCCESSORS];
+        for (size_t at = 0; at < list.len; at += gn_kv_epoch_item_size(GN_KV_EPOCH_SUCCESSORS))
+            if (decode_successor(&grant, list.data + at) == GN_OK && gn_id_eq(&grant.writer, writer))
+                return true;
+    }
+    return false;
+}
+
 static void take_successor_grants(struct gn_epochs *ep)
 {
     struct gn_kv_grant grant;
@@ -240,6 +253,22 @@ static void take_successor(struct gn_epochs *ep, const struct gn_kv_epoch *e)
 }
 
 /* ---- Adopting records ---- */
+
+static bool lacks_record(const struct gn_epochs *ep, const struct gn_id *id)
+{
+    return !gn_id_is_zero(id) && !gn_kv_epochs_covers(&ep->set, id);
+}
+
+/* Suspends the read key while this node knows of a record that it lacks. Returns true if that state has changed. */
+static bool update_key_state(struct gn_epochs *ep)
+{
+    const bool was_current = gn_replica_key_state(ep->replica) == GN_REPLICA_KEY_CURRENT;
+    const enum gn_replica_key_state state = lacks_record(ep, &ep->withheld)  ? GN_REPLICA_KEY_WITHHELD
+                                            : lacks_record(ep, &ep->unsaved) ? GN_REPLICA_KEY_AWAITED
+                                                                             : GN_REPLICA_KEY_CURRENT;
+    gn_replica_set_key_state(ep->replica, state);
+    return was_current != (state == GN_REPLICA_KEY_CURRENT);
+}
 
 /* Gives the replica its keys. The saved ticket may lag behind the records, so this also runs at each start. */
 static void apply_records(struct gn_epochs *ep)
@@ -272,7 +301,7 @@ static void drop_superseded(struct gn_kv_epochs *set, const struct gn_kv_epochs 
     }
 }
 
-enum gn_err gn_epochs_adopt(struct gn_epochs *ep, struct gn_kv_epochs *fresh)
+enum gn_err gn_epochs_commit(struct gn_epochs *ep, struct gn_kv_epochs *fresh)
 {
     struct gn_kv_epochs merged;
     uint8_t key[32];
@@ -296,11 +325,26 @@ enum gn_err gn_epochs_adopt(struct gn_epochs *ep, struct gn_kv_epochs *fresh)
     (void)!gn_replica_commit_rights(ep->replica);
     GN_LOG(ep->env->log, GN_LOG_INFO, "spaces.rekeyed", GN_F_ID("space", &gn_replica_ticket(ep->replica)->space),
            GN_F_U64("epoch", gn_kv_epochs_number(&ep->set)));
+    if (update_key_state(ep) && !is_new_key)
+        ep->changed(ep->owner, NULL, true);
     ep->changed(ep->owner, fresh, is_new_key);
     sodium_memzero(key, sizeof key);
     sodium_memzero(&merged, sizeof merged);
     sodium_memzero(fresh, sizeof *fresh);
     return GN_OK;
+}
+
+enum gn_err gn_epochs_adopt(struct gn_epochs *ep, struct gn_kv_epochs *fresh)
+{
+    GN_CHECK(fresh->len > 0);
+    const struct gn_id id = fresh->items[0].id;
+    const enum gn_err err = gn_epochs_commit(ep, fresh);
+    if (!err || err == GN_E_STALE)
+        return err;
+    ep->unsaved = id;
+    if (update_key_state(ep))
+        ep->changed(ep->owner, NULL, true);
+    return err;
 }
 
 const struct gn_kv_epochs *gn_epochs_records(const struct gn_epochs *ep)
@@ -317,17 +361,20 @@ bool gn_epochs_are_missing(const struct gn_epochs *ep)
 
 void gn_epochs_note_withheld(struct gn_epochs *ep, const struct gn_id *id)
 {
-    if (gn_id_eq(&ep->withheld, id) || gn_kv_epochs_covers(&ep->set, id))
+    if ((gn_epochs_is_removed(ep) && gn_id_eq(&ep->withheld, id)) || gn_kv_epochs_covers(&ep->set, id))
         return;
     if (!gn_epochs_is_removed(ep))
         GN_LOG(ep->env->log, GN_LOG_WARN, "spaces.removed", GN_F_ID("space", &gn_replica_ticket(ep->replica)->space));
     ep->withheld = *id;
     (void)!save_rejoin(ep); /* After an error, the next refused sync brings the notice again. */
+    if (update_key_state(ep))
+        ep->changed(ep->owner, NULL, true);
+    GN_CHECK(gn_epochs_is_removed(ep));
 }
 
 bool gn_epochs_is_removed(const struct gn_epochs *ep)
 {
-    return !gn_id_is_zero(&ep->withheld) && !gn_kv_epochs_covers(&ep->set, &ep->withheld);
+    return gn_replica_key_state(ep->replica) == GN_REPLICA_KEY_WITHHELD;
 }
 
 enum gn_err gn_epochs_offer(struct gn_epochs *ep, const struct gn_kv_ticket *ticket)
@@ -337,7 +384,8 @@ enum gn_err gn_epochs_offer(struct gn_epochs *ep, const struct gn_kv_ticket *tic
         return GN_OK;
     if (ticket->epoch >= ours->epoch && !gn_hash_equal(ticket->read_key, ours->read_key, sizeof ours->read_key)) {
         memcpy(ep->offered.b, ticket->read_key, sizeof ticket->read_key);
-        ep->withheld = (struct gn_id){{0}};
+        if (gn_epochs_is_removed(ep))
+            gn_replica_set_key_state(ep->replica, GN_REPLICA_KEY_AWAITED);
     }
     if (ticket->can_write || ticket->is_owner)
         gn_replica_check_again(ep->replica);
@@ -373,6 +421,7 @@ struct gn_epochs *gn_epochs_new(const struct gn_spaces_env *env, struct gn_repli
     }
     if (ep->set.len > 0)
         apply_records(ep);
+    (void)update_key_state(ep);
     return ep;
 }
 

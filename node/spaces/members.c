@@ -183,11 +183,6 @@ static void drop_least_record(struct gn_members *ms, uint64_t worth_max)
         free_record(ms, least);
 }
 
-static struct gn_member blank_record(const struct gn_id *id)
-{
-    return (struct gn_member){.id = *id, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
-}
-
 static struct gn_member *new_record(struct gn_members *ms, const struct gn_id *id, bool is_member)
 {
     if (ms->records_len == GN_MEMBERS_KNOWN_MAX)
@@ -198,7 +193,7 @@ static struct gn_member *new_record(struct gn_members *ms, const struct gn_id *i
     struct gn_member *m = gn_alloc_zeroed(ms->env->alloc, 1, sizeof *m);
     if (!m)
         return NULL;
-    *m = blank_record(id);
+    *m = (struct gn_member){.id = *id, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
     ms->records[ms->records_len++] = m;
     return m;
 }
@@ -215,25 +210,12 @@ struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id
     return m;
 }
 
-bool gn_members_forget(struct gn_members *ms, const struct gn_id *id)
-{
-    struct gn_member *m = gn_members_record(ms, id), blank = blank_record(id);
-    if (!m || m->candidate)
-        return false;
-    (void)gn_members_remove(ms, id);
-    set_candidate(ms, m, true);
-    blank.release = m->release;
-    blank.release_at = m->release_at;
-    *m = blank;
-    return true;
-}
-
 void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *contact)
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_member *m = gn_addr_is_usable(&contact->addr) ? gn_members_enrol(ms, &contact->id, false) : NULL;
     /* The report may be older than this node's failure to reach the member. */
-    if (!m || m->is_active || seems_live(m) || (m->flags & GN_ROSTER_REMOVED) ||
+    if (!m || m->is_active || seems_live(m) || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) ||
         (m->failures > 0 && now - m->lost_at < REPORT_AGE_MAX))
         return;
     (void)gn_members_enrol(ms, &contact->id, true);
@@ -458,7 +440,8 @@ void gn_members_tick(struct gn_members *ms)
         ms->owner_sync_at = now + OWNER_SYNC_INTERVAL;
     for (size_t i = ms->records_len; i-- > 0;) {
         struct gn_member *m = ms->records[i];
-        m->must_sync |= syncs_owners && (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED)) == GN_ROSTER_OWNER;
+        m->must_sync |=
+            syncs_owners && (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_OWNER;
         live += seems_live(m);
         if (m->is_neighbour || m->must_sync)
             activate(ms, m);

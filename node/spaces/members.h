@@ -21,6 +21,7 @@
 #include "overlay/spaces/session.h"
 #include "overlay/spaces/ticket.h"
 #include "overlay/spaces/writers.h"
+#include "rpc/api/rekey.h"
 
 /* Maximum number of active members. A further member replaces an unreachable or idle member, or stays inactive. */
 #define GN_MEMBERS_MAX 32U
@@ -58,15 +59,15 @@ enum gn_member_reach {
 };
 
 enum gn_roster_flag {
-    GN_ROSTER_SYNCED = 1U,    /* A sync was completed, so the member has revealed its writer key if it has one. */
-    GN_ROSTER_CONFIRMED = 4U, /* The last rekey had a box for the member. */
-    GN_ROSTER_INFORMED = 8U,  /* The member has proved the current read key. */
-    GN_ROSTER_REMOVED = 16U,  /* A rekey has left the member out, and it has not proved the current key since. */
+    GN_ROSTER_SYNCED = 1U,      /* A sync was completed, so the member has revealed its writer key if it has one. */
+    GN_ROSTER_CONFIRMED = 4U,   /* The last rekey had a box for the member. */
+    GN_ROSTER_INFORMED = 8U,    /* The member has proved the current read key. */
+    GN_ROSTER_REMOVED = 16U,    /* A rekey has left the member out, and it has not proved the current key since. */
+    GN_ROSTER_FORGOTTEN = 512U, /* The user has forgotten the member, and it has not proved the current key since. */
+    GN_ROSTER_SMALL_REKEYS = 1024U, /* The member's release cannot read format 2 of a rekey's record. */
     /* The remaining flags are never cleared, because a device can keep a key that it no longer uses. */
     GN_ROSTER_OWNER = 32U,    /* The member has proved the owner's key. */
     GN_ROSTER_SWITCHED = 64U, /* The member has proved two writer keys, and neither is the successor of the other. */
-    GN_ROSTER_INVITED_ALONE = 128U, /* The member has redeemed this node's invitation for one device. */
-    GN_ROSTER_INVITED_GROUP = 256U, /* The member has redeemed this node's invitation for several devices. */
 };
 
 /* The record of one member. Each group of fields names the module that modifies the group. */
@@ -77,6 +78,8 @@ struct gn_member {
     unsigned flags;
     uint64_t first_ms, last_ms; /* Wall-clock times of the first and the last contact with the member, or 0. */
     uint64_t saved_ms;          /* The stored value of `last_ms`. */
+    uint64_t listed_ms; /* When this node first heard of the member. It is stored only until the first contact. */
+    struct gn_api_admission invitation; /* The invitation of this node that the member has redeemed, or zero. */
 
     /* older.c maintains and stores these fields. */
     enum gn_kv_release release;
@@ -159,8 +162,6 @@ struct gn_member *gn_members_record(const struct gn_members *ms, const struct gn
 /* Returns the record for `id`, and creates a dormant record if necessary. A record stays a candidate until `is_member`
  * is true. Returns NULL for this node's id, if the table is full, or if there is no memory. */
 struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id, bool is_member);
-/* Clears the member's record, except for its release. Returns false if the member is unknown. */
-bool gn_members_forget(struct gn_members *ms, const struct gn_id *id);
 /* Records a member that another member has reported. The unverified address never replaces that of a live member. */
 void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *contact);
 /* Records the key that a member writes with. Keys that have not been granted write access are ignored. */

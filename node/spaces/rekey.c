@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/names/names.h"
 #include "node/spaces/heirs.h"
 
 #define STEP_MAX \
@@ -15,7 +16,6 @@
 struct request {
     struct gn_api_call *call;
     struct gn_api_rekey req; /* Its lists point into `ids`. */
-    struct gn_rekey_names names_of_peers;
     bool is_public;
     gn_time_us began_at, step_at;
     struct gn_rekey_plan *done;                          /* The plan after the rekey was committed, otherwise NULL. */
@@ -50,6 +50,8 @@ static void on_epochs_changed(void *owner, const struct gn_kv_epochs *fresh, boo
     for (size_t i = 0; i < GN_ARRAY_LEN(r->listeners) && is_new_key; i++)
         if (r->listeners[i].rekeyed)
             r->listeners[i].rekeyed(r->listeners[i].owner);
+    if (!fresh)
+        return;
     gn_roster_apply(r->roster, gn_epochs_records(r->epochs), fresh, is_new_key);
     /* If this commit is lost, gn_rekeying_resume applies the records again. */
     (void)gn_spaces_store_commit(gn_replica_store(r->replica));
@@ -77,15 +79,20 @@ bool gn_rekeying_is_removed(const struct gn_rekeying *r)
     return gn_epochs_is_removed(r->epochs);
 }
 
-bool gn_rekeying_forget(struct gn_rekeying *r, const struct gn_id *member)
+bool gn_rekeying_refuses(const struct gn_rekeying *r, const struct gn_id *peer)
 {
-    const bool was_in_table = gn_members_remove(r->members, member);
-    return gn_roster_forget(r->roster, member) || was_in_table;
+    return gn_replica_refuses(r->replica, peer);
 }
 
-void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member, bool is_alone)
+bool gn_rekeying_forget(struct gn_rekeying *r, const struct gn_id *member)
 {
-    gn_roster_note_invited(r->roster, member, is_alone);
+    return gn_roster_forget(r->roster, member);
+}
+
+void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member,
+                              const struct gn_api_admission *invitation)
+{
+    gn_roster_note_invited(r->roster, member, invitation);
 }
 
 enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket)
@@ -127,7 +134,7 @@ static const char *why_impossible(const struct gn_rekeying *r, bool is_public)
                : NULL;
 }
 
-static const char *why_refuse_rekey(const struct gn_rekeying *r, bool is_public)
+static const char *why_refuse_rekey(const struct gn_rekeying *r, bool is_public, bool force)
 {
     if (why_impossible(r, is_public))
         return why_impossible(r, is_public);
@@ -135,16 +142,19 @@ static const char *why_refuse_rekey(const struct gn_rekeying *r, bool is_public)
         return "another machine of the owner has rekeyed without this node. Join again with a new ticket";
     if (gn_epochs_are_missing(r->epochs) || gn_members_is_incomplete(r->members))
         return "cannot rekey before this node's first sync has finished. Try again when a member is online";
-    return gn_members_why_incomplete(r->members) == GN_KV_REFUSED_SPACE
-               ? "cannot rekey, because this replica is full and lacks entries. Raise 'spaces-max' or free disk space"
+    return gn_members_why_incomplete(r->members) == GN_KV_REFUSED_SPACE && !force
+               ? "cannot rekey, because this replica is full and lacks entries. Raise 'spaces-max', free disk space, "
+                 "or pass --force"
                : NULL;
 }
 
-static struct gn_rekey_plan *new_plan(const struct gn_rekeying *r)
+static struct gn_rekey_plan *new_plan(const struct gn_rekeying *r, const struct gn_api_rekey *req)
 {
-    struct gn_rekey_plan *p = gn_alloc_zeroed(r->env->alloc, 1, sizeof *p);
+    const size_t cap = gn_roster_len(r->roster) + (req ? req->without_len + req->keep_len : 0);
+    struct gn_rekey_plan *p = gn_alloc_zeroed(r->env->alloc, 1, sizeof *p + cap * sizeof *p->members);
     if (!p)
         return NULL;
+    p->req = req;
     p->env = r->env;
     p->replica = r->replica;
     p->epochs = r->epochs;
@@ -160,7 +170,7 @@ static void send_report(const struct gn_rekeying *r, struct gn_api_call *call, c
     struct gn_api_rekey_report report = {.space = gn_replica_ticket(r->replica)->space,
                                          .epoch = gn_replica_ticket(r->replica)->epoch,
                                          .is_removed = gn_epochs_is_removed(r->epochs),
-                                         .refusal = why_refuse_rekey(r, is_public),
+                                         .refusal = why_refuse_rekey(r, is_public, false),
                                          .is_merged = set->len > 1,
                                          .tickets = p->tickets,
                                          .tickets_len = p->tickets_len,
@@ -174,7 +184,7 @@ static void send_report(const struct gn_rekeying *r, struct gn_api_call *call, c
 void gn_rekeying_report(struct gn_rekeying *r, struct gn_api_call *call, bool is_public)
 {
     const struct gn_alloc *alloc = r->env->alloc;
-    struct gn_rekey_plan *p = new_plan(r);
+    struct gn_rekey_plan *p = new_plan(r, NULL);
     if (!p) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
@@ -243,21 +253,24 @@ static enum gn_err commit_rekey(struct gn_rekeying *r, struct gn_rekey_plan *p)
     enum gn_err err = gn_spaces_store_commit(gn_replica_store(r->replica));
     if (!err)
         err = gn_rekey_plan_sign(p, &fresh);
-    return err ? err : gn_epochs_adopt(r->epochs, &fresh);
+    if (!err)
+        err = gn_epochs_commit(r->epochs, &fresh);
+    for (size_t i = 0; i < p->req->keep_len && r->env->names && !err; i++)
+        err = gn_names_readmit(r->env->names, &p->req->keep[i]);
+    return err;
 }
 
 static void run_plan(struct gn_rekeying *r)
 {
     struct request *q = r->request;
-    const char *why = why_refuse_rekey(r, q->is_public);
-    struct gn_rekey_plan *p = why ? NULL : new_plan(r);
+    const char *why = why_refuse_rekey(r, q->is_public, q->req.force);
+    struct gn_rekey_plan *p = why ? NULL : new_plan(r, &q->req);
     if (!p) {
         end_request(r, NULL, why ? GN_E_REFUSED : GN_E_NO_MEMORY, why);
         return;
     }
-    p->names = q->names_of_peers;
     p->began_at = q->began_at;
-    enum gn_err err = gn_rekey_plan_make(p, &q->req);
+    enum gn_err err = gn_rekey_plan_make(p);
     if (!err && !q->req.dry_run)
         err = commit_rekey(r, p);
     if (err || q->req.dry_run) {
@@ -275,21 +288,36 @@ static void report_outcome(struct gn_rekeying *r)
         const struct gn_member *m = gn_roster_find(r->roster, &out->id);
         if (out->state == GN_API_REKEY_MEMBER && !(m && (m->flags & GN_ROSTER_INFORMED)))
             out->state = GN_API_REKEY_PENDING;
-        out->needs_upgrade = m && m->release == GN_KV_RELEASE_OLDER;
+        out->needs_upgrade = m && gn_rekey_plan_needs_upgrade(gn_epochs_records(r->epochs), m);
     }
     end_request(r, p, GN_OK, NULL);
 }
 
-void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const struct gn_api_rekey *req,
-                       struct gn_rekey_names names, bool is_public)
+static bool names_owner(const struct gn_rekeying *r, const struct gn_api_rekey *req)
 {
+    for (size_t i = 0; i < req->without_len; i++) {
+        const struct gn_member *m = gn_roster_find(r->roster, &req->without[i]);
+        if (m && (m->flags & GN_ROSTER_OWNER))
+            return true;
+    }
+    return false;
+}
+
+void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const struct gn_api_rekey *req, bool is_public)
+{
+    if (!gn_replica_ticket(r->replica)->is_owner && names_owner(r, req)) {
+        gn_api_fail(call, GN_E_REFUSED,
+                    "only the owner can rekey, and the device has the owner's key, which cannot be replaced. Copy the "
+                    "data to a new space");
+        return;
+    }
     if (why_impossible(r, is_public) || r->request) {
         gn_api_fail(call, r->request ? GN_E_IN_USE : GN_E_REFUSED,
                     r->request ? "another rekey is in progress. Try again" : why_impossible(r, is_public));
         return;
     }
     if (req->without_len > GN_API_REKEY_MEMBERS_MAX || req->keep_len > GN_API_REKEY_MEMBERS_MAX) {
-        gn_api_fail(call, GN_E_LIMIT, "too many members: a rekey can have at most 512");
+        gn_api_fail(call, GN_E_LIMIT, GN_API_REKEY_TOO_MANY);
         return;
     }
     struct request *q =
@@ -298,8 +326,7 @@ void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const st
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    *q = (struct request){
-        .call = call, .req = *req, .names_of_peers = names, .is_public = is_public, .step_at = gn_os_clock_now()};
+    *q = (struct request){.call = call, .req = *req, .is_public = is_public, .step_at = gn_os_clock_now()};
     for (size_t i = 0; i < req->without_len + req->keep_len; i++)
         q->ids[i] = i < req->without_len ? req->without[i] : req->keep[i - req->without_len];
     q->began_at = q->step_at;

@@ -12,12 +12,13 @@
 #include "rpc/api/rekey.h"
 
 #define GN_REKEYING_REMOVED \
-    "the space was rekeyed without this node, or after its ticket was issued. Ask a member for a new ticket"
+    "the space was rekeyed without this node. Join with a new ticket. A removed id needs the owner's 'rekey --with', " \
+    "or 'restore --new-identity'"
 
 struct gn_rekeying;
 
-/* Loads the rekeys of `replica`, and borrows all arguments. `rekeyed` is called as soon as the read key has changed,
- * and must end everything that the old key has admitted. Returns NULL if there is no memory. */
+/* Loads the rekeys of `replica`, and borrows all arguments. `rekeyed` is called when the read key changes or is
+ * suspended, and must end everything that the old key has admitted. Returns NULL if there is no memory. */
 struct gn_rekeying *gn_rekeying_new(struct gn_epoch_server *server, struct gn_replica *replica,
                                     struct gn_members *members, void (*rekeyed)(void *owner), void *owner);
 /* Completes a rekey that a crash has interrupted. Call this once, after the member table has been loaded. */
@@ -32,19 +33,21 @@ void gn_rekeying_tick(struct gn_rekeying *r);
 /* Syncs with the members for a few seconds, and then plans or performs the rekey. After a rekey, waits a few seconds
  * for the members to learn of it. Finishes `call` with a struct gn_api_rekey_report. Fails with GN_E_REFUSED if this
  * node cannot rekey, GN_E_IN_USE if another call is waiting, or an error of gn_rekey_plan_make. */
-void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const struct gn_api_rekey *req,
-                       struct gn_rekey_names names, bool is_public);
+void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const struct gn_api_rekey *req, bool is_public);
 /* Finishes `call` with a struct gn_api_rekey_report of the current state, before it returns. */
 void gn_rekeying_report(struct gn_rekeying *r, struct gn_api_call *call, bool is_public);
 
 bool gn_rekeying_is_removed(const struct gn_rekeying *r);
+/* Works like gn_replica_refuses. */
+bool gn_rekeying_refuses(const struct gn_rekeying *r, const struct gn_id *peer);
 /* Returns true while the check of all entries should wait for the first sync after a rekey. That sync replaces old
  * entries that the check would otherwise remove, so that watchers see no deletion in between. */
 bool gn_rekeying_delays_check(const struct gn_rekeying *r);
-/* Removes a member from the roster and from the member table. Returns false if it is in neither. */
+/* Works like gn_roster_forget. */
 bool gn_rekeying_forget(struct gn_rekeying *r, const struct gn_id *member);
 /* Works like gn_roster_note_invited. */
-void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member, bool is_alone);
+void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member,
+                              const struct gn_api_admission *invitation);
 /* These two functions work like gn_epochs_offer and gn_epochs_current_writer. */
 GN_MUST_CHECK enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket);
 struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struct gn_id *writer);

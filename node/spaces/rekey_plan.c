@@ -11,9 +11,10 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/utf8.h"
+#include "node/names/names.h"
 #include "node/spaces/box.h"
 
-_Static_assert(GN_ROSTER_MAX == GN_API_REKEY_MEMBERS_MAX, "a report must hold the entire roster");
+_Static_assert(GN_KV_EPOCH_MEMBERS_MAX == GN_API_REKEY_MEMBERS_MAX, "a record must hold all recipients of a request");
 
 static enum gn_err fail_plan(struct gn_rekey_plan *p, enum gn_err err, const char *why)
 {
@@ -83,155 +84,244 @@ static struct gn_id current_key(const struct gn_rekey_plan *p, const struct gn_i
 
 /* ---- Members ---- */
 
-static void describe_member(struct gn_rekey_plan *p, size_t i, const struct gn_member *m)
+/* Returns NULL for an id that only the request names. */
+static const struct gn_member *row_of(const struct gn_rekey_plan *p, size_t member)
 {
-    const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
-    struct gn_api_rekey_member *out = &p->members[i];
-    const bool is_pending = gn_epochs_records(p->epochs)->len > 0 && !(m->flags & GN_ROSTER_INFORMED);
+    return member < gn_roster_len(p->roster) ? gn_roster_at(p->roster, member) : NULL;
+}
+
+/* A ticket can name a space without the user's consent, so only the name of a peer counts. */
+static struct gn_slice local_name(const struct gn_rekey_plan *p, const struct gn_id *peer)
+{
+    struct gn_id named;
+    const struct gn_slice name = p->env->names ? gn_names_of(p->env->names, peer) : gn_slice_str("");
+    return name.len > 0 && gn_names_find_peer(p->env->names, &named, name) ? name : gn_slice_str("");
+}
+
+bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn_member *m)
+{
+    for (size_t i = 0; i < set->len; i++)
+        if ((m->flags & GN_ROSTER_SMALL_REKEYS) && gn_kv_epoch_is_large(set->items[i].lists))
+            return true;
+    return m->release == GN_KV_RELEASE_OLDER;
+}
+
+/* `grant` is the grant of the member's writer key, or NULL. */
+static struct gn_api_admission describe_admission(const struct gn_member *m, const struct gn_kv_grant *grant)
+{
+    struct gn_api_admission out = m->invitation;
+    char key[GN_ID_TEXT_LEN + 1U];
+    if (out.kind == GN_API_ADMISSION_UNKNOWN && (grant || (m->flags & GN_ROSTER_OWNER))) {
+        out.kind = GN_API_ADMISSION_TICKET;
+        gn_id_print(key, grant ? &grant->writer : &m->writer);
+        memcpy(out.id, key, 8);
+    }
+    if (!*out.label && grant && gn_utf8_is_text((const uint8_t *)grant->name, grant->name_len))
+        memcpy(out.label, grant->name, grant->name_len);
+    return out;
+}
+
+static void describe_member(const struct gn_rekey_plan *p, struct gn_api_rekey_member *out, const struct gn_member *m)
+{
+    const struct gn_kv_epochs *set = gn_epochs_records(p->epochs);
+    const bool is_pending = set->len > 0 && !(m->flags & GN_ROSTER_INFORMED);
+    const struct gn_id writer = current_key(p, &m->writer);
+    const struct gn_kv_grant *grant = gn_kv_writers_find(gn_replica_writers(p->replica), &writer);
     *out = (struct gn_api_rekey_member){.id = m->id,
                                         .state = m->flags & GN_ROSTER_REMOVED ? GN_API_REKEY_REMOVED
                                                  : is_pending                 ? GN_API_REKEY_PENDING
                                                                               : GN_API_REKEY_MEMBER,
                                         .first_seen = m->first_ms / 1000U,
                                         .last_seen = m->last_ms / 1000U,
-                                        .needs_upgrade = m->release == GN_KV_RELEASE_OLDER};
-    p->writers[i] = current_key(p, &m->writer);
-    const struct gn_kv_grant *grant = gn_kv_writers_find(writers, &p->writers[i]);
+                                        .needs_upgrade = gn_rekey_plan_needs_upgrade(set, m),
+                                        .is_forgotten = (m->flags & GN_ROSTER_FORGOTTEN) != 0,
+                                        .writer = writer,
+                                        .admission = describe_admission(m, grant)};
     if (m->flags & GN_ROSTER_OWNER)
         out->role = GN_API_REKEY_OWNER;
     else if (grant)
         out->role = grant->until == GN_KV_VERSION_MAX ? GN_API_REKEY_WRITER : GN_API_REKEY_READER;
-    else if ((m->flags & GN_ROSTER_SYNCED) && !out->needs_upgrade) /* The first release does not prove its key. */
+    else if ((m->flags & GN_ROSTER_SYNCED) && m->release != GN_KV_RELEASE_OLDER) /* Older releases prove no key. */
         out->role = GN_API_REKEY_READER;
-    if (grant && gn_utf8_is_text((const uint8_t *)grant->name, grant->name_len))
-        memcpy(out->name, grant->name, grant->name_len);
+    const struct gn_slice local = local_name(p, &m->id),
+                          name = local.len > 0 ? local : gn_slice_str(out->admission.label);
+    GN_CHECK(name.len < sizeof out->name);
+    memcpy(out->name, name.data, name.len);
 }
 
 void gn_rekey_plan_describe(struct gn_rekey_plan *p)
 {
     p->len = gn_roster_len(p->roster);
     for (size_t i = 0; i < p->len; i++)
-        describe_member(p, i, gn_roster_at(p->roster, i));
+        describe_member(p, &p->members[i], gn_roster_at(p->roster, i));
 }
 
-static enum gn_err check_request(struct gn_rekey_plan *p, const struct gn_api_rekey *req)
+static void add_if_unknown(struct gn_rekey_plan *p, const struct gn_id *id)
 {
+    for (size_t i = 0; i < p->len; i++)
+        if (gn_id_eq(id, &p->members[i].id))
+            return;
+    if (!gn_id_eq(id, gn_host_id(p->env->host)))
+        p->members[p->len++] = (struct gn_api_rekey_member){.id = *id};
+}
+
+static enum gn_err add_requested_ids(struct gn_rekey_plan *p)
+{
+    const struct gn_api_rekey *req = p->req;
     for (const struct gn_id *id = req->without; id && id < req->without + req->without_len; id++) {
         if (gn_id_eq(id, gn_host_id(p->env->host)))
             return fail_plan(p, GN_E_INVALID, "this node cannot remove itself. Rekey on another machine of the owner");
         if (contains(req->keep, req->keep_len, id))
             return fail_for_peer(p, GN_E_INVALID, id, "is listed both to be removed and to get the key");
-        if (!gn_roster_find(p->roster, id))
+        if (!req->force && !gn_roster_find(p->roster, id))
             return fail_for_peer(p, GN_E_NOT_FOUND, id,
-                                 "is not a member that this node knows. A rekey with --old-tickets locks out "
-                                 "every unknown device");
+                                 "is not a member that this node knows. If the id is right, pass --force");
+        add_if_unknown(p, id);
+    }
+    for (const struct gn_id *id = req->keep; id && id < req->keep + req->keep_len; id++) {
+        if (!crypto_core_ed25519_is_valid_point(id->b))
+            return fail_for_peer(p, GN_E_INVALID, id, "is not the id of a node");
+        add_if_unknown(p, id);
     }
     return GN_OK;
 }
 
-/* Returns true if the member may hold a writer key other than the one in p->writers. */
-static bool may_hold_any_key(const struct gn_rekey_plan *p, size_t member)
+/* ---- Recipients ---- */
+
+/* Returns true if the user has removed the device, with this request or from the whole node. */
+static bool is_lost(const struct gn_rekey_plan *p, const struct gn_id *id)
 {
-    const struct gn_member *m = gn_roster_find(p->roster, &p->members[member].id);
-    return p->members[member].role == GN_API_REKEY_UNKNOWN || (m && (m->flags & GN_ROSTER_SWITCHED));
+    return contains(p->req->without, p->req->without_len, id) ||
+           (p->env->names && gn_names_is_removed(p->env->names, id) && !contains(p->req->keep, p->req->keep_len, id));
 }
 
-static bool is_only_user_of_key(const struct gn_rekey_plan *p, size_t member)
+static bool had_key(const struct gn_rekey_plan *p, size_t member)
 {
-    size_t users = 0;
-    for (size_t i = 0; i < p->len; i++)
-        users += gn_id_eq(&p->writers[i], &p->writers[member]);
-    return users == 1;
+    const struct gn_member *m = row_of(p, member);
+    return !m || !(m->flags & GN_ROSTER_REMOVED);
+}
+
+static bool is_leaving(const struct gn_rekey_plan *p, size_t member)
+{
+    return p->members[member].state != GN_API_REKEY_MEMBER && had_key(p, member);
+}
+
+/* Returns true if the member may hold a writer key other than the recorded one. */
+static bool may_hold_any_key(const struct gn_rekey_plan *p, size_t member)
+{
+    const struct gn_member *m = row_of(p, member);
+    return !m || p->members[member].role == GN_API_REKEY_UNKNOWN || (m->flags & GN_ROSTER_SWITCHED);
+}
+
+static bool share_admission(const struct gn_api_rekey_member *a, const struct gn_api_rekey_member *b)
+{
+    return (*a->admission.id && strcmp(a->admission.id, b->admission.id) == 0) ||
+           (!gn_id_is_zero(&a->writer) && gn_id_eq(&a->writer, &b->writer));
 }
 
 /* The facts about the devices that a request removes. */
 struct lost_devices {
-    uint64_t first_ms, last_ms; /* The earliest of their first contacts, and of their last contacts. */
-    bool may_hold_any_key, has_group_invitation;
+    uint64_t first_ms; /* When this node first met one of them. Hearing of a device counts if it never met that one. */
+    bool may_hold_any_key;
 };
 
-/* Also marks the members that share a ticket with those devices. */
-static struct lost_devices survey_lost_devices(struct gn_rekey_plan *p, const struct gn_api_rekey *req)
+/* Also marks the members that share an admission with those devices. */
+static struct lost_devices survey_lost_devices(struct gn_rekey_plan *p)
 {
-    struct lost_devices lost = {.first_ms = UINT64_MAX, .last_ms = UINT64_MAX};
-    for (size_t i = 0; i < p->len; i++) {
+    struct lost_devices lost = {.first_ms = UINT64_MAX};
+    for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
         const struct gn_member *m = gn_roster_at(p->roster, i);
-        if (!contains(req->without, req->without_len, &m->id))
+        const uint64_t first_ms = m->first_ms ? m->first_ms : m->listed_ms;
+        if (!had_key(p, i) || !is_lost(p, &m->id))
             continue;
-        lost.first_ms = m->first_ms < lost.first_ms ? m->first_ms : lost.first_ms;
-        lost.last_ms = m->last_ms < lost.last_ms ? m->last_ms : lost.last_ms;
+        lost.first_ms = first_ms < lost.first_ms ? first_ms : lost.first_ms;
         lost.may_hold_any_key |= may_hold_any_key(p, i);
-        lost.has_group_invitation |= (m->flags & GN_ROSTER_INVITED_GROUP) != 0;
-        for (size_t k = 0; k < p->len && !gn_id_is_zero(&p->writers[i]); k++)
-            p->members[k].shares_ticket |= k != i && gn_id_eq(&p->writers[k], &p->writers[i]);
+        for (size_t k = 0; k < p->len; k++)
+            p->members[k].shares_ticket |= k != i && share_admission(&p->members[k], &p->members[i]);
     }
     return lost;
 }
 
-/* Returns true if the member gets the key although the request does not list it. */
-static bool is_trusted(const struct gn_rekey_plan *p, size_t member, const struct lost_devices *lost)
+/* Returns true if a member of the roster gets the key although the request does not list it. */
+static bool is_confirmed(const struct gn_rekey_plan *p, size_t member, const struct lost_devices *lost)
 {
-    const struct gn_member *m = gn_roster_at(p->roster, member);
-    const enum gn_api_rekey_role role = p->members[member].role;
-    if (p->names.has(p->names.data, &m->id))
-        return true;
-    if (p->members[member].shares_ticket)
-        return false;
-    if ((m->flags & (GN_ROSTER_CONFIRMED | GN_ROSTER_INVITED_ALONE)) ||
-        (m->first_ms > 0 && m->first_ms < lost->first_ms))
-        return true;
-    if (m->flags & GN_ROSTER_INVITED_GROUP)
-        return !lost->has_group_invitation;
-    /* The member may have joined with a stolen ticket, unless its key shows otherwise. */
-    if (role == GN_API_REKEY_WRITER && !lost->may_hold_any_key && !may_hold_any_key(p, member))
-        return is_only_user_of_key(p, member) || m->first_ms <= lost->last_ms;
-    return role == GN_API_REKEY_OWNER && m->first_ms <= lost->last_ms;
+    const struct gn_member *row = gn_roster_at(p->roster, member);
+    const struct gn_api_rekey_member *m = &p->members[member];
+    const bool is_chosen = local_name(p, &m->id).len > 0 || (row->flags & GN_ROSTER_CONFIRMED) ||
+                           (m->first_seen > 0 && m->first_seen <= p->req->joined_before);
+    const bool is_verified =
+        m->admission.kind == GN_API_ADMISSION_INVITATION ||
+        (m->admission.kind == GN_API_ADMISSION_TICKET && !lost->may_hold_any_key && !may_hold_any_key(p, member));
+    const bool is_earlier = row->first_ms > 0 && row->first_ms < lost->first_ms;
+    return (!m->is_forgotten || m->role == GN_API_REKEY_OWNER) &&
+           (is_chosen || (!m->shares_ticket && (is_verified || is_earlier)));
 }
 
-static void choose_recipients(struct gn_rekey_plan *p, const struct gn_api_rekey *req)
+static enum gn_err choose_recipients(struct gn_rekey_plan *p)
 {
-    const struct lost_devices lost = survey_lost_devices(p, req);
+    const struct lost_devices lost = survey_lost_devices(p);
+    size_t recipients = 0;
     for (size_t i = 0; i < p->len; i++) {
         struct gn_api_rekey_member *m = &p->members[i];
-        const bool was_removed = m->state == GN_API_REKEY_REMOVED;
-        if (contains(req->keep, req->keep_len, &m->id))
+        if (contains(p->req->keep, p->req->keep_len, &m->id))
             m->state = GN_API_REKEY_MEMBER;
-        else if (was_removed || contains(req->without, req->without_len, &m->id))
+        else if (!had_key(p, i) || is_lost(p, &m->id))
             m->state = GN_API_REKEY_REMOVED;
         else
-            m->state = !req->exact && is_trusted(p, i, &lost) ? GN_API_REKEY_MEMBER : GN_API_REKEY_UNCONFIRMED;
-        p->is_leaving[i] = m->state != GN_API_REKEY_MEMBER && !was_removed;
+            m->state = !p->req->exact && is_confirmed(p, i, &lost) ? GN_API_REKEY_MEMBER : GN_API_REKEY_UNCONFIRMED;
+        recipients += m->state == GN_API_REKEY_MEMBER;
     }
+    for (size_t i = 0; i < gn_roster_len(p->roster) && recipients > GN_KV_EPOCH_SMALL_MAX; i++)
+        p->members[i].needs_upgrade |= (gn_roster_at(p->roster, i)->flags & GN_ROSTER_SMALL_REKEYS) != 0;
+    return recipients > GN_KV_EPOCH_MEMBERS_MAX ? fail_plan(p, GN_E_LIMIT, GN_API_REKEY_TOO_MANY) : GN_OK;
 }
 
-static enum gn_err add_unknown_recipients(struct gn_rekey_plan *p, const struct gn_api_rekey *req)
+static enum gn_err check_owners(struct gn_rekey_plan *p)
 {
-    uint8_t box[GN_KV_EPOCH_SEALED];
-    for (const struct gn_id *id = req->keep; id && id < req->keep + req->keep_len; id++) {
-        bool is_known = gn_id_eq(id, gn_host_id(p->env->host));
-        for (size_t i = 0; i < p->len; i++)
-            is_known |= gn_id_eq(id, &p->members[i].id);
-        if (gn_box_seal(box, id->b, id))
-            return fail_for_peer(p, GN_E_INVALID, id, "is not the id of a node");
-        if (!is_known && p->len == GN_API_REKEY_MEMBERS_MAX)
-            return fail_plan(p, GN_E_LIMIT, "too many members: a rekey can have at most 512");
-        if (!is_known)
-            p->members[p->len++] = (struct gn_api_rekey_member){.id = *id};
+    for (const struct gn_api_rekey_member *m = p->members; m < p->members + p->len; m++) {
+        if (m->role == GN_API_REKEY_OWNER && m->state == GN_API_REKEY_REMOVED)
+            return fail_for_peer(p, GN_E_REFUSED, &m->id,
+                                 "has the owner's key, which cannot be replaced. Copy the data to a new space");
+        if (m->role == GN_API_REKEY_OWNER && m->state == GN_API_REKEY_UNCONFIRMED)
+            return fail_for_peer(p, GN_E_REFUSED, &m->id,
+                                 "has the owner's key, and is not confirmed. If that machine is yours, add it with "
+                                 "--with. Otherwise copy the data to a new space");
     }
     return GN_OK;
 }
 
+/* A member counts as running if it has responded during the request, or if there was no time to ask it. */
+static enum gn_err check_consent(struct gn_rekey_plan *p)
+{
+    char id[GN_ID_TEXT_LEN + 1U] = "";
+    size_t running = 0;
+    for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
+        const struct gn_member *m = gn_roster_at(p->roster, i);
+        if (p->members[i].state == GN_API_REKEY_UNCONFIRMED &&
+            (m->answered_at >= p->began_at || (m->wants_query && !p->members[i].is_forgotten)) && running++ == 0)
+            gn_id_print(id, &m->id);
+    }
+    if (running == 0 || p->req->dry_run || p->req->exact || p->req->force)
+        return GN_OK;
+    (void)snprintf(p->why, sizeof p->why,
+                   "not rekeyed, because running members would get no key (%zu, such as %.8s). Keep them with --with "
+                   "PEER or --joined-before TIME, or leave them out with --force",
+                   running, id);
+    return GN_E_REFUSED;
+}
+
+/* ---- The fate of the writer keys ---- */
+
 /* Returns true if the lost device may hold any writer key, because this node does not know which one it uses. */
-static bool suspects_every_key(const struct gn_rekey_plan *p, const struct gn_api_rekey *req)
+static bool suspects_every_key(const struct gn_rekey_plan *p)
 {
     bool readmits = false;
     for (size_t i = 0; i < p->len; i++) {
-        const struct gn_member *m = gn_roster_find(p->roster, &p->members[i].id);
-        if (p->is_leaving[i] && may_hold_any_key(p, i))
+        if (is_leaving(p, i) && may_hold_any_key(p, i))
             return true;
-        readmits |= m && (m->flags & GN_ROSTER_REMOVED) && p->members[i].state == GN_API_REKEY_MEMBER;
+        readmits |= !had_key(p, i) && p->members[i].state == GN_API_REKEY_MEMBER;
     }
-    return req->without_len == 0 && !readmits;
+    return p->req->without_len == 0 && !readmits;
 }
 
 /* Returns true if a recipient has not synced during the request, and may therefore have started to use any ticket. */
@@ -254,9 +344,10 @@ static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all
     const bool was_retired = gn_kv_writers_is_retired(writers, &g->writer);
     bool has_recipient = false, has_leaver = false, has_unknown_recipient = replaces_all;
     for (size_t i = 0; i < p->len; i++) {
-        const bool uses = gn_id_eq(&p->writers[i], &g->writer), gets_key = p->members[i].state == GN_API_REKEY_MEMBER;
+        const bool uses = gn_id_eq(&p->members[i].writer, &g->writer),
+                   gets_key = p->members[i].state == GN_API_REKEY_MEMBER;
         has_recipient |= uses && gets_key;
-        has_leaver |= uses && p->is_leaving[i];
+        has_leaver |= uses && is_leaving(p, i);
         has_unknown_recipient |= gets_key && p->members[i].role == GN_API_REKEY_UNKNOWN;
     }
     const bool is_unused = !has_recipient && !has_leaver && !was_retired && g->until == GN_KV_VERSION_MAX;
@@ -285,25 +376,14 @@ static bool decide_fates(struct gn_rekey_plan *p, bool suspects_all, bool replac
     return grants <= GN_KV_WRITERS_MAX;
 }
 
-enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p, const struct gn_api_rekey *req)
+enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p)
 {
-    enum gn_err err = check_request(p, req);
-    if (err)
-        return err;
     gn_rekey_plan_describe(p);
-    choose_recipients(p, req);
-    for (size_t i = 0; i < p->len; i++) {
-        const struct gn_api_rekey_member *m = &p->members[i];
-        if (m->role == GN_API_REKEY_OWNER && m->state == GN_API_REKEY_REMOVED)
-            return fail_for_peer(p, GN_E_REFUSED, &m->id,
-                                 "has the owner's key, which cannot be replaced. Copy the data to a new space");
-        if (m->role == GN_API_REKEY_OWNER && m->state == GN_API_REKEY_UNCONFIRMED)
-            return fail_for_peer(p, GN_E_REFUSED, &m->id,
-                                 "has the owner's key, and is not confirmed. If that machine is yours, add it with "
-                                 "--with. Otherwise copy the data to a new space");
-    }
-    err = add_unknown_recipients(p, req);
-    const bool suspects_all = suspects_every_key(p, req);
+    enum gn_err err = add_requested_ids(p);
+    err = err ? err : choose_recipients(p);
+    err = err ? err : check_owners(p);
+    err = err ? err : check_consent(p);
+    const bool suspects_all = suspects_every_key(p);
     /* Successors that only an absent member might need must not prevent the removal of a device. */
     if (!err && !decide_fates(p, suspects_all, has_absent_recipient(p)) && !decide_fates(p, suspects_all, false))
         return fail_plan(p, GN_E_LIMIT,
@@ -330,15 +410,37 @@ static enum gn_err add_box(struct draft *d, const struct gn_id *node)
     return err;
 }
 
+/* Returns the offset of a 32-byte item, or the length of the list. */
+static size_t find_item(const struct gn_writer *list, const uint8_t item[32])
+{
+    size_t at = 0;
+    while (at < list->len && memcmp(list->data + at, item, 32) != 0)
+        at += 32U;
+    return at;
+}
+
 /* Appends the 32-byte items that the list lacks. */
 static void add_distinct(struct gn_writer *list, struct gn_slice items)
 {
-    for (size_t at = 0; at < items.len; at += 32U) {
-        size_t known = 0;
-        while (known < list->len && memcmp(list->data + known, items.data + at, 32) != 0)
-            known += 32U;
-        if (known == list->len)
+    for (size_t at = 0; at < items.len; at += 32U)
+        if (find_item(list, items.data + at) == list->len)
             gn_writer_bytes(list, items.data + at, 32);
+}
+
+/* Adds the removal marks of the lost devices to those of the earlier records, and deletes those of the recipients. */
+static void update_removal_marks(const struct gn_rekey_plan *p, struct gn_writer *list)
+{
+    struct gn_id mark;
+    for (const struct gn_api_rekey_member *m = p->members; m < p->members + p->len; m++) {
+        gn_kv_epoch_removal_mark(&mark, &m->id);
+        const size_t at = find_item(list, mark.b);
+        if (at == list->len && is_lost(p, &m->id)) {
+            gn_writer_bytes(list, mark.b, GN_ID_BYTES);
+        } else if (at < list->len && m->state == GN_API_REKEY_MEMBER) {
+            GN_CHECK(!is_lost(p, &m->id));
+            list->len -= GN_ID_BYTES;
+            memmove(list->data + at, list->data + list->len, GN_ID_BYTES);
+        }
     }
 }
 
@@ -359,8 +461,11 @@ static enum gn_err add_history(struct gn_rekey_plan *p, struct draft *d)
     for (size_t i = 0; i < set->len; i++) /* The oldest keys are dropped when the list is full. */
         add_distinct(keys, set->items[i].lists[GN_KV_EPOCH_OLD_KEYS]);
     sodium_memzero(key, sizeof key);
-    return ids->overflow ? fail_plan(p, GN_E_LIMIT, "the limit of 1024 rekeys is reached. Copy the data to a new space")
-                         : GN_OK;
+    update_removal_marks(p, ids);
+    return ids->overflow
+               ? fail_plan(p, GN_E_LIMIT,
+                           "the limit of 16384 rekeys and removed ids is reached. Copy the data to a new space")
+               : GN_OK;
 }
 
 /* Adds the newest successor of the retired key, if there is one, so that a member can skip any number of rekeys. */

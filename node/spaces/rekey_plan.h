@@ -16,12 +16,6 @@ enum gn_rekey_fate {
     GN_REKEY_REPLACED, /* The key is retired, and gets a successor. */
 };
 
-/* Reports whether the user has given a peer a local name. `data` must outlive the request. */
-struct gn_rekey_names {
-    bool (*has)(const void *data, const struct gn_id *peer);
-    const void *data;
-};
-
 struct gn_rekey_plan {
     /* The caller sets these fields, and borrows the objects. */
     const struct gn_spaces_env *env;
@@ -29,27 +23,29 @@ struct gn_rekey_plan {
     const struct gn_epochs *epochs;
     const struct gn_roster *roster;
     const struct gn_members *table;
-    struct gn_rekey_names names;
-    gn_time_us began_at; /* When the request arrived. */
+    const struct gn_api_rekey *req; /* NULL for a report of the state. */
+    gn_time_us began_at;            /* When the request arrived. */
 
-    struct gn_api_rekey_member members[GN_API_REKEY_MEMBERS_MAX];
-    struct gn_id writers[GN_API_REKEY_MEMBERS_MAX]; /* The current writer key of each member, or zero. */
-    bool is_leaving[GN_API_REKEY_MEMBERS_MAX];      /* True if the member has access now, and gets no new key. */
-    size_t len;
     enum gn_rekey_fate fates[GN_KV_WRITERS_MAX];     /* One for each grant, in the order of the replica's writers. */
     struct gn_api_writer tickets[GN_KV_WRITERS_MAX]; /* The write tickets that end although no member uses them. */
     size_t tickets_len;
     char why[GN_API_DETAIL_MAX]; /* The message for the last error, or "". */
+    size_t len;
+    /* The rows of the roster in their order, followed by the unknown ids of the request. */
+    struct gn_api_rekey_member members[];
 };
 
 /* Returns the newest successor of `writer` that any rekey has created, or else `writer`. Only an owner finds one. */
 struct gn_id gn_rekey_plan_last_key(const struct gn_replica *replica, const struct gn_id *writer);
+/* Returns true if the member's release cannot read the records in `set`. */
+bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn_member *m);
 /* Fills `members` with the current state of the roster. */
 void gn_rekey_plan_describe(struct gn_rekey_plan *p);
-/* Makes the plan for `req`. Returns GN_E_NOT_FOUND if req->without names no member, GN_E_REFUSED if a lost device has
- * the owner's key, GN_E_INVALID or GN_E_LIMIT. */
-GN_MUST_CHECK enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p, const struct gn_api_rekey *req);
-/* Creates the signed record of a plan, and stores it in `out`, which the caller passes to gn_epochs_adopt. */
+/* Makes the plan for p->req. Returns GN_E_NOT_FOUND if req->without names no member, GN_E_INVALID or GN_E_LIMIT.
+ * Returns GN_E_REFUSED if a lost device has the owner's key, or if a running member would be left out without consent.
+ */
+GN_MUST_CHECK enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p);
+/* Creates the signed record of a plan, and stores it in `out`, which the caller passes to gn_epochs_commit. */
 GN_MUST_CHECK enum gn_err gn_rekey_plan_sign(struct gn_rekey_plan *p, struct gn_kv_epochs *out);
 
 #endif

@@ -3,6 +3,10 @@
  * The notes "roster", "roster.1", "roster.2" and so on hold 512 members each. The last note is not full. Each note is:
  *
  *   format 2 u8 | hash of the read key 32 | for each member: id 32 | writer 32 | first u64 | last u64 | flags u16
+ *
+ * The notes "admissions", "admissions.1" and so on add to those rows, for the members that were invited or never met:
+ *
+ *   format 1 u8 | for each such member: id 32 | listed u64 | invitation 16 | label 32, both padded with zeros
  */
 #include "node/spaces/roster.h"
 
@@ -12,18 +16,26 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/os_clock.h"
+#include "base/utf8.h"
 #include "node/spaces/older.h"
 
 #define NOTE "roster"
 #define NOTE_FORMAT 2U
+#define ADMISSIONS "admissions"
+#define ADMISSIONS_FORMAT 1U
+#define ADMISSION_ROW (GN_ID_BYTES + 56U)
 #define NOTE_ROWS 512U
 #define NOTE_NAME_MAX 32U
 #define STORED_OLDER 2U /* The stored flag for GN_KV_RELEASE_OLDER. */
+/* Release 0.2.0 recorded only whether an invitation was for one device or for several. */
+#define STORED_INVITED_ALONE 128U
+#define STORED_INVITED_GROUP 256U
+#define NOTE_BYTES (HEADER + NOTE_ROWS * ADMISSION_ROW)
 #define HEADER (1U + GN_ID_BYTES)
 #define ROW (2U * GN_ID_BYTES + 18U)
 #define SAVE_AFTER_MS 60000U /* The last contact with a lost member is saved if it is newer by this much. */
 
-_Static_assert(HEADER + NOTE_ROWS * ROW <= GN_SPACE_INFO_MAX, "the rows must fit into a note");
+_Static_assert(ROW <= ADMISSION_ROW && NOTE_BYTES <= GN_SPACE_INFO_MAX, "the rows must fit into a note");
 
 struct gn_roster {
     const struct gn_spaces_env *env;
@@ -32,7 +44,6 @@ struct gn_roster {
     const struct gn_epochs *epochs;
     struct gn_id key_hash; /* The hash of the read key to which the flags refer. */
     size_t saved_len;      /* Number of stored members. */
-    uint64_t newest_ms;    /* The highest `first_ms`. */
     gn_time_us rekeyed_at; /* When the read key last changed, or 0 if it has not changed since the node started. */
     bool unsaved;
 };
@@ -54,17 +65,29 @@ struct gn_member *gn_roster_find(const struct gn_roster *r, const struct gn_id *
     return m && !m->candidate ? m : NULL;
 }
 
-bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id)
-{
-    r->unsaved = true;
-    return gn_members_forget(r->members, id);
-}
-
 static void change_flags(struct gn_roster *r, struct gn_member *m, unsigned set, unsigned cleared)
 {
     const unsigned flags = (m->flags & ~cleared) | set;
     r->unsaved |= flags != m->flags;
     m->flags = flags;
+}
+
+/* Only a rekey can readmit a removed id. */
+static void note_current_key(struct gn_roster *r, struct gn_member *m)
+{
+    if (!(m->flags & GN_ROSTER_REMOVED) || !gn_kv_epochs_remove(gn_epochs_records(r->epochs), &m->id))
+        change_flags(r, m, GN_ROSTER_INFORMED, GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN);
+}
+
+bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id)
+{
+    struct gn_member *m = gn_roster_find(r, id);
+    if (!m || ((m->flags & GN_ROSTER_FORGOTTEN) && !m->is_active))
+        return false;
+    (void)gn_members_remove(r->members, id);
+    change_flags(r, m, GN_ROSTER_FORGOTTEN, 0);
+    m->heard_at = 0; /* Only a later contact ends this state. */
+    return true;
 }
 
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set)
@@ -74,11 +97,15 @@ void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_ros
         change_flags(r, m, is_set ? flag : 0, flag);
 }
 
-void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, bool is_alone)
+void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const struct gn_api_admission *invitation)
 {
     struct gn_member *m = gn_members_enrol(r->members, id, true);
-    if (m)
-        change_flags(r, m, is_alone ? GN_ROSTER_INVITED_ALONE : GN_ROSTER_INVITED_GROUP, GN_ROSTER_REMOVED);
+    GN_CHECK(invitation->kind == GN_API_ADMISSION_INVITATION && !gn_replica_refuses(r->replica, id));
+    if (!m)
+        return;
+    m->invitation = *invitation;
+    r->unsaved = true;
+    note_current_key(r, m);
     gn_alarm_within(r->env->tick, GN_SPACES_SOON);
 }
 
@@ -89,23 +116,15 @@ void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer)
     struct gn_member *m = gn_members_enrol(r->members, &peer->id, true);
     const bool is_news = m && !(m->flags & GN_ROSTER_INFORMED);
     if (m)
-        change_flags(r, m, GN_ROSTER_INFORMED, GN_ROSTER_REMOVED);
-    if (gn_replica_ticket(r->replica)->epoch == 0 || (!is_news && !was_refusing))
+        note_current_key(r, m);
+    if (gn_replica_ticket(r->replica)->epoch == 0 || gn_replica_refuses(r->replica, &peer->id) ||
+        (!is_news && !was_refusing))
         return;
     gn_members_add(r->members, peer);
     gn_members_want(r->members, &peer->id, is_news);
 }
 
 /* ---- Following the member table ---- */
-
-/* An owner asks the other members when a new one appears, to learn whether they were still online at that time. */
-static void check_on_others(struct gn_roster *r, const struct gn_member *newcomer)
-{
-    for (size_t i = 0; i < gn_roster_len(r) && gn_replica_ticket(r->replica)->is_owner; i++) {
-        struct gn_member *m = gn_roster_at(r, i);
-        m->wants_query |= m != newcomer && m->is_active && m->failures == 0;
-    }
-}
 
 static void note_new_writer(struct gn_roster *r, struct gn_member *m, const struct gn_id *old_writer)
 {
@@ -122,25 +141,26 @@ static void on_member_news(void *data, struct gn_member *m, const struct gn_id *
 {
     struct gn_roster *r = data;
     const gn_time_us contact_at = gn_time_max(m->heard_at, m->answered_at);
+    if (m->listed_ms == 0) {
+        m->listed_ms = gn_os_clock_wall_ms();
+        change_flags(r, m, gn_kv_epochs_remove(gn_epochs_records(r->epochs), &m->id) ? GN_ROSTER_REMOVED : 0, 0);
+    }
     if (!gn_id_eq(old_writer, &m->writer))
         note_new_writer(r, m, old_writer);
     /* A member whose writer key is in a table from an earlier release has synced with this node, too. */
-    if (m->first_ms == 0 && (m->heard_at || !gn_id_is_zero(&m->writer))) {
-        r->newest_ms = m->first_ms = m->last_ms = gn_os_clock_wall_ms();
+    if (m->first_ms == 0 && (m->heard_at || (m->flags & GN_ROSTER_INFORMED) || !gn_id_is_zero(&m->writer))) {
+        m->first_ms = m->last_ms = gn_os_clock_wall_ms();
         r->unsaved = true;
-        check_on_others(r, m);
     }
     if (m->first_ms > 0 && contact_at) {
         const uint64_t contact_ms = gn_os_clock_wall_ms() - (gn_os_clock_now() - contact_at) / GN_MS(1);
         m->last_ms = contact_ms > m->first_ms ? contact_ms : m->first_ms;
     }
-    /* A rekey compares the last contact with the other members' first contacts, so their order must be on disk. */
-    r->unsaved |= m->last_ms > m->saved_ms && ((m->saved_ms < r->newest_ms && m->last_ms >= r->newest_ms) ||
-                                               (m->failures > 0 && m->last_ms - m->saved_ms > SAVE_AFTER_MS));
+    r->unsaved |= m->failures > 0 && m->last_ms > m->saved_ms + SAVE_AFTER_MS;
     if (m->synced_at)
         change_flags(r, m, GN_ROSTER_SYNCED, 0);
     if (m->heard_at > r->rekeyed_at && m->heard_at > m->answered_at)
-        change_flags(r, m, GN_ROSTER_INFORMED, GN_ROSTER_REMOVED);
+        note_current_key(r, m);
     if (r->unsaved)
         gn_alarm_within(r->env->tick, GN_SPACES_SOON);
 }
@@ -153,17 +173,36 @@ void gn_roster_note_answered(struct gn_roster *r, struct gn_member *m)
 
 /* ---- Saving and loading ---- */
 
-static const char *name_note(char out[NOTE_NAME_MAX], size_t first_row)
+static const char *name_note(char out[NOTE_NAME_MAX], const char *base, size_t first_row)
 {
-    (void)snprintf(out, NOTE_NAME_MAX, NOTE ".%zu", first_row / NOTE_ROWS);
-    return first_row == 0 ? NOTE : out;
+    (void)snprintf(out, NOTE_NAME_MAX, "%s.%zu", base, first_row / NOTE_ROWS);
+    return first_row == 0 ? base : out;
+}
+
+static enum gn_err save_admissions(struct gn_roster *r, uint8_t *bytes, size_t first)
+{
+    char name[NOTE_NAME_MAX];
+    struct gn_writer w;
+    gn_writer_init(&w, bytes, NOTE_BYTES);
+    gn_writer_u8(&w, ADMISSIONS_FORMAT);
+    for (size_t i = first; i < gn_roster_len(r) && i < first + NOTE_ROWS; i++) {
+        const struct gn_member *m = gn_roster_at(r, i);
+        if (m->first_ms > 0 && !*m->invitation.id)
+            continue;
+        gn_writer_bytes(&w, m->id.b, GN_ID_BYTES);
+        gn_writer_u64(&w, m->listed_ms);
+        gn_writer_bytes(&w, m->invitation.id, sizeof m->invitation.id - 1U);
+        gn_writer_bytes(&w, m->invitation.label, sizeof m->invitation.label - 1U);
+    }
+    GN_CHECK(!w.overflow && w.len % ADMISSION_ROW == 1U);
+    return gn_replica_set_urgent_note(r->replica, name_note(name, ADMISSIONS, first), gn_slice_of(bytes, w.len));
 }
 
 static enum gn_err save_rows(struct gn_roster *r, uint8_t *bytes, size_t first)
 {
     char name[NOTE_NAME_MAX];
     struct gn_writer w;
-    gn_writer_init(&w, bytes, HEADER + NOTE_ROWS * ROW);
+    gn_writer_init(&w, bytes, NOTE_BYTES);
     gn_writer_u8(&w, NOTE_FORMAT);
     gn_writer_bytes(&w, r->key_hash.b, GN_ID_BYTES);
     for (size_t i = first; i < gn_roster_len(r) && i < first + NOTE_ROWS; i++) {
@@ -176,20 +215,22 @@ static enum gn_err save_rows(struct gn_roster *r, uint8_t *bytes, size_t first)
         m->saved_ms = m->last_ms;
     }
     GN_CHECK(!w.overflow);
-    return gn_replica_set_urgent_note(r->replica, name_note(name, first), gn_slice_of(bytes, w.len));
+    return gn_replica_set_urgent_note(r->replica, name_note(name, NOTE, first), gn_slice_of(bytes, w.len));
 }
 
 /* The first note is written last, because its hash tells gn_roster_resume that a rekey was applied to all rows. */
 static void save_roster(struct gn_roster *r)
 {
-    uint8_t *bytes = gn_alloc_resize(r->env->alloc, NULL, HEADER + NOTE_ROWS * ROW);
+    uint8_t *bytes = gn_alloc_resize(r->env->alloc, NULL, NOTE_BYTES);
     enum gn_err err = GN_OK;
     if (!bytes)
         return;
     r->unsaved = false; /* A full store is not tried again until the roster changes. */
     r->saved_len = gn_roster_len(r);
-    for (size_t notes = r->saved_len / NOTE_ROWS + 1U; notes-- > 0 && !err;)
-        err = save_rows(r, bytes, notes * NOTE_ROWS);
+    for (size_t notes = r->saved_len / NOTE_ROWS + 1U; notes-- > 0 && !err;) {
+        err = save_admissions(r, bytes, notes * NOTE_ROWS);
+        err = err ? err : save_rows(r, bytes, notes * NOTE_ROWS);
+    }
     gn_alloc_free(r->env->alloc, bytes);
 }
 
@@ -213,10 +254,46 @@ static bool load_row(struct gn_roster *r, struct gn_slice row)
     m->first_ms = gn_reader_u64(&in);
     m->saved_ms = m->last_ms = gn_reader_u64(&in);
     const unsigned flags = gn_reader_u16(&in);
-    m->flags = flags & ~STORED_OLDER;
+    m->flags = flags & ~(STORED_OLDER | STORED_INVITED_ALONE | STORED_INVITED_GROUP);
     m->release = flags & STORED_OLDER ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT;
-    r->newest_ms = m->first_ms > r->newest_ms ? m->first_ms : r->newest_ms;
+    m->listed_ms = gn_os_clock_wall_ms();
+    if (flags & (STORED_INVITED_ALONE | STORED_INVITED_GROUP)) {
+        char text[GN_ID_TEXT_LEN + 1U];
+        gn_id_print(text, &id);
+        m->invitation.kind = GN_API_ADMISSION_INVITATION;
+        (void)snprintf(m->invitation.id, sizeof m->invitation.id, "0.2.0-%.8s",
+                       flags & STORED_INVITED_GROUP ? "group" : text);
+    }
     return true;
+}
+
+static void read_padded_text(struct gn_reader *in, char *out, size_t cap)
+{
+    gn_reader_copy(in, out, cap - 1U);
+    if (!gn_utf8_is_text((const uint8_t *)out, strlen(out)))
+        memset(out, 0, cap);
+}
+
+static void load_admissions(struct gn_roster *r, size_t first)
+{
+    char name[NOTE_NAME_MAX];
+    struct gn_slice note;
+    struct gn_reader in;
+    struct gn_id id;
+    if (gn_replica_note(r->replica, &note, name_note(name, ADMISSIONS, first)) || note.len == 0 ||
+        note.data[0] != ADMISSIONS_FORMAT)
+        return;
+    for (size_t at = 1; at + ADMISSION_ROW <= note.len; at += ADMISSION_ROW) {
+        gn_reader_init(&in, gn_slice_of(note.data + at, ADMISSION_ROW));
+        gn_reader_copy(&in, id.b, GN_ID_BYTES);
+        struct gn_member *m = gn_roster_find(r, &id);
+        if (!m)
+            continue;
+        m->listed_ms = gn_reader_u64(&in);
+        read_padded_text(&in, m->invitation.id, sizeof m->invitation.id);
+        read_padded_text(&in, m->invitation.label, sizeof m->invitation.label);
+        m->invitation.kind = *m->invitation.id ? GN_API_ADMISSION_INVITATION : GN_API_ADMISSION_UNKNOWN;
+    }
 }
 
 static bool load_roster(struct gn_roster *r)
@@ -224,7 +301,7 @@ static bool load_roster(struct gn_roster *r)
     char name[NOTE_NAME_MAX];
     struct gn_slice note;
     for (size_t first = 0; first == r->saved_len && first < GN_ROSTER_MAX; first += NOTE_ROWS) {
-        if (gn_replica_note(r->replica, &note, name_note(name, first)) || note.len < HEADER ||
+        if (gn_replica_note(r->replica, &note, name_note(name, NOTE, first)) || note.len < HEADER ||
             note.data[0] != NOTE_FORMAT)
             break;
         if (first == 0)
@@ -232,6 +309,7 @@ static bool load_roster(struct gn_roster *r)
         for (size_t at = HEADER; at + ROW <= note.len && r->saved_len < first + NOTE_ROWS; at += ROW, r->saved_len++)
             if (!load_row(r, gn_slice_of(note.data + at, ROW)))
                 return false;
+        load_admissions(r, first);
     }
     return true;
 }
@@ -275,6 +353,13 @@ void gn_roster_apply(struct gn_roster *r, const struct gn_kv_epochs *all, const 
     const struct gn_slice boxes = all->items[0].lists[GN_KV_EPOCH_BOXES];
     if (is_new_key)
         remove_members_without_box(r, fresh);
+    for (size_t i = 0; i < gn_roster_len(r); i++) {
+        struct gn_member *m = gn_roster_at(r, i);
+        if (!gn_kv_epochs_remove(all, &m->id))
+            continue;
+        change_flags(r, m, GN_ROSTER_REMOVED, GN_ROSTER_INFORMED);
+        (void)gn_members_remove(r->members, &m->id);
+    }
     for (size_t at = 0; at < boxes.len; at += gn_kv_epoch_item_size(GN_KV_EPOCH_BOXES)) {
         struct gn_id id;
         memcpy(id.b, boxes.data + at, GN_ID_BYTES);

@@ -25,14 +25,15 @@ void gn_roster_update(struct gn_roster *r);
 size_t gn_roster_len(const struct gn_roster *r);
 struct gn_member *gn_roster_at(const struct gn_roster *r, size_t i);
 struct gn_member *gn_roster_find(const struct gn_roster *r, const struct gn_id *id);
-bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id); /* Returns false if `id` is unknown. */
+/* Makes the member dormant, and keeps its record. Returns false if it is unknown or already forgotten. */
+bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id);
 
 /* Records that the member has just responded to a query. */
 void gn_roster_note_answered(struct gn_roster *r, struct gn_member *m);
 /* Sets or clears a flag, if the member is known. */
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set);
-/* Records that a device has received the current keys through an invitation, which `is_alone` limits to that device. */
-void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, bool is_alone);
+/* Records that a device has received the current keys through an invitation. */
+void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const struct gn_api_admission *invitation);
 /* Records that a peer has just proved the current read key, and activates the member. */
 void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer);
 /* Applies the `fresh` records, which are a part of `all`. With `is_new_key`, members without a box are marked as

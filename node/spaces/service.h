@@ -11,6 +11,9 @@
 #include "rpc/api/rekey.h"
 #include "rpc/api/replicas.h"
 
+/* Borrows the named and the removed peers. Call this before the event loop runs. */
+void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names);
+
 /* Returns the state of the replica, without touching the store. All fields are zero if this node is not a member. */
 struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const struct gn_id *space);
 /* Waits for the replica's first sync, as gn_first_sync_wait does. */
@@ -35,8 +38,7 @@ void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, cons
 
 /* These two functions accept the id of a space or of a folder, and finish `call` with a struct gn_api_rekey_report, as
  * gn_rekeying_start and gn_rekeying_report do. */
-void gn_spaces_rekey(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_rekey *req,
-                     struct gn_rekey_names names);
+void gn_spaces_rekey(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_rekey *req);
 void gn_spaces_rekey_state(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 /* Returns the space's module of rekey.h, which is valid until the node leaves the space, or NULL. */
 struct gn_rekeying *gn_spaces_rekeying(const struct gn_spaces *s, const struct gn_id *space);

@@ -757,18 +757,22 @@ void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
 
 /* ---- Rekeying ---- */
 
+void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names)
+{
+    s->env.names = names;
+}
+
 struct gn_rekeying *gn_spaces_rekeying(const struct gn_spaces *s, const struct gn_id *space)
 {
     const struct space *sp = find_space(s, space);
     return sp ? sp->rekeying : NULL;
 }
 
-void gn_spaces_rekey(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_rekey *req,
-                     struct gn_rekey_names names)
+void gn_spaces_rekey(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_rekey *req)
 {
     const struct space *sp = need_any_space(s, call, &req->space);
     if (sp)
-        gn_rekeying_start(sp->rekeying, call, req, names, gn_announce_is_public(sp->announce));
+        gn_rekeying_start(sp->rekeying, call, req, gn_announce_is_public(sp->announce));
 }
 
 void gn_spaces_rekey_state(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)

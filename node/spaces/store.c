@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/os_clock.h"
+#include "node/names/names.h"
 #include "node/spaces/checkpoint.h"
 #include "node/spaces/sealing.h"
 #include "node/spaces/source.h"
@@ -33,6 +34,8 @@ struct gn_replica {
     struct gn_spaces_store *store;
     uint32_t number; /* The number that identifies this space in the LMDB store. */
     struct gn_kv_ticket ticket;
+    enum gn_replica_key_state key_state;
+    uint8_t unshared_key[32]; /* See gn_replica_traffic_key. */
     /* The keys that encrypt names and values. They are valid only if ticket.seal is GN_KV_SEAL_OPEN. */
     struct gn_cipher cipher;
     struct gn_kv_writers writers;
@@ -618,6 +621,28 @@ void gn_replica_request_sync(struct gn_replica *r)
     gn_alarm_within(r->store->env->tick, GN_SPACES_SOON);
 }
 
+void gn_replica_set_key_state(struct gn_replica *r, enum gn_replica_key_state state)
+{
+    r->key_state = state;
+}
+
+enum gn_replica_key_state gn_replica_key_state(const struct gn_replica *r)
+{
+    return r->key_state;
+}
+
+bool gn_replica_refuses(const struct gn_replica *r, const struct gn_id *peer)
+{
+    const struct gn_names *names = r->store->env->names;
+    return gn_kv_epochs_remove(r->writers.epochs, peer) || (names && gn_names_is_removed(names, peer));
+}
+
+const uint8_t *gn_replica_traffic_key(const struct gn_replica *r, const struct gn_id *peer)
+{
+    const bool is_open = r->key_state == GN_REPLICA_KEY_CURRENT && !(peer && gn_replica_refuses(r, peer));
+    return is_open ? r->ticket.read_key : r->unshared_key;
+}
+
 bool gn_replica_take_news(struct gn_replica *r)
 {
     const bool news = r->news;
@@ -794,6 +819,7 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     gn_groups_init(&r->groups, s->db, number, &ticket->space);
     r->author = (struct gn_replica_author){.env = s->env, .buffer = s->entry};
     gn_losers_init(&r->losers, s->db, number, &r->ticket, &r->cipher, &r->writers);
+    gn_rng_bytes(s->env->rng, r->unshared_key, sizeof r->unshared_key);
     r->author.id = r->losers.author = gn_kv_conflict_author(&ticket->space, gn_host_id(s->env->host), &r->crypto);
     gn_list_push_back(&s->replicas, &r->node);
     s->replicas_len++;

@@ -141,6 +141,21 @@ GN_MUST_CHECK enum gn_err gn_replica_commit_rights(struct gn_replica *r);
 GN_MUST_CHECK enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *ticket);
 /* Switches to the read key and the retired writer keys of `epochs`, which is borrowed and must not be empty. */
 void gn_replica_set_epochs(struct gn_replica *r, const struct gn_kv_epochs *epochs);
+
+/* A node that knows of a rekey whose record it lacks must not use its read key. epochs.c sets this state. */
+enum gn_replica_key_state {
+    GN_REPLICA_KEY_CURRENT,
+    GN_REPLICA_KEY_AWAITED,  /* This node may still get the record. */
+    GN_REPLICA_KEY_WITHHELD, /* The rekey has left this node out. */
+};
+void gn_replica_set_key_state(struct gn_replica *r, enum gn_replica_key_state state);
+enum gn_replica_key_state gn_replica_key_state(const struct gn_replica *r);
+/* Returns true if a rekey or this node's user has removed `peer`. */
+bool gn_replica_refuses(const struct gn_replica *r, const struct gn_id *peer);
+/* Returns the 32-byte key for traffic with `peer`, or with all members if `peer` is NULL. That is the read key, unless
+ * it is outdated or the peer is refused. The result is then a key that no other node has. */
+const uint8_t *gn_replica_traffic_key(const struct gn_replica *r, const struct gn_id *peer);
+
 /* Adds a signed write permission (grant) that was received from another member. Returns the errors of
  * gn_kv_writers_take or of the store. */
 GN_MUST_CHECK enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant *grant);

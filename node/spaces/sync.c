@@ -337,7 +337,7 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
                                      .is_incomplete = gn_members_is_incomplete(sp->members),
                                      .begins = begins,
                                      .wall_ms = gn_os_clock_wall_ms()};
-    memcpy(c.read_key, ticket->read_key, sizeof c.read_key);
+    memcpy(c.read_key, gn_replica_traffic_key(sp->replica, peer), sizeof c.read_key);
     gn_rng_bytes(sp->sync->env->rng, c.nonce, sizeof c.nonce);
     gn_kv_session_mark_nonce(c.nonce);
     return c;

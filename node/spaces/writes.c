@@ -95,6 +95,13 @@ static uint32_t count_holders(const struct write *w)
     return 1U + (uint32_t)gn_members_have(w->space->members, w->change);
 }
 
+#define LEFT_OUT "no member will accept the write, because the space was rekeyed without this node"
+
+static bool is_left_out(const struct gn_writes_space *sp)
+{
+    return gn_replica_key_state(sp->replica) == GN_REPLICA_KEY_WITHHELD;
+}
+
 /* Finishes the call of a write that was waiting for replicas, and frees the write. */
 static void end_write(struct write *w, enum gn_err err)
 {
@@ -108,7 +115,9 @@ static void end_write(struct write *w, enum gn_err err)
     w->result.replicas = count_holders(w);
     (void)snprintf(why, sizeof why, "%u of %llu replicas have stored the write%s", (unsigned)w->result.replicas,
                    (unsigned long long)w->wanted,
-                   err == GN_E_TIMEOUT ? ". The other members will receive it when they next sync" : "");
+                   is_left_out(w->space) ? ", and " LEFT_OUT
+                   : err == GN_E_TIMEOUT ? ". The other members will receive it when they next sync"
+                                         : "");
     if (err)
         gn_api_fail(call, err, why);
     else
@@ -265,6 +274,8 @@ static const char *why_not_write(const struct gn_writes_space *sp, enum gn_err *
 {
     const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
     *err = GN_E_REFUSED;
+    if (is_left_out(sp) && !gn_replica_losers(sp->replica)->is_reserved) /* A folder reports this in its state. */
+        return LEFT_OUT ". See 'ghostnet doctor'";
     if (!ticket->can_write && !ticket->is_owner)
         return "this node has read-only access to the space. Ask the owner for a ticket from 'kv space invite --write'";
     if (gn_kv_writers_check(gn_replica_writers(sp->replica), gn_replica_writer(sp->replica),

@@ -194,12 +194,24 @@ enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d)
     return err ? err : gn_os_file_write(path, text, sizeof text - 1, 0600);
 }
 
+static enum gn_err write_new_secret(uint8_t out[32], const char *path)
+{
+    char text[SECRET_HEX + 2];
+    enum gn_err err = gn_os_random_fill(out, 32);
+    gn_hex_encode(text, sizeof text, out, 32);
+    text[SECRET_HEX] = '\n';
+    if (!err)
+        err = gn_os_file_write(path, text, SECRET_HEX + 1, 0600);
+    sodium_memzero(text, sizeof text);
+    return err;
+}
+
 /* Reads a 32-byte secret in hexadecimal from the file `name`, which only its owner may access. If the file is
  * missing, creates it with a random secret. */
 static enum gn_err load_or_make_secret(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], uint8_t out[32],
                                        const char *name)
 {
-    char path[PATH_MAX], text[SECRET_HEX + 2];
+    char path[PATH_MAX];
     uint8_t *data = NULL;
     size_t len = 0;
     struct stat st;
@@ -208,12 +220,7 @@ static enum gn_err load_or_make_secret(const struct gn_datadir *d, char why[GN_D
         return fail_datadir(why, err, "cannot use the data folder", d->path, "use a shorter path");
     err = gn_os_file_read(gn_alloc_default(), &data, &len, path, 4096);
     if (err == GN_E_NOT_FOUND) {
-        err = gn_os_random_fill(out, 32);
-        gn_hex_encode(text, sizeof text, out, 32);
-        text[SECRET_HEX] = '\n';
-        if (!err)
-            err = gn_os_file_write(path, text, SECRET_HEX + 1, 0600);
-        sodium_memzero(text, sizeof text);
+        err = write_new_secret(out, path);
         return err ? fail_datadir(why, err, "cannot write", path, "check the free disk space and the permissions")
                    : GN_OK;
     }
@@ -294,6 +301,17 @@ enum gn_err gn_datadir_read_identity(uint8_t seed[32], char why[GN_DATADIR_WHY_M
         return GN_E_NOT_FOUND;
     (void)snprintf(d.path, sizeof d.path, "%s", path);
     return load_or_make_secret(&d, why, seed, "identity.key");
+}
+
+enum gn_err gn_datadir_replace_identity(const char *path)
+{
+    char file[PATH_MAX];
+    uint8_t seed[32];
+    enum gn_err err = gn_datadir_join(file, path, "identity.key");
+    if (!err)
+        err = write_new_secret(seed, file);
+    sodium_memzero(seed, sizeof seed);
+    return err;
 }
 
 enum gn_err gn_datadir_note_settings(const struct gn_datadir *d, const char *file)

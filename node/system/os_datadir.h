@@ -32,6 +32,9 @@ GN_MUST_CHECK enum gn_err gn_datadir_join(char out[PATH_MAX], const char *dir, c
 /* Reads the identity of the data folder at `path`, whose node may be running. Returns GN_E_NOT_FOUND if there is none.
  * After any other error, `why` holds a message for the user. */
 GN_MUST_CHECK enum gn_err gn_datadir_read_identity(uint8_t seed[32], char why[GN_DATADIR_WHY_MAX], const char *path);
+/* Replaces the identity in the folder at `path`, which no node may be using, with a random one. Returns a file error.
+ */
+GN_MUST_CHECK enum gn_err gn_datadir_replace_identity(const char *path);
 
 /* Creates the folder with mode 0700 if it is missing, removes group and world write permission, and locks the
  * folder. Then reads or creates the identity and the API token. On failure, `why` receives a message for the user.

@@ -23,8 +23,10 @@ enum gn_kv_epoch_delivery {
 struct gn_kv_epoch_status {
     struct gn_id contact; /* Proves a read key that both sides know, which identifies the space. */
     struct gn_id current; /* Proves the sender's current read key. */
-    struct gn_id offered; /* Proves the key of a newer ticket that the sender has been given, or is zero. */
-    bool fetches;         /* True if `ids` are requested records. Otherwise they are the sender's records. */
+    /* Proves the key of a newer ticket that the sender has been given, or else repeats `current`. Release 0.2.0, which
+     * cannot read format 2 of a record, sends zeros instead of repeating. */
+    struct gn_id offered;
+    bool fetches; /* True if `ids` are requested records. Otherwise they are the sender's records. */
     size_t len;
     struct gn_id ids[GN_KV_EPOCHS_MAX];
 };

@@ -66,13 +66,16 @@ struct gn_api_permission {
     struct gn_api_resource resource;
     const char *right; /* "own", "write", "read", "member" if the right is unknown, "use" or "rotate-key". */
     enum gn_api_access_basis basis;
-    const char *ticket; /* The name of the ticket with which the device uses a service, or NULL. */
-    struct gn_id peer;  /* Zero for a permission that is not tied to a device. */
+    const char *ticket;                /* The name of the ticket with which the device uses a service, or NULL. */
+    struct gn_id peer;                 /* Zero for a permission that is not tied to a device. */
+    struct gn_api_admission admission; /* Set only for a member of a folder or space. */
 };
 
 struct gn_api_device {
     struct gn_id id;
     struct gn_slice name;
+    const char *label; /* The label of one of the device's admissions, or NULL. */
+    bool is_removed;   /* This node refuses the device until the user readmits it. */
     const struct gn_api_permission *permissions;
     size_t permissions_len;
 };
@@ -108,6 +111,8 @@ struct gn_api_recipients {
 struct gn_api_access_remove {
     struct gn_slice peer; /* The device's local name or complete id. */
     bool dry_run;
+    bool force; /* This field and the next are passed to each rekey. */
+    gn_wall_s joined_before;
     const struct gn_id *keep; /* Devices that stay in the spaces whose members they are, even if unconfirmed. */
     size_t keep_len;
     /* The recipients from a dry run. A space that is not listed here is rekeyed as the dry run would plan it. */

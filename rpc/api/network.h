@@ -22,6 +22,7 @@ struct gn_api_rotate_key {
     size_t recipients_len;
     bool dry_run;
     bool keep_key;      /* Only records that the peers in `without` may no longer rotate or receive the key. */
+    bool force;         /* Rotates although an exposed member gets no key. */
     uint64_t timeout_s; /* How long a peer may take to respond. 0 means 10 s. */
 };
 
@@ -47,7 +48,8 @@ struct gn_api_rotation_member {
     struct gn_id id;
     char name[GN_API_NAME_MAX + 1U]; /* The local name, or an empty string. */
     enum gn_api_rotation_state state;
-    bool is_server; /* The peer is a bootstrap peer or a relay of this node. */
+    bool is_server;  /* The peer is a bootstrap peer or a relay of this node. */
+    bool is_exposed; /* The peer may still sync a folder or space with a removed device. */
 };
 
 struct gn_api_rotation {
@@ -55,6 +57,8 @@ struct gn_api_rotation {
     size_t members_len;
     const char *key_file; /* The file that holds the new key, or NULL if the key is unchanged. */
     bool restarts;        /* This node restarts by itself, one second after the rotation. */
+    const char *obstacle; /* In a plan, the reason why the rotation needs the user's consent, or NULL. */
+    bool needs_force;     /* The plan leaves an exposed member behind. */
 };
 
 #endif

@@ -197,7 +197,8 @@
     REQUEST(rekey, struct gn_api_rekey, struct gn_api_rekey_report) \
     REQUEST(rekey_state, struct gn_id, struct gn_api_rekey_report) \
     REQUEST(kv_conflicts, struct gn_api_kv_conflict_list, struct gn_api_kv_conflicts) \
-    REQUEST(kv_dismiss, struct gn_api_kv_dismiss, struct gn_api_kv_dismissed)
+    REQUEST(kv_dismiss, struct gn_api_kv_dismiss, struct gn_api_kv_dismissed) \
+    REQUEST(access_readmit, struct gn_id, void)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -11,15 +11,20 @@
 #include "rpc/api/replicas.h"
 
 #define GN_API_REKEY_MEMBERS_MAX 4096U
+#define GN_API_REKEY_TOO_MANY "too many members: a rekey can have at most 4096"
+#define GN_API_INVITATION_ID_MAX 17U /* Buffer size for the id of an invitation. */
 
 struct gn_api_rekey {
     struct gn_id space;          /* The id of a space or of a folder. */
     const struct gn_id *without; /* The members to remove. */
     size_t without_len;
-    const struct gn_id *keep; /* Members that get the key even if they are unknown or unconfirmed. */
+    const struct gn_id *keep; /* Members that get the key even if they are unknown, unconfirmed or removed. */
     size_t keep_len;
     bool exact;   /* Only the members in `keep` get the key. Set this after the user has confirmed a dry run. */
     bool dry_run; /* Reports the plan, and changes nothing. */
+    bool force; /* Proceeds although a running member gets no key, `without` has an unknown id, or the replica is full.
+                 */
+    gn_wall_s joined_before; /* If not 0, the members that this node has first seen up to this time get the key. */
 };
 
 #define GN_API_REKEY_STATES "member|pending|unconfirmed|removed"
@@ -33,15 +38,32 @@ enum gn_api_rekey_state {
 #define GN_API_REKEY_ROLES "unknown|reader|writer|owner"
 enum gn_api_rekey_role { GN_API_REKEY_UNKNOWN, GN_API_REKEY_READER, GN_API_REKEY_WRITER, GN_API_REKEY_OWNER };
 
+#define GN_API_ADMISSIONS "unknown|ticket|invitation"
+enum gn_api_admission_kind {
+    GN_API_ADMISSION_UNKNOWN,    /* Read tickets, and the read invitations of other members, cannot be told apart. */
+    GN_API_ADMISSION_TICKET,     /* The member has proved a writer's key or the owner's key. */
+    GN_API_ADMISSION_INVITATION, /* The member has redeemed an invitation of this node. */
+};
+
+/* How a member has obtained the keys of a space. */
+struct gn_api_admission {
+    enum gn_api_admission_kind kind;
+    char id[GN_API_INVITATION_ID_MAX];  /* The invitation's id, the start of the ticket's key, or "". */
+    char label[GN_API_MEMBER_NAME_MAX]; /* The name of the ticket or invitation, or "". It grants nothing. */
+};
+
 struct gn_api_rekey_member {
     struct gn_id id;
-    char name[GN_API_MEMBER_NAME_MAX]; /* The peer's local name, the name of its write ticket, or "". */
+    char name[GN_API_MEMBER_NAME_MAX]; /* The peer's local name, the label of its admission, or "". */
     enum gn_api_rekey_state state;
     enum gn_api_rekey_role role; /* A storage-only member is a reader. */
     gn_wall_s first_seen;        /* When the member first synced with this node, or 0 if it never has. */
     gn_wall_s last_seen;
-    bool needs_upgrade; /* The member runs an earlier release, and cannot follow a rekey until it is upgraded. */
-    bool shares_ticket; /* The member uses the same write ticket as a member in `without`. */
+    bool needs_upgrade;  /* The member runs an earlier release, and cannot follow a rekey until it is upgraded. */
+    bool shares_ticket;  /* The member uses the same write ticket or invitation as a member in `without`. */
+    bool is_forgotten;   /* The user has ended the warnings about the member, which may still have the key. */
+    struct gn_id writer; /* The member's current writer key, or zero. */
+    struct gn_api_admission admission;
 };
 
 struct gn_api_rekey_report {

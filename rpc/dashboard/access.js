@@ -12,6 +12,9 @@ const OPEN_TO = { anyone: "any device", "network-key": "any device with the netw
   ticket: "any device that has a current ticket" };
 const LIFETIMES = [[3600, "1 hour"], [86400, "1 day"], [604800, "7 days"]];
 const permission = (item) => `${item.right}: ${describe(item)}`;
+const admission = ({ kind, id, label }) => (kind === "unknown" ? "admission unknown" : `admitted by the ${kind} ${label ?? id}`);
+const granted = (item) => permission(item) + (item.kind === "folder" || item.kind === "space" ? `, ${admission(item.admission)}` : "");
+const deviceName = (d) => (d.name ?? (d.label ? `${short(d.id)} (${d.label})` : short(d.id))) + (d.removed ? ", removed" : "");
 
 // Returns {name, allows, expires, used, path} for each invitation, ticket and token. DELETE `path` revokes it.
 function credentialsOf({ tickets, tokens }) {
@@ -54,6 +57,11 @@ export default {
   show(main) {
     const removal = h("section", { tabindex: "-1", "aria-label": "Removal" }), problem = h("p", { class: "empty", hidden: true });
     const removeButton = (d) => h("button", { type: "button", class: "quiet", "aria-label": `Remove ${nameOf(d.id)}`, onclick: act(null, () => planRemoval(d.id, removal, load)) }, "Remove");
+    const readmitButton = (d) => h("button", { type: "button", class: "quiet", "aria-label": `Readmit ${nameOf(d.id)}`, onclick: act(null, async () => {
+      if (!confirm(`Stop refusing ${nameOf(d.id)}? Each folder or space needs a rekey that gives it the key.`)) return;
+      await api.ask("DELETE", `/v1/access/removed/${d.id}`);
+      await load();
+    }) }, "Readmit");
     const revokeButton = (c) => h("button", { type: "button", class: "quiet", "aria-label": `Revoke the ${c.name}`, onclick: act(null, async () => {
       if (!confirm(`Revoke the ${c.name}?${c.remark}`)) return;
       await api.ask("DELETE", c.path);
@@ -61,10 +69,10 @@ export default {
     }) }, "Revoke");
     const parts = [
       ["Devices", (all) => all.devices, (d) => d.id, [
-        { name: "Device", sort: (d) => d.name ?? `~${d.id}`, cell: (d) => d.name ?? short(d.id) },
-        { name: "Can use", kind: "most wrap", stamp: (d) => d.permissions.map(permission).join(),
-          cell: (d) => h("div", {}, d.permissions.length ? d.permissions.map((p) => h("div", {}, permission(p))) : "no permission of its own") },
-        { name: "", stamp: (d) => d.name, cell: removeButton }]],
+        { name: "Device", sort: (d) => d.name ?? `~${d.id}`, cell: deviceName },
+        { name: "Can use", kind: "most wrap", stamp: (d) => d.permissions.map(granted).join(),
+          cell: (d) => h("div", {}, d.permissions.length ? d.permissions.map((p) => h("div", {}, granted(p))) : "no permission of its own") },
+        { name: "", stamp: deviceName, cell: (d) => h("div", {}, removeButton(d), d.removed && readmitButton(d)) }]],
       ["Open to unknown devices", (all) => all.open, (p) => `${p.basis} ${p.kind} ${p.id} ${p.name}`, [
         { name: "Open to", sort: (p) => p.basis, cell: (p) => OPEN_TO[p.basis] },
         { name: "Can use", kind: "most wrap", cell: permission }]],

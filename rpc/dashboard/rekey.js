@@ -26,7 +26,7 @@ async function listPending(folders) {
   const results = await Promise.allSettled([...folders, ...spaces].map(async ({ path, subject, href }) => {
     const report = await api.get(`${path}/rekey`);
     // A node that is not an owner may never meet some members, so it lists only those that cannot follow.
-    return report.members.filter((m) => m.state === "pending" && !report.removed && (!report.refusal || m.needs_upgrade))
+    return report.members.filter((m) => m.state === "pending" && !m.forgotten && !report.removed && (!report.refusal || m.needs_upgrade))
       .map((m) => ({ status: "warn", subject, href, words: `${label(m)} has not learned of the rekey yet. ${PENDING_ADVICE}` }));
   }));
   return results.flatMap((result) => result.value ?? []);
@@ -42,6 +42,7 @@ export function ofRekeys(folders) {
 // Returns the section for the space or folder whose API path is `path`. It loads the members when it is opened.
 export function rekeySection(path) {
   const without = h("select"), include = h("select"), button = h("button", {}, "Rekey"), output = h("div", { role: "status" });
+  const joinedBefore = h("input", { type: "datetime-local" });
   const choose = (select, members) => keyed(select, [{ id: "" }, ...members], (m) => m.id, (m) => h("option", { value: m.id }),
     (option, m) => text(option, m.id ? label(m) : "None"));
   function show(report) {
@@ -49,7 +50,7 @@ export function rekeySection(path) {
     choose(without, report.members.filter((m) => m.state !== "removed"));
     choose(include, report.members);
     output.replaceChildren(...[
-      report.removed && "A rekey has left this node out. Ask a member for a new ticket.",
+      report.removed && "A rekey has left this node out. Ask the owner to readmit it.",
       report.refusal && sentence(report.refusal),
       report.merged && "Two machines of the owner have rekeyed at the same time. Rekey once more.",
       report.epoch > 0 && "A removed device keeps what it already has. It can read and write through each member until that member has learned of the rekey.",
@@ -58,6 +59,7 @@ export function rekeySection(path) {
   }
   async function rekey() {
     const request = { without: without.value ? [without.value] : [], with: include.value ? [include.value] : [] };
+    if (joinedBefore.value) request.joined_before = Math.floor(new Date(joinedBefore.value) / 1000);
     const plan = await api.ask("POST", `${path}/rekey`, { ...request, dry_run: true });
     const lines = [...plan.members.map((m) => describe(m, PLAN)), ...plan.unused_tickets.map((t) => `The write ticket ${label(t)} stops working.`)];
     if (!confirm(`${lines.join(" ")} A thief can join under a new id, so check every member. Rekey, and end all old tickets?`)) return;
@@ -66,7 +68,8 @@ export function rekeySection(path) {
   }
   const form = h("form", { hidden: true, onsubmit: act(button, rekey) },
     field("Lost device", without, "The device receives no later changes. You see the list of members before anything changes."),
-    field("Also give the key to", include, "Choose a member that is unconfirmed, or was left out by mistake."), button);
+    field("Also give the key to", include, "Choose a member that is unconfirmed, or was left out by mistake."),
+    field("Keep the members that joined before", joinedBefore, "If many members use one ticket, enter the time at which the device was lost."), button);
   const load = act(null, async () => show(await api.get(`${path}/rekey`)));
   return h("details", { ontoggle: (event) => event.target.open && load(event) }, h("summary", {}, "Lock out a device"), form, output);
 }

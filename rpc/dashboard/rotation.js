@@ -1,7 +1,7 @@
 // rotation.js - rotates the network key, after it has shown who gets the new key.
 
 import * as api from "./api.js";
-import { h, act, attribute, confirm, field, keyed, text } from "./dom.js";
+import { h, act, attribute, confirm, field, keyed, sentence, text } from "./dom.js";
 import { short } from "./format.js";
 import { state } from "./state.js";
 
@@ -22,7 +22,7 @@ const STATES = {
 };
 const ROUTE = "/v1/network/rotate-key";
 
-const describe = (member) => `${member.name ?? short(member.id)} ${STATES[member.state]}.`;
+const describe = (member) => `${member.name ?? short(member.id)} ${STATES[member.state]}${member.exposed ? ", and may still sync with a removed device" : ""}.`;
 const showLines = (output, lines) => output.replaceChildren(...lines.map((line) => h("p", {}, line)));
 
 // Ends the authority of the peers with the ids `without` to rotate this node's key, without changing the key.
@@ -32,18 +32,16 @@ export const distrust = (without) => api.ask("POST", ROUTE, { without, recipient
 export async function rotateKey(without, output) {
   showLines(output, ["Asking the members…"]);
   try {
-    const { members } = await api.ask("POST", ROUTE, { without, recipients: [], dry_run: true });
+    const { members, obstacle, needs_force: force } = await api.ask("POST", ROUTE, { without, recipients: [], dry_run: true });
     if (members.some((m) => m.state === "busy")) throw new Error("the network key was not changed, because another rotation is running");
     const plan = members.map(describe);
-    if (members.some((m) => m.server && m.state !== "ready" && m.state !== "removed")) {
-      plan.push("A bootstrap peer or relay would not get the key, so members behind NAT would lose each other.",
-        `Name that server here, and run this command there: ghostnet peers name NAME ${state.node.id}`);
-    }
-    if (!confirm(`${plan.join(" ")} The members restart, which ends their running commands and resets unsaved limits. Rotate the network key?`)) {
+    if (obstacle) plan.push(sentence(obstacle), `To include a member, name it here, and run this command there: ghostnet peers name NAME ${state.node.id}`);
+    if (!confirm(`${plan.join(" ")} The members restart, which ends their running commands and resets unsaved limits. Rotate the network key?`) ||
+        (force && !confirm("The removed device could keep reading and writing through the members that are left behind. Rotate anyway?"))) {
       showLines(output, [...plan, "The network key was not changed."]);
       return;
     }
-    const result = await api.ask("POST", ROUTE, { without, recipients: members.filter((m) => m.state === "ready").map((m) => m.id) });
+    const result = await api.ask("POST", ROUTE, { without, force, recipients: members.filter((m) => m.state === "ready").map((m) => m.id) });
     showLines(output, [...result.members.map(describe), `The new key is saved in ${result.key_file}.`,
       result.restarts ? "This node is restarting." : "Restart the program that contains this node."]);
   } catch (error) {

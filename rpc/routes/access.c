@@ -5,7 +5,7 @@
 #include "rpc/server/state.h"
 
 #define SPACES_MAX 64U
-/* A request can confirm 512 members for each space. */
+/* A request can confirm about 38,000 members in all spaces together. */
 #define REMOVAL_JSON_MAX (UINT64_C(2) << 20U)
 
 /* ---- The list ---- */
@@ -18,9 +18,11 @@
         GN_FIELD_AS("basis", at basis, .choices = GN_API_ACCESS_BASES), GN_FIELD_AS("ticket", at ticket, GN_NULLABLE)
 
 static GN_JSON_TABLE(resource_json, struct gn_api_resource, NULL, RESOURCE_FIELDS());
-static GN_JSON_TABLE(permission_json, struct gn_api_permission, "Permission", PERMISSION_FIELDS());
+static GN_JSON_TABLE(permission_json, struct gn_api_permission, "Permission", PERMISSION_FIELDS(),
+                     GN_FIELD_OBJECT("admission", admission, gn_rpc_admission_json));
 
 static GN_JSON_TABLE(device_json, struct gn_api_device, NULL, GN_FIELD(id), GN_FIELD(name, GN_NULL_IF_ZERO),
+                     GN_FIELD(label, GN_NULLABLE), GN_FIELD_AS("removed", is_removed),
                      GN_FIELD_LIST("permissions", permissions, permissions_len, permission_json));
 
 static GN_JSON_TABLE(open_ticket_json, struct gn_api_open_ticket, NULL, GN_FIELD(type, .choices = "invitation|ticket"),
@@ -51,6 +53,7 @@ static GN_JSON_TABLE(recipients_json, struct gn_api_recipients, NULL, GN_FIELD(s
                      GN_FIELD_VALUES("members", members, members_len, .max = GN_API_REKEY_MEMBERS_MAX));
 
 static GN_JSON_TABLE(remove_json, struct gn_api_access_remove, NULL, GN_FIELD(peer), GN_FIELD(dry_run, GN_OPTIONAL),
+                     GN_FIELD(force, GN_OPTIONAL), GN_FIELD(joined_before, GN_OPTIONAL),
                      GN_FIELD_VALUES("keep", keep, keep_len, GN_OPTIONAL, .max = GN_API_REKEY_MEMBERS_MAX),
                      GN_FIELD_LIST("confirmed", confirmed, confirmed_len, recipients_json, GN_OPTIONAL,
                                    .max = SPACES_MAX));
@@ -75,10 +78,14 @@ static GN_JSON_TABLE(removal_json, struct gn_api_removal, NULL, GN_FIELD(peer), 
                      GN_FIELD_COMPUTED("complete", GN_TYPE_BOOL, .write = write_complete),
                      GN_FIELD_LIST("steps", steps, steps_len, step_json), GN_FIELD_AS("network_key", has_network_key));
 
+static GN_JSON_TABLE(removed_id_json, struct gn_id, NULL, GN_FIELD_SELF("peer", GN_IN_PATH));
+
 const struct gn_rpc_route gn_rpc_access_routes[] = {
     {GN_HTTP_GET, "/v1/access", "List the devices with their permissions, and the open tickets and tokens",
      .op = GN_RPC_OP(access), .response = access_json, .on_result = on_access_listed},
     {GN_HTTP_POST, "/v1/access/remove", "Rekey and revoke everything that a device can use, or plan that",
      GN_RPC_PLAIN(access_remove, remove_json, removal_json), .json_max = REMOVAL_JSON_MAX},
+    {GN_HTTP_DELETE, "/v1/access/removed/{peer}", "Stop refusing a removed device. No permission is restored",
+     GN_RPC_PLAIN(access_readmit, removed_id_json, gn_json_none), .status = 204},
     {.pattern = NULL},
 };

@@ -13,6 +13,7 @@ GN_JSON_DECLARE(gn_rpc_hop_json, struct gn_api_hop);
 GN_JSON_DECLARE(gn_rpc_file_json, struct gn_api_file);
 GN_JSON_DECLARE(gn_rpc_transfer_json, struct gn_api_transfer);
 GN_JSON_DECLARE(gn_rpc_token_json, struct gn_token);
+GN_JSON_DECLARE(gn_rpc_admission_json, struct gn_api_admission);
 GN_JSON_DECLARE(gn_rpc_rekey_member_json, struct gn_api_rekey_member);
 
 /* These tables are used only for the OpenAPI schema. They describe JSON that rpc/json/problem.c and

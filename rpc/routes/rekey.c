@@ -3,10 +3,13 @@
 
 #include "rpc/routes/common.h"
 
+#define REKEY_JSON_MAX (UINT64_C(2) * GN_API_REKEY_MEMBERS_MAX * 64U)
+
 #define REQUEST_FIELDS \
     GN_FIELD_VALUES("without", without, without_len, GN_OPTIONAL, .max = GN_API_REKEY_MEMBERS_MAX), \
         GN_FIELD_VALUES("with", keep, keep_len, GN_OPTIONAL, .max = GN_API_REKEY_MEMBERS_MAX), \
-        GN_FIELD(exact, GN_OPTIONAL), GN_FIELD(dry_run, GN_OPTIONAL)
+        GN_FIELD(exact, GN_OPTIONAL), GN_FIELD(dry_run, GN_OPTIONAL), GN_FIELD(force, GN_OPTIONAL), \
+        GN_FIELD(joined_before, GN_OPTIONAL)
 
 static GN_JSON_TABLE(space_rekey_json, struct gn_api_rekey, NULL, GN_FIELD(space, GN_IN_PATH), REQUEST_FIELDS);
 static GN_JSON_TABLE(folder_rekey_json, struct gn_api_rekey, NULL, GN_FIELD_AS("folder", space, GN_IN_PATH),
@@ -20,11 +23,28 @@ static json_t *write_rekey_name(const void *object)
     return gn_json_text(member->name[0] ? member->name : NULL);
 }
 
+static json_t *write_admission_id(const void *object)
+{
+    const struct gn_api_admission *admission = object;
+    return gn_json_text(admission->id[0] ? admission->id : NULL);
+}
+
+static json_t *write_admission_label(const void *object)
+{
+    const struct gn_api_admission *admission = object;
+    return gn_json_text(admission->label[0] ? admission->label : NULL);
+}
+
+GN_JSON_TABLE(gn_rpc_admission_json, struct gn_api_admission, "Admission", GN_FIELD(kind, .choices = GN_API_ADMISSIONS),
+              GN_FIELD_COMPUTED("id", GN_TYPE_STRING, GN_NULLABLE, .write = write_admission_id),
+              GN_FIELD_COMPUTED("label", GN_TYPE_STRING, GN_NULLABLE, .write = write_admission_label));
+
 GN_JSON_TABLE(gn_rpc_rekey_member_json, struct gn_api_rekey_member, NULL, GN_FIELD(id),
               GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_rekey_name),
               GN_FIELD(state, .choices = GN_API_REKEY_STATES), GN_FIELD(role, .choices = GN_API_REKEY_ROLES),
               GN_FIELD(first_seen, GN_NULL_IF_ZERO), GN_FIELD(last_seen, GN_NULL_IF_ZERO), GN_FIELD(needs_upgrade),
-              GN_FIELD(shares_ticket));
+              GN_FIELD(shares_ticket), GN_FIELD_AS("forgotten", is_forgotten),
+              GN_FIELD_OBJECT("admission", admission, gn_rpc_admission_json));
 
 static GN_JSON_TABLE(ticket_json, struct gn_api_writer, NULL, GN_FIELD(id), GN_FIELD(name));
 
@@ -36,11 +56,11 @@ static GN_JSON_TABLE(report_json, struct gn_api_rekey_report, "Rekey", GN_FIELD_
 
 const struct gn_rpc_route gn_rpc_rekey_routes[] = {
     {GN_HTTP_POST, "/v1/spaces/{space}/rekey", "Lock devices out of all later changes of a space, or plan that",
-     GN_RPC_PLAIN(rekey, space_rekey_json, report_json)},
+     GN_RPC_PLAIN(rekey, space_rekey_json, report_json), .json_max = REKEY_JSON_MAX},
     {GN_HTTP_GET, "/v1/spaces/{space}/rekey", "List the members of a space, and whether each has the current key",
      GN_RPC_PLAIN(rekey_state, space_id_json, report_json)},
     {GN_HTTP_POST, "/v1/folders/{folder}/rekey", "Lock devices out of all later changes of a folder, or plan that",
-     GN_RPC_PLAIN(rekey, folder_rekey_json, report_json)},
+     GN_RPC_PLAIN(rekey, folder_rekey_json, report_json), .json_max = REKEY_JSON_MAX},
     {GN_HTTP_GET, "/v1/folders/{folder}/rekey", "List the members of a folder, and whether each has the current key",
      GN_RPC_PLAIN(rekey_state, folder_id_json, report_json)},
     {.pattern = NULL},

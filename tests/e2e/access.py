@@ -88,6 +88,10 @@ def one_command_ends_every_permission_and_survives_a_crash():
         for node in lost, friend:  # A share without peers admits nobody.
             check(node.cli("fetch", link, "-o", node.dir + ".file", "--timeout", "300ms").returncode != 0, "the share is open")
         check(lost.cli("kv", "get", "team/later").returncode != 0 and not os.path.exists(lost.dir + ".copy/later"), "a change has leaked")
+        with expose(owner, "again", echo.target, "--allow", "laptop"):
+            output(lost.cli("pipe", owner.id, "again", stdin=b"x"), 6)
+            output(owner.cli("access", "readmit", "laptop"))
+            output(lost.cli("pipe", owner.id, "again", stdin=b"x"))
 
 
 def named_and_invited_members_get_the_key_and_a_copied_ticket_does_not():
@@ -99,7 +103,8 @@ def named_and_invited_members_get_the_key_and_a_copied_ticket_does_not():
         for node, ticket in (lost, stolen), (thief, stolen), (named, reading), (invited, once):
             output(node.cli("kv", "space", "join", ticket))
             wait_for("the member", lambda: permissions(owner, node) in ([("space", "read")], [("space", "write")]))
-        done = owner.cli("access", "remove", lost.id, "--yes")
+        check("--joined-before" in output(owner.cli("access", "remove", lost.id, "--yes"), 6), "a member was left out silently")
+        done = owner.cli("access", "remove", lost.id, "--yes", "--force")
         advice = f"write ticket of a removed device. If the device is yours, run 'ghostnet kv space rekey {space} --with {thief.id}'"
         check(done.returncode == 0 and advice in done.stderr.decode(), done)
         members = owner.json("GET", f"/v1/spaces/{space}/rekey")["members"]
@@ -193,6 +198,9 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
         wait_for("the key", lambda: friend.cli("kv", "get", "team/later").returncode == 0, 30)
         wait_for("the refusal", lambda: lost.cli("pipe", owner.id, "ssh", stdin=b"x").returncode == 6)
         check(lost.cli("kv", "get", "team/later").returncode != 0, "a change has leaked")
+        other = "--data-dir", f"{swarm.dir}/other"
+        output(run("restore", backup, "--passphrase-file", phrase, "--new-identity", *other))
+        check(pathlib.Path(other[1], "identity.key").read_text() != pathlib.Path(owner.dir, "identity.key").read_text(), "the same identity")
     return None
 
 

@@ -132,7 +132,7 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
         say(clone, "kv", "space", "join", tickets[1])
         say(clone, "folder", "join", tickets[0], copy.root)
         for m in (laptop, copy):
-            put(m.node, space, "early-key", "stolen")
+            m.node.cli("kv", "put", "--space", space, "early-key", "stolen")  # This fails once the node knows of the rekey.
             m.node.ask("PUT", f"/v1/kv/{space}/pushed?wait=3&timeout=1", b"stolen", {"Content-Type": "application/octet-stream"})
             (m.root / "stolen").write_text("stolen")
         settle(home, desk)
@@ -199,9 +199,17 @@ def an_offline_member_follows_through_another_member_and_keeps_its_writes():
 def a_member_that_was_left_out_returns_with_its_writes():
     with Swarm() as swarm:
         space, owner, first, second = team(swarm, 3)
-        rekey(owner, space, "--without", "n1", "--without", "n2")
+        first.stop()
+        second.stop()
+        owner.json("POST", f"/v1/spaces/{space}/rekey", {"without": [first.id], "exact": True})
+        owner.stop()
+        restart(first, second)
         for node in (first, second):
             put(node, space, f"unsent{node.index}", "kept")
+        restart(owner)
+        wait_for("the notice", lambda: state(first, space)["removed"], 20)
+        check("no member will accept" in say(first, "kv", "put", "--space", space, "k", "v", code=6), "a write looks successful")
+        check("was removed" in say(first, "kv", "space", "join", invite(owner, space, "--once"), code=6), "an invitation readmits")
         with ghostnet.Client(data_dir=owner.dir) as client:
             check([m.state for m in client.space(space).rekey_state().members] == ["removed"] * 2, "a member is left")
             check(client.space(space).rekey([], include=[first.id]).epoch == 2, "there was no second rekey")
@@ -268,7 +276,8 @@ def slips_change_nothing_and_a_suspicious_member_gets_no_key():
         join(thief, space, lost.ticket)
         code, text = answer(owner, b"n\n", *command, "--without", lost.id)
         check(code == 6 and "same ticket" in text and "spare" in text and state(owner, space)["epoch"] == 0, text)
-        done = owner.cli(*command, "--without", lost.id, "--quiet")
+        check("matches 2" in say(owner, *command, "--without", "n1", code=2), "an ambiguous label is accepted")
+        done = owner.cli(*command, "--without", lost.id, "--quiet", "--force")
         check(done.returncode == 0 and f"--with {thief.id}" in done.stderr.decode(), done)
         wait_for("the notice", lambda: state(thief, space)["removed"], 20)
         check(all(w["revoked"] for w in owner.json("GET", f"/v1/spaces/{space}/writers")["writers"]), "a ticket works")

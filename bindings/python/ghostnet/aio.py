@@ -68,9 +68,9 @@ async def _rekey(http: Transport, request: Request) -> Rekey:
                   unused_tickets=[decode(Writer, ticket, revoked=True) for ticket in report["unused_tickets"]])
 
 
-def _rekey_body(without: Iterable[str], include: Iterable[str], exact: bool, dry_run: bool) -> dict[str, Any]:
+def _rekey_body(without: Iterable[str], include: Iterable[str], exact: bool, dry_run: bool, **options: int | None) -> dict[str, Any]:
     ids = [[peers] if isinstance(peers, str) else list(peers) for peers in (without, include)]
-    return {"without": ids[0], "with": ids[1], "exact": exact, "dry_run": dry_run}
+    return {"without": ids[0], "with": ids[1], "exact": exact, "dry_run": dry_run, **{k: v for k, v in options.items() if v}}
 
 
 async def _invite(http: Transport, body: dict[str, Any], ttl: float | None) -> str:
@@ -362,12 +362,15 @@ class Space:
         response = await self._http.call(Request("GET", "/v1/spaces/{space}/writers", self.id))
         return [decode(Writer, writer) for writer in response["writers"]]
 
-    async def rekey(self, without: Iterable[str], *, include: Iterable[str] = (), exact: bool = False, dry_run: bool = False) -> Rekey:
+    async def rekey(self, without: Iterable[str], *, include: Iterable[str] = (), exact: bool = False, dry_run: bool = False,
+                    joined_before: int | None = None, force: bool = False) -> Rekey:
         """Locks the nodes with the ids `without` out of all later changes, and ends the old tickets.
 
         The ids in `include` get the key even if they are unconfirmed. With `exact`, no other member gets it.
+        Members that were first seen up to the Unix time `joined_before` count as confirmed. Leaving out a running
+        member requires `force` or `exact`.
         """
-        body = _rekey_body(without, include, exact, dry_run)
+        body = _rekey_body(without, include, exact, dry_run, joined_before=joined_before, force=force)
         return await _rekey(self._http, Request("POST", "/v1/spaces/{space}/rekey", self.id, body=body))
 
     async def rekey_state(self) -> Rekey:
@@ -420,12 +423,15 @@ class Folder:
         response = await self._http.call(Request("GET", "/v1/folders/{folder}/writers", self.id))
         return [decode(Writer, writer) for writer in response["writers"]]
 
-    async def rekey(self, without: Iterable[str], *, include: Iterable[str] = (), exact: bool = False, dry_run: bool = False) -> Rekey:
+    async def rekey(self, without: Iterable[str], *, include: Iterable[str] = (), exact: bool = False, dry_run: bool = False,
+                    joined_before: int | None = None, force: bool = False) -> Rekey:
         """Locks the nodes with the ids `without` out of all later changes, and ends the old tickets.
 
         The ids in `include` get the key even if they are unconfirmed. With `exact`, no other member gets it.
+        Members that were first seen up to the Unix time `joined_before` count as confirmed. Leaving out a running
+        member requires `force` or `exact`.
         """
-        body = _rekey_body(without, include, exact, dry_run)
+        body = _rekey_body(without, include, exact, dry_run, joined_before=joined_before, force=force)
         return await _rekey(self._http, Request("POST", "/v1/folders/{folder}/rekey", self.id, body=body))
 
     async def rekey_state(self) -> Rekey:

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "node/names/names.h"
 #include "node/spaces/author.h"
 #include "node/spaces/conflicts.h"
 #include "node/spaces/displaced.h"
@@ -11,12 +12,15 @@
 #include "node/spaces/rekey.h"
 #include "node/spaces/service.h"
 #include "overlay/spaces/epoch.h"
+#include "storage/store/mem_store.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
 
 static struct spaces_world sw;
 static struct spaces_answer a;
-static struct gn_id space, named;
+static struct gn_id space;
+static struct gn_store *names_store;
+static struct gn_names *names;
 static struct gn_api_rekey_member reported[GN_API_REKEY_MEMBERS_MAX];
 static size_t reported_len;
 static uint8_t buffer[GN_KV_GROUPED_MAX];
@@ -27,7 +31,9 @@ static int start(void **state)
     spaces_world_start(&sw, NULL);
     assert_int_equal(spaces_make(&sw, 0, &a, false), GN_OK);
     space = a.space.id;
-    named = (struct gn_id){{0}};
+    assert_int_equal(gn_mem_store_new(&names_store, gn_alloc_default(), 1U << 20U), GN_OK);
+    assert_int_equal(gn_names_new(&names, NULL, names_store), GN_OK);
+    gn_spaces_set_names(sw.members[0].spaces, names);
     return 0;
 }
 
@@ -35,6 +41,8 @@ static int end(void **state)
 {
     (void)state;
     spaces_world_end(&sw);
+    gn_names_free(names);
+    gn_store_close(names_store);
     return 0;
 }
 
@@ -84,20 +92,19 @@ static void on_report(struct gn_api_call *call, enum gn_err err, const char *det
         reported[i] = report->members[i];
 }
 
-static bool is_named(const void *data, const struct gn_id *peer)
+static enum gn_err rekey(struct gn_api_rekey request)
 {
-    return gn_id_eq(data, peer);
+    request.space = space;
+    a = (struct spaces_answer){.call = {.finish = on_report}};
+    gn_spaces_rekey(sw.members[0].spaces, &a.call, &request);
+    assert_true(a.over || world_run(&sw.w, &a.over));
+    return a.err;
 }
 
 /* Without `lost`, the rekey retires all keys. */
 static enum gn_err rekey_without(const struct gn_id *lost)
 {
-    a = (struct spaces_answer){.call = {.finish = on_report}};
-    gn_spaces_rekey(sw.members[0].spaces, &a.call,
-                    &(struct gn_api_rekey){.space = space, .without = lost, .without_len = lost != NULL},
-                    (struct gn_rekey_names){is_named, &named});
-    assert_true(a.over || world_run(&sw.w, &a.over));
-    return a.err;
+    return rekey((struct gn_api_rekey){.without = lost, .without_len = lost != NULL, .force = true});
 }
 
 static void read_state(void)
@@ -124,15 +131,27 @@ static void restart_owner(void)
 {
     spaces_member_stop(&sw, 0);
     spaces_member_start(&sw, 0);
+    gn_spaces_set_names(sw.members[0].spaces, names);
+}
+
+static void save_and_restart_owner(void)
+{
+    read_state();
+    assert_int_equal(gn_spaces_store_commit(gn_replica_store(parts(0).replica)), GN_OK);
+    restart_owner();
 }
 
 /* ---- The plan ---- */
 
 static void a_new_writer_is_unconfirmed_if_the_lost_key_is_unknown(void **state)
 {
-    const struct gn_id stolen = invite_writer(), lost = add_reported(1), thief = add_synced(2, &stolen);
+    const struct gn_id own = invite_writer(), stolen = invite_writer(), earlier = add_synced(3, &own);
+    (void)add_synced(4, NULL);
+    const struct gn_id lost = add_reported(1), thief = add_synced(2, &stolen);
+    save_and_restart_owner();
     (void)state;
     assert_int_equal(rekey_without(&lost), GN_OK);
+    assert_int_equal(reported_member(&earlier).state, GN_API_REKEY_PENDING);
     assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
 }
 
@@ -146,12 +165,16 @@ static void a_later_member_needs_a_name_or_its_own_ticket_or_invitation(void **s
     const struct gn_id suspects[] = {add_synced(3, &stolen), add_synced(4, NULL), add_synced(5, &from_group)};
     const struct gn_id trusted[] = {earlier, add_synced(6, &own), add_synced(7, NULL), add_synced(8, &stolen)};
     (void)state;
-    gn_rekeying_note_invited(rekeying, &lost, false);
-    gn_rekeying_note_invited(rekeying, &suspects[2], false);
-    gn_rekeying_note_invited(rekeying, &trusted[2], true);
-    named = trusted[3];
+    const struct gn_api_admission group = {GN_API_ADMISSION_INVITATION, "group", ""};
+    gn_rekeying_note_invited(rekeying, &lost, &group);
+    gn_rekeying_note_invited(rekeying, &suspects[2], &group);
+    gn_rekeying_note_invited(rekeying, &trusted[2],
+                             &(struct gn_api_admission){GN_API_ADMISSION_INVITATION, "single", "phone"});
+    assert_int_equal(gn_names_set(names, &(struct gn_api_name){.name = gn_slice_str("desk"), .id = trusted[3]}), GN_OK);
+    save_and_restart_owner();
     (void)add_synced(2, &stolen); /* The thief keeps the lost device online. */
     assert_int_equal(rekey_without(&lost), GN_OK);
+    assert_string_equal(reported_member(&trusted[2]).name, "phone");
     for (size_t i = 0; i < GN_ARRAY_LEN(suspects); i++)
         assert_int_equal(reported_member(&suspects[i]).state, GN_API_REKEY_UNCONFIRMED);
     for (size_t i = 0; i < GN_ARRAY_LEN(trusted); i++)
@@ -330,13 +353,93 @@ static void a_member_with_unsendable_writes_is_not_equal(void **state)
 {
     (void)state;
     join_and_sync(GN_API_SPACE_WRITE);
-    assert_int_equal(rekey_without(gn_host_id(sw.w.nodes[1].host)), GN_OK);
+    spaces_member_stop(&sw, 1);
+    assert_int_equal(rekey((struct gn_api_rekey){.exact = true}), GN_OK);
+    spaces_member_start(&sw, 1);
     assert_int_equal(spaces_put(&sw, 1, &a, &space, "key", "unsent"), GN_OK);
     const gn_time_us before = gn_os_clock_now();
     join_and_sync(GN_API_SPACE_READ);
     assert_true(gn_members_find(parts(1).members, gn_host_id(sw.w.nodes[0].host))->equal_at < before);
     spaces_look(&sw, 1, &a, &space);
     assert_non_null(strstr(a.trouble, "unsent writes"));
+}
+
+/* ---- Removals ---- */
+
+static void a_removed_id_stays_removed_until_a_rekey_lists_it(void **state)
+{
+    const struct gn_id lost = add_synced(1, NULL);
+    (void)state;
+    assert_true(gn_rekeying_forget(gn_spaces_rekeying(sw.members[0].spaces, &space), &lost));
+    save_and_restart_owner();
+    assert_int_equal(rekey((struct gn_api_rekey){.without = &lost, .without_len = 1}), GN_OK);
+    (void)add_synced(1, NULL);
+    assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT64_MAX}), GN_OK);
+    assert_int_equal(reported_member(&lost).state, GN_API_REKEY_REMOVED);
+    assert_true(gn_replica_refuses(parts(0).replica, &lost));
+    assert_int_equal(gn_names_mark_removed(names, &lost, gn_slice_str("")), GN_OK);
+    assert_int_equal(rekey((struct gn_api_rekey){.keep = &lost, .keep_len = 1}), GN_OK);
+    assert_int_equal(rekey((struct gn_api_rekey){.exact = true}), GN_OK);
+    assert_false(gn_replica_refuses(parts(0).replica, &lost));
+}
+
+static void a_time_decides_which_users_of_one_ticket_stay(void **state)
+{
+    const struct gn_id fleet = invite_writer(), lost = add_synced(1, &fleet), pod = add_synced(2, &fleet),
+                       thief = add_synced(3, &fleet);
+    const gn_wall_s loss = gn_os_clock_wall() - 60U;
+    (void)state;
+    gn_members_record(parts(0).members, &pod)->first_ms = loss * 1000U;
+    assert_int_equal(
+        rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = loss, .force = true}), GN_OK);
+    assert_int_equal(reported_member(&pod).state, GN_API_REKEY_PENDING);
+    assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
+}
+
+static bool has_key_state(void *wanted)
+{
+    return gn_replica_key_state(parts(1).replica) == *(const enum gn_replica_key_state *)wanted;
+}
+
+static void a_running_member_is_left_out_only_with_consent_and_then_drops_its_key(void **state)
+{
+    const struct gn_id lost = add_synced(1, NULL);
+    (void)state;
+    join_and_sync(GN_API_SPACE_READ);
+    assert_int_equal(rekey((struct gn_api_rekey){.without = &lost, .without_len = 1}), GN_E_REFUSED);
+    assert_int_equal(rekey_without(&lost), GN_OK);
+    gn_members_retry(parts(1).members);
+    assert_true(world_run_until(&sw.w, has_key_state, &(enum gn_replica_key_state){GN_REPLICA_KEY_WITHHELD}));
+    spaces_member_stop(&sw, 1);
+    spaces_member_start(&sw, 1);
+    assert_memory_not_equal(gn_replica_traffic_key(parts(1).replica, NULL),
+                            gn_replica_ticket(parts(1).replica)->read_key, 32);
+    join_and_sync(GN_API_SPACE_READ);
+}
+
+static void only_a_rekey_of_more_than_512_members_needs_an_upgrade(void **state)
+{
+    static struct gn_id ids[GN_KV_EPOCH_SMALL_MAX + 1U];
+    struct gn_sodium_identity device;
+    (void)state;
+    join_and_sync(GN_API_SPACE_READ);
+    ids[0] = *gn_host_id(sw.w.nodes[1].host);
+    ids[1] = add_synced(1, NULL);
+    gn_members_record(parts(0).members, &ids[1])->flags |= GN_ROSTER_SMALL_REKEYS;
+    for (size_t i = 2; i < GN_ARRAY_LEN(ids); i++) {
+        gn_sodium_crypto_identity(&device, (const uint8_t[32]){(uint8_t)i, 2, (uint8_t)(i >> 8U)});
+        ids[i] = device.id;
+    }
+    for (size_t extra = 0; extra < 2; extra++) {
+        assert_int_equal(rekey((struct gn_api_rekey){.keep = ids, .keep_len = GN_KV_EPOCH_SMALL_MAX + extra}), GN_OK);
+        assert_int_equal(reported_member(&ids[1]).needs_upgrade, extra);
+        assert_false(reported_member(&ids[0]).needs_upgrade);
+        assert_int_equal(gn_replica_writers(parts(0).replica)->epochs->items[0].bytes[0], 1U + extra);
+    }
+    gn_time_us now = gn_os_clock_now();
+    gn_members_retry(parts(1).members);
+    assert_true(world_run_until(&sw.w, has_synced_since, &now));
+    assert_int_equal(gn_replica_ticket(parts(1).replica)->epoch, 2);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, end)
@@ -357,6 +460,10 @@ int main(void)
         TEST(a_losing_write_of_a_removed_device_is_no_conflict),
         TEST(a_received_entry_with_this_nodes_key_is_not_its_own),
         TEST(a_member_with_unsendable_writes_is_not_equal),
+        TEST(a_removed_id_stays_removed_until_a_rekey_lists_it),
+        TEST(a_time_decides_which_users_of_one_ticket_stay),
+        TEST(a_running_member_is_left_out_only_with_consent_and_then_drops_its_key),
+        TEST(only_a_rekey_of_more_than_512_members_needs_an_upgrade),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

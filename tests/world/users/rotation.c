@@ -47,7 +47,8 @@ static void run_introduce(struct action *a)
 static void send_rotation(struct rotation *r, bool dry_run, void (*on_done)(void *, const struct response *))
 {
     json_t *without = r->without == NOBODY ? json_array() : json_pack("[s]", nodes_id(r->without));
-    json_t *body = json_pack("{sosOsb}", "without", without, "recipients", r->recipients, "dry_run", dry_run);
+    json_t *body =
+        json_pack("{sosOsbsb}", "without", without, "recipients", r->recipients, "dry_run", dry_run, "force", 1);
     client_send(&(struct call){.node = r->sender, .json = body, .on_done = on_done, .context = r},
                 "POST /v1/network/rotate-key");
 }
