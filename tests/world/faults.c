@@ -192,14 +192,15 @@ static void run_clock(struct action *a)
 }
 
 /* Copies the files that `ghostnet backup` saves. Its encryption is skipped, because it needs a second of CPU time. */
-static void copy_backup(unsigned node, const char *to, const char *identity_from, const char *databases_from)
+static void copy_backup(unsigned node, const char *to, unsigned from, const char *identity_from,
+                        const char *databases_from)
 {
     static const char *const names[] = {"identity.key", "store/data.mdb", "spaces/data.mdb"};
     char folder[DISK_PATH_MAX], target[DISK_PATH_MAX], source[DISK_PATH_MAX];
     for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
         nodes_path(folder, node, to);
         disk_join(target, folder, names[i]);
-        nodes_path(folder, node, i == 0 ? identity_from : databases_from);
+        nodes_path(folder, i == 0 ? node : from, i == 0 ? identity_from : databases_from);
         disk_join(source, folder, names[i]);
         if (access(source, F_OK) == 0) /* The database of the spaces is created on first use. */
             disk_copy(target, source);
@@ -211,7 +212,7 @@ static void on_backup(void *context, const struct response *r)
     (void)context;
     if (r->status != 201)
         return;
-    copy_backup(r->node, "saved", "data", "data/backup");
+    copy_backup(r->node, "saved", r->node, "data", "data/backup");
     faults.backup_at[r->node] = faults.backup_requested_at[r->node];
     faults.has_backup[r->node] = true;
 }
@@ -222,22 +223,27 @@ static void run_backup(struct action *a)
     client_send(&(struct call){.node = a->args[0], .on_done = on_backup}, "POST /v1/backup");
 }
 
-static void run_restore(struct action *a)
+bool faults_restore(unsigned node, unsigned from)
 {
-    const unsigned node = a->args[0];
     char folder[DISK_PATH_MAX];
-    if (!faults.has_backup[node])
-        return;
+    if (!faults.has_backup[node] || !faults.has_backup[from])
+        return false;
     faults.stopped_at = scheduler_now();
     nodes_crash(node);
     scheduler_run_until(scheduler_now() + GN_SECONDS(1)); /* A real restore takes at least this long. */
     nodes_path(folder, node, "data");
     disk_remove_tree(folder);
-    copy_backup(node, "data", "saved", "saved");
+    copy_backup(node, "data", from, "saved", "saved");
     for (const struct users *const *u = faults.users; *u; u++)
         if ((*u)->node_restored)
             (*u)->node_restored(node, faults.backup_at[node]);
     faults_start(node);
+    return true;
+}
+
+static void run_restore(struct action *a)
+{
+    (void)faults_restore(a->args[0], a->args[0]);
 }
 
 /* ---- Networks ---- */

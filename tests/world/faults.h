@@ -15,6 +15,9 @@ void faults_heal(void);
 /* These two functions start a node and kill a node. Both count as faults. */
 void faults_start(unsigned node);
 void faults_crash(unsigned node);
+/* Restores the backup of the node `from` on the machine of `node`, which keeps its own identity. Returns false unless
+ * both nodes have a backup. */
+bool faults_restore(unsigned node, unsigned from);
 /* Starts an orderly shutdown of the node, which counts as a fault. */
 void faults_stop(unsigned node);
 /* Returns false if the seed node is down, or if a fault obstructs a running node. Otherwise runs the world until

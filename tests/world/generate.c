@@ -671,6 +671,19 @@ static void add_rekey_faults(struct generator *g, unsigned at_ms)
     }
 }
 
+static void add_member_changes(struct generator *g, unsigned at_ms, unsigned lost)
+{
+    for (unsigned count = below(g, 3); count > 0; count--) {
+        const unsigned node = chance(g, 70) ? 1 : 1 + below(g, g->nodes - 1);
+        const unsigned member = chance(g, 60) ? lost : 1 + below(g, g->nodes - 1);
+        add(g, at_ms - 5000 + below(g, 15000), "forget node=%u member=%u", node, member);
+    }
+    for (unsigned count = below(g, 3); count > 0; count--) {
+        const unsigned issuer = 1 + below(g, g->nodes - 1);
+        add(g, at_ms + 3000 + below(g, 20000), "reinvite node=%u by=%u", lost, issuer);
+    }
+}
+
 static void add_rekeyed_space(struct generator *g)
 {
     add(g, 21000, "found node=1 sealed=%s", PICK_WORD(g, "no", "yes"));
@@ -679,10 +692,18 @@ static void add_rekeyed_space(struct generator *g)
         add(g, 21000 + 500 * node, "enrol node=%u as=%s like=2", node, role);
     }
     add_contributions(g, 8, 25000, 15000);
+    const bool has_substitute = chance(g, 40); /* The last node then replaces node 2, and is no thief. */
+    if (has_substitute) {
+        add(g, 30000 + below(g, 10000), "backup node=2");
+        add(g, 40000, "backup node=%u", g->nodes - 1);
+        add(g, 54000 + below(g, 20000), "substitute node=%u for=2", g->nodes - 1);
+    }
     for (unsigned i = 0, count = PICK(g, 1, 1, 2, 3), at_ms = 45000; i < count; i++, at_ms += 10000 + below(g, 30000)) {
-        const unsigned lost = i == 0 ? 2 : 2 + below(g, g->nodes - 2);
+        const unsigned lost = i == 0 ? 2 : 2 + below(g, g->nodes - 2 - has_substitute);
         add(g, at_ms, "rekey without=%u", lost);
-        add(g, at_ms - 5000 + below(g, 20000), "enrol node=%u as=thief like=%u", g->nodes - 1, lost);
+        add_member_changes(g, at_ms, lost);
+        if (!has_substitute)
+            add(g, at_ms - 5000 + below(g, 20000), "enrol node=%u as=thief like=%u", g->nodes - 1, lost);
         add_contributions(g, 20, at_ms - 5000, 30000);
         add_rekey_faults(g, at_ms);
     }

@@ -120,17 +120,27 @@ static void run_rekey_folder(struct action *a)
     lockout_remove(&lockout, a->args[0]);
 }
 
+/* A lost device that knows of its removal must not even sync with the other lost devices. */
+static void review_member(struct member *m)
+{
+    const json_t *report = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s/rekey", folder.id)->json;
+    lockout_check_report(&lockout, m->node, report);
+    if (remains(m))
+        m->removed |= lockout_removed(&lockout, report);
+    else if (json_is_true(json_object_get(report, "removed")) && !lockout.was_owner_restored)
+        m->removed = lockout.lost;
+}
+
 /* Looks up which removals each member knows. That decides who may receive the following edits. */
 static void review_rekeys(void)
 {
     struct member *const end = folder.members + MACHINES_MAX;
     uint64_t remaining = 0, removed_by_all = UINT64_MAX;
     for (struct member *m = folder.members; lockout.has_rekeyed && m < end; m++) {
+        if (m->invited && nodes_is_up(m->node))
+            review_member(m);
         if (!remains(m))
             continue;
-        if (nodes_is_up(m->node))
-            m->removed |= lockout_removed(
-                &lockout, client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s/rekey", folder.id)->json);
         remaining |= NODE_BIT(m->node);
         removed_by_all &= m->removed;
     }
@@ -138,7 +148,7 @@ static void review_rekeys(void)
     const uint64_t refused_by = lockout.lost & ~removed_by_all ? 0 : remaining;
     for (const struct member *m = folder.members; m < end; m++)
         if (m->invited)
-            trees_set_audience(m->node, remains(m) ? m->removed & lockout.lost : 0, remains(m) ? 0 : refused_by);
+            trees_set_audience(m->node, m->removed & lockout.lost, remains(m) ? 0 : refused_by);
 }
 
 static void run_review(struct action *a)

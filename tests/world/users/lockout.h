@@ -18,7 +18,9 @@ struct lockout {
     uint64_t lost;                    /* No further rekey gives these nodes the key. */
     uint64_t excluded;                /* The nodes that the rekey in progress leaves out. */
     unsigned locked_in[MACHINES_MAX]; /* The number of the first acknowledged rekey without the node, or 0. */
-    bool has_rekeyed, is_rekeying, names_device, was_owner_restored;
+    unsigned named_in[MACHINES_MAX];  /* The same for the first rekey that has named the node as lost. */
+    uint64_t named;                   /* The nodes that the rekey in progress names. */
+    bool has_rekeyed, is_rekeying, was_owner_restored;
 };
 
 /* Declares an invited node as lost, and requests a rekey. Does nothing while another rekey is in progress. */
@@ -26,6 +28,10 @@ void lockout_remove(struct lockout *l, unsigned node);
 bool lockout_is_lost(const struct lockout *l, unsigned node);
 /* Returns the nodes of whose removal a member knows, according to its `report` from the route "rekey". */
 uint64_t lockout_removed(const struct lockout *l, const json_t *report);
+/* Ends the run if the report of a member that has the rekey lists a removed id as a member. */
+void lockout_check_report(const struct lockout *l, unsigned member, const json_t *report);
+/* Returns the state of a node in a report, or NULL if the report does not list that node. */
+const char *lockout_state(const json_t *report, unsigned node);
 /* Repeats a rekey that has failed or that a restore has undone. Returns true if none is needed. */
 bool lockout_finish(struct lockout *l);
 void lockout_note_restore(struct lockout *l, unsigned node);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/world/faults.h"
 #include "tests/world/users/lockout.h"
 
 #define WRITES_MAX 512U
@@ -22,9 +23,10 @@ struct team_write {
     unsigned node;
     unsigned contested; /* The number of the contested key, or 0. */
     gn_time_us at;
-    uint64_t version;     /* Not 0 if the write was acknowledged, and no restore has forgotten it. */
-    bool is_late;         /* The writer had already been locked out. */
-    uint64_t hidden_from; /* The nodes of whose removal the writer knew. */
+    uint64_t version;      /* Not 0 if the write was acknowledged, and no restore has forgotten it. */
+    bool is_late;          /* The writer had already been locked out. */
+    uint64_t hidden_from;  /* The nodes of whose removal the writer knew. */
+    uint64_t after_notice; /* The lost nodes that knew of their own removal, and have not been restored since. */
 };
 
 static struct {
@@ -32,6 +34,7 @@ static struct {
     struct teammate mates[MACHINES_MAX];
     struct team_write writes[WRITES_MAX];
     size_t writes_len;
+    uint64_t notified; /* The value of `after_notice` for the next write. */
     gn_time_us settled_at;
 } team;
 
@@ -100,6 +103,63 @@ static void run_rekey(struct action *a)
     lockout_remove(&lockout, a->args[0]);
 }
 
+/* ---- Forgetting and replacing members ---- */
+
+/* Returns NULL if the node is not running. The report is valid until the next call of client_wait. */
+static const json_t *read_report(unsigned node)
+{
+    const struct response *r = team.id[0] && nodes_is_up(node)
+                                   ? client_wait(&(struct call){.node = node}, "GET /v1/spaces/%s/rekey", team.id)
+                                   : NULL;
+    return r && r->status == 200 ? r->json : NULL;
+}
+
+static void run_forget(struct action *a)
+{
+    const unsigned node = a->args[0], member = a->args[1];
+    if (!lockout_state(read_report(node), member))
+        return;
+    client_wait(&(struct call){.node = node}, "DELETE /v1/spaces/%s/members/%s", team.id, nodes_id(member));
+    const json_t *report = read_report(node);
+    if (report && !lockout_state(report, member))
+        world_fail("removal-lasts", "node %u no longer knows that the forgotten node %u had the key", node, member);
+}
+
+/* Lets the node join with a ticket that no thief copies. */
+static void join_again(unsigned node, unsigned issuer)
+{
+    json_t *body = json_pack("{ss}", "right", issuer == lockout.owner ? "write" : "read");
+    const struct response *r =
+        client_wait(&(struct call){.node = issuer, .json = body}, "POST /v1/spaces/%s/tickets", team.id);
+    if (r->status == 201)
+        client_send(&(struct call){.node = node,
+                                   .json = json_pack("{ss}", "ticket", text_field(r->json, "ticket")),
+                                   .on_done = on_team_joined},
+                    "POST /v1/spaces");
+}
+
+/* A member that knows of the removal gives the removed device a new ticket, which must not readmit that device. */
+static void run_reinvite(struct action *a)
+{
+    const unsigned node = a->args[0], issuer = a->args[1];
+    if (lockout.named_in[node] > 0 && !lockout.was_owner_restored && read_report(node) &&
+        number_field(read_report(issuer), "epoch") >= lockout.named_in[node])
+        join_again(node, issuer);
+}
+
+/* A new machine restores the backup of a removed device under a new identity, and joins. */
+static void run_substitute(struct action *a)
+{
+    const unsigned node = a->args[0], lost = a->args[1];
+    if (lockout.named_in[lost] == 0 || (lockout.invited & NODE_BIT(node)) || lockout.is_rekeying ||
+        lockout.was_owner_restored || !read_report(lockout.owner) || !faults_restore(node, lost))
+        return;
+    lockout.invited |= NODE_BIT(node);
+    lockout.locked_in[node] = 0;
+    team.mates[node].can_write = true;
+    join_again(node, lockout.owner);
+}
+
 /* ---- Writing ---- */
 
 static void name_key(char out[ID_MAX], const struct team_write *w)
@@ -121,6 +181,10 @@ static void on_state_known(void *context, const struct response *r)
     char key[ID_MAX], value[ID_MAX];
     if (r->status != 200)
         return;
+    lockout_check_report(&lockout, w->node, r->json);
+    if (json_is_true(json_object_get(r->json, "removed")) && !lockout.was_owner_restored)
+        team.notified |= NODE_BIT(w->node) & lockout.lost;
+    w->after_notice = team.notified;
     w->hidden_from = lockout_removed(&lockout, r->json);
     w->is_late = lockout.locked_in[w->node] > 0;
     name_key(key, w);
@@ -160,10 +224,14 @@ static const struct team_write *read_back(unsigned node, const struct team_write
 
 static void check_secrecy(unsigned node)
 {
-    for (const struct team_write *w = team.writes; w < team.writes + team.writes_len; w++)
+    for (const struct team_write *w = team.writes; w < team.writes + team.writes_len; w++) {
         if ((w->hidden_from & NODE_BIT(node)) && w->node != node && read_back(node, w) == w)
             world_fail("rekey-secret", "node %u has write %u, which node %u made after it had learned of the removal",
                        node, (unsigned)(w - team.writes), w->node);
+        if ((w->after_notice & NODE_BIT(node)) && w->node != node && read_back(node, w) == w)
+            world_fail("old-key", "node %u has received write %u after it had learned of the rekey", node,
+                       (unsigned)(w - team.writes));
+    }
 }
 
 static bool check_team_writes(unsigned node, struct problem *out)
@@ -192,6 +260,7 @@ static bool is_in_team(unsigned node)
 static bool check_remaining(unsigned node, struct problem *out)
 {
     struct teammate *m = &team.mates[node];
+    lockout_check_report(&lockout, node, read_report(node));
     if (!check_team_writes(node, out))
         return false;
     if (!m->can_write || m->has_written_lastly)
@@ -223,9 +292,12 @@ static bool check_team(struct problem *out)
 static void forget_team_writes(unsigned node, gn_time_us backup_at)
 {
     lockout_note_restore(&lockout, node);
-    for (struct team_write *w = team.writes; w < team.writes + team.writes_len; w++)
+    team.notified &= ~NODE_BIT(node);
+    for (struct team_write *w = team.writes; w < team.writes + team.writes_len; w++) {
+        w->after_notice &= ~NODE_BIT(node);
         if (w->node == node && w->at >= backup_at)
             w->version = 0;
+    }
 }
 
 static const struct verb verbs[] = {
@@ -233,6 +305,9 @@ static const struct verb verbs[] = {
     {"enrol", run_enrol, {NODE_PARAMETER, {"as", 0, "writer|reader|sharer|thief"}, {"like", MACHINES_MAX - 1, NULL}}},
     {"contribute", run_contribute, {NODE_PARAMETER, {"contested", CONTESTED_MAX, NULL}}},
     {"rekey", run_rekey, {{"without", MACHINES_MAX - 1, NULL}}},
+    {"forget", run_forget, {NODE_PARAMETER, {"member", MACHINES_MAX - 1, NULL}}},
+    {"reinvite", run_reinvite, {NODE_PARAMETER, {"by", MACHINES_MAX - 1, NULL}}},
+    {"substitute", run_substitute, {NODE_PARAMETER, {"for", MACHINES_MAX - 1, NULL}}},
     {.name = NULL},
 };
 
