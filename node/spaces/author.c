@@ -30,6 +30,8 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
     e->author = gn_replica_author_id(r);
     gn_rng_bytes(author->env->rng, e->salt, sizeof e->salt);
     gn_kv_write_stamp(e, &author->seen, change, stored, gn_os_clock_wall_ms());
+    if (change->del) /* With the date of a very slow clock, the members would discard the tombstone immediately. */
+        e->expires = gn_time_max(e->expires, gn_replica_absence(r)->synced_at);
     gn_losers_resolve(gn_replica_losers(r), e);
 }
 
@@ -91,6 +93,7 @@ enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const 
         err = gn_kv_write_check(change, stored, gn_os_clock_wall());
     if (err)
         return err;
+    slot.is_seen = true;
     gn_replica_stamp(r, e, change, stored);
     err = encode_entry(r, e, gn_replica_identity(r));
     if (!err)

@@ -298,6 +298,7 @@ static enum gn_err store_operation(struct item *item, struct gn_replica *replica
         gn_spaces_store_fail(gn_replica_store(replica), err);
         return err;
     }
+    slot.is_seen = true;
     /* An entry that was signed in advance needs a later version if the other members would prefer the stored entry. */
     if (e->bytes.len > 0 && (!slot.found || slot.entry.version < e->version))
         return gn_replica_put(replica, &slot, e, &item->hash, 0);

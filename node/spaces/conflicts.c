@@ -8,7 +8,7 @@
 /* A page is full when it reaches one of the first two limits. The losers of its last key may exceed them. */
 #define PAGE_ITEMS GN_API_KV_CONFLICTS_PAGE
 #define PAGE_BYTES 262144U
-#define KEY_ITEMS (GN_LOSERS_PER_KEY + 1U)
+#define KEY_ITEMS GN_LOSERS_PER_KEY
 #define ITEMS_MAX (PAGE_ITEMS + KEY_ITEMS)
 #define BYTES_MAX (PAGE_BYTES + KEY_ITEMS * (GN_KV_ENTRY_KEY_MAX + GN_KV_ENTRY_VALUE_MAX))
 
@@ -47,7 +47,7 @@ static bool collect_conflict(void *data, const struct gn_losers_item *item)
     p->keys_left -= is_new_key;
     struct gn_api_kv_conflict *out = &p->items[p->result.len++];
     *out = (struct gn_api_kv_conflict){.deleted = deleted,
-                                       .local = item->author == p->losers->author,
+                                       .local = gn_kv_conflict_is_same_node(item->author, p->losers->author),
                                        .version = e->version,
                                        .writer = e->writer,
                                        .kept_until = item->ends};

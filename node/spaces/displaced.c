@@ -25,7 +25,7 @@ static bool looks_like_own(struct gn_replica *r, const struct gn_kv_entry *e)
     bool has_own_key = gn_id_eq(&e->writer, gn_replica_writer(r));
     for (size_t i = 0; i < GN_REPLICA_FORMER_MAX; i++)
         has_own_key |= gn_id_eq(&e->writer, &gn_replica_recheck(r)->former[i]);
-    return has_own_key && (!e->is_grouped || e->author == gn_replica_author_id(r));
+    return has_own_key && (!e->is_grouped || gn_kv_conflict_is_same_node(e->author, gn_replica_author_id(r)));
 }
 
 static bool copy_foreign_hash(void *data, const struct gn_space_aux *record)

@@ -1,8 +1,8 @@
-/* node/spaces/displaced.h - keeps this node's entries that another writer has replaced, in case a rekey undoes that.
+/* node/spaces/displaced.h - keeps this node's entries that another writer has replaced, in case a removal undoes that.
  *
- * A node that has not learned of a rekey still accepts writes of the removed device. The entry that such a write
- * replaces may exist nowhere else, so its author keeps it for GN_KV_MARK_S as an auxiliary record under the key's
- * place.
+ * A node that has not learned of a rekey or revocation still accepts writes of the removed device. The entry that such
+ * a write replaces may exist nowhere else, so its author keeps it for GN_KV_MARK_S as an auxiliary record under the
+ * key's place.
  *
  * A device that shares this node's write ticket can imitate this node's entries. The hash of such a received entry is
  * therefore recorded too, which costs nothing for local writes.

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/absence.h"
 
 #define EXPIRY_CHECK GN_SECONDS(60)
 #define EXPIRY_MAX 1000U  /* Maximum number of expired entries that are removed in one batch. */
@@ -117,9 +118,11 @@ static void report_expired_keys(struct gn_spaces_expiry *x)
     GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.lapse.failed", GN_F_ERR("err", err));
 }
 
-/* Removes the entries that the next gn_lmdb_space_expire discards from the records of their groups. */
-static enum gn_err release_expired(struct gn_space_store *db, gn_wall_s wall)
+/* Removes the entries that the next gn_lmdb_space_expire discards from the records of their groups, and records that
+ * their replicas forget them. */
+static enum gn_err release_expired(struct gn_spaces_store *store, gn_wall_s wall)
 {
+    struct gn_space_store *db = gn_spaces_store_db(store);
     struct gn_space_due at = {0};
     struct gn_space_entry row;
     struct gn_groups groups;
@@ -130,8 +133,20 @@ static enum gn_err release_expired(struct gn_space_store *db, gn_wall_s wall)
             return err == GN_E_NOT_FOUND ? GN_OK : err;
         gn_groups_init(&groups, db, at.space, &(struct gn_id){{0}});
         err = gn_groups_release(&groups, row.group, &row.hash);
+        for (struct gn_replica *r = NULL; !err && (r = gn_spaces_store_next(store, r));)
+            if (gn_replica_groups(r)->number == at.space)
+                err = gn_absence_forget(r, &row);
     }
     return err;
+}
+
+/* Returns true while tombstones are being renewed (absence.h). A full store cannot wait for that. */
+static bool awaits_renewal(const struct gn_spaces_store *store)
+{
+    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(store, r));)
+        if (gn_replica_is_checking(r) && gn_replica_recheck(r)->renews_from > 0)
+            return !gn_lmdb_space_is_tight(gn_spaces_store_db(store));
+    return false;
 }
 
 /* Removes the tombstones and expired entries whose retention time (GN_KV_MARK_S) has passed. */
@@ -140,14 +155,14 @@ static void remove_expired(struct gn_spaces_expiry *x)
     struct gn_space_store *db = gn_spaces_store_db(x->store);
     const gn_time_us now = gn_os_clock_now();
     size_t removed = 0;
-    if (now < x->next_removal)
+    if (now < x->next_removal || awaits_renewal(x->store))
         return;
     x->next_removal = now + EXPIRY_CHECK;
     (void)gn_spaces_store_commit(x->store);
     const gn_wall_s wall = gn_host_wall_past(x->env->host);
     enum gn_err err = gn_lmdb_space_begin(db, true);
     if (!err)
-        err = release_expired(db, wall);
+        err = release_expired(x->store, wall);
     if (!err)
         err = gn_lmdb_space_expire(db, &removed, wall, EXPIRY_MAX);
     if (!err && removed > 0)

@@ -90,6 +90,28 @@ struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
         .incomplete = f->phase != COMPLETE, .offline = f->phase == OFFLINE, .cursor = gn_spaces_store_cursor(f->store)};
 }
 
+bool gn_first_sync_lacks_entries(const struct gn_members *members)
+{
+    const enum gn_kv_refusal why = gn_members_why_incomplete(members);
+    return gn_members_is_incomplete(members) || why == GN_KV_REFUSED_SPACE ||
+           (why == GN_KV_REFUSED_AHEAD && gn_members_clock_off(members) > 0);
+}
+
+/* A member of release 0.1.0 does not report that it lacks grouped entries, so the other members are tried first. */
+bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, const struct gn_kv_session *session)
+{
+    if (!gn_kv_session_is_peer_older(session) || !gn_members_is_incomplete(members))
+        return gn_kv_session_is_peer_incomplete(session);
+    for (size_t i = 0; i < gn_members_len(members); i++) {
+        const struct gn_member *m = gn_members_at(members, i);
+        if (!m->candidate && m->reach == GN_MEMBER_REPORTED && m->release != GN_KV_RELEASE_OLDER) {
+            gn_members_want(members, peer, false);
+            return true;
+        }
+    }
+    return gn_kv_session_has_withheld(session);
+}
+
 /* ---- Waiting calls ---- */
 
 static void end_wait(struct waiter *w, enum gn_err err)

@@ -26,6 +26,11 @@ GN_MUST_CHECK enum gn_err gn_first_sync_require(struct gn_first_sync *f);
 GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 
+/* Returns true if this node's replica is known to lack entries, so that it must not complete another replica. */
+bool gn_first_sync_lacks_entries(const struct gn_members *members);
+/* Returns true if the finished `session` with `peer` must not count as a first sync. May schedule another sync. */
+bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, const struct gn_kv_session *session);
+
 /* Finishes `call` without a result when the replica is complete, or with GN_E_TIMEOUT after `timeout_s` seconds. If
  * `gives_up` is true, the call also fails when no member has been sending for a few seconds. Fails with GN_E_FULL if
  * too many calls are waiting. */

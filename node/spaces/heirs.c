@@ -29,6 +29,12 @@ static const struct gn_kv_grant *grant_of_heir(struct gn_replica *r, const struc
     return gn_kv_writers_find(gn_replica_writers(r), &heir_of(r, writer)->id);
 }
 
+bool gn_replica_is_after_revocation(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    const struct gn_kv_grant *g = gn_kv_writers_find(gn_replica_writers(r), &e->writer);
+    return g && gn_kv_grant_is_frozen(g) && e->version > g->until && !gn_replica_losers(r)->is_reserved;
+}
+
 bool gn_replica_inherits_from(struct gn_replica *r, const struct gn_id *writer)
 {
     const struct gn_kv_grant *g =
@@ -100,12 +106,23 @@ static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer
     return gn_replica_issue_grant(r, &g);
 }
 
+static bool cover_row(void *data, const struct gn_space_entry *row)
+{
+    struct gn_kv_grant *g = data;
+    struct gn_kv_entry e;
+    if (row->version > g->until && gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, &g->writer))
+        g->until = row->version;
+    return true;
+}
+
 enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer)
 {
-    /* Set `until` above every version seen so far. Members with an older release remove the writer's entries above
-     * `until`, and the writer's clock may be ahead of the local clock. */
-    const uint64_t until = gn_replica_next_version(r);
-    enum gn_err err = change_grant(r, writer, GN_KV_SEQ_FROZEN, until);
+    /* The grant must cover all stored entries of the writer, whose clock may be ahead of the local clock. */
+    struct gn_kv_grant g = {.writer = *writer, .until = gn_replica_next_version(r)};
+    enum gn_err err = gn_replica_changes(r, 0, cover_row, &g);
+    gn_replica_see(r, g.until);
+    if (!err)
+        err = change_grant(r, writer, GN_KV_SEQ_FROZEN, g.until);
     return err ? err : gn_spaces_store_commit(gn_replica_store(r));
 }
 

@@ -39,7 +39,8 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
     const struct gn_kv_rank rank = gn_kv_rank_of(&c->entry, hash);
     err = gn_kv_judge_unsigned(&rank, &c->entry, c->slot.found ? &c->slot.rank : NULL, gn_replica_writers(r),
                                gn_os_clock_wall_ms());
-    const bool adopts = in->adopts && !gn_kv_writers_refuses(gn_replica_writers(r), &c->entry);
+    const bool adopts = in->adopts && !gn_kv_writers_refuses(gn_replica_writers(r), &c->entry) &&
+                        !gn_replica_is_after_revocation(r, &c->entry);
     return err == GN_E_PERMISSION && adopts && gn_replica_inherits_from(r, &c->entry.writer) ? GN_OK : err;
 }
 

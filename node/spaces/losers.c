@@ -6,25 +6,38 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
-#include "overlay/spaces/epoch.h"
 #include "storage/spaces/lmdb_aux.h"
 
-/* The key of a record is: name | 0 u8 | author u64. A name contains no NUL, so the records sort by name. */
+/* The key of a record is: name | 0 u8 | id u64. A name contains no NUL, so the records sort by name. */
 #define SUFFIX 9U
+#define WARN_INTERVAL GN_MINUTES(1)
 #define RECORD_KEY_MAX (GN_KV_ENTRY_KEY_MAX + SUFFIX)
 
 _Static_assert(RECORD_KEY_MAX <= GN_SPACE_AUX_KEY_MAX &&
                    GN_KV_LOSER_FIXED + GN_KV_GROUPED_MAX <= GN_SPACE_AUX_VALUE_MAX,
                "a loser must fit into an auxiliary record");
 
+/* The id of a record is even, and combines the author and the version. Release 0.2.0 used the author, which is odd. */
+static uint64_t id_of_write(const struct gn_kv_entry *e)
+{
+    return (e->author | 1U) + 2U * e->version + 1U;
+}
+
+static uint64_t author_of_record(uint64_t id, const struct gn_kv_loser *loser)
+{
+    if (loser->state != GN_KV_LOSER_DISMISSED)
+        return loser->entry.author;
+    return (id & 1U) ? id : id - 2U * loser->version - 1U;
+}
+
 static struct gn_space_aux_id loser_id(const struct gn_losers *l, uint8_t key[RECORD_KEY_MAX], struct gn_slice name,
-                                       uint64_t author)
+                                       uint64_t id)
 {
     GN_CHECK(name.len <= GN_KV_ENTRY_KEY_MAX);
     if (name.len > 0)
         memcpy(key, name.data, name.len);
     key[name.len] = 0;
-    gn_store_u64(key + name.len + 1U, author);
+    gn_store_u64(key + name.len + 1U, id);
     return (struct gn_space_aux_id){l->number, GN_SPACE_AUX_CONFLICT, gn_slice_of(key, name.len + SUFFIX)};
 }
 
@@ -53,19 +66,11 @@ struct loser_scan {
     enum gn_err err;
 };
 
-/* Returns true if a rekey has retired the key of another member's write, and no remaining member has inherited it. */
-static bool is_of_removed_device(const struct gn_losers *l, const struct gn_losers_item *item)
-{
-    const struct gn_id *writer = &item->loser.entry.writer;
-    return item->author != l->author && gn_kv_writers_is_retired(l->writers, writer) &&
-           !gn_kv_epochs_find(l->writers->epochs, GN_KV_EPOCH_SUCCESSORS, writer->b);
-}
-
 static bool is_visible(const struct gn_losers *l, const struct gn_losers_item *item)
 {
     const struct gn_kv_grant *grant = gn_kv_writers_find(l->writers, &item->loser.entry.writer);
     return item->loser.state != GN_KV_LOSER_DISMISSED && item->ends > gn_os_clock_wall() &&
-           !(grant && (grant->seq & GN_KV_SEQ_ERASED)) && !is_of_removed_device(l, item);
+           !(grant && (grant->seq & GN_KV_SEQ_ERASED));
 }
 
 static bool visit_record(void *data, const struct gn_space_aux *record)
@@ -78,7 +83,8 @@ static bool visit_record(void *data, const struct gn_space_aux *record)
         return false;
     }
     item.name = gn_slice_of(key.data, key.len - SUFFIX);
-    item.author = gn_load_u64(key.data + key.len - 8U);
+    item.id = gn_load_u64(key.data + key.len - 8U);
+    item.author = author_of_record(item.id, &item.loser);
     return (!scan->includes_hidden && !is_visible(scan->losers, &item)) || scan->visit(scan->data, &item);
 }
 
@@ -159,29 +165,48 @@ void gn_losers_invalidate(struct gn_losers *l)
 
 /* ---- The losers of one key ---- */
 
+struct key_loser {
+    uint64_t id;
+    struct gn_kv_seen write;
+    enum { HIDDEN, FOREIGN, OWN } priority; /* A full key discards the lowest priority first. */
+    bool is_dismissed;
+    bool is_same;      /* The loser is the same write as `compared`. */
+    bool has_replaced; /* The loser has directly replaced `compared`. */
+};
+
 struct key_losers {
     const struct gn_losers *losers;
-    struct {
-        struct gn_kv_seen write;
-        bool is_dismissed, is_visible;
-    } items[2U * GN_LOSERS_PER_KEY]; /* The limit of a key can be exceeded by this node's own write. */
+    const struct gn_kv_entry *compared; /* May be NULL. */
+    struct key_loser items[GN_LOSERS_PER_KEY + 1U];
     size_t len;
 };
 
 static bool collect_key_loser(void *data, const struct gn_losers_item *item)
 {
     struct key_losers *k = data;
-    k->items[k->len].write = (struct gn_kv_seen){item->author, item->loser.version};
-    k->items[k->len].is_dismissed = item->loser.state == GN_KV_LOSER_DISMISSED;
-    k->items[k->len].is_visible = is_visible(k->losers, item);
+    struct key_loser *out = &k->items[k->len];
+    const struct gn_kv_entry *e = k->compared;
+    *out = (struct key_loser){.id = item->id,
+                              .write = {item->author, item->loser.version},
+                              .is_dismissed = item->loser.state == GN_KV_LOSER_DISMISSED};
+    if (is_visible(k->losers, item))
+        out->priority = gn_kv_conflict_is_same_node(item->author, k->losers->author) ? OWN : FOREIGN;
+    if (e) {
+        out->is_same = out->is_dismissed
+                           ? e->version == item->loser.version && (e->author == item->author || !e->is_grouped)
+                           : gn_kv_conflict_is_same_write(e, &item->loser.entry);
+        out->has_replaced = gn_kv_conflict_is_resolved(&item->loser.entry, (struct gn_kv_seen){e->author, e->version});
+    }
     return ++k->len < GN_ARRAY_LEN(k->items);
 }
 
 /* Does not invalidate data that was read from the store. */
-static enum gn_err read_key_losers(struct gn_losers *l, struct key_losers *out, struct gn_slice name)
+static enum gn_err read_key_losers(struct gn_losers *l, struct key_losers *out, struct gn_slice name,
+                                   const struct gn_kv_entry *compared)
 {
     struct loser_scan scan = {.losers = l, .includes_hidden = true, .visit = collect_key_loser, .data = out};
     out->losers = l;
+    out->compared = compared;
     out->len = 0;
     return may_have_losers(l) && is_listable(name) ? scan_losers(&scan, name, true, gn_slice_of(NULL, 0), true) : GN_OK;
 }
@@ -192,7 +217,7 @@ static enum gn_err write_loser(struct gn_losers *l, const struct gn_losers_item 
     uint8_t *bytes = gn_alloc_zeroed(l->alloc, 1, GN_KV_LOSER_FIXED + item->loser.entry.bytes.len);
     if (!bytes)
         return GN_E_NO_MEMORY;
-    const struct gn_space_aux record = {.id = loser_id(l, key, item->name, item->author),
+    const struct gn_space_aux record = {.id = loser_id(l, key, item->name, item->id),
                                         .value = gn_kv_loser_encode(bytes, &item->loser),
                                         .ends = item->ends};
     const enum gn_err err = gn_lmdb_aux_put(gn_lmdb_space_tables(l->db), &record);
@@ -202,10 +227,10 @@ static enum gn_err write_loser(struct gn_losers *l, const struct gn_losers_item 
     return err;
 }
 
-static enum gn_err remove_loser(struct gn_losers *l, struct gn_slice name, uint64_t author)
+static enum gn_err remove_loser(struct gn_losers *l, struct gn_slice name, uint64_t record_id)
 {
     uint8_t key[RECORD_KEY_MAX];
-    const struct gn_space_aux_id id = loser_id(l, key, name, author);
+    const struct gn_space_aux_id id = loser_id(l, key, name, record_id);
     l->count_until = 0;
     return gn_lmdb_aux_remove(gn_lmdb_space_tables(l->db), &id);
 }
@@ -223,123 +248,125 @@ static bool have_equal_values(const struct gn_losers *l, const struct gn_kv_entr
     return equal;
 }
 
+static bool keeps_losers(const struct gn_losers *l)
+{
+    return !l->is_reserved && l->ticket->seal != GN_KV_SEAL_CLOSED;
+}
+
+static bool have_different_effects(const struct gn_losers *l, const struct gn_kv_entry *loser,
+                                   const struct gn_kv_entry *winner)
+{
+    return gn_kv_conflict_has_effect(loser, winner, gn_os_clock_wall()) &&
+           !(gn_kv_conflict_depends_on_values(loser, winner) && have_equal_values(l, loser, winner));
+}
+
+/* An uncertain order is left to the replicas that have stored the loser, because duplicates often arrive late. */
 bool gn_losers_is_conflict(const struct gn_losers *l, const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
 {
-    return !l->is_reserved && l->ticket->seal != GN_KV_SEAL_CLOSED &&
-           gn_kv_conflict_is_possible(loser, winner, gn_os_clock_wall()) &&
-           !(gn_kv_conflict_depends_on_values(loser, winner) && have_equal_values(l, loser, winner));
+    return keeps_losers(l) && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT &&
+           have_different_effects(l, loser, winner);
+}
+
+static enum gn_err enforce_limit(struct gn_losers *l, struct gn_slice name)
+{
+    struct key_losers k;
+    const enum gn_err err = read_key_losers(l, &k, name, NULL);
+    if (err || k.len <= GN_LOSERS_PER_KEY)
+        return err;
+    const struct key_loser *least = k.items;
+    for (const struct key_loser *at = k.items; at < k.items + k.len; at++)
+        if (at->priority == least->priority ? at->write.version < least->write.version : at->priority < least->priority)
+            least = at;
+    if (least->priority != HIDDEN && gn_os_clock_now() >= l->warn_after) {
+        l->warn_after = gn_os_clock_now() + WARN_INTERVAL;
+        GN_LOG(l->log, GN_LOG_WARN, "spaces.conflicts.limit", GN_F_ID("space", &l->ticket->space),
+               GN_F_U64("limit", GN_LOSERS_PER_KEY),
+               GN_F_STR("why", "a key has too many conflicts, so its oldest conflict was discarded"));
+    }
+    return remove_loser(l, name, least->id);
+}
+
+/* Removes the losers that k->compared has replaced knowingly, and that entry itself if it has returned to the replica.
+ */
+static enum gn_err remove_resolved(struct gn_losers *l, const struct key_losers *k, struct gn_slice name)
+{
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; i < k->len && !err; i++)
+        if (k->items[i].is_same || gn_kv_conflict_is_resolved(k->compared, k->items[i].write))
+            err = remove_loser(l, name, k->items[i].id);
+    return err;
 }
 
 enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser)
 {
     uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
-    const struct gn_slice name = name_of(l, buffer, loser->key);
     struct key_losers k;
-    size_t others = 0, hidden = GN_ARRAY_LEN(k.items);
-    enum gn_err err = is_listable(name) ? read_key_losers(l, &k, name) : GN_E_STALE;
-    if (err)
-        return err;
-    for (size_t i = 0; i < k.len; i++) {
-        const bool has_author = k.items[i].write.author == loser->author;
-        /* A copy in format 1 has the version of the original entry, but not its author. */
-        if (has_author ? k.items[i].write.version >= loser->version
-                       : !loser->is_grouped && k.items[i].write.version == loser->version)
-            return GN_E_STALE;
-        others += !has_author;
-        hidden = has_author || k.items[i].is_visible ? hidden : i;
-    }
-    const bool is_full = others >= GN_LOSERS_PER_KEY && others == k.len;
-    if (is_full && hidden >= k.len && loser->author != l->author)
-        return GN_E_STALE;
-    struct gn_losers_item item = {.name = name,
-                                  .author = loser->author,
+    /* A slow clock must not shorten the time for which the loser is kept. */
+    const gn_wall_s now = gn_time_max(gn_os_clock_wall(), gn_kv_version_ms(loser->version) / 1000U);
+    struct gn_losers_item item = {.name = name_of(l, buffer, loser->key),
+                                  .id = id_of_write(loser),
                                   .loser = {.version = loser->version, .entry = *loser},
-                                  .ends = gn_os_clock_wall() + GN_KV_MARK_S};
+                                  .ends = now + GN_KV_MARK_S};
     if (!(loser->flags & GN_KV_TOMBSTONE) && loser->expires != 0 && loser->expires < item.ends)
         item.ends = loser->expires;
-    err = write_loser(l, &item);
+    if (!keeps_losers(l) || !is_listable(item.name) || !is_visible(l, &item))
+        return GN_E_STALE;
+    enum gn_err err = read_key_losers(l, &k, item.name, loser);
+    for (size_t i = 0; i < k.len && !err; i++)
+        if (k.items[i].is_same || k.items[i].has_replaced)
+            return GN_E_STALE;
+    if (!err)
+        err = write_loser(l, &item);
+    if (!err)
+        err = remove_resolved(l, &k, item.name);
     l->total += err == GN_OK;
-    return !err && is_full && hidden < k.len ? remove_loser(l, name, k.items[hidden].write.author) : err;
+    return err || k.len < GN_LOSERS_PER_KEY ? err : enforce_limit(l, item.name);
 }
 
 void gn_losers_resolve(struct gn_losers *l, struct gn_kv_entry *e)
 {
     uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
+    struct gn_kv_seen dismissed[GN_KV_SEEN_MAX];
     struct key_losers k;
-    if (l->first_version == 0) {
-        l->first_version = e->version;
-        l->change_before_first = gn_lmdb_space_last_change(l->db);
-    }
-    if (!e->is_grouped || !may_have_losers(l) || read_key_losers(l, &k, name_of(l, buffer, e->key)))
+    size_t len = 0;
+    if (!e->is_grouped || !may_have_losers(l) || read_key_losers(l, &k, name_of(l, buffer, e->key), NULL))
         return;
-    for (size_t i = 0; i < k.len; i++)
+    for (size_t i = 0; i < k.len && len < GN_KV_SEEN_MAX; i++)
         if (k.items[i].is_dismissed)
-            gn_kv_conflict_resolve(e, k.items[i].write);
-}
-
-static enum gn_err remove_resolved(struct gn_losers *l, const struct gn_kv_entry *e, bool is_local)
-{
-    uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
-    struct key_losers k;
-    if (!may_have_losers(l))
-        return GN_OK;
-    const struct gn_slice name = name_of(l, buffer, e->key);
-    enum gn_err err = read_key_losers(l, &k, name);
-    for (size_t i = 0; i < k.len && !err; i++) {
-        const struct gn_kv_seen write = k.items[i].write;
-        /* A loser becomes the key's entry again if the winner's writer is erased. */
-        const bool has_returned = write.author == e->author && write.version == e->version;
-        if (has_returned || gn_kv_conflict_is_resolved(e, write) || (is_local && k.items[i].is_dismissed))
-            err = remove_loser(l, name, write.author);
-    }
-    return err;
-}
-
-/* Copies `e` to `out`, without the versions of this node that are above `stored`. Returns false if there are none, or
- * if `stored` cannot be a local write since the start. Such a version is older than that write, and a restore or a new
- * join has forgotten it, so it does not show that the author of `e` had seen the write. */
-static bool omit_forgotten_versions(const struct gn_losers *l, struct gn_kv_entry *out, const struct gn_kv_entry *e,
-                                    const struct gn_kv_entry *stored)
-{
-    if (!stored->is_grouped || stored->author != l->author || l->first_version == 0 ||
-        stored->version < l->first_version)
-        return false;
-    *out = *e;
-    out->seen_len = 0;
-    for (size_t i = 0; i < e->seen_len; i++)
-        if (e->seen[i].author != l->author || e->seen[i].version <= stored->version)
-            out->seen[out->seen_len++] = e->seen[i];
-    return out->seen_len < e->seen_len;
+            dismissed[len++] = k.items[i].write;
+    gn_kv_conflict_resolve(e, dismissed, len);
 }
 
 enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t place[GN_KV_PLACE], const struct gn_kv_entry *stored,
                               const struct gn_kv_entry *e)
 {
-    const struct gn_id *writer = l->ticket->is_owner ? &l->ticket->space : &l->ticket->grant.writer;
-    const bool is_own = e->is_grouped ? e->author == l->author : gn_id_eq(&e->writer, writer);
-    const bool is_copy = stored && stored->version == e->version;
+    uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
+    struct key_losers k;
     struct gn_space_entry row;
-    struct gn_kv_entry loser, corrected;
-    enum gn_err err = remove_resolved(l, e, is_own && !is_copy);
-    if (err || !stored)
+    struct gn_kv_entry loser;
+    enum gn_err err = GN_OK;
+    if (may_have_losers(l)) {
+        const struct gn_slice name = name_of(l, buffer, e->key);
+        err = read_key_losers(l, &k, name, e);
+        if (!err)
+            err = remove_resolved(l, &k, name);
+    }
+    if (err || !stored || gn_kv_conflict_order(stored, e) == GN_KV_SEEN)
         return err;
-    const bool is_corrected = omit_forgotten_versions(l, &corrected, e, stored);
-    if (!gn_kv_conflict_is_possible(stored, is_corrected ? &corrected : e, gn_os_clock_wall()))
-        return GN_OK;
     err = gn_lmdb_space_get(l->db, &row, l->number, place);
     if (!err && gn_kv_entry_decode(&loser, row.bytes))
         err = GN_E_CORRUPT;
-    if (!err && gn_losers_is_conflict(l, &loser, is_corrected && row.change > l->change_before_first ? &corrected : e))
+    if (!err && have_different_effects(l, &loser, e))
         err = gn_losers_add(l, &loser);
     return err == GN_E_STALE ? GN_OK : err;
 }
 
-static enum gn_err dismiss_loser(struct gn_losers *l, struct gn_slice name, uint64_t author)
+static enum gn_err dismiss_loser(struct gn_losers *l, struct gn_slice name, uint64_t record_id)
 {
     uint8_t key[RECORD_KEY_MAX];
-    const struct gn_space_aux_id id = loser_id(l, key, name, author);
+    const struct gn_space_aux_id id = loser_id(l, key, name, record_id);
     struct gn_space_aux record;
-    struct gn_losers_item item = {.name = name, .author = author};
+    struct gn_losers_item item = {.name = name, .id = record_id};
     const enum gn_err err = gn_lmdb_aux_get(gn_lmdb_space_tables(l->db), &record, &id);
     if (err || gn_kv_loser_decode(&item.loser, record.value))
         return err ? err : GN_E_CORRUPT;
@@ -351,11 +378,11 @@ static enum gn_err dismiss_loser(struct gn_losers *l, struct gn_slice name, uint
 enum gn_err gn_losers_dismiss(struct gn_losers *l, uint64_t *changed, struct gn_slice name, uint64_t version)
 {
     struct key_losers k;
-    enum gn_err err = read_key_losers(l, &k, name);
+    enum gn_err err = read_key_losers(l, &k, name, NULL);
     for (size_t i = 0; i < k.len && !err; i++) {
-        if (!k.items[i].is_visible || (version && version != k.items[i].write.version))
+        if (k.items[i].priority == HIDDEN || (version && version != k.items[i].write.version))
             continue;
-        err = dismiss_loser(l, name, k.items[i].write.author);
+        err = dismiss_loser(l, name, k.items[i].id);
         *changed += err == GN_OK;
     }
     return err;

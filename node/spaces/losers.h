@@ -1,22 +1,27 @@
-/* node/spaces/losers.h - keeps the entries of one replica that have lost against a concurrent write.
+/* node/spaces/losers.h - keeps the writes that a replica has lost, which users see as conflicts.
  *
- * A loser is a local auxiliary record under the plaintext name of its key and its author, so each author has at most
- * one loser for a key. The value of a sealed space stays encrypted. Storage-only replicas and reserved spaces keep no
- * losers. Functions that write do so in the open batch, which must be rolled back after an error.
+ * An entry that leaves the replica becomes a loser, unless a write that had seen it replaces it. This one rule covers
+ * concurrent writes, revocations, rekeys and long absences.
+ *
+ * A loser is a local auxiliary record under the plaintext name of its key. The value of a sealed space stays encrypted.
+ * Storage-only replicas and reserved spaces keep no losers. Functions that write do so in the open batch, which must be
+ * rolled back after an error.
  */
 #ifndef GN_NODE_SPACES_LOSERS_H
 #define GN_NODE_SPACES_LOSERS_H
 
+#include "base/log.h"
 #include "node/spaces/cipher.h"
 #include "overlay/spaces/conflict.h"
 #include "overlay/spaces/ticket.h"
 #include "storage/spaces/lmdb_space.h"
 
-/* Maximum number of losers of one key. When it is reached, only this node's own losing write is added. */
-#define GN_LOSERS_PER_KEY 16U
+/* Maximum number of losers of one key. Beyond it, the oldest loser is discarded with a warning. Other nodes' writes are
+ * discarded before this node's writes. */
+#define GN_LOSERS_PER_KEY 64U
 #define GN_LOSERS_COUNT_MAX 10000U
 
-/* The state of losers.c for one replica. The replica sets `author` and `is_reserved`. */
+/* The state of losers.c for one replica. The replica sets `log`, `author` and `is_reserved`. */
 struct gn_losers {
     const struct gn_alloc *alloc;
     struct gn_space_store *db;
@@ -24,13 +29,13 @@ struct gn_losers {
     const struct gn_kv_ticket *ticket;
     const struct gn_cipher *cipher;
     const struct gn_kv_writers *writers;
-    uint64_t author; /* The author of this node's writes. */
+    const struct gn_log *log;
+    uint64_t author; /* An author of this node's writes. */
     bool is_reserved;
 
     enum { GN_LOSERS_UNKNOWN, GN_LOSERS_NONE, GN_LOSERS_SOME } presence; /* Spares most spaces all lookups. */
-    /* The version of the first local write since the node started, or 0, and the last change number before it. */
-    uint64_t first_version, change_before_first;
-    uint64_t total; /* Number of losers that were added since the node started. */
+    gn_time_us warn_after; /* Limits the rate of the warnings about GN_LOSERS_PER_KEY. */
+    uint64_t total;        /* Number of losers that were added since the node started. */
     /* The result of gn_losers_count, which is valid until this time, and while the writers have this fingerprint. */
     uint64_t count, count_writers;
     gn_wall_s count_until;
@@ -40,19 +45,18 @@ struct gn_losers {
 void gn_losers_init(struct gn_losers *l, struct gn_space_store *db, uint32_t number, const struct gn_kv_ticket *ticket,
                     const struct gn_cipher *cipher, const struct gn_kv_writers *writers);
 
-/* Returns true if `loser` should be kept, because it is concurrent with `winner` and has a different effect. Does not
- * call the store, and does not verify signatures. */
+/* Returns true if an arriving `loser` should be kept, because it is concurrent with `winner` and has a different
+ * effect. Does not call the store, and does not verify signatures. */
 bool gn_losers_is_conflict(const struct gn_losers *l, const struct gn_kv_entry *loser,
                            const struct gn_kv_entry *winner);
-/* Stores `loser`, which may point into the store. Returns GN_E_STALE, and writes nothing, if the loser or a later write
- * of its author is already kept, or if the key has too many losers. */
+/* Stores `loser`, which may point into the store. Returns GN_E_STALE, and writes nothing, if the loser is already kept,
+ * or would never be listed. */
 GN_MUST_CHECK enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser);
 /* Call this for each local write. Adds the dismissed losers to the version vector of `e`. Data that was read from the
  * store stays valid. */
 void gn_losers_resolve(struct gn_losers *l, struct gn_kv_entry *e);
-/* Call this before `e` is stored at `place`. Keeps the replaced entry `stored`, which may be NULL, if it is concurrent
- * with `e`. Its slices need not be valid. Also removes the losers that `e` resolves. A local write resolves only
- * dismissed losers. */
+/* Call this before `e` is stored at `place`. Keeps the replaced entry `stored`, which may be NULL, unless `e` had
+ * certainly seen it. Its slices need not be valid. Also removes the losers that `e` resolves. */
 GN_MUST_CHECK enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t place[GN_KV_PLACE],
                                             const struct gn_kv_entry *stored, const struct gn_kv_entry *e);
 /* Dismisses the key's visible losers, or only the loser with `version` unless that is 0. Adds the number of
@@ -62,9 +66,10 @@ GN_MUST_CHECK enum gn_err gn_losers_dismiss(struct gn_losers *l, uint64_t *chang
 /* Forgets cached results. Call this after a rollback. */
 void gn_losers_invalidate(struct gn_losers *l);
 
-/* A loser is visible unless it was dismissed, its time has passed, or its writer was erased or locked out. */
+/* A loser is visible unless it was dismissed, its time has passed, or its writer was erased. */
 struct gn_losers_item {
     struct gn_slice name;
+    uint64_t id; /* Distinguishes the records of one key. */
     uint64_t author;
     struct gn_kv_loser loser;
     gn_wall_s ends;

@@ -909,7 +909,8 @@ int64_t gn_members_clock_off(const struct gn_members *ms)
             one_behind = off_ms;
         }
     }
-    if (ahead * 2U > known)
+    /* The local clock has a vote unless the network's time contradicts it, so one slow member blocks no writes. */
+    if (ahead > 0 && ahead * 2U > known + (gn_host_wall(ms->env->host) + GN_KV_DRIFT_MS / 1000U > gn_os_clock_wall()))
         return one_ahead;
     return behind * 2U > known ? one_behind : 0;
 }

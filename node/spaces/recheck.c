@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/absence.h"
 #include "node/spaces/author.h"
 #include "node/spaces/displaced.h"
 #include "node/spaces/heirs.h"
@@ -23,7 +24,36 @@ bool gn_replica_can_wait(struct gn_replica *r)
     return !check->converts && gn_os_clock_now() - check->began <= CHECK_DELAY_MAX;
 }
 
-enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, GROUPED, UNSENT };
+void gn_replica_redate(struct gn_replica *r)
+{
+    if (!gn_replica_recheck(r)->redates)
+        gn_replica_check_again(r);
+    gn_replica_recheck(r)->redates = true;
+}
+
+/* Returns true if this node's entry has a date that no other clock has confirmed, so that no member can store it. */
+static bool has_false_date(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    if (!gn_replica_recheck(r)->redates || !gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()))
+        return false;
+    const gn_wall_s confirmed =
+        gn_time_max(gn_replica_absence(r)->synced_at, gn_host_wall(gn_replica_author(r)->env->host));
+    return gn_kv_version_is_ahead(e->version, confirmed * 1000U);
+}
+
+static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    e->version = gn_replica_next_version(r);
+    for (size_t i = 0; i < e->seen_len; i++)
+        if (e->seen[i].version >= e->version && !gn_kv_version_is_ahead(e->seen[i].version, gn_os_clock_wall_ms()))
+            e->version = e->seen[i].version + 1U;
+    if (e->author == gn_replica_author_id(r))
+        gn_replica_renew_author(r); /* The versions of one author must never decrease. */
+    e->author = gn_replica_author_id(r);
+    return gn_replica_sign(r, e, gn_replica_identity(r));
+}
+
+enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, LAPSING, GROUPED, UNSENT };
 
 /* Decides about an entry of a retired key that no rekey lists. This node keeps its own writes, and signs them again as
  * soon as it has a valid key. */
@@ -38,6 +68,8 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
 {
     if (gn_kv_writers_refuses(gn_replica_writers(r), e))
         return unlisted_fault(r, e);
+    if (gn_replica_is_after_revocation(r, e))
+        return REVOKED;
     if (gn_replica_inherits_from(r, &e->writer))
         return INHERITED;
     if (!gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
@@ -45,23 +77,28 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
     const bool is_ours = gn_id_eq(&e->writer, gn_replica_writer(r)) &&
                          !gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
                          !gn_kv_writers_is_retired(gn_replica_writers(r), &e->writer);
-    if (is_ours && gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()))
+    if (is_ours && has_false_date(r, e))
         return AHEAD;
+    if (is_ours && gn_absence_must_renew(r, e))
+        return LAPSING;
     if (e->is_grouped && !gn_replica_writes_groups(r) && gn_replica_key_of(r, &e->writer) &&
         !gn_kv_writers_is_retired(gn_replica_writers(r), &e->writer))
         return GROUPED;
     return gn_replica_is_indexed(r, row, e->key) ? INTACT : RENAMED;
 }
 
-/* Removes an entry. If a rekey has undone the entry, this node's own entry that it had replaced returns instead. */
+/* Removes an entry. Unless the user has erased its writer, the entry becomes a conflict, and this node's own entry
+ * that it had replaced returns. */
 static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *e, const uint8_t place[GN_KV_PLACE])
 {
     const struct gn_kv_writers *writers = gn_replica_writers(r);
-    const struct gn_id writer = e->writer;
+    const struct gn_kv_grant *grant = gn_kv_writers_find(writers, &e->writer);
+    const bool is_erased = grant && (grant->seq & GN_KV_SEQ_ERASED);
     struct gn_kv_entry own;
-    if (!gn_kv_writers_refuses(writers, e) || !gn_displaced_find(r, &own, place) ||
+    gn_replica_recheck(r)->dropped += !is_erased;
+    if ((is_erased && !gn_kv_writers_refuses(writers, e)) || !gn_displaced_find(r, &own, place) ||
         !gn_kv_writers_may_keep(writers, &own.writer, own.version) || gn_kv_writers_is_frozen(writers, &own.writer))
-        return gn_replica_retract(r, place, &writer);
+        return gn_replica_retract(r, place);
     own.writer = *gn_replica_writer(r);
     return gn_replica_sign(r, &own, gn_replica_identity(r));
 }
@@ -102,7 +139,9 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
         e->writer = *gn_replica_writer(r);
         return gn_replica_sign(r, e, gn_replica_identity(r));
     case AHEAD:
-        e->version = gn_replica_next_version(r);
+        return redate_entry(r, e);
+    case LAPSING:
+        e->expires = gn_os_clock_wall();
         return gn_replica_sign(r, e, gn_replica_identity(r));
     case GROUPED:
         return gn_replica_sign(r, e, gn_replica_key_of(r, &e->writer));
@@ -125,6 +164,11 @@ static void end_check(struct gn_replica *r)
     if (check->repaired)
         /* Sync again, because a member may still have an older entry for a key whose entry was just removed. */
         gn_replica_request_sync(r);
+    if (check->dropped > 0)
+        GN_LOG(gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.dropped",
+               GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("entries", check->dropped),
+               GN_F_STR("why", "their writer was revoked or removed"));
+    check->dropped = 0;
     gn_replica_end_check(r);
 }
 

@@ -8,6 +8,10 @@
  * may be about to deliver replacements for the entries that the check would remove. */
 bool gn_replica_can_wait(struct gn_replica *r);
 
+/* Starts a check that gives new versions to the entries that this node wrote while its clock was fast. Call this only
+ * if a member whose clock agrees has refused entries, because the local clock alone might be slow instead. */
+void gn_replica_redate(struct gn_replica *r);
+
 enum gn_replica_check {
     GN_REPLICA_CHECKED, /* The check has finished, or it has failed and should not be retried immediately. */
     GN_REPLICA_CHECKS,  /* More entries remain to be checked. */

@@ -17,6 +17,7 @@
 /* Maximum time in seconds to wait for an offline member. A member that is offline for longer must join the space
  * again anyway. */
 #define PENDING_S GN_KV_MARK_S
+#define REFUSAL_MAX GN_SECONDS(60) /* A member that refuses to sync for this long has left the space. */
 #define NOTE_NAME_MAX 17U
 #define NOTE_FORMAT 1U
 #define NOTE_MAX (2U + 8U + GN_MEMBERS_MAX * GN_ID_BYTES)
@@ -44,8 +45,9 @@ struct revocation {
     /* Time at which this node finished signing the writer's entries again with a replacement key (the heir key), or
      * 0 until then. */
     gn_time_us signed_at;
-    gn_time_us rtt;     /* The longest round-trip time among the members that the step is waiting for. */
-    gn_wall_s deadline; /* When the revocation stops waiting for pending members. */
+    gn_time_us rtt;           /* The longest round-trip time among the members that the step is waiting for. */
+    gn_time_us refused_since; /* Since when all pending members have refused to sync, or 0. */
+    gn_wall_s deadline;       /* When the revocation stops waiting for pending members. */
     struct gn_id pending[GN_MEMBERS_MAX];
     size_t pending_len;
 };
@@ -416,10 +418,32 @@ static void finish_collecting(struct revocation *r)
         gn_api_done(call, &report);
 }
 
+/* Returns true if no pending member is left in the space. One refusal proves nothing, because a busy member refuses
+ * too. */
+static bool have_all_left(struct revocation *r)
+{
+    const gn_time_us now = gn_os_clock_now();
+    const struct gn_member *earliest = NULL;
+    for (size_t i = 0; i < r->pending_len; i++) {
+        const struct gn_member *m = gn_members_record(r->all->members, &r->pending[i]);
+        if (!m || m->reach != GN_MEMBER_REFUSING) {
+            r->refused_since = 0;
+            return false;
+        }
+        earliest = earliest && earliest->refused_at < m->refused_at ? earliest : m;
+    }
+    r->refused_since = r->refused_since ? r->refused_since : now;
+    if (!earliest || earliest->refused_at >= r->refused_since + REFUSAL_MAX)
+        return true;
+    if (now >= r->refused_since + REFUSAL_MAX)
+        gn_members_want(r->all->members, &earliest->id, true);
+    return false;
+}
+
 static void tick_waiting(struct revocation *r)
 {
     (void)exclude_writers_node(r);
-    if (r->pending_len == 0 || gn_host_wall_past(r->all->env->host) > r->deadline)
+    if (have_all_left(r) || gn_host_wall_past(r->all->env->host) > r->deadline)
         /* An error is ignored, because ending the writer's permission is repeated after a restart. */
         (void)!gn_replica_end_grant(r->all->replica, &r->writer);
     else if (r->unsaved)

@@ -2,11 +2,12 @@
  *
  * A revocation runs on the owner's node that received the request, in four steps:
  *   1. The node syncs with all members. If it reaches none, it refuses the request and nothing has changed.
- *   2. It freezes the writer's grant. A member that learns of this keeps the writer's entries and accepts no more.
+ *   2. It freezes the writer's grant. A member that learns of this keeps the writer's earlier entries, turns
+ *      those with later dates into conflicts, and accepts no more.
  *   3. It syncs again with each member that it knew at step 2, and adopts the writer's entries that it lacks. The call
  *      finishes when the reachable members are done. The other members stay pending, also across restarts. The writer's
  *      own node does not stay pending, because it could backdate entries.
- *   4. When no member is pending, or after 30 days, it ends the grant.
+ *   4. When no member is pending, or after 30 days, it ends the grant. A member that has left is not pending.
  *
  * All functions must be called on the event loop's thread.
  */

@@ -14,6 +14,7 @@
 
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "node/spaces/absence.h"
 #include "node/spaces/announce.h"
 #include "node/spaces/checkpoint.h"
 #include "node/spaces/cipher.h"
@@ -546,6 +547,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
         gn_members_load_writers(sp->members, members);
     gn_older_load(replica, sp->members);
+    gn_absence_load(replica);
     gn_rekeying_resume(sp->rekeying);
     gn_replica_older(replica)->avoids_groups = sp->reserved; /* A folder has few entries, and has its own conflicts. */
     gn_repair_load(&sp->repair, replica, sp->members);
@@ -827,8 +829,8 @@ static void remove_space(struct space *sp)
 
 /* ---- Periodic work ---- */
 
-/* Returns true if the wall clock was set since the last tick. The caller then fetches the entries that were refused
- * because of their timestamps, and gives new versions to local entries that are dated in the future. */
+/* Returns true if the wall clock was set since the last tick. The caller then syncs the entries that were refused
+ * because of their timestamps. */
 static bool was_clock_set(struct gn_spaces *s)
 {
     const int64_t before = s->clock_ms;
@@ -873,8 +875,8 @@ static void note_mark(struct space *sp)
 
 static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost)
 {
-    if (clock_was_set)
-        gn_replica_check_again(sp->replica);
+    if (gn_members_known_len(sp->members) > 0)
+        gn_absence_tick(sp->replica);
     check_space(sp);
     gn_revocations_tick(sp->revocations);
     gn_rekeying_tick(sp->rekeying);

@@ -46,6 +46,7 @@ struct gn_replica {
     struct gn_replica_heirs heirs;
     struct gn_replica_recheck check;
     struct gn_replica_older older;
+    struct gn_replica_absence absence;
     struct gn_groups groups;
     struct gn_losers losers;
     bool news;
@@ -300,6 +301,7 @@ static enum gn_err read_slot(struct gn_replica *r, struct gn_replica_slot *slot)
     struct gn_space_entry row;
     const enum gn_err err = gn_lmdb_space_get(r->store->db, &row, r->number, slot->place);
     slot->found = err == GN_OK;
+    slot->is_seen = false;
     slot->group = 0;
     if (err)
         return err == GN_E_NOT_FOUND ? GN_OK : err;
@@ -416,7 +418,8 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
                                  .is_hash_derived = true};
     memcpy(row.place, slot->place, GN_KV_PLACE);
     r->store->batch_bytes += e->bytes.len;
-    enum gn_err err = gn_losers_replace(&r->losers, slot->place, slot->found ? &slot->entry : NULL, e);
+    enum gn_err err =
+        gn_losers_replace(&r->losers, slot->place, slot->found && !slot->is_seen ? &slot->entry : NULL, e);
     if (!err && !is_same)
         err = gn_groups_release(&r->groups, slot->group, &slot->rank.hash);
     if (!err)
@@ -698,7 +701,8 @@ bool gn_replica_is_checking(const struct gn_replica *r)
 void gn_replica_end_check(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
-    r->check.active = r->check.converts = false;
+    r->check.active = r->check.converts = r->check.redates = false;
+    r->check.renews_from = 0;
     enum gn_err err = open_reserve_batch(s);
     if (!err)
         err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_of(NULL, 0));
@@ -711,6 +715,16 @@ void gn_replica_end_check(struct gn_replica *r)
 struct gn_replica_author *gn_replica_author(struct gn_replica *r)
 {
     return &r->author;
+}
+
+void gn_replica_renew_author(struct gn_replica *r)
+{
+    r->author.id ^= gn_rng_below(r->store->env->rng, GN_KV_RUN_BITS) & GN_KV_RUN_BITS;
+}
+
+struct gn_replica_absence *gn_replica_absence(struct gn_replica *r)
+{
+    return &r->absence;
 }
 
 struct gn_groups *gn_replica_groups(struct gn_replica *r)
@@ -760,16 +774,21 @@ bool gn_replica_is_indexed(const struct gn_replica *r, const struct gn_space_ent
     return gn_slice_eq(gn_sealing_show_name(cipher_of(r), name, key, row->place), row->key);
 }
 
-enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], const struct gn_id *writer)
+enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
 {
     struct gn_replica_slot slot;
     memcpy(slot.place, place, GN_KV_PLACE);
     enum gn_err err = open_reserve_batch(r->store);
     if (!err)
         err = read_slot(r, &slot);
-    if (!err)
+    if (err || !slot.found)
+        return err;
+    err = gn_losers_add(&r->losers, &slot.entry);
+    if (!err || err == GN_E_STALE)
         err = gn_groups_release(&r->groups, slot.group, &slot.rank.hash);
-    return err ? err : gn_lmdb_space_retract(r->store->db, r->number, place, writer, gn_os_clock_wall() + GN_KV_MARK_S);
+    return err ? err
+               : gn_lmdb_space_retract(r->store->db, r->number, place, &slot.entry.writer,
+                                       gn_os_clock_wall() + GN_KV_MARK_S);
 }
 
 enum gn_err gn_spaces_store_renumber(struct gn_spaces_store *s, struct gn_space_entry *row, uint32_t space)
@@ -821,6 +840,8 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     gn_losers_init(&r->losers, s->db, number, &r->ticket, &r->cipher, &r->writers);
     gn_rng_bytes(s->env->rng, r->unshared_key, sizeof r->unshared_key);
     r->author.id = r->losers.author = gn_kv_conflict_author(&ticket->space, gn_host_id(s->env->host), &r->crypto);
+    r->losers.log = s->env->log;
+    gn_replica_renew_author(r);
     gn_list_push_back(&s->replicas, &r->node);
     s->replicas_len++;
     *out = r;

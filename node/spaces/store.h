@@ -202,7 +202,8 @@ void gn_replica_make_room(struct gn_replica *r, size_t len);
 /* The stored state of one key. */
 struct gn_replica_slot {
     uint8_t place[GN_KV_PLACE];
-    bool found; /* True if the key has an entry, which the remaining fields describe. */
+    bool found;   /* True if the key has an entry, which the remaining fields describe. */
+    bool is_seen; /* A local write sets this, because it replaces the entry knowingly. */
     struct gn_kv_rank rank;
     uint64_t group;           /* The entry's reference to its group (groups.h). */
     struct gn_kv_entry entry; /* Its slices are valid until the next call on the store. */
@@ -233,7 +234,8 @@ void gn_replica_see(struct gn_replica *r, uint64_t version);
 /* Starts a check of all entries, which recheck.h then performs in steps. An interrupted check starts again
  * after a restart. The check:
  * - removes entries whose writer's grant no longer covers them,
- * - gives a new version to this node's entries that are dated in the future,
+ * - gives a new version to this node's entries that are dated in the future, if recheck.h has requested that,
+ * - renews the deletions that this node could not send (absence.h),
  * - indexes names that can now be decrypted,
  * - signs this node's grouped entries again in format 1 if a member needs that (older.h), and
  * - on an owner's node, signs the entries of revoked writers again. */
@@ -262,9 +264,12 @@ struct gn_replica_heirs {
 #define GN_REPLICA_FORMER_MAX 8U
 /* The progress of recheck.c through one replica. gn_replica_check_again resets it. */
 struct gn_replica_recheck {
-    bool active;   /* True while a check of all entries is in progress. It resumes at `from`. */
-    bool repaired; /* True if the current check has changed or removed an entry. */
-    bool converts; /* True if older.c has requested the check. */
+    bool active;           /* True while a check of all entries is in progress. It resumes at `from`. */
+    bool repaired;         /* True if the current check has changed or removed an entry. */
+    bool converts;         /* True if older.c has requested the check. */
+    bool redates;          /* True if gn_replica_redate has requested the check. */
+    gn_wall_s renews_from; /* If this is not 0, the check renews this node's deletions since this time. */
+    uint64_t dropped;      /* Number of entries that the check has turned into conflicts, and has not reported yet. */
     gn_time_us began;
     uint8_t from[GN_KV_PLACE];
     uint64_t lost;                              /* Value of gn_spaces_store_lost when the current check began. */
@@ -276,6 +281,17 @@ struct gn_replica_older {
     bool unsaved;
     bool avoids_groups; /* True if this node writes format 1 regardless of the members' releases. */
 };
+/* The state of absence.c for one replica. A time of 0 is unknown. */
+struct gn_replica_absence {
+    gn_wall_s synced_at;           /* The last complete sync, by the slower one of the two clocks. */
+    gn_wall_s away_since, back_at; /* The last long absence. */
+    gn_wall_s forgotten;           /* The date of the latest deletion whose tombstone was discarded. */
+    gn_wall_s saved_at, renewed_at;
+    uint64_t withdrawn; /* Number of removed entries that have not been reported yet. */
+};
+struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
+/* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */
+void gn_replica_renew_author(struct gn_replica *r);
 struct gn_replica_author *gn_replica_author(struct gn_replica *r);
 struct gn_groups *gn_replica_groups(struct gn_replica *r);
 struct gn_losers *gn_replica_losers(struct gn_replica *r);
@@ -294,9 +310,8 @@ GN_MUST_CHECK enum gn_err gn_replica_next_row(struct gn_replica *r, struct gn_sp
                                               const uint8_t from[GN_KV_PLACE]);
 /* Returns true if `row` is indexed under the name that the entry's `key` decrypts to. */
 bool gn_replica_is_indexed(const struct gn_replica *r, const struct gn_space_entry *row, struct gn_slice key);
-/* Removes a revoked writer's entry in the open batch, and records the removal for the watches. */
-GN_MUST_CHECK enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
-                                             const struct gn_id *writer);
+/* Removes an entry in the open batch, keeps it as a conflict (losers.h), and records the removal for the watches. */
+GN_MUST_CHECK enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE]);
 /* Marks the check of all entries as finished, in memory and in the open batch. */
 void gn_replica_end_check(struct gn_replica *r);
 /* Rolls back the open batch after one of its writes has failed. */

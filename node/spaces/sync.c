@@ -12,9 +12,12 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/absence.h"
+#include "node/spaces/first_sync.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/older.h"
 #include "node/spaces/pings.h"
+#include "node/spaces/recheck.h"
 #include "node/spaces/source.h"
 #include "node/spaces/verify.h"
 #include "rpc/api/spaces.h"
@@ -274,12 +277,15 @@ static void note_completed(struct exchange *m)
                                         .cut = gn_kv_session_was_cut(m->session),
                                         .refused_there = m->refused,
                                         .withheld = gn_kv_session_has_withheld(m->session),
-                                        .is_incomplete = gn_kv_session_is_peer_incomplete(m->session),
+                                        .is_incomplete =
+                                            gn_first_sync_doubts(m->space->members, &m->peer.id, m->session),
                                         .refused_here = why_refused_here(m),
                                         .adopted = m->adopted};
     gn_members_synced(m->space->members, &m->peer.id, &sync);
     if (!sync.cut && !m->refused)
         gn_members_note_has(m->space->members, &m->peer.id, m->change);
+    if (!sync.cut && !m->refused && sync.refused_here == GN_KV_REFUSALS && !m->space->leaving)
+        gn_absence_synced(m->space->replica, m->session, gn_members_is_incomplete(m->space->members));
     gn_revocations_synced(m->space->revocations, &m->peer.id, &sync);
 }
 
@@ -334,12 +340,13 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
                                      .writer =
                                          ticket->is_owner || ticket->can_write ? gn_replica_writer(sp->replica) : NULL,
                                      .proves_writer = true,
-                                     .is_incomplete = gn_members_is_incomplete(sp->members),
+                                     .is_incomplete = gn_first_sync_lacks_entries(sp->members),
                                      .begins = begins,
                                      .wall_ms = gn_os_clock_wall_ms()};
     memcpy(c.read_key, gn_replica_traffic_key(sp->replica, peer), sizeof c.read_key);
     gn_rng_bytes(sp->sync->env->rng, c.nonce, sizeof c.nonce);
     gn_kv_session_mark_nonce(c.nonce);
+    gn_absence_configure(&c, sp->replica);
     return c;
 }
 
@@ -422,9 +429,8 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
         return;
     if (!m->refused)
         m->space->problem[0] = '\0'; /* Clear the message, because the problem is resolved. */
-    else if (result->refused[GN_KV_REFUSED_AHEAD] > 0)
-        /* Give new versions to entries that were written before the local clock was corrected. */
-        gn_replica_check_again(m->space->replica);
+    else if (result->refused[GN_KV_REFUSED_AHEAD] > 0 && gn_kv_session_clocks_agree(m->session))
+        gn_replica_redate(m->space->replica);
 }
 
 static void note_store_error(struct gn_sync_space *sp, enum gn_err err)

@@ -33,27 +33,46 @@ static void merge_oldest_into_floor(struct version_vector *v)
     v->items[oldest] = v->items[--v->len];
 }
 
+/* Removes the oldest item that is followed by at least `later_min` items of the same node. Returns the new length. */
+static size_t omit_earlier_run(struct gn_kv_seen *items, size_t len, unsigned later_min)
+{
+    size_t oldest = len;
+    for (size_t i = 0; i < len; i++) {
+        unsigned later = 0;
+        for (size_t k = 0; k < len; k++)
+            later +=
+                gn_kv_conflict_is_same_node(items[k].author, items[i].author) && items[k].version > items[i].version;
+        if (later >= later_min && (oldest == len || items[i].version < items[oldest].version))
+            oldest = i;
+    }
+    if (oldest < len)
+        items[oldest] = items[--len];
+    return len;
+}
+
 void gn_kv_conflict_inherit(struct gn_kv_entry *e, const struct gn_kv_entry *stored)
 {
     struct version_vector v = {0};
     e->seen_len = 0;
     if (!stored)
         return;
-    /* A version above e->version results from a wrong clock, and would hide the conflicts of later writes. */
+    /* A version above stored->version results from a wrong clock, and would hide the conflicts of later writes. */
     for (size_t i = 0; i < stored->seen_len; i++)
-        if (stored->seen[i].version < e->version)
+        if (stored->seen[i].version <= stored->version)
             raise_version(&v, stored->seen[i]);
     if (stored->is_grouped)
         raise_version(&v, (struct gn_kv_seen){stored->author, stored->version});
     else
-        v.floor = stored->version < e->version ? stored->version : e->version - 1U;
+        v.floor = stored->version;
+    v.len = omit_earlier_run(v.items, v.len, GN_KV_RUNS_MAX);
+    if (v.len + (v.floor > 0) > GN_KV_SEEN_MAX)
+        v.len = omit_earlier_run(v.items, v.len, 1);
     while (v.len + (v.floor > 0) > GN_KV_SEEN_MAX)
         merge_oldest_into_floor(&v);
     if (v.floor > 0)
         e->seen[e->seen_len++] = (struct gn_kv_seen){GN_KV_ANY_AUTHOR, v.floor};
     for (size_t i = 0; i < v.len; i++)
-        if (v.items[i].version > v.floor)
-            e->seen[e->seen_len++] = v.items[i];
+        e->seen[e->seen_len++] = v.items[i];
 }
 
 uint64_t gn_kv_conflict_author(const struct gn_id *space, const struct gn_id *node, const struct gn_crypto *crypto)
@@ -71,32 +90,56 @@ bool gn_kv_conflict_is_resolved(const struct gn_kv_entry *e, struct gn_kv_seen l
     return false;
 }
 
-void gn_kv_conflict_resolve(struct gn_kv_entry *e, struct gn_kv_seen loser)
+void gn_kv_conflict_resolve(struct gn_kv_entry *e, const struct gn_kv_seen *losers, size_t len)
 {
-    if (e->seen_len < GN_KV_SEEN_MAX && !gn_kv_conflict_is_resolved(e, loser))
-        e->seen[e->seen_len++] = loser;
+    for (size_t i = 0; i < len && e->seen_len + len > GN_KV_SEEN_MAX; i++)
+        e->seen_len = (uint8_t)omit_earlier_run(e->seen, e->seen_len, 1);
+    for (size_t i = 0; i < len && e->seen_len < GN_KV_SEEN_MAX; i++)
+        if (!gn_kv_conflict_is_resolved(e, losers[i]))
+            e->seen[e->seen_len++] = losers[i];
 }
 
-static bool may_have_seen(const struct gn_kv_entry *winner, const struct gn_kv_entry *loser)
+bool gn_kv_conflict_is_same_write(const struct gn_kv_entry *a, const struct gn_kv_entry *b)
 {
-    /* Format 1 has no history and no author. It may also be a copy of an entry of format 2, with the same version. */
-    if (!winner->is_grouped || (!loser->is_grouped && loser->version >= winner->version))
-        return true;
-    if (loser->author == winner->author && loser->version >= winner->version)
-        return true;
+    return a->version == b->version && (a->author == b->author || !a->is_grouped || !b->is_grouped);
+}
+
+/* Returns true if the run that wrote `loser` is older than all of its node's runs that fit into the winner's list. */
+static bool is_omitted_run(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
+{
+    unsigned runs = 0;
+    for (size_t i = 0; i < winner->seen_len; i++) {
+        if (!gn_kv_conflict_is_same_node(winner->seen[i].author, loser->author))
+            continue;
+        if (winner->seen[i].version <= loser->version)
+            return false;
+        runs++;
+    }
+    return runs >= (winner->seen_len == GN_KV_SEEN_MAX ? 1U : GN_KV_RUNS_MAX);
+}
+
+enum gn_kv_order gn_kv_conflict_order(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
+{
+    enum gn_kv_order order = GN_KV_CONCURRENT;
+    if (gn_kv_conflict_is_same_write(loser, winner))
+        return GN_KV_SEEN;
+    if (!winner->is_grouped && winner->version > loser->version)
+        return loser->is_grouped ? GN_KV_UNCERTAIN : GN_KV_SEEN;
     for (size_t i = 0; i < winner->seen_len; i++) {
         const struct gn_kv_seen *seen = &winner->seen[i];
-        if (seen->version >= loser->version &&
-            (seen->author == loser->author || seen->author == GN_KV_ANY_AUTHOR || !loser->is_grouped))
-            return true;
+        if (seen->version < loser->version)
+            continue;
+        if (seen->author == loser->author || !loser->is_grouped)
+            return GN_KV_SEEN;
+        if (seen->author == GN_KV_ANY_AUTHOR)
+            order = GN_KV_UNCERTAIN;
     }
-    return false;
+    return is_omitted_run(loser, winner) ? GN_KV_SEEN : order;
 }
 
-bool gn_kv_conflict_is_possible(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner, gn_wall_s wall)
+bool gn_kv_conflict_has_effect(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner, gn_wall_s wall)
 {
-    const bool is_deletion = (loser->flags & GN_KV_TOMBSTONE) != 0;
-    return !may_have_seen(winner, loser) && gn_kv_entry_is_live(is_deletion ? winner : loser, wall);
+    return gn_kv_entry_is_live((loser->flags & GN_KV_TOMBSTONE) ? winner : loser, wall);
 }
 
 bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)

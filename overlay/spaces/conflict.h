@@ -1,9 +1,9 @@
 /* overlay/spaces/conflict.h - decides whether two writes of a key are concurrent, and encodes the losing write.
  *
  * An entry of format 2 has a version vector, `seen`, with the last version of its key that its author had seen from
- * each author. An item with the author GN_KV_ANY_AUTHOR applies to all authors. It replaces history that is unknown or
- * does not fit, so such history can hide a conflict, but never causes a false conflict. The rules are specified in
- * docs/reference/protocol.md, "Conflicts".
+ * each author. An author is one run of one node, because a node that was restored from a backup has not seen all of its
+ * earlier writes. An item with the author GN_KV_ANY_AUTHOR replaces history that is unknown or does not fit. The rules
+ * are specified in docs/reference/protocol.md, "Conflicts".
  */
 #ifndef GN_OVERLAY_SPACES_CONFLICT_H
 #define GN_OVERLAY_SPACES_CONFLICT_H
@@ -11,18 +11,35 @@
 #include "overlay/spaces/entry.h"
 
 #define GN_KV_ANY_AUTHOR 0U
+#define GN_KV_RUN_BITS UINT64_C(0xfffffe) /* The bits of an author that differ between the runs of one node. */
+#define GN_KV_RUNS_MAX 3U                 /* A version vector names this many runs of one node. */
 
-/* Returns the author of a node's writes to a space. It survives a restart and a change of the writer key. */
+/* Returns an author for a node's writes to a space. The result is odd, and does not depend on the writer key. */
 uint64_t gn_kv_conflict_author(const struct gn_id *space, const struct gn_id *node, const struct gn_crypto *crypto);
-/* Fills e->seen for a write that replaces `stored`, which may be NULL. e->version must be set. */
+
+static inline bool gn_kv_conflict_is_same_node(uint64_t author, uint64_t other)
+{
+    return ((author ^ other) & ~GN_KV_RUN_BITS) == 0;
+}
+
+/* Fills e->seen for a write that replaces `stored`, which may be NULL. */
 void gn_kv_conflict_inherit(struct gn_kv_entry *e, const struct gn_kv_entry *stored);
-/* Adds a losing write to e->seen, so that other members remove that conflict. Does nothing if the list is full. */
-void gn_kv_conflict_resolve(struct gn_kv_entry *e, struct gn_kv_seen loser);
+/* Adds as many losing writes to e->seen as fit, so that other members remove those conflicts. */
+void gn_kv_conflict_resolve(struct gn_kv_entry *e, const struct gn_kv_seen *losers, size_t len);
 /* Returns true if e->seen contains exactly this write, which means that the author of `e` replaced it knowingly. */
 bool gn_kv_conflict_is_resolved(const struct gn_kv_entry *e, struct gn_kv_seen loser);
-/* Returns true if the author of `winner` had certainly not seen `loser`, and the two entries have different effects
- * unless their values are equal. The caller compares the values, because they may be encrypted. */
-bool gn_kv_conflict_is_possible(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner, gn_wall_s wall);
+/* Returns true if both entries are the same write, which may have been signed again. */
+bool gn_kv_conflict_is_same_write(const struct gn_kv_entry *a, const struct gn_kv_entry *b);
+
+enum gn_kv_order {
+    GN_KV_SEEN,       /* The winner has replaced the loser knowingly, or both entries lack a history (format 1). */
+    GN_KV_UNCERTAIN,  /* The winner's history is incomplete. */
+    GN_KV_CONCURRENT, /* The winner's author had not seen the loser. */
+};
+enum gn_kv_order gn_kv_conflict_order(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner);
+/* Returns true if the two entries have different effects unless their values are equal. The caller compares the values,
+ * because they may be encrypted. */
+bool gn_kv_conflict_has_effect(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner, gn_wall_s wall);
 /* Returns true if equal values would make the two entries equivalent. */
 bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner);
 

@@ -17,6 +17,8 @@
              */
 
 static const uint8_t release_marker[GN_KV_MARKER] = {'g', 'n', '/', '2'};
+static const uint8_t history_marker[GN_KV_MARKER] = {'g', 'n', '/', '3'};
+#define HISTORY_MARKER_AT (GN_KV_NONCE - 2U * GN_KV_MARKER)
 
 enum gn_kv_frame {
     GN_KV_HELLO_FRAME = 1,
@@ -31,6 +33,7 @@ enum gn_kv_frame {
     GN_KV_CLOCK_FRAME,
     GN_KV_PUSH_FRAME,
     GN_KV_RELEASES_FRAME,
+    GN_KV_HISTORY_FRAME,
 };
 
 struct gn_kv_session {
@@ -45,6 +48,7 @@ struct gn_kv_session {
     unsigned skips;            /* Number of entries that the current call of gn_kv_session_write has not had to send. */
     struct gn_map sent_groups; /* The set of groups with several entries that have been sent. */
     uint64_t peer_writers_mark, peer_wall_ms;
+    struct gn_kv_history peer_history;
     uint8_t peer_nonce[GN_KV_NONCE];
     uint32_t unanswered; /* Number of RANGES frames that the initiator has sent and the peer has not answered yet. */
     uint32_t records;    /* Number of reconciliation records received. */
@@ -154,6 +158,17 @@ static void write_releases(struct gn_kv_session *s, struct gn_writer *w)
     end_kv_frame(w, at);
 }
 
+static void write_history(const struct gn_kv_session *s, struct gn_writer *w)
+{
+    if (!s->config.screen || s->is_peer_older ||
+        memcmp(s->peer_nonce + HISTORY_MARKER_AT, history_marker, GN_KV_MARKER) != 0)
+        return;
+    const size_t at = begin_kv_frame(w, GN_KV_HISTORY_FRAME);
+    gn_writer_u64(w, s->config.history.forgotten);
+    gn_writer_u64(w, s->config.history.informed);
+    end_kv_frame(w, at);
+}
+
 static void write_members(struct gn_kv_session *s, struct gn_writer *w)
 {
     const size_t len = s->config.members_len < GN_KV_MEMBERS_MAX ? s->config.members_len : GN_KV_MEMBERS_MAX;
@@ -258,10 +273,13 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
     GN_CHECK(s->hello_received && s->writers_sent);
     while (!gn_kv_session_has_yielded(s) && !(err = next_entry(s, &item, &group, place))) {
         const bool is_first = w->len - at == GN_KV_HEADER;
-        err = group ? item_for_group(s, &item, group) : GN_OK;
-        if (err)
+        if (s->peer_history.forgotten > 0 && !s->is_peer_incomplete)
+            err = s->config.screen(s->config.screen_data, item, s->peer_history.forgotten);
+        if (!err && group)
+            err = item_for_group(s, &item, group);
+        if (err && err != GN_E_STALE)
             return err;
-        if (item.len == 0)
+        if (err || item.len == 0)
             s->skips++;
         else if (is_first || w->len - at + 3U + item.len <= GN_KV_FRAME)
             write_item(s, w, item, group);
@@ -276,7 +294,7 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
         w->len = at;
     else
         end_kv_frame(w, at);
-    return err == GN_E_NOT_FOUND ? GN_OK : err;
+    return err == GN_E_NOT_FOUND || err == GN_E_STALE ? GN_OK : err;
 }
 
 static void write_result(struct gn_kv_session *s, struct gn_writer *w)
@@ -297,7 +315,8 @@ bool gn_kv_session_omits_result(const struct gn_kv_session *s)
     return s->has_withheld && !(s->clock_received && gn_kv_clock_agrees(clock_offset_ms(s)));
 }
 
-/* Takes the next step of the protocol, which writes at most one frame. Returns false if nothing can be sent yet. */
+/* Takes the next step of the protocol, which writes at most GN_KV_FRAME_MAX bytes. Returns false if nothing can be sent
+ * yet. */
 static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err *err)
 {
     if (s->is_push) {
@@ -315,6 +334,7 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
     } else if (!s->releases_sent) {
         write_releases(s, w);
     } else if (!s->members_sent) {
+        write_history(s, w);
         write_members(s, w);
     } else if (s->range_tasks.len > 0) {
         *err = write_ranges(s, w);
@@ -460,6 +480,8 @@ enum gn_err gn_kv_session_new(struct gn_kv_session **out, const struct gn_kv_ses
         return GN_E_NO_MEMORY;
     memset(s, 0, offsetof(struct gn_kv_session, in)); /* A push uses only a small part of the buffer. */
     s->config = *config;
+    if (config->screen)
+        memcpy(s->config.nonce + HISTORY_MARKER_AT, history_marker, GN_KV_MARKER);
     gn_map_init(&s->sent_groups, config->alloc, sizeof(uint64_t), 0, GN_KV_GROUPS_MAX);
     s->ranges.set = &config->source->set;
     *out = s;
@@ -506,6 +528,21 @@ bool gn_kv_session_has_withheld(const struct gn_kv_session *s)
 bool gn_kv_session_has_yielded(const struct gn_kv_session *s)
 {
     return s->skips >= GN_KV_SKIPS_MAX;
+}
+
+struct gn_kv_history gn_kv_session_peer_history(const struct gn_kv_session *s)
+{
+    return s->peer_history;
+}
+
+bool gn_kv_session_clocks_agree(const struct gn_kv_session *s)
+{
+    return gn_kv_clock_agrees(clock_offset_ms(s));
+}
+
+gn_wall_s gn_kv_session_time(const struct gn_kv_session *s)
+{
+    return gn_time_min(s->peer_wall_ms, s->config.wall_ms) / 1000U;
 }
 
 bool gn_kv_session_was_cut(const struct gn_kv_session *s)
@@ -566,6 +603,15 @@ static enum gn_err handle_clock(struct gn_kv_session *s, struct gn_kv_event *eve
         return GN_E_AUTH;
     event->type = GN_KV_EVENT_CLOCK;
     event->clock_ms = clock_offset_ms(s);
+    return GN_OK;
+}
+
+static enum gn_err handle_history(struct gn_kv_session *s, struct gn_reader *body)
+{
+    if (!s->config.screen || gn_reader_left(body) != 2U * sizeof(uint64_t))
+        return GN_E_MALFORMED;
+    s->peer_history.forgotten = gn_reader_u64(body);
+    s->peer_history.informed = gn_reader_u64(body);
     return GN_OK;
 }
 
@@ -643,6 +689,8 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
         return handle_hello(s, event, &body);
     case GN_KV_CLOCK_FRAME:
         return handle_clock(s, event, &body);
+    case GN_KV_HISTORY_FRAME:
+        return handle_history(s, &body);
     case GN_KV_RANGES_FRAME:
         return handle_ranges(s, &body);
     case GN_KV_ANSWERED_FRAME:

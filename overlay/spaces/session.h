@@ -12,6 +12,7 @@
  *   MEMBERS  9  repeated: id 32 | length u8 | address; lists other members that the receiver can sync with.
  *               An empty MEMBERS frame says that the sender's replica is incomplete.
  *   RELEASES 12  concatenated records (releases.h); never sent to a peer of an older release
+ *   HISTORY 13  forgotten u64 | informed u64 (struct gn_kv_history); sent only if the peer's nonce ends with "gn/3gn/2"
  *   RANGES   3  reconciliation records (overlay/sync/ranges.h)
  *   ANSWERED 4  one RANGES frame from the initiator has been answered completely
  *   ENTRIES  5  repeated: length u24 | item (group.h)
@@ -76,19 +77,30 @@ struct gn_kv_source {
     void *ctx;
 };
 
+/* The deletions that a replica knows, in Unix seconds. A time of 0 is unknown. */
+struct gn_kv_history {
+    gn_wall_s forgotten; /* The date of the latest deletion whose tombstone was discarded. */
+    gn_wall_s informed;  /* The replica has received the deletions up to this time. */
+};
+
 struct gn_kv_session_config {
     const struct gn_alloc *alloc;
     const struct gn_crypto *crypto;
     const struct gn_kv_source *source;
     const struct gn_kv_writers *writers;
     struct gn_slice releases; /* The encoded records for the RELEASES frame. */
+    struct gn_kv_history history;
+    /* Called before an entry is sent to a complete peer that has forgotten deletions. Returns GN_E_STALE to skip the
+     * entry, and may then remove it. Any other error ends the session. If this is NULL, HISTORY is not exchanged. */
+    enum gn_err (*screen)(void *data, struct gn_slice entry, gn_wall_s forgotten);
+    void *screen_data;
     uint8_t read_key[32];
     struct gn_id self, peer;
     const struct gn_id *writer; /* Public key that `crypto` signs with (borrowed), or NULL if this node is read-only. */
     /* If true, this node sends a CLOCK frame to prove which writer it is, even when the two clocks agree. */
     bool proves_writer;
-    bool is_incomplete; /* True if this node has joined the space, and has never synced with a complete replica. */
-    bool begins;        /* True if this node opened the stream. */
+    bool is_incomplete;         /* True if this node's replica is known to lack entries. */
+    bool begins;                /* True if this node opened the stream. */
     uint8_t nonce[GN_KV_NONCE]; /* Random bytes, chosen for each session. See gn_kv_session_mark_nonce. */
     uint64_t wall_ms;
     /* Members to list in the MEMBERS frame. The array is borrowed until the first gn_kv_session_write after the
@@ -181,6 +193,10 @@ GN_MUST_CHECK enum gn_err gn_kv_session_write(struct gn_kv_session *s, uint8_t *
 bool gn_kv_session_is_ending(const struct gn_kv_session *s);
 /* Returns true if both sides have sent their last frame. */
 bool gn_kv_session_is_over(const struct gn_kv_session *s);
+struct gn_kv_history gn_kv_session_peer_history(const struct gn_kv_session *s);
+/* These two functions compare the clocks in the HELLO frames. The second returns the time of the slower clock. */
+bool gn_kv_session_clocks_agree(const struct gn_kv_session *s);
+gn_wall_s gn_kv_session_time(const struct gn_kv_session *s);
 bool gn_kv_session_was_cut(const struct gn_kv_session *s);
 bool gn_kv_session_is_peer_incomplete(const struct gn_kv_session *s);
 /* Returns true if the peer's HELLO has arrived, and shows that the peer's release does not accept groups. */

@@ -1,11 +1,8 @@
 /* overlay/spaces/validate.c - decides whether a replica accepts an entry. */
 #include "overlay/spaces/validate.h"
 
-static bool is_stored_valid(const struct gn_kv_rank *stored, const struct gn_kv_writers *writers, uint64_t wall_ms)
-{
-    return stored && !gn_kv_version_is_ahead(stored->version, wall_ms) &&
-           gn_kv_writers_may_keep(writers, &stored->writer, stored->version);
-}
+/* A write must exceed the stored version, so it may follow that version by this much even if both are in the future. */
+#define SUCCESSOR_MS 1000U
 
 struct gn_kv_rank gn_kv_rank_of(const struct gn_kv_entry *e, const struct gn_id *hash)
 {
@@ -15,11 +12,13 @@ struct gn_kv_rank gn_kv_rank_of(const struct gn_kv_entry *e, const struct gn_id 
 enum gn_err gn_kv_judge_unsigned(const struct gn_kv_rank *rank, const struct gn_kv_entry *e,
                                  const struct gn_kv_rank *stored, const struct gn_kv_writers *writers, uint64_t wall_ms)
 {
-    if (gn_kv_entry_ends(e) <= wall_ms / 1000U)
+    const bool has_stored = stored && gn_kv_writers_may_keep(writers, &stored->writer, stored->version);
+    if (gn_kv_entry_ends(e) <= wall_ms / 1000U && !(has_stored && e->version > stored->version))
         return GN_E_EXPIRED;
-    if (gn_kv_version_is_ahead(e->version, wall_ms))
+    const bool follows_stored = has_stored && gn_kv_version_is_ahead(stored->version, wall_ms) &&
+                                e->version <= stored->version + gn_kv_version_at(SUCCESSOR_MS);
+    if (gn_kv_version_is_ahead(e->version, wall_ms) && !follows_stored)
         return GN_E_LIMIT;
-    const bool has_stored = is_stored_valid(stored, writers, wall_ms);
     if (has_stored && e->version <= stored->version && gn_kv_writers_is_frozen(writers, &e->writer))
         return GN_E_STALE;
     enum gn_err err = gn_kv_writers_check_entry(writers, e);

@@ -10,12 +10,12 @@
 #include "overlay/spaces/writers.h"
 
 /* Returns GN_OK if `e` should replace the stored entry for its key. `stored` is the rank of the stored entry, or
- * NULL if there is none. A stored entry is ignored if it is dated in the future or if its writer's grant no longer
+ * NULL if there is none. A stored entry is ignored only if its writer's grant no longer
  * covers it. Always fills `*rank` with the rank of `e`.
  *
  * Errors:
- *   GN_E_EXPIRED     The entry was deleted or expired more than GN_KV_MARK_S ago.
- *   GN_E_LIMIT       The entry is dated more than GN_KV_DRIFT_MS in the future.
+ *   GN_E_EXPIRED     The entry was deleted or expired more than GN_KV_MARK_S ago, and replaces nothing.
+ *   GN_E_LIMIT       The entry is dated more than GN_KV_DRIFT_MS in the future, unlike the stored entry.
  *   GN_E_NOT_FOUND   The writer has no grant.
  *   GN_E_PERMISSION  The writer has been revoked.
  *   GN_E_STALE       The stored entry is identical or newer.

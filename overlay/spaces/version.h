@@ -25,8 +25,8 @@ static inline uint64_t gn_kv_version_ms(uint64_t version)
     return version >> GN_KV_VERSION_SHIFT;
 }
 
-/* Returns true if `version` is more than GN_KV_DRIFT_MS in the future. An entry with such a version is treated as
- * invalid even if it is already stored. */
+/* Returns true if `version` is more than GN_KV_DRIFT_MS in the future. This applies only to arriving entries,
+ * because a stored entry in the future can also mean that the local clock is slow. */
 static inline bool gn_kv_version_is_ahead(uint64_t version, uint64_t wall_ms)
 {
     return gn_kv_version_ms(version) > wall_ms + GN_KV_DRIFT_MS;

@@ -44,15 +44,13 @@ void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv
                        const struct gn_kv_entry *stored, uint64_t wall_ms)
 {
     const gn_wall_s wall = wall_ms / 1000U;
-    /* If `*seen` is too far in the future, it must not take precedence over a valid stored version. The new version
-     * could otherwise be lower than the stored one, and the other members would keep the stored entry. */
-    if (gn_kv_version_is_ahead(*seen, wall_ms))
-        *seen = 0;
-    if (stored && stored->version > *seen && !gn_kv_version_is_ahead(stored->version, wall_ms))
-        *seen = stored->version;
     e->flags = change->del ? GN_KV_TOMBSTONE : 0;
     e->expires = change->del ? wall : change->ttl_s ? wall + change->ttl_s : 0;
     e->version = gn_kv_version_next(seen, wall_ms);
+    if (stored && stored->version >= e->version)
+        e->version = stored->version + 1U;
+    if (!gn_kv_version_is_ahead(e->version, wall_ms))
+        *seen = e->version;
     gn_kv_conflict_inherit(e, stored);
 }
 

@@ -36,8 +36,8 @@ bool gn_kv_write_allows(const struct gn_kv_change *change, uint64_t current);
 void gn_kv_write_explain(char out[GN_KV_CONFLICT_MAX], const struct gn_kv_change *change, uint64_t current);
 
 /* Sets the flags, version, expiry and version vector of `e` for a local write. `stored` is the current entry for the
- * key, or NULL. The new version is saved in `*seen`. It is higher than both `*seen` and the stored version, except that
- * either of them is ignored if it is too far in the future. */
+ * key, or NULL. The new version is always higher than the stored version. It also exceeds `*seen` and replaces it,
+ * unless one of the two is too far in the future. */
 void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv_change *change,
                        const struct gn_kv_entry *stored, uint64_t wall_ms);
 /* Checks the condition in `change`. Returns GN_E_CONFLICT if the condition is not met. Returns GN_E_NOT_FOUND if

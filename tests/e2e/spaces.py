@@ -365,9 +365,10 @@ def a_clock_a_year_ahead_is_told_and_does_no_harm():
         env, move = movable_clock(swarm.dir)
         if not env:
             return f"SKIPPED: {move}"
-        a, = swarm.start(1)
+        a, witness = swarm.start(2)
         b, = swarm.start(1, env=env)
         space = a.json("POST", "/v1/spaces", {})["id"]
+        join(a, space, witness)
         move(365 * 86400)
         join(a, space, b)
         put(a, space, "k", "a")
@@ -379,7 +380,7 @@ def a_clock_a_year_ahead_is_told_and_does_no_harm():
         wait_for("the others to take it", lambda: get(a, space, "k") == "c")
 
 
-def who_cannot_be_trusted_or_is_gone_forbids_nothing_with_his_clock():
+def one_member_with_a_slow_clock_blocks_no_writes():
     with Swarm() as swarm:
         env, move = movable_clock(swarm.dir)
         if not env:
@@ -393,10 +394,7 @@ def who_cannot_be_trusted_or_is_gone_forbids_nothing_with_his_clock():
         wait_for("all to meet", lambda: all(s["reached"] == 1 for s in a.json("GET", "/v1/spaces")["spaces"]))
         put(a, spaces["keep"], "k", "v")
         put(a, spaces["read"], "k", "v")
-        put(a, spaces["write"], "k", "v", 403)
-        b.kill()
-        a.json("POST", f"/v1/spaces/{spaces['write']}/tickets", {"right": "write"})  # a change, of which b is to hear at once
-        wait_for("b to be missed", lambda: a.ask("PUT", f"/v1/kv/{spaces['write']}/k", b"v")[0] == 200, 60)
+        put(a, spaces["write"], "k", "v")
 
 
 def names_of_keys_do_not_drive_the_terminal():
@@ -543,7 +541,7 @@ if __name__ == "__main__":
          a_public_space_is_read_from_any_node, a_sealed_space_is_read_by_its_members_alone, the_own_space_is_watched_like_any_other,
          a_watcher_hears_of_changes_and_goes_on_where_it_stopped,
          a_watcher_that_reads_late_misses_nothing, a_version_is_compared_and_set_once, a_clock_a_year_ahead_is_told_and_does_no_harm,
-         who_cannot_be_trusted_or_is_gone_forbids_nothing_with_his_clock, names_of_keys_do_not_drive_the_terminal,
+         one_member_with_a_slow_clock_blocks_no_writes, names_of_keys_do_not_drive_the_terminal,
          a_full_store_is_a_clear_error_and_the_rest_goes_on,
          a_cut_network_heals_in_seconds, the_example_is_a_store_that_survives_partitions,
          killed_while_writing_no_acknowledged_write_is_lost)

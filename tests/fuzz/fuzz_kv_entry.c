@@ -44,7 +44,7 @@ static void check_successor(const struct gn_kv_entry *stored)
 {
     struct gn_kv_entry next = {.is_grouped = true, .author = 1, .version = stored->version + 1U};
     gn_kv_conflict_inherit(&next, stored);
-    GN_CHECK(next.seen_len <= GN_KV_SEEN_MAX && !gn_kv_conflict_is_possible(stored, &next, 0));
+    GN_CHECK(next.seen_len <= GN_KV_SEEN_MAX && gn_kv_conflict_order(stored, &next) != GN_KV_CONCURRENT);
 }
 
 static void check_loser(struct gn_slice in)

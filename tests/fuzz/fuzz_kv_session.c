@@ -22,6 +22,12 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
     return 0;
 }
 
+static enum gn_err skip_some(void *data, struct gn_slice entry, gn_wall_s forgotten)
+{
+    (void)data;
+    return (entry.data[entry.len - 1U] ^ forgotten) & 1U ? GN_E_STALE : GN_OK;
+}
+
 static struct gn_kv_session *open_session(const struct gn_kv_replica *r, const struct gn_kv_replica *peer, bool begins)
 {
     struct gn_kv_session *s = NULL;
@@ -29,6 +35,7 @@ static struct gn_kv_session *open_session(const struct gn_kv_replica *r, const s
                                                 .crypto = &r->crypto,
                                                 .source = &r->source,
                                                 .writers = &r->writers,
+                                                .screen = skip_some,
                                                 .self = r->self,
                                                 .peer = peer->self,
                                                 .begins = begins,

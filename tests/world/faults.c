@@ -11,7 +11,7 @@
 #include "transport/nat/relay/relay.h"
 
 #define CLOCK_ERROR_MAX_S 120U
-#define CLOCK_BEHIND_MAX_S (400U * 86400U)
+#define CLOCK_STEP_MAX_S (400U * 86400U)
 #define MTU_MIN 1280U
 #define KBIT_MIN 1000U
 
@@ -352,7 +352,7 @@ void faults_heal(void)
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
         struct machine *m = machine_at(node);
         *volume_faults(m) = (struct volume_faults){0};
-        m->wall_offset_s = m->wall_offset_s < 0 ? 0 : m->wall_offset_s;
+        m->wall_offset_s = m->wall_offset_s < 0 || m->wall_offset_s > CLOCK_ERROR_MAX_S ? 0 : m->wall_offset_s;
     }
     network_split(0, NULL);
     network_publish_name(machine_at(SEED_NODE));
@@ -401,9 +401,7 @@ const struct verb fault_verbs[] = {
       {"clock-ahead-s", CLOCK_ERROR_MAX_S, NULL}}},
     {"start", run_start, {NODE_PARAMETER}},
     {"stop", run_stop, {NODE_PARAMETER, {"by", 0, "signal|crash|suspend|power"}}},
-    {"clock",
-     run_clock,
-     {NODE_PARAMETER, {"ahead-s", CLOCK_ERROR_MAX_S, NULL}, {"behind-s", CLOCK_BEHIND_MAX_S, NULL}}},
+    {"clock", run_clock, {NODE_PARAMETER, {"ahead-s", CLOCK_STEP_MAX_S, NULL}, {"behind-s", CLOCK_STEP_MAX_S, NULL}}},
     {"backup", run_backup, {NODE_PARAMETER}},
     {"restore", run_restore, {NODE_PARAMETER}},
     {"move", run_move, {NODE_PARAMETER, SITE_PARAMETER}},

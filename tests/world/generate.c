@@ -772,6 +772,82 @@ void generate_rekey_plan(struct plan *out, uint64_t seed, unsigned nodes)
         add_rekeyed_space(g);
 }
 
+/* ---- Histories of keys ---- */
+
+static void add_key_updates(struct generator *g, unsigned count, unsigned from_ms, unsigned span_ms)
+{
+    for (; count > 0; count--) {
+        const unsigned at_ms = from_ms + below(g, span_ms), node = 1 + below(g, g->nodes - 1), key = below(g, 4);
+        add(g, at_ms, "update node=%u key=%u batch=%s task=%s", node, key, at_ms % 3 ? "no" : "yes",
+            PICK_WORD(g, "put", "put", "delete"));
+        add(g, at_ms + 1000, "update node=%u key=%u task=read", 1 + below(g, g->nodes - 1), key);
+    }
+}
+
+/* The clock is wrong at boot, or is set while the node runs. Only the clock of node 2 is ever fast. */
+static void add_wrong_clock(struct generator *g, unsigned at_ms, unsigned node)
+{
+    const char *direction = node == 2 && chance(g, 40) ? "ahead" : "behind";
+    const unsigned error_s = PICK(g, 1200, 1200, 7200, 60 * 86400);
+    for (unsigned i = 0; i < 2; i++, at_ms += 5000 + below(g, 20000)) {
+        if (chance(g, 50))
+            add(g, at_ms, "stop node=%u by=crash", node);
+        add(g, at_ms + 1, "clock node=%u %s-s=%u", node, direction, i == 0 ? error_s : 0);
+        add(g, at_ms + 2, "start node=%u", node);
+    }
+}
+
+/* Some members stop for 40 days. The other members either sync every ten days, or are away too. */
+static void add_absence(struct generator *g, unsigned at_ms)
+{
+    const unsigned steps = PICK(g, 1, 4, 4);
+    for (unsigned count = PICK(g, 1, 1, 2); count > 0; count--) {
+        const unsigned node = 1 + below(g, g->nodes - 1);
+        if (chance(g, 50))
+            add(g, at_ms, "uplink site=%u state=down", g->site_of[node]);
+        add(g, at_ms + 5000, "stop node=%u by=%s", node, PICK_WORD(g, "signal", "crash"));
+        add(g, at_ms + 10000, "uplink site=%u state=up", g->site_of[node]);
+        add(g, at_ms + 20000 * steps + 15000 + below(g, 120000), "start node=%u", node);
+    }
+    add_key_updates(g, 12, at_ms, 15000);
+    for (unsigned i = 1; i <= steps; i++)
+        add(g, at_ms + 10000 + 20000 * i, "skip days=%u", 40 / steps);
+    add_key_updates(g, PICK(g, 0, 0, 4), at_ms + 30000, 200000);
+}
+
+void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
+{
+    struct generator generator = {.plan = out, .duration_ms = 60000}, *g = &generator;
+    out->seed = seed;
+    out->len = 0;
+    gn_rng_init_test(&g->rng, seed, 3);
+    g->nodes = nodes > 0 ? nodes : 3 + below(g, 3);
+    for (unsigned node = 0; node < g->nodes; node++) {
+        g->site_of[node] = node;
+        add(g, 1 + 100 * node, "start node=%u", node);
+        if (node > 1)
+            add(g, 7000, "join node=%u right=%s", node, node > 2 && chance(g, 25) ? "read" : "write");
+    }
+    add(g, 6000, "create node=1 sealed=%s", PICK_WORD(g, "no", "no", "yes"));
+    add_key_updates(g, PICK(g, 10, 30, 60), 10000, 50000);
+    if (chance(g, 40)) {
+        add_absence(g, 60000);
+        return;
+    }
+    for (unsigned count = 2 + below(g, 5); count > 0; count--) {
+        const unsigned at_ms = 12000 + below(g, 35000), node = 1 + below(g, g->nodes - 1);
+        if (chance(g, 35))
+            add_wrong_clock(g, at_ms, node);
+        else
+            add_fault(g, (enum fault)PICK(g, OUTAGE, OUTAGE, RESTART, RESTORE), at_ms, node);
+    }
+    if (chance(g, 40)) {
+        add(g, 15000, "split before-site=2");
+        add(g, 15000 + below(g, 20000), "revoke node=2 force=yes");
+        add(g, 30000 + below(g, 40000), "split before-site=0");
+    }
+}
+
 /* ---- Data centres ---- */
 
 static unsigned fleet_size(struct generator *g)

@@ -14,5 +14,7 @@ void generate_rotation_plan(struct plan *out, uint64_t seed, unsigned nodes);
 void generate_rekey_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but the plan changes and audits a data centre, which starts with `nodes` pods. */
 void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes);
+/* Works like generate_plan, but the members of one space update keys among wrong clocks and long absences. */
+void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes);
 
 #endif

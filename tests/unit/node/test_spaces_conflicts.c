@@ -6,6 +6,7 @@
 #include "node/spaces/conflicts.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/service.h"
+#include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
 
@@ -60,10 +61,11 @@ static struct gn_kv_entry earlier_entry(void)
         .writer = space, .version = winner_version - 5000U, .key = gn_slice_str("key"), .value = gn_slice_str("lost")};
 }
 
-static void keep_loser_of(uint64_t author)
+static void keep_loser_of(uint64_t author, uint64_t age)
 {
     struct gn_kv_entry e = earlier_entry();
     e.author = author;
+    e.version -= age;
     assert_int_equal(gn_kv_entry_encode_grouped(&e, buffer, sizeof buffer), GN_OK);
     assert_int_equal(gn_conflicts_keep(replica(), &e), GN_OK);
 }
@@ -91,16 +93,50 @@ static void a_late_loser_needs_a_valid_signature_and_is_kept_once(void **state)
     assert_int_equal(count_listed(), 0);
 }
 
+static uint64_t dismiss(uint64_t version)
+{
+    uint64_t count = 0;
+    assert_int_equal(gn_replica_reserve_urgent(replica()), GN_OK);
+    assert_int_equal(gn_losers_dismiss(gn_replica_losers(replica()), &count, gn_slice_str("key"), version), GN_OK);
+    return count;
+}
+
+static void a_record_of_release_0_2_0_is_listed_and_resolved(void **state)
+{
+    static const uint8_t key[] = {'k', 'e', 'y', 0, 0, 0, 0, 0, 0, 0, 0, 7};
+    uint8_t value[256];
+    struct gn_losers *losers = gn_replica_losers(replica());
+    struct gn_kv_entry e = earlier_entry();
+    (void)state;
+    e.author = 7;
+    assert_int_equal(gn_kv_entry_encode_grouped(&e, buffer, sizeof buffer), GN_OK);
+    const struct gn_space_aux record = {
+        .id = {losers->number, GN_SPACE_AUX_CONFLICT, gn_slice_of(key, sizeof key)},
+        .value = gn_kv_loser_encode(value, &(struct gn_kv_loser){.version = e.version, .entry = e}),
+        .ends = UINT64_MAX};
+    assert_int_equal(gn_replica_reserve_urgent(replica()), GN_OK);
+    assert_int_equal(gn_lmdb_aux_put(gn_lmdb_space_tables(losers->db), &record), GN_OK);
+    gn_losers_invalidate(losers);
+    keep_loser_of(7, 0);
+    keep_loser_of(7, 1);
+    assert_int_equal(dismiss(0), 2);
+    assert_int_equal(spaces_put(&sw, 0, &a, &space, "key", "merged"), GN_OK);
+    assert_int_equal(gn_replica_get(replica(), &e, gn_slice_str("key")), GN_OK);
+    for (uint64_t age = 0; age < 2; age++)
+        assert_true(gn_kv_conflict_is_resolved(&e, (struct gn_kv_seen){7, earlier_entry().version - age}));
+}
+
 static void a_key_keeps_a_limited_number_of_losers_and_always_the_local_one(void **state)
 {
     (void)state;
-    for (uint64_t author = 1; author <= 40; author++)
-        keep_loser_of(author);
-    assert_int_equal(count_listed(), GN_LOSERS_PER_KEY);
-    keep_loser_of(gn_replica_losers(replica())->author);
-    assert_int_equal(count_listed(), GN_LOSERS_PER_KEY + 1U);
+    keep_loser_of(gn_replica_losers(replica())->author, 1000);
+    for (uint64_t age = 100; age > 0; age--)
+        keep_loser_of(1, age);
     assert_int_equal(spaces_put(&sw, 0, &a, &space, "key", "merged"), GN_OK);
-    assert_int_equal(count_listed(), GN_LOSERS_PER_KEY + 1U);
+    assert_int_equal(count_listed(), GN_LOSERS_PER_KEY);
+    assert_int_equal(dismiss(earlier_entry().version - 100U), 0);
+    assert_int_equal(dismiss(earlier_entry().version - 1U), 1);
+    assert_int_equal(dismiss(earlier_entry().version - 1000U), 1);
     a = (struct spaces_answer){.call = {.finish = spaces_ignore}};
     gn_spaces_dismiss_conflicts(sw.members[0].spaces, &a.call,
                                 &(struct gn_api_kv_dismiss){space, gn_slice_str("key"), 0});
@@ -110,7 +146,7 @@ static void a_key_keeps_a_limited_number_of_losers_and_always_the_local_one(void
 static void conflicts_can_be_listed_on_a_full_disk(void **state)
 {
     (void)state;
-    keep_loser_of(1);
+    keep_loser_of(1, 0);
     assert_int_equal(gn_spaces_store_commit(gn_replica_store(replica())), GN_OK);
     spaces_disk_is_full(true);
     const uint64_t listed = count_listed();
@@ -125,6 +161,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_late_loser_needs_a_valid_signature_and_is_kept_once, start, end),
         cmocka_unit_test_setup_teardown(a_key_keeps_a_limited_number_of_losers_and_always_the_local_one, start, end),
         cmocka_unit_test_setup_teardown(conflicts_can_be_listed_on_a_full_disk, start, end),
+        cmocka_unit_test_setup_teardown(a_record_of_release_0_2_0_is_listed_and_resolved, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,6 +28,7 @@ struct write {
     unsigned key, member;
     uint64_t version;
     bool must_stay; /* unless it is overwritten or erased */
+    bool is_late;   /* The writer was already revoked, so the write must become a conflict. */
 };
 
 struct watcher {
@@ -134,8 +135,11 @@ static void write_key(void)
     if (err == GN_E_REFUSED && member == REVOKED && h.revoked)
         return;
     assert_int_equal(err, GN_OK);
-    h.writes[h.writes_len++] =
-        (struct write){.key = key, .member = member, .version = a.version, .must_stay = member != REVOKED};
+    h.writes[h.writes_len++] = (struct write){.key = key,
+                                              .member = member,
+                                              .version = a.version,
+                                              .must_stay = member != REVOKED,
+                                              .is_late = member == REVOKED && h.revoked};
 }
 
 static void on_revoked(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
@@ -199,11 +203,15 @@ static bool is_overwritten_by_revoked(const struct write *w)
 
 static void check_writes(void)
 {
+    struct gn_losers *losers = gn_replica_losers(spaces_parts(&sw, REVOKED, &h.space).replica);
     for (size_t i = 0; i < h.writes_len; i++) {
         const struct write *w = &h.writes[i];
         const uint64_t version = version_at(OWNER, w->key);
         if (h.erased && w->member == REVOKED)
             assert_int_not_equal(version, w->version);
+        else if (w->is_late)
+            assert_true(version > w->version ||
+                        (version < w->version && gn_losers_exist(losers, gn_slice_str(key_name(w->key)))));
         else if (w->must_stay && version < w->version && !(h.erased && is_overwritten_by_revoked(w)))
             fail_msg("write %zu of member %u to key %s is lost", i, w->member, key_name(w->key));
     }

@@ -301,7 +301,7 @@ static void the_digest_covers_the_salt_the_author_and_the_seen_list(void **state
     }
 }
 
-static void a_losing_write_of_a_removed_device_is_no_conflict(void **state)
+static void a_losing_write_of_a_removed_device_remains_a_conflict(void **state)
 {
     const struct gn_id writer = invite_writer(), lost = add_synced(1, &writer);
     (void)state;
@@ -311,7 +311,7 @@ static void a_losing_write_of_a_removed_device_is_no_conflict(void **state)
     assert_int_equal(gn_conflicts_keep(parts(0).replica, &e), GN_OK);
     assert_int_equal(gn_losers_count(gn_replica_losers(parts(0).replica)), 1);
     assert_int_equal(rekey_without(&lost), GN_OK);
-    assert_int_equal(gn_losers_count(gn_replica_losers(parts(0).replica)), 0);
+    assert_int_equal(gn_losers_count(gn_replica_losers(parts(0).replica)), 1);
 }
 
 static bool has_synced_since(void *time)
@@ -457,7 +457,7 @@ int main(void)
         TEST(a_member_enters_the_roster_when_the_table_is_full),
         TEST(an_older_member_without_a_box_no_longer_prevents_groups),
         TEST(the_digest_covers_the_salt_the_author_and_the_seen_list),
-        TEST(a_losing_write_of_a_removed_device_is_no_conflict),
+        TEST(a_losing_write_of_a_removed_device_remains_a_conflict),
         TEST(a_received_entry_with_this_nodes_key_is_not_its_own),
         TEST(a_member_with_unsendable_writes_is_not_equal),
         TEST(a_removed_id_stays_removed_until_a_rekey_lists_it),

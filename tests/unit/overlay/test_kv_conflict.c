@@ -4,6 +4,7 @@
 #include "tests/support/gn_cmocka.h"
 
 #define WRITES 64U
+#define NODE(number) ((uint64_t)(number) << 32U)
 
 struct key_history {
     struct gn_kv_entry entries[WRITES];
@@ -21,7 +22,7 @@ static void make_history(struct key_history *h, struct gn_rng *rng, unsigned aut
         const int received = (int)i - 1 - (int)gn_rng_below(rng, 4);
         const int parent = received > stored[author] ? received : stored[author];
         struct gn_kv_entry *e = &h->entries[i];
-        *e = (struct gn_kv_entry){.author = author + 1U, .version = i + 1U, .is_grouped = true};
+        *e = (struct gn_kv_entry){.author = NODE(author + 1U), .version = i + 1U, .is_grouped = true};
         if (gn_rng_below(rng, 100) < old_percent)
             *e = (struct gn_kv_entry){.author = 1000U + author, .version = i + 1U};
         else
@@ -53,7 +54,10 @@ static unsigned check_histories(unsigned authors, unsigned old_percent, bool is_
             if (loser > winner)
                 continue;
             const bool was_seen = loser == winner || (h.ancestors[winner] >> loser & 1U);
-            const bool found = gn_kv_conflict_is_possible(&h.entries[loser], &h.entries[winner], 0);
+            const enum gn_kv_order order = gn_kv_conflict_order(&h.entries[loser], &h.entries[winner]);
+            const bool found = order == GN_KV_CONCURRENT;
+            if (h.entries[loser].is_grouped && !was_seen && is_latest_of_its_author(&h, loser, winner))
+                assert_int_not_equal(order, GN_KV_SEEN);
             assert_false(found && was_seen);
             if (is_exact && !was_seen && is_latest_of_its_author(&h, loser, winner))
                 assert_true(found);
@@ -70,7 +74,7 @@ static void up_to_eight_authors_find_every_concurrent_write(void **state)
         assert_true(check_histories(authors, 0, true) > 0);
 }
 
-static void many_authors_and_earlier_releases_cause_no_false_conflict(void **state)
+static void many_authors_and_earlier_releases_make_the_order_uncertain_but_never_wrong(void **state)
 {
     (void)state;
     assert_true(check_histories(40, 0, false) > 0);
@@ -85,20 +89,43 @@ static void a_copy_in_format_1_is_the_same_write(void **state)
     const struct gn_kv_entry original = {.author = 1, .version = 5, .is_grouped = true};
     const struct gn_kv_entry copy = {.author = 1001, .version = 5};
     struct gn_kv_entry next = {.author = 2, .version = 6, .is_grouped = true};
-    assert_false(gn_kv_conflict_is_possible(&original, &copy, 0));
-    assert_false(gn_kv_conflict_is_possible(&copy, &original, 0));
+    assert_int_equal(gn_kv_conflict_order(&original, &copy), GN_KV_SEEN);
+    assert_int_equal(gn_kv_conflict_order(&copy, &original), GN_KV_SEEN);
     gn_kv_conflict_inherit(&next, &original);
-    assert_false(gn_kv_conflict_is_possible(&copy, &next, 0));
+    assert_int_equal(gn_kv_conflict_order(&copy, &next), GN_KV_SEEN);
     gn_kv_conflict_inherit(&next, &copy);
-    assert_false(gn_kv_conflict_is_possible(&original, &next, 0));
+    assert_int_equal(gn_kv_conflict_order(&original, &next), GN_KV_UNCERTAIN);
+}
+
+static struct gn_kv_entry write_in_run(uint64_t run, uint64_t version, struct gn_kv_entry stored)
+{
+    struct gn_kv_entry e = {.author = NODE(1) + 2U * run, .version = version, .is_grouped = true};
+    gn_kv_conflict_inherit(&e, stored.version ? &stored : NULL);
+    return e;
+}
+
+static void restarts_cause_no_conflict_but_a_restore_does(void **state)
+{
+    const struct gn_kv_entry first = write_in_run(1, 1, (struct gn_kv_entry){0});
+    struct gn_kv_entry saved = first;
+    (void)state;
+    for (unsigned run = 2; run < 20; run++) {
+        saved = write_in_run(run, run, saved);
+        assert_int_equal(gn_kv_conflict_order(&first, &saved), GN_KV_SEEN);
+        assert_true(saved.seen_len <= GN_KV_RUNS_MAX);
+    }
+    const struct gn_kv_entry forgotten = write_in_run(20, 20, saved);
+    const struct gn_kv_entry restored = write_in_run(21, 22, write_in_run(21, 21, saved));
+    assert_int_equal(gn_kv_conflict_order(&forgotten, &restored), GN_KV_CONCURRENT);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(up_to_eight_authors_find_every_concurrent_write),
-        cmocka_unit_test(many_authors_and_earlier_releases_cause_no_false_conflict),
+        cmocka_unit_test(many_authors_and_earlier_releases_make_the_order_uncertain_but_never_wrong),
         cmocka_unit_test(a_copy_in_format_1_is_the_same_write),
+        cmocka_unit_test(restarts_cause_no_conflict_but_a_restore_does),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -120,18 +120,20 @@ static void versions_grow_even_when_the_clock_stands_or_goes_back(void **state)
     assert_true(gn_kv_version_next(&seen, 6000) > gn_kv_version_at(6000));
 }
 
-static void a_write_wins_over_the_stored_entry_after_the_clock_was_corrected(void **state)
+static void a_write_wins_over_the_stored_entry_whatever_the_clock_shows(void **state)
 {
     const uint64_t wall_ms = 1000000;
     const struct gn_kv_entry stored = {.version = gn_kv_version_at(wall_ms + 60000U)};
-    const struct gn_kv_entry invalid = {.version = gn_kv_version_at(wall_ms + 3600000U)};
+    const struct gn_kv_entry future = {.version = gn_kv_version_at(wall_ms + 3600000U)};
     struct gn_kv_entry e = {0};
-    uint64_t seen = invalid.version;
+    uint64_t seen = future.version;
     (void)state;
     assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, &stored, wall_ms), GN_OK);
     assert_int_equal(e.version, stored.version + 1U);
-    assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, &invalid, wall_ms), GN_OK);
-    assert_int_equal(e.version, stored.version + 2U);
+    assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, &future, wall_ms), GN_OK);
+    assert_int_equal(e.version, future.version + 1U);
+    assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, NULL, wall_ms), GN_OK);
+    assert_int_equal(e.version, stored.version + 3U);
 }
 
 static void what_is_refused_has_a_reason(void **state)
@@ -153,9 +155,14 @@ static void what_is_refused_has_a_reason(void **state)
     assert_int_equal(gn_kv_replica_take(&r, signed_entry(&r, e).bytes), GN_E_LIMIT);
     e.version = gn_kv_version_at(r.wall_ms + GN_KV_DRIFT_MS);
     assert_int_equal(gn_kv_replica_take(&r, signed_entry(&r, e).bytes), GN_OK);
-    e = (struct gn_kv_entry){.version = e.version + 1U, .expires = r.wall_ms / 1000U - GN_KV_MARK_S};
+    e = (struct gn_kv_entry){.version = e.version, .expires = r.wall_ms / 1000U - GN_KV_MARK_S};
     assert_int_equal(gn_kv_replica_take(&r, signed_entry(&r, e).bytes), GN_E_EXPIRED);
-    e.expires++;
+    e.version++;
+    r.wall_ms -= 1000U; /* The stored entry is now in the future, but remains valid and can be replaced. */
+    assert_int_equal(gn_kv_replica_take(&r, signed_entry(&r, (struct gn_kv_entry){0}).bytes), GN_E_STALE);
+    e.expires--;
+    assert_int_equal(gn_kv_replica_take(&r, signed_entry(&r, e).bytes), GN_OK);
+    e.version++;
     e = signed_entry(&r, e);
     bytes[e.bytes.len - 1U] ^= 1U;
     assert_int_equal(gn_kv_replica_take(&r, e.bytes), GN_E_AUTH);
@@ -253,7 +260,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_entry_has_limits, setup, teardown),
         cmocka_unit_test_setup_teardown(a_grouped_entry_reads_back_and_has_no_signature_of_its_own, setup, teardown),
         cmocka_unit_test_setup_teardown(versions_grow_even_when_the_clock_stands_or_goes_back, setup, teardown),
-        cmocka_unit_test(a_write_wins_over_the_stored_entry_after_the_clock_was_corrected),
+        cmocka_unit_test(a_write_wins_over_the_stored_entry_whatever_the_clock_shows),
         cmocka_unit_test_setup_teardown(what_is_refused_has_a_reason, setup, teardown),
         cmocka_unit_test_setup_teardown(only_the_owner_names_writers, setup, teardown),
         cmocka_unit_test_setup_teardown(a_ticket_reads_back, setup, teardown),

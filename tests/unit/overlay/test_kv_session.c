@@ -87,7 +87,7 @@ static void a_writer_hears_why_its_entries_are_refused(void **state)
     /* And when the owner has ended it before that. */
     b.wall_ms = a.wall_ms;
     gn_kv_replica_grant(&a, &b, 2, 0);
-    put_many(&b, "k", 0, 5);
+    put_many(&b, "later", 0, 5);
     assert_true(gn_kv_replica_talk(&b, &a, 1200, &talk));
     assert_int_equal(talk.about[0].refused[GN_KV_REFUSED_REVOKED], 5);
     assert_int_equal(gn_kv_writers_check(&b.writers, &b.writer.id, 1), GN_E_PERMISSION); /* it knows now, too */

@@ -38,6 +38,11 @@ void machine_set_time_of_day(unsigned seconds)
     epoch_s = EPOCH_S - EPOCH_S % 86400 + seconds - gn_time_seconds(UPTIME);
 }
 
+void machine_skip_days(unsigned days)
+{
+    epoch_s += (int64_t)days * 86400;
+}
+
 struct machine *machine_at(unsigned index)
 {
     GN_CHECK(index < MACHINES_MAX);

@@ -35,6 +35,7 @@ struct machine {
 void machine_init_all(uint64_t seed);
 /* Sets the time of day (UTC) at which the run starts. */
 void machine_set_time_of_day(unsigned seconds);
+void machine_skip_days(unsigned days); /* Advances all wall clocks. No node may be running. */
 struct machine *machine_at(unsigned index) __attribute__((returns_nonnull));
 /* Returns the machine whose code is running, or NULL while the world's own code is running. */
 struct machine *machine_current(void);

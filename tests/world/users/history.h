@@ -25,6 +25,8 @@ struct sighting {
 struct revocation {
     enum { NOT_REVOKED, MAYBE_REVOKED, REVOKED } state;
     gn_time_us requested_at;
+    /* The owner dated the revocation between these two versions. The second is known in the state REVOKED. */
+    uint64_t earliest, latest;
     bool erase;
     bool reached_writer; /* The owner reported that it had collected the entries of the writer's own node. */
     bool knew_members;   /* The owner knew every node that had been invited. */

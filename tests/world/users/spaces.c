@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "tests/world/users/history.h"
+#include "overlay/spaces/version.h"
 
 #define VALUE_MAX 60000U
 #define ID_MAX 64U
@@ -69,6 +69,17 @@ bool spaces_may_write(unsigned space, unsigned node)
 {
     return spaces_joined_at(space, node) != 0 && spaces[space].members[node].right == RIGHT_WRITE &&
            spaces[space].history.revocations[node].state == NOT_REVOKED;
+}
+
+const struct revocation *spaces_revocation(unsigned space, unsigned node)
+{
+    return &spaces[space].history.revocations[node];
+}
+
+static uint64_t clock_version(unsigned node)
+{
+    const struct timespec now = machine_wall_clock(machine_at(node));
+    return gn_kv_version_at((uint64_t)now.tv_sec * 1000U + (uint64_t)now.tv_nsec / 1000000U);
 }
 
 /* Returns KEYS_MAX unless the object's field "key" is one of the keys "k0" to "k7". */
@@ -218,6 +229,8 @@ static void on_revoked(void *context, const struct response *r)
     if (r->status != 200)
         return;
     revocation->state = REVOKED;
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        revocation->latest = gn_time_max(revocation->latest, clock_version(node));
     revocation->reached_writer = json_is_false(json_object_get(r->json, "writer_unreached"));
 }
 
@@ -241,6 +254,7 @@ static void run_revoke(struct action *a)
     if (!m->writer[0] || r->state != NOT_REVOKED || !nodes_is_up(m->space->history.owner))
         return;
     *r = (struct revocation){.state = MAYBE_REVOKED, .requested_at = scheduler_now(), .erase = a->args[2]};
+    r->earliest = clock_version(m->space->history.owner);
     client_send(&(struct call){.node = m->space->history.owner, .on_done = on_members_counted, .context = m},
                 "GET /v1/spaces");
     client_send(&(struct call){.node = m->space->history.owner, .on_done = on_revoked, .context = m},

@@ -2,7 +2,7 @@
 #ifndef GN_TESTS_WORLD_USERS_SPACES_H
 #define GN_TESTS_WORLD_USERS_SPACES_H
 
-#include "tests/world/users/users.h"
+#include "tests/world/users/history.h"
 
 /* clang-format off */
 #define SPACE_PARAMETER {"space", SPACES_MAX - 1, NULL}
@@ -16,5 +16,6 @@ unsigned spaces_count_invited(unsigned space);
 gn_time_us spaces_joined_at(unsigned space, unsigned node);
 /* Returns true if the node has joined as a writer, and the owner has not tried to revoke it. */
 bool spaces_may_write(unsigned space, unsigned node);
+const struct revocation *spaces_revocation(unsigned space, unsigned node);
 
 #endif

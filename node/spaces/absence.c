@@ -1,0 +1,160 @@
+/* node/spaces/absence.c - tracks the last sync of a replica, and withholds the entries that may have been deleted. */
+#include "node/spaces/absence.h"
+
+#include "base/check.h"
+#include "base/os_clock.h"
+
+/* The note is: format u8 | synced_at u64 | away_since u64 | back_at u64 | forgotten u64. */
+#define NOTE_ABSENCE "absence"
+#define ABSENCE_FORMAT 1U
+#define ABSENCE_BYTES 33U
+#define SAVE_INTERVAL_S 60U
+#define MARGIN_S \
+    600U /* Covers the clocks' differences, and the entries that gossip has carried since the last sync. \
+          */
+#define LONG_ABSENCE_S (GN_KV_MARK_S / 2U)
+#define RENEWAL_INTERVAL_S 86400U
+
+void gn_absence_load(struct gn_replica *r)
+{
+    struct gn_replica_absence *a = gn_replica_absence(r);
+    struct gn_slice note;
+    if (gn_replica_note(r, &note, NOTE_ABSENCE) || note.len != ABSENCE_BYTES || note.data[0] != ABSENCE_FORMAT)
+        return;
+    a->synced_at = gn_load_u64(note.data + 1);
+    a->away_since = gn_load_u64(note.data + 9);
+    a->back_at = gn_load_u64(note.data + 17);
+    a->forgotten = gn_load_u64(note.data + 25);
+    a->saved_at = a->synced_at;
+}
+
+static struct gn_slice encode_absence(uint8_t out[ABSENCE_BYTES], const struct gn_replica_absence *a)
+{
+    out[0] = ABSENCE_FORMAT;
+    gn_store_u64(out + 1, a->synced_at);
+    gn_store_u64(out + 9, a->away_since);
+    gn_store_u64(out + 17, a->back_at);
+    gn_store_u64(out + 25, a->forgotten);
+    return gn_slice_of(out, ABSENCE_BYTES);
+}
+
+/* An absence still counts for a while after the return, because the first members may have been away too. */
+static gn_wall_s informed_until(const struct gn_replica_absence *a)
+{
+    return a->back_at > 0 && a->synced_at < a->back_at + GN_KV_MARK_S ? a->away_since : a->synced_at;
+}
+
+/* No peer can have forgotten a recent deletion, so a false claim has no effect on a replica that was not away. */
+static gn_wall_s limit_claim(struct gn_replica *r, gn_wall_s forgotten)
+{
+    return gn_time_min(forgotten, gn_time_sub(gn_host_wall(gn_replica_author(r)->env->host), GN_KV_MARK_S));
+}
+
+static gn_wall_s date_of(uint64_t version)
+{
+    return gn_kv_version_ms(version) / 1000U;
+}
+
+/* Returns the earliest date at which the entry's key is known to have existed. */
+static gn_wall_s first_date_of(const struct gn_kv_entry *e)
+{
+    uint64_t version = e->version;
+    for (size_t i = 0; i < e->seen_len; i++)
+        version = e->seen[i].version < version ? e->seen[i].version : version;
+    return date_of(version);
+}
+
+static enum gn_err screen_entry(void *replica, struct gn_slice bytes, gn_wall_s forgotten)
+{
+    struct gn_replica *r = replica;
+    const gn_wall_s informed = informed_until(gn_replica_absence(r));
+    struct gn_kv_entry e;
+    uint8_t place[GN_KV_PLACE];
+    forgotten = limit_claim(r, forgotten);
+    if (informed == 0 || informed > forgotten + MARGIN_S || gn_kv_entry_decode(&e, bytes))
+        return GN_OK;
+    /* The entry would have won against the deletion, or its key was created while no member could see it. */
+    if (date_of(e.version) > forgotten || first_date_of(&e) > informed + MARGIN_S)
+        return GN_OK;
+    /* An old tombstone is harmless, but the other entries of its group would be sent with it. */
+    if (!gn_kv_entry_is_live(&e, gn_os_clock_wall()))
+        return e.expires <= forgotten ? GN_E_STALE : GN_OK;
+    gn_kv_entry_place(place, &gn_replica_ticket(r)->space, e.key, gn_replica_crypto(r));
+    const enum gn_err err = gn_spaces_store_fail_on(gn_replica_store(r), gn_replica_retract(r, place));
+    gn_replica_absence(r)->withdrawn += err == GN_OK;
+    return err ? err : GN_E_STALE;
+}
+
+void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r)
+{
+    const struct gn_replica_absence *a = gn_replica_absence(r);
+    if (gn_replica_losers(r)->is_reserved)
+        return;
+    /* A replica that is away itself has not received the entries that were written meanwhile. */
+    config->history = (struct gn_kv_history){.forgotten = gn_time_min(a->forgotten, a->synced_at + MARGIN_S),
+                                             .informed = informed_until(a)};
+    config->screen = screen_entry;
+    config->screen_data = r;
+}
+
+void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, bool is_first)
+{
+    struct gn_replica_absence *a = gn_replica_absence(r);
+    const struct gn_kv_history peer = gn_kv_session_peer_history(session);
+    const gn_wall_s now = gn_kv_session_time(session), forgotten = limit_claim(r, peer.forgotten);
+    uint8_t note[ABSENCE_BYTES];
+    GN_CHECK(gn_kv_session_is_over(session));
+    gn_absence_tick(r);
+    if (is_first && a->synced_at == 0) /* A new replica is as outdated as its source. */
+        a->synced_at = gn_time_min(peer.informed, now);
+    if (a->synced_at > 0 && now > a->synced_at + LONG_ABSENCE_S) {
+        a->away_since = informed_until(a);
+        a->back_at = now;
+    }
+    a->synced_at = gn_time_max(a->synced_at, now);
+    if (forgotten > 0 && !gn_kv_session_is_peer_incomplete(session)) {
+        a->away_since = gn_time_max(a->away_since, forgotten + MARGIN_S + 1U);
+        a->saved_at = forgotten > a->forgotten ? 0 : a->saved_at;
+        a->forgotten = gn_time_max(a->forgotten, forgotten);
+    }
+    if (a->synced_at < a->saved_at + SAVE_INTERVAL_S)
+        return;
+    a->saved_at = a->synced_at;
+    (void)!gn_replica_set_urgent_note(r, NOTE_ABSENCE, encode_absence(note, a)); /* A later sync saves it again. */
+}
+
+enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry *row)
+{
+    struct gn_replica_absence *a = gn_replica_absence(r);
+    uint8_t note[ABSENCE_BYTES];
+    a->forgotten = gn_time_max(a->forgotten, gn_time_max(gn_time_sub(row->ends, GN_KV_MARK_S), date_of(row->version)));
+    return gn_lmdb_space_set_info(gn_spaces_store_db(gn_replica_store(r)), gn_replica_groups(r)->number, NOTE_ABSENCE,
+                                  encode_absence(note, a));
+}
+
+void gn_absence_tick(struct gn_replica *r)
+{
+    struct gn_replica_absence *a = gn_replica_absence(r);
+    const gn_wall_s now = gn_os_clock_wall();
+    if (a->withdrawn > 0) {
+        GN_LOG(
+            gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.dropped",
+            GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("entries", a->withdrawn),
+            GN_F_STR("why", "this node was away for over 30 days, and the other members may have deleted these keys"));
+        a->withdrawn = 0;
+        gn_replica_request_sync(r); /* A member may have an older entry for one of the keys. */
+    }
+    if (a->synced_at == 0 || now <= a->synced_at + LONG_ABSENCE_S ||
+        now / RENEWAL_INTERVAL_S == a->renewed_at / RENEWAL_INTERVAL_S)
+        return;
+    a->renewed_at = now;
+    gn_replica_check_again(r);
+    gn_replica_recheck(r)->renews_from = gn_time_sub(a->synced_at, MARGIN_S);
+}
+
+bool gn_absence_must_renew(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    const gn_wall_s from = gn_replica_recheck(r)->renews_from;
+    return from > 0 && (e->flags & GN_KV_TOMBSTONE) && e->expires >= from &&
+           e->expires + LONG_ABSENCE_S < gn_os_clock_wall();
+}

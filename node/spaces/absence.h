@@ -1,0 +1,25 @@
+/* node/spaces/absence.h - keeps deletions in force when a member is away for longer than tombstones are kept.
+ *
+ * In each sync, a member states the date of the latest deletion that it has forgotten. A replica that has been away
+ * since before that date cannot tell whether the member has deleted an old entry or has never received it. The replica
+ * therefore turns such an entry into a conflict instead of sending it. Conversely, a node that is away renews the
+ * tombstones of its own unsent deletions. The space of a synced folder has no list of conflicts, and withholds nothing.
+ */
+#ifndef GN_NODE_SPACES_ABSENCE_H
+#define GN_NODE_SPACES_ABSENCE_H
+
+#include "node/spaces/store.h"
+
+void gn_absence_load(struct gn_replica *r);
+/* Sets the fields `history` and `screen`. */
+void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r);
+/* Records a session that has made both replicas equal. `is_first` is true if this replica was incomplete. */
+void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, bool is_first);
+/* Records that the tombstone or expired entry `row` is being discarded. Writes to the caller's open transaction. */
+GN_MUST_CHECK enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry *row);
+/* Call this regularly while the space has other members. Starts the check of all entries that renews tombstones. */
+void gn_absence_tick(struct gn_replica *r);
+/* Returns true if that check must renew `e`, which is an entry of this node. */
+bool gn_absence_must_renew(struct gn_replica *r, const struct gn_kv_entry *e);
+
+#endif
