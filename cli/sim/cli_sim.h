@@ -5,7 +5,7 @@
  *
  *   common.c        options, interrupts and violations
  *   output.c        output files that are replaced atomically
- *   settings.c      the option --set
+ *   settings.c      the option --set, and the fields that identify a result
  *   scenario.c      loads scenarios; `sim list` and `sim show`
  *   plan.c          reads and writes plan files
  *   digest.c        writes digest files (--ladder)
@@ -13,13 +13,17 @@
  *   report.c        --report and --baseline, with report_json.c
  *   pass.c          the pass criteria of a scenario
  *   figures.c       prints the metrics of one run
- *   seeds.c         the metrics of many runs
  *   threads.c       the thread pool for the shards
  *   run.c           runs a simulation and reports its outcome
  *   gossip.c, spaces.c, traversal.c   the scenarios for topics, spaces and NAT traversal
  *   scenario_run.c  `sim run`
- *   replay.c, shrink.c, diff.c, sweep.c, merge.c, fork.c, compare.c   the commands with those names
- *   plot.c, vary.c  the report, CSV file and values of a sweep over one setting
+ *   seeds.c         the outcome and the metrics of a finished run, and confidence intervals
+ *   study.c         the results of many runs, grouped by their settings
+ *   grid.c          the manifest of a sweep, which lists its settings and seeds
+ *   study_folder.c  the folder of `sim sweep --out`
+ *   runner.c        runs a sweep in child processes
+ *   plot.c, summary.c   the plots, tables and CSV files of a study
+ *   replay.c, shrink.c, diff.c, sweep.c, merge.c, fork.c, compare.c   the commands; merge.c also has `sim report`
  *   commands.c      the command table and help texts
  */
 #ifndef GN_CLI_SIM_CLI_SIM_H
@@ -130,10 +134,17 @@ struct gn_cli_sim_outcome {
 
 /* Runs a simulation until it ends, fails or is interrupted, and prints its metrics and violations. Shows progress on
  * a terminal. Returns -1 with the result in `out`, or prints an error and returns the exit code if setup or output
- * fails. */
-int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_outcome *out);
+ * fails. `settings_hash` is NULL for a replay. */
+int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
+                       struct gn_cli_sim_outcome *out);
 /* Prints why a run failed, if it did, and returns the exit code. `plan` is the path of the run's plan file, or NULL. */
 int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *plan);
+
+/* Returns the reason why a run stopped before its end, or NULL if the run is complete. */
+static inline const char *gn_cli_sim_ended_early(const struct gn_cli_sim_outcome *o)
+{
+    return o->interrupted ? "interrupted" : o->err != GN_OK ? gn_err_text(o->err) : NULL;
+}
 
 /* ---- pass.c ---- */
 
@@ -143,6 +154,7 @@ struct gn_cli_sim_demand {
     double limit, value;
     bool at_least; /* True if `limit` is a minimum, and false if it is a maximum. */
     bool met;
+    bool measured;   /* False if the run had nothing to measure. The criterion is then not met. */
     char counts[96]; /* Names the set of which `value` is a percentage, or is empty. */
 };
 struct gn_cli_sim_demands {
@@ -162,81 +174,34 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o);
 /* Returns the metrics of a run as a new JSON object, or NULL if allocation fails. */
 json_t *gn_cli_sim_figures_json(const struct gn_cli_sim_outcome *o);
 
-/* ---- seeds.c ---- */
-
-enum gn_cli_sim_better {
-    GN_CLI_SIM_LESS,
-    GN_CLI_SIM_MORE,
-    GN_CLI_SIM_NONE, /* Lower is better, and any difference is significant. */
-};
-struct gn_cli_sim_figure {
-    const char *name;  /* Name of the metric in JSON output. */
-    const char *label; /* Name of the metric in tables on the terminal. */
-    /* Where the metric is in a JSON result: the name of the enclosing object (NULL for the top level) and the name
-     * of the field. */
-    const char *object, *name_in;
-    /* Field that holds the denominator of a percentage, in `object` or at the top level. May be NULL. */
-    const char *whole;
-    const char *unit; /* Unit to print. With "%" and no denominator, the JSON value is a fraction of 1. */
-    enum gn_cli_sim_better better;
-};
-#define GN_CLI_SIM_FIGURES 17U
-extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
-/* Extracts the metric `f` from the JSON result of a run. Returns false if the run does not have that metric. */
-bool gn_cli_sim_figure_of(const json_t *doc, const struct gn_cli_sim_figure *f, double *out);
-/* Prints the minimum, median and maximum of each metric over all results. */
-void gn_cli_sim_print_ranges(const json_t *docs);
-/* Appends the results in a JSON Lines file to `docs`. Returns -1 on success, or prints an error and returns the exit
- * code. */
-int gn_cli_sim_load_results(json_t *docs, const char *path);
-
-/* ---- sweep.c ---- */
-
-/* Runs a scenario once for each random seed (a sweep), and appends the results to `docs` in seed order instead of
- * printing them. Returns -1 on success, or prints an error and returns the exit code. */
-int gn_cli_sim_collect(struct gn_cli *cli, const char *scenario, json_t *docs);
-/* Returns the name of the first pass criterion that a JSON result did not meet, or NULL if it met all criteria. */
-const char *gn_cli_sim_unmet_demand(const json_t *doc);
-/* Prints a table with a header and one row per result. */
-void gn_cli_sim_print_results(const json_t *docs);
-
-/* Runs a sweep for one value of a setting, appends the results to `docs`, and returns the exit code. A `point` other
- * than 0 becomes part of the names of plan files. */
-int gn_cli_sim_sweep_point(struct gn_cli *cli, unsigned point, json_t *docs);
-/* Implements `sim sweep` without a list of values, --csv or --report. Returns the exit code. */
-int gn_cli_sim_sweep_seeds(struct gn_cli *cli);
-
-/* ---- plot.c ---- */
-
-#define GN_CLI_SIM_POINTS_MAX 32U
-struct gn_cli_sim_point {
-    const char *value; /* The value of the setting. */
-    json_t *docs;      /* The results of the seeds, or NULL if none was run. */
-};
-struct gn_cli_sim_series {
-    const char *name; /* The name of the setting. */
-    struct gn_cli_sim_point points[GN_CLI_SIM_POINTS_MAX];
-    size_t len;
-};
-/* Returns true if any run of the series has measured the metric `f`. */
-bool gn_cli_sim_series_has(const struct gn_cli_sim_series *s, const struct gn_cli_sim_figure *f);
-/* Writes the HTML report of a sweep. The caller checks `file` for errors. */
-void gn_cli_sim_write_plot(FILE *file, const struct gn_cli *cli, const struct gn_cli_sim_series *s);
-
 /* ---- settings.c ---- */
 
 /* Stores the arguments of all --set options in `out`, and returns their number. */
 size_t gn_cli_sim_changes(const struct gn_cli *cli, const char *out[GN_CLI_GIVEN_MAX]);
-/* Adds the field "set" to the JSON result of a run, if --set was given. */
-void gn_cli_sim_add_changes(json_t *document, const struct gn_cli *cli);
+#define GN_CLI_SIM_HASH_MAX 17U
+/* Writes a hash of `bytes` as 16 hexadecimal digits. */
+void gn_cli_sim_hash(char out[GN_CLI_SIM_HASH_MAX], struct gn_slice bytes);
+/* Adds the fields "set", "settings_hash", "ended_early" and "not_measured" to the JSON result of a run. A NULL argument
+ * omits its field. */
+void gn_cli_sim_label_result(json_t *document, const struct gn_cli *cli, const char *settings_hash,
+                             const char *ended_early);
 
 /* ---- scenario.c ---- */
+
+/* A latency table or a trace. The path is empty if the scenario has no such file. */
+struct gn_cli_sim_source {
+    char path[PATH_MAX];
+    char name[GN_CLI_SIM_HASH_MAX + 4U]; /* A file name that depends only on the contents. */
+};
+#define GN_CLI_SIM_SOURCE_MAX ((size_t)256 << 20U)
 
 /* A scenario, together with the contents of the files that it refers to. */
 struct gn_cli_sim_input {
     struct gn_scenario scenario;
     struct gn_latency_matrix matrix; /* The latency table. `spots` is 0 if the scenario has none. */
     struct gn_churn_trace trace;     /* The churn trace, which is empty if the scenario has none. */
+    struct gn_cli_sim_source matrix_source, trace_source;
+    json_t *warnings; /* An object whose keys are the warnings about the scenario. May be NULL. */
 };
 
 /* Returns true for the space and NAT traversal scenarios, which have their own models and no settings or plans. */
@@ -245,6 +210,8 @@ bool gn_cli_sim_is_standalone(const char *name);
  * the exit code. Call gn_cli_sim_free_input in either case. */
 int gn_cli_sim_load_scenario(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *name);
 void gn_cli_sim_free_input(struct gn_cli_sim_input *in);
+__attribute__((format(printf, 2, 3))) void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...);
+void gn_cli_sim_print_warnings(const struct gn_cli *cli, json_t *warnings);
 /* Loads a latency table. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path);
 int gn_cli_sim_list(struct gn_cli *cli);
@@ -297,6 +264,7 @@ int gn_cli_sim_diff(struct gn_cli *cli);
 int gn_cli_sim_sweep(struct gn_cli *cli);
 int gn_cli_sim_fork(struct gn_cli *cli);
 int gn_cli_sim_merge(struct gn_cli *cli);
+int gn_cli_sim_report_study(struct gn_cli *cli);
 int gn_cli_sim_compare(struct gn_cli *cli);
 int gn_cli_sim_cities(struct gn_cli *cli);
 

@@ -76,14 +76,29 @@ static const struct gn_cli_option diff_options[] = {
     {0},
 };
 
+/* clang-format off */
+#define STUDY_OUTPUTS \
+    {"csv", 0, "FILE", "write the metrics of each run to this CSV file"}, \
+    {"summary", 0, "FILE", "write the mean and the 95% confidence interval of each metric to this CSV file"}, \
+    {"report", 0, "FILE", "write an HTML page that plots each metric against the first varied setting"}, \
+    {"svg", 0, "FOLDER", "save each plot as an SVG file in this folder"}, \
+    {"plot", 0, "Y:X", "also plot one metric against another, such as lookup-latency-p50:traffic-per-node"}
+/* clang-format on */
+
+static const struct gn_cli_option study_options[] = {STUDY_OUTPUTS, {0}};
+
 static const struct gn_cli_option sweep_options[] = {
-    {"set", 0, "NAME=A,B,C", "run the seeds with each value of a setting, such as churn.rate=5%/h,20%/h"},
-    {"csv", 0, "FILE", "write the metrics of each run to this CSV file"},
-    {"report", 0, "FILE", "write an HTML page that plots each metric against the values of --set"},
+    {"set", 0, "NAME=A,B,C",
+     "vary a setting, such as churn.rate=5%/h,20%/h; repeat the option to run all combinations"},
+    {"out", 0, "DIR", "save the settings and each finished run in this folder, and skip the runs that it already has"},
+    {"prepare", 0, NULL, "create the --out folder without running anything"},
+    {"shard", 0, "I/N", "do only part I of N parts; number the parts from 0 or from 1"},
+    STUDY_OUTPUTS,
     {"fidelity", 0, "LEVEL", "level of detail: model (default), sealed or quic; see `sim run`"},
     {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
     {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
-    {"plans", 0, "FOLDER", "folder for the plans of failed seeds (default: the current folder)"},
+    {"plans", 0, "FOLDER",
+     "folder for the plans of failed seeds (default: the current folder, or DIR/plans with --out)"},
     {"nodes", 0, "N", "number of nodes (default: set by the scenario)"},
     {"duration", 0, "T", "simulated duration (default: set by the scenario)"},
     {"warm", 0, NULL, "start with full routing tables instead of joining the nodes one by one"},
@@ -136,28 +151,32 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "digest files were written without --events-of for that second. The exit code is 0 if the runs are the same,\n"
      "1 if they differ, and 2 or more if they cannot be compared.",
      diff_options, 2, 2, gn_cli_sim_diff},
-    {"sim sweep", "SCENARIO|FILE.ini", "run a scenario with many seeds",
-     "Runs the seeds in parallel processes, and prints the outcome, trace hash and main metrics of each seed. If a "
-     "seed\n"
-     "fails or crashes, its plan is saved as SCENARIO-SEED.plan in the --plans folder, and the exit code is 1.\n"
-     "One --set option can list up to 32 values. The seeds then run with each value, and the plans of the Nth value "
-     "are\n"
-     "named SCENARIO-N-SEED.plan. Ctrl-C stops the runs and prints the results so far.",
-     sweep_options, 1, 1, gn_cli_sim_sweep},
+    {"sim sweep", "[SCENARIO|FILE.ini]", "run a scenario with many seeds and settings",
+     "Runs the seeds in parallel processes, and prints their outcomes and main metrics. If a run fails or\n"
+     "crashes, its plan is saved as SCENARIO-SEED.plan in the --plans folder, and the exit code is 1.\n"
+     "Each --set option can list up to 32 values. The seeds then run with each combination of values, and\n"
+     "the plans of the Nth combination are named SCENARIO-N-SEED.plan.\n"
+     "With --out, an interrupted sweep continues when you repeat the command. The folder has copies of all\n"
+     "inputs, so `sim sweep --out DIR` without a scenario continues the sweep on any machine.",
+     sweep_options, 0, 1, gn_cli_sim_sweep},
+    {"sim report", "DIR", "write the tables and plots of a sweep",
+     "Reads the folder of `sim sweep --out`, and prints the mean of each metric with its 95% confidence\n"
+     "interval, or with --json one result per line. Unless you name other output files, writes runs.csv,\n"
+     "summary.csv, report.html and plots/*.svg into DIR. The exit code is 1 if a run is missing or failed.",
+     study_options, 1, 1, gn_cli_sim_report_study},
     {"sim compare", "A B", "compare two scenarios or two sets of results",
-     "A and B are two scenarios, which are run with the same seeds, or two files with the output of `sim sweep "
-     "--json`.\n"
-     "Runs are paired by seed. For each metric it prints both means, the difference B - A and its 99% confidence\n"
-     "interval. B is called better or worse only if the interval excludes zero. The exit code is 1 if B is worse in\n"
-     "any metric.",
+     "A and B are scenarios, which are run with the same seeds, folders of `sim sweep --out`, or files with\n"
+     "the output of `sim sweep --json`. Runs are paired by seed. For each metric, the command prints both\n"
+     "means, the difference B - A and its 99% confidence interval. B is called better or worse only if the\n"
+     "interval excludes zero. The exit code is 1 if B is worse in any metric, if more runs of B failed, or\n"
+     "if a run of A or B did not finish.",
      compare_options, 2, 2, gn_cli_sim_compare},
     {"sim merge", "FILE...", "combine sweep results from several machines",
-     "Each file contains the output of `sim sweep --json` or `sim run --json` for the same scenario. Prints one "
-     "table,\n"
-     "or with --json one result per line, sorted by seed. All results must come from the same build and settings, and "
-     "a\n"
-     "seed that was run twice must have the same trace hash. The exit code is 1 if any seed failed.",
-     NULL, 1, 1000, gn_cli_sim_merge},
+     "Each file contains the output of `sim sweep --json` or `sim run --json`. Prints one table, or with\n"
+     "--json one result per line, sorted by seed. All results must be from the same build and settings,\n"
+     "and a seed that finished twice must have the same trace hash. The exit code is 1 if a run failed or\n"
+     "did not finish. A gap between the seeds gives a warning.",
+     study_options, 1, 1000, gn_cli_sim_merge},
     {"sim cities", "", "list the cities that a scenario can use as regions",
      "Prints one city per line. Use these names for `places` in the [regions] section of a scenario.", NULL, 0, 0,
      gn_cli_sim_cities},

@@ -5,12 +5,10 @@
  * flagged by chance.
  */
 #include <inttypes.h>
-#include <jansson.h>
-#include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "cli/sim/cli_sim.h"
+#include "cli/sim/runner.h"
+#include "cli/sim/study_folder.h"
 
 #define PAIRS_LEAST 3U
 
@@ -20,65 +18,52 @@ struct comparison {
     double low, high;
 };
 
-/* Returns the critical value of Student's t-distribution for a two-sided 99% interval. */
-static double student_99(size_t freedom)
+/* The runs of two points that have the same seeds. */
+struct pairs {
+    size_t len, failed_a, failed_b;
+    struct {
+        struct gn_cli_sim_samples a, b, difference;
+    } metrics[GN_CLI_SIM_FIGURES];
+};
+
+static void pair_runs(struct pairs *out, const struct gn_study_point *a, const struct gn_study_point *b)
 {
-    static const double table[] = {0,     63.66, 9.925, 5.841, 4.604, 4.032, 3.707, 3.499, 3.355, 3.250, 3.169,
-                                   3.106, 3.055, 3.012, 2.977, 2.947, 2.921, 2.898, 2.878, 2.861, 2.845, 2.831,
-                                   2.819, 2.807, 2.797, 2.787, 2.779, 2.771, 2.763, 2.756, 2.750};
-    size_t last = sizeof table / sizeof table[0] - 1U;
-
-    /* Beyond the table, this approximation is slightly conservative. */
-    return freedom <= last ? table[freedom] : 2.576 + 5.3 / (double)freedom;
-}
-
-static double root_of(double x)
-{
-    double r = x > 1.0 ? x : 1.0;
-
-    for (unsigned i = 0; x > 0 && i < 100U; i++) {
-        r = (r + x / r) / 2.0; /* One step of Newton's method for the square root. */
-    }
-    return x > 0 ? r : 0.0;
-}
-
-static const json_t *find_seed(const json_t *docs, const json_t *seed)
-{
-    for (size_t i = 0; i < json_array_size(docs); i++) {
-        const json_t *doc = json_array_get(docs, i);
-        if (json_equal(json_object_get(doc, "seed"), seed)) {
-            return doc;
+    *out = (struct pairs){0};
+    for (size_t i = 0, j = 0; i < a->len && j < b->len;) {
+        const struct gn_cli_sim_result *x = &a->runs[i], *y = &b->runs[j];
+        i += x->seed <= y->seed;
+        j += y->seed <= x->seed;
+        if (x->seed != y->seed) {
+            continue;
+        }
+        out->len++;
+        out->failed_a += gn_cli_sim_has_failed(x);
+        out->failed_b += gn_cli_sim_has_failed(y);
+        for (size_t m = 0; m < GN_CLI_SIM_FIGURES; m++) {
+            if (x->has[m] && y->has[m]) {
+                gn_cli_sim_add_sample(&out->metrics[m].a, x->values[m]);
+                gn_cli_sim_add_sample(&out->metrics[m].b, y->values[m]);
+                gn_cli_sim_add_sample(&out->metrics[m].difference, y->values[m] - x->values[m]);
+            }
         }
     }
-    return NULL;
 }
 
 /* Computes the means and the confidence interval of one metric. Returns false if fewer than PAIRS_LEAST seeds have
  * the metric on both sides. */
-static bool compare_figure(struct comparison *c, const json_t *a, const json_t *b, const struct gn_cli_sim_figure *f)
+static bool compare_figure(struct comparison *c, const struct pairs *p, size_t metric)
 {
-    double x, y, sum = 0, squares = 0;
+    const struct gn_cli_sim_samples *d = &p->metrics[metric].difference;
 
-    *c = (struct comparison){0};
-    for (size_t i = 0; i < json_array_size(a); i++) {
-        const json_t *one = json_array_get(a, i), *other = find_seed(b, json_object_get(one, "seed"));
-        if (other && gn_cli_sim_figure_of(one, f, &x) && gn_cli_sim_figure_of(other, f, &y)) {
-            c->pairs++;
-            c->a += x;
-            c->b += y;
-            sum += y - x;
-            squares += (y - x) * (y - x);
-        }
-    }
-    if (c->pairs < PAIRS_LEAST) {
+    if (d->len < PAIRS_LEAST) {
         return false;
     }
-    double n = (double)c->pairs, mean = sum / n, spread = squares / n - mean * mean;
-    double half = student_99(c->pairs - 1U) * root_of(spread / (n - 1.0));
-    c->a /= n;
-    c->b /= n;
-    c->low = mean - half;
-    c->high = mean + half;
+    double margin = gn_cli_sim_margin(d, GN_CLI_SIM_99);
+    *c = (struct comparison){.pairs = d->len,
+                             .a = p->metrics[metric].a.mean,
+                             .b = p->metrics[metric].b.mean,
+                             .low = d->mean - margin,
+                             .high = d->mean + margin};
     return true;
 }
 
@@ -108,18 +93,13 @@ static json_t *comparison_json(const struct comparison *c, const struct gn_cli_s
 }
 
 /* Prints why no metric could be compared, and returns the exit code. */
-static int report_no_comparison(const struct gn_cli *cli, const json_t *a, const json_t *b)
+static int report_no_comparison(const struct gn_cli *cli, size_t seeds_a, size_t seeds_b, size_t common)
 {
-    size_t common = 0;
-
-    for (size_t i = 0; i < json_array_size(a); i++) {
-        common += find_seed(b, json_object_get(json_array_get(a, i), "seed")) != NULL;
-    }
     if (common < PAIRS_LEAST) {
         return gn_cli_fail(GN_EXIT_USAGE,
                            "%s has %zu seeds and %s has %zu, with %zu of them in common, but a comparison needs at "
                            "least %u. Use more --seeds",
-                           cli->args[0], json_array_size(a), cli->args[1], json_array_size(b), common, PAIRS_LEAST);
+                           cli->args[0], seeds_a, cli->args[1], seeds_b, common, PAIRS_LEAST);
     }
     return gn_cli_fail(
         GN_EXIT_USAGE,
@@ -127,15 +107,17 @@ static int report_no_comparison(const struct gn_cli *cli, const json_t *a, const
         cli->args[0], cli->args[1], common);
 }
 
-static int report_comparison(const struct gn_cli *cli, const json_t *a, const json_t *b)
+static int compare_points(const struct gn_cli *cli, const struct gn_study_point *a, const struct gn_study_point *b)
 {
     json_t *list = json_array();
     size_t worse = 0, known = 0;
+    struct pairs pairs;
 
+    pair_runs(&pairs, a, b);
     for (size_t i = 0; i < GN_CLI_SIM_FIGURES; i++) {
         const struct gn_cli_sim_figure *f = &gn_cli_sim_figures[i];
         struct comparison c;
-        if (!compare_figure(&c, a, b, f)) {
+        if (!compare_figure(&c, &pairs, i)) {
             continue;
         }
         if (known++ == 0 && !cli->json) {
@@ -148,50 +130,100 @@ static int report_comparison(const struct gn_cli *cli, const json_t *a, const js
             print_comparison(&c, f);
         }
     }
-    json_t *doc =
-        json_pack("{s:s,s:s,s:f,s:o}", "a", cli->args[0], "b", cli->args[1], "confidence", 0.99, "figures", list);
-    int code = known == 0 ? report_no_comparison(cli, a, b) : cli->json ? gn_cli_sim_put_json(doc) : GN_EXIT_DONE;
+    json_t *doc = json_pack("{s:s,s:s,s:f,s:o,s:O,s:O,s:I,s:I}", "a", cli->args[0], "b", cli->args[1], "confidence",
+                            0.99, "figures", list, "set_a", a->set, "set_b", b->set, "failed_a",
+                            (json_int_t)pairs.failed_a, "failed_b", (json_int_t)pairs.failed_b);
+    int code = known == 0  ? report_no_comparison(cli, a->len, b->len, pairs.len)
+               : cli->json ? gn_cli_sim_put_json(doc)
+                           : GN_EXIT_DONE;
     json_decref(doc);
-    return code == GN_EXIT_DONE && worse > 0 ? GN_EXIT_FAILED : code;
+    return code == GN_EXIT_DONE && (worse > 0 || pairs.failed_b > pairs.failed_a) ? GN_EXIT_FAILED : code;
 }
 
-/* Rejects results that contain a seed twice, which would make the confidence intervals too narrow. Returns -1 on
- * success, or prints an error and returns the exit code. */
-static int refuse_repeated_seeds(const json_t *docs, const char *name)
+/* Returns the point of `in` that has the varied values of the point `p` of `from`, or NULL. A study with a single point
+ * is the baseline for all points of the other study. */
+static const struct gn_study_point *find_partner(const struct gn_study *in, const struct gn_study *from,
+                                                 const struct gn_study_point *p)
 {
-    for (size_t i = 0; i < json_array_size(docs); i++) {
-        const json_t *doc = json_array_get(docs, i), *seed = json_object_get(doc, "seed");
-        if (find_seed(docs, seed) != doc) {
-            return gn_cli_fail(GN_EXIT_USAGE,
-                               "%s contains seed %" JSON_INTEGER_FORMAT
-                               " twice. To combine the files of one sweep, use `sim merge --json`",
-                               name, json_integer_value(seed));
+    for (size_t i = 0; i < in->len; i++) {
+        size_t equal = 0;
+        for (size_t x = 0; x < from->varied_len; x++) {
+            for (size_t y = 0; y < in->varied_len; y++) {
+                equal += strcmp(gn_study_change(from, p, x), gn_study_change(in, &in->points[i], y)) == 0;
+            }
+        }
+        if (equal == in->varied_len) {
+            return &in->points[i];
         }
     }
-    return -1;
+    return NULL;
 }
 
-/* Gets one of the two result sets. If `name` is a scenario, runs it for each seed. Otherwise loads `name` as a file
- * of results. */
-static int load_side(struct gn_cli *cli, json_t *docs, const char *name)
+static int compare_studies(const struct gn_cli *cli, const struct gn_study *a, const struct gn_study *b)
+{
+    const struct gn_study *larger = a->len > b->len ? a : b;
+    char label[GN_STUDY_LABEL_MAX];
+    int code = GN_EXIT_DONE;
+
+    for (size_t i = 0; i < larger->len && code != GN_EXIT_USAGE; i++) {
+        const struct gn_study_point *p = &larger->points[i], *partner = find_partner(larger == a ? b : a, larger, p);
+        gn_study_label(larger, label, p, 0);
+        if (!partner) {
+            return gn_cli_fail(GN_EXIT_USAGE, "%s has no runs with %s: expected the same values in both sweeps",
+                               cli->args[larger == a], label);
+        }
+        if (larger->len > 1U && !cli->json) {
+            (void)printf("%s%s\n", i > 0 ? "\n" : "", label);
+        }
+        int result = larger == a ? compare_points(cli, p, partner) : compare_points(cli, partner, p);
+        code = result != GN_EXIT_DONE ? result : code;
+    }
+    return code;
+}
+
+static int run_side(const struct gn_cli *cli, struct gn_study *study, const char *scenario)
+{
+    struct gn_grid grid = {0};
+    struct gn_runner_options options = {.grid = &grid, .study = study};
+    int code = gn_runner_parse(&options, cli);
+
+    code = code < 0 ? gn_grid_make(&grid, cli, scenario) : code;
+    code = code < 0 ? gn_runner_run(&options) : code;
+    gn_grid_fini(&grid);
+    return code;
+}
+
+/* Gets one of the two result sets, by running a scenario or by reading a folder or a file. */
+static int load_side(const struct gn_cli *cli, struct gn_study *study, const char *name)
 {
     size_t len = strlen(name);
     bool is_scenario = gn_cli_sim_is_standalone(name) || gn_gtrial_find(name) || gn_scenario_find(name) ||
                        (len > 4U && strcmp(name + len - 4U, ".ini") == 0);
+    int code = gn_study_folder_exists(name) ? gn_study_folder_load(study, name)
+               : is_scenario                ? run_side(cli, study, name)
+                                            : gn_study_load(study, name);
 
-    int code = is_scenario ? gn_cli_sim_collect(cli, name, docs) : gn_cli_sim_load_results(docs, name);
-
-    return code < 0 ? refuse_repeated_seeds(docs, name) : code;
+    code = code < 0 ? gn_study_sort(study, name) : code;
+    if (code >= 0) {
+        return code;
+    }
+    struct gn_study_counts counts = gn_study_count(study->points, study->len);
+    (void)gn_study_name_failures(study, name, "");
+    /* The runs that finished are a biased sample, because the other runs may have been the slow or the large ones. */
+    return counts.complete == counts.runs
+               ? -1
+               : gn_cli_fail(GN_EXIT_FAILED, "cannot compare %s: only %zu of its %zu runs finished", name,
+                             counts.complete, counts.runs);
 }
 
 int gn_cli_sim_compare(struct gn_cli *cli)
 {
-    json_t *a = json_array(), *b = json_array();
-    int code = load_side(cli, a, cli->args[0]);
+    struct gn_study a = {0}, b = {0};
+    int code = load_side(cli, &a, cli->args[0]);
 
-    code = code < 0 ? load_side(cli, b, cli->args[1]) : code;
-    code = code < 0 ? report_comparison(cli, a, b) : code;
-    json_decref(a);
-    json_decref(b);
+    code = code < 0 ? load_side(cli, &b, cli->args[1]) : code;
+    code = code < 0 ? compare_studies(cli, &a, &b) : code;
+    gn_study_fini(&a);
+    gn_study_fini(&b);
     return code;
 }

@@ -11,10 +11,12 @@
 
 #define SHOW_EVERY GN_MS(200)
 
-static int parse_options(const struct gn_cli *cli, const struct gn_cli_sim_model *m, struct gn_cli_sim_model_options *o)
+int gn_cli_sim_parse_model(const struct gn_cli *cli, const struct gn_cli_sim_model *m,
+                           struct gn_cli_sim_model_options *o)
 {
     const char *duration = gn_cli_value(cli, "duration");
     uint64_t nodes = 0;
+    o->seed = 1;
     if (!gn_cli_sim_has_no_dht_options(cli, o->name) ||
         !gn_cli_sim_parse_number(cli, "nodes", &nodes, m->nodes_min, m->nodes_max) ||
         !gn_cli_sim_parse_number(cli, "seed", &o->seed, 0, INT64_MAX) || !gn_cli_sim_parse_limits(cli, &o->memory_max))
@@ -30,7 +32,7 @@ static int parse_options(const struct gn_cli *cli, const struct gn_cli_sim_model
 /* Prints the result as JSON. It includes the fields that all scenarios share, so the lookup fields are present but
  * zero. "lost" is also zero, because these models report a lost write as an invariant violation. */
 static int print_json(const struct gn_cli *cli, const struct gn_cli_sim_model_options *o,
-                      const struct gn_cli_sim_model_result *r, double wall)
+                      const struct gn_cli_sim_model_result *r, double wall, bool is_over)
 {
     char hash[17];
     (void)snprintf(hash, sizeof hash, "%016" PRIx64, r->trace_hash);
@@ -43,7 +45,7 @@ static int print_json(const struct gn_cli *cli, const struct gn_cli_sim_model_op
         (json_int_t)r->traffic_bytes_per_node_s, "values", "acknowledged", (json_int_t)r->acknowledged, "lost", 0,
         "build", gn_cli_sim_build(), "churn", "up", (json_int_t)r->nodes_up);
     const bool is_complete = doc && r->fields && json_object_update(doc, r->fields) == 0;
-    gn_cli_sim_add_changes(doc, cli);
+    gn_cli_sim_label_result(doc, cli, o->settings_hash, is_over ? NULL : "interrupted");
     const int code = gn_cli_sim_put_json(is_complete ? doc : NULL);
     json_decref(doc);
     return code;
@@ -90,7 +92,7 @@ static int run_and_print(const struct gn_cli *cli, const struct gn_cli_sim_model
         return gn_cli_fail(GN_EXIT_FAILED, "the %s run failed: %s. Use fewer --nodes, or raise --memory", o->name,
                            gn_err_text(err));
     *has_run = true;
-    const int code = cli->json ? print_json(cli, o, &r, wall) : GN_EXIT_DONE;
+    const int code = cli->json ? print_json(cli, o, &r, wall, is_over) : GN_EXIT_DONE;
     json_decref(r.fields);
     if (!cli->json)
         (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r.claims.checked, r.claims.violated);
@@ -101,14 +103,12 @@ static int run_and_print(const struct gn_cli *cli, const struct gn_cli_sim_model
     return code == GN_EXIT_DONE && !is_over ? GN_EXIT_INTERRUPTED : code;
 }
 
-int gn_cli_sim_run_model(const struct gn_cli *cli, const struct gn_cli_sim_model *model, const char *name,
-                         const struct gn_gtrial_scenario *topic)
+int gn_cli_sim_run_model(const struct gn_cli *cli, const struct gn_cli_sim_model *model,
+                         struct gn_cli_sim_model_options options)
 {
-    struct gn_cli_sim_model_options options = {.name = name, .topic = topic, .seed = 1};
     struct gn_cli_sim_raw_data raw = {0};
     bool has_run = false;
-    int code = parse_options(cli, model, &options);
-    code = code < 0 ? gn_cli_sim_open_raw_data(cli, &raw) : code;
+    int code = gn_cli_sim_open_raw_data(cli, &raw);
     options.observer = raw.observer;
     code = code < 0 ? run_and_print(cli, model, &options, &has_run) : code;
     const int closed = gn_cli_sim_close_raw_data(&raw, has_run);

@@ -7,7 +7,7 @@
 #include "cli/sim/cli_sim.h"
 
 struct gn_cli_sim_model_options {
-    const char *name;
+    const char *name, *settings_hash;
     const struct gn_gtrial_scenario *topic; /* The scenario of the gossip model. NULL for the other models. */
     uint32_t nodes;                         /* The number of nodes, or 0 for the default. */
     gn_time_us duration;                    /* The virtual duration, or 0 for the default. */
@@ -41,8 +41,12 @@ struct gn_cli_sim_model {
 
 extern const struct gn_cli_sim_model gn_cli_sim_gossip, gn_cli_sim_spaces, gn_cli_sim_traversal;
 
-/* Parses the options, runs the scenario `name`, prints its results, and returns the exit code. */
-int gn_cli_sim_run_model(const struct gn_cli *cli, const struct gn_cli_sim_model *model, const char *name,
-                         const struct gn_gtrial_scenario *topic);
+/* Parses and checks the options of a run. The caller sets `name` and `topic` in `o`. Returns -1 on success, or prints
+ * an error and returns the exit code. */
+int gn_cli_sim_parse_model(const struct gn_cli *cli, const struct gn_cli_sim_model *m,
+                           struct gn_cli_sim_model_options *o);
+/* Runs a scenario, prints its results, and returns the exit code. */
+int gn_cli_sim_run_model(const struct gn_cli *cli, const struct gn_cli_sim_model *model,
+                         struct gn_cli_sim_model_options options);
 
 #endif

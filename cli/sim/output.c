@@ -35,7 +35,8 @@ static bool is_same_file(const char *a, const char *b)
 
 static bool is_output_option(const char *name)
 {
-    static const char *const names[] = {"record", "failed-plan", "ladder", "report", "operations", "copies", "csv"};
+    static const char *const names[] = {"record",     "failed-plan", "ladder", "report",
+                                        "operations", "copies",      "csv",    "summary"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(name, names[i]) == 0) {

@@ -5,6 +5,8 @@
 
 #include "cli/sim/cli_sim.h"
 
+#define NO_LATENCY 1e12 /* The latency of a run without lookups, which fails every criterion. */
+
 static double share_of(uint64_t part, uint64_t whole)
 {
     return whole > 0 ? 100.0 * (double)part / (double)whole : 0.0;
@@ -19,6 +21,7 @@ static void add_demand(struct gn_cli_sim_demands *d, const char *name, double li
                                                        .limit = limit,
                                                        .value = value,
                                                        .at_least = at_least,
+                                                       .measured = value < NO_LATENCY,
                                                        .met = at_least ? value >= limit : value <= limit};
     }
 }
@@ -30,6 +33,7 @@ static void add_share_demand(struct gn_cli_sim_demands *d, const char *name, uin
     if (limit_ppm > 0) {
         char *counts = d->list[d->len].counts;
         add_demand(d, name, limit_ppm / 1e4, share_of(part, whole), "%", true);
+        d->list[d->len - 1U].measured = whole > 0;
         (void)snprintf(counts, sizeof d->list[0].counts, "%" PRIu64 " of the %" PRIu64 " %s", part, whole, items);
     }
 }
@@ -39,9 +43,8 @@ void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_ou
     const struct gn_scenario_pass *p = &o->pass;
     const struct gn_sim_report *r = &o->report;
     uint64_t gone = r->values_lost + r->values_orphaned;
-    /* Without any lookups, use a huge latency so that a latency criterion fails. */
-    double p50 = r->lookups_judged > 0 ? (double)r->p50_us / 1e3 : 1e12;
-    double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : 1e12;
+    double p50 = r->lookups_judged > 0 ? (double)r->p50_us / 1e3 : NO_LATENCY;
+    double p95 = r->lookups_judged > 0 ? (double)r->p95_us / 1e3 : NO_LATENCY;
 
     d->len = 0;
     add_share_demand(d, "lookups_right", p->lookups_right, r->lookups_succeeded, r->lookups_judged, "scored lookups");
@@ -83,8 +86,11 @@ void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d)
 {
     for (size_t i = 0; i < d->len; i++) {
         const struct gn_cli_sim_demand *one = &d->list[i];
-        (void)printf("  %-11s %s: %.2f %s (required: %s %g)%s%s\n", one->met ? "pass" : "FAIL", one->name, one->value,
-                     one->unit, one->at_least ? "at least" : "at most", one->limit, one->counts[0] ? ", " : "",
-                     one->counts);
+        char value[40] = "not measured";
+        if (one->measured) {
+            (void)snprintf(value, sizeof value, "%.2f %s", one->value, one->unit);
+        }
+        (void)printf("  %-11s %s: %s (required: %s %g)%s%s\n", one->met ? "pass" : "FAIL", one->name, value,
+                     one->at_least ? "at least" : "at most", one->limit, one->counts[0] ? ", " : "", one->counts);
     }
 }

@@ -1,159 +1,506 @@
-/* cli/sim/plot.c - the HTML report of `ghostnet sim sweep`, which plots each metric against the values of one
- * setting. */
+/* cli/sim/plot.c - plots the means of a study with their confidence intervals. */
+#include "cli/sim/plot.h"
+
+#include <stdlib.h>
 #include <string.h>
 
-#include "cli/sim/cli_sim.h"
+#include "base/check.h"
+#include "base/units.h"
 
-/* The edges of the plotting area in a picture of 560 by 240 units. */
-#define LEFT 70.0
+/* The width of a picture, and the edges of its plotting area. The legend is below that area. */
+#define WIDTH 560.0
+#define LEFT 76.0
 #define RIGHT 540.0
-#define TOP 14.0
-#define BOTTOM 205.0
-#define GRID_STEPS 4
-#define LABELS_MAX 8U
+#define TOP 12.0
+#define BOTTOM 280.0
+#define LEGEND 338.0
+#define LINE_HEIGHT 17.0
+#define LETTER_WIDTH 7.0
+#define PADDING 16.0 /* The distance between the data and the edges. */
 
-static const char page_head[] =
-    "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
-    "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n"
-    "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>ghostnet sim "
-    "sweep</title><style>\n"
-    ":root{color-scheme:light dark}body{font:16px/1.5 system-ui,sans-serif;max-width:1200px;margin:32px auto;"
-    "padding:0 24px;overflow-wrap:anywhere}\n"
-    "main{display:grid;gap:32px;grid-template-columns:repeat(auto-fill,minmax(min(100%,480px),1fr))}h2{font-size:16px}"
-    "\n"
-    "text{fill:currentColor;font-size:12px}.grid{stroke:#8884}.data{stroke:#2a7fd0;stroke-width:2;fill:none}"
-    "circle{fill:#2a7fd0}td,th{padding:0 10px;text-align:right}\n</style></head><body>\n";
+#define STEPS_MAX 6.0
+#define LOG_RATIO \
+    50.0 /* An axis is logarithmic if its largest value is at least this many times its smallest value. \
+          */
+#define NUMBER_MAX 1e15
 
-/* The minimum, mean and maximum of one metric over all runs that used the same setting value with different random
- * seeds. */
-struct summary {
-    size_t runs;
-    double least, mean, most;
+const char *gn_plot_name(char out[GN_PLOT_NAME_MAX], size_t metric)
+{
+    (void)snprintf(out, GN_PLOT_NAME_MAX, "%s", gn_cli_sim_figures[metric].label);
+    for (char *space = strchr(out, ' '); space; space = strchr(space, ' ')) {
+        *space = '-';
+    }
+    return out;
+}
+
+const char *gn_plot_title(char out[GN_PLOT_NAME_MAX], size_t metric)
+{
+    const struct gn_cli_sim_figure *f = &gn_cli_sim_figures[metric];
+
+    (void)snprintf(out, GN_PLOT_NAME_MAX, f->unit[0] ? "%s (%s)" : "%s%s", f->label, f->unit);
+    return out;
+}
+
+/* ---- Axes ---- */
+
+/* The coordinate of a point on one axis, with its confidence interval. */
+struct estimate {
+    bool is_known;
+    double low, mean, high;
 };
 
-static struct summary summarize(const json_t *docs, const struct gn_cli_sim_figure *f)
-{
-    struct summary s = {0};
-    double x = 0;
+struct axis {
+    struct estimate of[GN_STUDY_POINTS_MAX];
+    bool has_data, is_log;
+    double low, high; /* The range of the data. */
+    double from, to;  /* The positions of `low` and `high` in the picture. */
+};
 
-    for (size_t i = 0; i < json_array_size(docs); i++) {
-        if (gn_cli_sim_figure_of(json_array_get(docs, i), f, &x)) {
-            s.least = s.runs == 0 || x < s.least ? x : s.least;
-            s.most = x > s.most ? x : s.most;
-            s.mean += (x - s.mean) / (double)++s.runs;
+/* Computes the binary logarithm of a positive number bit by bit. */
+static double log_of(double x)
+{
+    double result = 0, bit = 1;
+
+    while (x < 1 || x >= 2) {
+        result += x < 1 ? -1 : 1;
+        x *= x < 1 ? 2 : 0.5;
+    }
+    for (unsigned i = 0; i < 24U; i++) {
+        x *= x;
+        bit /= 2;
+        result += x >= 2 ? bit : 0;
+        x /= x >= 2 ? 2 : 1;
+    }
+    return result;
+}
+
+static double position_of(const struct axis *a, double value)
+{
+    double share = a->low >= a->high ? 0.5
+                   : a->is_log       ? log_of(value / a->low) / log_of(a->high / a->low)
+                                     : (value - a->low) / (a->high - a->low);
+
+    return a->from + (a->to - a->from) * share;
+}
+
+static void fit_axis(struct axis *a, size_t len)
+{
+    struct gn_cli_sim_samples ends = {0}, means = {0};
+
+    for (size_t i = 0; i < len; i++) {
+        if (a->of[i].is_known) {
+            gn_cli_sim_add_sample(&ends, a->of[i].low);
+            gn_cli_sim_add_sample(&ends, a->of[i].high);
+            gn_cli_sim_add_sample(&means, a->of[i].mean);
         }
     }
-    return s;
+    a->has_data = means.len > 0;
+    a->low = ends.least;
+    a->high = ends.most;
+    a->is_log = a->low > 1 / NUMBER_MAX && means.most >= means.least * LOG_RATIO;
 }
 
-bool gn_cli_sim_series_has(const struct gn_cli_sim_series *s, const struct gn_cli_sim_figure *f)
+/* Fills an axis with a metric. The intervals are limited to the values that the metric can have. */
+static void measure_metric(struct axis *a, const struct gn_study *s, size_t metric)
 {
-    bool found = false;
+    const struct gn_cli_sim_figure *f = &gn_cli_sim_figures[metric];
+    const bool is_share = f->whole || f->better == GN_CLI_SIM_MORE;
 
-    for (size_t i = 0; i < s->len && !found; i++) {
-        found = summarize(s->points[i].docs, f).runs > 0;
+    for (size_t i = 0; i < s->len; i++) {
+        struct gn_cli_sim_samples x = gn_study_samples(&s->points[i], metric);
+        double margin = x.len > 1U ? gn_cli_sim_margin(&x, GN_CLI_SIM_95) : 0;
+        a->of[i] =
+            (struct estimate){.is_known = x.len > 0,
+                              .low = x.mean > margin ? x.mean - margin : 0,
+                              .mean = x.mean,
+                              .high = is_share && x.most <= 100 && x.mean + margin > 100 ? 100 : x.mean + margin};
     }
-    return found;
+    fit_axis(a, s->len);
 }
 
-static void put_escaped_html(FILE *file, const char *text)
+static const char *first_value(const struct gn_study *s, size_t point)
+{
+    return s->varied_len > 0 ? gn_study_value(s, &s->points[point], 0)
+                             : gn_cli_sim_text_at(s->points[point].settings, "scenario");
+}
+
+/* Parses a value such as "8", "5%/h" or "90s". Returns its unit, which is the same for all durations, or NULL if the
+ * value is not a number. */
+static const char *parse_quantity(double *out, const char *text)
+{
+    gn_time_us duration = 0;
+    char *unit = NULL;
+
+    *out = strtod(text, &unit);
+    if (*unit != '\0' && gn_units_parse_duration(&duration, text, strlen(text)) == GN_OK) {
+        *out = (double)duration;
+        return "us";
+    }
+    return unit != text && *out >= 0 && *out <= NUMBER_MAX ? unit : NULL;
+}
+
+/* Fills an axis with the first varied setting. Its values are evenly spaced, unless they are numbers with one unit. */
+static void measure_setting(struct axis *a, const struct gn_study *s)
+{
+    const char *unit = parse_quantity(&a->of[0].mean, first_value(s, 0));
+    size_t categories = 0;
+
+    for (size_t i = 1; unit && i < s->len; i++) {
+        const char *other = parse_quantity(&a->of[i].mean, first_value(s, i));
+        unit = other && strcmp(unit, other) == 0 ? unit : NULL;
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        size_t same = 0;
+        while (strcmp(first_value(s, same), first_value(s, i)) != 0) {
+            same++;
+        }
+        double x = unit || same < i ? a->of[same].mean : (double)categories++;
+        a->of[i] = (struct estimate){.is_known = true, .low = x, .mean = x, .high = x};
+    }
+    fit_axis(a, s->len);
+    a->low -= unit ? 0 : 0.5; /* Leave space for the long names of the first and the last category. */
+    a->high += unit ? 0 : 0.5;
+}
+
+/* Returns the smallest number of at least `x` that is 1, 2 or 5 times a power of ten. */
+static double round_up(double x)
+{
+    double round = 1e-6;
+
+    for (unsigned i = 0; round < x; i++) {
+        round *= i % 3U == 1U ? 2.5 : 2;
+    }
+    return round;
+}
+
+/* ---- Pictures ---- */
+
+struct picture {
+    FILE *file;
+    const struct gn_study *study;
+    struct gn_plot plot;
+    struct axis x, y;
+    size_t order[GN_STUDY_POINTS_MAX];  /* The points, sorted by the first varied setting. */
+    size_t series[GN_STUDY_POINTS_MAX]; /* The number of each point's line. */
+    size_t series_len;
+};
+
+static void put_escaped(FILE *file, const char *text)
 {
     for (const char *c = text; *c; c++) {
-        (void)fprintf(file, strchr("<>&\"'", *c) ? "&#%d;" : "%c", *c);
+        (void)fprintf(file, strchr("<>&\"'", *c) ? "&#%d;" : "%c", (uint8_t)*c < ' ' ? '?' : *c);
     }
 }
 
-/* Returns the spacing of the chart's grid lines. It is the smallest round number (1, 2, 2.5 or 5 times a power of
- * ten) for which GRID_STEPS intervals cover the value `most`. */
-static double grid_step(double most)
+static void put_text(FILE *file, double x, double y, const char *anchor, const char *text)
 {
-    static const double steps[] = {1, 2, 2.5, 5};
-    double power = 0.001;
+    (void)fprintf(file, "<text x=\"%.1f\" y=\"%.1f\" text-anchor=\"%s\" stroke=\"none\">", x, y, anchor);
+    put_escaped(file, text);
+    (void)fputs("</text>\n", file);
+}
 
-    for (size_t i = 0;; i++) {
-        power *= i > 0 && i % 4U == 0 ? 10 : 1;
-        if (steps[i % 4U] * power * GRID_STEPS >= most * 0.999999) {
-            return steps[i % 4U] * power;
+static void put_line(FILE *file, double x1, double y1, double x2, double y2, const char *attributes)
+{
+    (void)fprintf(file, "<path d=\"M%.1f,%.1fL%.1f,%.1f\" %s/>\n", x1, y1, x2, y2, attributes);
+}
+
+static void put_tick(const struct picture *p, const struct axis *a, double value, const char *label)
+{
+    double at = position_of(a, value);
+
+    if (a == &p->x) {
+        put_line(p->file, at, TOP, at, BOTTOM, "stroke=\"#ddd\"");
+        put_text(p->file, at, BOTTOM + 17, "middle", label);
+    } else {
+        put_line(p->file, LEFT, at, RIGHT, at, "stroke=\"#ddd\"");
+        put_text(p->file, LEFT - 6, at + 4, "end", label);
+    }
+}
+
+static void put_metric_ticks(const struct picture *p, const struct axis *a)
+{
+    const double span = a->high - a->low, step = round_up(span / STEPS_MAX);
+    const bool is_flat = span <= a->high * 1e-7 + 1e-6;
+    double value = is_flat     ? a->low
+                   : a->is_log ? round_up(a->low)
+                               : (double)(uint64_t)(a->low / step + 0.999999) * step;
+    char label[32];
+
+    while (a->has_data && value <= a->high * (1 + 1e-9)) {
+        (void)snprintf(label, sizeof label, "%.7g", value);
+        put_tick(p, a, value, label);
+        if (is_flat) {
+            return;
+        }
+        value = !a->is_log ? value + step : a->high > a->low * 1000 ? value * 10 : round_up(value * 1.5);
+    }
+}
+
+/* Labels the values of the setting, and omits the labels that would overlap. */
+static void put_setting_ticks(const struct picture *p)
+{
+    double free_from = 0;
+
+    for (size_t i = 0; i < p->study->len; i++) {
+        const char *label = first_value(p->study, p->order[i]);
+        double value = p->x.of[p->order[i]].mean, half = (double)(strlen(label) + 1U) * LETTER_WIDTH / 2;
+        if (i == 0 || position_of(&p->x, value) - half >= free_from) {
+            put_tick(p, &p->x, value, label);
+            free_from = position_of(&p->x, value) + half;
         }
     }
 }
 
-static void put_chart(FILE *file, const struct gn_cli_sim_series *s, const struct summary *sums, const char *label)
+static void put_axes(const struct picture *p, const char *setting)
 {
-    double most = 0, last_x = 0, last_y = 0;
+    char title[GN_PLOT_NAME_MAX], text[GN_STUDY_LABEL_MAX + 32U];
 
-    for (size_t i = 0; i < s->len; i++) {
-        most = sums[i].most > most ? sums[i].most : most;
+    put_metric_ticks(p, &p->y);
+    if (p->plot.x == GN_PLOT_SETTING) {
+        put_setting_ticks(p);
+    } else {
+        put_metric_ticks(p, &p->x);
     }
-    const double step = grid_step(most > 0 ? most : GRID_STEPS), scale = (BOTTOM - TOP) / (step * GRID_STEPS);
-    (void)fprintf(file, "<svg viewBox=\"0 0 560 240\" role=\"img\" aria-label=\"%s; the values are below\">\n", label);
-    for (int i = 0; i <= GRID_STEPS; i++) {
-        double y = BOTTOM - step * i * scale;
-        (void)fprintf(
-            file, "<path class=\"grid\" d=\"M%g,%.1fH%g\"/><text x=\"%g\" y=\"%.1f\" text-anchor=\"end\">%g</text>\n",
-            LEFT, y, RIGHT, LEFT - 8, y + 4, step * i);
+    (void)fprintf(p->file, "<path d=\"M%g,%gV%gH%g\" fill=\"none\" stroke=\"#222\"/>\n", LEFT, TOP, BOTTOM, RIGHT);
+    (void)snprintf(text, sizeof text, "%s%s", p->plot.x == GN_PLOT_SETTING ? setting : gn_plot_title(title, p->plot.x),
+                   p->x.is_log ? ", logarithmic" : "");
+    put_text(p->file, (LEFT + RIGHT) / 2, BOTTOM + 36, "middle", text);
+    (void)snprintf(text, sizeof text, "%s%s", gn_plot_title(title, p->plot.y), p->y.is_log ? ", logarithmic" : "");
+    (void)fputs("<g transform=\"rotate(-90)\">", p->file);
+    put_text(p->file, -(TOP + BOTTOM) / 2, 16, "middle", text);
+    (void)fputs("</g>\n", p->file);
+    if (!p->x.has_data || !p->y.has_data) {
+        put_text(p->file, (LEFT + RIGHT) / 2, (TOP + BOTTOM) / 2, "middle", "not measured");
     }
-    for (size_t i = 0; i < s->len; i++) {
-        double x = LEFT + (RIGHT - LEFT) * ((double)i + 0.5) / (double)s->len, y = BOTTOM - sums[i].mean * scale;
-        if (i % ((s->len + LABELS_MAX - 1U) / LABELS_MAX) == 0) {
-            (void)fprintf(file, "<text x=\"%.1f\" y=\"%g\" text-anchor=\"middle\">", x, BOTTOM + 20);
-            put_escaped_html(file, s->points[i].value);
-            (void)fputs("</text>", file);
+}
+
+static void put_cross(FILE *file, double x, double y)
+{
+    (void)fprintf(file,
+                  "<path class=\"failed\" d=\"M%.1f,%.1fl12,12m0,-12l-12,12\" stroke=\"#c00\" stroke-width=\"2\"/>\n",
+                  x - 6, y - 6);
+}
+
+static void put_dot(const struct picture *p, size_t point, double x, double y)
+{
+    const struct estimate *across = &p->x.of[point], *up = &p->y.of[point];
+
+    if (up->low < up->high) {
+        (void)fprintf(p->file, "<path d=\"M%.1f,%.1fh6m-3,0V%.1fm-3,0h6\"/>\n", x - 3, position_of(&p->y, up->low),
+                      position_of(&p->y, up->high));
+    }
+    if (across->low < across->high) {
+        (void)fprintf(p->file, "<path d=\"M%.1f,%.1fv6m0,-3H%.1fm0,-3v6\"/>\n", position_of(&p->x, across->low), y - 3,
+                      position_of(&p->x, across->high));
+    }
+    (void)fprintf(p->file, "<circle cx=\"%.1f\" cy=\"%.1f\" r=\"3\"/>\n", x, y);
+    if (p->plot.x != GN_PLOT_SETTING && p->study->varied_len > 0) {
+        put_text(p->file, x - 5, y - 6, "end", first_value(p->study, point));
+    }
+}
+
+/* Draws one line with its dots and its entry in the legend. The dashes distinguish the lines on paper. */
+static void put_series(const struct picture *p, size_t series)
+{
+    static const char *const colours[] = {"#0072b2", "#c25400", "#008060", "#a8508a", "#222", "#8a6d00", "#5b4bc4"};
+    static const char *const dashes[] = {"none", "7 3", "2 3", "9 3 2 3", "14 4"};
+    const char *colour = colours[series % GN_ARRAY_LEN(colours)];
+    char style[64], label[GN_STUDY_LABEL_MAX] = "";
+    double last_x = 0, last_y = 0, legend = LEGEND + LINE_HEIGHT * (double)series;
+    bool has_last = false;
+
+    (void)snprintf(style, sizeof style, "stroke-width=\"1.6\" stroke-dasharray=\"%s\"",
+                   dashes[series % GN_ARRAY_LEN(dashes)]);
+    (void)fprintf(p->file, "<g stroke=\"%s\" fill=\"%s\">\n", colour, colour);
+    for (size_t n = 0; n < p->study->len; n++) {
+        const size_t i = p->order[n];
+        if (p->series[i] != series) {
+            continue;
         }
-        if (sums[i].runs > 0) {
-            (void)fprintf(file,
-                          "<path class=\"data\" d=\"M%.1f,%.1fL%.1f,%.1fM%.1f,%.1fV%.1f\"/>"
-                          "<circle cx=\"%.1f\" cy=\"%.1f\" r=\"3.5\"/>\n",
-                          last_x > 0 ? last_x : x, last_x > 0 ? last_y : y, x, y, x, BOTTOM - sums[i].least * scale,
-                          BOTTOM - sums[i].most * scale, x, y);
+        const bool has_x = p->x.of[i].is_known, has_dot = has_x && p->y.of[i].is_known;
+        const double x = has_x ? position_of(&p->x, p->x.of[i].mean) : 0,
+                     y = has_dot ? position_of(&p->y, p->y.of[i].mean) : BOTTOM;
+        struct gn_study_counts counts = gn_study_count(&p->study->points[i], 1);
+        if (has_dot && has_last) {
+            put_line(p->file, last_x, last_y, x, y, style);
         }
-        last_x = sums[i].runs > 0 ? x : 0;
+        if (has_dot) {
+            put_dot(p, i, x, y);
+        }
+        if (has_x && counts.failed + counts.missing > 0) {
+            put_cross(p->file, x, y);
+        }
+        gn_study_label(p->study, label, &p->study->points[i], 1);
+        has_last = has_dot;
+        last_x = x;
         last_y = y;
+    }
+    if (p->series_len > 1U) {
+        put_line(p->file, LEFT, legend - 4, LEFT + 30, legend - 4, style);
+        put_text(p->file, LEFT + 38, legend, "start", label);
+    }
+    (void)fputs("</g>\n", p->file);
+}
+
+static bool are_on_one_line(const struct gn_study *s, size_t a, size_t b)
+{
+    for (size_t v = 1; v < s->varied_len; v++) {
+        if (strcmp(gn_study_value(s, &s->points[a], v), gn_study_value(s, &s->points[b], v)) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Assigns the points to lines, and sorts them by their values on the x axis. */
+static void arrange_points(struct picture *p)
+{
+    for (size_t i = 0; i < p->study->len; i++) {
+        size_t first = 0, at = i;
+        while (!are_on_one_line(p->study, first, i)) {
+            first++;
+        }
+        p->series[i] = first < i ? p->series[first] : p->series_len++;
+        for (; at > 0 && p->x.of[p->order[at - 1U]].mean > p->x.of[i].mean; at--) {
+            p->order[at] = p->order[at - 1U];
+        }
+        p->order[at] = i;
+    }
+}
+
+void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot)
+{
+    struct picture p = {.file = file,
+                        .study = s,
+                        .plot = plot,
+                        .x = {.from = LEFT + PADDING, .to = RIGHT - PADDING},
+                        .y = {.from = BOTTOM - PADDING, .to = TOP + PADDING}};
+    const struct gn_study_counts counts = gn_study_count(s->points, s->len);
+    const bool has_crosses = counts.failed + counts.missing > 0,
+               has_labels = plot.x != GN_PLOT_SETTING && s->varied_len > 0;
+    char setting[GN_STUDY_LABEL_MAX] = "scenario", text[GN_STUDY_LABEL_MAX + 96U];
+
+    if (s->varied_len > 0) {
+        gn_study_name(s, setting, 0);
+    }
+    measure_metric(&p.y, s, plot.y);
+    measure_setting(&p.x, s);
+    arrange_points(&p);
+    if (plot.x != GN_PLOT_SETTING) {
+        measure_metric(&p.x, s, plot.x);
+    }
+    const double notes = LEGEND + (p.series_len > 1U ? LINE_HEIGHT * (double)p.series_len : 0),
+                 height = notes + (has_crosses ? LINE_HEIGHT : 0) + 10;
+    (void)fprintf(
+        file,
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%g\" height=\"%g\" viewBox=\"0 0 %g %g\" role=\"img\" "
+        "font-family=\"sans-serif\" font-size=\"12\" fill=\"#222\">\n<title>%s</title>"
+        "<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n",
+        WIDTH, height, WIDTH, height, gn_cli_sim_figures[plot.y].label);
+    put_axes(&p, setting);
+    for (size_t i = 0; i < p.series_len; i++) {
+        put_series(&p, i);
+    }
+    (void)snprintf(text, sizeof text, "%s%s%s",
+                   counts.complete > s->len ? "Means with 95% confidence intervals"
+                                            : "Too few runs for confidence intervals",
+                   has_labels ? "; labels show " : "", has_labels ? setting : "");
+    put_text(file, LEFT, notes, "start", text);
+    if (has_crosses) {
+        (void)snprintf(text, sizeof text, "Of %zu runs, %zu failed and %zu are missing", counts.runs, counts.failed,
+                       counts.missing);
+        put_cross(file, LEFT + 15, notes + LINE_HEIGHT - 4);
+        put_text(file, LEFT + 38, notes + LINE_HEIGHT, "start", text);
     }
     (void)fputs("</svg>\n", file);
 }
 
-static void put_metric(FILE *file, const struct gn_cli_sim_series *s, const struct gn_cli_sim_figure *f)
-{
-    struct summary sums[GN_CLI_SIM_POINTS_MAX] = {0};
+/* ---- The page ---- */
 
-    for (size_t i = 0; i < s->len; i++) {
-        sums[i] = summarize(s->points[i].docs, f);
-    }
-    (void)fprintf(file, f->unit[0] ? "<section><h2>%s (%s)</h2>\n" : "<section><h2>%s%s</h2>\n", f->label, f->unit);
-    put_chart(file, s, sums, f->label);
-    (void)fputs("<details><summary>Values</summary><table><tr><th>value<th>runs<th>min<th>mean<th>max\n", file);
-    for (size_t i = 0; i < s->len; i++) {
-        (void)fputs("<tr><th>", file);
-        put_escaped_html(file, s->points[i].value);
-        (void)fprintf(file, sums[i].runs > 0 ? "<td>%zu<td>%.2f<td>%.2f<td>%.2f\n" : "<td>%zu<td><td><td>\n",
-                      sums[i].runs, sums[i].least, sums[i].mean, sums[i].most);
-    }
-    (void)fputs("</table></details></section>\n", file);
+static const char page_head[] =
+    "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n"
+    "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n"
+    "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
+    "<title>ghostnet sim sweep</title><style>\n"
+    ":root{color-scheme:light dark}body{font:16px/1.5 system-ui,sans-serif;max-width:1200px;margin:32px auto;"
+    "padding:0 24px;overflow-wrap:anywhere}\n"
+    "main{display:grid;gap:32px;grid-template-columns:repeat(auto-fill,minmax(min(100%,480px),1fr))}\n"
+    "h2{font-size:16px}svg{width:100%;height:auto}details{overflow-x:auto}\n"
+    "td,th{padding:0 10px;font-size:14px;text-align:left;overflow-wrap:normal}\n</style></head><body>\n";
+
+static void put_row_start(FILE *file, const struct gn_study *s, size_t point)
+{
+    char label[GN_STUDY_LABEL_MAX];
+
+    gn_study_label(s, label, &s->points[point], 0);
+    (void)fputs("\n<tr><th>", file);
+    put_escaped(file, label[0] ? label : first_value(s, point));
 }
 
-void gn_cli_sim_write_plot(FILE *file, const struct gn_cli *cli, const struct gn_cli_sim_series *s)
+static void put_values(FILE *file, const struct gn_study *s, size_t metric)
 {
-    (void)fputs(page_head, file);
-    (void)fputs("<h1>Results by ", file);
-    put_escaped_html(file, s->name);
-    (void)fputs("</h1>\n<p><code>ghostnet sim sweep ", file);
-    put_escaped_html(file, cli->args[0]);
-    for (size_t i = 0; i < cli->given_len; i++) {
-        const char *value = cli->given[i].value, *quote = value && strchr(value, ' ') ? "'" : "";
-        (void)fprintf(file, " --%s %s", cli->given[i].option->name, quote);
-        put_escaped_html(file, value ? value : "");
-        (void)fputs(quote, file);
-    }
-    (void)fprintf(
-        file,
-        "</code></p>\n<p>A dot is the mean over the seeds, and its bar spans the minimum and the maximum. The "
-        "values of the setting are evenly spaced. Build %s.</p>\n<main>\n",
-        gn_cli_sim_build());
-    for (size_t i = 0; i < GN_CLI_SIM_FIGURES; i++) {
-        if (gn_cli_sim_series_has(s, &gn_cli_sim_figures[i])) {
-            put_metric(file, s, &gn_cli_sim_figures[i]);
+    (void)fputs("<details><summary>Values</summary><table><tr><th>settings<th>runs<th>min<th>max<th>mean", file);
+    for (size_t i = 0; i < s->len; i++) {
+        struct gn_cli_sim_samples x = gn_study_samples(&s->points[i], metric);
+        put_row_start(file, s, i);
+        (void)fprintf(file, x.len > 0 ? "<td>%zu<td>%.2f<td>%.2f<td>%.2f" : "<td>%zu<td><td><td>not measured", x.len,
+                      x.least, x.most, x.mean);
+        if (x.len > 1U) {
+            (void)fprintf(file, " &plusmn; %.2f", gn_cli_sim_margin(&x, GN_CLI_SIM_95));
         }
+    }
+    (void)fputs("</table></details>", file);
+}
+
+/* Writes a table with the settings of each point, and with the numbers of its failed and missing runs. */
+static void put_points(FILE *file, const struct gn_study *s)
+{
+    struct gn_study_counts c = gn_study_count(s->points, s->len);
+
+    (void)fprintf(file,
+                  "<details%s><summary>Of %zu runs, %zu failed and %zu are missing</summary>\n"
+                  "<table><tr><th>settings<th>runs<th>failed<th>missing<th>options",
+                  c.failed + c.missing > 0 ? " open" : "", c.runs, c.failed, c.missing);
+    for (size_t i = 0; i < s->len; i++) {
+        const struct gn_study_point *p = &s->points[i];
+        double nodes = json_number_value(json_object_get(p->settings, "nodes"));
+        double duration = json_number_value(json_object_get(p->settings, "duration_s"));
+        c = gn_study_count(p, 1);
+        put_row_start(file, s, i);
+        (void)fprintf(file, "<td>%zu<td>%zu<td>%zu<td><code>", c.runs, c.failed, c.missing);
+        if (nodes > 0) {
+            (void)fprintf(file, duration > 0 ? "--nodes %.0f --duration %.0fs" : "--nodes %.0f", nodes, duration);
+        }
+        (void)fputs(json_is_true(json_object_get(p->settings, "warm")) ? " --warm" : "", file);
+        for (size_t j = 0; json_is_string(json_array_get(p->set, j)); j++) {
+            (void)fputs(" --set ", file);
+            put_escaped(file, json_string_value(json_array_get(p->set, j)));
+        }
+        (void)fputs("</code>", file);
+    }
+    (void)fputs("</table></details>\n", file);
+}
+
+void gn_plot_write_page(FILE *file, const struct gn_study *s, const struct gn_plot *plots, size_t len)
+{
+    char title[GN_PLOT_NAME_MAX];
+
+    (void)fprintf(file, "%s<h1>Sweep of the scenario ", page_head);
+    put_escaped(file, gn_cli_sim_text_at(s->points[0].settings, "scenario"));
+    (void)fputs("</h1>\n<p>The means include every run that reached its end, even if the run failed. Build ", file);
+    put_escaped(file, gn_cli_sim_text_at(s->points[0].settings, "build"));
+    (void)fputs(".</p>\n", file);
+    put_points(file, s);
+    (void)fputs("<main>\n", file);
+    for (size_t i = 0; i < len; i++) {
+        (void)fprintf(file, "<section><h2>%s", gn_plot_title(title, plots[i].y));
+        if (plots[i].x != GN_PLOT_SETTING) {
+            (void)fprintf(file, " against %s", gn_plot_title(title, plots[i].x));
+        }
+        (void)fputs("</h2>\n", file);
+        gn_plot_write_svg(file, s, plots[i]);
+        put_values(file, s, plots[i].y);
+        (void)fputs("</section>\n", file);
     }
     (void)fputs("</main></body></html>\n", file);
 }

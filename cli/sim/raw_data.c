@@ -36,7 +36,7 @@ static void write_operation_row(void *ctx, const struct gn_observer_op *op)
     write_optional_cell(file, op->timeouts);
     write_optional_cell(file, op->hops);
     write_optional_cell(file, op->copies);
-    (void)fputc('\n', file);
+    (void)fprintf(file, ",%s\n", op->region ? op->region : "");
     note_write_error(file, &d->operations_err);
 }
 
@@ -77,10 +77,11 @@ int gn_cli_sim_open_raw_data(const struct gn_cli *cli, struct gn_cli_sim_raw_dat
                   o->copies_every < GN_SECONDS(1) || o->copies_every > GN_SIM_DURATION_MAX)) {
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --copies-every '%.40s': expected a time from 1s to 744h", every);
     }
-    int code = operations
-                   ? open_csv(&out->operations, operations,
-                              "start_s,duration_ms,node,operation,item,result,measured,queries,timeouts,hops,copies\n")
-                   : -1;
+    int code =
+        operations
+            ? open_csv(&out->operations, operations,
+                       "start_s,duration_ms,node,operation,item,result,measured,queries,timeouts,hops,copies,region\n")
+            : -1;
     return code < 0 && copies ? open_csv(&out->copies, copies, "time_s,value,age_s,copies\n") : code;
 }
 

@@ -159,7 +159,7 @@ int gn_cli_sim_replay(struct gn_cli *cli)
         gn_plan_fini(&plan);
         return code;
     }
-    code = gn_cli_sim_execute(cli, &options, &outcome);
+    code = gn_cli_sim_execute(cli, &options, NULL, &outcome);
     gn_latency_matrix_free(&matrix);
     if (code < 0) {
         code = gn_cli_sim_report_end(&outcome, cli->args[0]);

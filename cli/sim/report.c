@@ -164,7 +164,6 @@ static json_t *make_document(const struct gn_cli_sim_report *r, const struct gn_
     /* A plan names its scenario, but the plan's settings may differ from the built-in scenario of that name. */
     const char *about = options->plan ? "a replay of a recorded plan" : options->scenario->line;
     char command[2U * PATH_MAX + 128U];
-    const char *ended = outcome->interrupted ? "interrupted" : outcome->err != GN_OK ? gn_err_text(outcome->err) : NULL;
     json_t *report = gn_cli_sim_report_json(r->recorder, outcome->report.virtual_us);
     /* A shallow copy is enough, because the values are reference-counted. */
     struct gn_json whole = {.object = json_copy((json_t *)(uintptr_t)document)};
@@ -174,7 +173,7 @@ static json_t *make_document(const struct gn_cli_sim_report *r, const struct gn_
     (void)json_object_set_new(report, "settings", settings_json(options, &outcome->report));
     (void)json_object_set_new(report, "command", gn_json_text(command));
     (void)json_object_set_new(report, "version", gn_json_text("ghostnet " GN_VERSION));
-    (void)json_object_set_new(report, "ended_early", gn_json_text(ended));
+    (void)json_object_set_new(report, "ended_early", gn_json_text(gn_cli_sim_ended_early(outcome)));
     (void)json_object_set(report, "baseline", r->baseline ? r->baseline : json_null());
     gn_json_set(&whole, "report", report);
     return gn_json_end(&whole);

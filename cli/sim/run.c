@@ -83,7 +83,7 @@ static enum gn_err run_until_over(struct gn_sim *s, bool show, struct gn_cli_sim
 
 /* ---- Setup and output ---- */
 
-static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options *options,
+static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
                           struct gn_cli_sim_outcome *out, struct gn_cli_sim_report *report)
 {
     struct gn_sim_options recorded = *options;
@@ -115,7 +115,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     gn_sim_free(s);
     gn_cli_sim_threads_free(threads);
     json_t *document = gn_cli_sim_figures_json(out);
-    gn_cli_sim_add_changes(document, cli);
+    gn_cli_sim_label_result(document, cli, settings_hash, gn_cli_sim_ended_early(out));
     if (cli->json) {
         code = gn_cli_sim_put_json(document);
     } else {
@@ -127,7 +127,8 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     return code > 0 ? code : written;
 }
 
-int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_outcome *out)
+int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
+                       struct gn_cli_sim_outcome *out)
 {
     struct gn_sim_options watched = *options;
     struct gn_cli_sim_digest digest;
@@ -143,7 +144,7 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
     watched.observer = raw.observer;
     watched.watch = digest.to.path ? &digest.digest.watch : NULL;
     if (code < 0) {
-        code = set_up_and_run(cli, &watched, out, &report);
+        code = set_up_and_run(cli, &watched, settings_hash, out, &report);
     }
     other = gn_cli_sim_close_raw_data(&raw, out->took > 0);
     code = code < 0 ? other : code;
@@ -182,6 +183,10 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
     }
     gn_cli_sim_demands(&demands, outcome);
     const struct gn_cli_sim_demand *d = gn_cli_sim_first_unmet(&demands);
+    if (d && !d->measured) {
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "the [pass] criterion %s was not met, because the run had nothing to measure", d->name);
+    }
     return d ? gn_cli_fail(GN_EXIT_FAILED, "the [pass] criterion %s was not met: got %.2f %s, required %s %g", d->name,
                            d->value, d->unit, d->at_least ? "at least" : "at most", d->limit)
              : GN_EXIT_DONE;

@@ -1,6 +1,7 @@
 /* cli/sim/scenario.c - loads scenarios and the files that they refer to, and implements `sim list` and `sim show`. */
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,7 +16,6 @@
 #include "sim/world/cities.h"
 
 #define MATRIX_MAX ((size_t)32 << 20U)
-#define TRACE_MAX ((size_t)256 << 20U)
 
 static int fail_unreadable(const char *path, enum gn_err err, const char *what)
 {
@@ -31,7 +31,16 @@ static int fail_scenario_text(const char *path, const struct gn_text_error *e)
 
 /* ---- Latency tables and churn traces ---- */
 
-int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path)
+static void describe_source(struct gn_cli_sim_source *out, const char *path, struct gn_slice text)
+{
+    char hash[GN_CLI_SIM_HASH_MAX];
+
+    gn_cli_sim_hash(hash, text);
+    (void)snprintf(out->name, sizeof out->name, "%s.csv", hash);
+    (void)snprintf(out->path, sizeof out->path, "%s", path);
+}
+
+static int load_matrix(struct gn_latency_matrix *out, struct gn_cli_sim_source *source, const char *path)
 {
     struct gn_text_error e = {0};
     uint8_t *text = NULL;
@@ -41,22 +50,31 @@ int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path)
     if (err != GN_OK) {
         return fail_unreadable(path, err, "Expected a CSV table of round-trip times in milliseconds");
     }
+    describe_source(source, path, gn_slice_of(text, len));
     err = gn_latency_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
     return err == GN_OK ? -1 : fail_scenario_text(path, &e);
 }
 
-static int load_trace(struct gn_churn_trace *out, const char *path)
+int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path)
+{
+    struct gn_cli_sim_source source;
+
+    return load_matrix(out, &source, path);
+}
+
+static int load_trace(struct gn_churn_trace *out, struct gn_cli_sim_source *source, const char *path)
 {
     struct gn_text_error e = {0};
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, TRACE_MAX);
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_CLI_SIM_SOURCE_MAX);
 
     if (err != GN_OK) {
         return fail_unreadable(path, err,
                                "Expected a table of events or sessions, or an availability trace in the .avt format");
     }
+    describe_source(source, path, gn_slice_of(text, len));
     err = gn_churn_trace_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
     return err == GN_OK ? -1 : fail_scenario_text(path, &e);
@@ -79,14 +97,14 @@ static int load_named(const struct gn_cli *cli, struct gn_cli_sim_input *in, con
     if (in->scenario.latency_file[0] != '\0') {
         code =
             resolve_scenario_path(path, scenario, in->scenario.latency_file)
-                ? gn_cli_sim_load_matrix(&in->matrix, path)
+                ? load_matrix(&in->matrix, &in->matrix_source, path)
                 : fail_unreadable(scenario, GN_E_LIMIT, "The path of a file that the scenario refers to is too long");
         code = code < 0 ? gn_cli_sim_check_outputs(cli, path) : code;
     }
     if (code < 0 && in->scenario.trace_file[0] != '\0') {
         code =
             resolve_scenario_path(path, scenario, in->scenario.trace_file)
-                ? load_trace(&in->trace, path)
+                ? load_trace(&in->trace, &in->trace_source, path)
                 : fail_unreadable(scenario, GN_E_LIMIT, "The path of a file that the scenario refers to is too long");
         code = code < 0 ? gn_cli_sim_check_outputs(cli, path) : code;
     }
@@ -139,28 +157,47 @@ static int check_sites(const struct gn_cli_sim_input *in)
     return -1;
 }
 
+void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...)
+{
+    char text[PATH_MAX];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    in->warnings = in->warnings ? in->warnings : json_object();
+    (void)json_object_set_new_nocheck(in->warnings, text, json_null());
+}
+
+void gn_cli_sim_print_warnings(const struct gn_cli *cli, json_t *warnings)
+{
+    for (void *at = json_object_iter(warnings); at; at = json_object_iter_next(warnings, at)) {
+        gn_cli_say(cli, "warning: %s", json_object_iter_key(at));
+    }
+}
+
 struct warning_source {
-    const struct gn_cli *cli;
+    struct gn_cli_sim_input *in;
     const char *path;
 };
 
-static void print_scenario_warning(void *ctx, const struct gn_text_error *w)
+static void add_scenario_warning(void *ctx, const struct gn_text_error *w)
 {
     const struct warning_source *from = ctx;
 
     if (w->line > 0) {
-        gn_cli_say(from->cli, "warning: %s:%u: %s", from->path, w->line, w->why);
+        gn_cli_sim_add_warning(from->in, "%s:%u: %s", from->path, w->line, w->why);
     } else {
-        gn_cli_say(from->cli, "warning: %s with --set: %s", from->path, w->why);
+        gn_cli_sim_add_warning(from->in, "%s with --set: %s", from->path, w->why);
     }
 }
 
 static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *path, struct gn_slice text)
 {
     const char *list[GN_CLI_GIVEN_MAX];
-    struct warning_source source = {.cli = cli, .path = path};
+    struct warning_source source = {.in = in, .path = path};
     struct gn_scenario_changes changes = {
-        .list = list, .len = gn_cli_sim_changes(cli, list), .warn = print_scenario_warning, .ctx = &source};
+        .list = list, .len = gn_cli_sim_changes(cli, list), .warn = add_scenario_warning, .ctx = &source};
     struct gn_text_error e = {0};
 
     if (gn_scenario_parse_changed(&in->scenario, &e, text, &changes) != GN_OK) {
@@ -219,6 +256,7 @@ void gn_cli_sim_free_input(struct gn_cli_sim_input *in)
 {
     gn_latency_matrix_free(&in->matrix);
     gn_churn_trace_free(&in->trace);
+    json_decref(in->warnings);
 }
 
 /* ---- Commands ---- */
@@ -282,6 +320,7 @@ int gn_cli_sim_show(struct gn_cli *cli)
     }
     int code = gn_cli_sim_load_scenario(cli, &in, cli->args[0]);
 
+    gn_cli_sim_print_warnings(cli, in.warnings);
     gn_cli_sim_free_input(&in);
     if (code >= 0) {
         return code;

@@ -1,11 +1,12 @@
 /* cli/sim/scenario_run.c - `ghostnet sim run`: parses the options, runs a scenario and saves its plan. */
+#include "cli/sim/scenario_run.h"
+
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/units.h"
-#include "cli/sim/cli_sim.h"
-#include "cli/sim/model.h"
 #include "sim/models/spaces/trial.h"
 #include "sim/models/traversal/trial.h"
 
@@ -59,6 +60,113 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
     }
     int refused = parse_fidelity(cli, &in->scenario);
     return refused >= 0 ? refused : gn_cli_sim_parse_limits(cli, &o->memory_max) ? -1 : GN_EXIT_USAGE;
+}
+
+const char *gn_cli_sim_overriding_option(const struct gn_cli *cli, const char *change)
+{
+    static const char *const settings[] = {"scenario.nodes", "scenario.duration", "network.fidelity"};
+    struct gn_slice name = gn_text_trim(gn_slice_of(change, strcspn(change, "=")));
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(settings); i++) {
+        const char *option = strchr(settings[i], '.') + 1;
+        if (gn_text_is(name, settings[i]) && gn_cli_value(cli, option)) {
+            return option;
+        }
+    }
+    return NULL;
+}
+
+/* Warns about the settings that the options of this run override or shorten. */
+static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *name)
+{
+    const struct gn_scenario *s = &in->scenario;
+    const char *changes[GN_CLI_GIVEN_MAX];
+    size_t len = gn_cli_sim_changes(cli, changes);
+    gn_time_us cut = gn_scenario_longest_cut(s, s->duration);
+    struct gn_cli_sim_demands demands;
+    struct gn_text_error late;
+
+    for (size_t i = 0; i < len; i++) {
+        const char *option = gn_cli_sim_overriding_option(cli, changes[i]);
+        if (option) {
+            gn_cli_sim_add_warning(in, "--set %s has no effect together with --%s", changes[i], option);
+        }
+    }
+    if (cut < s->cut_for && (len > 0 || !gn_scenario_find(name))) {
+        gn_cli_sim_add_warning(in, "%s: [partition] for is shortened to %g s, so that the run includes the recovery",
+                               name, (double)cut / 1e6);
+    }
+    if (!gn_scenario_find_late(s, &late)) {
+        return -1;
+    }
+    gn_cli_sim_demands(&demands, &(struct gn_cli_sim_outcome){.pass = s->pass});
+    if (demands.len > 0) {
+        return gn_cli_fail(GN_EXIT_USAGE, "%s: %s, so the [pass] criteria would not test that event", name, late.why);
+    }
+    gn_cli_sim_add_warning(in, "%s: %s. The event is moved to the end, and is not tested", name, late.why);
+    return -1;
+}
+
+static void resolve_settings(struct gn_cli_sim_setup *setup)
+{
+    struct gn_scenario s = setup->input.scenario;
+    size_t len = (size_t)snprintf(setup->settings, sizeof setup->settings, "%s",
+                                  setup->dht.warm ? "# Run this scenario with --warm.\n" : "");
+
+    s.line[0] = '\0';
+    (void)snprintf(s.latency_file, sizeof s.latency_file, "%s", setup->input.matrix_source.name);
+    (void)snprintf(s.trace_file, sizeof s.trace_file, "%s", setup->input.trace_source.name);
+    (void)gn_scenario_print(setup->settings + len, sizeof setup->settings - len, &s);
+    gn_cli_sim_hash(setup->hash, gn_slice_str(setup->settings));
+}
+
+/* Loads the scenario `name`, and selects its model. */
+static int select_model(const struct gn_cli *cli, struct gn_cli_sim_setup *out, const char *name)
+{
+    struct gn_scenario *s = &out->input.scenario;
+
+    if (!gn_cli_sim_is_standalone(name)) {
+        int code = gn_cli_sim_load_scenario(cli, &out->input, name);
+        if (code < 0 && s->is_topic) {
+            out->model = &gn_cli_sim_gossip;
+            out->topic = gn_scenario_topic(s);
+            out->other.topic = &out->topic;
+        }
+        return code;
+    }
+    if (gn_cli_value(cli, "operations")) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--operations applies only to DHT and topic scenarios, not to %s", name);
+    }
+    if (gn_cli_value(cli, "set")) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--set does not apply to %s, which has no settings", name);
+    }
+    bool is_space = strcmp(name, GN_KTRIAL_NAME) == 0;
+    out->model = is_space ? &gn_cli_sim_spaces : &gn_cli_sim_traversal;
+    s->nodes = is_space ? GN_KTRIAL_NODES : GN_RTRIAL_NODES;
+    s->duration = is_space ? GN_KTRIAL_DURATION : GN_RTRIAL_DURATION;
+    (void)snprintf(s->name, sizeof s->name, "%s", name);
+    return -1;
+}
+
+int gn_cli_sim_set_up(const struct gn_cli *cli, struct gn_cli_sim_setup *out, const char *name)
+{
+    struct gn_scenario *s = &out->input.scenario;
+
+    *out = (struct gn_cli_sim_setup){.other = {.name = s->name, .settings_hash = out->hash}};
+    int code = select_model(cli, out, name);
+    if (code < 0) {
+        code = out->model ? gn_cli_sim_parse_model(cli, out->model, &out->other)
+                          : parse_options(cli, &out->dht, &out->input);
+    }
+    if (code >= 0) {
+        return code;
+    }
+    uint32_t nodes = out->model ? out->other.nodes : out->dht.nodes;
+    gn_time_us duration = out->model ? out->other.duration : out->dht.duration;
+    s->nodes = nodes > 0 ? nodes : s->nodes;
+    s->duration = duration > 0 ? duration : s->duration;
+    resolve_settings(out);
+    return check_effects(cli, &out->input, name);
 }
 
 /* ---- Notes before a run ---- */
@@ -117,13 +225,14 @@ static const char *keep_plan(const struct gn_cli *cli, char path[PATH_MAX], cons
     return path[0] != '\0' ? path : NULL;
 }
 
-static int run_recorded(const struct gn_cli *cli, const struct gn_sim_options *options, struct gn_cli_sim_output *to)
+static int run_recorded(const struct gn_cli *cli, const struct gn_cli_sim_setup *setup, struct gn_cli_sim_output *to)
 {
+    const struct gn_sim_options *options = &setup->dht;
     const char *path = to->path;
     struct gn_cli_sim_outcome outcome = {0};
     bool only_plan = gn_cli_value(cli, "only-plan") != NULL;
     char kept[PATH_MAX];
-    int code = only_plan ? -1 : gn_cli_sim_execute(cli, options, &outcome);
+    int code = only_plan ? -1 : gn_cli_sim_execute(cli, options, setup->hash, &outcome);
 
     if (code >= 0) {
         return code;
@@ -142,7 +251,7 @@ static int run_recorded(const struct gn_cli *cli, const struct gn_sim_options *o
 
 /* Opens the --record file before the run, so that an unwritable path is reported immediately, and then runs the
  * scenario. */
-static int run_file(const struct gn_cli *cli, const struct gn_sim_options *options)
+static int run_file(const struct gn_cli *cli, const struct gn_cli_sim_setup *setup)
 {
     const char *path = gn_cli_value(cli, "record");
     struct gn_cli_sim_output to = {0};
@@ -152,7 +261,7 @@ static int run_file(const struct gn_cli *cli, const struct gn_sim_options *optio
     }
     int code = path ? gn_cli_sim_open_output(&to, path) : -1;
     if (code < 0) {
-        code = run_recorded(cli, options, &to);
+        code = run_recorded(cli, setup, &to);
     }
     (void)gn_cli_sim_close_output(&to, GN_E_CANCELLED); /* Discard the file if the plan was not written. */
     return code;
@@ -160,37 +269,20 @@ static int run_file(const struct gn_cli *cli, const struct gn_sim_options *optio
 
 int gn_cli_sim_run(struct gn_cli *cli)
 {
-    struct gn_cli_sim_input in = {0};
-    struct gn_sim_options options = {0};
+    struct gn_cli_sim_setup setup;
 
     if (gn_cli_sim_check_outputs(cli, NULL) >= 0) {
         return GN_EXIT_USAGE;
     }
-    if (gn_cli_value(cli, "operations") && gn_cli_sim_is_standalone(cli->args[0])) {
-        return gn_cli_fail(GN_EXIT_USAGE, "--operations applies only to DHT and topic scenarios, not to %s",
-                           cli->args[0]);
-    }
-    if (gn_cli_value(cli, "set") && gn_cli_sim_is_standalone(cli->args[0])) {
-        return gn_cli_fail(GN_EXIT_USAGE, "--set does not apply to %s, which has no settings", cli->args[0]);
-    }
-    if (strcmp(cli->args[0], GN_KTRIAL_NAME) == 0) {
-        return gn_cli_sim_run_model(cli, &gn_cli_sim_spaces, GN_KTRIAL_NAME, NULL);
-    }
-    if (strcmp(cli->args[0], GN_RTRIAL_NAME) == 0) {
-        return gn_cli_sim_run_model(cli, &gn_cli_sim_traversal, GN_RTRIAL_NAME, NULL);
-    }
-    int code = gn_cli_sim_load_scenario(cli, &in, cli->args[0]);
+    int code = gn_cli_sim_set_up(cli, &setup, cli->args[0]);
 
-    if (code < 0 && in.scenario.is_topic) {
-        const struct gn_gtrial_scenario topic = gn_scenario_topic(&in.scenario);
-        code = gn_cli_sim_run_model(cli, &gn_cli_sim_gossip, topic.name, &topic);
+    gn_cli_sim_print_warnings(cli, setup.input.warnings);
+    if (code < 0 && setup.model) {
+        code = gn_cli_sim_run_model(cli, setup.model, setup.other);
     } else if (code < 0) {
-        code = parse_options(cli, &options, &in);
+        print_notes(cli, &setup.dht);
+        code = run_file(cli, &setup);
     }
-    if (code < 0) {
-        print_notes(cli, &options);
-        code = run_file(cli, &options);
-    }
-    gn_cli_sim_free_input(&in);
+    gn_cli_sim_free_input(&setup.input);
     return code;
 }

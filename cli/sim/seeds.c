@@ -1,20 +1,22 @@
-/* cli/sim/seeds.c - extracts metrics from the JSON results of many runs, and prints their ranges. */
-#include <jansson.h>
+/* cli/sim/seeds.c - extracts the outcome and the metrics from a JSON result, and estimates means over many seeds. */
+#include "cli/sim/seeds.h"
+
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "cli/sim/cli_sim.h"
+#include "base/check.h"
+
+#define METRIC_MAX 1e15 /* No run produces a larger or a negative value. */
 
 const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
-    {"lookups right", "correct lookups", "lookups", "succeeded", "judged", "%", GN_CLI_SIM_MORE},
+    [GN_CLI_SIM_CORRECT] = {"lookups right", "correct lookups", "lookups", "succeeded", "judged", "%", GN_CLI_SIM_MORE},
     {"lookup, median", "lookup latency p50", "lookups", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"lookup, 95 of 100", "lookup latency p95", "lookups", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    [GN_CLI_SIM_P95] = {"lookup, 95 of 100", "lookup latency p95", "lookups", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
     {"hops of a lookup", "hops per lookup", "lookups", "mean_hops", NULL, "", GN_CLI_SIM_LESS},
     {"traffic of a node", "traffic per node", NULL, "traffic_bytes_per_node_s", NULL, "B/s", GN_CLI_SIM_LESS},
     {"reads that found", "successful reads", "values", "reads_found", "reads", "%", GN_CLI_SIM_MORE},
     {"read, median", "read latency p50", "values", "read_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
-    {"values lost", "values lost", "values", "gone", "acknowledged", "%", GN_CLI_SIM_LESS},
+    [GN_CLI_SIM_LOST] = {"values lost", "values lost", "values", "gone", "acknowledged", "%", GN_CLI_SIM_LESS},
     {"stale reads", "stale reads", "keys", "stale", "reads", "%", GN_CLI_SIM_LESS},
     {"members in time", "delivered in time", NULL, "reach_mean", NULL, "%", GN_CLI_SIM_MORE},
     {"last member has it", "time to last member", NULL, "last_mean_ms", NULL, "ms", GN_CLI_SIM_LESS},
@@ -60,7 +62,7 @@ static bool get_denominator(const json_t *at, const char *name, double *out)
     return known && *out > 0;
 }
 
-bool gn_cli_sim_figure_of(const json_t *doc, const struct gn_cli_sim_figure *f, double *out)
+static bool get_figure(const json_t *doc, const struct gn_cli_sim_figure *f, double *out)
 {
     const json_t *at = f->object ? json_object_get(doc, f->object) : doc;
     double whole = 0;
@@ -74,87 +76,131 @@ bool gn_cli_sim_figure_of(const json_t *doc, const struct gn_cli_sim_figure *f, 
     } else if (f->better != GN_CLI_SIM_NONE) {
         known = known && *out > 0; /* Zero means that the run did not measure this metric. */
     }
-    return known;
+    return known && *out >= 0 && *out <= METRIC_MAX;
 }
 
-static int by_number(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
+/* ---- Outcomes ---- */
 
-    return (x > y) - (x < y);
+const char *gn_cli_sim_text_at(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+
+    return text ? text : "";
 }
 
-/* Writes the sorted values of one metric over all results to `out`, and returns their number. */
-static size_t sort_figure(double *out, const json_t *docs, const struct gn_cli_sim_figure *f)
+/* Returns the name of the first violated invariant, or NULL if the run violated none. */
+static const char *find_violation(const json_t *doc)
 {
-    size_t len = 0;
+    const json_t *invariants = json_object_get(doc, "invariants");
+    const char *name = gn_cli_sim_text_at(json_array_get(json_object_get(invariants, "failures"), 0), "invariant");
 
-    for (size_t i = 0; i < json_array_size(docs); i++) {
-        len += gn_cli_sim_figure_of(json_array_get(docs, i), f, &out[len]);
+    return json_integer_value(json_object_get(invariants, "violated")) <= 0 ? NULL : name[0] ? name : "?";
+}
+
+static const char *find_unmet_demand(const json_t *doc)
+{
+    const json_t *list = json_object_get(doc, "pass");
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *one = json_array_get(list, i);
+        if (json_is_false(json_object_get(one, "met"))) {
+            return gn_cli_sim_text_at(one, "figure");
+        }
     }
-    qsort(out, len, sizeof *out, by_number);
-    return len;
+    return NULL;
 }
 
-static double median_of(const double *sorted, size_t len)
+/* Returns the reason why the run stopped before its end, or NULL. Version 0.2.0 gave that reason only in "outcome". */
+static const char *find_early_end(const json_t *doc)
 {
-    return len % 2U == 1U ? sorted[len / 2U] : (sorted[len / 2U - 1U] + sorted[len / 2U]) / 2.0;
-}
+    const char *outcome = gn_cli_sim_text_at(doc, "outcome");
 
-void gn_cli_sim_print_ranges(const json_t *docs)
-{
-    double *values = calloc(json_array_size(docs) + 1U, sizeof *values);
-
-    if (!values) {
-        return; /* Skip the summary. The individual results have already been printed. */
+    if (strcmp(outcome, "interrupted") == 0 || strncmp(outcome, "crashed", 7) == 0 ||
+        strncmp(outcome, "exit code", 9) == 0) {
+        return outcome;
     }
-    (void)printf("%-20s %10s %10s %10s  over %zu seeds\n", "", "min", "median", "max", json_array_size(docs));
+    return json_string_value(json_object_get(doc, "ended_early"));
+}
+
+static void read_outcome(struct gn_cli_sim_result *r, const json_t *doc)
+{
+    const char *violation = find_violation(doc), *early = find_early_end(doc);
+    const char *outcome = violation ? violation : early ? early : find_unmet_demand(doc);
+
+    outcome = outcome ? outcome : json_string_value(json_object_get(doc, "outcome"));
+    (void)snprintf(r->outcome, sizeof r->outcome, "%s", outcome ? outcome : "ok");
+    if (!early) {
+        r->state = strcmp(r->outcome, "ok") == 0 ? GN_CLI_SIM_PASSED : GN_CLI_SIM_FAILED;
+    } else if (strcmp(r->outcome, "interrupted") == 0 || strcmp(r->outcome, "missing") == 0) {
+        r->state = GN_CLI_SIM_MISSING;
+    } else {
+        r->state = GN_CLI_SIM_DIED;
+    }
+}
+
+void gn_cli_sim_read_result(struct gn_cli_sim_result *out, const json_t *doc)
+{
+    *out = (struct gn_cli_sim_result){.seed = (uint64_t)json_integer_value(json_object_get(doc, "seed"))};
+    read_outcome(out, doc);
+    if (!gn_cli_sim_is_complete(out)) {
+        return;
+    }
+    (void)snprintf(out->trace_hash, sizeof out->trace_hash, "%s", gn_cli_sim_text_at(doc, "trace_hash"));
+    (void)get_number(doc, "events", &out->events);
+    (void)get_number(doc, "wall_s", &out->wall_s);
+    (void)get_number(json_object_get(doc, "churn"), "up", &out->up);
+    (void)get_lost_values(json_object_get(doc, "values"), &out->lost);
     for (size_t i = 0; i < GN_CLI_SIM_FIGURES; i++) {
-        const struct gn_cli_sim_figure *f = &gn_cli_sim_figures[i];
-        size_t len = sort_figure(values, docs, f);
-        if (len > 0) {
-            (void)printf("%-20s %10.2f %10.2f %10.2f  %s\n", f->label, values[0], median_of(values, len),
-                         values[len - 1U], f->unit);
-        }
+        out->has[i] = get_figure(doc, &gn_cli_sim_figures[i], &out->values[i]);
     }
-    free(values);
 }
 
-/* ---- Result files ---- */
+/* ---- Means ---- */
 
-static int add_line(json_t *docs, char *line, const char *path, size_t number)
+void gn_cli_sim_add_sample(struct gn_cli_sim_samples *s, double x)
 {
-    json_error_t error;
-    json_t *doc = json_loads(line, 0, &error);
+    double step = x - s->mean; /* Welford's method avoids the difference of two large sums. */
 
-    if (!json_is_object(doc) || !json_is_integer(json_object_get(doc, "seed")) || !json_object_get(doc, "scenario")) {
-        json_decref(doc);
-        return gn_cli_fail(
-            GN_EXIT_FAILED,
-            "%s:%zu: not a simulation result: expected the output of `sim sweep --json` or `sim run --json`", path,
-            number);
-    }
-    return json_array_append_new(docs, doc) == 0 ? -1 : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    s->least = s->len == 0 || x < s->least ? x : s->least;
+    s->most = s->len == 0 || x > s->most ? x : s->most;
+    s->sum += x;
+    s->mean = s->least < s->most ? s->sum / (double)(s->len + 1U) : x;
+    s->len++;
+    s->squares += step * (x - s->mean);
 }
 
-int gn_cli_sim_load_results(json_t *docs, const char *path)
+/* Returns the two-sided critical value of Student's t-distribution. */
+static double critical_value(size_t freedom, enum gn_cli_sim_confidence level)
 {
-    FILE *file = fopen(path, "r");
-    char *line = NULL;
-    size_t cap = 0, number = 0, before = json_array_size(docs);
-    int code = -1;
+    static const double tables[][30] = {
+        [GN_CLI_SIM_95] = {12.706, 4.303, 3.182, 2.776, 2.571, 2.447, 2.365, 2.306, 2.262, 2.228,
+                           2.201,  2.179, 2.160, 2.145, 2.131, 2.120, 2.110, 2.101, 2.093, 2.086,
+                           2.080,  2.074, 2.069, 2.064, 2.060, 2.056, 2.052, 2.048, 2.045, 2.042},
+        [GN_CLI_SIM_99] = {63.66, 9.925, 5.841, 4.604, 4.032, 3.707, 3.499, 3.355, 3.250, 3.169,
+                           3.106, 3.055, 3.012, 2.977, 2.947, 2.921, 2.898, 2.878, 2.861, 2.845,
+                           2.831, 2.819, 2.807, 2.797, 2.787, 2.779, 2.771, 2.763, 2.756, 2.750}};
 
-    if (!file) {
-        return gn_cli_fail(GN_EXIT_NOT_FOUND, "cannot read %s: expected a file with the output of `sim sweep --json`",
-                           path);
+    if (freedom <= GN_ARRAY_LEN(tables[0])) {
+        return tables[level][freedom - 1U];
     }
-    while (code < 0 && getline(&line, &cap, file) >= 0) {
-        number++;
-        if (line[strspn(line, " \t\r\n")] != '\0') {
-            code = add_line(docs, line, path, number);
-        }
+    /* Beyond the tables, these approximations are slightly conservative. */
+    return level == GN_CLI_SIM_95 ? 1.96 + 2.5 / (double)freedom : 2.576 + 5.3 / (double)freedom;
+}
+
+static double root_of(double x)
+{
+    double r = x > 1.0 ? x : 1.0;
+
+    for (unsigned i = 0; x > 0 && i < 100U; i++) {
+        r = (r + x / r) / 2.0; /* One step of Newton's method for the square root. */
     }
-    free(line);
-    (void)fclose(file);
-    return code < 0 && json_array_size(docs) == before ? gn_cli_fail(GN_EXIT_FAILED, "%s has no results", path) : code;
+    return x > 0 ? r : 0.0;
+}
+
+double gn_cli_sim_margin(const struct gn_cli_sim_samples *s, enum gn_cli_sim_confidence level)
+{
+    double n = (double)s->len;
+
+    GN_CHECK(s->len >= 2U);
+    return critical_value(s->len - 1U, level) * root_of(s->squares / (n - 1.0) / n);
 }

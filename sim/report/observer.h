@@ -14,7 +14,8 @@ struct gn_observer_op {
     gn_time_us began, took;
     const char *name, *result; /* Both are static strings. */
     uint32_t place;
-    uint32_t item; /* The number of the value, key or message. */
+    const char *region; /* The name of the node's region, which is valid during the call, or NULL. */
+    uint32_t item;      /* The number of the value, key or message. */
     uint32_t queries, timeouts, hops;
     uint32_t copies; /* Nodes that acknowledged a write, or subscribers that received a message. */
     bool measured;   /* True if the operation started during the measurement. */

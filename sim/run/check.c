@@ -231,9 +231,11 @@ static bool was_asked(const struct gn_sim_op *op, const struct gn_id *id)
     return false;
 }
 
-/* Checks that a lookup learned of all k closest nodes. A node may be missing from the result only if it was queried
- * and responded late, because a lookup waits for at most twice the soft timeout (docs/design/dht.md, "Lookups"). */
-static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event)
+/* Counts a lookup that returned all k closest nodes. If `is_required`, a node may be missing from the result only if it
+ * was queried and responded late, because a lookup waits for at most twice the soft timeout (docs/design/dht.md,
+ * "Lookups"). */
+static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event,
+                         bool is_required)
 {
     uint32_t places[GN_SIM_K];
     size_t len = nearest_reachable(s, places, GN_SIM_K, op->place, &op->target), found = 0, late = 0;
@@ -248,8 +250,10 @@ static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const str
         late += !there && was_asked(op, id);
     }
     s->lookups_exact += found == len;
-    (void)gn_sim_holds(s, found + late == len, "lookup.true_k", "node %u never learned of %zu of the %zu closest nodes",
-                       op->place, len - found - late, len);
+    if (is_required) {
+        (void)gn_sim_holds(s, found + late == len, "lookup.true_k",
+                           "node %u never learned of %zu of the %zu closest nodes", op->place, len - found - late, len);
+    }
 }
 
 void gn_sim_keep_time(struct gn_sim *s, struct gn_sim_times *t, gn_time_us elapsed)
@@ -314,8 +318,6 @@ bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_
                            "node %u did not find the node closest to the target (lookup result: %s)", op->place,
                            gn_err_text(event->err));
     }
-    if (calm && s->head.calm) {
-        check_true_k(s, op, event);
-    }
+    check_true_k(s, op, event, calm && s->head.calm);
     return right;
 }

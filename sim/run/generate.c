@@ -322,10 +322,7 @@ static void vary_split(const struct gn_generator_view *v, struct gn_plan_entry *
 static bool next_cut(const struct gn_generator_view *v, struct gn_plan_entry *e, uint32_t number)
 {
     const struct gn_scenario *s = v->scenario;
-    gn_time_us duration = v->head.work_end - v->head.begin;
-    gn_time_us most =
-        /* Limit the partition's duration, to leave enough time to observe the recovery. */
-        gn_time_min(s->cut_for, s->cut_varies ? duration / 4U * 3U : duration / 4U);
+    gn_time_us most = gn_scenario_longest_cut(s, v->head.work_end - v->head.begin);
 
     e->at = plan_time(v, &s->cut_at) + (number == 0 ? 0 : s->cut_varies ? varied_span(v, most) : most);
     if (number == 1) {

@@ -83,7 +83,7 @@ struct gn_sim_report {
     uint64_t lookups_died, lookups_slept, lookups_alone;
     uint64_t lookups_unjoined; /* Lookups that were skipped because the node had not joined yet. */
     uint64_t lookups_early;    /* Lookups during the warm-up, which no other metric includes. */
-    uint64_t lookups_exact; /* Lookups that returned all 16 closest nodes. Counted only in scenarios without faults. */
+    uint64_t lookups_exact;    /* Lookups that returned all 16 closest nodes. */
     gn_time_us p50_us, p95_us;
     /* Median and p95 of the time that a read took to receive the first copy of its value. */
     gn_time_us read_p50_us, read_p95_us;

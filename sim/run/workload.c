@@ -87,10 +87,13 @@ static void observe_op(const struct gn_sim *s, const struct gn_sim_op *op, const
     const bool writes = op->type == GN_SIM_OP_PUT || op->type == GN_SIM_OP_WRITE_KEY;
 
     if (s->observer.op) {
+        char region[GN_WORLD_REGION_MAX];
+        gn_world_name_region(s->world, region, op->place);
         s->observer.op(s->observer.ctx, &(struct gn_observer_op){.began = op->began - s->origin,
                                                                  .took = gn_world_now(s->world) - op->began,
                                                                  .name = names[op->type],
                                                                  .result = result,
+                                                                 .region = region,
                                                                  .place = op->place,
                                                                  .item = on_value ? s->values[op->value].number
                                                                          : on_key ? op->value

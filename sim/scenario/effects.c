@@ -1,6 +1,7 @@
 /* sim/scenario/effects.c - detects scenario settings that have no effect because of the values of other settings. */
 #include <string.h>
 
+#include "base/units.h"
 #include "sim/scenario/params.h"
 
 /* A group of settings that has an effect only if `holds` is true. */
@@ -135,4 +136,22 @@ const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_
     const char *why = check_churn_effect(s, k);
     why = why ? why : check_workload_effect(s, k);
     return why ? why : find_broken(rules, sizeof rules / sizeof *rules, k);
+}
+
+bool gn_scenario_find_late(const struct gn_scenario *s, struct gn_text_error *e)
+{
+    char at[GN_UNITS_TEXT_MAX], duration[GN_UNITS_TEXT_MAX];
+
+    for (size_t i = 0; i < gn_params_len; i++) {
+        const struct gn_param *k = &gn_params[i];
+        const struct gn_scenario_time *t = k->shape == GN_PARAM_WHEN ? gn_params_at(s, k) : NULL;
+        if (t && t->percent == 0 && t->at > s->duration) {
+            gn_units_print_duration(at, t->at);
+            gn_units_print_duration(duration, s->duration);
+            (void)gn_text_fail(e, GN_E_INVALID, 0, "[%s] %s = %s is after the end of the measurement, which lasts %s",
+                               k->section, k->name, at, duration);
+            return true;
+        }
+    }
+    return false;
 }

@@ -35,7 +35,7 @@ const struct gn_param gn_params[] = {
     {"scenario", "name", GN_PARAM_NAME, AT(name), 1, GN_SCENARIO_NAME_MAX, NULL},
     {"scenario", "line", GN_PARAM_TEXT, AT(line), 0, GN_SCENARIO_LINE_MAX, NULL},
     {"scenario", "nodes", GN_PARAM_COUNT, AT(nodes), 20, GN_WORLD_PLACES_MAX, NULL},
-    {"scenario", "duration", GN_PARAM_TIME, AT(duration), GN_MINUTES(1), DAYS(14), NULL},
+    {"scenario", "duration", GN_PARAM_TIME, AT(duration), GN_MINUTES(1), DAYS(31), NULL},
     {"scenario", "recover", GN_PARAM_RECOVER, AT(recover), 0, DAYS(14), NULL},
     {"scenario", "calm", GN_PARAM_CALM, AT(calm), 0, 1, NULL},
 

@@ -295,3 +295,8 @@ gn_time_us gn_scenario_when(const struct gn_scenario_time *t, gn_time_us duratio
 {
     return gn_time_min(t->percent > 0 ? duration / 100U * t->percent : t->at, duration);
 }
+
+gn_time_us gn_scenario_longest_cut(const struct gn_scenario *s, gn_time_us duration)
+{
+    return gn_time_min(s->cut_for, s->cut_varies ? duration / 4U * 3U : duration / 4U);
+}

@@ -172,5 +172,11 @@ static inline uint32_t gn_scenario_drivers(const struct gn_scenario *s)
 }
 /* Converts `t` to a time since the start of a measurement that lasts `duration`. The result is at most `duration`. */
 gn_time_us gn_scenario_when(const struct gn_scenario_time *t, gn_time_us duration);
+/* Finds an event that the scenario schedules after its duration. Returns true and describes the event in `e` if there
+ * is such an event. */
+bool gn_scenario_find_late(const struct gn_scenario *s, struct gn_text_error *e);
+/* Returns the longest time that the partition can last in a measurement of `duration`. The limit leaves enough time to
+ * observe the recovery. */
+gn_time_us gn_scenario_longest_cut(const struct gn_scenario *s, gn_time_us duration);
 
 #endif

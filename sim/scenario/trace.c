@@ -68,15 +68,9 @@ static const char *const act_words[] = {"up", "new", "crash", "leave", NULL};
 static const char *const node_words[] = {"place", "node", "peer",    "number",  "id",
                                          "host",  "name", "peer_id", "node_id", NULL};
 
-/* Parses a time in seconds. Digits beyond microseconds are ignored. */
+/* Parses a time in seconds, and rounds it to microseconds. */
 static bool read_time(const struct reader *r, gn_time_us *out, struct gn_slice cell)
 {
-    const uint8_t *mark = cell.len > 0 ? memchr(cell.data, r->table.decimal, cell.len) : NULL;
-
-    while (mark && cell.data + cell.len - mark > 7 && cell.data[cell.len - 1U] >= '0' &&
-           cell.data[cell.len - 1U] <= '9') {
-        cell.len--;
-    }
     return gn_csv_decimal(&r->table, out, cell, 6) == GN_OK && *out < TIME_MAX;
 }
 
@@ -122,7 +116,7 @@ static bool read_sessions_header(struct reader *r, const struct gn_slice *cells,
 /* Returns true if the cell is the end of a session that is still open. */
 static bool is_open_end(struct gn_slice cell)
 {
-    static const char *const open_ends[] = {"-", "inf", "na", "null", NULL};
+    static const char *const open_ends[] = {"-", "inf", "na", "nan", "null", NULL};
 
     return cell.len == 0 || find_word(cell, open_ends) >= 0;
 }

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#define NUMBER_MAX 32U /* Maximum length of a number in characters. */
+#define NUMBER_MAX 64U /* Maximum length of a number in characters. */
 
 /* ---- Lines and cells ---- */
 
@@ -105,6 +105,22 @@ bool gn_csv_cell(const struct gn_csv *t, struct gn_slice *cell, struct gn_slice 
 
 /* ---- Numbers ---- */
 
+/* Removes an exponent such as "e+05" from the end of a cell, and returns its value, or 0 if the cell has no exponent.
+ * The sign is required, because "3e8" may be a name. */
+static int strip_exponent(struct gn_slice *cell)
+{
+    for (size_t digits = 1; digits <= 3U && digits + 2U < cell->len; digits++) {
+        const uint8_t *at = cell->data + cell->len - digits - 2U;
+        uint64_t value = 0;
+        if ((at[0] == 'e' || at[0] == 'E') && (at[1] == '+' || at[1] == '-') &&
+            gn_text_decimal(&value, gn_slice_of(at + 2, digits), 0) == GN_OK) {
+            cell->len -= digits + 2U;
+            return at[1] == '-' ? -(int)value : (int)value;
+        }
+    }
+    return 0;
+}
+
 /* The notation of a number. counts[0] is the number of periods, and counts[1] the number of commas. */
 struct number_form {
     bool is_number;
@@ -116,9 +132,11 @@ struct number_form {
 static struct number_form classify_number(struct gn_slice cell)
 {
     struct number_form f = {0};
-    size_t after = 0;
+    size_t after = 0, full_len = cell.len;
+
+    (void)strip_exponent(&cell);
     /* True while the digits before the last period or comma form valid groups of thousands. */
-    bool thousands = cell.len > 0 && cell.data[0] != '0';
+    bool thousands = cell.len > 0 && cell.len == full_len && cell.data[0] != '0';
 
     for (size_t i = 0; i < cell.len; i++) {
         uint8_t c = cell.data[i];
@@ -197,30 +215,45 @@ static enum gn_err find_decimal(struct gn_csv *t, struct gn_text_error *e)
     return GN_OK;
 }
 
+/* Multiplies a string of decimal digits by 10^power, and rounds the result to the nearest integer. */
+static enum gn_err scale_digits(uint64_t *out, struct gn_slice digits, int power)
+{
+    const int whole = (int)digits.len + power;
+
+    *out = 0;
+    for (int i = 0; i < whole; i++) {
+        if (*out >= UINT64_MAX / 10U) {
+            return GN_E_LIMIT;
+        }
+        *out = *out * 10U + (i < (int)digits.len ? (unsigned)(digits.data[i] - '0') : 0U);
+    }
+    *out += power < 0 && whole >= 0 && digits.data[whole] >= '5';
+    return GN_OK;
+}
+
 enum gn_err gn_csv_decimal(const struct gn_csv *t, uint64_t *out, struct gn_slice cell, unsigned places)
 {
     uint8_t plain[NUMBER_MAX];
     size_t len = 0, group = 0;
+    int power = (int)places + strip_exponent(&cell);
     bool point = false, parted = false, good = cell.len > 0 && cell.len <= sizeof plain;
 
     for (size_t i = 0; good && i < cell.len; i++) {
         uint8_t c = cell.data[i];
         if (c != '.' && c != ',') {
+            good = c >= '0' && c <= '9';
+            power -= point;
             group++;
             plain[len++] = c;
             continue;
         }
         good = !point && group > 0 && (parted ? group == 3 : c == (uint8_t)t->decimal || group <= 3);
-        if (c == (uint8_t)t->decimal) {
-            point = true;
-            plain[len++] = '.';
-        } else {
-            parted = true;
-            group = 0;
-        }
+        point = c == (uint8_t)t->decimal;
+        parted = parted || !point;
+        group = 0;
     }
-    good = good && (point || !parted || group == 3);
-    return good ? gn_text_decimal(out, gn_slice_of(plain, len), places) : GN_E_INVALID;
+    good = good && group > 0 && (point || !parted || group == 3);
+    return good ? scale_digits(out, gn_slice_of(plain, len), power) : GN_E_INVALID;
 }
 
 /* ---- Format detection ---- */

@@ -1,4 +1,4 @@
-/* sim/text/csv.h - reads tables as spreadsheets export them.
+/* sim/text/csv.h - reads tables as spreadsheets, numpy and R export them.
  *
  * Cells may be quoted, and may be separated by commas, semicolons, tabs or spaces. Numbers may use a decimal point
  * or a decimal comma. The text must already be normalized (base/plain.h), and cells point into it. A '#' at the
@@ -29,7 +29,8 @@ bool gn_csv_line(struct gn_csv *t, struct gn_slice *line);
 /* Removes the next cell from `line` and returns it without quotes or surrounding whitespace. Trailing empty cells
  * are ignored. Returns false at the end of the line. */
 bool gn_csv_cell(const struct gn_csv *t, struct gn_slice *cell, struct gn_slice *line);
-/* Parses a cell like gn_text_decimal, but with the table's decimal mark and thousands separator. */
+/* Parses a cell like gn_text_decimal, but with the table's decimal mark and thousands separator. The number may
+ * have an exponent, as in 8.85e+01, and is rounded to `places` decimal places. */
 GN_MUST_CHECK enum gn_err gn_csv_decimal(const struct gn_csv *t, uint64_t *out, struct gn_slice cell, unsigned places);
 
 #endif

@@ -125,6 +125,18 @@ static uint32_t count_cells(const struct reader *r, struct gn_slice line)
     return n;
 }
 
+/* Returns the number of rows from the current row to the end of the table. */
+static uint32_t count_rows(struct gn_csv table)
+{
+    struct gn_slice line;
+    uint32_t n = 1;
+
+    while (gn_csv_line(&table, &line)) {
+        n++;
+    }
+    return n;
+}
+
 /* Determines the size of the table from its first row of numbers, and allocates the matrix. */
 static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool first_is_number)
 {
@@ -133,8 +145,9 @@ static enum gn_err begin_matrix(struct reader *r, struct gn_slice line, bool fir
     const uint32_t names = count_cells(r, r->names), cells = count_cells(r, line);
 
     const bool cornered = gn_csv_cell(&r->table, &corner, &below) && corner.len == 0 && names == cells;
-    /* If the top left cell is empty, the first column holds row names even if they are numeric. */
-    r->row_names = !first_is_number || cornered;
+    /* If the top left cell is empty, or is omitted as R does, the first column holds row names even if they are
+     * numeric. */
+    r->row_names = !first_is_number || cornered || (names + 1U == cells && names == count_rows(r->table));
     m->spots = cells - r->row_names;
     if (m->spots == 0 || m->spots > GN_LATENCY_SPOTS_MAX) {
         return gn_text_fail(r->e, m->spots == 0 ? GN_E_INVALID : GN_E_LIMIT, r->table.line,

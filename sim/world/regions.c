@@ -5,7 +5,8 @@
 #include "sim/engine/draw.h"
 #include "sim/world/cities.h"
 
-#define TRIES 256U /* Attempts to draw a city of the region before falling back to the region's own city. */
+#define TRIES 256U       /* Attempts to draw a city of the region before falling back to the region's own city. */
+#define RADIUS GN_MS(40) /* The longest round-trip time between a region's own city and its other cities. */
 
 unsigned gn_regions_of(const uint32_t regions[GN_REGIONS_MAX], uint64_t seed, uint32_t place, uint32_t places)
 {
@@ -39,7 +40,8 @@ uint32_t gn_regions_spot(const uint32_t regions[GN_REGIONS_MAX], unsigned region
     GN_CHECK(region < GN_REGIONS_MAX && gn_regions_is_set(regions[region]));
     for (unsigned i = 0; i < TRIES; i++) {
         uint32_t city = gn_draw_below(gn_draw_mix(draw + i), GN_CITIES);
-        if (region_of_city(regions, city) == region) {
+        if (region_of_city(regions, city) == region &&
+            gn_cities_rtt(gn_regions_city(regions[region]), city) <= RADIUS) {
             return city;
         }
     }

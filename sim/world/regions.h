@@ -1,4 +1,4 @@
-/* sim/world/regions.h - geographic regions. A region is named after a city, and includes the cities closest to it.
+/* sim/world/regions.h - geographic regions. A region is named after a city, and includes the cities near it.
  *
  * With a latency table, a region is one row of the table, and the row's index takes the place of the city.
  */

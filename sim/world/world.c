@@ -1,10 +1,12 @@
 /* sim/world/world.c - creates and frees a world, and collects its statistics. */
 #include "sim/world/world.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "sim/engine/draw.h"
+#include "sim/world/cities.h"
 #include "sim/world/sealed.h"
 #include "sim/world/streams.h"
 #include "sim/world/world_state.h"
@@ -28,6 +30,21 @@ const char *gn_world_event_name(unsigned kind)
     };
 
     return kind < GN_ARRAY_LEN(names) && names[kind] ? names[kind] : "?";
+}
+
+void gn_world_name_region(const struct gn_world *w, char out[GN_WORLD_REGION_MAX], uint32_t place)
+{
+    const uint32_t *regions = w->config.net.regions;
+    unsigned region = gn_regions_of(regions, w->config.seed, place, w->config.places);
+    uint32_t spot = region < GN_REGIONS_MAX ? gn_regions_city(regions[region]) : w->sites[place].spot;
+
+    if (w->latency.kind == GN_LATENCY_PLANE || (region == GN_REGIONS_MAX && gn_regions_is_set(regions[0]))) {
+        (void)snprintf(out, GN_WORLD_REGION_MAX, "other");
+    } else if (w->latency.kind == GN_LATENCY_CITIES) {
+        (void)snprintf(out, GN_WORLD_REGION_MAX, "%s", gn_cities_names[spot]);
+    } else {
+        (void)snprintf(out, GN_WORLD_REGION_MAX, "site%u", spot + 1U);
+    }
 }
 
 /* ---- Setup and teardown ---- */

@@ -249,6 +249,10 @@ void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_c
 /* Adds `contact`, which is node `other`, to the routing table of node `place`, as if it had just responded. Both
  * nodes must be up. May be called from a gn_world_share job. */
 void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact);
+#define GN_WORLD_REGION_MAX 32U
+/* Writes the name of a node's region, or "other" if the node is in none of the regions. In a world without regions,
+ * writes the node's city, or its row of the latency table, such as "site2". */
+void gn_world_name_region(const struct gn_world *w, char out[GN_WORLD_REGION_MAX], uint32_t place);
 /* Returns the one-way delay between two simulated nodes, without jitter. */
 gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t to);
 /* Sets a node's maintenance timers to random phases, as if the node had been up for hours. `calm` means that there

@@ -63,7 +63,9 @@ EXAMPLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", 
 for name in sorted(os.listdir(EXAMPLES)):
     if name.endswith(".ini"):
         run = sim("sim", "run", os.path.join(EXAMPLES, name), "--json", "--duration", "2m")
-        check(run.returncode == 0 and run.stderr == "", f"examples/sim/{name} runs, no violation")
+        warns = name == "datacenters.ini"  # Its partition does not fit into two minutes.
+        check(run.returncode == 0 and run.stderr.count("\n") == run.stderr.count("is shortened to 30 s") == warns,
+              f"examples/sim/{name} runs, no violation")
         check(json.loads(run.stdout)["scenario"] + ".ini" == name, f"examples/sim/{name}: its own name")
 
 with tempfile.TemporaryDirectory() as folder:

@@ -45,8 +45,8 @@ run = sim("run", "kv", *SMALL, "--seed", "3", "--json", "--record", "a.plan")
 check(run.returncode == 0, "a run is recorded")
 doc = json.loads(run.stdout)
 again = json.loads(sim("replay", "a.plan", "--json").stdout)
-same = {key for key in doc if doc[key] == again[key]}
-check(doc.keys() - same <= {"wall_s", "events_per_s", "bytes_per_node", "measured"}, "its plan gives the same document")
+same = {key for key in doc if doc[key] == again.get(key)}
+check(doc.keys() - same <= {"wall_s", "events_per_s", "bytes_per_node", "measured", "settings_hash"}, "its plan gives the same document")
 check(f"hash {doc['trace_hash']}" in pathlib.Path("a.plan").read_text(encoding="utf-8"), "the plan has the trace hash")
 check(sim("run", "kv", *SMALL, "--seed", "3", "--record", "b.plan", "--only-plan").stdout == "", "only the plan is written")
 check(json.loads(sim("replay", "b.plan", "--json").stdout)["trace_hash"] == doc["trace_hash"], "and is the same plan")

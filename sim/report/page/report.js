@@ -324,8 +324,9 @@ const FIGURES = [ // Each row has a label, a JSON path, the path of the denomina
   ["memory per node", "bytes_per_node", null, " B", LESS],
 ];
 
-// Returns a metric from a report, or null if the metric is missing or its denominator is zero.
+// Returns a metric from a report, or null if the metric is missing, was not measured, or has a denominator of zero.
 function figure(of, path, whole) {
+  if (Array.isArray(of.not_measured) && of.not_measured.includes(path)) return null;
   const value = path.split(".").reduce((at, name) => at?.[name], of), all = whole ? figure(of, whole) : 1;
   return typeof value === "number" && value >= 0 && all > 0 ? value / all : null;
 }

@@ -115,6 +115,8 @@ static void a_matrix_is_read_with_and_without_names(void **state)
         "here,there,away\nhere,0,10,20.5\nthere,12,0,30\naway,21,31,0.25\n",      /* no cell above the names */
         "site,Here,there,away\naway,21,31,0.25\nhere,0,10,20.5\nthere,12,0,30\n", /* another order */
         ",1,2,3\n1,0,10,20.5\n2,12,0,30\n3,21,31,0.25\n",                         /* numbers as names */
+        "1e-17 1.000e+01 2.049999999999999929e+01\n1.2e+01 0e+00 3e+01\n2.1E+01 31 2.500e-01\n", /* numpy.savetxt */
+        "\"V1\" \"V2\" \"V3\"\n\"1\" 0 10 20.5000312\n\"2\" 12 0 30\n\"3\" 21 31 0.25\n",        /* write.table in R */
         "ms,to 1,to 2,to 3\nfrom 1,0,10,20.5\nfrom 2,12,0,30\nfrom 3,21,31,0.25\n",
     };
     struct gn_latency_matrix m;
@@ -150,7 +152,8 @@ static void bad_matrices_are_refused_with_their_line(void **state)
         {"0,1\n1,x\n", GN_E_INVALID, 2, "latency 2 of 2"},
         {"0,1\n1\n", GN_E_INVALID, 2, "latency 2 of 2"},
         {"0,1\n1,-1\n", GN_E_INVALID, 2, "milliseconds"},
-        {"0,1.00001\n1,0\n", GN_E_INVALID, 1, "latency 2 of 2"},
+        {"0,1e+\n1,0\n", GN_E_INVALID, 1, "latency 2 of 2"},
+        {"0,1e+999\n1,0\n", GN_E_LIMIT, 1, "more than a minute"},
         {"0,60001\n1,0\n", GN_E_LIMIT, 1, "more than a minute"},
         {"0,99999999999999999999\n1,0\n", GN_E_LIMIT, 1, "more than a minute"},
         {"0,1\n", GN_E_INVALID, 1, "got 1, expected 2"},

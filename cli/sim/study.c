@@ -1,0 +1,393 @@
+/* cli/sim/study.c - collects results, checks that they belong together, and names failed and missing runs. */
+#include "cli/sim/study.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/array.h"
+#include "base/check.h"
+#include "rpc/json/json.h"
+
+#define RESULTS_MAX 16000000U               /* The limit applies to each point. */
+#define RESULT_LINE_MAX ((size_t)16 << 20U) /* A JSON report is also a result. */
+
+void gn_study_fini(struct gn_study *s)
+{
+    for (size_t i = 0; i < s->len; i++) {
+        struct gn_study_point *p = &s->points[i];
+        for (size_t j = 0; j < p->len; j++) {
+            free(p->runs[j].json);
+        }
+        gn_alloc_free(gn_alloc_default(), p->runs);
+        json_decref(p->set);
+        json_decref(p->settings);
+    }
+    gn_alloc_free(gn_alloc_default(), s->points);
+    *s = (struct gn_study){0};
+}
+
+/* ---- Adding results ---- */
+
+static void find_varied(struct gn_study *s)
+{
+    const json_t *first = s->points[0].set;
+
+    s->varied_len = 0;
+    for (size_t at = 0; at < json_array_size(first) && s->varied_len < GN_STUDY_VARIED_MAX; at++) {
+        for (size_t i = 1; i < s->len; i++) {
+            if (!json_equal(json_array_get(first, at), json_array_get(s->points[i].set, at))) {
+                s->varied[s->varied_len++] = at;
+                break;
+            }
+        }
+    }
+}
+
+int gn_study_add_point(struct gn_study *s, json_t *set)
+{
+    enum gn_err err = GN_ARRAY_RESERVE(gn_alloc_default(), &s->points, &s->cap, s->len + 1U, 8U, GN_STUDY_POINTS_MAX);
+    json_t *settings = err == GN_OK && set ? json_object() : NULL;
+
+    if (!settings) {
+        return err == GN_E_FULL
+                   ? gn_cli_fail(GN_EXIT_FAILED, "expected at most %u combinations of settings", GN_STUDY_POINTS_MAX)
+                   : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    }
+    s->points[s->len++] = (struct gn_study_point){.set = json_incref(set), .settings = settings};
+    find_varied(s);
+    return -1;
+}
+
+static int reject_mixture(const struct gn_study_point *p, const json_t *doc, const char *field)
+{
+    return gn_cli_fail(GN_EXIT_FAILED,
+                       "seeds %" PRIu64 " and %" JSON_INTEGER_FORMAT
+                       " are not from the same sweep: their %s differs. To compare two sweeps, use `sim compare A B`",
+                       p->runs[0].seed, json_integer_value(json_object_get(doc, "seed")), field);
+}
+
+int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
+{
+    static const char *const shared[] = {"scenario", "build",     "nodes",        "duration_s",
+                                         "warm",     "warm_up_s", "settings_hash"};
+    struct gn_study_point *p = &s->points[point];
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(shared); i++) { /* The result of a crashed run lacks most fields. */
+        json_t *known = json_object_get(p->settings, shared[i]), *value = json_object_get(doc, shared[i]);
+        if (known && value && !json_equal(known, value)) {
+            return reject_mixture(p, doc, shared[i]);
+        }
+        (void)json_object_set(p->settings, shared[i], value);
+    }
+    (void)json_object_set(p->settings, "grid_hash", json_object_get(doc, "grid_hash"));
+    if (!doc || GN_ARRAY_RESERVE(gn_alloc_default(), &p->runs, &p->cap, p->len + 1U, 8U, RESULTS_MAX) != GN_OK) {
+        return gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len);
+    }
+    struct gn_cli_sim_result *r = &p->runs[p->len++];
+    gn_cli_sim_read_result(r, doc);
+    r->json = s->keeps_json ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
+    return s->keeps_json && !r->json ? gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len) : -1;
+}
+
+/* Adds a result to the point with the same --set arguments. Different points must be from the same sweep command,
+ * because otherwise their scenario files or their builds could differ. */
+static int add_by_set(struct gn_study *s, const json_t *doc, json_t *set)
+{
+    for (size_t i = 0; i < s->len; i++) {
+        if (json_equal(s->points[i].set, set)) {
+            return gn_study_add(s, i, doc);
+        }
+    }
+    if (s->len > 0 &&
+        !json_equal(json_object_get(s->points[0].settings, "grid_hash"), json_object_get(doc, "grid_hash"))) {
+        return reject_mixture(&s->points[0], doc, "set");
+    }
+    int code = gn_study_add_point(s, set);
+    return code < 0 ? gn_study_add(s, s->len - 1U, doc) : code;
+}
+
+int gn_study_add_line(struct gn_study *s, struct gn_slice line, const char *path, size_t number)
+{
+    json_t *doc = json_loadb((const char *)line.data, line.len, 0, NULL), *none = json_array();
+    json_t *seed = json_object_get(doc, "seed"), *set = json_object_get(doc, "set");
+    bool is_result = json_is_integer(seed) && json_integer_value(seed) >= 0 &&
+                     (json_object_get(doc, "scenario") || json_object_get(doc, "outcome"));
+    int code =
+        is_result
+            ? add_by_set(s, doc, set ? set : none)
+            : gn_cli_fail(
+                  GN_EXIT_FAILED,
+                  "%s:%zu: not a simulation result: expected the output of `sim sweep --json` or `sim run --json`",
+                  path, number);
+
+    json_decref(none);
+    json_decref(doc);
+    return code;
+}
+
+int gn_study_load(struct gn_study *s, const char *path)
+{
+    FILE *file = fopen(path, "re");
+    size_t results = 0;
+
+    if (!file) {
+        return gn_cli_fail(GN_EXIT_NOT_FOUND, "cannot read %s: expected a file with the output of `sim sweep --json`",
+                           path);
+    }
+    char *line = malloc(RESULT_LINE_MAX);
+    int code = line ? -1 : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+    for (size_t number = 1; line && code < 0 && fgets(line, (int)RESULT_LINE_MAX, file); number++) {
+        if (line[0] == '\0' || line[strspn(line, " \t\r\n")] != '\0') {
+            code = gn_study_add_line(s, gn_slice_str(line), path, number);
+            results++;
+        }
+    }
+    if (code < 0 && ferror(file)) {
+        code = gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));
+    }
+    free(line);
+    (void)fclose(file);
+    return code < 0 && results == 0 ? gn_cli_fail(GN_EXIT_FAILED, "%s has no results", path) : code;
+}
+
+static int by_seed_and_state(const void *a, const void *b)
+{
+    const struct gn_cli_sim_result *x = a, *y = b;
+
+    return x->seed != y->seed ? (x->seed > y->seed) - (x->seed < y->seed) : (int)x->state - (int)y->state;
+}
+
+static int check_repeated(const struct gn_cli_sim_result *kept, const struct gn_cli_sim_result *r,
+                          const char *unique_in)
+{
+    if (unique_in) {
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "%s contains seed %" PRIu64
+                           " twice. To combine the files of one sweep, use `sim merge --json`",
+                           unique_in, r->seed);
+    }
+    if (gn_cli_sim_is_complete(r) && strcmp(kept->trace_hash, r->trace_hash) != 0) {
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "seed %" PRIu64
+                           " was run twice with different trace hashes, %s and %s, so one of the results is unreliable",
+                           r->seed, kept->trace_hash, r->trace_hash);
+    }
+    return -1;
+}
+
+int gn_study_sort(struct gn_study *s, const char *unique_in)
+{
+    int code = -1;
+
+    for (size_t i = 0; i < s->len; i++) {
+        struct gn_study_point *p = &s->points[i];
+        size_t kept = 0;
+        if (p->len > 0) {
+            qsort(p->runs, p->len, sizeof *p->runs, by_seed_and_state);
+        }
+        for (size_t j = 0; j < p->len; j++) {
+            if (kept > 0 && p->runs[kept - 1U].seed == p->runs[j].seed) {
+                code = code < 0 ? check_repeated(&p->runs[kept - 1U], &p->runs[j], unique_in) : code;
+                free(p->runs[j].json);
+            } else {
+                p->runs[kept++] = p->runs[j];
+            }
+        }
+        p->len = kept;
+    }
+    return code;
+}
+
+/* ---- Points ---- */
+
+const char *gn_study_change(const struct gn_study *s, const struct gn_study_point *p, size_t varied)
+{
+    GN_CHECK(varied < s->varied_len);
+    const char *change = json_string_value(json_array_get(p->set, s->varied[varied]));
+
+    return change ? change : "";
+}
+
+const char *gn_study_value(const struct gn_study *s, const struct gn_study_point *p, size_t varied)
+{
+    const char *equals = strchr(gn_study_change(s, p, varied), '=');
+
+    return equals ? equals + 1 : "";
+}
+
+void gn_study_name(const struct gn_study *s, char out[GN_STUDY_LABEL_MAX], size_t varied)
+{
+    const char *change = gn_study_change(s, &s->points[0], varied);
+
+    (void)snprintf(out, GN_STUDY_LABEL_MAX, "%.*s", (int)strcspn(change, "="), change);
+}
+
+void gn_study_label(const struct gn_study *s, char out[GN_STUDY_LABEL_MAX], const struct gn_study_point *p,
+                    size_t first)
+{
+    out[0] = '\0';
+    for (size_t i = first; i < s->varied_len; i++) {
+        const char *change = gn_study_change(s, p, i);
+        size_t len = strlen(out);
+        (void)snprintf(out + len, GN_STUDY_LABEL_MAX - len, "%s%.*s = %s", i > first ? ", " : "",
+                       (int)strcspn(change, "="), change, gn_study_value(s, p, i));
+    }
+}
+
+struct gn_study_counts gn_study_count(const struct gn_study_point *points, size_t len)
+{
+    struct gn_study_counts c = {0};
+
+    for (size_t i = 0; i < len; i++) {
+        for (size_t j = 0; j < points[i].len; j++) {
+            const struct gn_cli_sim_result *r = &points[i].runs[j];
+            c.runs++;
+            c.complete += gn_cli_sim_is_complete(r);
+            c.failed += gn_cli_sim_has_failed(r);
+            c.missing += r->state == GN_CLI_SIM_MISSING;
+        }
+    }
+    return c;
+}
+
+struct gn_cli_sim_samples gn_study_samples(const struct gn_study_point *p, size_t metric)
+{
+    struct gn_cli_sim_samples samples = {0};
+
+    for (size_t i = 0; i < p->len; i++) {
+        if (p->runs[i].has[metric]) {
+            gn_cli_sim_add_sample(&samples, p->runs[i].values[metric]);
+        }
+    }
+    return samples;
+}
+
+bool gn_study_has(const struct gn_study *s, size_t metric)
+{
+    for (size_t i = 0; i < s->len; i++) {
+        if (gn_study_samples(&s->points[i], metric).len > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- Messages ---- */
+
+#define RANGES_SHOWN 20U
+
+/* A list of seeds for a message, such as "3, 7..9". */
+struct seed_list {
+    char text[RANGES_SHOWN * 44U + 8U];
+    size_t ranges;
+    uint64_t seeds;
+};
+
+/* Appends the seeds from `first` to just before `end`. */
+static void list_seeds(struct seed_list *l, uint64_t first, uint64_t end)
+{
+    size_t len = strlen(l->text);
+
+    if (first >= end) {
+        return;
+    }
+    l->seeds += end - first;
+    if (l->ranges < RANGES_SHOWN && end - first == 1U) {
+        (void)snprintf(l->text + len, sizeof l->text - len, "%s%" PRIu64, len > 0 ? ", " : "", first);
+    } else if (l->ranges < RANGES_SHOWN) {
+        (void)snprintf(l->text + len, sizeof l->text - len, "%s%" PRIu64 "..%" PRIu64, len > 0 ? ", " : "", first,
+                       end - 1U);
+    } else if (l->ranges == RANGES_SHOWN) {
+        (void)snprintf(l->text + len, sizeof l->text - len, ", ...");
+    }
+    l->ranges++;
+}
+
+static const char *colon_after(const char *text)
+{
+    return text[0] ? ": " : "";
+}
+
+bool gn_study_name_failures(const struct gn_study *s, const char *source, const char *advice)
+{
+    char label[GN_STUDY_LABEL_MAX];
+    bool found = false;
+
+    (void)fflush(stdout);
+    for (size_t i = 0; i < s->len; i++) {
+        const struct gn_study_point *p = &s->points[i];
+        struct seed_list failed = {0}, missing = {0};
+        for (size_t j = 0; j < p->len; j++) {
+            const struct gn_cli_sim_result *r = &p->runs[j];
+            if (r->state != GN_CLI_SIM_PASSED) {
+                list_seeds(gn_cli_sim_has_failed(r) ? &failed : &missing, r->seed, r->seed + 1U);
+                found = true;
+            }
+        }
+        gn_study_label(s, label, p, 0);
+        if (failed.seeds > 0) {
+            (void)gn_cli_fail(GN_EXIT_FAILED, "%s%s%s%s%" PRIu64 " of %zu seeds failed (%s)%s", source,
+                              colon_after(source), label, colon_after(label), failed.seeds, p->len, failed.text,
+                              advice);
+        }
+        if (missing.seeds > 0) {
+            (void)gn_cli_fail(GN_EXIT_FAILED, "%s%s%s%s%" PRIu64 " of %zu seeds are missing (%s)", source,
+                              colon_after(source), label, colon_after(label), missing.seeds, p->len, missing.text);
+        }
+    }
+    return found;
+}
+
+void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli)
+{
+    char label[GN_STUDY_LABEL_MAX];
+    uint64_t first = UINT64_MAX, last = 0;
+
+    for (size_t i = 0; i < s->len; i++) {
+        const struct gn_study_point *p = &s->points[i];
+        GN_CHECK(p->len > 0);
+        first = p->runs[0].seed < first ? p->runs[0].seed : first;
+        last = p->runs[p->len - 1U].seed > last ? p->runs[p->len - 1U].seed : last;
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        const struct gn_study_point *p = &s->points[i];
+        struct seed_list gaps = {0};
+        for (size_t j = 0; j <= p->len; j++) {
+            list_seeds(&gaps, j > 0 ? p->runs[j - 1U].seed + 1U : first, j < p->len ? p->runs[j].seed : last + 1U);
+        }
+        if (gaps.seeds > 0) {
+            gn_study_label(s, label, p, 0);
+            gn_cli_say(cli, "warning: %s%s%" PRIu64 " of the seeds %" PRIu64 "..%" PRIu64 " are missing (%s)", label,
+                       colon_after(label), gaps.seeds, first, last, gaps.text);
+        }
+    }
+}
+
+static bool have_equal_runs(const struct gn_study_point *a, const struct gn_study_point *b)
+{
+    bool equal = a->len == b->len && a->len > 0;
+
+    for (size_t i = 0; equal && i < a->len; i++) {
+        equal = a->runs[i].trace_hash[0] != '\0' && strcmp(a->runs[i].trace_hash, b->runs[i].trace_hash) == 0;
+    }
+    return equal;
+}
+
+void gn_study_warn_of_equal_points(const struct gn_study *s, const struct gn_cli *cli)
+{
+    char one[GN_STUDY_LABEL_MAX], other[GN_STUDY_LABEL_MAX];
+
+    for (size_t i = 1; i < s->len && s->varied_len > 0; i++) {
+        for (size_t j = 0; j < i; j++) {
+            if (have_equal_runs(&s->points[i], &s->points[j])) {
+                gn_study_label(s, one, &s->points[i], 0);
+                gn_study_label(s, other, &s->points[j], 0);
+                gn_cli_say(cli, "warning: %s gave exactly the same runs as %s, so the difference had no effect", one,
+                           other);
+                break;
+            }
+        }
+    }
+}

@@ -1,0 +1,233 @@
+/* cli/sim/study_folder.c - reads and writes the files in the folder of a sweep. */
+#include "cli/sim/study_folder.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/os_file.h"
+#include "rpc/json/json.h"
+
+#define MANIFEST "manifest.json"
+#define JSON_FILE_MAX ((size_t)16 << 20U)
+#define RUNS_MAX 1000000U
+#define FOLDER_MAX (PATH_MAX - 128) /* The rest of a path is reserved for the names in the folder. */
+
+/* ---- Files ---- */
+
+static int check_written(const char *path, enum gn_err err)
+{
+    return err == GN_OK ? -1 : gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, gn_err_text(err));
+}
+
+static int write_bytes(const char *path, struct gn_slice bytes)
+{
+    mode_t mask = umask(0);
+
+    (void)umask(mask);
+    return check_written(path, gn_os_file_write(path, bytes.data, bytes.len, 0666 & ~mask));
+}
+
+static int write_json(const char *path, const json_t *doc, size_t flags)
+{
+    char *text = json_dumps(doc, flags);
+
+    if (!text) {
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: out of memory, or an argument is not valid UTF-8", path);
+    }
+    size_t len = strlen(text);
+    text[len] = '\n';
+    int code = write_bytes(path, gn_slice_of(text, len + 1U));
+    free(text);
+    return code;
+}
+
+/* Sets *out to NULL if the file cannot be read or is not JSON. */
+static enum gn_err read_json(json_t **out, const char *path)
+{
+    uint8_t *text = NULL;
+    size_t len = 0;
+    enum gn_err err = gn_os_file_read(gn_alloc_default(), &text, &len, path, JSON_FILE_MAX);
+
+    *out = err == GN_OK ? json_loadb((const char *)text, len, 0, NULL) : NULL;
+    gn_alloc_free(gn_alloc_default(), text);
+    return err;
+}
+
+static int make_subfolder(const char *folder, const char *name)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/%s", folder, name);
+    enum gn_err err = gn_os_file_mkdirs(path, 0777);
+    return check_written(path, err == GN_OK && access(path, W_OK) != 0 ? gn_err_from_errno(errno) : err);
+}
+
+/* ---- The manifest and the inputs ---- */
+
+bool gn_study_folder_exists(const char *folder)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/" MANIFEST, folder);
+    return access(path, F_OK) == 0;
+}
+
+static int check_limits(const char *folder, const struct gn_grid *g)
+{
+    if (folder[0] == '\0' || strlen(folder) > FOLDER_MAX) {
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid folder '%.40s': expected a path of 1 to %d bytes", folder,
+                           FOLDER_MAX);
+    }
+    return g->runs <= RUNS_MAX
+               ? -1
+               : gn_cli_fail(GN_EXIT_USAGE, "expected at most %u runs in %s, got %" PRIu64, RUNS_MAX, folder, g->runs);
+}
+
+int gn_study_folder_open(const char *folder, struct gn_grid *g)
+{
+    char path[PATH_MAX];
+    json_t *manifest;
+
+    (void)snprintf(path, sizeof path, "%s/" MANIFEST, folder);
+    enum gn_err err = read_json(&manifest, path);
+    if (err != GN_OK) {
+        return gn_cli_fail(err == GN_E_NOT_FOUND ? GN_EXIT_NOT_FOUND : GN_EXIT_FAILED,
+                           "cannot read %s: %s. Expected a folder from `sim sweep SCENARIO --out DIR`", path,
+                           gn_err_text(err));
+    }
+    if (!gn_grid_parse(g, manifest)) {
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "%s is damaged or from a later version: expected the manifest of a sweep in format %d", path,
+                           GN_GRID_FORMAT);
+    }
+    return check_limits(folder, g);
+}
+
+static int check_same_sweep(const char *folder, const struct gn_grid *g)
+{
+    struct gn_grid stored = {0};
+    int code = gn_study_folder_open(folder, &stored);
+
+    for (void *at = json_object_iter(g->manifest); code < 0 && at; at = json_object_iter_next(g->manifest, at)) {
+        const char *field = json_object_iter_key(at);
+        if (!json_equal(json_object_iter_value(at), json_object_get(stored.manifest, field))) {
+            code = gn_cli_fail(GN_EXIT_USAGE, "%s holds a sweep that differs in its %s. Choose a new folder for --out",
+                               folder, strcmp(field, "points") == 0 ? "settings or input files" : field);
+        }
+    }
+    gn_grid_fini(&stored);
+    return code;
+}
+
+static int copy_source(const char *to, const char *from)
+{
+    uint8_t *text = NULL;
+    size_t len = 0;
+    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, from, GN_CLI_SIM_SOURCE_MAX);
+    int code = err == GN_OK ? write_bytes(to, gn_slice_of(text, len))
+                            : gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", from, gn_err_text(err));
+
+    gn_alloc_free(gn_alloc_default(), text);
+    return code;
+}
+
+/* Writes the files that do not exist yet. The values of `files` are either their texts or the paths to copy. */
+static int write_inputs(const char *folder, json_t *files, bool are_paths)
+{
+    char path[PATH_MAX];
+    int code = -1;
+
+    for (void *at = json_object_iter(files); code < 0 && at; at = json_object_iter_next(files, at)) {
+        const char *name = json_object_iter_key(at), *value = gn_cli_sim_text_at(files, name);
+        (void)snprintf(path, sizeof path, "%s/inputs/%s", folder, name);
+        if (access(path, F_OK) != 0) {
+            code = are_paths ? copy_source(path, value) : write_bytes(path, gn_slice_str(value));
+        }
+    }
+    return code;
+}
+
+int gn_study_folder_create(const char *folder, const struct gn_grid *g)
+{
+    char path[PATH_MAX];
+    bool exists = gn_study_folder_exists(folder);
+    int code = exists ? check_same_sweep(folder, g) : check_limits(folder, g);
+
+    code = code < 0 ? make_subfolder(folder, "inputs") : code;
+    code = code < 0 ? write_inputs(folder, g->sources, true) : code;
+    code = code < 0 && g->has_file ? write_inputs(folder, g->texts, false) : code;
+    (void)snprintf(path, sizeof path, "%s/" MANIFEST, folder);
+    return code < 0 && !exists ? write_json(path, g->manifest, JSON_INDENT(2)) : code;
+}
+
+int gn_study_folder_check_writable(const char *folder, const struct gn_grid *g)
+{
+    if (strcmp(g->build, gn_cli_sim_build()) != 0) {
+        return gn_cli_fail(GN_EXIT_USAGE, "cannot continue the sweep in %s: expected build %.40s, but this is build %s",
+                           folder, g->build, gn_cli_sim_build());
+    }
+    return make_subfolder(folder, "runs");
+}
+
+void gn_study_folder_scenario(const char *folder, char out[PATH_MAX], const struct gn_grid *g, uint64_t run)
+{
+    (void)snprintf(out, PATH_MAX, "%s/inputs/%s.ini", folder, gn_grid_settings_hash(g, run));
+}
+
+/* ---- Results ---- */
+
+static void result_path(const char *folder, char out[PATH_MAX], const struct gn_grid *g, uint64_t run)
+{
+    (void)snprintf(out, PATH_MAX, "%s/runs/%zu-%" PRIu64 ".json", folder, gn_grid_point(g, run) + 1U,
+                   gn_grid_seed(g, run));
+}
+
+json_t *gn_study_folder_read(const char *folder, const struct gn_grid *g, uint64_t run)
+{
+    char path[PATH_MAX];
+    json_t *doc;
+
+    result_path(folder, path, g, run);
+    enum gn_err err = read_json(&doc, path);
+    if (gn_grid_matches(g, run, doc) && json_is_string(json_object_get(doc, "outcome"))) {
+        return doc;
+    }
+    if (err != GN_E_NOT_FOUND) {
+        (void)gn_cli_fail(GN_EXIT_FAILED, "ignoring %s: %s", path,
+                          err != GN_OK ? gn_err_text(err) : "the file is damaged, or belongs to a different run");
+    }
+    json_decref(doc);
+    doc = gn_grid_identify(g, run);
+    if (json_object_update_new(doc, json_pack("{s:s,s:s}", "outcome", "missing", "ended_early", "missing")) != 0) {
+        json_decref(doc);
+        return NULL;
+    }
+    return doc;
+}
+
+int gn_study_folder_write(const char *folder, const struct gn_grid *g, uint64_t run, const json_t *doc)
+{
+    char path[PATH_MAX];
+
+    result_path(folder, path, g, run);
+    return write_json(path, doc, GN_JSON_PRINTED);
+}
+
+int gn_study_folder_load(struct gn_study *study, const char *folder)
+{
+    struct gn_grid g = {0};
+    int code = gn_study_folder_open(folder, &g);
+
+    code = code < 0 ? gn_grid_add_points(&g, study) : code;
+    for (uint64_t run = 0; code < 0 && run < g.runs; run++) {
+        json_t *doc = gn_study_folder_read(folder, &g, run);
+        code = gn_study_add(study, gn_grid_point(&g, run), doc);
+        json_decref(doc);
+    }
+    gn_grid_fini(&g);
+    return code;
+}

@@ -1,0 +1,134 @@
+#!/usr/bin/env python3
+"""study.py - tests sweeps in folders, their reports, and the results that must not pass as successes."""
+import csv
+import json
+import os
+import pathlib
+import shutil
+import statistics
+import subprocess
+import sys
+import tempfile
+from xml.etree import ElementTree
+
+PROGRAM = os.environ["GN_PROGRAM"]
+SMALL = "[scenario]\nname = small\nnodes = 20\nduration = 1m\n[users]\nlookup_every = 1m\n"
+GRID = "--set overlay.k=2,4,16 --set overlay.alpha=1,3 --seeds 1..3"
+
+
+def sim(words: str, code: int = 0, message: str = "") -> str:
+    """Runs a command, checks its exit code and a part of its stderr, and returns its stdout."""
+    done = subprocess.run([PROGRAM, "sim", *words.split()], capture_output=True, text=True, timeout=300)
+    assert done.returncode == code and message in done.stderr, f"sim {words}: exit code {done.returncode}: {done.stderr}"
+    return done.stdout
+
+
+def write(name: str, text: str) -> None:
+    pathlib.Path(name).write_text(text, encoding="utf-8")
+
+
+def read(name: str) -> str:
+    return pathlib.Path(name).read_text(encoding="utf-8")
+
+
+def rows(name: str) -> list[dict[str, str]]:
+    return list(csv.DictReader(read(name).splitlines()))
+
+
+def a_moved_folder_resumes_to_the_results_of_a_plain_sweep() -> None:
+    write("s.ini", SMALL + "[network]\nlatency = rtt.csv\n[churn]\ntrace = t.txt\n")
+    write("rtt.csv", "2,80\n80,2\n")
+    write("t.txt", "30 3 crash\n")
+    for shard in "01":
+        write(f"{shard}.jsonl", sim(f"sweep s.ini {GRID} --shard {shard}/2 --json"))
+    sim("merge 0.jsonl", 0, "1 of the seeds 1..3 are missing (2)")
+    sim("merge 0.jsonl 1.jsonl --csv plain.csv")
+    sim(f"sweep s.ini {GRID} --out first --shard 3/3")
+    write("rtt.csv", "2,90\n90,2\n")
+    sim(f"sweep s.ini {GRID} --out first", 2, "settings or input files")
+    os.remove("t.txt")
+    shutil.move("first", "d")
+    sim("report d", 1, "overlay.k = 16, overlay.alpha = 3: 2 of 3 seeds are missing (2, 3)")
+    assert 'class="failed"' in read("d/plots/traffic-per-node.svg")
+    sim("compare d d", 1, "only 6 of its 18 runs finished")
+    finished = read("d/runs/1-1.json")
+    write("d/runs/2-1.json", finished)
+    write("d/runs/3-1.json", finished[:100])
+    sim("sweep --out d", 0, "ignoring d/runs/2-1.json")
+    sim("report d --plot lookup-latency-p50:traffic-per-node")
+    assert read("d/runs/1-1.json") == finished and read("d/runs.csv") == read("plain.csv")
+    assert len(sim("compare d d --json").splitlines()) == 6
+
+    samples = [float(row["lookup latency p50 (ms)"]) for row in rows("d/runs.csv")[:3]]
+    summary = next(row for row in rows("d/summary.csv") if row["metric"] == "lookup-latency-p50")
+    assert abs(float(summary["high"]) - statistics.mean(samples) - 4.303 * statistics.stdev(samples) / 3 ** 0.5) < 1e-3
+    x = sorted({float(dot.attrib["cx"]) for dot in ElementTree.parse("d/plots/traffic-per-node.svg").findall(".//{*}circle")})
+    assert round((x[2] - x[1]) / (x[1] - x[0])) == 6, "the x axis is not to scale"
+    assert len(ElementTree.parse("d/plots/lookup-latency-p50-vs-traffic-per-node.svg").findall(".//{*}circle")) == 6
+    assert 'class="failed"' not in read("d/report.html")
+
+
+def a_folder_accepts_only_its_own_build_and_inputs() -> None:
+    sim("sweep s.ini --seeds 1 --out d --prepare")
+    sim("sweep --out d --seeds 2", 2, "requires a SCENARIO")
+    sim("sweep --out d --shard 3/2", 2, "invalid --shard")
+    manifest = json.loads(read("d/manifest.json"))
+    assert manifest["format"] == 1
+    write(f"d/inputs/{manifest['points'][0]['settings_hash']}.ini", SMALL + "[network]\nloss = 1%\n")
+    sim("sweep --out d", 1, "has changed")
+    for change, code, message in (({"build": "0.0.1"}, 2, "expected build 0.0.1"), ({"format": 2}, 1, "later version"),
+                                  ({"scenario": "../x"}, 1, "damaged")):
+        write("d/manifest.json", json.dumps(manifest | change))
+        sim("sweep --out d", code, message)
+    assert not os.listdir("d/runs")
+    sim("report absent", 3, "manifest.json")
+
+
+def runs_that_died_have_no_metrics_and_are_repeated() -> None:
+    write("died.jsonl", sim("sweep s.ini --nodes 100 --seeds 1 --out d --memory 500KiB --json", 1, "out of memory"))
+    sim("report d", 1, "1 of 1 seeds failed (1)")
+    assert list(rows("d/runs.csv")[0]) == ["scenario", "seed", "outcome"]
+    assert sim("compare died.jsonl died.jsonl", 1, "cannot compare") == ""
+    write("one.json", sim("run s.ini --nodes 100 --memory 500KiB --json", 1))
+    sim("merge one.json", 1, "1 of 1 seeds failed")
+    write("again.jsonl", sim("sweep --out d --json"))
+    assert sim("merge died.jsonl again.jsonl --json") == read("again.jsonl")
+
+
+def an_edited_scenario_is_not_merged_and_a_new_failure_fails_a_comparison() -> None:
+    write("a", sim("sweep s.ini --seeds 1..3 --set overlay.k=4 --json"))
+    write("s.ini", SMALL + "[pass]\nlookup_p50 = 1ms\n")
+    write("b", sim("sweep s.ini --seeds 1..3 --set overlay.k=4 --json", 1))
+    write("c", sim("sweep s.ini --seeds 1 --set overlay.k=8 --json", 1))
+    sim("merge a b", 1, "settings_hash differs")
+    sim("merge a c", 1, "set differs")
+    sim("compare a b", 1, "b: 3 of 3 seeds failed")
+    sim("compare b a")
+
+
+def settings_without_an_effect_are_reported() -> None:
+    late = "run s.ini --set churn.crash=50% --set churn.crash_at=10m"
+    sim(late, 0, "crash_at = 10m is after the end")
+    sim(late + " --set pass.lookups_right=1%", 2, "would not test")
+    sim("run s.ini --set partition.for=1m", 0, "shortened to 15 s")
+    sim("sweep s.ini --nodes 20 --set scenario.nodes=20,40", 2, "no effect together with --nodes")
+    sim("sweep s.ini --seeds 1 --set overlay.replicas=4,8", 0, "exactly the same runs")
+
+
+def a_run_reports_regions_and_unmeasured_fields() -> None:
+    write("s.ini", SMALL + "[regions]\nplaces = Frankfurt 100%\n")
+    doc = json.loads(sim("run s.ini --json --operations o.csv"))
+    assert {row["region"] for row in rows("o.csv")} == {"Frankfurt"} and doc["lookups"]["p50_ms"] < 200
+    assert doc["lookups"]["exact"] > 0
+    assert "values.read_p50_ms" in doc["not_measured"] and "lookups.p50_ms" not in doc["not_measured"]
+
+
+for test in (a_moved_folder_resumes_to_the_results_of_a_plain_sweep, a_folder_accepts_only_its_own_build_and_inputs,
+             runs_that_died_have_no_metrics_and_are_repeated, an_edited_scenario_is_not_merged_and_a_new_failure_fails_a_comparison,
+             settings_without_an_effect_are_reported, a_run_reports_regions_and_unmeasured_fields):
+    if test.__name__ in sys.argv[1:] or len(sys.argv) == 1:
+        with tempfile.TemporaryDirectory(prefix="gn-study-") as folder:
+            os.chdir(folder)
+            write("s.ini", SMALL)
+            test()
+            print("ok     ", test.__name__, flush=True)
