@@ -1,18 +1,22 @@
-# kubernetes.yaml - a sweep as an Indexed Job: twenty pods with fifty seeds each.
+# kubernetes.yaml - runs a sweep as an indexed Job, on Kubernetes 1.29 or later.
 #
-# Requires the image from packaging/container, and a ReadWriteMany volume claim named `results`.
+# Requires the image from packaging/container, and a ReadWriteMany volume claim named `results` that user 4747 can write to.
+# Run the two ghostnet commands in the root of that volume.
 #
-#   kubectl apply -f examples/sim/jobs/kubernetes.yaml
-#   ghostnet sim merge results/*.jsonl          # run this on the volume after all pods have finished
+#   ghostnet sim sweep churn --seeds 1..1000 --out study --prepare
+#   kubectl apply -f kubernetes.yaml
+#   ghostnet sim report study
+#
+# A pod that is killed is replaced, and the new pod does the missing runs.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: ghostnet-sim
 spec:
   completionMode: Indexed
-  completions: 20
+  completions: 20 # The number after --shard must be the same.
   parallelism: 10
-  backoffLimit: 3
+  backoffLimitPerIndex: 3
   template:
     spec:
       restartPolicy: Never
@@ -20,13 +24,9 @@ spec:
       containers:
         - name: sweep
           image: ghostnet:latest
+          imagePullPolicy: IfNotPresent
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          command: ["/bin/sh", "-c"]
-          args:
-            - |
-              first=$((JOB_COMPLETION_INDEX * 50 + 1))
-              ghostnet sim sweep churn --seeds "$first..$((first + 49))" -j 4 --json -q --plans /results \
-                >"/results/$JOB_COMPLETION_INDEX.jsonl" || [ $? = 1 ]
+          command: [ghostnet, sim, sweep, --out, /results/study, --shard, "$(JOB_COMPLETION_INDEX)/20", --jobs, "4"]
           resources:
             requests: {cpu: "4", memory: 1Gi}
           volumeMounts:

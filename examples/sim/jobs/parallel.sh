@@ -1,22 +1,15 @@
 #!/usr/bin/env bash
-# parallel.sh SCENARIO FIRST LAST - sweeps these seeds with GNU parallel, ten at a time, and joins the results.
+# parallel.sh DIR HOST,HOST,... [SHARDS] - runs a sweep over ssh with GNU parallel, in SHARDS parts (default 20).
 #
-#   examples/sim/jobs/parallel.sh churn 1 100
-#   HOSTS=:,one.example.org,two.example.org examples/sim/jobs/parallel.sh churn 1 1000
+#   ghostnet sim sweep churn --seeds 1..1000 --out study --prepare
+#   ./parallel.sh study one.example.org,two.example.org
+#   ghostnet sim report study
 #
-# HOSTS: where to run (":" is this machine); each needs ghostnet in its PATH, and a scenario file at the same path.
-# GHOSTNET, OPTIONS, RESULTS: the program, more options of `sim sweep`, the folder of the results.
+# Each host needs ghostnet, rsync and Perl, but no shared file system. If runs are missing, run this script again.
 set -euo pipefail
+cd "$1"
+shards=${3:-20}
 
-scenario=$1 first=$2 last=$3
-ghostnet=${GHOSTNET:-ghostnet} results=${RESULTS:-results}
-mkdir -p "$results"
-
-failed=0
-# {} is the first seed of a batch. A seed that fails ends nothing: it is told below.
-seq "$first" 10 "$last" | parallel --sshlogin "${HOSTS:-:}" --jobs "${JOBS:-1}" \
-    "n={}; end=\$((n + 9)); [ \$end -le $last ] || end=$last; \
-     $ghostnet sim sweep $scenario --seeds \$n..\$end --json -q --plans /tmp ${OPTIONS:-} || [ \$? = 1 ]" \
-    >"$results/all.jsonl" || failed=$?
-[ "$failed" = 0 ] || { echo "parallel.sh: $failed batches did not run" >&2; exit 1; }
-"$ghostnet" sim merge "$results/all.jsonl"
+# Each part works on a temporary copy of the folder. --update keeps that copy from replacing newer results.
+seq "$shards" | parallel --sshlogin "$2" --jobs 1 --workdir ... --rsync-opts '-rtzR --update' \
+    --transferfile . --return runs --return plans --cleanup ghostnet sim sweep --out . --shard "{}/$shards" -q

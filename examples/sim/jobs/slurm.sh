@@ -1,16 +1,13 @@
 #!/bin/bash
 #SBATCH --job-name=ghostnet-sim
-#SBATCH --array=0-19
+#SBATCH --array=1-20
 #SBATCH --cpus-per-task=4
 #SBATCH --time=02:00:00
-#SBATCH --output=results/%a.log
-# slurm.sh - a sweep as an array job: twenty tasks with fifty seeds each. Not tried on a cluster.
+# slurm.sh DIR - runs a sweep as an array job. DIR must be on a file system that all nodes share.
 #
-#   mkdir -p results && sbatch examples/sim/jobs/slurm.sh churn
-#   ghostnet sim merge results/*.jsonl          # when all have ended
-set -euo pipefail
-
-scenario=$1 each=50
-first=$((SLURM_ARRAY_TASK_ID * each + 1))
-ghostnet sim sweep "$scenario" --seeds "$first..$((first + each - 1))" -j "$SLURM_CPUS_PER_TASK" --json -q \
-    --plans results >"results/$SLURM_ARRAY_TASK_ID.jsonl" || [ $? = 1 ] # 1: a seed failed, and merge will tell
+#   ghostnet sim sweep churn --seeds 1..1000 --out study --prepare
+#   sbatch --wait slurm.sh study
+#   ghostnet sim report study
+#
+# If runs are missing, for example because of the time limit, submit the whole array again.
+exec ghostnet sim sweep --out "$1" --shard "$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT" --jobs "$SLURM_CPUS_PER_TASK"
