@@ -130,6 +130,24 @@ bool gn_cli_parse_time(json_int_t *out, const char *text)
     return true;
 }
 
+static void print_plan(const struct gn_cli *cli, const json_t *plan)
+{
+    const double files = gn_cli_number(plan, "files"), removed = gn_cli_number(plan, "removed");
+    json_t *change = NULL;
+    size_t i = 0;
+    json_array_foreach(json_object_get(plan, "changes"), i, change)
+    {
+        char path[PATH_MAX];
+        gn_cli_sanitize(path, sizeof path, gn_cli_text(change, "path"));
+        (void)printf("%-9s %s\n", gn_cli_text(change, "action"), path);
+    }
+    if (files + removed > (double)i)
+        (void)printf("%-9s and %.0f more\n", "", files + removed - (double)i);
+    (void)fflush(stdout);
+    gn_cli_say(cli, "would restore %.0f file%s, and move %.0f newer file%s to the trash", files, gn_cli_plural(files),
+               removed, gn_cli_plural(removed));
+}
+
 static int restore_state(struct gn_cli *cli, const char *when)
 {
     struct gn_cli_folder folder;
@@ -146,11 +164,15 @@ static int restore_state(struct gn_cli *cli, const char *when)
         code = gn_cli_folder_path(cli, &path, relative, &folder);
     if (code)
         return code;
-    code =
-        gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_pack("{sI}", "at", at), path ? path : ""), &answer);
+    /* A node of an earlier release refuses the two flags, so they are sent only if they are set. */
+    json_t *body = json_pack("{sIso*so*}", "at", at, "dry_run", gn_cli_value(cli, "dry-run") ? json_true() : NULL,
+                             "force", gn_cli_value(cli, "force") ? json_true() : NULL);
+    code = gn_cli_folder_post(cli, target.text, gn_cli_with_path(body, path ? path : ""), &answer);
     const double files = gn_cli_number(answer, "files"), skipped = gn_cli_number(answer, "skipped");
     if (!code && cli->json)
         gn_cli_print_json(answer);
+    else if (!code && gn_cli_value(cli, "dry-run"))
+        print_plan(cli, answer);
     else if (!code)
         gn_cli_say(cli, "restored %.0f file%s, and moved %.0f newer ones to the trash", files, gn_cli_plural(files),
                    gn_cli_number(answer, "removed"));
@@ -158,8 +180,8 @@ static int restore_state(struct gn_cli *cli, const char *when)
         gn_cli_folder_print_problems(stderr, json_object_get(answer, "problems"), skipped);
     if (!code && skipped > 0)
         code = gn_cli_fail(GN_EXIT_FAILED,
-                           "cannot restore %.0f path%s. Undo renames by hand. If you changed the files here, run the "
-                           "command on another member",
+                           "cannot restore %.0f path%s. Try another member, which was in sync at that time and did not "
+                           "make the changes",
                            skipped, gn_cli_plural(skipped));
     json_decref(answer);
     return code;
@@ -175,6 +197,8 @@ static int cmd_folder_restore(struct gn_cli *cli)
         return list_trash(cli);
     if (gn_cli_value(cli, "at"))
         return restore_state(cli, gn_cli_value(cli, "at"));
+    if (gn_cli_value(cli, "dry-run") || gn_cli_value(cli, "force"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--dry-run and --force require --at TIME");
     int code = gn_cli_folder_target(cli, &target, &folder, "/restore");
     if (code)
         return code;
@@ -193,6 +217,8 @@ static int cmd_folder_restore(struct gn_cli *cli)
 static const struct gn_cli_option folder_restore_options[] = {
     {"list", 0, NULL, "list the files in the trash, and restore nothing"},
     {"at", 0, "TIME", "return PATH or the folder to its state at '2026-03-01 14:30', or 2h ago with '2h'"},
+    {"dry-run", 0, NULL, "with --at, list the changes without making them"},
+    {"force", 0, NULL, "with --at, use the state of this machine even if it was not in sync at that time"},
     {0},
 };
 
@@ -203,7 +229,7 @@ const struct gn_cli_command gn_cli_cmd_folder_restore = {
     .help = "Brings the newest version of PATH back from the trash. PATH is a file or a directory, relative to the\n"
             "folder. The trash holds the files that the sync has deleted or replaced on this machine, so restore a\n"
             "file on another member than the one where it was deleted.\n\n"
-            "With --at, files get the content that they had on this machine at that time, and newer files move to\n"
+            "With --at, files get the names and the content that they had at that time, and newer files move to\n"
             "the trash. The other members follow. The command lists the paths that it cannot restore.\n\n"
             "Without PATH or --at, cancels the deletions of a folder in the state 'held', and downloads the\n"
             "files again.\n\n" GN_CLI_FOLDER_HELP,

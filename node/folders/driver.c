@@ -87,7 +87,7 @@ static enum gn_err offer_batch(struct gn_folders_driver *d, const struct gn_fold
     uint8_t *room = d->loaded ? NULL : gn_buffer_room(&d->keys, d->alloc, sizeof m->key);
     if (!d->loaded && !room)
         return GN_E_NO_MEMORY;
-    const enum gn_err err = gn_folder_engine_add_batch(d->engine, &m->key, gn_slice_of(m->data, m->len));
+    const enum gn_err err = gn_folder_engine_add_batch(d->engine, &m->key, gn_slice_of(m->data, m->len), m->number);
     d->has_newer_batch |= err == GN_E_VERSION;
     if (err)
         return err == GN_E_MALFORMED || err == GN_E_VERSION ? GN_OK : err;
@@ -252,10 +252,27 @@ static void check_unwatched(struct gn_folders_driver *d, gn_time_us now, bool fo
     check_root(d, now);
 }
 
+static void list_skipped(void *data, const struct gn_folder_problem *problem)
+{
+    list_problem(&((struct gn_folders_rewind *)data)->skipped, problem);
+}
+
+static void list_change(void *data, const char *path, bool removed)
+{
+    struct gn_folders_rewind *l = data;
+    const char *copy = keep_text(l->text, &l->text_len, sizeof l->text, path);
+    if (copy && l->changes_len < GN_ARRAY_LEN(l->changes))
+        l->changes[l->changes_len++] = (struct gn_api_folder_change){copy, removed ? "remove" : "restore"};
+}
+
 static void run_rewind(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
 {
     struct gn_folders_rewind *rewind = (void *)m->data;
-    struct gn_folder_rewound result = {.on_skipped = list_problem, .data = &rewind->skipped};
+    struct gn_folder_rewound result = {.dry_run = rewind->dry_run,
+                                       .force = rewind->force,
+                                       .on_skipped = list_skipped,
+                                       .on_changed = list_change,
+                                       .data = rewind};
     m->err = gn_folder_engine_rewind(d->engine, now, rewind->path, m->number, &result);
     m->number = result.restored;
     rewind->removed = result.removed;

@@ -41,8 +41,12 @@ struct gn_folders_problem_list {
 
 struct gn_folders_rewind {
     char path[GN_FOLDER_PATH_MAX + 1U]; /* The path of the request, which is the start of a message's data. */
+    bool dry_run, force;
     struct gn_folders_problem_list skipped;
     uint64_t removed, skipped_total;
+    struct gn_api_folder_change changes[GN_API_FOLDER_CHANGES_MAX];
+    size_t changes_len, text_len;
+    char text[GN_FOLDERS_TEXT_BYTES];
 };
 
 struct gn_folders_driver_config {

@@ -452,7 +452,9 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
                                                               .removed = rewind->removed,
                                                               .skipped = rewind->skipped_total,
                                                               .problems = rewind->skipped.items,
-                                                              .problems_len = rewind->skipped.len});
+                                                              .problems_len = rewind->skipped.len,
+                                                              .changes = rewind->changes,
+                                                              .changes_len = rewind->changes_len});
     else if (m->type == GN_FOLDERS_CONFLICTS)
         gn_api_done(m->call, &(struct gn_api_folder_conflicts){
                                  .items = conflicts->items, .len = conflicts->len, .total = conflicts->total});
@@ -477,9 +479,10 @@ static void discard_database(struct gn_synced_folder *f, struct gn_api_call *cal
     add_waiter(f, call, 0);
 }
 
-void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, enum gn_folders_message_type type,
-                              const char *path, uint64_t number)
+void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, const char *path,
+                              struct gn_folders_command command)
 {
+    const enum gn_folders_message_type type = command.type;
     if (type == GN_FOLDERS_CONFIRM && f->err == GN_E_CORRUPT && !f->worker) {
         discard_database(f, call);
         return;
@@ -503,7 +506,12 @@ void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *ca
     }
     memcpy(m->data, path, path_len);
     m->call = call;
-    m->number = number;
+    m->number = command.number;
+    if (type == GN_FOLDERS_REWIND) {
+        struct gn_folders_rewind *rewind = (void *)m->data;
+        rewind->dry_run = command.dry_run;
+        rewind->force = command.force;
+    }
     gn_folders_worker_send(f->worker, m);
 }
 

@@ -57,8 +57,15 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
 /* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
  * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);
-/* Runs one of the user's requests of message.h, and finishes `call` with the result of the matching API operation. */
-void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, enum gn_folders_message_type type,
-                              const char *path, uint64_t number);
+
+/* One of the user's requests of message.h. */
+struct gn_folders_command {
+    enum gn_folders_message_type type;
+    uint64_t number;
+    bool dry_run, force; /* These flags apply to GN_FOLDERS_REWIND. */
+};
+/* Runs a command, and finishes `call` with the result of the matching API operation. */
+void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, const char *path,
+                              struct gn_folders_command command);
 
 #endif

@@ -329,8 +329,10 @@ void gn_folders_control(void *service, struct gn_api_call *call, const struct gn
         return;
     }
     if (req->action == GN_API_FOLDER_CONFIRM || req->action == GN_API_FOLDER_CHECK) {
-        gn_synced_folder_command(folder, call,
-                                 req->action == GN_API_FOLDER_CHECK ? GN_FOLDERS_VERIFY : GN_FOLDERS_CONFIRM, "", 0);
+        gn_synced_folder_command(folder, call, "",
+                                 (struct gn_folders_command){.type = req->action == GN_API_FOLDER_CHECK
+                                                                         ? GN_FOLDERS_VERIFY
+                                                                         : GN_FOLDERS_CONFIRM});
         return;
     }
     struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
@@ -339,14 +341,14 @@ void gn_folders_control(void *service, struct gn_api_call *call, const struct gn
 }
 
 /* Runs a command whose `path` comes from the user, and may be NULL. */
-static void run_on_path(struct gn_synced_folder *folder, struct gn_api_call *call, enum gn_folders_message_type type,
-                        const char *path, uint64_t number)
+static void run_on_path(struct gn_synced_folder *folder, struct gn_api_call *call, const char *path,
+                        struct gn_folders_command command)
 {
     char normal[GN_FOLDER_PATH_MAX + 1U] = "";
     if (folder && path && !normalize_path(normal, path))
         gn_api_fail(call, GN_E_INVALID, "invalid path: expected a path inside the folder, relative to its root");
     else if (folder)
-        gn_synced_folder_command(folder, call, type, normal, number);
+        gn_synced_folder_command(folder, call, normal, command);
 }
 
 void gn_folders_restore(void *service, struct gn_api_call *call, const struct gn_api_folder_restore *req)
@@ -354,12 +356,18 @@ void gn_folders_restore(void *service, struct gn_api_call *call, const struct gn
     const enum gn_folders_message_type type = req->at != GN_API_FOLDER_NO_TIME ? GN_FOLDERS_REWIND
                                               : req->path                      ? GN_FOLDERS_RESTORE
                                                                                : GN_FOLDERS_UNDELETE;
-    run_on_path(need_folder(service, call, &req->folder), call, type, req->path, req->at);
+    if ((req->dry_run || req->force) && type != GN_FOLDERS_REWIND)
+        gn_api_fail(call, GN_E_INVALID, "the fields \"dry_run\" and \"force\" require the field \"at\"");
+    else
+        run_on_path(
+            need_folder(service, call, &req->folder), call, req->path,
+            (struct gn_folders_command){.type = type, .number = req->at, .dry_run = req->dry_run, .force = req->force});
 }
 
 void gn_folders_revert(void *service, struct gn_api_call *call, const struct gn_api_folder_restore *req)
 {
-    run_on_path(need_folder(service, call, &req->folder), call, GN_FOLDERS_REVERT, req->path, 0);
+    run_on_path(need_folder(service, call, &req->folder), call, req->path,
+                (struct gn_folders_command){.type = GN_FOLDERS_REVERT});
 }
 
 static void run_on_trash(struct gn_folders *all, struct gn_api_call *call, enum gn_folders_message_type type,
@@ -368,7 +376,8 @@ static void run_on_trash(struct gn_folders *all, struct gn_api_call *call, enum 
     char path[GN_FOLDER_PATH_MAX + 1U];
     (void)snprintf(path, sizeof path, "%.*s", (int)req->path.len, req->path.len ? (const char *)req->path.data : "");
     if (strlen(path) == req->path.len)
-        run_on_path(need_folder(all, call, &req->folder), call, type, path, req->older_than_s);
+        run_on_path(need_folder(all, call, &req->folder), call, path,
+                    (struct gn_folders_command){.type = type, .number = req->older_than_s});
     else
         gn_api_fail(call, GN_E_INVALID, "invalid path: expected at most 4000 bytes without a NUL");
 }
@@ -385,13 +394,14 @@ void gn_folders_empty_trash(void *service, struct gn_api_call *call, const struc
 
 void gn_folders_conflicts(void *service, struct gn_api_call *call, const struct gn_id *id)
 {
-    run_on_path(need_folder(service, call, id), call, GN_FOLDERS_CONFLICTS, NULL, 0);
+    run_on_path(need_folder(service, call, id), call, NULL, (struct gn_folders_command){.type = GN_FOLDERS_CONFLICTS});
 }
 
 void gn_folders_resolve(void *service, struct gn_api_call *call, const struct gn_api_folder_resolve *req)
 {
-    run_on_path(need_folder(service, call, &req->folder), call, GN_FOLDERS_RESOLVE, req->path,
-                req->keep == GN_API_FOLDER_KEEP_COPY ? 1U : 0U);
+    run_on_path(
+        need_folder(service, call, &req->folder), call, req->path,
+        (struct gn_folders_command){.type = GN_FOLDERS_RESOLVE, .number = req->keep == GN_API_FOLDER_KEEP_COPY});
 }
 
 void gn_folders_set(void *service, struct gn_api_call *call, const struct gn_api_folder_set *req)

@@ -5,6 +5,7 @@
 
 #include "base/hex.h"
 #include "base/os_clock.h"
+#include "overlay/spaces/version.h"
 
 #define WRITE_MAX 64U /* Maximum number of batches in one commit of the space. */
 #define RETRY GN_SECONDS(2)
@@ -39,6 +40,7 @@ static bool on_space_change(void *owner, const struct gn_api_kv_change *change)
     if (!m)
         return false;
     m->key = key;
+    m->number = gn_kv_version_ms(change->version) / 1000U;
     x->has_removal |= change->deleted;
     gn_folders_worker_send(x->worker, m);
     return true;

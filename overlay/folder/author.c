@@ -2,6 +2,7 @@
 #include "overlay/folder/author.h"
 
 #include "base/check.h"
+#include "overlay/folder/history.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
@@ -137,6 +138,7 @@ void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *r
     const bool yields =
         x->store->meta.joining && row->base.content.kind == GN_FOLDER_ABSENT && gn_folder_plan_find(row, NULL);
     const bool adopts = can_adopt(a, row, content);
+    gn_folder_history_expect(row, x->store->wall_s);
     row->base.content = *content;
     row->base.missing = false;
     row->base.unpublished = !adopts && !a->writable;

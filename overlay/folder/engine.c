@@ -443,11 +443,12 @@ static enum gn_err store_inbox(struct gn_folder_engine *e)
 
 static void push_input(struct gn_folder_engine *e, enum gn_folder_input input, const struct gn_id *keys, size_t len)
 {
-    if (!gn_folder_inbox_push(&e->inbox, e->config.alloc, input, gn_slice_of(keys, len * sizeof *keys)))
+    if (!gn_folder_inbox_push(&e->inbox, e->config.alloc, input, gn_slice_of(keys, len * sizeof *keys), 0))
         e->lost_input = true;
 }
 
-enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key, struct gn_slice batch)
+enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key, struct gn_slice batch,
+                                       gn_wall_s published_at)
 {
     struct gn_id hash;
     enum gn_err err = gn_folder_batch_check(batch);
@@ -459,7 +460,8 @@ enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct 
     err = store_inbox(e);
     if (err != GN_OK)
         return err == GN_E_VERSION ? GN_E_CORRUPT : err; /* GN_E_VERSION would blame the batch. */
-    return gn_folder_inbox_push(&e->inbox, e->config.alloc, GN_FOLDER_INPUT_ADD, batch) ? GN_OK : GN_E_NO_MEMORY;
+    return gn_folder_inbox_push(&e->inbox, e->config.alloc, GN_FOLDER_INPUT_ADD, batch, published_at) ? GN_OK
+                                                                                                      : GN_E_NO_MEMORY;
 }
 
 bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *key)

@@ -118,9 +118,10 @@ void gn_folder_engine_check(struct gn_folder_engine *e);
 
 /* Copies a batch that the space holds. Known batches, including the engine's own, are ignored. Returns GN_E_MALFORMED
  * if the batch is invalid or `key` is not its hash, and GN_E_VERSION if it has a newer format. The owner skips such a
- * batch. Any other error means that the database or the memory failed, and the owner must offer the batch again. */
+ * batch. Any other error means that the database or the memory failed, and the owner must offer the batch again.
+ * Only gn_folder_engine_rewind uses `published_at`. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key,
-                                                     struct gn_slice batch);
+                                                     struct gn_slice batch, gn_wall_s published_at);
 /* Returns true if the database holds the batch, so that the owner can skip reading it at start. */
 bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *key);
 /* Reports that a batch has left the space. This never deletes files. Records that are still needed are published
@@ -168,16 +169,19 @@ struct gn_folder_problem;
 typedef void (*gn_folder_problem_fn)(void *data, const struct gn_folder_problem *problem);
 
 struct gn_folder_rewound {
-    /* The caller sets these two fields. The function, which may be NULL, receives each skipped path. */
+    /* The caller sets the fields up to `data`. The functions may be NULL. */
+    bool dry_run; /* Report the changes without making them. The stored versions are not verified. */
+    bool force;   /* Use this disk's state of that time, even for paths in which it lacked a change. */
     gn_folder_problem_fn on_skipped;
+    void (*on_changed)(void *data, const char *path, bool removed);
     void *data;
     uint64_t restored, removed;
     uint64_t skipped; /* Paths that have changed since, and that were left as they are. */
 };
 
-/* Returns everything at or below `path` to its state at the end of the second `at`, as far as the trash allows. The
- * ignore rules stay as they are. Returns GN_E_EXPIRED if the time is in the future or before the database's history,
- * GN_E_NOT_FOUND for an unknown path, and GN_E_CHANGED if changes await their scan. */
+/* Returns everything at or below `path` to its state at the end of the second `at`, as far as the tree and the trash
+ * have the contents. The ignore rules stay as they are. Returns GN_E_EXPIRED if the time is in the future or before the
+ * database's history, GN_E_NOT_FOUND for an unknown path, and GN_E_CHANGED if changes await their scan. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_rewind(struct gn_folder_engine *e, gn_time_us now, const char *path,
                                                   gn_wall_s at, struct gn_folder_rewound *out);
 /* Moves a read-only member's changes at or below `path` to the trash, so that the members' versions return. Returns
@@ -250,6 +254,7 @@ enum gn_folder_reason {
     /* These reasons occur only in the result of gn_folder_engine_rewind. */
     GN_FOLDER_NO_VERSION,
     GN_FOLDER_MAYBE_RENAMED,
+    GN_FOLDER_WAS_BEHIND,
 };
 
 struct gn_folder_problem {

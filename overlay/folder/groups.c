@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "overlay/folder/history.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
@@ -21,7 +22,8 @@ struct group {
     uint16_t total;
     uint16_t present; /* Number of parts that are in the space or the outbox. */
     bool merged;
-    bool own; /* True if this database created the group, and the group holds records. */
+    bool own;               /* True if this database created the group, and the group holds records. */
+    gn_wall_s published_at; /* 0 if the time is unknown. */
 };
 
 /* The value of GN_FOLDER_T_KEYS. */
@@ -88,6 +90,7 @@ static struct group load_group(struct gn_folder_store *s, uint64_t id)
         group.present = gn_reader_u16(&r);
         group.merged = gn_reader_u8(&r) != 0;
         group.own = gn_reader_u8(&r) != 0;
+        group.published_at = gn_reader_left(&r) > 0 ? gn_reader_u64(&r) : 0;
         (void)gn_folder_store_decoded(s, &r);
     }
     return group;
@@ -96,9 +99,10 @@ static struct group load_group(struct gn_folder_store *s, uint64_t id)
 static void save_group(struct gn_folder_store *s, const struct group *group)
 {
     const struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_GROUPS, group->id);
-    uint8_t value[6] = {[4] = group->merged, [5] = group->own};
+    uint8_t value[14] = {[4] = group->merged, [5] = group->own};
     gn_store_u16(value, group->total);
     gn_store_u16(value + 2, group->present);
+    gn_store_u64(value + 6, group->published_at);
     gn_folder_store_put(s, &key, gn_slice_of(value, sizeof value));
 }
 
@@ -175,7 +179,8 @@ bool gn_folder_groups_has(struct gn_folder_groups *g, const struct gn_id *key)
     return load_location(g->index->store, &at, key);
 }
 
-void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes)
+void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes,
+                          gn_wall_s published_at)
 {
     struct gn_folder_store *s = g->index->store;
     struct gn_folder_batch batch;
@@ -192,6 +197,7 @@ void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, s
     gn_folder_store_put(s, &part, bytes);
     save_location(s, key, at);
     group.total = batch.total;
+    group.published_at = published_at;
     group.present++;
     save_group(s, &group);
     if (group.present == group.total)
@@ -265,10 +271,14 @@ static void merge_actor(struct gn_folder_groups *g, const struct gn_folder_actor
     }
 }
 
-static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch *b)
+static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch *b, gn_wall_s published_at)
 {
     struct gn_folder_row row;
     gn_folder_index_load(x, &row, b->path);
+    /* A path that format 2 has left out of the tree has no time. */
+    const bool has_no_time =
+        row.pending_since == 0 && row.base.content.kind == GN_FOLDER_ABSENT && gn_folder_plan_find(&row, NULL);
+    gn_folder_history_expect(&row, has_no_time ? GN_FOLDER_LONG_AGO : published_at);
     gn_folder_index_add(x, &row, &b->record);
     gn_folder_index_save(x, &row);
 }
@@ -293,7 +303,7 @@ static size_t merge_group(struct gn_folder_groups *g, struct group group)
         if (it.batch.has_actor)
             merge_actor(g, &it.batch.actor);
         else
-            merge_record(g->index, &it.batch);
+            merge_record(g->index, &it.batch, group.published_at);
     }
     group.merged = true;
     save_group(s, &group);
@@ -541,7 +551,7 @@ static void merge_orphaned_paths(struct gn_folder_groups *g)
             continue;
         for (start_records(s, &it, group.id); next_record(s, &it);)
             if (!it.batch.has_actor && gn_folder_problems_has(s, GN_FOLDER_T_ORPHANED, it.batch.path))
-                merge_record(g->index, &it.batch);
+                merge_record(g->index, &it.batch, s->wall_s);
     }
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_ORPHANED));
 }

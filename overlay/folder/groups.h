@@ -27,7 +27,8 @@ void gn_folder_groups_reset(struct gn_folder_groups *g);
 
 bool gn_folder_groups_has(struct gn_folder_groups *g, const struct gn_id *key);
 /* Stores a batch that gn_folder_batch_check has accepted. */
-void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes);
+void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes,
+                          gn_wall_s published_at);
 void gn_folder_groups_remove(struct gn_folder_groups *g, const struct gn_id *key);
 /* Removes every acknowledged batch whose key is not in `sorted_keys`, which is an array of struct gn_id. */
 void gn_folder_groups_retain(struct gn_folder_groups *g, struct gn_slice sorted_keys);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/folder/history.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
@@ -107,6 +108,21 @@ static void write_head(struct gn_writer *w, const struct gn_folder_row *row, int
     }
 }
 
+/* Both forms of a row end with these times. Trailing times with their usual values are omitted, as in format 2. */
+static void read_tail(struct gn_reader *r, struct gn_folder_row *row)
+{
+    row->made_at = gn_reader_left(r) > 0 ? gn_reader_u32(r) : row->changed_at;
+    row->pending_since = gn_reader_left(r) > 0 ? gn_reader_u32(r) : 0;
+}
+
+static void write_tail(struct gn_writer *w, const struct gn_folder_row *row)
+{
+    if (row->made_at != row->changed_at || row->pending_since != 0)
+        gn_writer_u32(w, row->made_at);
+    if (row->pending_since != 0)
+        gn_writer_u32(w, row->pending_since);
+}
+
 static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, struct gn_slice value)
 {
     struct gn_reader r;
@@ -130,6 +146,7 @@ static void decode_row(struct gn_folder_index *x, struct gn_folder_row *row, str
         row->records[i].copies = gn_reader_u32(&r);
         gn_folder_record_read(&r, &row->records[i].record);
     }
+    read_tail(&r, row);
     row->records_len = gn_folder_store_decoded(x->store, &r) && row->records ? len : 0;
     mark_live(x, row);
     row->stored_base = row->base;
@@ -157,6 +174,7 @@ static void decode_removed(struct gn_folder_index *x, struct gn_folder_row *row,
     read_times(&r, row, flags);
     const uint8_t copies = gn_reader_u8(&r);
     const struct gn_folder_vector replaces = gn_folder_vector_read(&r);
+    read_tail(&r, row);
     row->records = gn_folder_store_scratch(x->store, sizeof *row->records);
     if (!gn_folder_store_decoded(x->store, &r) || !row->records)
         return;
@@ -228,6 +246,7 @@ static void store_row(struct gn_folder_index *x, struct gn_folder_row *row)
         encode_removed(&w, row);
     else
         encode_row(&w, row);
+    write_tail(&w, row);
     key.b[0] = is_short ? GN_FOLDER_T_REMOVED : GN_FOLDER_T_ROWS;
     gn_folder_store_put(x->store, &key, gn_slice_of(w.data, w.len));
     gn_folder_store_release(x->store, mark);
@@ -250,17 +269,22 @@ void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum g
     gn_folder_store_put(x->store, &key, gn_slice_str(path));
 }
 
-void gn_folder_index_review(struct gn_folder_index *x, const struct gn_folder_row *row)
+static void queue_row(struct gn_folder_index *x, const struct gn_folder_row *row, const struct gn_folder_plan *plan)
 {
-    const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, row);
-    if (plan.action == GN_FOLDER_DO_NOTHING && !gn_folder_problems_has(x->store, GN_FOLDER_T_WAITING, row->path) &&
+    if (plan->action == GN_FOLDER_DO_NOTHING && !gn_folder_problems_has(x->store, GN_FOLDER_T_WAITING, row->path) &&
         !gn_folder_problems_has(x->store, GN_FOLDER_T_FAILED, row->path))
         return;
     /* The second entry gives a directory another try if a removal must free its name first. */
-    if (plan.action == GN_FOLDER_DO_INSTALL && plan.goal.kind == GN_FOLDER_DIR)
+    if (plan->action == GN_FOLDER_DO_INSTALL && plan->goal.kind == GN_FOLDER_DIR)
         gn_folder_index_enqueue(x, row->path, GN_FOLDER_PRIORITY_NEW_DIR);
     gn_folder_index_enqueue(
-        x, row->path, plan.goal.kind == GN_FOLDER_ABSENT ? GN_FOLDER_PRIORITY_REMOVAL : GN_FOLDER_PRIORITY_NORMAL);
+        x, row->path, plan->goal.kind == GN_FOLDER_ABSENT ? GN_FOLDER_PRIORITY_REMOVAL : GN_FOLDER_PRIORITY_NORMAL);
+}
+
+void gn_folder_index_review(struct gn_folder_index *x, const struct gn_folder_row *row)
+{
+    const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, row);
+    queue_row(x, row, &plan);
 }
 
 void gn_folder_index_review_path(struct gn_folder_index *x, const char *path)
@@ -390,22 +414,6 @@ static void update_parents(struct gn_folder_index *x, const char *path, bool liv
     }
 }
 
-static void update_times(struct gn_folder_row *row, uint32_t now)
-{
-    const enum gn_folder_kind was = row->stored_base.content.kind, is = row->base.content.kind;
-    if (gn_folder_content_eq(&row->stored_base.content, &row->base.content))
-        return;
-    if (was == GN_FOLDER_ABSENT && row->created_at == 0 && row->changed_at == 0)
-        row->created_at = now;
-    /* A first content with an older mtime may be a renamed file. An edit must not erase that evidence. */
-    const int64_t first_s = row->stored_base.content.mtime_ns / 1000000000;
-    if (was == GN_FOLDER_FILE && is == GN_FOLDER_FILE && row->created_at == row->changed_at &&
-        first_s < (int64_t)row->created_at)
-        row->created_at = first_s > 0 ? (uint32_t)first_s : 1U;
-    if ((was != GN_FOLDER_ABSENT && was != GN_FOLDER_DIR) || (is != GN_FOLDER_ABSENT && is != GN_FOLDER_DIR))
-        row->changed_at = now;
-}
-
 void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
 {
     GN_CHECK(!(row->stored_full && row->stored_short));
@@ -415,12 +423,13 @@ void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
     const bool live = counts_as_live(row);
     if (row->base.content.kind == GN_FOLDER_DIR)
         row->dir_mode = row->base.content.mode;
-    update_times(row, x->store->wall_s);
+    const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, row);
+    gn_folder_history_update(x->store, row, &plan.goal);
     store_row(x, row);
     update_derived(x->store, row);
     if (live != row->stored_live)
         update_parents(x, row->path, live);
-    gn_folder_index_review(x, row);
+    queue_row(x, row, &plan);
     if (gn_folder_base_is_dir(&row->base) && !gn_folder_base_is_dir(&row->stored_base))
         gn_folder_index_review_children(x, row->path);
     /* The parent may be waiting to become empty. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/folder/history.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
 
@@ -61,7 +62,7 @@ static void thin_versions(struct gn_folder_retention *r, const struct gn_folder_
             (void)gn_folder_trash_delete(r->trash, &newer, false);
         bytes += e.content.length;
         newer = e;
-        if (i < NEWEST_VERSIONS || (i < SMALL_VERSIONS && bytes <= SMALL_BYTES))
+        if (e.is_inherited || i < NEWEST_VERSIONS || (i < SMALL_VERSIONS && bytes <= SMALL_BYTES))
             newer.serial = 0;
     }
 }
@@ -145,6 +146,8 @@ static void sweep(struct gn_folder_retention *r)
         else if (gn_folder_trash_verify(r->trash, &e, false))
             review(r, &e);
     }
+    gn_folder_history_trim(s, GN_FOLDER_HISTORY_MIN + gn_folder_store_count(s, GN_FOLDER_T_ROWS) +
+                                  gn_folder_store_count(s, GN_FOLDER_T_REMOVED));
     r->sweep_next = 0;
     r->sweep_due = r->trash->local.tree->now + GN_MINUTES(60);
 }
@@ -175,7 +178,8 @@ static void give_space_back(struct gn_folder_retention *r, uint64_t needed)
             const bool may_go = urgency == OLD_VERSIONS
                                     ? is_old_version(&e)
                                     : urgency == EVERYTHING || gn_folder_trash_age(r->trash, &e) >= DAY_S;
-            if (may_go && e.content.length > 0 && gn_folder_trash_delete(r->trash, &e, false) == GN_OK)
+            if (may_go && (needed > 0 || !e.is_inherited) && e.content.length > 0 &&
+                gn_folder_trash_delete(r->trash, &e, false) == GN_OK)
                 lacks = lacks_space(r, needed);
         }
     }

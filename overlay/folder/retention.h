@@ -7,6 +7,8 @@
  * the others, one stays for every ten minutes of the last hour, every hour of the last day, and every earlier day.
  * - If the disk is nearly full, replaced versions are deleted first, and then files that are older than a day. Younger
  *   files are deleted only if that lets a download fit.
+ *
+ * Files that were inherited from format 1 are not thinned out, and give up their space only for a download.
  */
 #ifndef GN_OVERLAY_FOLDER_RETENTION_H
 #define GN_OVERLAY_FOLDER_RETENTION_H

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "overlay/folder/damage.h"
+#include "overlay/folder/history.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
@@ -253,6 +254,8 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
     /* A power cut must not undo a published change, because the next scan would publish the old state as an edit. */
     gn_folder_tree_touch(tree, gn_slice_str(row->path));
     gn_folder_tree_touch_parent(tree, row->path);
+    if (s->full && st->ctime_ns > 0) /* No event has reported this change, so it may be old. */
+        gn_folder_history_expect(row, (uint64_t)st->ctime_ns / 1000000000U);
     gn_folder_author_change(s->local.author, row, &content, gn_slice_str(target));
     return true;
 }

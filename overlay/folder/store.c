@@ -6,9 +6,9 @@
 #include "base/check.h"
 #include "overlay/folder/path.h"
 
-#define FORMAT 2U
+#define FORMAT 3U
 #define META_FIELDS (sizeof(struct gn_folder_meta) / sizeof(uint64_t))
-#define META_FIELDS_OF_FORMAT_1 (offsetof(struct gn_folder_meta, entries) / sizeof(uint64_t) + GN_FOLDER_T_RETIRED + 1U)
+#define COUNTER_FIELD(table) (offsetof(struct gn_folder_meta, entries) / sizeof(uint64_t) + (table))
 #define CHUNK_SIZE 65536U
 
 /* One chunk of the scratch memory. It holds the offsets from `start` to `start + size`. */
@@ -281,8 +281,11 @@ static void load_meta(struct gn_folder_store *s)
     if (found(s, s->db.get(s->db.ctx, bytes_of(&key), &value))) {
         struct gn_reader r;
         gn_reader_init(&r, value);
-        for (size_t i = 0; i < META_FIELDS && (i < META_FIELDS_OF_FORMAT_1 || gn_reader_left(&r) > 0); i++)
-            fields[i] = gn_reader_u64(&r);
+        for (size_t i = 0; i < META_FIELDS && (i <= COUNTER_FIELD(GN_FOLDER_T_RETIRED) || gn_reader_left(&r) > 0);
+             i++) {
+            if (fields[0] > 2U || i < COUNTER_FIELD(GN_FOLDER_T_HISTORY) || i >= COUNTER_FIELD(GN_FOLDER_TABLES))
+                fields[i] = gn_reader_u64(&r);
+        }
         if (fields[0] > FORMAT)
             gn_folder_store_fail(s, GN_E_VERSION);
         fields[0] = FORMAT; /* The next write stores the new number. The first full scan fills the new tables. */

@@ -49,11 +49,13 @@ enum gn_folder_table {
     GN_FOLDER_T_SHELVED,    /* Maps an entry key to the base that the path had when it became ignored. */
     GN_FOLDER_T_DELETED,    /* Maps an entry key to the serial number of the path's last removed file in the trash. */
     GN_FOLDER_T_ORPHANED,   /* Paths with a record that no batch contains, and that this member cannot publish. */
-    GN_FOLDER_TABLES = 32,  /* The number of counters that the stored format has for tables. */
+    GN_FOLDER_T_HISTORY,    /* Maps a time and a serial number to a period that ended then. */
+    GN_FOLDER_TABLES = 40,  /* The number of counters that the stored format has for tables. */
 };
 
 /* The durable counters and flags. Every field is a uint64_t, and the order is part of the stored format. Format 1 ends
- * after the counter of GN_FOLDER_T_RETIRED, and the later fields are then 0. */
+ * after the counter of GN_FOLDER_T_RETIRED. Format 2 has 32 counters, and ends after `history_from`. Missing fields are
+ * 0. */
 struct gn_folder_meta {
     uint64_t format;
     uint64_t epoch;      /* Random number that the marker repeats. It is 0 until the marker has been created. */
@@ -72,6 +74,8 @@ struct gn_folder_meta {
     uint64_t entries[GN_FOLDER_TABLES];
     uint64_t trash_clock, trash_wall; /* The trash's own clock, and the wall-clock time at which it last advanced. */
     uint64_t history_from;            /* The wall-clock time since which the rows have their times. */
+    uint64_t periods_from;            /* The wall-clock time since which GN_FOLDER_T_HISTORY is complete. */
+    uint64_t delivered; /* Other members have the contents of this database's versions up to this counter. */
 };
 
 struct gn_folder_scratch;

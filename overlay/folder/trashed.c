@@ -8,7 +8,7 @@
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
 
-enum { WAS_REMOVED = 1, WAS_DAMAGED = 2, WAS_LINKED = 4 };
+enum { WAS_REMOVED = 1, WAS_DAMAGED = 2, WAS_LINKED = 4, IS_INHERITED = 8 };
 
 static bool decode(struct gn_folder_store *s, struct gn_folder_trash_entry *e, struct gn_slice value)
 {
@@ -26,6 +26,7 @@ static bool decode(struct gn_folder_store *s, struct gn_folder_trash_entry *e, s
     e->path = gn_folder_string_read(&r);
     e->slot = gn_folder_string_read(&r);
     const bool is_format_1 = gn_reader_left(&r) == 0;
+    e->is_inherited = is_format_1 || (flags & IS_INHERITED) != 0;
     e->aged_from = is_format_1 ? e->trashed_at : gn_reader_u64(&r);
     e->since = is_format_1 ? 0 : gn_reader_u64(&r);
     return gn_folder_store_decoded(s, &r);
@@ -129,8 +130,8 @@ void gn_folder_trashed_save(struct gn_folder_store *s, const struct gn_folder_tr
         s->meta.trash_bytes += e->content.length;
     gn_writer_u64(&w, e->serial);
     gn_writer_u64(&w, e->trashed_at);
-    gn_writer_u8(
-        &w, (uint8_t)((e->removed ? WAS_REMOVED : 0) | (e->damaged ? WAS_DAMAGED : 0) | (e->linked ? WAS_LINKED : 0)));
+    gn_writer_u8(&w, (uint8_t)((e->removed ? WAS_REMOVED : 0) | (e->damaged ? WAS_DAMAGED : 0) |
+                               (e->linked ? WAS_LINKED : 0) | (e->is_inherited ? IS_INHERITED : 0)));
     gn_folder_content_write(&w, &e->content);
     gn_folder_stat_write(&w, &e->stat);
     gn_folder_string_write(&w, e->path);

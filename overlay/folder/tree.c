@@ -125,6 +125,8 @@ bool gn_folder_tree_open(struct gn_folder_tree *t)
         return false;
     if (t->store->meta.history_from == 0)
         t->store->meta.history_from = t->store->wall_s;
+    if (t->store->meta.periods_from == 0)
+        t->store->meta.periods_from = t->store->wall_s;
     /* If these calls fail, the operations that need the directories report the error. */
     (void)ensure_dir(t, GN_FOLDER_TMP_DIR);
     (void)ensure_dir(t, GN_FOLDER_TRASH_DIR);

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "overlay/folder/damage.h"
+#include "overlay/folder/history.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
@@ -79,12 +80,20 @@ enum role {
     IS_RESTORED = 1, /* The path has its earlier content, or its failure was reported. */
     IS_OBSTRUCTED,   /* The trash has the earlier content, but a newer directory or parent is in the way. */
     IS_OBSTACLE,     /* The path was a directory, and is a file now. */
+    WAS_BEHIND,      /* This disk lacked a change of the path at that time. */
+    WAS_MOVED_IN,    /* The path is new, and has had the content of a file that has left another directory. */
 };
 
 struct rewind {
     struct gn_folder_trash *trash;
     struct gn_folder_store *store;
+    const char *path;
     gn_wall_s at;
+    bool is_complete;    /* The history has all changes since that time. Otherwise the trash supplements it. */
+    struct gn_map moved; /* The roots of the files outside `path` that have disappeared since that time. */
+    struct gn_map links; /* Maps the root of a symbolic link to the offset of its target in `targets`. */
+    struct gn_buffer targets;
+    bool has_links;            /* True once `links` has been filled. */
     struct gn_map roles;       /* Maps the id of a path to its role, as one byte. */
     struct gn_buffer new_dirs; /* A stack of the directories that did not exist at that time. */
     bool keeps_new;            /* A file of that time is gone, so each new file may be its only copy. */
@@ -112,25 +121,112 @@ static void skip_path(struct rewind *r, const char *path, enum gn_folder_reason 
                               &(struct gn_folder_problem){.path = path, .reason = reason, .error = err});
 }
 
-/* The version stays in the trash, so that the user can go back and forth between several times. */
-static enum gn_err copy_version(struct gn_folder_tree *tree, const struct gn_folder_trash_entry *e)
+static void report_change(struct rewind *r, const char *path, bool removed)
 {
-    const struct gn_folder_disk *disk = &tree->disk;
+    *(removed ? &r->result->removed : &r->result->restored) += 1U;
+    if (r->result->on_changed)
+        r->result->on_changed(r->result->data, path, removed);
+}
+
+/* Reports a path that cannot get its earlier content. */
+static void skip_row(struct rewind *r, const struct gn_folder_row *row, enum gn_folder_reason reason)
+{
+    const enum gn_folder_kind kind = row->base.content.kind;
+    set_role(r, row->path, IS_RESTORED);
+    skip_path(r, row->path, reason, GN_OK);
+    r->keeps_new = r->keeps_new || row->base.missing || kind == GN_FOLDER_ABSENT || kind == GN_FOLDER_DIR;
+}
+
+static void remember_link(struct rewind *r, const char *path, struct gn_folder_content content)
+{
+    const struct gn_folder_disk *disk = &r->trash->local.tree->disk;
     char target[GN_FOLDER_TARGET_MAX + 1U];
+    if (content.kind != GN_FOLDER_SYMLINK || disk->read_link(disk->ctx, path, target) != GN_OK)
+        return;
+    gn_folder_content_set_target(&content, gn_slice_str(target));
+    gn_folder_store_fail(r->store, gn_map_set(&r->links, &content.root, &r->targets.len));
+    gn_folder_store_append(r->store, &r->targets, target, strlen(target) + 1U);
+}
+
+static bool remember_row(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
+{
+    (void)x;
+    remember_link(data, row->path, row->base.content);
+    return true;
+}
+
+/* The table of roots omits symbolic links, so the first call reads all links in the tree and the trash. */
+static enum gn_err stage_link(struct rewind *r, const struct gn_folder_content *content)
+{
+    const struct gn_folder_disk *disk = &r->trash->local.tree->disk;
+    struct gn_folder_trash_entry e;
+    if (!r->has_links) {
+        gn_folder_index_walk(r->trash->local.index, "", remember_row, r);
+        for (struct gn_folder_cursor c = gn_folder_trashed_from(r->store, 0); gn_folder_trashed_next(r->store, &c, &e);)
+            remember_link(r, e.slot, e.content);
+        r->has_links = true;
+    }
+    const size_t *offset = gn_map_get(&r->links, &content->root);
+    if (!offset || r->store->error != GN_OK)
+        return GN_E_NOT_FOUND;
+    return r->result->dry_run
+               ? GN_OK
+               : disk->make_link(disk->ctx, RESTORED, (const char *)gn_buffer_slice(&r->targets).data + *offset);
+}
+
+/* The source stays where it is, so that the user can go back and forth between several times. */
+static enum gn_err stage_copy(struct rewind *r, const char *source, const struct gn_folder_content *content)
+{
+    struct gn_folder_tree *tree = r->trash->local.tree;
     struct gn_folder_root root;
     struct gn_folder_stat st;
-    (void)disk->remove_file(disk->ctx, RESTORED);
-    if (e->content.kind == GN_FOLDER_SYMLINK) {
-        const enum gn_err err = disk->read_link(disk->ctx, e->slot, target);
-        return err != GN_OK ? err : disk->make_link(disk->ctx, RESTORED, target);
-    }
-    enum gn_err err = disk->copy(disk->ctx, e->slot, RESTORED);
+    if (r->result->dry_run)
+        return tree->disk.stat(tree->disk.ctx, source, &st);
+    enum gn_err err = tree->disk.copy(tree->disk.ctx, source, RESTORED);
     if (err == GN_OK)
         err = gn_folder_tree_hash(tree, RESTORED, &root, &st);
-    if (err == GN_OK && memcmp(&root, &e->content.root, sizeof root) != 0)
-        err = GN_E_CORRUPT;
-    return err != GN_OK ? err
-                        : gn_folder_tree_set_attributes(tree, RESTORED, e->slot, e->content.mode, e->content.mtime_ns);
+    if (err == GN_OK && memcmp(&root, &content->root, sizeof root) != 0)
+        err = GN_E_NOT_FOUND;
+    if (err == GN_OK)
+        err = gn_folder_tree_set_attributes(tree, RESTORED, source, content->mode, content->mtime_ns);
+    if (err != GN_OK)
+        (void)tree->disk.remove_file(tree->disk.ctx, RESTORED);
+    return err;
+}
+
+/* Returns the slot of a file that had the period's path and content, and thus the right permissions, or NULL. */
+static const char *find_own_slot(struct gn_folder_store *s, const struct gn_folder_period *p)
+{
+    struct gn_folder_trash_entry e;
+    if (gn_folder_trashed_load_last_removed(s, &e, p->path) && gn_folder_content_eq(&e.content, &p->content))
+        return e.slot;
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_trashed_versions(p->path));
+    while (gn_folder_trashed_next_older(s, &c, &e)) {
+        if (gn_folder_content_eq(&e.content, &p->content))
+            return e.slot;
+    }
+    return NULL;
+}
+
+/* Builds the period's content as RESTORED. Returns GN_E_NOT_FOUND if neither the trash nor the tree has it. */
+static enum gn_err stage_content(struct rewind *r, const struct gn_folder_period *p)
+{
+    struct gn_folder_tree *tree = r->trash->local.tree;
+    const struct gn_folder_content *content = &p->content;
+    (void)tree->disk.remove_file(tree->disk.ctx, RESTORED);
+    if (content->kind == GN_FOLDER_SYMLINK)
+        return stage_link(r, content);
+    const char *slot = find_own_slot(r->store, p);
+    enum gn_err err = slot ? stage_copy(r, slot, content) : GN_E_NOT_FOUND;
+    struct gn_folder_cursor c = gn_folder_store_cursor(r->store, gn_folder_key_root(GN_FOLDER_T_ROOTS, &content->root));
+    while (err != GN_OK && err != GN_E_NO_SPACE && gn_folder_store_next(r->store, &c))
+        err = stage_copy(r, (const char *)c.value.data, content);
+    if (err == GN_OK || content->length > 0)
+        return err;
+    if (r->result->dry_run)
+        return GN_OK;
+    err = tree->disk.write(tree->disk.ctx, RESTORED, gn_slice_str(""));
+    return err != GN_OK ? err : gn_folder_tree_set_attributes(tree, RESTORED, "", content->mode, content->mtime_ns);
 }
 
 /* Returns true if the row is a directory, or if one of its parents is a file or a link. Marks that parent. */
@@ -153,65 +249,140 @@ static bool find_obstacle(struct rewind *r, const struct gn_folder_row *row)
     return false;
 }
 
-/* An obstructed path is only marked. The function is called for it again when the newer paths have been removed. */
-static void restore_version(struct rewind *r, const struct gn_folder_trash_entry *e)
+/* Returns true if this disk lacked a change at that time. A change in the future was recorded with a wrong clock. */
+static bool is_late(const struct rewind *r, uint64_t made_at, uint64_t arrived_at)
 {
-    struct gn_folder_tree *tree = r->trash->local.tree;
-    const bool was_obstructed = role_of(r, e->path) == IS_OBSTRUCTED;
-    struct gn_folder_row row;
-    gn_folder_index_load(r->trash->local.index, &row, e->path);
-    if (r->store->error != GN_OK || (!row.base.missing && gn_folder_content_eq(&row.base.content, &e->content))) {
-        set_role(r, e->path, IS_RESTORED);
-        return;
-    }
-    enum gn_err err = copy_version(tree, e);
-    const bool is_lost = !was_obstructed && (err == GN_E_NOT_FOUND || err == GN_E_CORRUPT);
-    const bool is_obstructed = err == GN_OK && !was_obstructed && find_obstacle(r, &row);
-    if (err == GN_OK && !is_obstructed && !was_obstructed)
-        err = discard(r->trash, &row);
-    if (err == GN_OK && !is_obstructed)
-        err = gn_folder_trash_put_back(r->trash, RESTORED, e->path);
-    if (err != GN_OK || is_obstructed)
-        (void)tree->disk.remove_file(tree->disk.ctx, RESTORED);
-    if (is_lost)
-        return;
-    set_role(r, e->path, is_obstructed ? IS_OBSTRUCTED : IS_RESTORED);
-    r->result->restored += err == GN_OK && !is_obstructed ? 1U : 0U;
-    r->keeps_new = r->keeps_new || err != GN_OK;
-    if (err != GN_OK) /* A parent that is a file causes GN_E_NOT_FOUND. */
-        skip_path(r, e->path, GN_FOLDER_UNWRITABLE, err == GN_E_NOT_FOUND ? GN_E_EXISTS : err);
+    return !r->result->force && r->at < arrived_at && (made_at <= r->at || arrived_at > r->store->wall_s);
 }
 
-/* Restores the paths at or below `path` that have the role `role`. Later files than `last` are not considered. */
-static void restore_versions(struct rewind *r, const char *path, uint64_t last, uint8_t role)
+static bool was_behind(const struct rewind *r, const struct gn_folder_row *row)
 {
+    const bool is_behind =
+        row->pending_since != 0 && row->pending_since <= r->at && row->base.content.kind != GN_FOLDER_DIR;
+    return (is_behind && !r->result->force) || is_late(r, row->made_at, row->changed_at);
+}
+
+static bool was_current(const struct rewind *r, const struct gn_folder_period *p)
+{
+    return p->since <= r->at && r->at < p->until && p->content.kind != GN_FOLDER_ABSENT &&
+           p->content.kind != GN_FOLDER_DIR;
+}
+
+/* An obstructed path is only marked. The function is called for it again when the newer paths have been removed. */
+static void restore_version(struct rewind *r, const struct gn_folder_period *p)
+{
+    const bool was_obstructed = role_of(r, p->path) == IS_OBSTRUCTED;
+    struct gn_folder_row row;
+    gn_folder_index_load(r->trash->local.index, &row, p->path);
+    if (r->store->error != GN_OK || was_behind(r, &row))
+        return;
+    set_role(r, p->path, IS_RESTORED);
+    if (!row.base.missing && gn_folder_content_eq(&row.base.content, &p->content))
+        return;
+    enum gn_err err = gn_folder_path_is_rules(p->path) ? GN_E_NOT_FOUND : stage_content(r, p);
+    if (err == GN_E_NOT_FOUND) {
+        skip_row(r, &row, GN_FOLDER_NO_VERSION);
+        return;
+    }
+    if (err == GN_OK && !was_obstructed && find_obstacle(r, &row)) {
+        set_role(r, p->path, IS_OBSTRUCTED);
+        return;
+    }
+    if (err == GN_OK && !r->result->dry_run && !was_obstructed)
+        err = discard(r->trash, &row);
+    if (err == GN_OK && !r->result->dry_run)
+        err = gn_folder_trash_put_back(r->trash, RESTORED, p->path);
+    r->keeps_new = r->keeps_new || err != GN_OK;
+    if (err == GN_OK)
+        report_change(r, p->path, false);
+    else /* A parent that is a file causes GN_E_NOT_FOUND. */
+        skip_path(r, p->path, GN_FOLDER_UNWRITABLE, err == GN_E_NOT_FOUND ? GN_E_EXISTS : err);
+}
+
+static void visit_period(struct rewind *r, const struct gn_folder_period *p, uint8_t role)
+{
+    if (!gn_folder_path_within(p->path, r->path) || role_of(r, p->path) != role ||
+        gn_folder_rules_ignore(r->trash->local.rules, p->path, p->content.kind))
+        return;
+    if (was_current(r, p))
+        restore_version(r, p);
+    else if (role == 0 && r->is_complete && gn_map_get(&r->moved, &p->content.root))
+        set_role(r, p->path, WAS_MOVED_IN);
+}
+
+/* Restores the paths that have the role `role`. Later files of the trash than `last` are not considered. */
+static void restore_versions(struct rewind *r, uint64_t last, uint8_t role)
+{
+    struct gn_folder_period p;
     struct gn_folder_trash_entry e;
+    for (struct gn_folder_cursor c = gn_folder_history_after(r->store, r->at);
+         gn_folder_history_next(r->store, &c, &p);)
+        visit_period(r, &p, role);
     for (struct gn_folder_cursor c = gn_folder_trashed_from(r->store, 0);
-         gn_folder_trashed_next(r->store, &c, &e) && e.serial <= last;) {
-        if (e.since <= r->at && r->at < e.trashed_at && e.content.kind != GN_FOLDER_ABSENT &&
-            gn_folder_path_within(e.path, path) && !gn_folder_path_is_rules(e.path) && role_of(r, e.path) == role &&
-            !gn_folder_rules_ignore(r->trash->local.rules, e.path, e.content.kind))
-            restore_version(r, &e);
+         !r->is_complete && gn_folder_trashed_next(r->store, &c, &e) && e.serial <= last;) {
+        p = (struct gn_folder_period){.path = e.path, .content = e.content, .since = e.since, .until = e.trashed_at};
+        visit_period(r, &p, role);
+    }
+}
+
+/* Marks the paths that were behind, and fills `moved`. */
+static void survey_history(struct rewind *r)
+{
+    struct gn_folder_period p;
+    struct gn_folder_row row;
+    void *unused;
+    for (struct gn_folder_cursor c = gn_folder_history_after(r->store, r->at);
+         gn_folder_history_next(r->store, &c, &p);) {
+        if (is_late(r, p.made_at, p.since))
+            set_role(r, p.path, WAS_BEHIND);
+        if (gn_folder_path_within(p.path, r->path) || !was_current(r, &p) || p.content.length == 0)
+            continue;
+        gn_folder_index_load(r->trash->local.index, &row, p.path);
+        if (row.base.content.kind == GN_FOLDER_ABSENT &&
+            gn_map_add(&r->moved, &unused, &p.content.root) == GN_E_NO_MEMORY)
+            gn_folder_store_fail(r->store, GN_E_NO_MEMORY);
     }
 }
 
 static bool is_new_path(const struct rewind *r, const struct gn_folder_row *row)
 {
     const uint8_t role = role_of(r, row->path);
-    return role == IS_OBSTACLE ||
-           (role == IS_OBSTRUCTED ? row->base.content.kind == GN_FOLDER_DIR : role == 0 && row->created_at > r->at);
+    if (role == 0)
+        return row->created_at > r->at || (r->is_complete && row->changed_at > r->at);
+    return role == IS_OBSTACLE || role == WAS_MOVED_IN ||
+           (role == IS_OBSTRUCTED && row->base.content.kind == GN_FOLDER_DIR);
 }
 
-/* Reports an old path that has changed since, and whose earlier content the trash lacks. */
+/* Reports a path whose earlier content is unknown, or whose deletion is held. */
 static void survey_row(struct rewind *r, const struct gn_folder_row *row)
 {
     const enum gn_folder_kind kind = row->base.content.kind;
+    const uint8_t role = role_of(r, row->path);
     const bool is_held = row->base.missing && kind != GN_FOLDER_DIR;
-    if (role_of(r, row->path) != 0 || is_new_path(r, row) || (row->changed_at <= r->at && !is_held) ||
-        gn_folder_rules_ignore(r->trash->local.rules, row->path, kind))
+    /* An absent path may be ignored only as a directory. */
+    if ((role != 0 && role != WAS_BEHIND) || gn_folder_rules_ignore(r->trash->local.rules, row->path, kind) ||
+        (kind == GN_FOLDER_ABSENT && gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_DIR)))
         return;
-    skip_path(r, row->path, GN_FOLDER_NO_VERSION, GN_OK);
-    r->keeps_new = r->keeps_new || is_held || kind == GN_FOLDER_ABSENT || kind == GN_FOLDER_DIR;
+    if (role == WAS_BEHIND || was_behind(r, row))
+        skip_row(r, row, GN_FOLDER_WAS_BEHIND);
+    else if (!is_new_path(r, row) && (row->changed_at > r->at || is_held))
+        skip_row(r, row, GN_FOLDER_NO_VERSION);
+}
+
+/* Returns true if a new file may be the only copy of an older file that this rewind does not restore. */
+static bool may_be_renamed(const struct rewind *r, const struct gn_folder_row *row)
+{
+    return r->keeps_new || role_of(r, row->path) == WAS_MOVED_IN || gn_map_get(&r->moved, &row->base.content.root) ||
+           (!r->is_complete && row->base.content.mtime_ns / 1000000000 <= (int64_t)r->at);
+}
+
+/* The removal is published here, because the scanner would hold a large number of deletions. */
+static enum gn_err remove_file(struct gn_folder_trash *t, struct gn_folder_row row)
+{
+    const enum gn_err err = discard(t, &row);
+    if (err == GN_OK)
+        gn_folder_author_remove(t->local.author, &row);
+    return err;
 }
 
 static void remove_new_row(struct rewind *r, const struct gn_folder_row *row)
@@ -224,12 +395,13 @@ static void remove_new_row(struct rewind *r, const struct gn_folder_row *row)
         gn_folder_store_push(r->store, &r->new_dirs, row->path, 0);
     } else if (gn_folder_path_is_rules(row->path)) { /* The rules protect secrets. */
         skip_path(r, row->path, GN_FOLDER_NO_VERSION, GN_OK);
-    } else if (r->keeps_new || content->mtime_ns / 1000000000 <= (int64_t)r->at) {
+    } else if (may_be_renamed(r, row)) {
         skip_path(r, row->path, GN_FOLDER_MAYBE_RENAMED, GN_OK);
     } else {
-        const enum gn_err err = discard(r->trash, row);
-        r->result->removed += err == GN_OK ? 1U : 0U;
-        if (err != GN_OK)
+        const enum gn_err err = r->result->dry_run ? GN_OK : remove_file(r->trash, *row);
+        if (err == GN_OK)
+            report_change(r, row->path, true);
+        else
             skip_path(r, row->path, GN_FOLDER_UNWRITABLE, err);
     }
 }
@@ -277,7 +449,8 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
                                   struct gn_folder_rewound *out)
 {
     struct gn_folder_store *s = t->local.store;
-    struct rewind r = {.trash = t, .store = s, .at = at, .result = out};
+    struct rewind r = {
+        .trash = t, .store = s, .path = path, .at = at, .is_complete = at >= s->meta.periods_from, .result = out};
     const uint64_t last = s->meta.trash_serial;
     struct gn_folder_row row;
     gn_folder_index_load(t->local.index, &row, path);
@@ -288,11 +461,19 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
     if (path[0] != '\0' && !row.stored_full && !row.stored_short)
         return GN_E_NOT_FOUND;
     gn_map_init(&r.roles, s->alloc, sizeof(struct gn_folder_path_id), sizeof(uint8_t), 0);
-    restore_versions(&r, path, last, 0);
+    gn_map_init(&r.moved, s->alloc, sizeof(struct gn_folder_root), 0, 0);
+    gn_map_init(&r.links, s->alloc, sizeof(struct gn_folder_root), sizeof(size_t), 0);
+    survey_history(&r);
+    restore_versions(&r, last, 0);
     walk_rows(&r, path, survey_row);
     walk_rows(&r, path, remove_new_row);
-    remove_new_dirs(&r);
-    restore_versions(&r, path, last, IS_OBSTRUCTED);
+    if (!out->dry_run)
+        remove_new_dirs(&r);
+    restore_versions(&r, last, IS_OBSTRUCTED);
+    (void)t->local.tree->disk.remove_file(t->local.tree->disk.ctx, RESTORED);
+    gn_buffer_fini(&r.targets, s->alloc);
+    gn_map_fini(&r.links);
+    gn_map_fini(&r.moved);
     gn_buffer_fini(&r.new_dirs, s->alloc);
     gn_map_fini(&r.roles);
     return GN_OK;

@@ -100,6 +100,7 @@ struct gn_api_folder_set {
     uint64_t trash_age_s, trash_size;
     const char *const *only; /* The paths to keep. An empty list changes nothing, and "" selects all paths. */
     size_t only_len;
+    bool force; /* Deselect paths even if no other member has their content. */
 };
 
 struct gn_api_folder_invite {
@@ -122,6 +123,15 @@ struct gn_api_folder_restore {
      * wait for confirmation, so that the files are downloaded again. */
     const char *path;
     gn_wall_s at; /* Unless this is GN_API_FOLDER_NO_TIME, returns the path or the folder to its state at that time. */
+    bool dry_run; /* With `at`, only lists the changes. */
+    bool force;   /* With `at`, also restores the paths in which this node was not in sync at that time. */
+};
+
+#define GN_API_FOLDER_CHANGES_MAX 1000U
+
+struct gn_api_folder_change {
+    const char *path;
+    const char *action; /* "restore" or "remove". */
 };
 
 struct gn_api_folder_restored {
@@ -130,6 +140,8 @@ struct gn_api_folder_restored {
     uint64_t skipped;                             /* Paths that could not be returned to their state at that time. */
     const struct gn_api_folder_problem *problems; /* The first skipped paths. */
     size_t problems_len;
+    const struct gn_api_folder_change *changes; /* The first changes of a request with a time. */
+    size_t changes_len;
 };
 struct gn_api_folder_count {
     uint64_t files;

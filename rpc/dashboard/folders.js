@@ -52,14 +52,19 @@ function settingsForm(folder, refresh) {
 
 function restoreForm(folder, refresh) {
   const when = h("input", { type: "datetime-local", step: "1", required: true }), path = h("input", { type: "text", autocomplete: "off" });
-  const button = h("button", {}, "Restore that state");
+  const force = h("input", { type: "checkbox" }), button = h("button", {}, "Restore that state");
+  const restore = (dryRun) => api.ask("POST", `/v1/folders/${folder.id}/restore`,
+    { path: path.value, at: Math.floor(new Date(when.value) / 1000), force: force.checked, dry_run: dryRun });
+  const failures = ({ skipped, problems }) => (skipped ? ` Cannot restore ${count(skipped, "path")}. ${problems[0].path}: ${problems[0].reason}.` : "");
   return h("form", { onsubmit: act(button, async () => {
-    if (!confirm(`Return ${path.value || "the whole folder"} to that state on all members?`)) return;
-    const done = await api.ask("POST", `/v1/folders/${folder.id}/restore`, { path: path.value, at: Math.floor(new Date(when.value) / 1000) });
-    toast(`Restored ${count(done.files, "file")}, and moved ${count(done.removed, "newer file")} to the trash.`
-      + (done.skipped ? ` Cannot restore ${count(done.skipped, "path")}. ${done.problems[0].path}: ${done.problems[0].reason}.` : ""), done.skipped > 0);
+    const plan = await restore(true), examples = plan.changes.slice(0, 10).map((change) => `${change.action} ${change.path}`);
+    if (!confirm(`Return ${path.value || "the whole folder"} to that state on all members? This restores ${count(plan.files, "file")}, and moves `
+      + `${count(plan.removed, "newer file")} to the trash.${failures(plan)}${examples.length ? ` The first changes are: ${examples.join("; ")}.` : ""}`)) return;
+    const done = await restore(false);
+    toast(`Restored ${count(done.files, "file")}, and moved ${count(done.removed, "newer file")} to the trash.${failures(done)}`, done.skipped > 0);
     await refresh();
-  }) }, h("div", { class: "invite" }, field("Earlier time", when), field("Path to restore (optional)", path), button));
+  }) }, h("div", { class: "invite" }, field("Earlier time", when), field("Path to restore (optional)", path),
+    h("label", { class: "entry" }, force, h("span", {}, "Force, even if this machine was not in sync then")), button));
 }
 
 // Creates the buttons that control a folder. Each button is shown only in the states in which it applies.

@@ -105,11 +105,16 @@ struct restore_request {
 
 static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL),
-                     GN_FIELD_AS("at", restore.at, GN_OPTIONAL, .default_number = GN_API_FOLDER_NO_TIME));
+                     GN_FIELD_AS("at", restore.at, GN_OPTIONAL, .default_number = GN_API_FOLDER_NO_TIME),
+                     GN_FIELD_AS("dry_run", restore.dry_run, GN_OPTIONAL),
+                     GN_FIELD_AS("force", restore.force, GN_OPTIONAL));
 static GN_JSON_TABLE(revert_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL));
+static GN_JSON_TABLE(change_json, struct gn_api_folder_change, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
+                     GN_FIELD(action, .choices = "restore|remove"));
 static GN_JSON_TABLE(restored_json, struct gn_api_folder_restored, NULL, GN_FIELD(files), GN_FIELD(removed),
-                     GN_FIELD(skipped), GN_FIELD_LIST("problems", problems, problems_len, problem_json));
+                     GN_FIELD(skipped), GN_FIELD_LIST("problems", problems, problems_len, problem_json),
+                     GN_FIELD_LIST("changes", changes, changes_len, change_json));
 
 static GN_JSON_TABLE(count_json, struct gn_api_folder_count, NULL, GN_FIELD(files));
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "overlay/folder/history.h"
 #include "overlay/folder/path.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/folder/oracle.h"
@@ -1420,11 +1421,11 @@ TEST(a_path_or_the_folder_returns_to_any_earlier_state)
     }
     mv(a, "same", "renamed");
     settle();
-    assert_int_equal(rewind_to(b, "", first).skipped, 2);
-    assert_true(has(a, "renamed"));
+    assert_int_equal(rewind_to(b, "", first).skipped, 0);
+    EXPECT_EVERYWHERE("d/ d/e/ d/e/deleted=2 d/edited=1 same=3");
 }
 
-TEST(a_rewind_leaves_files_that_were_renamed_and_then_edited)
+TEST(a_rewind_keeps_new_files_that_may_be_the_only_copy_of_an_older_file)
 {
     put(a, "old/x", "1");
     put(a, "y", "2");
@@ -1438,8 +1439,8 @@ TEST(a_rewind_leaves_files_that_were_renamed_and_then_edited)
     rm(b, "y");
     put(b, "z", "2 and more");
     settle();
-    assert_int_equal(rewind_to(b, "", before).skipped, 4);
-    EXPECT_EVERYWHERE("new/ new/x=3 z=2 and more");
+    assert_int_equal(rewind_to(b, "", before).skipped, 3);
+    EXPECT_EVERYWHERE("new/ new/x=3 old/ old/x=1 z=2 and more");
 }
 
 TEST(a_rewind_undoes_changes_between_files_and_directories)
@@ -1641,19 +1642,27 @@ TEST(a_group_acts_only_when_it_is_complete)
     expect_equal();
 }
 
-/* Rewrites the counters as format 1 stores them, and deletes the tables that format 1 lacks. */
-static void convert_to_format_1(struct gn_fmember *m)
+/* Rewrites the counters as format 1 or 2 stores them, and deletes the tables that the format lacks. */
+static void convert_to_format(struct gn_fmember *m, unsigned format)
 {
-    uint8_t meta[(18U + 23U) * 8U], key[GN_FOLDER_DB_KEY_MAX];
+    const size_t counters_end = (size_t)(18U + (format == 1U ? 23U : 32U)) * 8U;
+    uint8_t meta[512], key[GN_FOLDER_DB_KEY_MAX];
     struct gn_slice found, value;
     gn_fmember_stop(m);
     assert_true(gn_fdb_get(&m->db, gn_slice_of("", 1), &value));
-    memcpy(meta, value.data, sizeof meta);
-    gn_store_u64(meta, 1);
-    gn_fdb_put(&m->db, gn_slice_of("", 1), gn_slice_of(meta, sizeof meta));
-    while (gn_fdb_seek(&m->db, gn_slice_of("\x17", 1), &found, &value)) {
+    memcpy(meta, value.data, counters_end);
+    memcpy(meta + counters_end, value.data + offsetof(struct gn_folder_meta, trash_clock), 24);
+    gn_store_u64(meta, format);
+    gn_fdb_put(&m->db, gn_slice_of("", 1), gn_slice_of(meta, counters_end + (format == 1U ? 0U : 24U)));
+    while (gn_fdb_seek(&m->db, gn_slice_of(format == 1U ? "\x17" : "\x20", 1), &found, &value)) {
         memcpy(key, found.data, found.len);
         gn_fdb_del(&m->db, gn_slice_of(key, found.len));
+    }
+    for (uint64_t serial = 1; format == 1U && serial < 100U; serial++) { /* An entry of the trash lacks two times. */
+        const struct gn_folder_key entry = gn_folder_key_number(GN_FOLDER_T_TRASH, serial);
+        if (gn_fdb_get(&m->db, gn_slice_of(entry.b, entry.len), &value))
+            gn_fdb_put(&m->db, gn_slice_of(entry.b, entry.len),
+                       gn_slice_of(memcpy(meta, value.data, value.len), value.len - 16U));
     }
     gn_fdb_settle(&m->db, SIZE_MAX);
     gn_fmember_start(m);
@@ -1668,13 +1677,122 @@ TEST(a_database_of_format_1_opens_and_gets_the_new_tables)
     put(c, "mine", "2");
     settle();
     const uint64_t published = swarm.published;
-    convert_to_format_1(a);
-    convert_to_format_1(c);
+    convert_to_format(a, 1);
+    convert_to_format(c, 1);
     settle();
     assert_int_equal(swarm.published, published);
     EXPECT_STATE(a, "synced");
     assert_int_equal(status(a).conflicts, 1);
     assert_string_equal(problems(c), "mine:local_change");
+}
+
+TEST(the_trash_of_format_1_is_not_thinned_out)
+{
+    char text[8];
+    for (unsigned i = 0; i <= 60U; i++) {
+        (void)snprintf(text, sizeof text, "%u", i);
+        put(a, "x", text);
+        run(GN_SECONDS(1));
+        if (i == 10U)
+            convert_to_format(b, 1);
+    }
+    settle();
+    assert_true(trash_has(b, "1") && trash_has(b, "8") && !trash_has(b, "15"));
+}
+
+TEST(a_rewind_uses_the_trash_for_times_of_format_2_or_of_a_trimmed_history)
+{
+    put(a, "x", "1");
+    settle();
+    for (unsigned is_trimmed = 0; is_trimmed < 2U; is_trimmed++) {
+        const gn_wall_s before = wall_time(b);
+        put(a, "x", "2");
+        put(a, is_trimmed ? "y" : "z", "3");
+        settle();
+        struct gn_folder_store store = {.db = gn_fdb_interface(&b->db)};
+        if (is_trimmed) {
+            gn_folder_store_begin(&store);
+            gn_folder_history_trim(&store, 0);
+            assert_true(gn_folder_store_end(&store));
+        } else {
+            convert_to_format(b, 2);
+        }
+        settle();
+        assert_int_equal(rewind_to(b, "", before).skipped, 0);
+        EXPECT_EVERYWHERE("x=1");
+    }
+}
+
+TEST(a_rewind_undoes_renames_swaps_and_old_times_as_its_dry_run_predicts)
+{
+    struct gn_folder_rewound plan = {.dry_run = true};
+    put(a, "d/empty", "");
+    put(a, "d/x", "1");
+    assert_int_equal(ops(a).make_link(&a->disk, "d/link", "x"), GN_OK);
+    put(a, "p", "2");
+    put(a, "q", "3");
+    put(a, "branch/file", "4");
+    settle();
+    rm(a, "branch");
+    settle();
+    const gn_wall_s before = wall_time(b);
+    mv(a, "d", "e");
+    mv(a, "p", "t");
+    mv(a, "q", "p");
+    mv(a, "t", "q");
+    settle();
+    put(a, "e/x", "5");
+    put(a, "branch/file", "4");
+    put_many(a, "tar", 200);
+    set_attributes(a, "tar/0/0", 0, DAY_NS);
+    settle();
+    const uint64_t published = swarm.published;
+    assert_int_equal(gn_folder_engine_rewind(b->engine, swarm.now, "", before, &plan), GN_OK);
+    settle();
+    assert_int_equal(swarm.published, published);
+    const struct gn_folder_rewound done = rewind_to(b, "", before);
+    EXPECT_EVERYWHERE("d/ d/empty= d/link>x d/x=1 p=2 q=3");
+    assert_true(done.restored == 5 && done.removed == 204 && done.skipped == 0);
+    assert_true(plan.restored == 5 && plan.removed == 204 && plan.skipped == 0);
+}
+
+TEST(a_rewind_leaves_the_paths_in_which_the_member_was_behind_unless_it_is_forced)
+{
+    struct gn_folder_rewound forced = {.force = true};
+    put(a, "list", "good");
+    put(a, "report", "draft");
+    settle();
+    gn_fmember_stop(b);
+    put(a, "report", "done");
+    put(a, "new", "1");
+    put(b, "own", "2");
+    settle();
+    const gn_wall_s before = wall_time(a);
+    put(a, "list", "bad");
+    gn_fmember_start(b);
+    settle();
+    put(a, "report", "later");
+    settle();
+    assert_int_equal(rewind_to(b, "", before).skipped, 3);
+    EXPECT_EVERYWHERE("list=good new=1 own=2 report=later");
+    assert_int_equal(gn_folder_engine_rewind(b->engine, swarm.now, "", before, &forced), GN_OK);
+    settle();
+    EXPECT_EVERYWHERE("list=good report=draft");
+}
+
+TEST(a_rewind_does_not_remove_files_that_were_selected_later)
+{
+    put(a, "d/x", "1");
+    put(a, "e/x", "2");
+    settle();
+    select_only(b, "d");
+    put(a, "e/y", "3");
+    settle();
+    const gn_wall_s before = wall_time(b);
+    assert_int_equal(rewind_to(b, "", before).skipped, 0);
+    select_only(b, "e");
+    assert_int_equal(rewind_to(b, "", before).skipped, 2);
+    EXPECT_TREE(a, "d/ d/x=1 e/ e/x=2 e/y=3");
 }
 
 TEST(a_database_of_a_newer_format_is_left_alone)
@@ -1684,8 +1802,8 @@ TEST(a_database_of_a_newer_format_is_left_alone)
     gn_fmember_stop(a);
     assert_true(gn_fdb_get(&a->db, gn_slice_of("", 1), &value));
     memcpy(meta, value.data, value.len);
-    assert_int_equal(gn_load_u64(meta), 2);
-    gn_store_u64(meta, 3);
+    assert_int_equal(gn_load_u64(meta), 3);
+    gn_store_u64(meta, 4);
     gn_fdb_put(&a->db, gn_slice_of("", 1), gn_slice_of(meta, value.len));
     gn_fdb_settle(&a->db, SIZE_MAX);
     const uint64_t commits = a->db.commits;
@@ -1795,13 +1913,18 @@ static const struct CMUnitTest tests[] = {
     CASE(a_write_after_a_rename_or_a_reused_inode_is_not_taken_for_damage),
     CASE(the_winner_of_a_conflict_with_a_private_version_is_private_everywhere),
     CASE(an_edit_that_arrives_after_the_removal_of_a_private_version_stays_private),
-    CASE(a_rewind_leaves_files_that_were_renamed_and_then_edited),
+    CASE(a_rewind_keeps_new_files_that_may_be_the_only_copy_of_an_older_file),
     CASE(a_rewind_undoes_changes_between_files_and_directories),
     CASE(a_rewind_continues_after_a_path_that_fails_and_keeps_the_new_files),
     CASE(moving_a_path_out_of_the_selection_holds_its_deletion),
     CASE(unchanged_files_follow_the_other_members_when_the_selection_grows),
     CASE(a_revert_spares_ignored_files_and_replaces_a_file_only_after_its_download),
     CASE(a_slow_removal_does_not_review_all_missing_paths_after_each_scan),
+    CASE(the_trash_of_format_1_is_not_thinned_out),
+    CASE(a_rewind_uses_the_trash_for_times_of_format_2_or_of_a_trimmed_history),
+    CASE(a_rewind_undoes_renames_swaps_and_old_times_as_its_dry_run_predicts),
+    CASE(a_rewind_leaves_the_paths_in_which_the_member_was_behind_unless_it_is_forced),
+    CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_database_of_a_newer_format_is_left_alone),
     cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
 };

@@ -16,6 +16,7 @@ struct batch {
     struct gn_id key;
     struct gn_buffer bytes;
     const struct gn_fmember *writer;
+    gn_wall_s published_at;
     bool refused; /* The writer was revoked before member 0 received the batch. */
 };
 
@@ -86,6 +87,7 @@ static void on_publish(void *ctx, const struct gn_id *key, struct gn_slice bytes
     if (output.batch == batch_count(s)) {
         struct batch batch = {.key = *key, .writer = m};
         GN_CHECK(gn_buffer_append(&batch.bytes, NULL, bytes.data, bytes.len));
+        batch.published_at = (gn_wall_s)(gn_fdisk_interface(&m->disk).clock_ns(&m->disk) / 1000000000);
         GN_CHECK(gn_buffer_append(&s->batches, NULL, &batch, sizeof batch));
         s->published++;
         s->published_bytes += bytes.len;
@@ -168,7 +170,8 @@ static void leave_engine(struct gn_fmember *m)
 static bool offer_batch(struct gn_fmember *m, size_t i)
 {
     const struct batch *batch = batch_at(m->swarm, i);
-    const enum gn_err err = gn_folder_engine_add_batch(m->engine, &batch->key, gn_buffer_slice(&batch->bytes));
+    const enum gn_err err =
+        gn_folder_engine_add_batch(m->engine, &batch->key, gn_buffer_slice(&batch->bytes), batch->published_at);
     GN_CHECK(err == GN_OK || err == GN_E_NO_MEMORY);
     return err == GN_OK;
 }

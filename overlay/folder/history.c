@@ -1,0 +1,99 @@
+/* overlay/folder/history.c - records the earlier contents of each path. */
+#include "overlay/folder/history.h"
+
+#include <string.h>
+
+#include "base/check.h"
+
+static uint32_t earlier(uint32_t a, uint64_t b)
+{
+    return b < a ? (uint32_t)b : a;
+}
+
+static bool has_bytes(const struct gn_folder_content *content)
+{
+    return content->kind == GN_FOLDER_FILE || content->kind == GN_FOLDER_SYMLINK;
+}
+
+void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at)
+{
+    row->pending_since =
+        earlier(row->pending_since ? row->pending_since : UINT32_MAX, made_at ? made_at : GN_FOLDER_LONG_AGO);
+}
+
+static void end_period(struct gn_folder_store *s, const struct gn_folder_row *row)
+{
+    struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_HISTORY, s->wall_s);
+    struct gn_writer w = gn_folder_store_writer(s, sizeof(struct gn_folder_period) + strlen(row->path));
+    gn_folder_key_add_number(&key, ++s->meta.serial);
+    gn_writer_u32(&w, row->made_at);
+    gn_writer_u32(&w, row->changed_at);
+    gn_folder_content_write(&w, &row->stored_base.content);
+    gn_folder_string_write(&w, row->path);
+    GN_CHECK(!w.overflow || s->error != GN_OK);
+    gn_folder_store_put(s, &key, gn_slice_of(w.data, w.len));
+}
+
+static void record_change(struct gn_folder_store *s, struct gn_folder_row *row)
+{
+    const struct gn_folder_content *old = &row->stored_base.content, *content = &row->base.content;
+    if (old->kind == GN_FOLDER_ABSENT && row->changed_at == 0 &&
+        (row->created_at == 0 || content->kind == GN_FOLDER_DIR))
+        row->created_at = s->wall_s;
+    /* A first content with an older mtime may be a renamed file. An edit must not erase that evidence. */
+    const int64_t first_s = old->mtime_ns / 1000000000;
+    if (old->kind == GN_FOLDER_FILE && content->kind == GN_FOLDER_FILE && row->created_at == row->changed_at &&
+        first_s < (int64_t)row->created_at)
+        row->created_at = first_s > 0 ? (uint32_t)first_s : GN_FOLDER_LONG_AGO;
+    if (!has_bytes(old) && !has_bytes(content))
+        return;
+    if (has_bytes(old) || row->changed_at != 0)
+        end_period(s, row);
+    /* A file arrives unexpectedly only if its record was merged in format 2. */
+    if (row->pending_since == 0)
+        row->pending_since = old->kind == GN_FOLDER_ABSENT ? GN_FOLDER_LONG_AGO : s->wall_s;
+    row->changed_at = s->wall_s;
+    row->made_at = earlier(s->wall_s, row->pending_since);
+}
+
+void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *row,
+                              const struct gn_folder_content *goal)
+{
+    if (!gn_folder_content_eq(&row->stored_base.content, &row->base.content))
+        record_change(s, row);
+    if (row->pending_since != 0 && (row->base.unpublished || gn_folder_content_eq(goal, &row->base.content))) {
+        row->made_at = earlier(row->made_at, row->pending_since); /* A record can arrive after its successor. */
+        row->pending_since = 0;
+    }
+}
+
+struct gn_folder_cursor gn_folder_history_after(const struct gn_folder_store *s, uint64_t time)
+{
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_HISTORY));
+    gn_folder_key_add_number(&c.key, time + 1U);
+    return c;
+}
+
+bool gn_folder_history_next(struct gn_folder_store *s, struct gn_folder_cursor *c, struct gn_folder_period *out)
+{
+    struct gn_reader r;
+    if (!gn_folder_store_next(s, c))
+        return false;
+    gn_reader_init(&r, c->value);
+    out->until = gn_load_u64(c->key.b + 1);
+    out->made_at = gn_reader_u32(&r);
+    out->since = gn_reader_u32(&r);
+    gn_folder_content_read(&r, &out->content);
+    out->path = gn_folder_string_read(&r);
+    return gn_folder_store_decoded(s, &r);
+}
+
+void gn_folder_history_trim(struct gn_folder_store *s, uint64_t max)
+{
+    struct gn_folder_cursor c = gn_folder_history_after(s, 0);
+    struct gn_folder_period p;
+    while (gn_folder_store_count(s, GN_FOLDER_T_HISTORY) > max && gn_folder_history_next(s, &c, &p)) {
+        s->meta.periods_from = p.until > s->meta.periods_from ? p.until : s->meta.periods_from;
+        (void)gn_folder_store_del(s, &c.key);
+    }
+}

@@ -1,0 +1,34 @@
+/* overlay/folder/history.h - records the earlier contents of each path, so that an earlier state can be restored.
+ *
+ * The history names contents, but does not keep their bytes. All times are seconds since 1970.
+ */
+#ifndef GN_OVERLAY_FOLDER_HISTORY_H
+#define GN_OVERLAY_FOLDER_HISTORY_H
+
+#include "overlay/folder/row.h"
+#include "overlay/folder/store.h"
+
+#define GN_FOLDER_HISTORY_MIN 100000U /* The history keeps this many periods, and one more for each path. */
+#define GN_FOLDER_LONG_AGO 1U         /* The time of a change that may have been made at any earlier time. */
+
+/* A period in which a path had one content on this disk. */
+struct gn_folder_period {
+    const char *path;
+    struct gn_folder_content content;
+    uint64_t made_at; /* From this time until `since`, this disk lacked a change that had been made. */
+    uint64_t since, until;
+};
+
+/* Notes that a change of the row was made at `made_at`. The caller then saves the row. */
+void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at);
+/* Updates the times of a row that is about to be stored, and records the period that has ended. `goal` is the content
+ * that the path should have. */
+void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *row,
+                              const struct gn_folder_content *goal);
+/* These two functions iterate over the periods that ended after `time`, in the order of their ends. */
+struct gn_folder_cursor gn_folder_history_after(const struct gn_folder_store *s, uint64_t time);
+bool gn_folder_history_next(struct gn_folder_store *s, struct gn_folder_cursor *c, struct gn_folder_period *out);
+/* Deletes the oldest periods until `max` remain, and advances meta.periods_from. */
+void gn_folder_history_trim(struct gn_folder_store *s, uint64_t max);
+
+#endif
