@@ -144,6 +144,8 @@ static int parse_file(struct import *im, struct gn_kv_file *f)
         else if (item.key.len && !add_item(im, &item))
             return fail_for_memory(im);
     }
+    if (im->len + expired == 0)
+        gn_cli_warn("%s has no keys. Check the program that produced the input", im->file);
     if (warnings > WARNINGS_SHOWN)
         gn_cli_warn("%s: %zu more warning%s not shown", im->file, warnings - WARNINGS_SHOWN,
                     gn_cli_plural((double)(warnings - WARNINGS_SHOWN)));

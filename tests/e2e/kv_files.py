@@ -47,6 +47,7 @@ def import_reads_shells_and_spreadsheets():
     table = 'Name\tValue\r\nhost\tdb1\t\r\n\t\t\r\nformula\t=A1+1\r\nquote\t"say ""hi""\r\nagain"\r\n'
     with Swarm() as swarm:
         importer = Importer(*swarm.start(1))
+        check("warning: stdin has no keys" in importer.run("", "import", "-q")[1], "empty input is not reported")
         for encoding in ("utf-8-sig", "utf-16"):
             importer.reads(table.encode(encoding), {"host": "db1", "formula": "=A1+1", "quote": 'say "hi"\nagain'}, warned=[1])
         importer.reads('declare -x A="1 \\$x"\ndeclare -x OLDPWD\ndeclare -rx B=""\n', {"A": "1 $x", "B": ""})
