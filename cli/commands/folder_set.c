@@ -51,6 +51,8 @@ static int cmd_folder_set(struct gn_cli *cli)
     int code = GN_EXIT_DONE;
     for (int i = 1; !code && i < cli->args_len; i++)
         code = read_setting(body, cli->args[i]);
+    if (gn_cli_value(cli, "force"))
+        (void)json_object_set_new(body, "force", json_true());
     if (!code)
         code = gn_cli_folder_target(cli, &target, &folder, cli->args_len > 1 ? "/settings" : "");
     if (!code && cli->args_len > 1)
@@ -62,10 +64,19 @@ static int cmd_folder_set(struct gn_cli *cli)
         gn_cli_print_json(json_object_get(answer, "settings"));
     else if (!code)
         print_settings(json_object_get(answer, "settings"));
+    char warning[512];
+    gn_cli_sanitize(warning, sizeof warning, gn_cli_text(answer, "warning"));
+    if (*warning)
+        gn_cli_warn("%s", warning);
     json_decref(body);
     json_decref(answer);
     return code;
 }
+
+static const struct gn_cli_option folder_set_options[] = {
+    {"force", 0, NULL, "deselect paths even if they have changes that no other member has"},
+    {0},
+};
 
 const struct gn_cli_command gn_cli_cmd_folder_set = {
     .name = "folder set",
@@ -76,6 +87,7 @@ const struct gn_cli_command gn_cli_cmd_folder_set = {
             "  trash-size=SIZE  above this size, the trash keeps a file for only a day (default 10GiB)\n"
             "  only=PATH        keep only this subdirectory; repeat it for each path of the "
             "selection\n\n" GN_CLI_FOLDER_HELP,
+    .options = folder_set_options,
     .args_min = 1,
     .args_max = -1,
     .run = cmd_folder_set,

@@ -240,7 +240,7 @@ const struct gn_cli_command gn_cli_cmd_folder_status = {
             "  synced    this node and all reachable members have exchanged every change\n"
             "  scanning  the node is looking for local changes\n"
             "  syncing   changes are being sent or received\n"
-            "  alone     no other member is reachable\n"
+            "  alone     no other member is reachable, or none that keeps the changed files\n"
             "  held      most files were deleted, and the deletions wait for 'folder confirm' or 'folder restore'\n"
             "  blocked   some paths cannot be synced, or a reachable member is stuck; the reasons are listed\n"
             "  paused    'folder pause' has stopped the sync\n"

@@ -29,9 +29,9 @@ static void on_copy_changed(void *data, const char *path)
         gn_folders_worker_send(c->config.worker, m);
 }
 
-static size_t list_sources(void *data, struct gn_contact *out, size_t max)
+size_t gn_folders_contents_sources(struct gn_attachment *space, struct gn_contact *out, size_t max)
 {
-    const struct gn_members *members = gn_attachment_members(((struct gn_folders_contents *)data)->config.space);
+    const struct gn_members *members = gn_attachment_members(space);
     size_t len = 0;
     for (size_t i = 0; i < gn_members_len(members) && len < max; i++) {
         const struct gn_member *m = gn_members_at(members, i);
@@ -39,6 +39,11 @@ static size_t list_sources(void *data, struct gn_contact *out, size_t max)
             out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
     }
     return len;
+}
+
+static size_t list_sources(void *data, struct gn_contact *out, size_t max)
+{
+    return gn_folders_contents_sources(((struct gn_folders_contents *)data)->config.space, out, max);
 }
 
 /* Removes a download from the table, and sends its result to the worker. */

@@ -34,5 +34,7 @@ void gn_folders_contents_count(const struct gn_folders_contents *c, uint64_t *re
 /* Resets all streams, and continues with the folder's new key. The worker repeats the downloads that were running.
  * After an error, `c` must be freed. */
 GN_MUST_CHECK enum gn_err gn_folders_contents_rekey(struct gn_folders_contents *c);
+/* Lists up to `max` members that are probably reachable, and returns their number. */
+size_t gn_folders_contents_sources(struct gn_attachment *space, struct gn_contact *out, size_t max);
 
 #endif

@@ -10,6 +10,7 @@
 #include "base/os_random.h"
 #include "node/folders/db.h"
 #include "node/folders/disk.h"
+#include "overlay/folder/path.h"
 
 #define RETRY GN_SECONDS(2)      /* Pause before a batch that the engine could not store is offered again. */
 #define ROOT_CHECK GN_SECONDS(5) /* Mounting over the root, or renaming one of its parents, causes no event. */
@@ -78,6 +79,11 @@ static void on_fetch(void *ctx, const struct gn_folder_fetch *fetch)
 static void on_cancel(void *ctx, const struct gn_folder_root *root)
 {
     (void)send_request(ctx, GN_FOLDERS_CANCEL, root->b, gn_slice_str(""));
+}
+
+static void on_select(void *ctx, const char *path)
+{
+    (void)send_request(ctx, GN_FOLDERS_SELECT, (uint8_t[GN_ID_BYTES]){0}, gn_slice_str(path));
 }
 
 /* ---- Changes of the index ---- */
@@ -305,11 +311,48 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
     gn_list_push_back(d->out, &m->node);
 }
 
+struct survey {
+    struct gn_folders_driver *driver;
+    struct gn_slice only;
+};
+
+static void list_unsent(void *data, const char *path, const struct gn_folder_root *root, uint64_t length)
+{
+    const struct survey *s = data;
+    if (gn_folder_path_within_any(path, s->only) || (s->only.len > 0 && gn_folder_path_is_rules(path)))
+        return;
+    struct gn_folders_message *m = send_request(s->driver, GN_FOLDERS_UNSENT, root->b, gn_slice_str(path));
+    if (m)
+        m->number = length;
+}
+
+static void list_unpublished(void *data, const struct gn_folder_problem *p)
+{
+    if (p->reason == GN_FOLDER_BUSY || p->reason == GN_FOLDER_LOCAL_CHANGE || p->reason == GN_FOLDER_UNREADABLE)
+        list_unsent(data, p->path, &(struct gn_folder_root){{0}}, 0);
+}
+
+static void run_survey(struct gn_folders_driver *d, struct gn_folders_message *m)
+{
+    struct survey s = {d, gn_slice_of(m->data, m->len)};
+    struct gn_folder_status status;
+    gn_folders_driver_status(d, &status);
+    m->err =
+        status.state == GN_FOLDER_SCANNING ? GN_E_CHANGED : gn_folder_engine_undelivered(d->engine, list_unsent, &s);
+    if (!m->err)
+        gn_folder_engine_problems(d->engine, GN_FOLDER_ENTRIES_MAX, list_unpublished, &s);
+    gn_list_push_back(d->out, &m->node);
+}
+
 static void handle_message(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
 {
     struct gn_folder_root root;
     if (m->call) {
         run_command(d, m, now);
+        return;
+    }
+    if (m->type == GN_FOLDERS_SURVEY) {
+        run_survey(d, m);
         return;
     }
     if (m->type <= GN_FOLDERS_MET) {
@@ -322,6 +365,8 @@ static void handle_message(struct gn_folders_driver *d, struct gn_folders_messag
         gn_folder_engine_suspect(d->engine, now, m->data);
     else if (m->type == GN_FOLDERS_CHECK)
         check_unwatched(d, now, m->number == 1U);
+    else if (m->type == GN_FOLDERS_DELIVERED)
+        gn_folder_engine_delivered(d->engine, m->number);
     else if (m->type == GN_FOLDERS_PUBLISH)
         gn_folder_engine_published(d->engine, &m->key);
     else if (m->type == GN_FOLDERS_RETRACT)
@@ -336,7 +381,8 @@ static void handle_message(struct gn_folders_driver *d, struct gn_folders_messag
 /* Returns true for a command that fails while changes await their scan, such as those of the previous command. */
 static bool needs_scan(const struct gn_folders_message *m)
 {
-    return m->type == GN_FOLDERS_REVERT || m->type == GN_FOLDERS_REWIND || m->type == GN_FOLDERS_RESOLVE;
+    return m->type == GN_FOLDERS_REVERT || m->type == GN_FOLDERS_REWIND || m->type == GN_FOLDERS_RESOLVE ||
+           m->type == GN_FOLDERS_SURVEY;
 }
 
 static void handle_messages(struct gn_folders_driver *d, struct gn_list *in, gn_time_us now)
@@ -433,17 +479,21 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
     d->commands_due = GN_TIME_NEVER;
     d->disk.guard = config->guard;
     gn_list_init(&d->backlog);
-    struct gn_folder_config engine = {
-        .alloc = config->alloc,
-        .disk = gn_folders_disk_init(&d->disk, config->root, watch, cancel),
-        .output = {.ctx = d, .publish = on_publish, .retract = on_retract, .fetch = on_fetch, .cancel = on_cancel},
-        .folder = config->folder,
-        .member = config->member,
-        .writable = config->writable,
-        .joined = config->joined,
-        .only = config->only,
-        .trash_age_s = config->trash_age_s,
-        .trash_bytes_max = config->trash_size};
+    struct gn_folder_config engine = {.alloc = config->alloc,
+                                      .disk = gn_folders_disk_init(&d->disk, config->root, watch, cancel),
+                                      .output = {.ctx = d,
+                                                 .publish = on_publish,
+                                                 .retract = on_retract,
+                                                 .fetch = on_fetch,
+                                                 .cancel = on_cancel,
+                                                 .select = on_select},
+                                      .folder = config->folder,
+                                      .member = config->member,
+                                      .writable = config->writable,
+                                      .joined = config->joined,
+                                      .only = config->only,
+                                      .trash_age_s = config->trash_age_s,
+                                      .trash_bytes_max = config->trash_size};
     enum gn_err err = gn_os_random_fill(engine.seed, sizeof engine.seed);
     if (!err)
         err = gn_lmdb_folder_open(&d->db, why, config->alloc, config->db_path);

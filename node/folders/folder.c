@@ -5,6 +5,7 @@
  */
 #include "node/folders/folder.h"
 
+#include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -14,18 +15,31 @@
 #include "base/os_file.h"
 #include "node/folders/index.h"
 #include "node/folders/place.h"
+#include "node/folders/survey.h"
 #include "node/loop/loop.h"
 
 #define IDLE_TICK GN_SECONDS(1)
 #define BUSY_TICK GN_MS(50)
 #define RESTART_AFTER GN_SECONDS(5)
 #define STATUS_WAIT GN_SECONDS(3) /* A request for the status waits this long for the members' reports. */
+#define SEND_WAIT GN_SECONDS(20)  /* A smaller selection waits this long for running transfers of unsent files. */
+#define SURVEY_PAUSE GN_SECONDS(1)
 #define WAITERS_MAX 64U
 
 /* A call that is finished with the folder's description. */
 struct waiter {
     struct gn_api_call *call;
-    gn_time_us since; /* When the members were asked, or 0 if the call waits for the old worker to end. */
+    gn_time_us since;    /* When the members were asked, or 0 if the call waits for the old worker to end. */
+    const char *warning; /* A static sentence, or NULL. */
+};
+
+/* A change of the settings that waits until other members have the files that leave the selection. */
+struct deselection {
+    struct gn_api_call *call; /* NULL if no change waits. */
+    struct gn_folders_settings settings;
+    gn_time_us deadline;
+    bool is_surveyed; /* The running survey belongs to this change. */
+    bool was_sending; /* Transfers were running when that survey started. */
 };
 
 struct gn_synced_folder {
@@ -55,7 +69,13 @@ struct gn_synced_folder {
     struct waiter waiters[WAITERS_MAX];
     size_t waiters_len;
 
-    bool forget;
+    struct gn_folders_survey *survey; /* NULL unless a survey is running. */
+    gn_time_us survey_began_at, survey_due;
+    uint64_t surveyed; /* The value of last.undelivered when the latest survey of all paths started, or 0. */
+    struct gn_folders_unsent unsent; /* The result of that survey. */
+    struct deselection deselection;
+
+    bool forget; /* The database is deleted when no worker uses it. */
 };
 
 static void update_soon(void *data)
@@ -182,6 +202,13 @@ static void label_member(const struct gn_synced_folder *f, char out[GN_ID_TEXT_L
     (void)snprintf(out + 8, GN_ID_TEXT_LEN + 1 - 8, "%s%s%s", *name ? " (" : "", name, *name ? ")" : "");
 }
 
+/* Returns true if all work is done, but the reachable members may have left out some of this node's changes. */
+static bool may_have_unsent(const struct gn_synced_folder *f, const struct local *l, const struct gn_probe_summary *m)
+{
+    return l->state == GN_FOLDERS_SYNCED && f->last.undelivered && m->reached > 0 && m->complete == 0 && !m->waiting &&
+           !m->stuck_reason;
+}
+
 /* Combines the local state with the members' reports, and explains the result in `detail`. */
 static enum gn_folders_state decide_state(const struct gn_synced_folder *f, const struct local *l, gn_time_us since,
                                           struct gn_synced_folder_texts *texts, struct gn_id *blocked_by)
@@ -197,6 +224,8 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
     const bool is_held_up = is_idle && !members.waiting && members.stuck_reason;
     *blocked_by = is_held_up ? members.stuck : (struct gn_id){{0}};
     detail[0] = '\0';
+    const bool is_unsure = may_have_unsent(f, l, &members);
+    const bool has_unsent = is_unsure && f->surveyed == f->last.undelivered && f->unsent.files > 0;
     if (l->reason)
         (void)snprintf(detail, cap, "%s%s%s", l->reason, l->cause ? ": " : "", l->cause ? l->cause : "");
     else if (l->state == GN_FOLDERS_HELD)
@@ -218,10 +247,15 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
                                            : "no other member was found yet");
     else if (is_idle && members.waiting)
         (void)snprintf(detail, cap, "waiting for the member %s", member);
+    else if (has_unsent)
+        (void)snprintf(detail, cap, "no reachable member keeps some files of this machine, such as %s",
+                       f->unsent.names);
     else if (f->last.polling)
         (void)snprintf(detail, cap, "some directories cannot be watched, so the folder is scanned once a minute");
     if (is_held_up)
         return GN_FOLDERS_BLOCKED;
+    if (is_unsure && members.reached < members.known) /* An absent member may fetch the files. */
+        return has_unsent ? GN_FOLDERS_ALONE : GN_FOLDERS_SYNCING;
     return is_alone ? GN_FOLDERS_ALONE : is_idle && members.waiting ? GN_FOLDERS_SYNCING : l->state;
 }
 
@@ -323,13 +357,13 @@ static void log_findings(struct gn_synced_folder *f)
 
 /* ---- Calls that wait ---- */
 
-static void add_waiter(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us since)
+static void add_waiter(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us since, const char *warning)
 {
     if (f->waiters_len == WAITERS_MAX) {
         gn_api_fail(call, GN_E_FULL, "too many requests are waiting for this folder. Try again");
         return;
     }
-    f->waiters[f->waiters_len++] = (struct waiter){.call = call, .since = since};
+    f->waiters[f->waiters_len++] = (struct waiter){.call = call, .since = since, .warning = warning};
     update_soon(f);
 }
 
@@ -339,7 +373,7 @@ static bool must_wait(const struct gn_synced_folder *f, const struct local *l, c
         return f->worker && !f->index;
     const bool is_busy = l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING;
     return gn_os_clock_now() - w->since < STATUS_WAIT &&
-           (l->is_settling || (l->state == GN_FOLDERS_SCANNING && f->last.polling) ||
+           (l->is_settling || f->survey || (l->state == GN_FOLDERS_SCANNING && f->last.polling) ||
             (!is_busy && gn_probes_are_pending(f->probes, w->since)));
 }
 
@@ -357,38 +391,38 @@ static void finish_waiters(struct gn_synced_folder *f, const struct local *l)
         (void)describe_folder(f, &folder, &texts, w.since);
         if (w.since == 0 && f->env->warn)
             f->env->warn(f->env->owner, warning, sizeof warning, f->settings.root);
-        folder.warning = *warning ? warning : NULL;
+        folder.warning = w.warning ? w.warning : *warning ? warning : NULL;
         f->waiters[i] = f->waiters[--f->waiters_len];
         gn_api_done(w.call, &folder);
     }
 }
 
 /* Returns false if there is no memory. */
-static bool request_check(struct gn_synced_folder *f, bool forced)
+static bool notify_worker(struct gn_synced_folder *f, enum gn_folders_message_type type, uint64_t number)
 {
     if (!f->index)
         return true;
-    struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, GN_FOLDERS_CHECK, gn_slice_str(""));
+    struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, type, gn_slice_str(""));
     if (!m)
         return false;
-    m->number = forced ? 1U : 0U;
+    m->number = number;
     gn_folders_worker_send(f->worker, m);
     return true;
 }
 
-static void scan_for_member(void *data)
+static void scan_unwatched(void *data)
 {
     struct gn_synced_folder *f = data;
     if (f->last.polling)
-        (void)request_check(f, true);
+        (void)notify_worker(f, GN_FOLDERS_CHECK, true);
 }
 
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan)
 {
     const gn_time_us since = gn_os_clock_now();
     gn_probes_refresh(f->probes, scan);
-    if (request_check(f, scan))
-        add_waiter(f, call, since);
+    if (notify_worker(f, GN_FOLDERS_CHECK, scan))
+        add_waiter(f, call, since, NULL);
     else
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
 }
@@ -444,7 +478,7 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
     if (m->err)
         gn_api_fail(m->call, m->err == GN_E_EXPIRED ? GN_E_INVALID : m->err, why_command_failed(m));
     else if (m->type == GN_FOLDERS_CONFIRM || m->type == GN_FOLDERS_VERIFY || m->type == GN_FOLDERS_RESOLVE)
-        add_waiter(f, m->call, 0);
+        add_waiter(f, m->call, 0, NULL);
     else if (m->type == GN_FOLDERS_UNDELETE || m->type == GN_FOLDERS_RESTORE)
         gn_api_done(m->call, &(struct gn_api_folder_restored){.files = m->number});
     else if (m->type == GN_FOLDERS_REWIND)
@@ -476,7 +510,7 @@ static void discard_database(struct gn_synced_folder *f, struct gn_api_call *cal
     }
     f->err = GN_OK;
     f->restart_at = 0;
-    add_waiter(f, call, 0);
+    add_waiter(f, call, 0, NULL);
 }
 
 void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, const char *path,
@@ -515,6 +549,165 @@ void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *ca
     gn_folders_worker_send(f->worker, m);
 }
 
+/* ---- Settings ---- */
+
+static enum gn_err store_settings(const struct gn_synced_folder *f, const struct gn_folders_settings *settings)
+{
+    uint8_t bytes[GN_FOLDERS_SETTINGS_MAX];
+    return gn_spaces_reserve(f->env->spaces, &f->id, gn_folders_settings_encode(bytes, settings));
+}
+
+static void apply_settings(struct gn_synced_folder *f, struct gn_api_call *call,
+                           const struct gn_folders_settings *settings, bool is_checked)
+{
+    const bool warns = !is_checked && gn_folders_settings_deselects(&f->settings, settings);
+    f->settings = *settings;
+    f->is_restored &= settings->paused;
+    f->restart_at = 0;
+    add_waiter(f, call, 0,
+               warns ? "the paths that have left the selection may have changes that no other member has. Check that "
+                       "before you delete them"
+                     : NULL);
+}
+
+static void save_settings(struct gn_synced_folder *f, struct gn_api_call *call,
+                          const struct gn_folders_settings *settings, bool is_checked)
+{
+    const enum gn_err err = store_settings(f, settings);
+    if (err)
+        gn_api_fail(call, err, "cannot save the folder's settings. Check the disk that holds the data folder");
+    else
+        apply_settings(f, call, settings, is_checked);
+}
+
+void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
+                           const struct gn_folders_settings *settings, bool force)
+{
+    if (force || !f->index || !gn_folders_settings_deselects(&f->settings, settings)) {
+        save_settings(f, call, settings, false);
+    } else if (f->deselection.call) {
+        gn_api_fail(call, GN_E_IN_USE, "another change of the selection is running. Try again");
+    } else {
+        f->deselection =
+            (struct deselection){.call = call, .settings = *settings, .deadline = gn_os_clock_now() + SEND_WAIT};
+        f->survey_due = 0;
+        scan_unwatched(f);
+        update_soon(f);
+    }
+}
+
+void gn_synced_folder_join(struct gn_synced_folder *f, struct gn_api_call *call,
+                           const struct gn_folders_settings *settings)
+{
+    char marker[PATH_MAX + sizeof GN_FOLDER_MARKER];
+    (void)snprintf(marker, sizeof marker, "%s/" GN_FOLDER_MARKER, settings->root);
+    /* The unchanged root of a running folder may be a mount point whose disk is absent. */
+    f->forget = (f->settings.paused || strcmp(f->settings.root, settings->root) != 0) && access(marker, F_OK) != 0 &&
+                errno == ENOENT;
+    apply_settings(f, call, settings, f->forget);
+}
+
+static void follow_move(struct gn_synced_folder *f, struct gn_folders_message *m)
+{
+    struct gn_folders_settings settings = f->settings;
+    if (settings.only_len > 0) {
+        const enum gn_err err =
+            gn_folders_settings_select(&settings, m->data) ? store_settings(f, &settings) : GN_E_LIMIT;
+        if (!err)
+            f->settings = settings;
+        GN_LOG(f->env->log, err ? GN_LOG_WARN : GN_LOG_INFO, "folder.select", GN_F_ID("folder", &f->id),
+               GN_F_STR("path", m->data), GN_F_ERR("err", err));
+    }
+    gn_alloc_free(f->env->alloc, m);
+}
+
+/* ---- Unsent files ---- */
+
+static struct gn_folders_contents_config contents_config(const struct gn_synced_folder *f)
+{
+    return (struct gn_folders_contents_config){.alloc = f->env->alloc,
+                                               .server = f->env->server,
+                                               .puller = f->env->puller,
+                                               .space = f->space,
+                                               .worker = f->worker,
+                                               .guard = f->env->guard,
+                                               .root = f->worker_settings.root};
+}
+
+static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_unsent *unsent)
+{
+    char why[GN_API_DETAIL_MAX];
+    struct gn_api_call *call = f->deselection.call;
+    f->deselection.call = NULL;
+    f->deselection.is_surveyed = false;
+    (void)snprintf(why, sizeof why,
+                   "cannot deselect %llu file%s that no reachable member has. Try again when the folder is synced, or "
+                   "force the change: %s",
+                   (unsigned long long)unsent->files, unsent->files == 1 ? "" : "s", unsent->names);
+    if (call->gone)
+        gn_api_fail(call, GN_E_CANCELLED, NULL);
+    else if (unsent->err)
+        gn_api_fail(call, unsent->err,
+                    "cannot check for unsent files, because the folder is scanning or has stopped. Try again, or force "
+                    "the change");
+    else if (unsent->files > 0)
+        gn_api_fail(call, GN_E_REFUSED, why);
+    else
+        save_settings(f, call, &f->deselection.settings, true);
+}
+
+static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unsent)
+{
+    const gn_time_us now = gn_os_clock_now();
+    struct deselection *d = &f->deselection;
+    gn_folders_survey_free(f->survey);
+    f->survey = NULL;
+    f->survey_due = now + SURVEY_PAUSE + (d->call ? 0 : 10U * (now - f->survey_began_at));
+    if (!d->is_surveyed) {
+        f->unsent = unsent;
+        if (unsent.err)
+            f->surveyed = 0;
+        else if (unsent.files == 0)
+            (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->surveyed);
+    } else if (unsent.files == 0 || !d->was_sending || now >= d->deadline) {
+        end_deselection(f, &unsent);
+    }
+}
+
+static void start_survey(struct gn_synced_folder *f, struct gn_slice only)
+{
+    const struct gn_folders_contents_config config = contents_config(f);
+    GN_CHECK(f->index && !f->survey);
+    f->survey_began_at = gn_os_clock_now();
+    f->survey = gn_folders_survey_new(&config, only); /* Without memory, the next update tries again. */
+}
+
+/* A member that keeps all paths proves the delivery by being synced. Other members are asked for the files. */
+static void track_delivery(struct gn_synced_folder *f, const struct local *l)
+{
+    struct deselection *d = &f->deselection;
+    struct gn_probe_summary members;
+    if (!f->index || f->survey)
+        return;
+    gn_probes_summarize(f->probes, &members, l->space.mark, 0);
+    const bool is_due = gn_os_clock_now() >= f->survey_due, is_new = f->surveyed != f->last.undelivered;
+    if (d->call && is_due) {
+        d->is_surveyed = true;
+        d->was_sending =
+            members.waiting || (members.reached > 0 &&
+                                (l->is_settling || l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING));
+        start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len));
+    } else if (l->state == GN_FOLDERS_SYNCED && f->last.undelivered && members.complete > 0) {
+        (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->last.undelivered);
+    } else if (!d->call && may_have_unsent(f, l, &members) &&
+               (f->waiters_len > 0 ? is_new || is_due : is_new && is_due && members.reached < members.known)) {
+        if (is_new)
+            f->unsent.files = 0;
+        f->surveyed = f->last.undelivered;
+        start_survey(f, gn_slice_str(""));
+    }
+}
+
 /* ---- The worker ---- */
 
 static void note_failure(struct gn_synced_folder *f, enum gn_err err, const char *why)
@@ -530,9 +723,14 @@ static void stop_worker(struct gn_synced_folder *f)
     gn_folders_contents_count(f->contents, &f->received, &f->sent);
     gn_folders_contents_free(f->contents);
     gn_folders_index_free(f->index);
+    gn_folders_survey_free(f->survey);
+    f->survey = NULL;
+    f->surveyed = 0;
     f->contents = NULL;
     f->index = NULL;
     gn_folders_worker_stop(f->worker);
+    if (f->deselection.call)
+        end_deselection(f, &(struct gn_folders_unsent){.err = GN_E_CHANGED});
 }
 
 static void on_worker_wake(void *data)
@@ -543,10 +741,14 @@ static void on_worker_wake(void *data)
     for (struct gn_folders_message *m; (m = gn_folders_worker_receive(f->worker));) {
         if (m->call)
             finish_command(f, m);
+        else if (m->type == GN_FOLDERS_SELECT && !gn_group_is_closing(&f->group))
+            follow_move(f, m);
         else if (!f->index) /* The next worker repeats the request. */
             gn_alloc_free(f->env->alloc, m);
         else if (m->type == GN_FOLDERS_PUBLISH || m->type == GN_FOLDERS_RETRACT)
             gn_folders_index_queue(f->index, m);
+        else if (m->type == GN_FOLDERS_UNSENT || m->type == GN_FOLDERS_SURVEY)
+            gn_folders_survey_receive(f->survey, m);
         else
             gn_folders_contents_request(f->contents, m);
     }
@@ -587,6 +789,9 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
     GN_CHECK(!f->worker && !f->index && !f->contents);
     f->worker_writes = view->can_write;
     enum gn_err err = gn_folders_place_check(why, f->worker_settings.root, env->data_dir);
+    if (!err && f->forget)
+        err = gn_lmdb_folder_remove(f->db_path);
+    f->forget &= err != GN_OK;
     if (!err)
         err = gn_os_file_mkdirs(f->db_path, 0700);
     if (!err)
@@ -597,13 +802,8 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
     }
     gn_group_hold(&f->group);
     f->index = gn_folders_index_new(env->alloc, f->space, f->worker);
-    f->contents = gn_folders_contents_new(&(struct gn_folders_contents_config){.alloc = env->alloc,
-                                                                               .server = env->server,
-                                                                               .puller = env->puller,
-                                                                               .space = f->space,
-                                                                               .worker = f->worker,
-                                                                               .guard = env->guard,
-                                                                               .root = f->worker_settings.root});
+    const struct gn_folders_contents_config contents = contents_config(f);
+    f->contents = gn_folders_contents_new(&contents);
     if (!f->index || !f->contents) {
         note_failure(f, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
         stop_worker(f);
@@ -633,7 +833,7 @@ static void on_folder_rekeyed(void *data)
     gn_probes_rekey(f->probes, key);
     sodium_memzero(key, sizeof key);
     gn_folders_contents_count(f->contents, &f->received, &f->sent);
-    if (f->contents && gn_folders_contents_rekey(f->contents))
+    if (f->contents && (gn_folders_contents_rekey(f->contents) || f->survey)) /* A survey uses the old key. */
         stop_worker(f);
     update_soon(f);
 }
@@ -664,14 +864,22 @@ static void update_folder(void *data)
     struct gn_synced_folder *f = data;
     struct local l;
     manage_worker(f);
+    const struct gn_folders_unsent *unsent = f->survey ? gn_folders_survey_result(f->survey) : NULL;
+    if (unsent) {
+        end_survey(f, *unsent);
+        manage_worker(f); /* The selection may have changed. */
+    }
     examine_folder(f, &l);
     const struct gn_probe_report own = make_report(&l, l.state);
     const bool soon = gn_probes_tick(f->probes, &own);
     log_state(f, &l);
     log_findings(f);
+    track_delivery(f, &l);
+    if (f->waiters_len > 0) /* A message to the worker makes its status stale. */
+        examine_folder(f, &l);
     finish_waiters(f, &l);
     const bool is_busy = l.state == GN_FOLDERS_SCANNING || l.state == GN_FOLDERS_SYNCING;
-    gn_alarm_within(&f->update, soon || is_busy || f->waiters_len > 0 ? BUSY_TICK : IDLE_TICK);
+    gn_alarm_within(&f->update, soon || is_busy || f->survey || f->waiters_len > 0 ? BUSY_TICK : IDLE_TICK);
 }
 
 struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,
@@ -690,7 +898,7 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
         const struct gn_probe_owner owner = {.report = report_own_state,
                                              .lacks_rekey = member_lacks_rekey,
                                              .changed = update_soon,
-                                             .scan = scan_for_member,
+                                             .scan = scan_unwatched,
                                              .data = f};
         uint8_t key[32];
         gn_attachment_channel_key(f->space, key);
@@ -720,15 +928,6 @@ void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*clos
     f->forget = forget;
     gn_group_close(&f->group, closed, data);
     update_folder(f);
-}
-
-void gn_synced_folder_configure(struct gn_synced_folder *f, struct gn_api_call *call,
-                                const struct gn_folders_settings *settings)
-{
-    f->settings = *settings;
-    f->is_restored &= settings->paused;
-    f->restart_at = 0;
-    add_waiter(f, call, 0);
 }
 
 const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f)

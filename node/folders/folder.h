@@ -40,9 +40,14 @@ void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*clos
 const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f);
 void gn_synced_folder_freeze(struct gn_synced_folder *f, bool freeze); /* See gn_folders_freeze. */
 struct gn_attachment *gn_synced_folder_space(const struct gn_synced_folder *f);
-/* Applies new settings, and finishes `call` with a struct gn_api_folder when the old worker has ended. */
-void gn_synced_folder_configure(struct gn_synced_folder *f, struct gn_api_call *call,
-                                const struct gn_folders_settings *settings);
+/* Applies the stored settings of an addition or a join, and finishes `call` with a struct gn_api_folder when the old
+ * worker has ended. A paused or moved folder whose directory has no marker starts again with an empty database. */
+void gn_synced_folder_join(struct gn_synced_folder *f, struct gn_api_call *call,
+                           const struct gn_folders_settings *settings);
+/* Stores and applies new settings, and finishes `call` in the same way. Unless `force` is true, a running folder first
+ * sends the changes of the paths that leave the selection, and fails with GN_E_REFUSED if it cannot. */
+void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
+                           const struct gn_folders_settings *settings, bool force);
 
 /* Storage for the data that a struct gn_api_folder points to. */
 struct gn_synced_folder_texts {

@@ -162,12 +162,9 @@ static bool select_paths(struct gn_folders_settings *settings, const char *const
     bool has_root = false;
     settings->only_len = len > 0 ? 0 : settings->only_len;
     for (size_t i = 0; i < len; i++) {
-        if (i >= GN_FOLDER_ONLY_MAX || !normalize_path(path, paths[i]) ||
-            strlen(path) >= sizeof settings->only - settings->only_len ||
-            (*path && !gn_folder_path_ok(gn_slice_str(path))))
+        if (!normalize_path(path, paths[i]) || (*path && !gn_folder_path_ok(gn_slice_str(path))) ||
+            !gn_folders_settings_select(settings, path))
             return false;
-        memcpy(settings->only + settings->only_len, path, strlen(path) + 1U);
-        settings->only_len += strlen(path) + 1U;
         has_root |= !*path;
     }
     settings->only_len = has_root ? 0 : settings->only_len;
@@ -292,7 +289,7 @@ void gn_folders_add(void *service, struct gn_api_call *call, const struct gn_api
     const struct slot *slot = find_slot(service, &a.id);
     struct gn_synced_folder *folder = slot ? slot->folder : open_folder(service, &a.id, &a.settings, true);
     if (folder)
-        gn_synced_folder_configure(folder, call, &a.settings);
+        gn_synced_folder_join(folder, call, &a.settings);
     else
         gn_api_fail(call, GN_E_NO_MEMORY, "the folder was added, but there is no memory to start it. Restart the node");
 }
@@ -304,19 +301,6 @@ void gn_folders_status(void *service, struct gn_api_call *call, const struct gn_
     struct gn_synced_folder *folder = need_folder(service, call, id);
     if (folder)
         gn_synced_folder_status(folder, call, false);
-}
-
-static void save_settings(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id,
-                          const struct gn_folders_settings *settings)
-{
-    uint8_t bytes[GN_FOLDERS_SETTINGS_MAX];
-    const struct slot *slot = find_slot(all, id);
-    GN_CHECK(slot);
-    const enum gn_err err = gn_spaces_reserve(all->env.spaces, id, gn_folders_settings_encode(bytes, settings));
-    if (err)
-        gn_api_fail(call, err, "cannot save the folder's settings. Check the disk that holds the data folder");
-    else
-        gn_synced_folder_configure(slot->folder, call, settings);
 }
 
 void gn_folders_control(void *service, struct gn_api_call *call, const struct gn_api_folder_control *req)
@@ -337,7 +321,7 @@ void gn_folders_control(void *service, struct gn_api_call *call, const struct gn
     }
     struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
     settings.paused = req->action == GN_API_FOLDER_PAUSE;
-    save_settings(service, call, &req->folder, &settings);
+    gn_synced_folder_save(folder, call, &settings, false);
 }
 
 /* Runs a command whose `path` comes from the user, and may be NULL. */
@@ -406,7 +390,7 @@ void gn_folders_resolve(void *service, struct gn_api_call *call, const struct gn
 
 void gn_folders_set(void *service, struct gn_api_call *call, const struct gn_api_folder_set *req)
 {
-    const struct gn_synced_folder *folder = need_folder(service, call, &req->folder);
+    struct gn_synced_folder *folder = need_folder(service, call, &req->folder);
     if (!folder)
         return;
     struct gn_folders_settings settings = *gn_synced_folder_settings(folder);
@@ -421,7 +405,7 @@ void gn_folders_set(void *service, struct gn_api_call *call, const struct gn_api
     else if (settings.trash_size > TRASH_SIZE_MAX)
         gn_api_fail(call, GN_E_INVALID, "invalid size of the trash: expected at most 1024 TiB");
     else
-        save_settings(service, call, &req->folder, &settings);
+        gn_synced_folder_save(folder, call, &settings, req->force);
 }
 
 /* ---- Members ---- */

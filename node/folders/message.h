@@ -22,8 +22,10 @@ enum gn_folders_message_type {
     GN_FOLDERS_LOADED,  /* Every batch that the space held at the start has been sent. */
     GN_FOLDERS_MET,     /* A sync with a member has finished, and its batches have been sent. */
     /* Other inputs of the worker. */
-    GN_FOLDERS_CHANGED, /* The file at the path `data` does not have the expected content. */
-    GN_FOLDERS_CHECK,   /* Look for changes that cause no event. Unless `number` is 1, a recent scan may suffice. */
+    GN_FOLDERS_CHANGED,   /* The file at the path `data` does not have the expected content. */
+    GN_FOLDERS_CHECK,     /* Look for changes that cause no event. Unless `number` is 1, a recent scan may suffice. */
+    GN_FOLDERS_DELIVERED, /* Other members have the contents up to the counter `number`. */
+    GN_FOLDERS_SURVEY,    /* Send GN_FOLDERS_UNSENT for the paths outside the selection `data`, and then set `err`. */
     /* Requests of the worker. */
     GN_FOLDERS_PUBLISH, /* Store the batch `data` under `key`. */
     GN_FOLDERS_RETRACT, /* Delete the batch `key`. */
@@ -31,6 +33,10 @@ enum gn_folders_message_type {
      * staging file, a NUL, and the path of an old version or "". */
     GN_FOLDERS_FETCH,
     GN_FOLDERS_CANCEL, /* End the download of the root `key`. This request has no response. */
+    /* Notifications from the worker. */
+    GN_FOLDERS_SELECT, /* A selected path was moved to `data`. */
+    /* The file `data`, with the root `key` and the length `number`, may be unsent. With the length 0, it is unsent. */
+    GN_FOLDERS_UNSENT,
     /* Requests of the user. The worker sets `err`, and sets `number` to the number of files. */
     GN_FOLDERS_CONFIRM,
     GN_FOLDERS_VERIFY,    /* Start to read all files. */

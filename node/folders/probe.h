@@ -47,6 +47,7 @@ bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since);
 
 struct gn_probe_summary {
     size_t known, reached;
+    size_t complete; /* Members that are synced with the same index, and that keep all paths. */
     bool waiting; /* True if a member that is believed to be reachable has work, another index, or has not responded. */
     struct gn_id waiting_for;
     const char *stuck_reason; /* Why the reachable member `stuck` cannot sync, or NULL if no member is stuck. */

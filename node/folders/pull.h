@@ -24,7 +24,7 @@ struct gn_folder_pull_want {
     uint64_t length;     /* Must not be 0. */
     struct gn_id author; /* The member that is asked first, or all zeros if the author is unknown. */
     /* Path of the file to build, which is created with mode 0600. Its parent folder must exist. No other unfinished
-     * request may use the same path. */
+     * request may use the same path. If the path is "", the request only asks whether a member has the content. */
     const char *staging;
     const char *old; /* Path of an earlier version whose blocks may be reused, or NULL. */
 };

@@ -7,6 +7,9 @@
 
 #include <string.h>
 
+#include "overlay/folder/engine.h"
+#include "overlay/folder/path.h"
+
 #define SETTINGS_PAUSED 1U
 
 enum { FORMAT_ROOT = 1, FORMAT_TABLE = 2 };
@@ -97,4 +100,24 @@ bool gn_folders_settings_eq(const struct gn_folders_settings *a, const struct gn
 {
     return a->paused == b->paused && strcmp(a->root, b->root) == 0 && a->trash_age_s == b->trash_age_s &&
            a->trash_size == b->trash_size && a->only_len == b->only_len && memcmp(a->only, b->only, a->only_len) == 0;
+}
+
+bool gn_folders_settings_select(struct gn_folders_settings *s, const char *path)
+{
+    size_t paths = 0;
+    for (size_t at = 0; at < s->only_len; at++)
+        paths += s->only[at] == '\0';
+    if (paths >= GN_FOLDER_ONLY_MAX || strlen(path) >= sizeof s->only - s->only_len)
+        return false;
+    memcpy(s->only + s->only_len, path, strlen(path) + 1U);
+    s->only_len += strlen(path) + 1U;
+    return true;
+}
+
+bool gn_folders_settings_deselects(const struct gn_folders_settings *before, const struct gn_folders_settings *after)
+{
+    bool drops = before->only_len == 0;
+    for (size_t at = 0; at < before->only_len; at += strlen(before->only + at) + 1U)
+        drops |= !gn_folder_path_within_any(before->only + at, gn_slice_of(after->only, after->only_len));
+    return drops && after->only_len > 0;
 }

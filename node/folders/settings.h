@@ -32,5 +32,9 @@ struct gn_slice gn_folders_settings_encode(uint8_t out[GN_FOLDERS_SETTINGS_MAX],
 bool gn_folders_settings_decode(struct gn_folders_settings *out, struct gn_slice bytes);
 
 bool gn_folders_settings_eq(const struct gn_folders_settings *a, const struct gn_folders_settings *b);
+/* Adds a path to the selection. Returns false if the selection is full. */
+bool gn_folders_settings_select(struct gn_folders_settings *s, const char *path);
+/* Returns true if `before` selects a path that `after` does not select. */
+bool gn_folders_settings_deselects(const struct gn_folders_settings *before, const struct gn_folders_settings *after);
 
 #endif

@@ -55,6 +55,8 @@ struct piece {
 enum step {
     STEP_NEEDS_ALL, /* The file is fetched with one request, which has not been sent yet. */
     STEP_AWAITS_ALL,
+    STEP_NEEDS_SAMPLE,
+    STEP_AWAITS_SAMPLE,
     STEP_UNOPENED,
     STEP_OPENING,
     STEP_GROUPS,
@@ -337,6 +339,10 @@ bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_r
         s->step = STEP_AWAITS_ALL;
         return make_request(s, out, GN_FOLDER_WIRE_DATA, 0, gn_merkle_leaves(s->config.length));
     }
+    if (s->step == STEP_NEEDS_SAMPLE) {
+        s->step = STEP_AWAITS_SAMPLE;
+        return make_request(s, out, GN_FOLDER_WIRE_LEAVES, 0, 1);
+    }
     if (s->step == STEP_UNOPENED) {
         s->step = STEP_OPENING;
         s->jobs++;
@@ -355,7 +361,7 @@ void gn_folder_staging_start(struct gn_folder_staging *s)
         s->hashes_len = 0; /* An incomplete list of group hashes was never verified. */
     s->hashes_requested = s->hashes_len;
     s->state = GN_FOLDER_STAGING_RUNNING;
-    s->step = single_request ? STEP_NEEDS_ALL : STEP_UNOPENED;
+    s->step = !*s->config.path ? STEP_NEEDS_SAMPLE : single_request ? STEP_NEEDS_ALL : STEP_UNOPENED;
     atomic_store(&s->stopped, false);
 }
 
@@ -453,7 +459,9 @@ void gn_folder_staging_receive(struct gn_folder_staging *s, struct gn_folder_rep
         gn_job_start(&p->work, &s->shared->group, GN_JOB_SHORT, run_write, on_written);
         return;
     }
-    if (running && reply->request.op == GN_FOLDER_WIRE_GROUPS)
+    if (s->step == STEP_AWAITS_SAMPLE)
+        end_attempt(s, GN_FOLDER_STAGING_DONE, GN_OK);
+    else if (running && reply->request.op == GN_FOLDER_WIRE_GROUPS)
         receive_group_hashes(s, reply);
     else if (running)
         receive_leaf_hashes(s, reply);

@@ -32,6 +32,7 @@ struct gn_folder_reply {
 struct gn_folder_reply *gn_folder_reply_new(struct gn_folder_shared *shared, const struct gn_folder_wire_request *r);
 void gn_folder_reply_free(struct gn_folder_shared *shared, struct gn_folder_reply *reply); /* `reply` may be NULL. */
 
+/* If `path` is "", no file is built, and the attempt is DONE when the member has sent the hash of the first leaf. */
 struct gn_folder_staging_config {
     struct gn_merkle_hash root;
     uint64_t length;

@@ -47,6 +47,20 @@ static bool is_own(const struct gn_folder_author *a, const struct gn_folder_row_
     return r->live && gn_folder_stamp_covers(&a->groups->index->actors, last_stamp(a), r->record.stamp);
 }
 
+bool gn_folder_author_is_undelivered(const struct gn_folder_author *a, const struct gn_folder_row *row)
+{
+    const struct gn_folder_content *content = &row->base.content;
+    if (content->kind != GN_FOLDER_FILE || content->length == 0 || row->base.missing)
+        return false;
+    for (size_t i = 0; i < row->records_len; i++) {
+        const struct gn_folder_row_record *r = &row->records[i];
+        if (r->record.stamp.counter > a->groups->index->store->meta.delivered && is_own(a, r) &&
+            gn_folder_content_eq(&r->record.content, content))
+            return true;
+    }
+    return false;
+}
+
 static bool base_replaces_live(const struct gn_folder_author *a, const struct gn_folder_row *row)
 {
     for (size_t i = 0; i < row->records_len; i++) {

@@ -13,6 +13,7 @@
 #include "overlay/folder/audit.h"
 #include "overlay/folder/deletions.h"
 #include "overlay/folder/inbox.h"
+#include "overlay/folder/move.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
 #include "overlay/folder/retention.h"
@@ -51,6 +52,7 @@ struct gn_folder_engine {
     bool recovered;      /* The intents were settled since the engine started, failed, or lost its disk. */
     bool stalled;        /* The planner's queue cannot advance before the next input. */
     bool repair_due, retract_due, compacting;
+    uint64_t followed;    /* One bit for each removed path of the selection whose new name has been searched. */
     gn_time_us resume_at; /* No step runs before this time after a failure. */
     gn_time_us tree_due;  /* The time at which the marker and the rules are checked again. */
     gn_time_us incomplete_until;
@@ -297,6 +299,25 @@ static void await_rules(struct gn_folder_engine *e)
         e->tree_due = gn_time_min(e->tree_due, e->tree.now + GN_FOLDER_QUIET);
 }
 
+/* The old path stays selected, so that its files are removed and can be reused. A path that is on the disk already is
+ * not selected, because that would publish its files. */
+static void follow_selection(struct gn_folder_engine *e)
+{
+    const char *first = (const char *)e->config.only.data;
+    uint64_t bit = 1;
+    for (size_t at = 0; at < e->config.only.len; at += strlen(first + at) + 1U, bit <<= 1U) {
+        struct gn_folder_row row;
+        struct gn_folder_stat st;
+        gn_folder_index_load(&e->index, &row, first + at);
+        const char *to =
+            row.stored_live || (e->followed & bit) ? NULL : gn_folder_move_find_destination(&e->index, row.path);
+        e->followed = row.stored_live ? e->followed & ~bit : e->followed | bit;
+        if (to && !gn_folder_path_within_any(to, e->config.only) && gn_folder_tree_stat(&e->tree, to, &st) == GN_OK &&
+            st.kind == GN_FOLDER_ABSENT)
+            e->config.output.select(e->config.output.ctx, to);
+    }
+}
+
 static void step_tree(struct gn_folder_engine *e)
 {
     GN_CHECK(count_of(e, GN_FOLDER_T_READY) == 0 && !awaits_first_sync(e));
@@ -312,6 +333,7 @@ static void step_tree(struct gn_folder_engine *e)
         scan_tree(e);
     else if (e->rules.expected_exists)
         e->tree_due = gn_folder_scan_rules(&e->scan, e->rules.expected);
+    follow_selection(e);
     const bool was_held = e->store.meta.held > 0;
     /* A join first learns which files the disk has, so that none of them is fetched. */
     const bool only_rules = !has_rules(e) || e->store.meta.joining;
@@ -496,6 +518,37 @@ void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder
     gn_folder_wants_answer(&e->wants, root, result);
 }
 
+void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered)
+{
+    begin(e);
+    if (undelivered > e->store.meta.delivered && undelivered <= e->store.meta.last_counter)
+        e->store.meta.delivered = undelivered;
+    (void)commit(e);
+}
+
+struct file_listing {
+    const struct gn_folder_author *author;
+    gn_folder_file_fn fn;
+    void *data;
+};
+
+static bool list_undelivered(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
+{
+    const struct file_listing *l = data;
+    (void)x;
+    if (gn_folder_author_is_undelivered(l->author, row))
+        l->fn(l->data, row->path, &row->base.content.root, row->base.content.length);
+    return true;
+}
+
+enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, gn_folder_file_fn fn, void *data)
+{
+    begin(e);
+    if (e->store.meta.last_counter > e->store.meta.delivered)
+        gn_folder_index_walk(&e->index, "", list_undelivered, &(struct file_listing){&e->author, fn, data});
+    return commit(e) ? GN_OK : e->failure;
+}
+
 /* ---- Commands ---- */
 
 /* Merges whatever is at the folder's path now. The next actor has no predecessor, because this disk has not held the
@@ -510,7 +563,7 @@ static enum gn_err accept_directory(struct gn_folder_engine *e)
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_SHELVED));
     gn_folder_index_forget(&e->index, "");
     gn_folder_author_reset(&e->author);
-    s->meta.last_actor = s->meta.last_counter = s->meta.held = 0;
+    s->meta.last_actor = s->meta.last_counter = s->meta.delivered = s->meta.held = 0;
     return GN_OK;
 }
 
@@ -648,6 +701,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .trash_bytes = meta->trash_bytes,
         .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
         .damage_found = e->tree.damage_found,
+        .undelivered = meta->last_counter > meta->delivered ? meta->last_counter : 0,
         .check = e->scan.check,
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
         .polling = e->tree.polling,

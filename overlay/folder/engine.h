@@ -63,6 +63,8 @@ struct gn_folder_output {
     void (*fetch)(void *ctx, const struct gn_folder_fetch *fetch);
     /* Reports that an open request is no longer needed. The owner still answers it, usually with GN_E_CANCELLED. */
     void (*cancel)(void *ctx, const struct gn_folder_root *root);
+    /* Asks the owner to add `path` to the selection, because another member has moved a selected path there. */
+    void (*select)(void *ctx, const char *path);
 };
 
 struct gn_folder_config {
@@ -145,6 +147,14 @@ void gn_folder_engine_synced(struct gn_folder_engine *e);
  * deletes staging files that it no longer needs. */
 void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder_root *root, enum gn_err result);
 
+/* Reports that other members have all contents that were published up to the status's `undelivered`. */
+void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered);
+
+typedef void (*gn_folder_file_fn)(void *data, const char *path, const struct gn_folder_root *root, uint64_t length);
+/* Calls `fn` for each non-empty file that was published here since the last gn_folder_engine_delivered. Returns the
+ * database's error. `fn` must not call the engine. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, gn_folder_file_fn fn, void *data);
+
 /* ---- Commands of the user. These functions use the disk and the database before they return. ---- */
 
 /* Publishes the held deletions, and sets `*count` to their number. In the state GN_FOLDER_MISSING, accepts the
@@ -225,6 +235,7 @@ struct gn_folder_status {
     uint64_t trash_files, trash_bytes;
     uint64_t damaged;      /* Files that are damaged and not repaired yet. */
     uint64_t damage_found; /* Files that were found to be damaged since the engine started. */
+    uint64_t undelivered;  /* The counter of the latest own version, or 0 if other members have its content. */
     struct gn_folder_check check;
     bool has_local_rules; /* True if GN_FOLDER_LOCAL_IGNORE has a pattern. */
     bool polling;         /* True if some directories cannot be watched, so that the folder is scanned every minute. */

@@ -13,5 +13,8 @@
 const char *gn_folder_move_find_source(const struct gn_folder_local *local, const char *path);
 /* Moves the bases of a directory and its contents, after the directory was renamed on the disk. */
 void gn_folder_move_bases(struct gn_folder_index *x, const char *from, const char *to);
+/* Returns the path to which another member has moved `path`, or NULL. `path` must still have its bases. The search
+ * reads all rows. */
+const char *gn_folder_move_find_destination(struct gn_folder_index *x, const char *path);
 
 #endif

@@ -82,6 +82,16 @@ bool gn_folder_path_within(const char *path, const char *dir)
     return len == 0 || (strncmp(path, dir, len) == 0 && (path[len] == '\0' || path[len] == '/'));
 }
 
+bool gn_folder_path_within_any(const char *path, struct gn_slice dirs)
+{
+    const char *first = (const char *)dirs.data;
+    for (size_t at = 0; at < dirs.len; at += strlen(first + at) + 1U) {
+        if (gn_folder_path_within(path, first + at))
+            return true;
+    }
+    return false;
+}
+
 struct gn_folder_path_id gn_folder_path_id(struct gn_slice path)
 {
     struct gn_folder_path_id id;

@@ -29,6 +29,8 @@ const char *gn_folder_path_name(const char *path);
 struct gn_slice gn_folder_path_parent(const char *path);
 /* Returns true if `path` equals `dir` or is below it. */
 bool gn_folder_path_within(const char *path, const char *dir);
+/* Returns true if `path` is within one of the consecutive strings in `dirs`. */
+bool gn_folder_path_within_any(const char *path, struct gn_slice dirs);
 struct gn_folder_path_id gn_folder_path_id(struct gn_slice path);
 
 /* Returns the end of `path` that a conflict name keeps, such as ".txt". The result can be empty. */

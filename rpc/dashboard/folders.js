@@ -41,13 +41,15 @@ function settingsForm(folder, refresh) {
   const number = (value) => h("input", { type: "number", min: "1e-9", step: "any", required: true, value: String(value) });
   const days = number(folder.settings.trash_age_s / DAY_S), size = number(folder.settings.trash_size / GIB);
   const only = h("textarea", { rows: "2" }, folder.settings.only.join("\n")), button = h("button", {}, "Save the settings");
+  const force = h("input", { type: "checkbox" });
   return h("form", { onsubmit: act(button, async () => {
-    await api.ask("POST", `/v1/folders/${folder.id}/settings`, { trash_age_s: Math.round(days.value * DAY_S), trash_size: Math.round(size.value * GIB),
+    const { warning } = await api.ask("POST", `/v1/folders/${folder.id}/settings`, { force: force.checked,
+      trash_age_s: Math.round(days.value * DAY_S), trash_size: Math.round(size.value * GIB),
       only: only.value.trim() ? only.value.split("\n").filter(Boolean) : [""] });
-    toast("The settings are saved.");
+    toast(`The settings are saved.${warning ? ` ${sentence(warning)}` : ""}`, Boolean(warning));
     await refresh();
   }) }, h("div", { class: "invite" }, field("Days in the trash", days), field("Size of the trash in GiB", size),
-    field("Keep only these paths", only), button));
+    field("Keep only these paths", only), h("label", { class: "entry" }, force, h("span", {}, "Force, even if files are unsent")), button));
 }
 
 function restoreForm(folder, refresh) {

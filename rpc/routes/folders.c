@@ -179,6 +179,7 @@ static GN_JSON_TABLE(filter_json, struct gn_api_folder_filter, NULL, GN_FIELD(fo
                      GN_FIELD(path, GN_IN_QUERY, .max = GN_RPC_PATH_MAX - 1U),
                      GN_FIELD_AS("older_than", older_than_s, GN_IN_QUERY));
 static GN_JSON_TABLE(set_json, struct gn_api_folder_set, NULL, GN_FIELD(folder, GN_IN_PATH),
+                     GN_FIELD(force, GN_OPTIONAL),
                      GN_FIELD(trash_age_s, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
                      GN_FIELD(trash_size, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
                      GN_FIELD_VALUES("only", only, only_len, GN_OPTIONAL, .max = GN_API_FOLDER_ONLY_MAX));

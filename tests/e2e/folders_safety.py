@@ -10,7 +10,7 @@ import time
 
 from disks import enter_namespace
 from folders import Member, say, settle, start, tree
-from libswarm import Swarm, check, main, wait_for
+from libswarm import Swarm, check, extended, main, wait_for
 
 
 def wait_fails_and_names_a_member_that_is_stuck():
@@ -260,13 +260,45 @@ def a_member_keeps_only_the_selected_paths_and_deletes_nothing_else():
         check([p["path"] for p in b.reach("synced")["problems"]] == ["fotos"], f"{b.status()}")
         check(sorted(tree(b.root)) == ["work", "work/2026", "work/2026/plan"], f"{sorted(tree(b.root))}")
         check("selected" in a.reach("synced")["members"][0]["reason"], f"{a.status()}")
+        a.folder("pause")
+        (b.root / "work/2026/plan").write_text("unsent")
+        check("work/2026/plan" in b.folder("set", "only=photos", code=6), "the unsent file is not named")
+        a.folder("resume")
+        a.reach("synced")
+        (b.root / "work/2026/plan").write_text("just saved")
         b.folder("set", "only=photos")
+        check((a.root / "work/2026/plan").read_text() == "just saved", "the edit was not sent first")
+        everything = tree(a.root)
         shutil.rmtree(b.root / "work")
         b.reach("synced")
         check(sorted(tree(b.root)) == ["photos", "photos/cat"] and tree(a.root) == everything, f"{sorted(tree(a.root))}")
         b.folder("set", "only=default")
         check(settle(b, a) == everything, "the whole folder")
+        b.folder("pause")
+        b = Member(b.node, f"{swarm.dir}/empty")
+        say(b.node, "folder", "join", ticket, b.root)
+        b.reach("synced")
+        check(settle(b, a) == everything, "a join with a new directory")
         swarm.drain()
+
+
+@extended
+def a_partial_member_counts_only_for_its_paths_and_follows_their_move():
+    with Swarm() as swarm:
+        a, server = start(swarm, "write")
+        phone = Member(swarm.start(1)[0], f"{swarm.dir}/part")
+        say(phone.node, "folder", "join", a.folder("invite"), phone.root, "--only", "work/docs")
+        phone.reach("synced")
+        server.node.stop()
+        (a.root / "work/docs").mkdir(parents=True)
+        (a.root / "work/docs/plan").write_bytes(bytes(5 << 20))
+        a.folder("status", "--wait")
+        (a.root / "work").rename(a.root / "job")
+        wait_for("the move", lambda: sorted(tree(phone.root)) == ["job", "job/docs", "job/docs/plan"])
+        (a.root / "photo").write_text("the only copy")
+        check("such as photo" in a.reach("alone")["detail"], f"{a.status()}")
+        check("1 file" in a.folder("set", "only=other", code=6), "the phone has the other file")
+        a.folder("set", "only=job", "--force")
 
 
 def members_have_names_and_disappear_when_they_leave():
@@ -295,5 +327,6 @@ if __name__ == "__main__":
         conflicts_are_shown_and_either_side_can_be_kept,
         restore_at_undoes_a_bad_hour_on_all_members,
         a_member_keeps_only_the_selected_paths_and_deletes_nothing_else,
+        a_partial_member_counts_only_for_its_paths_and_follows_their_move,
         members_have_names_and_disappear_when_they_leave,
     )

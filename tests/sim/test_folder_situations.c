@@ -1795,6 +1795,45 @@ TEST(a_rewind_does_not_remove_files_that_were_selected_later)
     EXPECT_TREE(a, "d/ d/x=1 e/ e/x=2 e/y=3");
 }
 
+TEST(a_selection_follows_a_move_but_not_a_deletion_with_an_older_copy)
+{
+    static const char *const paths[] = {"work/p/same", "work/q/same", "work/r/same"};
+    for (size_t i = 0; i < 3U; i++)
+        put(a, paths[i], "1");
+    put(a, "work/q/own", "2");
+    settle();
+    select_only(b, "work/q");
+    mv(a, "work", "job");
+    settle();
+    assert_string_equal(b->moved_to, "job/q");
+    select_only(b, "job/q");
+    run(GN_MINUTES(2));
+    rm(a, "job/q");
+    settle();
+    assert_string_equal(b->moved_to, "job/q");
+}
+
+static void list_file(void *data, const char *path, const struct gn_folder_root *root, uint64_t length)
+{
+    (void)root;
+    (void)snprintf((char *)data + strlen(data), LISTING_SIZE - strlen(data), "%s:%u ", path, (unsigned)length);
+}
+
+TEST(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart)
+{
+    char text[LISTING_SIZE] = "";
+    put(a, "old", "1");
+    settle();
+    gn_folder_engine_delivered(a->engine, status(a).undelivered);
+    assert_int_equal(status(a).undelivered, 0);
+    put(a, "d/new", "22");
+    put_many(b, "theirs", 5);
+    settle();
+    restart(a);
+    assert_int_equal(gn_folder_engine_undelivered(a->engine, list_file, text), GN_OK);
+    assert_string_equal(text, "d/new:2 ");
+}
+
 TEST(a_database_of_a_newer_format_is_left_alone)
 {
     uint8_t meta[512];
@@ -1925,6 +1964,8 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_undoes_renames_swaps_and_old_times_as_its_dry_run_predicts),
     CASE(a_rewind_leaves_the_paths_in_which_the_member_was_behind_unless_it_is_forced),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
+    CASE(a_selection_follows_a_move_but_not_a_deletion_with_an_older_copy),
+    CASE(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart),
     CASE(a_database_of_a_newer_format_is_left_alone),
     cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
 };

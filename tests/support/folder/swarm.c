@@ -120,6 +120,12 @@ static void on_fetch(void *ctx, const struct gn_folder_fetch *request)
     GN_CHECK(!find_fetch(m, &request->root) && gn_buffer_append(&m->fetches, NULL, &fetch, sizeof fetch));
 }
 
+static void on_select(void *ctx, const char *path)
+{
+    struct gn_fmember *m = ctx;
+    (void)snprintf(m->moved_to, sizeof m->moved_to, "%s", path);
+}
+
 static void on_cancel(void *ctx, const struct gn_folder_root *root)
 {
     struct fetch *fetch = find_fetch(ctx, root);
@@ -201,7 +207,7 @@ void gn_fmember_start(struct gn_fmember *m)
     struct gn_folder_config config = {.alloc = m->swarm->alloc,
                                       .disk = gn_fdisk_interface(&m->disk),
                                       .db = gn_fdb_interface(&m->db),
-                                      .output = {m, on_publish, on_retract, on_fetch, on_cancel},
+                                      .output = {m, on_publish, on_retract, on_fetch, on_cancel, on_select},
                                       .folder = {{7}},
                                       .member = gn_fmember_id(m),
                                       .writable = m->writable,

@@ -25,6 +25,7 @@ struct gn_fmember {
     unsigned partition;         /* Members reach each other if this number is equal. */
     unsigned lost_events;       /* Percentage of file system events that are lost. */
     struct gn_slice only;       /* The selection for the next start. */
+    char moved_to[64];          /* The last path that the engine has asked to select. */
     bool writable;
     bool killed; /* The hook sets this to end the member in the middle of a step. All operations fail from then on. */
     uint64_t steps, fetched;
