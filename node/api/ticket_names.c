@@ -95,7 +95,7 @@ static void on_joined(struct gn_api_call *inner, enum gn_err err, const char *de
             .name = gn_slice_str(ticket.name), .kind = GN_API_NAME_SPACE, .id = ticket.space};
         /* The join has succeeded even if the name is taken. The response shows whether the space has a name. */
         if (gn_names_of(p->node->names, &entry.id).len == 0 && !has_other_meaning(p->node, &entry))
-            (void)!gn_names_set(p->node->names, &entry);
+            (void)!gn_names_adopt(p->node->names, &entry);
     }
     gn_kv_ticket_wipe(&ticket);
     gn_api_done(p->call, result);

@@ -1,4 +1,4 @@
-/* node/names/names.c - stores local names, former names of spaces and removed peers as three values in the store.
+/* node/names/names.c - stores local names, former names of spaces and removed peers as values in the store.
  *
  * Each value is a format number (1 byte), followed by the entries: kind (1), id (32), name length (1) and name.
  */
@@ -27,6 +27,7 @@ struct gn_names {
     struct list current;
     struct list former; /* Oldest first. A name stays in this list when it is assigned again. */
     struct list removed;
+    struct list adopted; /* The current names that the user has not chosen. */
 };
 
 static bool is_same_name(struct gn_slice a, struct gn_slice b)
@@ -219,8 +220,17 @@ static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id,
     struct gn_api_name entry;
     const bool retires = gn_names_find(names, &entry, gn_names_of(names, id)) && entry.kind == GN_API_NAME_SPACE &&
                          !(added && is_same_name(added->name, entry.name));
-    const enum gn_err err = retires ? add_former(names, &entry) : GN_OK;
+    enum gn_err err = retires ? add_former(names, &entry) : GN_OK;
+    if (!err && name_in(&names->adopted, id).len > 0)
+        err = replace_in(names, &names->adopted, id, NULL);
     return err ? err : replace_in(names, &names->current, id, added);
+}
+
+/* An adopted name does not pass to another space, because that would redirect writes. */
+static bool yields_to(const struct gn_names *names, const struct gn_api_name *holder, const struct gn_api_name *entry)
+{
+    return entry->kind == GN_API_NAME_PEER && is_same_name(holder->name, entry->name) &&
+           is_same_name(name_in(&names->adopted, &holder->id), entry->name);
 }
 
 enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_name *entry)
@@ -230,7 +240,7 @@ enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_nam
     if (!gn_names_is_valid(entry->name))
         return GN_E_INVALID;
     for (struct gn_slice rest = gn_names_entries(names); gn_names_next(&other, &rest);) {
-        if (gn_id_eq(&other.id, &entry->id))
+        if (gn_id_eq(&other.id, &entry->id) || yields_to(names, &other, entry))
             continue;
         if (is_same_name(other.name, entry->name))
             return GN_E_EXISTS;
@@ -241,8 +251,17 @@ enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_nam
 
 enum gn_err gn_names_set(struct gn_names *names, const struct gn_api_name *entry)
 {
-    const enum gn_err err = gn_names_check(names, entry);
+    struct gn_api_name holder;
+    enum gn_err err = gn_names_check(names, entry);
+    if (!err && gn_names_find(names, &holder, entry->name) && yields_to(names, &holder, entry))
+        err = replace_entry(names, &holder.id, NULL);
     return err ? err : replace_entry(names, &entry->id, entry);
+}
+
+enum gn_err gn_names_adopt(struct gn_names *names, const struct gn_api_name *entry)
+{
+    const enum gn_err err = gn_names_set(names, entry);
+    return err ? err : replace_in(names, &names->adopted, &entry->id, entry);
 }
 
 enum gn_err gn_names_remove(struct gn_names *names, const struct gn_id *id)
@@ -301,10 +320,13 @@ enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_
                                .store = store,
                                .current.stored_as = "names",
                                .former.stored_as = "names.former",
+                               .adopted.stored_as = "names.adopted",
                                .removed.stored_as = "names.removed"};
     enum gn_err err = load_list(&names->current, store);
     if (!err)
         err = load_list(&names->former, store);
+    if (!err)
+        err = load_list(&names->adopted, store);
     if (!err)
         err = load_list(&names->removed, store);
     if (err)
@@ -320,6 +342,7 @@ void gn_names_free(struct gn_names *names)
         return;
     free(names->current.value);
     free(names->former.value);
+    free(names->adopted.value);
     free(names->removed.value);
     free(names);
 }
