@@ -50,7 +50,8 @@ static enum gn_err check_in(bool *present, int folder, const struct gn_save_targ
     struct stat st;
     if (fstatat(folder, gn_blob_folder_name(t->path), &st, t->folder ? 0 : AT_SYMLINK_NOFOLLOW) != 0)
         return errno == ENOENT && faccessat(folder, ".", W_OK, 0) == 0 ? GN_OK : gn_err_from_errno(errno);
-    if (t->folder ? !S_ISDIR(st.st_mode) : !S_ISREG(st.st_mode) && !S_ISLNK(st.st_mode))
+    if (t->folder ? !S_ISDIR(st.st_mode)
+                  : S_ISDIR(st.st_mode) || gn_blob_folder_is_special(folder, gn_blob_folder_name(t->path)))
         return GN_E_INVALID;
     *present = t->folder || ((t->size == UINT64_MAX || t->size == (uint64_t)st.st_size) && has_content(folder, t));
     return *present || t->overwrite ? GN_OK : GN_E_EXISTS;

@@ -48,8 +48,7 @@ bool gn_os_part_is_folder(const char *path)
 
 bool gn_os_part_is_special(const char *path)
 {
-    struct stat st;
-    return lstat(path, &st) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode) && !S_ISLNK(st.st_mode);
+    return gn_blob_folder_is_special(AT_FDCWD, path);
 }
 
 bool gn_os_part_is_new(struct gn_blob_dir *dir, const struct gn_id *id, const char *target)
@@ -442,7 +441,8 @@ static bool may_replace(const struct gn_os_part *g, int folder)
     struct stat st;
     if (!g->overwrite || !stat_target(g, folder, &st))
         return g->overwrite;
-    return (S_ISREG(st.st_mode) || S_ISLNK(st.st_mode)) && (!g->repair || is_damaged_target(g, &st));
+    return !S_ISDIR(st.st_mode) && !gn_blob_folder_is_special(folder, gn_blob_folder_name(g->what.target)) &&
+           (!g->repair || is_damaged_target(g, &st));
 }
 
 /* Returns true, and sets g->guarded, if the download would overwrite a file in the data folder that the settings name.

@@ -310,3 +310,11 @@ bool gn_blob_folder_is_away(const char *path, uint64_t ino)
         return errno == ENOENT || errno == ENOTDIR || errno == ENOTCONN || errno == ENODEV || errno == EIO;
     return (ino == 0 || (uint64_t)st.st_ino != ino) && S_ISDIR(st.st_mode) && is_empty(path);
 }
+
+bool gn_blob_folder_is_special(int folder, const char *name)
+{
+    char start[sizeof "/proc/"] = "";
+    struct stat st;
+    return (readlinkat(folder, name, start, sizeof start - 1U) > 0 && strcmp(start, "/proc/") == 0) ||
+           (fstatat(folder, name, &st, 0) == 0 && !S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode));
+}

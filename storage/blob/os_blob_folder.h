@@ -54,5 +54,8 @@ GN_MUST_CHECK enum gn_err gn_blob_folder_copy(int to, int from, uint64_t length)
 /* Returns true if the disk that held the folder `path` appears to be unmounted. That is the case if the folder is
  * missing, or is empty and does not have the inode `ino`. Pass 0 for `ino` if it is unknown. */
 bool gn_blob_folder_is_away(const char *path, uint64_t ino);
+/* Returns true if `name` in `folder` is a device, FIFO or socket, or a symbolic link to one or into /proc. /dev/stdout
+ * is such a link even if stdout is a regular file. */
+bool gn_blob_folder_is_special(int folder, const char *name);
 
 #endif

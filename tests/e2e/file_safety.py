@@ -140,7 +140,8 @@ def force_does_not_replace_a_fifo():
         write(top / "source/data", 50000, 1)
         (top / "copy").mkdir()
         os.mkfifo(top / "copy/data")
-        for source, target in (("source/data", "copy/data"), ("source", "copy")):
+        (top / "link").symlink_to("copy/data")
+        for source, target in (("source/data", "copy/data"), ("source/data", "link"), ("source", "copy")):
             link = sharer.cli("share", str(top / source)).stdout.decode().strip()
             for node, options in ((fetcher, ()), (fetcher, ("--force",)), (sharer, ("--force",))):
                 done = node.cli("fetch", link, "-o", str(top / target), *options)
