@@ -57,6 +57,7 @@ struct subscriber {
     struct gn_api_call *call;
     struct gn_topics_subscription *subscription;
     struct gn_id target;
+    uint64_t outages; /* The topic's outages that precede the subscription or were reported. */
 };
 
 static uint64_t now_ms(void)
@@ -88,11 +89,31 @@ static void report_neighbours(const struct subscriber *l)
     gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = now_ms(), .neighbours = len});
 }
 
+static void report_trouble(const struct subscriber *l, const char *why)
+{
+    const struct gn_api_topic_alone alone = {.event = {.at_ms = now_ms(), .neighbours = GN_API_TOPIC_ALONE},
+                                             .why = why};
+    gn_api_part(l->call, &alone.event);
+}
+
+static uint64_t count_outages(const struct subscriber *l)
+{
+    struct gn_gossip_topic_info info;
+    return gn_gossip_topic(gn_topics_gossip(l->node->topics), &info, &l->target) ? info.outages : 0;
+}
+
+/* Only a later message of the same publisher shows a gap, so the subscriber is also told about each outage. */
 static void on_neighbour(void *data, const struct gn_contact *peer, bool up)
 {
+    struct subscriber *l = data;
+    const uint64_t reported = l->outages;
     (void)peer;
     (void)up;
-    report_neighbours(data);
+    l->outages = count_outages(l);
+    if (l->outages > reported)
+        report_trouble(l, "the connection to the last neighbour has failed, so messages may be lost");
+    else
+        report_neighbours(l);
 }
 
 static void on_alone(void *data, enum gn_topics_alone why)
@@ -106,10 +127,7 @@ static void on_alone(void *data, enum gn_topics_alone why)
             "other nodes are subscribed, but none of them responds. Check that they are running and reachable",
         [GN_TOPICS_REFUSED] = "the subscribers that were found have left the topic",
     };
-    const struct subscriber *l = data;
-    const struct gn_api_topic_alone alone = {.event = {.at_ms = now_ms(), .neighbours = GN_API_TOPIC_ALONE},
-                                             .why = texts[why]};
-    gn_api_part(l->call, &alone.event);
+    report_trouble(data, texts[why]);
 }
 
 static void on_subscriber_cancel(struct gn_api_call *call)
@@ -143,6 +161,7 @@ void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct g
     }
     call->work = l;
     call->cancel = on_subscriber_cancel;
+    l->outages = count_outages(l);
     report_neighbours(l);
 }
 

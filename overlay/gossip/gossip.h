@@ -166,6 +166,7 @@ struct gn_gossip_topic_info {
     size_t active, passive;
     size_t cached, cached_bytes; /* Number and total size of the messages in the cache. */
     uint64_t received, published, delivered, duplicates, missed;
+    uint64_t outages; /* Number of times that the connection to the last neighbour has failed. */
 };
 
 /* Fills `out` with the statistics of a topic. Returns false if the topic is not joined. */

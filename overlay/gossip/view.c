@@ -106,6 +106,7 @@ struct gn_gossip_view {
     bool quiet;                   /* See gn_gossip_set_quiet. */
     gn_time_us rest, rest_until;  /* Length and end of the current pause in the periodic searches, or 0. */
     struct gn_gossip_member lost; /* The most recently lost neighbour. A network partition may have caused the loss. */
+    uint64_t outages;
     gn_time_us lost_at; /* Time at which the neighbour in `lost` was lost, or 0 if there is no such neighbour. */
 };
 
@@ -444,6 +445,7 @@ void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer)
              * has grown to minutes by now. */
             v->searches = 0;
             search_soon(v);
+            v->outages++;
         }
     }
     v->refused = 0;
@@ -838,7 +840,7 @@ void gn_gossip_view_timer(struct gn_timer *t)
 
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out)
 {
-    *out = (struct gn_gossip_topic_info){.topic = v->target};
+    *out = (struct gn_gossip_topic_info){.topic = v->target, .outages = v->outages};
     out->active = count_neighbours(v);
     out->passive = gn_gossip_passive_len(v->passive);
     gn_gossip_tree_info(v->tree, out);

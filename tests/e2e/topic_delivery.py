@@ -1,17 +1,19 @@
 """An accepted message is delivered or counted as missed, also in a burst and after every subscriber has moved."""
 import contextlib
 import json
+import pathlib
+import signal
 import subprocess
 import threading
 import time
 
-from libswarm import PROGRAM, SANITIZED, Swarm, check, main, wait_for
+from libswarm import PROGRAM, SANITIZED, Swarm, check, extended, main, wait_for
 
 
 @contextlib.contextmanager
-def subscription(node, output=subprocess.DEVNULL):
+def subscription(node, output=subprocess.DEVNULL, errors=subprocess.DEVNULL):
     command = [PROGRAM, "--data-dir", node.dir, "--json", "subscribe", "news"]
-    process = subprocess.Popen(command, stdout=output, stderr=subprocess.DEVNULL)
+    process = subprocess.Popen(command, stdout=output, stderr=errors)
     try:
         yield process
     finally:
@@ -79,6 +81,22 @@ def subscribers_find_each_other_after_all_of_them_have_moved():
         meet_and_crash([node.wait_ready() for node in moving])
 
 
+@extended
+def a_subscriber_is_warned_after_its_node_was_suspended():
+    with Swarm() as swarm:
+        publisher, subscriber = swarm.start(2)
+        log = pathlib.Path(swarm.dir, "warnings")
+        with log.open("w") as errors, subscription(subscriber, errors=errors):
+            wait_for("a neighbour", lambda: post(publisher, b"first"), 20)
+            subscriber.process.send_signal(signal.SIGSTOP)
+            try:
+                wait_for("the publisher to give up", lambda: post(publisher, b"x") == 0, 60)
+                publisher.stop()
+            finally:
+                subscriber.process.send_signal(signal.SIGCONT)
+            wait_for("the warning", lambda: "messages may be lost" in log.read_text(), 90)
+
+
 def publish_prints_the_complete_name_of_a_topic_without_members():
     with Swarm() as swarm:
         name = "n" * 254 + "e"
@@ -87,4 +105,5 @@ def publish_prints_the_complete_name_of_a_topic_without_members():
 
 if __name__ == "__main__":
     slow = () if SANITIZED else (a_burst_is_paced_below_the_limit_of_the_receivers, subscribers_find_each_other_after_all_of_them_have_moved)
-    main(*slow, a_slow_reader_finds_its_losses_in_missed, publish_prints_the_complete_name_of_a_topic_without_members)
+    main(*slow, a_subscriber_is_warned_after_its_node_was_suspended,
+         a_slow_reader_finds_its_losses_in_missed, publish_prints_the_complete_name_of_a_topic_without_members)
