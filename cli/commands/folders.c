@@ -57,10 +57,6 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     else if (!cli->json)
         gn_cli_say(cli, "added %s. To sync it with another machine, run 'ghostnet folder invite %.8s --write'", shown,
                    id);
-    if (strcmp(gn_cli_text(answer, "state"), "missing") == 0)
-        gn_cli_warn("%s is not the directory that was synced before. Mount its disk, or accept it with 'ghostnet "
-                    "folder confirm %.8s'",
-                    shown, id);
     char warning[512];
     gn_cli_sanitize(warning, sizeof warning, gn_cli_text(answer, "warning"));
     if (*warning)
