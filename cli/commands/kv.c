@@ -665,7 +665,8 @@ const struct gn_cli_command gn_cli_cmd_kv_conflicts = {
     .help = "If two members write a key without having seen each other's write, the later write wins. This command\n"
             "lists the losing writes of the keys that start with PREFIX. They are kept for 30 days. You can write\n"
             "SPACE or SPACE/PREFIX instead of --space SPACE.\n\n"
-            "The node that made a losing write lists it, and so does every node that received both writes.\n\n"
+            "The node that made a losing write lists it, and so does every node that received both writes.\n"
+            "A node also lists the entries that it has dropped after a revocation, a rekey or a long absence.\n\n"
             "Listing a conflict or writing its key does not remove the conflict. Use --dismiss for that. The other\n"
             "members remove a dismissed conflict when this node next writes the key.",
     .options = kv_conflicts_options,

@@ -1,7 +1,7 @@
 /* node/spaces/absence.h - keeps deletions in force when a member is away for longer than tombstones are kept.
  *
  * In each sync, a member states the date of the latest deletion that it has forgotten. A replica that has been away
- * since before that date cannot tell whether the member has deleted an old entry or has never received it. The replica
+ * since before that date cannot know whether the member has deleted an old entry or has never received it. The replica
  * therefore turns such an entry into a conflict instead of sending it. Conversely, a node that is away renews the
  * tombstones of its own unsent deletions. The space of a synced folder has no list of conflicts, and withholds nothing.
  */

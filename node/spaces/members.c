@@ -778,10 +778,11 @@ enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
 {
     gn_time_us equal_at = 0;
     for (size_t i = 0; i < ms->len; i++)
-        equal_at = gn_time_max(equal_at, ms->active[i]->equal_at);
+        if (!ms->active[i]->last.is_incomplete)
+            equal_at = gn_time_max(equal_at, ms->active[i]->equal_at);
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *m = ms->active[i];
-        /* Ignore an unreachable member's last sync if a later sync with any member found the replicas equal. */
+        /* Ignore an unreachable member's last sync if a later sync with a complete member found the replicas equal. */
         if (m->last.refused_here != GN_KV_REFUSALS && (m->failures == 0 || m->synced_at > equal_at))
             return m->last.refused_here;
     }

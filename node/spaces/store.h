@@ -244,7 +244,7 @@ bool gn_replica_is_checking(const struct gn_replica *r);
 /* Returns true if the replica has had a change since the last call that members can receive only through a sync. */
 bool gn_replica_take_news(struct gn_replica *r);
 
-/* ---- Operations for author.c, heirs.c, older.c, recheck.c and expiry.c ---- */
+/* ---- Operations for absence.c, author.c, heirs.c, older.c, recheck.c and expiry.c ---- */
 
 /* The state of author.c for one replica. */
 struct gn_replica_author {

@@ -53,7 +53,7 @@ export function conflicts(space) {
   const more = h("p", { class: "empty", hidden: true }, "More conflicts will appear when these have been resolved.");
   const summary = h("summary", {});
   const element = h("details", { hidden: true, ontoggle: () => element.open && load().catch((error) => toast(error.message, true)) }, summary,
-    h("p", {}, "These writes lost against a concurrent write of another member. Each is kept for up to 30 days, unless you restore or dismiss it."), table.element, more);
+    h("p", {}, "These writes lost against a concurrent write, or were dropped after a removal or a long absence. Each is kept for up to 30 days, unless you restore or dismiss it."), table.element, more);
   let counted = 0;
   async function load() {
     const [page, { writers }] = await Promise.all([api.get(`${path}?limit=${KEYS_SHOWN}`), api.get(`/v1/spaces/${space.id}/writers`)]);

@@ -797,11 +797,16 @@ static void add_wrong_clock(struct generator *g, unsigned at_ms, unsigned node)
     }
 }
 
-/* Some members stop for 40 days. The other members either sync every ten days, or are away too. */
+/* For 40 days, some members stop or the owner is cut off. The other members sync every ten days, or are away too. */
 static void add_absence(struct generator *g, unsigned at_ms)
 {
     const unsigned steps = PICK(g, 1, 4, 4);
-    for (unsigned count = PICK(g, 1, 1, 2); count > 0; count--) {
+    const unsigned stopped = PICK(g, 0, 1, 1, 2);
+    if (stopped == 0) {
+        add(g, at_ms, "split before-site=2");
+        add(g, at_ms + 20000 * steps + 90000, "split before-site=0");
+    }
+    for (unsigned count = stopped; count > 0; count--) {
         const unsigned node = 1 + below(g, g->nodes - 1);
         if (chance(g, 50))
             add(g, at_ms, "uplink site=%u state=down", g->site_of[node]);

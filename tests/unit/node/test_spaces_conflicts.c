@@ -155,6 +155,28 @@ static void conflicts_can_be_listed_on_a_full_disk(void **state)
     assert_int_equal(gn_losers_count(gn_replica_losers(replica())), 1);
 }
 
+static bool has_met_owner(void *data)
+{
+    const struct gn_member *owner = gn_members_find(data, gn_host_id(sw.w.nodes[0].host));
+    return owner && owner->synced_at;
+}
+
+static void a_member_that_could_not_store_entries_completes_no_replica(void **state)
+{
+    const struct gn_contact source = {.id = {{1}}};
+    struct gn_members *members = spaces_parts(&sw, 0, &space).members;
+    (void)state;
+    gn_members_add(members, &source);
+    gn_members_synced(members, &source.id, &(struct gn_member_sync){.refused_here = GN_KV_REFUSED_SPACE});
+    gn_members_failed(members, &source.id, GN_E_TIMEOUT);
+    assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
+    assert_int_equal(spaces_join(&sw, 1, &a, a.ticket), GN_OK);
+    members = spaces_parts(&sw, 1, &space).members;
+    assert_true(world_run_until(&sw.w, has_met_owner, members));
+    assert_int_equal(spaces_get(&sw, 1, &a, &space, "key"), GN_OK);
+    assert_false(gn_members_have_completed(members));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +184,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_key_keeps_a_limited_number_of_losers_and_always_the_local_one, start, end),
         cmocka_unit_test_setup_teardown(conflicts_can_be_listed_on_a_full_disk, start, end),
         cmocka_unit_test_setup_teardown(a_record_of_release_0_2_0_is_listed_and_resolved, start, end),
+        cmocka_unit_test_setup_teardown(a_member_that_could_not_store_entries_completes_no_replica, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,6 +24,7 @@ struct team_write {
     unsigned contested; /* The number of the contested key, or 0. */
     gn_time_us at;
     uint64_t version;      /* Not 0 if the write was acknowledged, and no restore has forgotten it. */
+    uint64_t held_by;      /* The nodes that have had the write, and have not been restored since. */
     bool is_late;          /* The writer had already been locked out. */
     uint64_t hidden_from;  /* The nodes of whose removal the writer knew. */
     uint64_t after_notice; /* The lost nodes that knew of their own removal, and have not been restored since. */
@@ -193,12 +194,22 @@ static void on_state_known(void *context, const struct response *r)
                 "PUT /v1/kv/%s/%s", team.id, key);
 }
 
+static void on_team_keys_listed(void *context, const struct response *r)
+{
+    const json_t *entries = json_object_get(r->json, "entries");
+    (void)context;
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        team.writes[strtoul(text_field(json_array_get(entries, i), "key") + 1, NULL, 10) % WRITES_MAX].held_by |=
+            NODE_BIT(r->node);
+}
+
 static void write_for_team(unsigned node, unsigned contested)
 {
     if (!team.mates[node].has_joined || !nodes_is_up(node) || team.writes_len == WRITES_MAX)
         return;
     struct team_write *w = &team.writes[team.writes_len++];
     *w = (struct team_write){.node = node, .contested = contested};
+    client_send(&(struct call){.node = node, .on_done = on_team_keys_listed}, "GET /v1/kv/%s?prefix=w", team.id);
     client_send(&(struct call){.node = node, .on_done = on_state_known, .context = w}, "GET /v1/spaces/%s/rekey",
                 team.id);
 }
@@ -234,12 +245,24 @@ static void check_secrecy(unsigned node)
     }
 }
 
+static bool lists_conflict(unsigned node, const struct team_write *w)
+{
+    char key[ID_MAX];
+    name_key(key, w);
+    const struct response *r =
+        client_wait(&(struct call){.node = node}, "GET /v1/spaces/%s/conflicts?key=%s", team.id, key);
+    return json_array_size(json_object_get(r->json, "conflicts")) > 0;
+}
+
 static bool check_team_writes(unsigned node, struct problem *out)
 {
     for (const struct team_write *w = team.writes; w < team.writes + team.writes_len; w++) {
         const bool must_stay = w->version > 0 && !lockout_is_lost(&lockout, w->node);
         const bool must_vanish = w->is_late && !lockout.was_owner_restored;
         const struct team_write *found = must_stay || must_vanish ? read_back(node, w) : NULL;
+        if ((w->held_by & NODE_BIT(node)) && !read_back(node, w) && !lists_conflict(node, w))
+            return unfulfilled(out, "silent-conflict", "node %u has dropped write %u without listing it", node,
+                               (unsigned)(w - team.writes));
         if (must_vanish && found == w)
             return unfulfilled(out, "rekey-write", "node %u has write %u, which node %u made after its removal", node,
                                (unsigned)(w - team.writes), w->node);
@@ -294,6 +317,7 @@ static void forget_team_writes(unsigned node, gn_time_us backup_at)
     lockout_note_restore(&lockout, node);
     team.notified &= ~NODE_BIT(node);
     for (struct team_write *w = team.writes; w < team.writes + team.writes_len; w++) {
+        w->held_by &= ~NODE_BIT(node);
         w->after_notice &= ~NODE_BIT(node);
         if (w->node == node && w->at >= backup_at)
             w->version = 0;
