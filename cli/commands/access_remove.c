@@ -64,7 +64,10 @@ static void print_report(FILE *out, const json_t *report, const char *heading)
     for (size_t i = 0; i < json_array_size(steps); i++)
         print_step(out, json_array_get(steps, i));
     if (json_array_size(steps) == 0)
-        (void)fputs("  this node knows of no permission of that device\n", out);
+        (void)fputs("  this node knows of no permission of that device. If another member has invited it to a folder "
+                    "or space,\n"
+                    "  run 'rekey' with --without ID --force\n",
+                    out);
     (void)fflush(out);
 }
 

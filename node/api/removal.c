@@ -7,10 +7,13 @@
 
 #include "base/os_clock.h"
 #include "node/api/permissions.h"
+#include "node/api/rekey.h"
 #include "node/config/disallow.h"
 #include "node/gateway/gateway.h"
 #include "node/rotation/member.h"
+#include "node/spaces/store.h"
 #include "node/streams/streams.h"
+#include "overlay/spaces/epoch.h"
 #include "transport/link/link_disconnect.h"
 
 #define WHY_MAX (GN_CONF_EDIT_WHY_MAX + GN_WHY_MAX)
@@ -180,11 +183,10 @@ static void release_removal(struct removal *r)
     free(r);
 }
 
-static void keep_members(const struct rekeying *k, const struct gn_api_rekey_report *report)
+static void keep_members(struct removal *r, struct gn_api_removal_step *step, const struct gn_api_rekey_report *report)
 {
-    struct gn_api_removal_step *step = k->step;
     step->members =
-        gn_permissions_copy(&k->removal->permissions, report->members, report->members_len * sizeof *report->members);
+        gn_permissions_copy(&r->permissions, report->members, report->members_len * sizeof *report->members);
     step->members_len = step->members ? report->members_len : 0;
 }
 
@@ -192,7 +194,7 @@ static void on_rekeyed(struct gn_api_call *call, enum gn_err err, const char *de
 {
     const struct rekeying *k = GN_CONTAINER_OF(call, struct rekeying, call);
     if (!err)
-        keep_members(k, result);
+        keep_members(k->removal, k->step, result);
     if (!err && !k->step->members)
         err = GN_E_NO_MEMORY;
     if (err == GN_E_REFUSED)
@@ -260,6 +262,34 @@ static void add_open_step(struct removal *r, const struct gn_api_permission *ope
                                                 : "every device of the network is admitted"};
 }
 
+/* A space whose key the device has already lost needs a step if the last rekey has not named the device, or if members
+ * have not learned of that rekey. */
+static void add_earlier_rekey(void *removal, const char *kind, const struct gn_api_rekey_report *report)
+{
+    struct removal *r = removal;
+    struct gn_spaces_parts parts;
+    bool was_member = false, has_pending = false;
+    (void)kind;
+    for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++) {
+        was_member |= m->state == GN_API_REKEY_REMOVED && gn_id_eq(&m->id, &r->peer);
+        has_pending |= m->state == GN_API_REKEY_PENDING && !m->is_forgotten;
+    }
+    if (!was_member || report->refusal || !gn_spaces_parts(r->node->spaces, &report->space, &parts))
+        return;
+    const bool is_done = gn_kv_epochs_remove(gn_replica_writers(parts.replica)->epochs, &r->peer);
+    for (size_t i = 0; i < r->permissions.open_len && (has_pending || !is_done); i++) {
+        const struct gn_api_permission *open = &r->permissions.open[i];
+        if (open->basis != GN_API_BY_TICKET || !gn_id_eq(&open->resource.id, &report->space))
+            continue;
+        struct gn_api_removal_step *step = &r->steps[r->len++];
+        step->permission = *open;
+        if (is_done) {
+            set_outcome(r, step, GN_API_STEP_DONE, "already rekeyed without the device");
+            keep_members(r, step, report);
+        }
+    }
+}
+
 static void list_steps(struct removal *r)
 {
     const struct gn_permissions *p = &r->permissions;
@@ -296,6 +326,7 @@ static void record_removal(struct removal *r)
 static void run_steps(struct removal *r, const struct gn_api_access_remove *req)
 {
     list_steps(r);
+    (void)gn_api_rekey_visit(r->node, add_earlier_rekey, r);
     for (size_t i = 0; i < r->len; i++)
         run_local_step(r, &r->steps[i]);
     if (!r->dry_run) {
@@ -305,8 +336,8 @@ static void run_steps(struct removal *r, const struct gn_api_access_remove *req)
         GN_LOG(&r->node->log, GN_LOG_INFO, "access.removing", GN_F_ID("peer", &r->peer), GN_F_U64("steps", r->len));
     }
     for (size_t i = 0; i < r->len; i++)
-        if (r->steps[i].permission.resource.kind == GN_API_ACCESS_FOLDER ||
-            r->steps[i].permission.resource.kind == GN_API_ACCESS_SPACE)
+        if (r->steps[i].state == GN_API_STEP_PLANNED && (r->steps[i].permission.resource.kind == GN_API_ACCESS_FOLDER ||
+                                                         r->steps[i].permission.resource.kind == GN_API_ACCESS_SPACE))
             start_rekey(r, i, req);
     for (size_t i = 0; i < r->permissions.open_len; i++)
         add_open_step(r, &r->permissions.open[i]);

@@ -42,6 +42,24 @@ struct gn_rekeying {
 
 /* ---- Following a rekey ---- */
 
+/* A node that was restored from a backup finds its own later removals in the records. */
+static void recall_removals(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh)
+{
+    struct gn_id mark;
+    for (size_t i = 0; i < gn_roster_len(r->roster) && r->env->names; i++) {
+        const struct gn_member *m = gn_roster_at(r->roster, i);
+        if ((m->flags & GN_ROSTER_REMOVED) || !gn_kv_epochs_remove(fresh, &m->id))
+            continue;
+        gn_kv_epoch_removal_mark(&mark, &m->id, gn_host_id(r->env->host));
+        const enum gn_err err = gn_kv_epochs_find(fresh, GN_KV_EPOCH_SUPERSEDED, mark.b)
+                                    ? gn_names_mark_removed(r->env->names, &m->id, gn_slice_str(m->invitation.label))
+                                    : GN_OK;
+        if (err)
+            GN_LOG(r->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
+                   GN_F_ID("space", &gn_replica_ticket(r->replica)->space), GN_F_ERR("err", err));
+    }
+}
+
 static void on_epochs_changed(void *owner, const struct gn_kv_epochs *fresh, bool is_new_key)
 {
     struct gn_rekeying *r = owner;
@@ -52,6 +70,7 @@ static void on_epochs_changed(void *owner, const struct gn_kv_epochs *fresh, boo
             r->listeners[i].rekeyed(r->listeners[i].owner);
     if (!fresh)
         return;
+    recall_removals(r, fresh);
     gn_roster_apply(r->roster, gn_epochs_records(r->epochs), fresh, is_new_key);
     /* If this commit is lost, gn_rekeying_resume applies the records again. */
     (void)gn_spaces_store_commit(gn_replica_store(r->replica));

@@ -188,11 +188,14 @@ static enum gn_err add_requested_ids(struct gn_rekey_plan *p)
 
 /* ---- Recipients ---- */
 
-/* Returns true if the user has removed the device, with this request or from the whole node. */
+static bool is_removed_from_node(const struct gn_rekey_plan *p, const struct gn_id *id)
+{
+    return p->env->names && gn_names_is_removed(p->env->names, id) && !contains(p->req->keep, p->req->keep_len, id);
+}
+
 static bool is_lost(const struct gn_rekey_plan *p, const struct gn_id *id)
 {
-    return contains(p->req->without, p->req->without_len, id) ||
-           (p->env->names && gn_names_is_removed(p->env->names, id) && !contains(p->req->keep, p->req->keep_len, id));
+    return contains(p->req->without, p->req->without_len, id) || is_removed_from_node(p, id);
 }
 
 static bool had_key(const struct gn_rekey_plan *p, size_t member)
@@ -221,7 +224,7 @@ static bool share_admission(const struct gn_api_rekey_member *a, const struct gn
 
 /* The facts about the devices that a request removes. */
 struct lost_devices {
-    uint64_t first_ms; /* When this node first met one of them. Hearing of a device counts if it never met that one. */
+    uint64_t first_ms; /* The earliest first contact with one of them, or report of one that was never met. */
     bool may_hold_any_key;
 };
 
@@ -427,20 +430,28 @@ static void add_distinct(struct gn_writer *list, struct gn_slice items)
             gn_writer_bytes(list, items.data + at, 32);
 }
 
-/* Adds the removal marks of the lost devices to those of the earlier records, and deletes those of the recipients. */
-static void update_removal_marks(const struct gn_rekey_plan *p, struct gn_writer *list)
+static void set_removal_mark(struct gn_writer *list, const struct gn_id *node, const struct gn_id *remover, bool is_set)
 {
     struct gn_id mark;
+    gn_kv_epoch_removal_mark(&mark, node, remover);
+    const size_t at = find_item(list, mark.b);
+    if (is_set && at == list->len) {
+        gn_writer_bytes(list, mark.b, GN_ID_BYTES);
+    } else if (!is_set && at < list->len) {
+        list->len -= GN_ID_BYTES;
+        memmove(list->data + at, list->data + list->len, GN_ID_BYTES);
+    }
+}
+
+/* Adds the marks of the lost devices to those of the earlier records, and deletes those of the recipients. */
+static void update_removal_marks(const struct gn_rekey_plan *p, struct gn_writer *list)
+{
     for (const struct gn_api_rekey_member *m = p->members; m < p->members + p->len; m++) {
-        gn_kv_epoch_removal_mark(&mark, &m->id);
-        const size_t at = find_item(list, mark.b);
-        if (at == list->len && is_lost(p, &m->id)) {
-            gn_writer_bytes(list, mark.b, GN_ID_BYTES);
-        } else if (at < list->len && m->state == GN_API_REKEY_MEMBER) {
-            GN_CHECK(!is_lost(p, &m->id));
-            list->len -= GN_ID_BYTES;
-            memmove(list->data + at, list->data + list->len, GN_ID_BYTES);
-        }
+        const bool removes = is_lost(p, &m->id);
+        GN_CHECK(!removes || m->state == GN_API_REKEY_REMOVED);
+        if (removes || m->state == GN_API_REKEY_MEMBER)
+            set_removal_mark(list, &m->id, NULL, removes);
+        set_removal_mark(list, &m->id, gn_host_id(p->env->host), is_removed_from_node(p, &m->id));
     }
 }
 

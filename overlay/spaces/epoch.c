@@ -155,9 +155,10 @@ void gn_kv_epoch_tag(uint8_t out[GN_KV_EPOCH_DIGEST], const struct gn_id *secret
     memcpy(out, hash, GN_KV_EPOCH_DIGEST);
 }
 
-void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node)
+void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node, const struct gn_id *remover)
 {
-    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 X"), gn_slice_of(node->b, GN_ID_BYTES)};
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 X"), gn_slice_of(node->b, GN_ID_BYTES),
+                                      remover ? gn_slice_of(remover->b, GN_ID_BYTES) : gn_slice_str("")};
     gn_hash_pieces(out->b, GN_ID_BYTES, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
 }
 
@@ -271,7 +272,7 @@ bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *nod
     struct gn_id mark;
     if (!set)
         return false;
-    gn_kv_epoch_removal_mark(&mark, node);
+    gn_kv_epoch_removal_mark(&mark, node, NULL);
     for (const struct gn_kv_epoch *e = set->items; e < set->items + set->len; e++)
         if (gn_kv_epoch_find(e, GN_KV_EPOCH_SUPERSEDED, mark.b) && !gn_kv_epoch_find(e, GN_KV_EPOCH_BOXES, node->b))
             return true;

@@ -70,8 +70,9 @@ void gn_kv_epoch_encode(uint8_t *out, const struct gn_kv_epoch *e, const struct 
 void gn_kv_epoch_hash_secret(struct gn_id *out, const uint8_t secret[32]);
 void gn_kv_epoch_tag(uint8_t out[GN_KV_EPOCH_DIGEST], const struct gn_id *secret_hash, const struct gn_id *node);
 /* Computes the item with which a record marks `node` as removed. It looks like the id of a record, so that release
- * 0.2.0 copies it into each later record. */
-void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node);
+ * 0.2.0 copies it into each later record. With a `remover`, the item says that the remover also refuses `node` beyond
+ * the space. */
+void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node, const struct gn_id *remover);
 /* Returns true if the e->notice_len bytes at `notice` belong to the header in `e`, and have no tag for `node`. */
 bool gn_kv_epoch_leaves_out(const struct gn_kv_epoch *e, const uint8_t *notice, const struct gn_id *node);
 /* Masks or unmasks the seed of a successor with the record's secret, so that opening it needs that secret, too. */

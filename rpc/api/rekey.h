@@ -40,7 +40,7 @@ enum gn_api_rekey_role { GN_API_REKEY_UNKNOWN, GN_API_REKEY_READER, GN_API_REKEY
 
 #define GN_API_ADMISSIONS "unknown|ticket|invitation"
 enum gn_api_admission_kind {
-    GN_API_ADMISSION_UNKNOWN,    /* Read tickets, and the read invitations of other members, cannot be told apart. */
+    GN_API_ADMISSION_UNKNOWN,    /* Read tickets, and the read invitations of other members, all look alike. */
     GN_API_ADMISSION_TICKET,     /* The member has proved a writer's key or the owner's key. */
     GN_API_ADMISSION_INVITATION, /* The member has redeemed an invitation of this node. */
 };

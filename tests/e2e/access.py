@@ -187,8 +187,9 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
         wait_for("the API", lambda: owner.cli("status").returncode == 0)
         output(owner.cli("kv", "put", "team/later", "1"))
         check(lost.cli("pipe", owner.id, "ssh", "--timeout", "500ms", stdin=b"x").returncode != 0, "the service is open")
-        done = owner.cli("access", "remove", lost.id, "--yes", "--with", friend.id)
-        check("reader or storage-only" in output(done) and b"can write to that member" in done.stderr, done)
+        for _ in range(2):
+            done = owner.cli("access", "remove", lost.id, "--yes", "--with", friend.id)
+            check("reader or storage-only" in output(done) and b"can write to that member" in done.stderr, done)
         for command in "status", "doctor":
             check(re.search(f"{friend.id[:8]} has not learned|not learned of the rekey: {friend.id[:8]}", owner.cli(command).stdout.decode()),
                   f"{command} does not name the member")
@@ -198,6 +199,11 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
         wait_for("the key", lambda: friend.cli("kv", "get", "team/later").returncode == 0, 30)
         wait_for("the refusal", lambda: lost.cli("pipe", owner.id, "ssh", stdin=b"x").returncode == 6)
         check(lost.cli("kv", "get", "team/later").returncode != 0, "a change has leaked")
+        owner.stop()
+        shutil.rmtree(owner.dir)
+        output(owner.cli("restore", backup, "--passphrase-file", phrase))
+        owner.start().wait_ready()
+        wait_for("the news of the removal", lambda: "removed;" in output(owner.cli("access")), 30)
         other = "--data-dir", f"{swarm.dir}/other"
         output(run("restore", backup, "--passphrase-file", phrase, "--new-identity", *other))
         check(pathlib.Path(other[1], "identity.key").read_text() != pathlib.Path(owner.dir, "identity.key").read_text(), "the same identity")

@@ -692,7 +692,7 @@ static void add_rekeyed_space(struct generator *g)
         add(g, 21000 + 500 * node, "enrol node=%u as=%s like=2", node, role);
     }
     add_contributions(g, 8, 25000, 15000);
-    const bool has_substitute = chance(g, 40); /* The last node then replaces node 2, and is no thief. */
+    const bool has_substitute = chance(g, 40); /* The last node then replaces node 2, and is not a thief. */
     if (has_substitute) {
         add(g, 30000 + below(g, 10000), "backup node=2");
         add(g, 40000, "backup node=%u", g->nodes - 1);

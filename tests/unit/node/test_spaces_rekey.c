@@ -257,6 +257,19 @@ static void a_removal_survives_the_loss_of_the_rosters_commit(void **state)
     assert_int_equal(reported_member(&later).state, GN_API_REKEY_MEMBER);
 }
 
+static void the_invitations_in_a_released_roster_still_count(void **state)
+{
+    const struct gn_id ids[] = {add_synced(1, NULL), add_synced(2, NULL), add_synced(3, NULL)};
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(ids);
+         i++) /* 0.2.0 stored 256 for a group's invitation, and 128 for one device. */
+        gn_members_record(parts(0).members, &ids[i])->flags |= i < 2 ? 256U : 128U;
+    save_and_restart_owner();
+    assert_int_equal(rekey_without(&ids[0]), GN_OK);
+    assert_true(reported_member(&ids[1]).shares_ticket);
+    assert_int_equal(reported_member(&ids[2]).state, GN_API_REKEY_PENDING);
+}
+
 static void a_member_enters_the_roster_when_the_table_is_full(void **state)
 {
     const struct gn_id writer = invite_writer();
@@ -454,6 +467,7 @@ int main(void)
         TEST(an_unused_ticket_gets_a_successor_only_for_an_absent_member),
         TEST(erasing_a_successor_erases_its_predecessors),
         TEST(a_removal_survives_the_loss_of_the_rosters_commit),
+        TEST(the_invitations_in_a_released_roster_still_count),
         TEST(a_member_enters_the_roster_when_the_table_is_full),
         TEST(an_older_member_without_a_box_no_longer_prevents_groups),
         TEST(the_digest_covers_the_salt_the_author_and_the_seen_list),
