@@ -310,7 +310,7 @@ static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_memb
 {
     const bool lacks_records = gn_epochs_are_missing(x->epochs);
     if (m->flags & GN_ROSTER_REMOVED)
-        return false;
+        return m->wants_query;
     /* A member that refuses a sync may have another read key. */
     if (m->wants_query || m->refused_at > m->asked_at)
         return true;

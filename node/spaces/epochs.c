@@ -263,7 +263,10 @@ static bool lacks_record(const struct gn_epochs *ep, const struct gn_id *id)
 static bool update_key_state(struct gn_epochs *ep)
 {
     const bool was_current = gn_replica_key_state(ep->replica) == GN_REPLICA_KEY_CURRENT;
-    const enum gn_replica_key_state state = lacks_record(ep, &ep->withheld)  ? GN_REPLICA_KEY_WITHHELD
+    /* A member of release 0.2.0 passes a record on even to a node that the record removes. */
+    const bool is_left_out =
+        lacks_record(ep, &ep->withheld) || gn_kv_epochs_remove(&ep->set, gn_host_id(ep->env->host));
+    const enum gn_replica_key_state state = is_left_out                      ? GN_REPLICA_KEY_WITHHELD
                                             : lacks_record(ep, &ep->unsaved) ? GN_REPLICA_KEY_AWAITED
                                                                              : GN_REPLICA_KEY_CURRENT;
     gn_replica_set_key_state(ep->replica, state);

@@ -279,6 +279,16 @@ static enum gn_err commit_rekey(struct gn_rekeying *r, struct gn_rekey_plan *p)
     return err;
 }
 
+/* A query makes a running member that was left out fetch the notice, so that it stops using the old key. */
+static void notify_left_out(const struct gn_rekeying *r)
+{
+    for (size_t i = 0; i < gn_roster_len(r->roster); i++) {
+        struct gn_member *m = gn_roster_at(r->roster, i);
+        if (m->flags & GN_ROSTER_REMOVED)
+            m->wants_query = m->answered_at >= r->request->began_at && !is_named_lost(r->request, &m->id);
+    }
+}
+
 static void run_plan(struct gn_rekeying *r)
 {
     struct request *q = r->request;
@@ -296,6 +306,7 @@ static void run_plan(struct gn_rekeying *r)
         end_request(r, p, err, *p->why ? p->why : gn_spaces_store_error(gn_replica_store(r->replica)));
         return;
     }
+    notify_left_out(r);
     q->done = p;
     q->step_at = gn_os_clock_now();
 }

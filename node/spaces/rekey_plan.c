@@ -361,7 +361,7 @@ static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all
         p->fates[index] = GN_REKEY_REPLACED;
     else
         p->fates[index] = GN_REKEY_ENDED;
-    if (is_unused)
+    if (is_unused && !gn_epochs_is_successor(writers->epochs, &g->writer))
         p->tickets[p->tickets_len++] =
             (struct gn_api_writer){.id = g->writer, .name = gn_slice_of(g->name, g->name_len), .revoked = true};
 }

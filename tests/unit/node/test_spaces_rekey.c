@@ -421,7 +421,6 @@ static void a_running_member_is_left_out_only_with_consent_and_then_drops_its_ke
     join_and_sync(GN_API_SPACE_READ);
     assert_int_equal(rekey((struct gn_api_rekey){.without = &lost, .without_len = 1}), GN_E_REFUSED);
     assert_int_equal(rekey_without(&lost), GN_OK);
-    gn_members_retry(parts(1).members);
     assert_true(world_run_until(&sw.w, has_key_state, &(enum gn_replica_key_state){GN_REPLICA_KEY_WITHHELD}));
     spaces_member_stop(&sw, 1);
     spaces_member_start(&sw, 1);
