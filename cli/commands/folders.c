@@ -61,13 +61,8 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     gn_cli_sanitize(warning, sizeof warning, gn_cli_text(answer, "warning"));
     if (*warning)
         gn_cli_warn("%s", warning);
-    if (strcmp(gn_cli_text(answer, "state"), "missing") == 0)
-        code = gn_cli_fail(GN_EXIT_FAILED,
-                           "the folder does not sync, because %s lacks the files that this node had. Copy them there "
-                           "with their .ghostnet, or download them with 'ghostnet folder confirm %.8s'",
-                           shown, id);
     json_decref(answer);
-    return code;
+    return GN_EXIT_DONE;
 }
 
 static int cmd_folder_add(struct gn_cli *cli)
