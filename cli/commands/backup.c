@@ -102,8 +102,9 @@ static int report_saved(enum gn_err err, const char *why)
     return err ? gn_cli_fail(gn_cli_exit_of(err), "%s", why) : GN_EXIT_DONE;
 }
 
-static int save_running(struct gn_cli *cli, const struct gn_backup_job *job)
+static int save_running(struct gn_cli *cli, struct gn_backup_job job)
 {
+    struct gn_rpc_response response;
     char why[GN_BACKUP_WHY_MAX] = "";
     struct gn_rpc_request request = {.method = "POST", .target = "/v1/backup"};
     /* Lock the data folder, because a concurrent backup would overwrite the temporary database copies. */
@@ -114,9 +115,11 @@ static int save_running(struct gn_cli *cli, const struct gn_backup_job *job)
             (void)close(folder);
         return code;
     }
-    int code = gn_cli_request(cli, &request, GN_SECONDS(120), NULL, NULL);
+    cli->allow_no_space = true;
+    int code = gn_cli_request(cli, &request, GN_SECONDS(120), &response, NULL);
     if (!code) {
-        const enum gn_err err = gn_backup_save(why, job);
+        job.lacks_copies = response.status == 507;
+        const enum gn_err err = gn_backup_save(why, &job);
         gn_backup_remove_copies(cli->data_dir);
         code = report_saved(err, why);
     }
@@ -197,7 +200,7 @@ static int cmd_backup(struct gn_cli *cli)
         code = gn_cli_cmd_stop.run(cli);
     const bool stopped = !code && running && move;
     if (!code)
-        code = job.is_running ? save_running(cli, &job) : save_stopped(cli, job, move);
+        code = job.is_running ? save_running(cli, job) : save_stopped(cli, job, move);
     sodium_memzero(passphrase, sizeof passphrase);
     if (code && stopped && access(file, F_OK) != 0)
         gn_cli_say(cli, "the node was stopped, but the backup failed. Start the node again with 'ghostnet run'");

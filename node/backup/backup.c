@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_io.h"
@@ -204,6 +205,7 @@ struct saving {
     char copies[PATH_MAX];
     char path[PATH_MAX]; /* The file that is being read. */
     unsigned omitted;
+    uint64_t stamp; /* A fingerprint of the state of the databases. */
 };
 
 static bool is_user_content(const char *path, int fd)
@@ -296,6 +298,36 @@ static enum gn_err seal_copies(struct saving *s)
     return err || access(s->path, F_OK) == 0 ? err : gn_err_from_errno(errno);
 }
 
+/* Each commit of LMDB changes the file's header, even if the file's time is too coarse to show the commit. */
+static enum gn_err stamp_database(void *data, const char *path, const struct gn_layout_entry *entry)
+{
+    struct saving *s = data;
+    uint8_t header[8192] = {0};
+    struct stat st;
+    if (!is_database(entry) || gn_datadir_join(s->path, s->job->folder, path))
+        return GN_OK;
+    const int fd = open(s->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return GN_OK; /* seal_copy reports the error. */
+    if (fstat(fd, &st) == 0 && read(fd, header, sizeof header) >= 0)
+        s->stamp ^= gn_hash_table(header, sizeof header) + (uint64_t)st.st_mtim.tv_sec * NS_PER_SECOND +
+                    (uint64_t)st.st_mtim.tv_nsec;
+    (void)close(fd);
+    return GN_OK;
+}
+
+/* Stores the databases that a running node is using. Returns GN_E_CHANGED if the node has written to them meanwhile. */
+static enum gn_err seal_live_databases(struct saving *s)
+{
+    (void)snprintf(s->copies, sizeof s->copies, "%s", s->job->folder);
+    enum gn_err err = gn_saved_each(s->copies, stamp_database, s);
+    if (!err)
+        err = gn_saved_each(s->copies, seal_copy, s);
+    if (!err)
+        err = gn_saved_each(s->copies, stamp_database, s);
+    return err || s->stamp == 0 ? err : GN_E_CHANGED;
+}
+
 static enum gn_err seal_settings(struct saving *s)
 {
     char own[PATH_MAX];
@@ -320,7 +352,7 @@ static enum gn_err seal_all(struct saving *s)
     if (!err)
         err = seal_settings(s);
     if (!err && s->job->is_running)
-        err = seal_copies(s);
+        err = s->job->lacks_copies ? seal_live_databases(s) : seal_copies(s);
     if (!err)
         err = gn_saved_each(s->job->folder, seal_live_file, s);
     gn_entry_write_head(end, GN_ENTRY_END, 0);
@@ -355,6 +387,10 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_j
         (void)unlink(file);
         if (err == GN_E_NO_SPACE)
             return fail_backup(why, err, "cannot write", file, "choose a larger disk, or use --no-content");
+        if (err == GN_E_CHANGED && job->lacks_copies)
+            return fail_backup(why, err, "cannot back up", job->folder,
+                               "the node is writing, and its disk has no room for a copy of the databases. Try again, "
+                               "or stop the node first");
         return fail_backup(why, err, "cannot back up", s.path,
                            err == GN_E_NO_MEMORY ? "encrypting a backup needs 64 MiB of free memory" : "");
     }

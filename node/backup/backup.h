@@ -29,6 +29,8 @@ struct gn_backup_job {
     bool new_identity;                       /* A restore creates an identity instead of using the saved one. */
     /* The other fields apply only to saving. */
     bool is_running; /* The databases are read from the copies in GN_BACKUP_COPIES. */
+    /* The running node had no room for the copies. Its own databases are read, and must not change meanwhile. */
+    bool lacks_copies;
     bool no_content; /* The uploads and downloads in the data folder are left out. */
 };
 
