@@ -62,6 +62,11 @@ static enum gn_err check_fields(struct gn_kv_file *f, json_t *object)
 static enum gn_err read_own_entry(struct gn_kv_file *f, struct gn_kv_file_item *out, json_t *object)
 {
     const json_t *encoded = json_object_get(object, "value_base64");
+    if (json_is_true(json_object_get(object, "deleted")) || json_is_true(json_object_get(object, "conflict")) ||
+        json_object_get(object, "key_base64")) {
+        out->warning = "the line has a deletion, a conflict or a binary key from 'kv space leave', and is skipped";
+        return GN_OK;
+    }
     if (check_fields(f, object) || decode_field(&out->key, f->at, json_object_get(object, "key"), false))
         return GN_E_MALFORMED;
     out->ttl_s = (uint64_t)json_integer_value(json_object_get(object, "ttl"));

@@ -385,11 +385,27 @@ static int space_revoke(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+/* The response of an earlier release has no body. */
+static void report_unsent(const struct gn_cli *cli, struct gn_slice body)
+{
+    char path[PATH_MAX];
+    json_t *left = json_loadb((const char *)body.data, body.len, 0, NULL);
+    const double writes = gn_cli_number(left, "writes"), conflicts = gn_cli_number(left, "conflicts");
+    gn_cli_sanitize(path, sizeof path, gn_cli_text(left, "file"));
+    if (left && cli->json)
+        gn_cli_print_json(left);
+    if (*path)
+        gn_cli_warn("%.0f write%s and %.0f conflict%s may exist on no other member, and were saved in %s", writes,
+                    gn_cli_plural(writes), conflicts, gn_cli_plural(conflicts), path);
+    json_decref(left);
+}
+
 /* Leaves a space. Leaving deletes this node's copy of the owner key, which may be the last copy. If this node owns
  * the space, the user is therefore first given a ticket that contains the owner key. */
 static int space_leave(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
+    struct gn_rpc_response response;
     json_t *space = NULL, *answer = NULL;
     int code = get_space(cli, cli->args[1], &space);
     if (!code && strcmp(gn_cli_text(space, "role"), "owner") == 0)
@@ -397,9 +413,12 @@ static int space_leave(struct gn_cli *cli)
     json_decref(space);
     gn_rpc_target_init(&target, "/v1/spaces/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
+    gn_rpc_target_raw(&target, gn_cli_value(cli, "force") ? "?report=1&force=1" : "?report=1");
     if (!code)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, LEAVE_TIMEOUT,
-                              NULL, NULL);
+                              &response, NULL);
+    if (!code)
+        report_unsent(cli, response.body);
     if (!code && answer)
         gn_cli_say(
             cli,
@@ -438,7 +457,7 @@ static const struct action {
     {"writers", " ID", 1, 1, "", space_writers},
     {"revoke", " ID WRITER", 2, 1, "erase force", space_revoke},
     {"rekey", " ID", 1, 1, "without with old-tickets joined-before force dry-run status yes", gn_cli_rekey_space},
-    {"leave", " ID", 1, 1, "", space_leave},
+    {"leave", " ID", 1, 1, "force", space_leave},
     {"name", " NAME ID", 2, 2, "", space_name},
     {"unname", " NAME", 1, 0, "", space_unname},
 };
@@ -543,7 +562,7 @@ static const struct gn_cli_option kv_space_options[] = {
     {"erase", 0, NULL, "with revoke: also remove every entry that the writer has written"},
     {"force", 0, NULL,
      "with revoke: proceed even if no member is reachable; entries that exist only on the writer's node are lost. With "
-     "rekey: proceed although a running member gets no key"},
+     "rekey: proceed although a running member gets no key. With leave: save nothing"},
     GN_CLI_REKEY_OPTIONS("with rekey: "),
     {0},
 };
@@ -566,7 +585,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "  writers ID         list only the invited writers; WRITER is an id or a name from this list\n"
             "  revoke ID WRITER   end a writer's permission to write, but not to read (see 'rekey')\n"
             "  rekey ID           lock a lost device out of all later changes, as 'folder rekey' does\n"
-            "  leave ID           delete this node's replica; the other members keep their replicas\n"
+            "  leave ID           delete this node's replica, after saving unsent writes and conflicts in a file\n"
             "  name NAME ID       give a space a local name, which you can then use in place of its id\n"
             "  unname NAME        remove a name\n"
             "Only members can read a space, unless it is --public.\n"

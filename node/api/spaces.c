@@ -1,5 +1,6 @@
 /* node/api/spaces.c - adapts the functions of node/spaces/spaces.h to the signatures of the control API. */
 #include "node/api/api.h"
+#include "node/spaces/service.h"
 
 static struct gn_spaces *spaces_of(void *node)
 {
@@ -26,14 +27,19 @@ void gn_api_space_revoke(void *node, struct gn_api_call *call, const struct gn_a
     gn_spaces_revoke_with(spaces_of(node), call, (const struct gn_api_space_revocation *)req);
 }
 
-static void space_leave(void *node, struct gn_api_call *call, const struct gn_id *space)
+static void space_leave_with(void *node, struct gn_api_call *call, const struct gn_api_space_leave *req)
 {
     struct gn_node *n = node;
-    const struct gn_id id = *space;
+    const struct gn_id id = req->space;
     const bool was_member = gn_spaces_has(n->spaces, &id);
-    gn_spaces_leave(n->spaces, call, &id);
+    gn_spaces_leave_with(n->spaces, call, req);
     if (was_member && !gn_spaces_has(n->spaces, &id))
         (void)!gn_names_remove(n->names, &id); /* If this fails, the name stays listed and can be removed later. */
+}
+
+static void space_leave(void *node, struct gn_api_call *call, const struct gn_id *space)
+{
+    space_leave_with(node, call, &(struct gn_api_space_leave){.space = *space});
 }
 
 void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req)
@@ -49,5 +55,6 @@ const struct gn_api_ops gn_api_spaces_ops = {
     .space_writers = space_writers,
     .space_revoke = gn_api_space_revoke,
     .space_leave = space_leave,
+    .space_leave_with = space_leave_with,
     .kv_watch = gn_api_kv_watch,
 };

@@ -22,6 +22,10 @@ void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, c
 /* Allows an incomplete or damaged replica to be used as it is, and finishes `call` without a result. */
 void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 
+/* Works like gn_spaces_leave, and finishes `call` with a struct gn_api_space_left. If the unsent data cannot be saved
+ * (unsent.h), the call fails and the node remains a member. */
+void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_leave *req);
+
 struct gn_spaces_storage {
     enum gn_err failure;  /* See gn_spaces_store_failure. */
     size_t locked;        /* The number of locked replicas (repair.h). */

@@ -37,6 +37,7 @@
 #include "node/spaces/sync.h"
 #include "node/spaces/tickets.h"
 #include "node/spaces/unreached.h"
+#include "node/spaces/unsent.h"
 #include "node/spaces/writes.h"
 #include "overlay/sodium_crypto.h"
 
@@ -59,6 +60,7 @@ struct space {
     struct gn_repair repair;
     gn_time_us opened_at;           /* When the space was created, joined or loaded from disk. */
     struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
+    struct gn_api_space_left left;  /* The result of that request. */
     uint64_t mark_change; /* The store's last change, and the time, when the members were last given the fingerprint. */
     gn_time_us mark_at;
     bool reserved;
@@ -786,10 +788,45 @@ void gn_spaces_rekey_state(struct gn_spaces *s, struct gn_api_call *call, const 
 
 /* ---- Leaving a space ---- */
 
+/* On an error, fails the call and returns false. */
+static bool save_unsent(struct space *sp, struct gn_api_call *call)
+{
+    char why[200];
+    const enum gn_err err = gn_unsent_save(&sp->left, sp->replica, sp->members, sp->spaces->path);
+    if (*sp->left.file)
+        GN_LOG(sp->spaces->env.log, GN_LOG_INFO, "spaces.unsent.saved", GN_F_STR("path", sp->left.file));
+    if (!err)
+        return true;
+    (void)snprintf(why, sizeof why,
+                   "cannot save the writes that no other member has: %s. To discard them, use 'kv space leave --force'",
+                   gn_err_text(err));
+    gn_api_fail(call, err, why);
+    return false;
+}
+
+/* Finishes the call and returns true if the replica of `space` is locked. */
+static bool discard_locked(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)
+{
+    const uint32_t number = gn_repair_find_locked(s->store, space);
+    const enum gn_err err = number ? gn_spaces_store_discard(s->store, number) : GN_OK;
+    if (err)
+        fail_call(s, call, err);
+    else if (number)
+        gn_api_done(call, &(struct gn_api_space_left){0});
+    return number != 0;
+}
+
 void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)
 {
-    struct space *sp = need_space(s, call, space);
-    if (!sp)
+    gn_spaces_leave_with(s, call, &(struct gn_api_space_leave){.space = *space});
+}
+
+void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_leave *req)
+{
+    if (req->force && discard_locked(s, call, &req->space))
+        return;
+    struct space *sp = need_space(s, call, &req->space);
+    if (!sp || (!req->force && !sp->reserved && !save_unsent(sp, call)))
         return;
     enum gn_err err = gn_replica_leave(sp->replica);
     if (err) {
@@ -820,11 +857,12 @@ static void remove_space(struct space *sp)
         gn_alarm_within(s->env.tick, GN_SPACES_SOON);
         return;
     }
+    const struct gn_api_space_left left = sp->left;
     free_space(sp);
     if (err)
         fail_call(s, call, err);
     else
-        gn_api_done(call, NULL);
+        gn_api_done(call, &left);
 }
 
 /* ---- Periodic work ---- */

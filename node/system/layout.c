@@ -24,6 +24,7 @@ static const struct gn_layout_entry layout[] = {
     {.name = "network.id", .kind = GN_LAYOUT_FILE},
     {.name = "network.rotation", .kind = GN_LAYOUT_FILE},
     {.name = "secrets.path", .kind = GN_LAYOUT_FILE},
+    {.name = "*.jsonl", .kind = GN_LAYOUT_FILE}, /* The unsent writes of spaces that the node has left. */
     {.name = "store", .kind = GN_LAYOUT_DATABASE},
     {.name = "spaces", .kind = GN_LAYOUT_DATABASE},
     {.name = "folders", .kind = GN_LAYOUT_DATABASES},

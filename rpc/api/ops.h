@@ -196,6 +196,7 @@
     /* These two operations accept the id of a space or of a folder. */ \
     REQUEST(rekey, struct gn_api_rekey, struct gn_api_rekey_report) \
     REQUEST(rekey_state, struct gn_id, struct gn_api_rekey_report) \
+    REQUEST(space_leave_with, struct gn_api_space_leave, struct gn_api_space_left) \
     REQUEST(kv_conflicts, struct gn_api_kv_conflict_list, struct gn_api_kv_conflicts) \
     REQUEST(kv_dismiss, struct gn_api_kv_dismiss, struct gn_api_kv_dismissed) \
     REQUEST(access_readmit, struct gn_id, void)

@@ -60,6 +60,16 @@ struct gn_api_replicas {
     size_t len;
 };
 
+struct gn_api_space_leave {
+    struct gn_id space;
+    bool force; /* Saves nothing, and also deletes a replica that damage has locked. */
+};
+/* The data that no other member was known to have. */
+struct gn_api_space_left {
+    char file[4096]; /* The path of the file that holds the data, or "" if there was none. */
+    uint64_t writes, conflicts;
+};
+
 struct gn_api_space_member {
     struct gn_id space, peer;
 };

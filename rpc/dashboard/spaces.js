@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { Changes } from "./changes.js";
 import { conflicts } from "./conflicts.js";
-import { h, text, attribute, act, copyButton, field, toast, confirm } from "./dom.js";
+import { h, text, attribute, act, copyButton, field, toast, confirm, showDialog } from "./dom.js";
 import { ago, short, span } from "./format.js";
 import { keys } from "./keys.js";
 import { renameButton } from "./names.js";
@@ -126,8 +126,9 @@ class View {
     const leave = h("button", { type: "button", class: "quiet" }, "Leave this space");
     leave.addEventListener("click", act(leave, async () => {
       const owned = space.role === "owner" ? " This node owns the space. Without another owner, nobody can add or revoke writers. To regain ownership later, create and save an Owner ticket first." : "";
-      if (!confirm(`Leave this space? This node's replica will be deleted. Other members keep their replicas.${owned}`)) return;
-      await api.ask("DELETE", `/v1/spaces/${space.id}`);
+      if (!confirm(`Leave this space? This node's replica will be deleted. Writes that no other member has are saved in a file.${owned}`)) return;
+      const { file } = await api.ask("DELETE", `/v1/spaces/${space.id}?report=1`);
+      if (file) showDialog("Unsent writes", "", h("p", {}, "The writes and conflicts that may exist on no other member were saved in ", h("code", {}, file), " on the node's machine."));
       this.onLeft();
     }));
     const who = writers(space);

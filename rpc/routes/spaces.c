@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "rpc/api/replicas.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/access.h"
 
@@ -105,14 +106,47 @@ static void begin_revoke(struct gn_rpc_task *t, void *request)
         GN_RPC_CALL(t, space_revoke, &req->revocation.base, req->report ? on_revoked : gn_rpc_respond, NULL);
 }
 
+struct leave_request {
+    struct gn_api_space_leave base;
+    bool report;
+};
+
+static GN_JSON_TABLE(leave_json, struct leave_request, NULL, GN_FIELD_AS("space", base.space, GN_IN_PATH),
+                     GN_FIELD_AS("force", base.force, GN_IN_QUERY), GN_FIELD(report, GN_IN_QUERY));
+
+static json_t *write_unsent_file(const void *object)
+{
+    const struct gn_api_space_left *left = object;
+    return *left->file ? gn_json_text(left->file) : json_null();
+}
+
+static GN_JSON_TABLE(left_json, struct gn_api_space_left, NULL,
+                     GN_FIELD_COMPUTED("file", GN_TYPE_STRING, .write = write_unsent_file, GN_NULLABLE),
+                     GN_FIELD(writes), GN_FIELD(conflicts));
+
+static void on_left(struct gn_rpc_task *t, const void *result)
+{
+    gn_rpc_task_json(t, 200, gn_json_write(left_json, result), NULL, 0);
+}
+
+static void begin_leave(struct gn_rpc_task *t, void *request)
+{
+    const struct leave_request *req = request;
+    if (req->report || req->base.force)
+        GN_RPC_CALL(t, space_leave_with, &req->base, req->report ? on_left : gn_rpc_respond, NULL);
+    else
+        GN_RPC_CALL(t, space_leave, &req->base.space, gn_rpc_respond, NULL);
+}
+
 const struct gn_rpc_route gn_rpc_spaces_routes[] = {
     {GN_HTTP_GET, "/v1/spaces", "List the spaces that this node replicates", .right = GN_RPC_RIGHT_ANY,
      GN_RPC_PLAIN(spaces, gn_json_none, spaces_json), .on_result = on_listed},
     {GN_HTTP_POST, "/v1/spaces",
      "Create a replicated space, or join a space with a ticket. Only members can read a space, unless it is public",
      .op = GN_RPC_OP(space_new), .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
-    {GN_HTTP_DELETE, "/v1/spaces/{space}", "Leave a space and delete the local replica",
-     GN_RPC_PLAIN(space_leave, space_id_json, gn_json_none), .status = 204},
+    {GN_HTTP_DELETE, "/v1/spaces/{space}",
+     "Leave a space and delete the local replica. Unsent writes and conflicts are first saved in the data folder",
+     .op = GN_RPC_OP(space_leave), .request = leave_json, .status = 204, .begin = begin_leave},
     {GN_HTTP_POST, "/v1/spaces/{space}/tickets",
      "Create a ticket that lets another node join a space. Anyone who has the ticket can read the space, unless the "
      "ticket is storage-only",

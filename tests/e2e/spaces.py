@@ -186,6 +186,15 @@ def an_owner_who_leaves_is_told_and_can_come_back():
         ticket = told.stderr.decode().split("'")[1]
         check(owner.cli("kv", "space", "join", ticket).stdout.decode().strip() == space, "the ticket that was told is of no use")
         check(join(owner, space, writer), "who came back does not own it")
+        writer.stop()
+        put(owner, space, "unsent", "only here")
+        owner.cli("kv", "del", "k", "--space", space)
+        told = owner.cli("kv", "space", "leave", space, "--json")
+        saved = json.loads(told.stdout)["file"]
+        check(told.returncode == 0 and saved in told.stderr.decode() and os.stat(saved).st_mode & 0o777 == 0o600, f"{told}")
+        other = owner.json("POST", "/v1/spaces", {})["id"]
+        check(b"deletion" in owner.cli("kv", "import", saved, "--space", other).stderr, "the deletion is not reported")
+        check(owner.cli("kv", "get", "unsent", "--space", other).stdout.strip() == b"only here", "the write is lost")
 
 
 def who_joins_and_reaches_nobody_is_told_why():

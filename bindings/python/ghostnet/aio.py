@@ -383,9 +383,11 @@ class Space:
                           query={"erase": int(erase), "force": int(force), "report": 1})
         return decode(Revocation, await self._http.call(request))
 
-    async def leave(self) -> None:
-        """Leaves the space and deletes the local replica."""
-        await self._http.call(Request("DELETE", "/v1/spaces/{space}", self.id))
+    async def leave(self, force: bool = False) -> str | None:
+        """Leaves the space and deletes the local replica. Unless `force` is true, the node first saves its unsent writes and its
+        conflicts in a file. Returns the path of that file, or None."""
+        left = await self._http.call(Request("DELETE", "/v1/spaces/{space}", self.id, query={"force": int(force), "report": 1}))
+        return str(left["file"]) if left and left["file"] else None
 
 
 def _folder_info(document: dict[str, Any]) -> FolderInfo:

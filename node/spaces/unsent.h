@@ -1,0 +1,18 @@
+/* node/spaces/unsent.h - saves the data that may exist only in this replica, before the node leaves the space.
+ *
+ * The file has the JSON lines of `kv export`, which docs/reference/spaces.md describes under "Leaving". Confirmations
+ * are not stored, so after a restart all of this node's writes count as unsent until a sync has succeeded.
+ */
+#ifndef GN_NODE_SPACES_UNSENT_H
+#define GN_NODE_SPACES_UNSENT_H
+
+#include "node/spaces/members.h"
+#include "node/spaces/store.h"
+#include "rpc/api/replicas.h"
+
+/* Writes the unconfirmed entries and all conflicts to a new, durable file with mode 0600 in the parent of
+ * `store_folder`. Creates no file if there is nothing to save, or after an error. */
+GN_MUST_CHECK enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *replica,
+                                         const struct gn_members *members, const char *store_folder);
+
+#endif
