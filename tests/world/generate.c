@@ -916,6 +916,26 @@ static void add_services(struct generator *g)
         add_topic(g, i);
 }
 
+/* A node's files are damaged, or the node leaves a space and returns, shortly after some of its writes. */
+static void add_losses(struct generator *g)
+{
+    const bool leaves = chance(g, 30);
+    for (size_t i = g->plan->len, left = 4; i-- > 0 && left > 0;) {
+        const struct action a = g->plan->actions[i];
+        const bool is_put = strcmp(a.verb->name, "put") == 0 || strcmp(a.verb->name, "put-many") == 0;
+        if ((!is_put && strcmp(a.verb->name, "edit") != 0) || !chance(g, 25))
+            continue;
+        const unsigned at_ms = a.at_ms + delay(g, 20000), bits = PICK(g, 1, 4, 16);
+        left--;
+        if (leaves && is_put) {
+            add(g, at_ms, "leave node=%u space=%u", a.args[0], a.args[1]);
+            add(g, at_ms + 100 + delay(g, 30000), "join node=%u space=%u", a.args[0], a.args[1]);
+        } else {
+            add(g, at_ms, "flip node=%u file=%s bits=%u", a.args[0], PICK_WORD(g, "database", "database", "log"), bits);
+        }
+    }
+}
+
 static void generate_any_plan(struct plan *out, uint64_t seed, unsigned nodes, bool always_meets)
 {
     struct generator generator = {.plan = out}, *g = &generator;
@@ -949,6 +969,8 @@ static void generate_any_plan(struct plan *out, uint64_t seed, unsigned nodes, b
     if (chance(g, 3))
         add(g, g->plan->actions[g->plan->len - 1].at_ms + 1000, "power-cuts node=%u batches=20",
             1 + below(g, g->nodes - 1));
+    else if (chance(g, 30))
+        add_losses(g);
 }
 
 void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)

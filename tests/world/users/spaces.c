@@ -12,6 +12,7 @@
 #define ID_MAX 64U
 #define MARK_MAX 80U
 #define FILLERS_MAX 90U
+#define SOME_MEMBER MACHINES_MAX /* The holder of a write that a leaving node did not save. */
 #define BULK_MAX 2048U
 
 enum right { RIGHT_WRITE, RIGHT_READ, RIGHT_KEEP };
@@ -31,7 +32,7 @@ struct member {
 
 struct space {
     char id[ID_MAX]; /* Empty until the space has been created. */
-    bool requested, sealed;
+    bool requested, sealed, has_lost_replica;
     struct member members[MACHINES_MAX];
     struct history history;
 };
@@ -191,6 +192,8 @@ static void run_join(struct action *a)
 static void forget_replica(struct member *m, gn_time_us since)
 {
     history_forget(&m->space->history, m->node, since);
+    history_forget(&m->space->history, SOME_MEMBER, 0);
+    m->space->has_lost_replica |= m->invited;
     if (m->joined_at >= since)
         m->joined_at = 0;
     for (unsigned i = 0; m->node == m->space->history.owner && i < MACHINES_MAX; i++) {
@@ -202,12 +205,22 @@ static void forget_replica(struct member *m, gn_time_us since)
     }
 }
 
+/* A current write that the node has not saved in a file must remain in the space. The node's knowledge of the other
+ * members can be outdated if a replica was lost before. */
 static void on_left(void *context, const struct response *r)
 {
     struct member *m = context;
-    (void)r;
+    struct history *h = &m->space->history;
+    const char *file = text_field(r->json, "file");
+    const bool is_informed = r->status == 200 && !m->space->has_lost_replica;
     m->is_leaving = false;
     forget_replica(m, 0);
+    for (unsigned key = 0; is_informed && key < KEYS_MAX; key++) {
+        char version[40];
+        snprintf(version, sizeof version, "\"version\":%" PRIu64, m->view[key]);
+        if (m->view[key] != 0 && !(*file && disk_find_text(file, version)))
+            history_add_sighting(h, SOME_MEMBER, key, m->view[key]);
+    }
 }
 
 static void run_leave(struct action *a)
@@ -216,7 +229,7 @@ static void run_leave(struct action *a)
     if (m->joined_at == 0 || m->node == m->space->history.owner || !nodes_is_up(m->node))
         return;
     m->is_leaving = true;
-    client_send(&(struct call){.node = m->node, .on_done = on_left, .context = m}, "DELETE /v1/spaces/%s",
+    client_send(&(struct call){.node = m->node, .on_done = on_left, .context = m}, "DELETE /v1/spaces/%s?report=1",
                 m->space->id);
 }
 
