@@ -182,7 +182,7 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
         uint8_t place[GN_KV_PLACE];
         enum gn_err err = gn_replica_next_row(r, &row, check->from);
         if (err) {
-            check->active = false; /* If the store is damaged, the check is retried at the next start. */
+            check->active = false; /* If the store is damaged, the check starts again after the repair. */
             if (err == GN_E_NOT_FOUND)
                 end_check(r);
             return GN_REPLICA_CHECKED;

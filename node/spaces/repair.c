@@ -98,13 +98,19 @@ static void start_refill(struct gn_repair *r)
     gn_replica_request_sync(r->replica);
 }
 
-void gn_repair_load(struct gn_repair *r, struct gn_replica *replica, struct gn_members *members)
+bool gn_repair_is_marked(const struct gn_replica *replica)
 {
     struct gn_slice note;
+    return gn_replica_note(replica, &note, GN_SPACE_INFO_DAMAGED) == GN_OK && note.len > 0;
+}
+
+void gn_repair_load(struct gn_repair *r, struct gn_replica *replica, struct gn_members *members)
+{
     *r = (struct gn_repair){.replica = replica, .members = members};
-    if (gn_replica_note(replica, &note, GN_SPACE_INFO_DAMAGED) || note.len == 0)
+    if (!gn_repair_is_marked(replica))
         return;
     log_for_space(r, GN_LOG_WARN, "spaces.damaged");
+    gn_replica_renew_author(replica); /* A new write has not seen the lost writes of this node. */
     gn_losers_invalidate(gn_replica_losers(replica));
     start_refill(r);
 }
@@ -139,9 +145,11 @@ enum gn_err gn_repair_accept(struct gn_repair *r)
     enum gn_err err = gn_replica_set_urgent_note(r->replica, GN_SPACE_INFO_DAMAGED, gn_slice_of(NULL, 0));
     if (!err)
         err = gn_spaces_store_commit(gn_replica_store(r->replica));
-    if (!err)
-        r->phase = GN_REPAIR_INTACT;
-    return err;
+    if (err)
+        return err;
+    r->phase = GN_REPAIR_INTACT;
+    gn_replica_request_sync(r->replica); /* Other members may be waiting for a complete replica. */
+    return GN_OK;
 }
 
 /* ---- Locked replicas ---- */

@@ -28,6 +28,8 @@ bool gn_repair_store(struct gn_spaces_store *store, gn_time_us *retry_at, const 
 void gn_repair_load(struct gn_repair *r, struct gn_replica *replica, struct gn_members *members);
 void gn_repair_tick(struct gn_repair *r);
 bool gn_repair_is_damaged(const struct gn_repair *r);
+/* Works like gn_repair_is_damaged, but reads the stored state. */
+bool gn_repair_is_marked(const struct gn_replica *replica);
 /* Records on disk that the replica no longer waits for a refill. Does nothing if it does not wait. */
 GN_MUST_CHECK enum gn_err gn_repair_accept(struct gn_repair *r);
 

@@ -463,8 +463,8 @@ enum gn_err gn_spaces_reserve(struct gn_spaces *s, const struct gn_id *space, st
 {
     struct space *sp = find_space(s, space);
     enum gn_err err = sp ? gn_replica_set_urgent_note(sp->replica, GN_SPACES_NOTE_RESERVED, settings) : GN_E_NOT_FOUND;
-    if (!err)
-        err = gn_spaces_store_commit(s->store);
+    if (!err) /* This bypasses the log, whose loss would turn a folder into an ordinary space. */
+        err = gn_replica_commit_rights(sp->replica);
     if (!err)
         sp->reserved = gn_replica_older(sp->replica)->avoids_groups = true;
     if (!err)

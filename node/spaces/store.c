@@ -887,6 +887,7 @@ enum gn_err gn_replica_leave(struct gn_replica *r)
     enum gn_err err = open_reserve_batch(r->store);
     if (err)
         return err;
+    gn_lmdb_space_bypass_log(r->store->db);
     err = gn_lmdb_space_set_info(r->store->db, r->number, NOTE_TICKET, gn_slice_of(NULL, 0));
     if (err)
         gn_spaces_store_fail(r->store, err);

@@ -182,6 +182,7 @@ static bool audit_row(void *data, struct gn_slice key, struct gn_slice value)
         expect_index_rows(a, key, &row.entry);
         break;
     case GN_SPACE_ROW_METADATA:
+        a->out->has_mirror |= a->table == GN_SPACE_SYSTEM;
         a->mirror ^= gn_load_u64(value.data); /* A row and its mirror have the same checksum. */
         break;
     case GN_SPACE_ROW_RECORD:

@@ -34,6 +34,7 @@ struct gn_space_audit {
     /* These two differences need not be damage. Two entries can have the same name, and earlier releases maintain no
      * mirror rows. */
     bool names_differ, mirror_differs;
+    bool has_mirror;      /* True if any mirror row is intact. */
     bool has_format_1;    /* True if GN_SPACE_ENTRIES holds entries. */
     uint32_t format;      /* 0 if the row "format" is damaged. */
     uint64_t epoch;       /* The epoch of the log, or 0 if there is none. */

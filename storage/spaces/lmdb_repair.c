@@ -249,11 +249,12 @@ static enum gn_err index_record_row(struct repair *r, struct gn_slice key, struc
     return len > 0 ? put_row(r, GN_SPACE_SYSTEM, gn_slice_of(due, len), gn_slice_str("")) : GN_OK;
 }
 
-/* Returns true if rows may be missing of which nothing shows the space. */
+/* Returns true if any space may have lost rows. */
 static bool has_unknown_loss(const struct repair *r)
 {
     const bool *has_damage = r->audit.has_damage;
     return r->has_log_gap || r->log.loaded.has_torn_end || has_damage[GN_SPACE_SYSTEM] ||
+           (has_damage[GN_SPACE_INFO] && (r->audit.is_inconsistent || !r->audit.has_mirror)) ||
            (has_damage[GN_SPACE_ENTRIES] && (has_damage[GN_SPACE_CHANGES] || r->audit.has_format_1));
 }
 
@@ -324,7 +325,7 @@ static void set_aside(const struct repair *r, const char *name, const char *copy
 static enum gn_err replace_database(struct repair *r)
 {
     char from[PATH_MAX], to[PATH_MAX];
-    if (r->has_loss || r->audit.has_damage[GN_SPACE_INFO]) {
+    if (r->has_loss) {
         set_aside(r, DATABASE, "damaged.mdb");
         set_aside(r, GN_SPACE_LOG_FILE, "damaged.log");
     }

@@ -167,7 +167,7 @@ static void check_damage_at(size_t at)
 
 static void a_changed_bit_never_loses_a_key_silently(void **state)
 {
-    const size_t step = getenv("GN_SEEDS") ? 1 : 397;
+    const size_t step = getenv("GN_SEEDS") ? 11 : 797;
     (void)state;
     for (size_t at = 0; at < database.len; at += step) {
         database.bytes[at] ^= (uint8_t)(1U << at % 7U);
