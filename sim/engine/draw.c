@@ -14,12 +14,19 @@ uint64_t gn_draw_mix(uint64_t x)
     return x ^ (x >> 32U);
 }
 
+uint64_t gn_draw_stream(uint64_t seed, uint32_t node, enum gn_draw_purpose purpose)
+{
+    return gn_draw_mix(gn_draw_mix(seed + GOLDEN) ^ ((uint64_t)node << 8U | (uint64_t)purpose));
+}
+
+uint64_t gn_draw_at(uint64_t stream, uint64_t counter)
+{
+    return gn_draw_mix(stream + GOLDEN * (counter + 1U));
+}
+
 uint64_t gn_draw(uint64_t seed, uint32_t node, enum gn_draw_purpose purpose, uint64_t counter)
 {
-    uint64_t x = gn_draw_mix(seed + GOLDEN);
-
-    x = gn_draw_mix(x ^ ((uint64_t)node << 8U | (uint64_t)purpose));
-    return gn_draw_mix(x + GOLDEN * (counter + 1U));
+    return gn_draw_at(gn_draw_stream(seed, node, purpose), counter);
 }
 
 uint32_t gn_draw_below(uint64_t draw, uint32_t bound)

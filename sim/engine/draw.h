@@ -23,6 +23,9 @@ enum gn_draw_purpose {
 
 /* Returns a uniformly distributed 64-bit number. */
 uint64_t gn_draw(uint64_t seed, uint32_t node, enum gn_draw_purpose purpose, uint64_t counter);
+/* These functions are the two steps of gn_draw, for a loop in which only the counter changes. */
+uint64_t gn_draw_stream(uint64_t seed, uint32_t node, enum gn_draw_purpose purpose);
+uint64_t gn_draw_at(uint64_t stream, uint64_t counter);
 /* Maps a random number to the range [0, bound). `bound` must be positive. */
 uint32_t gn_draw_below(uint64_t draw, uint32_t bound);
 /* Returns the position of `node` in a random order of the nodes 0 to `nodes` - 1. `key` is a random number that selects

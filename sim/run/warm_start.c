@@ -2,86 +2,66 @@
  *
  * Each bucket is filled with nodes that are spread evenly over its id range, which is the state that lookups and
  * prefix-based selection reach over time. The round-trip times of the contacts are taken from the latency model.
+ *
+ * A large network needs hundreds of insertions per node, so the loops are arranged to avoid and to overlap cache
+ * misses.
  */
-#include "base/prefetch.h"
 #include "base/slice.h"
 #include "overlay/kad/table.h"
 #include "sim/engine/draw.h"
 #include "sim/run/state.h"
 
-/* Number of contacts that are inserted as one batch. It is the largest batch that gn_book_expect accepts. */
-#define GROUP 16U
 /* Number of random nodes that are considered for each routing table entry. The node with the lowest latency is kept. */
 #define TRIES 4U
 
 struct warm_start {
     struct gn_sim *s;
-    struct gn_oracle all;
-    /* A copy of each node's contact, because a simulation thread must not read the data of another thread's nodes. */
-    struct gn_contact *contacts;
+    struct gn_oracle up;  /* The running nodes. */
+    struct gn_oracle all; /* The running nodes that are DHT servers. */
+    /* The next two arrays are in the order of `all`, which is sorted by id. */
+    uint32_t *places;
+    gn_book_handle *contacts; /* The references of the first shard, then those of the second shard, and so on. */
     bool calm;
 };
 
-/* Draws up to TRIES nodes from entries[first..end), and returns the index of the one with the lowest latency from
- * node `place`. */
-static uint32_t pick_near(const struct warm_start *w, uint32_t place, size_t first, size_t end)
-{
-    gn_time_us best = GN_TIME_NEVER;
-    uint32_t near = 0;
-
-    for (unsigned i = 0; i < TRIES && i < end - first; i++) {
-        size_t at = first + gn_draw_below(gn_sim_draw(w->s, place), (uint32_t)(end - first));
-        uint32_t other = w->all.entries[at].place;
-        gn_time_us delay = gn_world_distance(w->s->world, place, other);
-        if (delay < best) {
-            best = delay;
-            near = other;
-        }
-    }
-    return near;
-}
-
-/* A batch of contacts to insert. Each insertion causes three dependent cache misses, so the batch is prefetched
- * together. */
-struct group {
-    size_t len;
-    uint32_t others[GROUP];
-};
-
-static void introduce_group(const struct warm_start *w, uint32_t place, struct group *g)
-{
-    struct gn_contact contacts[GROUP];
-
-    for (size_t i = 0; i < g->len; i++) {
-        contacts[i] = w->contacts[g->others[i]];
-    }
-    gn_world_expect(w->s->world, place, contacts, g->len);
-    for (size_t i = 0; i < g->len; i++) {
-        gn_world_introduce(w->s->world, place, g->others[i], &contacts[i]);
-    }
-    g->len = 0;
-}
-
-/* Fills one bucket with nodes from entries[first..end). */
+/* Fills one bucket with nodes from entries[first..end). Picks one node from each of `count` equal subranges. */
 static void fill_bucket(const struct warm_start *w, uint32_t place, unsigned bucket, size_t first, size_t end)
 {
-    size_t size = end - first, cap = gn_table_bucket_cap(bucket), count = size < cap ? size : cap;
-    struct group g = {.len = 0};
+    const uint32_t size = (uint32_t)(end - first), cap = gn_table_bucket_cap(bucket), count = size < cap ? size : cap;
+    const gn_book_handle *references = w->contacts + gn_world_shard_of(w->s->world, place) * w->all.len;
+    const uint64_t stream = gn_draw_stream(w->s->head.seed, place, GN_DRAW_WORKLOAD);
+    uint32_t ranks[GN_TABLE_WIDEST * TRIES], others[GN_TABLE_WIDEST * TRIES], delays[GN_TABLE_WIDEST * TRIES];
+    gn_book_handle contacts[GN_TABLE_WIDEST];
 
-    for (size_t i = 0; i < count; i++) { /* Pick one node from each of `count` equal subranges. */
-        size_t from = size * i / count, to = size * (i + 1U) / count;
-        uint32_t other = pick_near(w, place, first + from, first + to);
-        gn_prefetch(&w->contacts[other], sizeof w->contacts[other]);
-        g.others[g.len++] = other;
-        if (g.len == GROUP || i + 1U == count) {
-            introduce_group(w, place, &g);
-        }
+    if (count == 0) {
+        return;
     }
+    for (uint32_t i = 0, from = 0; i < count; i++) {
+        uint32_t width = size * (i + 1U) / count - from, rank = 0;
+        for (uint32_t j = 0; j < TRIES; j++) {
+            if (j < width) {
+                rank = (uint32_t)first + from + gn_draw_below(gn_draw_at(stream, w->s->places[place].draws++), width);
+            }
+            ranks[i * TRIES + j] = rank;
+            others[i * TRIES + j] = w->places[rank];
+        }
+        from += width;
+    }
+    gn_world_distances(w->s->world, delays, place, others, (size_t)count * TRIES);
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t best = UINT64_MAX; /* The upper half is the delay, and the lower half is the index. */
+        for (uint32_t j = i * TRIES; j < (i + 1U) * TRIES; j++) {
+            uint64_t candidate = (uint64_t)delays[j] << 32U | j;
+            best = candidate < best ? candidate : best;
+        }
+        others[i] = others[(uint32_t)best];
+        contacts[i] = references[ranks[(uint32_t)best]];
+    }
+    gn_world_introduce(w->s->world, place, others, contacts, count);
 }
 
-static void fill_table(const struct warm_start *w, uint32_t place)
+static void fill_table(const struct warm_start *w, uint32_t place, uint64_t head)
 {
-    uint64_t head = gn_load_u64(w->contacts[place].id.b);
     size_t first, end;
 
     for (unsigned bucket = 0; bucket < 64U; bucket++) {
@@ -96,52 +76,75 @@ static void fill_table(const struct warm_start *w, uint32_t place)
     }
 }
 
+/* Visits the nodes in the order of their ids, because neighbours choose from the same contacts. */
 static void fill_tables(void *ctx, unsigned shard)
 {
     const struct warm_start *w = ctx;
-    const struct gn_world *world = w->s->world;
 
-    for (uint32_t i = 0; i < w->s->head.nodes; i++) {
-        if (gn_world_shard_of(world, i) == shard && gn_world_is_up(world, i)) {
-            fill_table(w, i);
-            gn_world_warm_start(w->s->world, i, w->calm, (uint32_t)w->all.len);
+    for (size_t i = 0; i < w->up.len; i++) {
+        const struct gn_oracle_entry *node = &w->up.entries[i];
+        if (gn_world_shard_of(w->s->world, node->place) == shard) {
+            fill_table(w, node->place, node->head);
+            gn_world_warm_start(w->s->world, node->place, w->calm, (uint32_t)w->all.len);
         }
     }
 }
 
-static enum gn_err list_all(struct warm_start *w)
+static enum gn_err list_nodes(struct gn_sim *s, struct gn_oracle *out, bool only_servers)
 {
-    const struct gn_world *world = w->s->world;
-    enum gn_err err = w->contacts ? GN_OK : GN_E_NO_MEMORY;
+    enum gn_err err = GN_OK;
 
-    gn_oracle_cluster_begins(&w->all);
-    for (uint32_t i = 0; err == GN_OK && i < w->s->head.nodes; i++) {
-        w->contacts[i] = *gn_world_contact(world, i);
-        if (gn_world_is_up(world, i) && gn_overlay_is_server(gn_world_overlay(world, i))) {
-            err = gn_oracle_add(&w->all, &w->contacts[i].id, i);
+    gn_oracle_cluster_begins(out);
+    for (uint32_t i = 0; err == GN_OK && i < s->head.nodes; i++) {
+        if (gn_world_is_up(s->world, i) && (!only_servers || gn_overlay_is_server(gn_world_overlay(s->world, i)))) {
+            err = gn_oracle_add(out, &gn_world_contact(s->world, i)->id, i);
         }
     }
-    gn_oracle_cluster_ends(&w->all);
+    gn_oracle_cluster_ends(out);
+    return err;
+}
+
+/* Adds each server to the address books only once, and then fills the tables. Because the servers are added in the
+ * order of their ids, the contacts of a reply are later close together in memory. */
+static enum gn_err introduce_servers(struct warm_start *w)
+{
+    const struct gn_alloc *alloc = &w->s->meter.alloc;
+    const size_t len = w->all.len, total = len * gn_world_shards(w->s->world);
+    size_t held = 0;
+
+    w->places = gn_alloc_zeroed(alloc, len + 1U, sizeof *w->places);
+    w->contacts = gn_alloc_zeroed(alloc, total + 1U, sizeof *w->contacts);
+    enum gn_err err = w->places && w->contacts ? GN_OK : GN_E_NO_MEMORY;
+    for (; err == GN_OK && held < total; held++) {
+        w->places[held % len] = w->all.entries[held % len].place;
+        err = gn_world_hold_contact(w->s->world, &w->contacts[held], (unsigned)(held / len), w->places[held % len]);
+    }
+    if (err == GN_OK) {
+        gn_world_share(w->s->world, fill_tables, w);
+    }
+    for (size_t i = 0; i < held; i++) {
+        gn_world_drop_contact(w->s->world, (unsigned)(i / len), w->contacts[i]);
+    }
+    gn_alloc_free(alloc, w->contacts);
+    gn_alloc_free(alloc, w->places);
     return err;
 }
 
 enum gn_err gn_sim_warm(struct gn_sim *s)
 {
-    struct warm_start w = {.s = s,
-                           .contacts = gn_alloc_zeroed(&s->meter.alloc, s->head.nodes, sizeof *w.contacts),
-                           .calm = s->head.warm_up == 0};
+    struct warm_start w = {.s = s, .calm = s->head.warm_up == 0};
 
+    gn_oracle_init(&w.up, &s->meter.alloc);
     gn_oracle_init(&w.all, &s->meter.alloc);
-    enum gn_err err = list_all(&w);
-    if (err == GN_OK) {
-        gn_world_share(s->world, fill_tables, &w);
-    }
+    enum gn_err err = list_nodes(s, &w.up, false);
+    err = err == GN_OK ? list_nodes(s, &w.all, true) : err;
+    err = err == GN_OK ? introduce_servers(&w) : err;
     gn_oracle_cluster_begins(&s->oracle);
     for (uint32_t i = 0; err == GN_OK && i < s->head.nodes; i++) {
         err = gn_world_is_up(s->world, i) ? gn_sim_grown(s, i) : GN_OK;
     }
     gn_oracle_cluster_ends(&s->oracle);
     gn_oracle_fini(&w.all);
-    gn_alloc_free(&s->meter.alloc, w.contacts);
+    gn_oracle_fini(&w.up);
     return err;
 }

@@ -19,6 +19,7 @@ gn_time_us gn_cities_rtt(uint32_t a, uint32_t b)
     if (a == b) {
         return 0;
     }
-    const char *pair = a > b ? gn_cities_table[a] + (size_t)b * 2U : gn_cities_table[b] + (size_t)a * 2U;
+    const uint32_t row = a > b ? a : b, column = a + b - row; /* This form needs no branch. */
+    const char *pair = gn_cities_table[row] + (size_t)column * 2U;
     return (gn_time_us)(base64_digit(pair[0]) * 64U + base64_digit(pair[1])) * 125U;
 }

@@ -19,6 +19,7 @@
 #include "base/time.h"
 #include "overlay/env.h"
 #include "overlay/io.h"
+#include "overlay/kad/address_book.h"
 #include "overlay/overlay.h"
 #include "sim/world/clock.h"
 #include "sim/world/disk.h"
@@ -244,17 +245,23 @@ void gn_world_leave(struct gn_world *w, uint32_t place);
 /* Switches to a different random sequence, selected by `number`, for packet loss, delays, disk faults and the nodes'
  * own decisions. Ids, locations, NATs and partition groups do not change. */
 void gn_world_reseed(struct gn_world *w, uint64_t number);
-/* Prefetches the memory that gn_world_introduce will need to add these contacts to the node with index `place`. */
-void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len);
-/* Adds `contact`, which is node `other`, to the routing table of node `place`, as if it had just responded. Both
- * nodes must be up. May be called from a gn_world_share job. */
-void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact);
+/* Adds the contact of node `place` to the address book of a shard, and sets *out to a new reference. */
+GN_MUST_CHECK enum gn_err gn_world_hold_contact(struct gn_world *w, gn_book_handle *out, unsigned shard,
+                                                uint32_t place);
+/* Drops a reference from gn_world_hold_contact. `contact` may be 0. */
+void gn_world_drop_contact(struct gn_world *w, unsigned shard, gn_book_handle contact);
+/* Adds the nodes `others` to the routing table of node `place`, as if they had just responded. `contacts` has their
+ * references in the shard of `place`. All nodes must be up. May be called from a gn_world_share job. */
+void gn_world_introduce(struct gn_world *w, uint32_t place, const uint32_t *others, const gn_book_handle *contacts,
+                        size_t len);
 #define GN_WORLD_REGION_MAX 32U
 /* Writes the name of a node's region, or "other" if the node is in none of the regions. In a world without regions,
  * writes the node's city, or its row of the latency table, such as "site2". */
 void gn_world_name_region(const struct gn_world *w, char out[GN_WORLD_REGION_MAX], uint32_t place);
 /* Returns the one-way delay between two simulated nodes, without jitter. */
 gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t to);
+/* Computes gn_world_distance for `len` destinations, which is faster than separate calls. */
+void gn_world_distances(const struct gn_world *w, uint32_t *out_us, uint32_t from, const uint32_t *to, size_t len);
 /* Sets a node's maintenance timers to random phases, as if the node had been up for hours. `calm` means that there
  * was no churn in that time. May be called from a gn_world_share job. `servers` becomes the node's estimate of the
  * network size. */

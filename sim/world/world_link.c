@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "overlay/msg/msg.h"
 #include "sim/engine/draw.h"
 #include "sim/world/world_state.h"
@@ -76,6 +77,16 @@ gn_time_us gn_world_distance(const struct gn_world *w, uint32_t from, uint32_t t
 {
     return gn_latency_one_way(&w->latency, spot_of(w, from), spot_of(w, to)) + w->sites[from].access_us +
            w->sites[to].access_us;
+}
+
+void gn_world_distances(const struct gn_world *w, uint32_t *out_us, uint32_t from, const uint32_t *to, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        gn_prefetch(&w->sites[to[i]], 1);
+    }
+    for (size_t i = 0; i < len; i++) {
+        out_us[i] = (uint32_t)gn_world_distance(w, from, to[i]);
+    }
 }
 
 gn_time_us gn_world_delay(const struct gn_world *w, uint32_t a, uint32_t b, uint64_t draw)

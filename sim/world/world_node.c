@@ -267,29 +267,35 @@ void gn_world_each_record(const struct gn_world *w, uint32_t place, gn_disk_visi
 
 /* ---- Warm start, clock changes and waking ---- */
 
-void gn_world_expect(const struct gn_world *w, uint32_t place, const struct gn_contact *contacts, size_t len)
+enum gn_err gn_world_hold_contact(struct gn_world *w, gn_book_handle *out, unsigned shard, uint32_t place)
 {
-    gn_book_expect(&gn_world_shard(w, place)->book, contacts, len);
+    return gn_book_take(&w->shards[shard]->book, out, gn_world_contact(w, place));
 }
 
-void gn_world_introduce(struct gn_world *w, uint32_t place, uint32_t other, const struct gn_contact *contact)
+void gn_world_drop_contact(struct gn_world *w, unsigned shard, gn_book_handle contact)
 {
+    gn_book_drop(&w->shards[shard]->book, contact);
+}
+
+void gn_world_introduce(struct gn_world *w, uint32_t place, const uint32_t *others, const gn_book_handle *contacts,
+                        size_t len)
+{
+    const size_t ahead = 6; /* Each contact is prefetched this many insertions before its own. */
     struct gn_shard *l = gn_world_shard(w, place);
     struct gn_world_node *n = &w->nodes[place];
-    gn_time_us there =
-        gn_world_delay(w, place, other, gn_draw(w->config.seed, place, GN_DRAW_LATENCY, UINT64_MAX - other));
-
-    gn_book_handle handle;
+    const uint64_t stream = gn_draw_stream(w->config.seed, place, GN_DRAW_LATENCY);
 
     GN_CHECK(n->overlay);
-    enum gn_err err = gn_book_take(&l->book, &handle, contact);
-    if (err != GN_OK) {
-        gn_world_fail(l, err);
-        return;
-    }
     gn_world_select_node(l, n);
-    gn_overlay_assume(n->overlay, handle, 2U * there, gn_world_node_now(l, n));
-    gn_book_drop(&l->book, handle);
+    const gn_time_us now = gn_world_node_now(l, n);
+    gn_book_prefetch(&l->book, contacts, len < ahead ? len : ahead);
+    for (size_t i = 0; i < len; i++) {
+        if (i + ahead < len) {
+            gn_book_prefetch(&l->book, &contacts[i + ahead], 1);
+        }
+        gn_time_us there = gn_world_delay(w, place, others[i], gn_draw_at(stream, UINT64_MAX - others[i]));
+        gn_overlay_assume(n->overlay, contacts[i], 2U * there, now);
+    }
 }
 
 void gn_world_warm_start(struct gn_world *w, uint32_t place, bool calm, uint32_t servers)
