@@ -122,7 +122,7 @@ static void check_stores(struct gn_node *n, struct gn_machine_report *r)
                        "the last write to a space failed: %s", gn_err_text(spaces.failure));
     if (spaces.locked > 0)
         gn_machine_say(r, "store", "fail", "join each missing space or folder with a new ticket, or restore a backup",
-                       "damage has destroyed the permissions of %zu replica%s, which the node serves to nobody",
+                       "damage has destroyed the permissions of %zu replica%s, which the node no longer serves",
                        spaces.locked, spaces.locked == 1 ? "" : "s");
     if (!gn_id_is_zero(&spaces.damaged))
         gn_machine_say(r, "store", "fail",

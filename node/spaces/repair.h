@@ -2,7 +2,7 @@
  *
  * A replica that may have lost rows stays usable, but counts as damaged until a sync has refilled it or the user has
  * accepted the loss. A replica that has lost its ticket or its grants is locked. The node does not load it, and thus
- * serves it to nobody, until the user joins the space again.
+ * does not serve it, until the user joins the space again.
  */
 #ifndef GN_NODE_SPACES_REPAIR_H
 #define GN_NODE_SPACES_REPAIR_H
