@@ -175,6 +175,10 @@ size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic
     const struct gn_qmtu *m = &link->path.mtu;
     const size_t probe = stream && link->connected && !link->small ? gn_qmtu_probe_due(m, link->q->now) : 0;
 
+    /* ngtcp2 pads a datagram with an Initial packet to the full size, which is 16 KiB on loopback. */
+    if (!link->path.has_sent_connected) {
+        return GN_QMTU_MIN;
+    }
     /* ngtcp2 pads PATH_CHALLENGE and PATH_RESPONSE to the full packet size. Only stream data reveals that the MTU has
      * dropped, so a connection without any uses the minimum size. Otherwise path validation could fail forever. */
     if (!stream && link->connected && m->size > GN_QMTU_MIN && m->watched.len == 0 && !stream_with_most_unacked(link)) {
