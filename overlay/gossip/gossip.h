@@ -175,8 +175,9 @@ bool gn_gossip_topic(const struct gn_gossip *g, struct gn_gossip_topic_info *out
  * not joined. */
 size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic, struct gn_gossip_neighbour *out,
                             size_t cap);
-/* Makes a joined topic search the DHT rarely while its searches find only neighbours. A lost neighbour or a network
- * change restores the normal rate. This suits a caller that has its own means to find members after a partition. */
+/* Makes a joined topic search the DHT rarely while its searches find only neighbours, and request further neighbours
+ * rarely while it has three. A lost neighbour or a network change restores the normal rate. This suits a caller that
+ * has its own means to find members after a partition. */
 void gn_gossip_set_quiet(struct gn_gossip *g, const struct gn_id *topic);
 /* Returns the engine's counters, which each step updates. */
 const struct gn_gossip_counters *gn_gossip_counters(const struct gn_gossip *g);

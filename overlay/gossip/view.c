@@ -46,6 +46,9 @@
 #define REQUESTS_MAX 4U
 #define FILL_EVERY GN_MS(500)
 #define FILL_EVERY_MAX GN_SECONDS(30)
+/* In a quiet topic, a node with ACTIVE_MIN neighbours doubles the pause after each request up to this limit, because
+ * each request costs a handshake, and most members have no free slot. */
+#define QUIET_FILL_EVERY_MAX GN_MINUTES(16)
 #define SEARCH_EVERY GN_SECONDS(1) /* Initial pause between DHT searches. It doubles after each search. */
 #define SEARCH_EVERY_MAX GN_SECONDS(64)
 /* During its first SEARCH_EAGER DHT searches, a member without neighbours waits at most 20 s between searches. */
@@ -99,6 +102,7 @@ struct gn_gossip_view {
     gn_time_us shuffle_at, search_at, fill_at;
     unsigned searches;        /* Number of searches since the active view was last large enough. */
     unsigned refused;         /* Number of consecutive REJECT replies. */
+    unsigned quiet_fills;     /* Number of those doublings since a neighbour was last lost. */
     unsigned tried, failed;   /* Number of recent NEIGHBOR requests, and how many of them got no reply. */
     unsigned request_backoff; /* The request timeout is doubled this many times because ACCEPTs arrived too late. */
     unsigned empty_rounds;    /* Number of consecutive shuffle rounds in which the passive view was empty. */
@@ -193,6 +197,8 @@ static void end_link(struct gn_gossip_view *v, struct link *l, bool notify)
     if (l->state == LINK_UP) {
         emit_link_change(v, gn_gossip_peer_contact(p), false);
         gn_gossip_peer_toggle_topic(p, v->tag);
+        if (v->quiet)
+            v->fill_at = gn_time_min(v->fill_at, gn_time_add(v->core->now, FILL_EVERY));
     }
     gn_gossip_tree_remove(v->tree, index_of(v, l));
     *l = (struct link){.state = LINK_FREE};
@@ -437,6 +443,7 @@ void gn_gossip_view_down(struct gn_gossip_view *v, const struct gn_id *peer)
         v->lost = (struct gn_gossip_member){.id = gn_gossip_peer_contact(l->peer)->id,
                                             .addr = gn_gossip_peer_contact(l->peer)->addr};
         v->lost_at = v->core->now;
+        v->quiet_fills = 0;
         if (v->rest > 0 && !v->searching)
             v->search_at = GN_TIME_NEVER; /* gn_gossip_view_schedule computes the time without the pause. */
         v->rest = v->rest_until = 0;
@@ -612,6 +619,11 @@ void gn_gossip_view_members(struct gn_gossip_view *v, const struct gn_contact *m
 
 /* ---- Maintenance ---- */
 
+static bool wants_neighbour(const struct gn_gossip_view *v)
+{
+    return count_neighbours(v) + 1U < GN_GOSSIP_ACTIVE_MAX && gn_gossip_passive_len(v->passive) > 0;
+}
+
 /* Sends NEIGHBOR requests to members of the passive view. With too few neighbours, several requests are sent
  * concurrently, because many members may have left. */
 static void fill_active_view(struct gn_gossip_view *v)
@@ -622,7 +634,13 @@ static void fill_active_view(struct gn_gossip_view *v)
         asked += v->links[i].state == LINK_PENDING && now < gn_time_add(v->links[i].since, REQUEST_FRESH);
     unsigned doubled = v->refused < 6U && up >= ACTIVE_MIN ? v->refused : 0;
     v->fill_at = gn_time_add(now, gn_delay_doubled(FILL_EVERY, doubled, FILL_EVERY_MAX));
+    if (v->quiet && up >= ACTIVE_MIN)
+        v->fill_at = gn_time_add(now, gn_delay_doubled(FILL_EVERY, v->quiet_fills++, QUIET_FILL_EVERY_MAX));
     unsigned wanted = up == 0 ? 2U * REQUESTS_MAX : up < ACTIVE_MIN ? REQUESTS_MAX : 1U;
+    /* An urgent request displaces another member's neighbour, so a quiet topic sends spare ones only after a failure.
+     */
+    if (v->quiet && up < ACTIVE_MIN && v->failed == 0)
+        wanted = ACTIVE_MIN - up;
     uint8_t need = request_flags(v);
     /* A member is taken from the passive view only if a link is free, because it would otherwise be lost. */
     for (; asked < wanted && gn_gossip_passive_len(v->passive) > 0 && has_free_link(v); asked++) {
@@ -688,7 +706,7 @@ static void on_view_timer(struct gn_gossip_view *v)
         v->searches = 0;
     if (now >= v->search_at)
         search_members(v);
-    if (now >= v->fill_at)
+    if (now >= v->fill_at && (!v->quiet || wants_neighbour(v)))
         fill_active_view(v);
     gn_gossip_view_schedule(v);
 }
@@ -698,7 +716,7 @@ void gn_gossip_view_schedule(struct gn_gossip_view *v)
     if (v->search_at == GN_TIME_NEVER)
         v->search_at = next_search(v);
     gn_time_us due = gn_time_min(v->shuffle_at, v->search_at);
-    if (count_neighbours(v) + 1U < GN_GOSSIP_ACTIVE_MAX && gn_gossip_passive_len(v->passive) > 0)
+    if (wants_neighbour(v))
         due = gn_time_min(due, v->fill_at);
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
         if (v->links[i].state == LINK_PENDING)

@@ -126,6 +126,32 @@ static void a_quiet_topic_searches_rarely_until_it_loses_a_neighbour(void **stat
     end(b);
 }
 
+static bool count_neighbour_requests(void *data, size_t from, size_t to, uint8_t *bytes, size_t len)
+{
+    (void)from;
+    (void)to;
+    *(unsigned *)data += len > 0 && bytes[0] == GN_GOSSIP_NEIGHBOR;
+    return true;
+}
+
+static void members_of_a_quiet_topic_rarely_request_further_neighbours(void **state)
+{
+    struct gossip_bus *b = begin(GOSSIP_BUS_MEMBERS);
+    unsigned normal = 0, quiet = 0;
+    (void)state;
+    b->meddle = count_neighbour_requests;
+    b->meddle_data = &normal;
+    gossip_bus_run(b, GN_MINUTES(30));
+    for (size_t i = 0; i < b->len; i++)
+        gn_gossip_set_quiet(b->members[i].engine, &b->topic);
+    b->meddle_data = &quiet;
+    gossip_bus_run(b, GN_MINUTES(30));
+    assert_true(4U * quiet < normal);
+    for (size_t i = 0; i < b->len; i++)
+        assert_true(neighbours(b, i) >= 3U);
+    end(b);
+}
+
 /* Two members never have enough neighbours, so their searches have backed off to minutes before the outage. */
 static void a_member_that_loses_its_last_neighbour_searches_promptly(void **state)
 {
@@ -449,6 +475,7 @@ int main(void)
         cmocka_unit_test(a_member_that_asks_without_end_is_answered_now_and_then),
         cmocka_unit_test(an_old_message_is_refused_though_it_is_signed),
         cmocka_unit_test(after_a_partition_both_sides_hear_what_they_missed),
+        cmocka_unit_test(members_of_a_quiet_topic_rarely_request_further_neighbours),
         cmocka_unit_test(memory_may_run_out_at_any_moment),
         cmocka_unit_test(a_message_reaches_one_member_more_than_the_active_view_holds),
     };
