@@ -7,6 +7,7 @@ are measured during the same minutes. Before that, each of five writes must reac
 import argparse
 import contextlib
 import json
+import os
 import pathlib
 import resource
 import selectors
@@ -23,7 +24,6 @@ RATE_MAX = 2000
 DELIVERY_SECONDS_MAX = 1
 FIRST_MINUTE = 2
 HEADER_BYTES = 28
-STARTED_TOGETHER = 10
 
 
 def command(node: Node, *args: str) -> str:
@@ -39,6 +39,14 @@ def await_all(what: str, nodes: list[Node], condition: Callable[[Node], bool]) -
         time.sleep(0.1 + len(nodes) / 200)
 
 
+def await_spare_cpu() -> None:
+    """Waits until few threads of this machine are runnable."""
+    until = time.monotonic() + 120
+    while int(pathlib.Path("/proc/loadavg").read_text().split()[3].partition("/")[0]) > 6 * (os.cpu_count() or 1):
+        check(time.monotonic() < until, "this machine has been overloaded for 120 s. Select fewer members with --sizes")
+        time.sleep(0.05)
+
+
 class Fleet:
     """A network whose first node is the bootstrap node and the owner of the space."""
 
@@ -50,22 +58,22 @@ class Fleet:
         self.fill()
 
     def fill(self) -> None:
-        while missing := self.size - len(self.swarm.running):
-            first = len(self.swarm.nodes)
-            numbers = range(first, first + min(missing, STARTED_TOGETHER))
-            nodes = [self.swarm.start(1, ["--listen", f"127.1.{i // 250}.{i % 250 + 1}:0"])[0] for i in numbers]
-            for node in nodes:
-                node.json("POST", "/v1/spaces", {"ticket": self.ticket})
-            await_all("the first sync", nodes, lambda node: node.ask("GET", f"/v1/spaces/{self.space}/synced")[0] == 204)
+        """Members join one at a time. They share this machine's processors, and would otherwise time each other out."""
+        for _ in range(self.size - len(self.swarm.running)):
+            i = len(self.swarm.nodes)
+            node = self.swarm.start(1, ["--listen", f"127.1.{i // 250}.{i % 250 + 1}:0"])[0]
+            node.json("POST", "/v1/spaces", {"ticket": self.ticket})
+            await_all("the first sync", [node], lambda n: n.ask("GET", f"/v1/spaces/{self.space}/synced")[0] == 204)
+            await_spare_cpu()
 
     def replace_half(self) -> None:
-        """Every second member leaves for good. Half of those members crash, and the others stop cleanly."""
+        """Replaces every second member with a new one, in turn. Half of those members crash, and the others stop cleanly."""
         for i, node in enumerate(self.swarm.running[1::2]):
             if i % 2:
                 node.kill()
             else:
                 node.stop(60)
-        self.fill()
+            self.fill()
 
     def put(self) -> str:
         self.writes += 1
