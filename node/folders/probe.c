@@ -189,6 +189,7 @@ void gn_probes_refresh(struct gn_probes *p, bool scan)
 {
     struct gn_probe_report own;
     p->owner.report(p->owner.data, &own);
+    gn_members_widen(p->table);
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         struct gn_probe *m = claim_probe(p, &entry->id);

@@ -162,31 +162,29 @@ static void free_record(struct gn_members *ms, struct gn_member *m)
     gn_alloc_free(ms->env->alloc, m);
 }
 
-#define WORTH_UNMET 1U
-
 /* Ranks a record for a full table. A member that has the key is ranked by the time of its last contact. */
 static uint64_t worth_of(const struct gn_member *m)
 {
     if (m->is_active)
         return UINT64_MAX;
-    if (m->first_ms == 0 && m->flags == 0)
-        return m->candidate && m->release == GN_KV_RELEASE_CURRENT ? 0 : WORTH_UNMET;
-    return WORTH_UNMET + (m->flags & GN_ROSTER_REMOVED ? 1U : 2U + m->last_ms);
+    if (m->first_ms == 0 && m->flags == 0 && !m->invitation.id[0])
+        return m->candidate && m->release == GN_KV_RELEASE_CURRENT ? 0 : 1;
+    return m->flags & GN_ROSTER_REMOVED ? 2 : 3U + (m->last_ms ? m->last_ms : m->listed_ms);
 }
 
-static void drop_least_record(struct gn_members *ms, uint64_t worth_max)
+static void drop_least_record(struct gn_members *ms)
 {
     struct gn_member *least = ms->records[0];
     for (size_t i = 1; i < ms->records_len; i++)
         least = worth_of(ms->records[i]) < worth_of(least) ? ms->records[i] : least;
-    if (worth_of(least) <= worth_max)
+    if (worth_of(least) <= gn_time_sub(gn_os_clock_wall_ms(), DEPARTED_MS))
         free_record(ms, least);
 }
 
-static struct gn_member *new_record(struct gn_members *ms, const struct gn_id *id, bool is_member)
+static struct gn_member *new_record(struct gn_members *ms, const struct gn_id *id)
 {
     if (ms->records_len == GN_MEMBERS_KNOWN_MAX)
-        drop_least_record(ms, is_member ? gn_time_sub(gn_os_clock_wall_ms(), DEPARTED_MS) : WORTH_UNMET);
+        drop_least_record(ms);
     if (gn_array_reserve(ms->env->alloc, &ms->records, &ms->records_cap, ms->records_len + 1U,
                          (struct gn_array_shape){sizeof(struct gn_member *), 4U, GN_MEMBERS_KNOWN_MAX}))
         return NULL;
@@ -202,7 +200,7 @@ struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id
 {
     struct gn_member *m = gn_members_record(ms, id);
     if (!m && !gn_id_eq(id, gn_host_id(ms->env->host)))
-        m = new_record(ms, id, is_member);
+        m = new_record(ms, id);
     if (m && m->candidate && is_member) {
         set_candidate(ms, m, false);
         notify_observer(ms, m, &(struct gn_id){{0}});
@@ -660,7 +658,7 @@ static bool is_isolated(const struct gn_members *ms)
 /* Returns true if the next sync with the member is a retry or a periodic check, and needs a new connection. */
 static bool needs_turn(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
 {
-    const bool is_urgent = m->failures == 0 ? m->behind || m->differs_at
+    const bool is_urgent = m->failures == 0 ? m->behind || m->differs_at || !m->synced_at
                                             : m->after == 0 || (now - m->lost_at < FRESH_OUTAGE && is_isolated(ms));
     return !is_urgent && !gn_links_connected(gn_host_links(ms->env->host), &m->id);
 }

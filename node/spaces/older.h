@@ -22,7 +22,7 @@ struct gn_slice gn_older_encode(const struct gn_members *members, uint8_t out[GN
 
 /* Records the release that a member's HELLO has shown. A member that was removed is recorded as not older. */
 void gn_older_observe(struct gn_replica *r, struct gn_members *members, const struct gn_id *member, bool is_older);
-/* Records that a member has rejected a stream of this release. That is no reason to stop writing groups, because a
+/* Records that a member has rejected a stream of this release. This node keeps writing groups, because a
  * stopping node rejects streams too. */
 void gn_older_suspect(struct gn_member *m);
 /* Adds a record from another member's list. */

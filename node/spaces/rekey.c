@@ -365,6 +365,7 @@ void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const st
     r->request = q;
     call->work = r;
     call->cancel = on_request_cancel;
+    gn_members_widen(r->members);
     gn_roster_update(r->roster);
     gn_epoch_exchange_ask_all(r->exchange);
     for (size_t i = 0; i < gn_members_len(r->members); i++)

@@ -485,8 +485,26 @@ static void tick_revocation(struct revocation *r)
 
 void gn_revocations_tick(struct gn_revocations *all)
 {
-    GN_LIST_FOR_SAFE (n, after, &all->list)
-        tick_revocation(GN_CONTAINER_OF(n, struct revocation, node));
+    GN_LIST_FOR_SAFE (n, after, &all->list) {
+        struct revocation *r = GN_CONTAINER_OF(n, struct revocation, node);
+        if (r->call)
+            gn_members_widen(all->members);
+        tick_revocation(r);
+    }
+}
+
+/* In a large space, the writer's own nodes may be inactive. They get up to half of the slots. */
+static void activate_sources(struct gn_members *members, const struct gn_id *writer)
+{
+    size_t added = 0;
+    for (size_t i = gn_members_known_len(members); i-- > 0 && added < GN_MEMBERS_MAX / 2U;) {
+        const struct gn_member *m = gn_members_record_at(members, i);
+        if (!gn_id_eq(&m->writer, writer) || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)))
+            continue;
+        gn_members_add(members, &(struct gn_contact){.id = m->id, .addr = m->addr});
+        added++;
+    }
+    gn_members_widen(members);
 }
 
 void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, const struct gn_id *writer, bool force)
@@ -507,6 +525,7 @@ void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, 
     call->work = r;
     call->cancel = on_revocation_cancel;
     begin_step(r, r->step);
+    activate_sources(all->members, writer);
     for (size_t i = 0; i < gn_members_len(all->members); i++)
         gn_members_want(all->members, &gn_members_at(all->members, i)->id, true);
 }

@@ -1,0 +1,159 @@
+/* tests/unit/node/test_spaces_members.c - the limits of the member table, and the choice of the active members. */
+#include "base/os_clock.h"
+#include "node/spaces/older.h"
+#include "node/spaces/rekey.h"
+#include "node/spaces/service.h"
+#include "tests/support/gn_cmocka.h"
+#include "tests/support/spaces_world.h"
+
+static struct spaces_world sw;
+static struct gn_id space;
+static struct gn_members *members;
+
+static int start(void **state)
+{
+    struct spaces_answer a;
+    (void)state;
+    spaces_world_start(&sw, NULL);
+    assert_int_equal(spaces_make(&sw, 0, &a, false), GN_OK);
+    space = a.space.id;
+    members = spaces_parts(&sw, 0, &space).members;
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    spaces_world_end(&sw);
+    return 0;
+}
+
+/* The result is valid until the next call. Every peer has the address of the test's second node. */
+static const struct gn_contact *peer(unsigned number)
+{
+    static struct gn_contact contact;
+    struct gn_addr listen[2];
+    (void)gn_host_listen(sw.w.nodes[1].host, listen);
+    contact = (struct gn_contact){.id = {{(uint8_t)number, (uint8_t)(number >> 8U), 1}}, .addr = listen[0]};
+    return &contact;
+}
+
+static void report(unsigned first, unsigned count)
+{
+    for (unsigned i = first; i < first + count; i++)
+        gn_members_add_reported(members, peer(i));
+    gn_members_tick(members);
+}
+
+static void sync_with(unsigned number)
+{
+    gn_members_add(members, peer(number));
+    gn_members_heard(members, &peer(number)->id, 0);
+    gn_members_synced(members, &peer(number)->id, &(struct gn_member_sync){.refused_here = GN_KV_REFUSALS});
+}
+
+static bool is_active(unsigned number)
+{
+    return gn_members_find(members, &peer(number)->id) != NULL;
+}
+
+static void a_large_space_keeps_only_neighbours_and_the_inviter_active_until_it_is_widened(void **state)
+{
+    (void)state;
+    report(0, GN_MEMBERS_MAX);
+    assert_int_equal(gn_members_len(members), GN_MEMBERS_MAX);
+    gn_members_add_inviter(members, peer(20));
+    gn_members_set_neighbour(members, peer(21), true);
+    report(GN_MEMBERS_MAX, 1);
+    assert_int_equal(gn_members_len(members), GN_MEMBERS_MIN);
+    assert_true(is_active(20) && is_active(21));
+    gn_members_widen(members);
+    gn_members_tick(members);
+    assert_int_equal(gn_members_len(members), GN_MEMBERS_MAX);
+}
+
+static void departed_members_give_way_and_a_stale_report_does_not_restore_them(void **state)
+{
+    (void)state;
+    report(0, GN_MEMBERS_MAX);
+    for (unsigned i = 0; i < GN_MEMBERS_MAX; i++)
+        gn_members_failed(members, &peer(i)->id, GN_E_TIMEOUT);
+    gn_members_set_neighbour(members, peer(100), true);
+    report(101, GN_MEMBERS_MAX - 1U);
+    report(0, GN_MEMBERS_MAX);
+    for (unsigned i = 0; i < GN_MEMBERS_MAX; i++)
+        assert_true(is_active(100U + i));
+}
+
+static void departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping(void **state)
+{
+    unsigned dials = 0;
+    (void)state;
+    for (unsigned i = 0; i < 16U; i++)
+        sync_with(i);
+    for (unsigned i = 0; i < 8U; i++) {
+        gn_members_failed(members, &peer(i)->id, GN_E_TIMEOUT);
+        gn_members_record(members, &peer(i)->id)->after = 1; /* The back-off has ended. */
+    }
+    for (unsigned i = 0; i < 8U; i++) {
+        if (!gn_members_is_due(members, gn_members_find(members, &peer(i)->id)))
+            continue;
+        gn_members_begin(members, &peer(i)->id);
+        dials++;
+    }
+    assert_int_equal(dials, 1);
+    gn_members_ponged(members, peer(7), false, false);
+    gn_members_ponged(members, peer(7), true, false);
+    assert_true(gn_members_is_due(members, gn_members_find(members, &peer(7)->id)));
+}
+
+static void a_full_table_survives_a_restart_and_drops_only_a_long_silent_member(void **state)
+{
+    const unsigned max = GN_MEMBERS_KNOWN_MAX;
+    (void)state;
+    for (unsigned i = 0; i < max; i++)
+        sync_with(i);
+    gn_members_record(members, &peer(3000)->id)->last_ms -= UINT64_C(2) * 86400000U;
+    gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space));
+    spaces_member_stop(&sw, 0);
+    spaces_member_start(&sw, 0);
+    members = spaces_parts(&sw, 0, &space).members;
+    assert_int_equal(gn_members_known_len(members), max);
+    for (unsigned i = 2; i < 100U; i++)
+        gn_members_add_reported(members, peer(max + i));
+    sync_with(max);
+    sync_with(max + 1U);
+    for (unsigned i = 0; i <= max + 1U; i++)
+        assert_int_equal(gn_members_record(members, &peer(i)->id) == NULL, i == 3000 || i == max + 1U);
+}
+
+static void upgraded_members_do_not_displace_an_older_one_and_unknown_releases_are_not_sent(void **state)
+{
+    uint8_t bytes[GN_KV_RELEASES_BYTES_MAX];
+    (void)state;
+    for (unsigned i = 0; i <= 100U; i++) {
+        const enum gn_kv_release release = i == 0      ? GN_KV_RELEASE_UNKNOWN
+                                           : i == 100U ? GN_KV_RELEASE_OLDER
+                                                       : GN_KV_RELEASE_CURRENT;
+        gn_older_merge(spaces_parts(&sw, 0, &space).replica, members,
+                       &(struct gn_kv_release_record){peer(i)->id, gn_os_clock_wall(), release});
+    }
+    assert_int_equal(gn_older_encode(members, bytes, false).len, sizeof bytes);
+    assert_memory_equal(bytes, peer(100)->id.b, GN_ID_BYTES);
+    assert_int_equal(gn_members_known_len(members), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_large_space_keeps_only_neighbours_and_the_inviter_active_until_it_is_widened,
+                                        start, end),
+        cmocka_unit_test_setup_teardown(departed_members_give_way_and_a_stale_report_does_not_restore_them, start, end),
+        cmocka_unit_test_setup_teardown(departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping, start, end),
+        cmocka_unit_test_setup_teardown(a_full_table_survives_a_restart_and_drops_only_a_long_silent_member, start,
+                                        end),
+        cmocka_unit_test_setup_teardown(upgraded_members_do_not_displace_an_older_one_and_unknown_releases_are_not_sent,
+                                        start, end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
