@@ -15,6 +15,9 @@
 #define TIMEOUT_US GN_SECONDS(30)    /* Time limit for reading the local store and receiving one reply. */
 /* Number of key transfers that run in quick succession after this node has joined. */
 #define INITIAL_TRANSFERS 3U
+/* The delay before the first of the early attempts, which doubles for each further one. */
+#define EARLY_US GN_MS(50)
+#define EARLY_ATTEMPTS 6U
 #define PICKS 3U
 /* Number of records per read of the local store. It is small because the store returns complete records. */
 #define BATCH 16U
@@ -54,6 +57,25 @@ void gn_key_transfer_init(struct gn_kad *k, struct gn_key_transfer *h, struct gn
     }
 }
 
+/* Schedules the next early attempt. Returns false if the early attempts have ended or have not begun. */
+static bool arm_early_attempt(struct gn_kad *k, struct gn_key_transfer *h)
+{
+    if (h->early == 0 || h->early == EARLY_ATTEMPTS) {
+        return false;
+    }
+    arm_key_transfer(k, EARLY_US << h->early++);
+    return true;
+}
+
+void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h)
+{
+    if (h->early == 0 && !h->run && k->server && (k->all_private || k->table.has_network_key) &&
+        (k->without & GN_WITHOUT_KEY_TRANSFER) == 0) {
+        h->early = 1;
+        arm_key_transfer(k, EARLY_US);
+    }
+}
+
 static void drop_run(struct gn_kad *k, struct gn_key_transfer *h)
 {
     if (h->run) {
@@ -73,7 +95,9 @@ void gn_key_transfer_fini(struct gn_kad *k, struct gn_key_transfer *h)
 static void abort_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
 {
     drop_run(k, h);
-    arm_key_transfer(k, RETRY_US);
+    if (!arm_early_attempt(k, h)) {
+        arm_key_transfer(k, RETRY_US);
+    }
 }
 
 static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
@@ -81,6 +105,9 @@ static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
     GN_LOG(k->env->log, GN_LOG_DEBUG, "kad.handover.done", GN_F_U64("queries", h->run->queries),
            GN_F_U64("records", h->run->taken));
     drop_run(k, h);
+    if (arm_early_attempt(k, h)) {
+        return;
+    }
     h->asked = h->asked < INITIAL_TRANSFERS ? (uint8_t)(h->asked + 1U) : h->asked;
     if (h->asked < INITIAL_TRANSFERS) {
         arm_key_transfer(k, AGAIN_US);

@@ -127,6 +127,19 @@ static void run_rollout(struct action *a)
     }
 }
 
+/* As in a Deployment without volumes, a quarter of the pods is replaced by empty ones in each second. */
+static void run_redeploy(struct action *a)
+{
+    (void)a;
+    for (unsigned quarter = 4; quarter-- > 0;) {
+        for (unsigned node = quarter; node < fleet.pods; node += 4)
+            faults_stop(node);
+        for (unsigned node = quarter; node < fleet.pods; node += 4)
+            recreate_pod(node, true, false);
+        scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+    }
+}
+
 /* ---- Audits ---- */
 
 /* The routing tables must lead from every pod to the first one. This check sends no packet. */
@@ -235,6 +248,7 @@ static const struct verb verbs[] = {
     {"scale", run_scale, {{"pods", MACHINES_MAX, NULL}}},
     {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
+    {"redeploy", run_redeploy, {{.name = NULL}}},
     {"audit", run_audit, {{.name = NULL}}},
     {.name = NULL},
 };
