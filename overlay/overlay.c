@@ -427,7 +427,7 @@ enum gn_err gn_overlay_new(struct gn_overlay **out, const struct gn_overlay_conf
         gn_observed_init(o->observed, now);
     }
     const struct gn_id *self = &o->kad.table.self;
-    struct gn_server_view view = {.calls = &server_calls, .ctx = o, .self = self};
+    struct gn_server_view view = {.calls = &server_calls, .ctx = o, .self = self, .addr = &o->kad.addr};
     struct gn_publish_config publish = {
         .self = self, .calls = &publish_calls, .ctx = o, .no_handoff = (config->without & GN_WITHOUT_HANDOFF) != 0};
     gn_candidates_init(&o->kad);

@@ -468,7 +468,8 @@ static void join_through(struct gn_bootstrap *b, const struct gn_contact *contac
     (void)!gn_host_command(b->config.host, &op, &command, NULL, NULL); /* A later sample tries again. */
 }
 
-/* Behind a load balancer, the main port cannot reach the responder, but it can reach the responder's contacts. */
+/* Behind a load balancer, the main port reaches another node. The reply's contacts, of which the first is the
+ * responder, have direct addresses. */
 static void on_sample(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply)
 {
     struct gn_bootstrap *b = owner;

@@ -20,7 +20,6 @@
 #include "node/host/responders.h"
 #include "node/host/store.h"
 #include "node/loop/loop.h"
-#include "overlay/health.h"
 #include "overlay/kad/recent_sends.h"
 #include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
@@ -649,7 +648,7 @@ void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths)
     h->paths = paths;
 }
 
-/* Sends a query of which the overlay knows nothing. The query introduces this host if it names its address. */
+/* Sends a query of which the overlay knows nothing. */
 static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, const struct gn_msg_query *query,
                        const struct gn_contact *to)
 {
@@ -662,7 +661,6 @@ static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, const struct gn
     const struct gn_seal_request request = {.cookie = query->txid,
                                             .to = to,
                                             .body = gn_slice_of(body, body_len),
-                                            .introduce = query->reached.family != GN_ADDR_NONE,
                                             .brief = query->method == GN_MSG_PING,
                                             .expires_at = gn_time_add(now, PROBE_TIMEOUT)};
     if (gn_seal_query(h->seal, packet, &len, &request, now))
@@ -914,16 +912,11 @@ static void on_sample_port_packet(void *owner, const struct gn_udp_packet *packe
 
 void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr)
 {
-    struct gn_msg_query query = {.txid = txid, .method = GN_MSG_FIND_NODE, .target = *gn_host_id(h)};
-    struct gn_overlay_health health;
+    const struct gn_msg_query query = {
+        .txid = txid, .method = GN_MSG_FIND_NODE, .flags = GN_MSG_WANT_SELF, .target = *gn_host_id(h)};
     GN_CHECK(!gn_group_is_closing(&h->group));
-    gn_overlay_health(h->overlay, &health);
     close_extra_port(h, h->sample_port);
     h->sample_port = open_extra_port(h, NULL, on_sample_port_packet);
-    /* Two nodes without peers have no contacts for each other, so such a node asks to be contacted. */
-    for (size_t i = h->addrs.advertised_len; i-- > 0 && health.responding == 0;)
-        if (h->addrs.advertised[i].family == addr->family)
-            query.reached = h->addrs.advertised[i];
     if (h->sample_port)
         send_probe(h, h->sample_port, &query, &(struct gn_contact){.addr = *addr});
 }

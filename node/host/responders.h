@@ -17,8 +17,9 @@ struct gn_host_responders {
 
 /* NULL removes the callbacks. */
 void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders *calls, void *owner);
-/* Asks any node at `addr` for this host's neighbours, once, and abandons the previous sample. The query leaves from a
- * new port, because a load balancer sends all packets of one port to the same node. `txid` must be random. */
+/* Asks any node at `addr` once for its own address and this host's neighbours, and abandons the previous sample. The
+ * query leaves from a new port, because a load balancer sends all packets of one port to the same node. `txid` must be
+ * random. */
 void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr);
 
 #endif

@@ -88,6 +88,7 @@ struct gn_server_view {
     const struct gn_server_calls *calls;
     void *ctx;
     const struct gn_id *self;
+    const struct gn_addr *addr; /* This node's preferred address. May be NULL. */
 };
 
 struct gn_server;

@@ -112,8 +112,12 @@ static void add_contacts(const struct gn_server_context *s, const struct gn_serv
     if ((query->q.flags & GN_MSG_NO_CONTACTS) != 0) {
         return;
     }
-    r->contacts_len = s->view.calls->closest(s->view.ctx, r->contacts, GN_MSG_CONTACTS_MAX, &query->q.target,
-                                             query->has_self ? &query->self : NULL);
+    size_t own = 0;
+    if ((query->q.flags & GN_MSG_WANT_SELF) != 0 && s->view.addr && gn_addr_is_usable(s->view.addr)) {
+        r->contacts[own++] = (struct gn_contact){.id = *s->view.self, .addr = *s->view.addr};
+    }
+    r->contacts_len = own + s->view.calls->closest(s->view.ctx, r->contacts + own, GN_MSG_CONTACTS_MAX - own,
+                                                   &query->q.target, query->has_self ? &query->self : NULL);
     GN_CHECK(r->contacts_len <= GN_MSG_CONTACTS_MAX);
     drop_useless(s, query, r);
     if (r->contacts_len > CONTACTS_HIGH_CHURN && s->view.calls->is_high_churn &&

@@ -71,6 +71,7 @@ enum gn_msg_flags {
     GN_MSG_LEAVING = 1U << 2, /* In a PING: the sender is stopping and should no longer be returned to other nodes. */
     /* In a PUT or ADD_PROVIDER: the write is part of a lookup, so the reply should also contain contacts. */
     GN_MSG_LOOKS = 1U << 3,
+    GN_MSG_WANT_SELF = 1U << 4, /* The first contact of the reply should be the responder, with its own address. */
 };
 
 enum gn_msg_status {

@@ -26,6 +26,7 @@ struct world {
     struct gn_overlay_counters counters;
     struct gn_server_calls calls;
     struct gn_server_view view;
+    struct gn_addr own_addr;
     struct gn_server *server;
     struct gn_outbox *box;
     struct test_peer peer; /* the writer */
@@ -93,7 +94,7 @@ static inline void begin_with(struct world *w, const struct gn_overlay_config *c
     w->config = *config;
     w->config.self = test_id(0xee);
     w->calls = (struct gn_server_calls){.closest = closest, .probe = probe, .is_high_churn = is_high_churn};
-    w->view = (struct gn_server_view){.calls = &w->calls, .ctx = w, .self = &w->config.self};
+    w->view = (struct gn_server_view){.calls = &w->calls, .ctx = w, .self = &w->config.self, .addr = &w->own_addr};
     w->now = T0;
     w->wall = TEST_WALL;
     fake_store_init(&w->store);

@@ -18,6 +18,11 @@ static void ping_is_answered_without_contacts(void **state)
     begin(&w);
     assert_int_equal(ask(&w, &q), GN_MSG_OK);
     assert_true(w.reply.contacts_len == 0 && !w.reply.has_token);
+    q.flags = GN_MSG_WANT_SELF;
+    w.own_addr = test_contact(8, "198.51.100.8:4747").addr;
+    assert_int_equal(ask(&w, &q), GN_MSG_OK);
+    assert_true(gn_id_eq(&w.reply.contacts[0].id, &w.config.self));
+    assert_true(gn_addr_eq(&w.reply.contacts[0].addr, &w.own_addr));
     assert_memory_equal(w.heard.nonce, q.nonce, 8); /* for the core: a peer dialled us back */
     assert_int_equal(w.counters.queries_received, 1);
     assert_int_equal(w.counters.replies_sent, 1);
