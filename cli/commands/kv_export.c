@@ -90,16 +90,14 @@ static int next_page(const struct export *ex, json_t **page, const char *prefix)
 
 static int report_export(const struct export *ex)
 {
-    if (ex->is_damaged)
-        return gn_cli_fail(
-            GN_EXIT_FAILED,
-            "kv export: the output may lack keys, because this replica was damaged. See 'ghostnet doctor'");
     if (ex->is_incomplete && !ex->is_offline)
         return gn_cli_fail(GN_EXIT_FAILED,
                            "kv export: this replica is incomplete, because it has never synced. The output has only "
                            "%zu key%s. Wait for the others with 'ghostnet kv space wait'",
                            ex->printed, gn_cli_plural((double)ex->printed));
-    if (ex->is_incomplete)
+    if (ex->is_damaged)
+        gn_cli_warn("this replica is incomplete, because it was damaged. Keys may be missing. See 'ghostnet doctor'");
+    else if (ex->is_incomplete)
         gn_cli_warn("this replica is incomplete, because it has never synced. Keys may be missing");
     gn_cli_say(ex->cli, "%zu key%s exported", ex->printed, gn_cli_plural((double)ex->printed));
     return GN_EXIT_DONE;

@@ -189,7 +189,7 @@ def a_damaged_replica_is_reported_until_a_member_has_refilled_it():
         damage(a, b"about to be")
         restart(a)
         export = a.cli("kv", "export", "--space", space)
-        check(export.returncode == 1 and len(export.stdout.splitlines()) == 3 and store_fails(a), f"{export}")
+        check(b"was damaged" in export.stderr and len(export.stdout.splitlines()) == 3 and store_fails(a), f"{export}")
         restart(b)
         b.json("POST", "/v1/peers", {"address": a.address})
         wait_for("the refill", lambda: not store_fails(a), 30)
