@@ -279,6 +279,9 @@ static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch
     const bool has_no_time =
         row.pending_since == 0 && row.base.content.kind == GN_FOLDER_ABSENT && gn_folder_plan_find(&row, NULL);
     gn_folder_history_expect(&row, has_no_time ? GN_FOLDER_LONG_AGO : published_at);
+    if (b->record.content.kind == GN_FOLDER_ABSENT && row.base.content.kind == GN_FOLDER_ABSENT &&
+        row.base.vector.len == 0 && !gn_folder_index_find(x, &row, &b->record))
+        gn_folder_history_miss(&row, published_at);
     gn_folder_index_add(x, &row, &b->record);
     gn_folder_index_save(x, &row);
 }

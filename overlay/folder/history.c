@@ -21,6 +21,15 @@ void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at)
         earlier(row->pending_since ? row->pending_since : UINT32_MAX, made_at ? made_at : GN_FOLDER_LONG_AGO);
 }
 
+void gn_folder_history_miss(struct gn_folder_row *row, uint64_t removed_at)
+{
+    GN_CHECK(row->pending_since != 0 && row->base.content.kind == GN_FOLDER_ABSENT);
+    if (row->changed_at == 0)
+        row->created_at = row->made_at = row->pending_since;
+    if (removed_at > row->changed_at)
+        row->changed_at = earlier(UINT32_MAX, removed_at);
+}
+
 static void end_period(struct gn_folder_store *s, const struct gn_folder_row *row)
 {
     struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_HISTORY, s->wall_s);

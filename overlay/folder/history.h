@@ -21,6 +21,9 @@ struct gn_folder_period {
 
 /* Notes that a change of the row was made at `made_at`. The caller then saves the row. */
 void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at);
+/* Notes a removal of a path that this disk has never had. The path's state is unknown from its first record until then.
+ */
+void gn_folder_history_miss(struct gn_folder_row *row, uint64_t removed_at);
 /* Updates the times of a row that is about to be stored, and records the period that has ended. `goal` is the content
  * that the path should have. */
 void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *row,
