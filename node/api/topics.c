@@ -102,7 +102,7 @@ static uint64_t count_outages(const struct subscriber *l)
     return gn_gossip_topic(gn_topics_gossip(l->node->topics), &info, &l->target) ? info.outages : 0;
 }
 
-/* Only a later message of the same publisher shows a gap, so the subscriber is also told about each outage. */
+/* Only a later message of the same publisher shows a gap, so each outage is reported too. */
 static void on_neighbour(void *data, const struct gn_contact *peer, bool up)
 {
     struct subscriber *l = data;

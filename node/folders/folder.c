@@ -637,6 +637,7 @@ static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_
 {
     char why[GN_API_DETAIL_MAX];
     struct gn_api_call *call = f->deselection.call;
+    GN_CHECK(call);
     f->deselection.call = NULL;
     f->deselection.is_surveyed = false;
     (void)snprintf(why, sizeof why,

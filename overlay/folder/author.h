@@ -26,7 +26,7 @@ void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *r
 void gn_folder_author_remove(struct gn_folder_author *a, struct gn_folder_row *row);
 /* Publishes a removed directory again if this member is the author of one of its live children. */
 void gn_folder_author_keep_dir(struct gn_folder_author *a, struct gn_folder_row *row);
-/* Returns true if the row's file is an own version that is later than meta.delivered. */
+/* Returns true if this database has published the row's file after meta.delivered. */
 bool gn_folder_author_is_undelivered(const struct gn_folder_author *a, const struct gn_folder_row *row);
 
 #endif
