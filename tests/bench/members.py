@@ -101,7 +101,8 @@ class Fleet:
                 for watch, _ in watches.select(1):
                     if b"kv.changed" in watch.data.readline():
                         watches.unregister(watch.fileobj)
-            return time.monotonic() - began
+            seconds = time.monotonic() - began
+        return seconds
 
     def time_removal(self) -> float:
         """Returns the time until all other members have the new key. A later write must reach only those members."""
@@ -155,8 +156,8 @@ def measure_idle(report: Report, fleets: list[Fleet], phase: str, last_minute: i
                       f"(node {nodes[rates.index(max(rates))].index}), {sum(r > RATE_MAX for r in rates)} above the limit", file=sys.stderr)
             before[fleet] = now
     for fleet, rows in minutes.items():
-        report.add(f"{fleet.size} members, {phase}, worst minute, mean", max(map(statistics.mean, rows)), "B/s", RATE_MAX)
-        report.add(f"{fleet.size} members, {phase}, worst minute, busiest member", max(map(max, rows)), "B/s", RATE_MAX)
+        report.add(f"{fleet.size} members, {phase}, worst minute, mean", max(sum(row) for row in rows) / fleet.size, "B/s", RATE_MAX)
+        report.add(f"{fleet.size} members, {phase}, worst minute, busiest member", max(max(row) for row in rows), "B/s", RATE_MAX)
 
 
 def main() -> int:
