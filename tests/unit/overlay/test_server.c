@@ -18,11 +18,6 @@ static void ping_is_answered_without_contacts(void **state)
     begin(&w);
     assert_int_equal(ask(&w, &q), GN_MSG_OK);
     assert_true(w.reply.contacts_len == 0 && !w.reply.has_token);
-    q.flags = GN_MSG_WANT_SELF;
-    w.own_addr = test_contact(8, "198.51.100.8:4747").addr;
-    assert_int_equal(ask(&w, &q), GN_MSG_OK);
-    assert_true(gn_id_eq(&w.reply.contacts[0].id, &w.config.self));
-    assert_true(gn_addr_eq(&w.reply.contacts[0].addr, &w.own_addr));
     assert_memory_equal(w.heard.nonce, q.nonce, 8); /* for the core: a peer dialled us back */
     assert_int_equal(w.counters.queries_received, 1);
     assert_int_equal(w.counters.replies_sent, 1);
@@ -43,6 +38,11 @@ static void find_node_names_sixteen_contacts_but_not_the_asker(void **state)
     w.in.self = test_contact(9, "198.51.100.1:1000");
     assert_int_equal(ask(&w, &q), GN_MSG_OK);
     assert_true(w.has_excluded && gn_id_eq(&w.excluded, &w.in.self.id));
+    q.flags = GN_MSG_WANT_SELF;
+    w.own_addr = test_contact(8, "198.51.100.8:4747").addr;
+    assert_int_equal(ask(&w, &q), GN_MSG_OK);
+    assert_true(gn_id_eq(&w.reply.contacts[0].id, &w.config.self));
+    assert_true(gn_addr_eq(&w.reply.contacts[0].addr, &w.own_addr));
     q.flags = GN_MSG_NO_CONTACTS;
     assert_int_equal(ask(&w, &q), GN_MSG_OK);
     assert_true(w.reply.contacts_len == 0 && !w.reply.has_token);
