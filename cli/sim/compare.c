@@ -23,6 +23,7 @@ struct pairs {
     size_t len, failed_a, failed_b;
     struct {
         struct gn_cli_sim_samples a, b, difference;
+        size_t one_sided; /* The number of pairs in which only one run measured the metric. */
     } metrics[GN_CLI_SIM_FIGURES];
 };
 
@@ -40,6 +41,7 @@ static void pair_runs(struct pairs *out, const struct gn_study_point *a, const s
         out->failed_a += gn_cli_sim_has_failed(x);
         out->failed_b += gn_cli_sim_has_failed(y);
         for (size_t m = 0; m < GN_CLI_SIM_FIGURES; m++) {
+            out->metrics[m].one_sided += x->has[m] != y->has[m];
             if (x->has[m] && y->has[m]) {
                 gn_cli_sim_add_sample(&out->metrics[m].a, x->values[m]);
                 gn_cli_sim_add_sample(&out->metrics[m].b, y->values[m]);
@@ -107,6 +109,25 @@ static int report_no_comparison(const struct gn_cli *cli, size_t seeds_a, size_t
         cli->args[0], cli->args[1], common);
 }
 
+/* Warns about the seeds and metrics that the comparison omits because only one side has them. */
+static void warn_of_unpaired(const struct gn_cli *cli, const struct pairs *pairs, const struct gn_study_point *a,
+                             const struct gn_study_point *b)
+{
+    (void)fflush(stdout);
+    if (pairs->len < a->len || pairs->len < b->len) {
+        gn_cli_say(cli, "warning: A has %zu seeds and B has %zu. Only the %zu common seeds are compared", a->len,
+                   b->len, pairs->len);
+    }
+    for (size_t m = 0; m < GN_CLI_SIM_FIGURES; m++) {
+        size_t both = pairs->metrics[m].difference.len;
+        if (pairs->metrics[m].one_sided > 0) {
+            gn_cli_say(cli, "warning: with %zu of %zu seeds, only one side measured '%s', so %s not compared",
+                       pairs->metrics[m].one_sided, pairs->len, gn_cli_sim_figures[m].label,
+                       both < PAIRS_LEAST ? "the metric is" : "those values are");
+        }
+    }
+}
+
 static int compare_points(const struct gn_cli *cli, const struct gn_study_point *a, const struct gn_study_point *b)
 {
     json_t *list = json_array();
@@ -137,6 +158,9 @@ static int compare_points(const struct gn_cli *cli, const struct gn_study_point 
                : cli->json ? gn_cli_sim_put_json(doc)
                            : GN_EXIT_DONE;
     json_decref(doc);
+    if (known > 0) {
+        warn_of_unpaired(cli, &pairs, a, b);
+    }
     return code == GN_EXIT_DONE && (worse > 0 || pairs.failed_b > pairs.failed_a) ? GN_EXIT_FAILED : code;
 }
 
@@ -199,21 +223,32 @@ static int load_side(const struct gn_cli *cli, struct gn_study *study, const cha
     size_t len = strlen(name);
     bool is_scenario = gn_cli_sim_is_standalone(name) || gn_gtrial_find(name) || gn_scenario_find(name) ||
                        (len > 4U && strcmp(name + len - 4U, ".ini") == 0);
-    int code = gn_study_folder_exists(name) ? gn_study_folder_load(study, name)
-               : is_scenario                ? run_side(cli, study, name)
-                                            : gn_study_load(study, name);
+    const bool is_folder = gn_study_folder_exists(name);
+    const char *option = gn_grid_given_option(cli);
+    int code = is_folder     ? gn_study_folder_load(study, name)
+               : is_scenario ? run_side(cli, study, name)
+                             : gn_study_load(study, name);
 
     code = code < 0 ? gn_study_sort(study, name) : code;
     if (code >= 0) {
         return code;
     }
+    if (option && (is_folder || !is_scenario)) {
+        gn_cli_say(cli, "warning: --%s has no effect on the stored results in %s", option, name);
+    }
+    gn_study_warn_of_gaps(study, cli, name);
     struct gn_study_counts counts = gn_study_count(study->points, study->len);
+    uint64_t planned = counts.runs;
+    for (size_t i = 0; i < study->len; i++) { /* The output of a killed sweep ends before its last seed. */
+        const struct gn_study_point *p = &study->points[i];
+        planned += p->last_seed - p->runs[p->len - 1U].seed;
+    }
     (void)gn_study_name_failures(study, name, "");
     /* The runs that finished are a biased sample, because the other runs may have been the slow or the large ones. */
-    return counts.complete == counts.runs
+    return counts.complete == planned
                ? -1
-               : gn_cli_fail(GN_EXIT_FAILED, "cannot compare %s: only %zu of its %zu runs finished", name,
-                             counts.complete, counts.runs);
+               : gn_cli_fail(GN_EXIT_FAILED, "cannot compare %s: only %zu of its %" PRIu64 " runs finished", name,
+                             counts.complete, planned);
 }
 
 int gn_cli_sim_compare(struct gn_cli *cli)

@@ -83,9 +83,10 @@ json_t *gn_grid_identify(const struct gn_grid *g, uint64_t run)
 {
     json_t *set = gn_grid_set(g, run);
 
-    return json_pack("{s:s,s:I,s:s,s:O*,s:s,s:s}", "scenario", g->name, "seed", (json_int_t)gn_grid_seed(g, run),
-                     "build", g->build, "set", json_array_size(set) > 0 ? set : NULL, "settings_hash",
-                     gn_grid_settings_hash(g, run), "grid_hash", g->hash);
+    return json_pack("{s:s,s:I,s:s,s:O*,s:s,s:s,s:{s:O,s:I}}", "scenario", g->name, "seed",
+                     (json_int_t)gn_grid_seed(g, run), "build", g->build, "set", json_array_size(set) > 0 ? set : NULL,
+                     "settings_hash", gn_grid_settings_hash(g, run), "grid_hash", g->hash, "sweep", "seeds",
+                     json_object_get(g->manifest, "seeds"), "points", (json_int_t)json_array_size(g->points));
 }
 
 bool gn_grid_matches(const struct gn_grid *g, uint64_t run, const json_t *doc)
@@ -107,6 +108,16 @@ int gn_grid_add_points(const struct gn_grid *g, struct gn_study *study)
 }
 
 /* ---- The command line ---- */
+
+const char *gn_grid_given_option(const struct gn_cli *cli)
+{
+    for (size_t i = 0; i < GN_GRID_OPTIONS; i++) {
+        if (gn_cli_value(cli, gn_grid_options[i])) {
+            return gn_grid_options[i];
+        }
+    }
+    return gn_cli_value(cli, "set") ? "set" : gn_cli_value(cli, "seeds") ? "seeds" : NULL;
+}
 
 struct maker {
     const struct gn_cli *cli;

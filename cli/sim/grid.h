@@ -14,6 +14,8 @@
 /* The options of `sim run`, other than --set, that change the result of a run. */
 #define GN_GRID_OPTIONS 4U
 extern const char *const gn_grid_options[GN_GRID_OPTIONS];
+/* Returns the name of a given option that a manifest records, or NULL. */
+const char *gn_grid_given_option(const struct gn_cli *cli);
 
 struct gn_grid {
     json_t *manifest; /* docs/reference/simulator.md describes the fields. The next fields point into the manifest. */

@@ -37,7 +37,7 @@ static int summarize(const struct gn_cli *cli, const struct gn_study *study, con
     if (folder && !gn_summary_is_requested(cli)) {
         gn_cli_say(cli, "wrote report.html, runs.csv, summary.csv and plots/ in %s", folder);
     }
-    gn_study_warn_of_gaps(study, cli);
+    gn_study_warn_of_gaps(study, cli, "");
     gn_study_warn_of_equal_points(study, cli);
     return gn_study_name_failures(study, "", "") ? GN_EXIT_FAILED : GN_EXIT_DONE;
 }
@@ -61,7 +61,7 @@ int gn_cli_sim_report_study(struct gn_cli *cli)
 {
     struct gn_study study = {.keeps_json = cli->json};
     const char *folder = cli->args[0];
-    int code = gn_cli_sim_check_outputs(cli, NULL);
+    int code = gn_study_folder_check_outputs(folder, cli);
 
     code = code < 0 ? gn_study_folder_load(&study, folder) : code;
     if (code < 0) {

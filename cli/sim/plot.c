@@ -124,8 +124,8 @@ static const char *first_value(const struct gn_study *s, size_t point)
                              : gn_cli_sim_text_at(s->points[point].settings, "scenario");
 }
 
-/* Parses a value such as "8", "5%/h" or "90s". Returns its unit, which is the same for all durations, or NULL if the
- * value is not a number. */
+/* Parses a value such as "8", "5%/h" or "90s". Returns its unit, which is the same for all durations and for all churn
+ * rates, or NULL if the value is not a number. */
 static const char *parse_quantity(double *out, const char *text)
 {
     gn_time_us duration = 0;
@@ -135,6 +135,13 @@ static const char *parse_quantity(double *out, const char *text)
     if (*unit != '\0' && gn_units_parse_duration(&duration, text, strlen(text)) == GN_OK) {
         *out = (double)duration;
         return "us";
+    }
+    if (strncmp(unit, "%/", 2) == 0) {
+        const char period[] = {'1', unit[2]}; /* The first letter suffices, since "1m" is a minute. */
+        if (gn_units_parse_duration(&duration, period, sizeof period) == GN_OK) {
+            *out *= (double)GN_HOURS(1) / (double)duration;
+            return *out >= 0 && *out <= NUMBER_MAX ? "%/h" : NULL;
+        }
     }
     return unit != text && *out >= 0 && *out <= NUMBER_MAX ? unit : NULL;
 }

@@ -135,6 +135,11 @@ static int start_next(struct runner *r)
         *waiting_result(r, run) = stored;
         return -1;
     }
+    if (stored && result.state == GN_CLI_SIM_DIED) { /* The run writes its plan again if it fails again. */
+        char plan[PATH_MAX];
+        plan_path(r->o, plan, run);
+        (void)unlink(plan);
+    }
     json_decref(stored);
     return start_child(r, run, false);
 }

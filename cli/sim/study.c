@@ -55,7 +55,8 @@ int gn_study_add_point(struct gn_study *s, json_t *set)
                    ? gn_cli_fail(GN_EXIT_FAILED, "expected at most %u combinations of settings", GN_STUDY_POINTS_MAX)
                    : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     }
-    s->points[s->len++] = (struct gn_study_point){.set = json_incref(set), .settings = settings};
+    s->points[s->len++] =
+        (struct gn_study_point){.set = json_incref(set), .settings = settings, .first_seed = UINT64_MAX};
     find_varied(s);
     return -1;
 }
@@ -66,6 +67,21 @@ static int reject_mixture(const struct gn_study_point *p, const json_t *doc, con
                        "seeds %" PRIu64 " and %" JSON_INTEGER_FORMAT
                        " are not from the same sweep: their %s differs. To compare two sweeps, use `sim compare A B`",
                        p->runs[0].seed, json_integer_value(json_object_get(doc, "seed")), field);
+}
+
+/* Extends the expected seeds and points by those of a result's sweep. A single run plans only its own seed. */
+static void add_planned(struct gn_study *s, struct gn_study_point *p, json_t *sweep, uint64_t seed)
+{
+    json_int_t first = 0, last = 0, points = 0;
+
+    if (json_unpack(sweep, "{s:[II],s:I}", "seeds", &first, &last, "points", &points) != 0 || first < 0 ||
+        first > (json_int_t)seed || last < (json_int_t)seed || points < 0 || points > GN_STUDY_POINTS_MAX) {
+        first = last = (json_int_t)seed;
+        points = 0;
+    }
+    p->first_seed = (uint64_t)first < p->first_seed ? (uint64_t)first : p->first_seed;
+    p->last_seed = (uint64_t)last > p->last_seed ? (uint64_t)last : p->last_seed;
+    s->planned_len = (size_t)points > s->planned_len ? (size_t)points : s->planned_len;
 }
 
 int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
@@ -87,6 +103,7 @@ int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
     }
     struct gn_cli_sim_result *r = &p->runs[p->len++];
     gn_cli_sim_read_result(r, doc);
+    add_planned(s, p, json_object_get(doc, "sweep"), r->seed);
     r->json = s->keeps_json ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
     return s->keeps_json && !r->json ? gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len) : -1;
 }
@@ -340,16 +357,20 @@ bool gn_study_name_failures(const struct gn_study *s, const char *source, const 
     return found;
 }
 
-void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli)
+void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli, const char *source)
 {
     char label[GN_STUDY_LABEL_MAX];
     uint64_t first = UINT64_MAX, last = 0;
 
+    if (s->len < s->planned_len) {
+        gn_cli_say(cli, "warning: %s%s%zu of the %zu combinations of settings are missing", source, colon_after(source),
+                   s->planned_len - s->len, s->planned_len);
+    }
     for (size_t i = 0; i < s->len; i++) {
         const struct gn_study_point *p = &s->points[i];
         GN_CHECK(p->len > 0);
-        first = p->runs[0].seed < first ? p->runs[0].seed : first;
-        last = p->runs[p->len - 1U].seed > last ? p->runs[p->len - 1U].seed : last;
+        first = p->first_seed < first ? p->first_seed : first;
+        last = p->last_seed > last ? p->last_seed : last;
     }
     for (size_t i = 0; i < s->len; i++) {
         const struct gn_study_point *p = &s->points[i];
@@ -359,8 +380,8 @@ void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli)
         }
         if (gaps.seeds > 0) {
             gn_study_label(s, label, p, 0);
-            gn_cli_say(cli, "warning: %s%s%" PRIu64 " of the seeds %" PRIu64 "..%" PRIu64 " are missing (%s)", label,
-                       colon_after(label), gaps.seeds, first, last, gaps.text);
+            gn_cli_say(cli, "warning: %s%s%s%s%" PRIu64 " of the seeds %" PRIu64 "..%" PRIu64 " are missing (%s)",
+                       source, colon_after(source), label, colon_after(label), gaps.seeds, first, last, gaps.text);
         }
     }
 }

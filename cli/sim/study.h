@@ -16,6 +16,7 @@ struct gn_study_point {
     json_t *settings; /* The fields that all results of the point must share, such as "build". */
     struct gn_cli_sim_result *runs;
     size_t len, cap;
+    uint64_t first_seed, last_seed; /* The range of seeds that the sweeps of these results were to run. */
 };
 
 /* A zeroed struct is an empty study. Only study.c changes the points. */
@@ -23,6 +24,7 @@ struct gn_study {
     bool keeps_json; /* Set this field before adding results, to keep their complete JSON. */
     struct gn_study_point *points;
     size_t len, cap;
+    size_t planned_len;                 /* The number of points that the sweep was to run, or 0 if unknown. */
     size_t varied[GN_STUDY_VARIED_MAX]; /* The positions in `set` at which the points differ, in ascending order. */
     size_t varied_len;
 };
@@ -61,8 +63,8 @@ bool gn_study_has(const struct gn_study *s, size_t metric);
 /* Prints an error for each point with failed or missing runs, and returns true if there is such a point. The errors
  * start with `source`, and those about failed runs end with `advice`. Both strings may be empty. */
 bool gn_study_name_failures(const struct gn_study *s, const char *source, const char *advice);
-/* Warns about each point that lacks seeds between the lowest and the highest seed of the sorted study. */
-void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli);
+/* Warns about the points and seeds that the sorted study lacks. The warnings name `source`, which may be empty. */
+void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli, const char *source);
 /* Warns about each point whose runs equal those of an earlier point. */
 void gn_study_warn_of_equal_points(const struct gn_study *s, const struct gn_cli *cli);
 

@@ -66,6 +66,12 @@ static int make_subfolder(const char *folder, const char *name)
     return check_written(path, err == GN_OK && access(path, W_OK) != 0 ? gn_err_from_errno(errno) : err);
 }
 
+static void result_path(const char *folder, char out[PATH_MAX], const struct gn_grid *g, uint64_t run)
+{
+    (void)snprintf(out, PATH_MAX, "%s/runs/%zu-%" PRIu64 ".json", folder, gn_grid_point(g, run) + 1U,
+                   gn_grid_seed(g, run));
+}
+
 /* ---- The manifest and the inputs ---- */
 
 bool gn_study_folder_exists(const char *folder)
@@ -123,6 +129,25 @@ static int check_same_sweep(const char *folder, const struct gn_grid *g)
     return code;
 }
 
+/* A folder that has lost its manifest may still hold results, which a different sweep must not overwrite. */
+static int check_same_results(const char *folder, const struct gn_grid *g)
+{
+    char path[PATH_MAX];
+    int code = check_limits(folder, g);
+
+    (void)snprintf(path, sizeof path, "%s/runs", folder);
+    const bool has_runs = access(path, F_OK) == 0;
+    for (uint64_t run = 0; has_runs && code < 0 && run < g->runs; run++) {
+        json_t *doc;
+        result_path(folder, path, g, run);
+        if (read_json(&doc, path) == GN_OK && doc && !gn_grid_matches(g, run, doc)) {
+            code = gn_cli_fail(GN_EXIT_USAGE, "%s is from a different sweep. Choose a new folder for --out", path);
+        }
+        json_decref(doc);
+    }
+    return code;
+}
+
 static int copy_source(const char *to, const char *from)
 {
     uint8_t *text = NULL;
@@ -155,7 +180,7 @@ int gn_study_folder_create(const char *folder, const struct gn_grid *g)
 {
     char path[PATH_MAX];
     bool exists = gn_study_folder_exists(folder);
-    int code = exists ? check_same_sweep(folder, g) : check_limits(folder, g);
+    int code = exists ? check_same_sweep(folder, g) : check_same_results(folder, g);
 
     code = code < 0 ? make_subfolder(folder, "inputs") : code;
     code = code < 0 ? write_inputs(folder, g->sources, true) : code;
@@ -173,18 +198,29 @@ int gn_study_folder_check_writable(const char *folder, const struct gn_grid *g)
     return make_subfolder(folder, "runs");
 }
 
+int gn_study_folder_check_outputs(const char *folder, const struct gn_cli *cli)
+{
+    static const char *const subfolders[] = {"inputs", "runs"};
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/" MANIFEST, folder);
+    int code = gn_cli_sim_check_outputs(cli, path);
+    for (size_t i = 0; i < cli->given_len; i++) {
+        const char *value = cli->given[i].value ? cli->given[i].value : "", *slash = strrchr(value, '/');
+        for (size_t j = 0; code < 0 && j < GN_ARRAY_LEN(subfolders); j++) {
+            (void)snprintf(path, sizeof path, "%s/%s/%s", folder, subfolders[j], slash ? slash + 1 : value);
+            code = access(path, F_OK) == 0 ? gn_cli_sim_check_outputs(cli, path) : -1;
+        }
+    }
+    return code;
+}
+
 void gn_study_folder_scenario(const char *folder, char out[PATH_MAX], const struct gn_grid *g, uint64_t run)
 {
     (void)snprintf(out, PATH_MAX, "%s/inputs/%s.ini", folder, gn_grid_settings_hash(g, run));
 }
 
 /* ---- Results ---- */
-
-static void result_path(const char *folder, char out[PATH_MAX], const struct gn_grid *g, uint64_t run)
-{
-    (void)snprintf(out, PATH_MAX, "%s/runs/%zu-%" PRIu64 ".json", folder, gn_grid_point(g, run) + 1U,
-                   gn_grid_seed(g, run));
-}
 
 json_t *gn_study_folder_read(const char *folder, const struct gn_grid *g, uint64_t run)
 {
@@ -194,6 +230,8 @@ json_t *gn_study_folder_read(const char *folder, const struct gn_grid *g, uint64
     result_path(folder, path, g, run);
     enum gn_err err = read_json(&doc, path);
     if (gn_grid_matches(g, run, doc) && json_is_string(json_object_get(doc, "outcome"))) {
+        /* The file may be a copy from a sweep with other seeds or points. */
+        (void)json_object_update_new(doc, gn_grid_identify(g, run));
         return doc;
     }
     if (err != GN_E_NOT_FOUND) {

@@ -17,6 +17,8 @@ int gn_study_folder_create(const char *folder, const struct gn_grid *g);
 int gn_study_folder_open(const char *folder, struct gn_grid *g);
 /* Checks that this program can add results to the folder. */
 int gn_study_folder_check_writable(const char *folder, const struct gn_grid *g);
+/* Checks that no output option would overwrite the manifest, an input, a result or another output. */
+int gn_study_folder_check_outputs(const char *folder, const struct gn_cli *cli);
 /* Writes the path of the resolved scenario of a run. */
 void gn_study_folder_scenario(const char *folder, char out[PATH_MAX], const struct gn_grid *g, uint64_t run);
 /* Returns the result of a run as a new object. If the file is absent or invalid, the result has the outcome "missing".

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/os_file.h"
 
@@ -313,12 +314,13 @@ int gn_summary_open(struct gn_summary_files *f, const struct gn_cli *cli, const 
     int code = -1;
 
     memset(f, 0, sizeof *f);
+    f->in_study_folder = folder && !gn_summary_is_requested(cli);
     if (!extension || (strcmp(extension, ".html") != 0 && strcmp(extension, ".htm") != 0)) {
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --report '%.200s': expected a file name that ends in .html", page);
     }
     for (size_t i = 0; code < 0 && i < GN_SUMMARY_OUTPUTS; i++) {
         const char *path = gn_cli_value(cli, outputs[i].option);
-        code = path || (folder && !gn_summary_is_requested(cli)) ? open_path(f, i, path, folder) : -1;
+        code = path || f->in_study_folder ? open_path(f, i, path, folder) : -1;
     }
     for (size_t i = 0; code < 0 && i < cli->given_len; i++) {
         code = strcmp(cli->given[i].option->name, "plot") == 0 ? parse_plot(f, cli->given[i].value) : -1;
@@ -333,7 +335,8 @@ static int finish_file(struct gn_cli_sim_output *o)
     return err == GN_OK ? -1 : gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", o->path, gn_err_text(err));
 }
 
-static int save_plot(const struct gn_summary_files *f, const struct gn_study *s, struct gn_plot plot)
+static int save_plot(const struct gn_summary_files *f, const struct gn_study *s, struct gn_plot plot,
+                     bool only_existing)
 {
     char path[PATH_MAX], y[GN_PLOT_NAME_MAX], x[GN_PLOT_NAME_MAX];
     const bool has_x = plot.x != GN_PLOT_SETTING;
@@ -341,6 +344,9 @@ static int save_plot(const struct gn_summary_files *f, const struct gn_study *s,
 
     (void)snprintf(path, sizeof path, "%s/%.40s%s%.40s.svg", f->paths[GN_SUMMARY_SVG], gn_plot_name(y, plot.y),
                    has_x ? "-vs-" : "", has_x ? gn_plot_name(x, plot.x) : "");
+    if (only_existing && access(path, F_OK) != 0) {
+        return -1;
+    }
     int code = gn_cli_sim_open_output(&to, path);
     if (code < 0) {
         gn_plot_write_svg(to.file, s, plot);
@@ -363,8 +369,14 @@ int gn_summary_write(struct gn_summary_files *f, const struct gn_study *s)
             code = finish_file(&f->outputs[i]) < 0 ? code : GN_EXIT_FAILED;
         }
     }
+    /* The plots of earlier --plot options would otherwise keep showing old results. */
+    for (size_t y = 0; f->in_study_folder && y < GN_CLI_SIM_FIGURES; y++) {
+        for (size_t x = 0; code < 0 && x < GN_CLI_SIM_FIGURES; x++) {
+            code = save_plot(f, s, (struct gn_plot){.y = y, .x = x}, true);
+        }
+    }
     for (size_t i = 0; code < 0 && f->paths[GN_SUMMARY_SVG][0] != '\0' && i < f->plots_len; i++) {
-        code = save_plot(f, s, f->plots[i]);
+        code = save_plot(f, s, f->plots[i], false);
     }
     return code;
 }

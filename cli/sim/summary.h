@@ -21,6 +21,7 @@ struct gn_summary_files {
     struct gn_cli_sim_output outputs[GN_SUMMARY_SVG];
     struct gn_plot plots[GN_SUMMARY_PLOTS_MAX + GN_CLI_SIM_FIGURES];
     size_t plots_len;
+    bool in_study_folder; /* True if the outputs have their default paths in the folder of a sweep. */
 };
 
 /* Returns true if an option names an output file or folder. */

@@ -55,22 +55,11 @@ static bool print_result(void *ctx, const struct gn_study_point *point, const js
     return !w->stdout_closed;
 }
 
-/* Returns the name of a given option that a manifest records, or NULL. */
-static const char *find_grid_option(const struct gn_cli *cli)
-{
-    for (size_t i = 0; i < GN_GRID_OPTIONS; i++) {
-        if (gn_cli_value(cli, gn_grid_options[i])) {
-            return gn_grid_options[i];
-        }
-    }
-    return gn_cli_value(cli, "set") ? "set" : gn_cli_value(cli, "seeds") ? "seeds" : NULL;
-}
-
 /* Takes the grid from the command line, or from the folder if no scenario is given. */
 static int load_grid(struct sweep *w)
 {
     const struct gn_cli *cli = w->cli;
-    const char *option = find_grid_option(cli);
+    const char *option = gn_grid_given_option(cli);
 
     if (gn_cli_value(cli, "prepare") && !w->runner.folder) {
         return gn_cli_fail(GN_EXIT_USAGE, "--prepare requires --out DIR");
@@ -97,6 +86,10 @@ static int run_and_report(struct sweep *w)
     }
     struct gn_study_counts counts = gn_study_count(w->study.points, w->study.len);
     code = counts.runs > 0 ? gn_summary_write(&w->files, &w->study) : -1;
+    if (w->runner.shards > 1U && gn_summary_is_requested(w->cli)) {
+        gn_cli_say(w->cli, "warning: the output files cover only this shard. For all runs, use `sim %s`",
+                   w->runner.folder ? "report" : "merge");
+    }
     gn_study_warn_of_equal_points(&w->study, w->cli);
     if (w->grid.has_plans) {
         (void)snprintf(advice, sizeof advice, ": their plans are in %s", w->runner.plans);
@@ -124,6 +117,7 @@ int gn_cli_sim_sweep(struct gn_cli *cli)
         gn_cli_say(cli, "%s is prepared for %zu runs", w.runner.folder, (size_t)w.grid.runs);
         code = GN_EXIT_DONE;
     }
+    code = code < 0 && w.runner.folder ? gn_study_folder_check_outputs(w.runner.folder, cli) : code;
     code = code < 0 ? gn_summary_open(&w.files, cli, NULL) : code;
     w.files.scenario = scenario;
     code = code < 0 ? run_and_report(&w) : code;

@@ -48,14 +48,14 @@ def a_moved_folder_resumes_to_the_results_of_a_plain_sweep() -> None:
     sim(f"sweep s.ini {GRID} --out first", 2, "settings or input files")
     os.remove("t.txt")
     shutil.move("first", "d")
-    sim("report d", 1, "overlay.k = 16, overlay.alpha = 3: 2 of 3 seeds are missing (2, 3)")
+    sim("report d --plot lookup-latency-p50:traffic-per-node", 1, "overlay.k = 16, overlay.alpha = 3: 2 of 3 seeds are missing (2, 3)")
     assert 'class="failed"' in read("d/plots/traffic-per-node.svg")
     sim("compare d d", 1, "only 6 of its 18 runs finished")
     finished = read("d/runs/1-1.json")
     write("d/runs/2-1.json", finished)
     write("d/runs/3-1.json", finished[:100])
     sim("sweep --out d", 0, "ignoring d/runs/2-1.json")
-    sim("report d --plot lookup-latency-p50:traffic-per-node")
+    sim("report d")
     assert read("d/runs/1-1.json") == finished and read("d/runs.csv") == read("plain.csv")
     assert len(sim("compare d d --json").splitlines()) == 6
 
@@ -65,7 +65,38 @@ def a_moved_folder_resumes_to_the_results_of_a_plain_sweep() -> None:
     x = sorted({float(dot.attrib["cx"]) for dot in ElementTree.parse("d/plots/traffic-per-node.svg").findall(".//{*}circle")})
     assert round((x[2] - x[1]) / (x[1] - x[0])) == 6, "the x axis is not to scale"
     assert len(ElementTree.parse("d/plots/lookup-latency-p50-vs-traffic-per-node.svg").findall(".//{*}circle")) == 6
-    assert 'class="failed"' not in read("d/report.html")
+    assert 'class="failed"' not in read("d/report.html") + read("d/plots/lookup-latency-p50-vs-traffic-per-node.svg")
+
+
+def rates_with_different_units_share_an_axis() -> None:
+    sim("sweep s.ini --seeds 1 --set churn.rate=5%/min,60%/h,2%/min --set churn.warm_up=1s --svg .")
+    x = sorted(float(dot.attrib["cx"]) for dot in ElementTree.parse("traffic-per-node.svg").findall(".//{*}circle"))
+    assert round((x[2] - x[1]) / (x[1] - x[0])) == 3
+
+
+def a_slip_does_not_overwrite_a_study() -> None:
+    sim("sweep s.ini --seeds 1 --out d")
+    result = read("d/runs/1-1.json")
+    for path in ("manifest.json", "runs/1-1.json", "inputs/" + os.listdir("d/inputs")[0]):
+        sim(f"report d -q --csv d/{path}", 2, "would overwrite")
+    sim("sweep --out d --summary d/manifest.json", 2, "would overwrite")
+    os.remove("d/manifest.json")
+    sim("sweep s.ini --seeds 1 --nodes 21 --out d", 2, "from a different sweep")
+    sim("sweep s.ini --seeds 1 --out d")
+    assert read("d/runs/1-1.json") == result
+
+
+def partial_results_are_reported() -> None:
+    lines = sim("sweep s.ini --seeds 1..4 --set users.lookup_every=1m,30d --json").splitlines(keepends=True)
+    for name, part in (("busy", lines[:4]), ("idle", lines[4:]), ("killed", lines[:3]), ("late", lines[1:4])):
+        write(name, "".join(part))
+    sim("compare busy killed", 1, "only 3 of its 4 runs finished")
+    sim("compare busy late", 0, "Only the 3 common seeds")
+    sim("compare busy idle", 0, "only one side measured 'correct lookups'")
+    sim("compare busy busy --seeds 1..3", 0, "--seeds has no effect")
+    sim("merge busy", 0, "1 of the 2 combinations")
+    write("shard", sim("sweep s.ini --seeds 1..3 --shard 1/3 --json --csv part.csv", 0, "only this shard"))
+    sim("merge shard", 0, "2 of the seeds 1..3 are missing (1, 3)")
 
 
 def a_folder_accepts_only_its_own_build_and_inputs() -> None:
@@ -93,6 +124,7 @@ def runs_that_died_have_no_metrics_and_are_repeated() -> None:
     sim("merge one.json", 1, "1 of 1 seeds failed")
     write("again.jsonl", sim("sweep --out d --json"))
     assert sim("merge died.jsonl again.jsonl --json") == read("again.jsonl")
+    assert not os.listdir("d/plans")
 
 
 def an_edited_scenario_is_not_merged_and_a_new_failure_fails_a_comparison() -> None:
@@ -125,6 +157,7 @@ def a_run_reports_regions_and_unmeasured_fields() -> None:
 
 for test in (a_moved_folder_resumes_to_the_results_of_a_plain_sweep, a_folder_accepts_only_its_own_build_and_inputs,
              runs_that_died_have_no_metrics_and_are_repeated, an_edited_scenario_is_not_merged_and_a_new_failure_fails_a_comparison,
+             a_slip_does_not_overwrite_a_study, partial_results_are_reported, rates_with_different_units_share_an_axis,
              settings_without_an_effect_are_reported, a_run_reports_regions_and_unmeasured_fields):
     if test.__name__ in sys.argv[1:] or len(sys.argv) == 1:
         with tempfile.TemporaryDirectory(prefix="gn-study-") as folder:
