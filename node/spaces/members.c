@@ -645,14 +645,18 @@ bool gn_members_were_offline(const struct gn_members *ms)
     return true;
 }
 
-static bool is_sync_wanted(const struct gn_member *m, gn_time_us now)
-{
-    return now >= m->after && (m->behind || now - m->synced_at >= gn_members_sync_interval(m));
-}
-
 static bool is_isolated(const struct gn_members *ms)
 {
     return count_active(ms, GN_MEMBER_REACHED) < GN_MEMBERS_MIN;
+}
+
+static bool is_sync_wanted(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
+{
+    /* A node that reaches enough members relies on pings, and on a returning member to make contact. */
+    if (m->reach == GN_MEMBER_UNREACHABLE && m->after != 0 && !m->must_sync && now - m->begun_at < IDLE_SYNC_INTERVAL &&
+        m->silent && !is_isolated(ms))
+        return false;
+    return now >= m->after && (m->behind || now - m->synced_at >= gn_members_sync_interval(m));
 }
 
 /* Returns true if the next sync with the member is a retry or a periodic check, and needs a new connection. */
@@ -672,7 +676,7 @@ static gn_time_us claim_to_turn(const struct gn_member *m, gn_time_us now)
 bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m)
 {
     const gn_time_us now = gn_os_clock_now();
-    if (!is_sync_wanted(m, now))
+    if (!is_sync_wanted(ms, m, now))
         return false;
     if (!needs_turn(ms, m, now))
         return true;
@@ -680,7 +684,7 @@ bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m)
         return false;
     for (size_t i = 0; i < ms->len; i++) {
         const struct gn_member *other = ms->active[i];
-        if (!other->meeting && claim_to_turn(other, now) > claim_to_turn(m, now) && is_sync_wanted(other, now) &&
+        if (!other->meeting && claim_to_turn(other, now) > claim_to_turn(m, now) && is_sync_wanted(ms, other, now) &&
             needs_turn(ms, other, now))
             return false;
     }

@@ -36,7 +36,8 @@
 #define RESCUE_ONE_IN 50U
 /* On average, one shuffle in this many also tries to reconnect to the most recently lost neighbour. */
 #define LOST_ONE_IN 4U
-#define LOST_FOR GN_MINUTES(10) /* A lost neighbour is retried for as long as messages are remembered. */
+#define LOST_FOR GN_MINUTES(10)      /* A lost neighbour is retried for as long as messages are remembered. */
+#define QUIET_LOST_FOR GN_MINUTES(1) /* This shorter time applies to a quiet topic with enough neighbours. */
 #define REQUEST_BACKOFF_MAX 2U
 /* Timeout of a NEIGHBOR request. It allows for a handshake and a reply across the world. */
 #define REQUEST_SECONDS 4U
@@ -658,7 +659,8 @@ static void retry_lost_neighbour(struct gn_gossip_view *v)
 {
     if (v->lost_at == 0 || gn_rng_below(v->core->env->rng, LOST_ONE_IN) > 0)
         return;
-    if (gn_time_sub(v->core->now, v->lost_at) > LOST_FOR)
+    const bool has_enough = v->quiet && count_neighbours(v) >= ACTIVE_MIN;
+    if (gn_time_sub(v->core->now, v->lost_at) > (has_enough ? QUIET_LOST_FOR : LOST_FOR))
         v->lost_at = 0;
     else if (gn_addr_is_usable(&v->lost.addr))
         request_neighbour(v, &v->lost, GN_GOSSIP_URGENT);
