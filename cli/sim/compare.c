@@ -189,6 +189,14 @@ static int compare_studies(const struct gn_cli *cli, const struct gn_study *a, c
     char label[GN_STUDY_LABEL_MAX];
     int code = GN_EXIT_DONE;
 
+    /* A user may extract two points from a sweep to compare them. Any other comparison needs all points. */
+    for (size_t side = 0; side < 2U; side++) {
+        const struct gn_study *s = side == 0 ? a : b;
+        if (larger->len > 1U && s->len < s->planned_len) {
+            return gn_cli_fail(GN_EXIT_FAILED, "cannot compare %s: expected %zu combinations of settings, got %zu",
+                               cli->args[side], s->planned_len, s->len);
+        }
+    }
     for (size_t i = 0; i < larger->len && code != GN_EXIT_USAGE; i++) {
         const struct gn_study_point *p = &larger->points[i], *partner = find_partner(larger == a ? b : a, larger, p);
         gn_study_label(larger, label, p, 0);
@@ -241,7 +249,7 @@ static int load_side(const struct gn_cli *cli, struct gn_study *study, const cha
     uint64_t planned = counts.runs;
     for (size_t i = 0; i < study->len; i++) { /* The output of a killed sweep ends before its last seed. */
         const struct gn_study_point *p = &study->points[i];
-        planned += p->last_seed - p->runs[p->len - 1U].seed;
+        planned += p->is_sharded ? 0 : p->last_seed - p->runs[p->len - 1U].seed;
     }
     (void)gn_study_name_failures(study, name, "");
     /* The runs that finished are a biased sample, because the other runs may have been the slow or the large ones. */

@@ -32,6 +32,11 @@ static bool parse_points(struct gn_grid *g)
             !json_is_array(json_object_get(point, "set"))) {
             return false;
         }
+        size_t same = 0;
+        while (!json_equal(json_array_get(g->points, same), point)) {
+            same++;
+        }
+        g->distinct_len += same == i;
         (void)snprintf(chain, sizeof chain, "%s%.16s", g->hash, hash);
         gn_cli_sim_hash(g->hash, gn_slice_str(chain));
     }
@@ -86,7 +91,7 @@ json_t *gn_grid_identify(const struct gn_grid *g, uint64_t run)
     return json_pack("{s:s,s:I,s:s,s:O*,s:s,s:s,s:{s:O,s:I}}", "scenario", g->name, "seed",
                      (json_int_t)gn_grid_seed(g, run), "build", g->build, "set", json_array_size(set) > 0 ? set : NULL,
                      "settings_hash", gn_grid_settings_hash(g, run), "grid_hash", g->hash, "sweep", "seeds",
-                     json_object_get(g->manifest, "seeds"), "points", (json_int_t)json_array_size(g->points));
+                     json_object_get(g->manifest, "seeds"), "points", (json_int_t)g->distinct_len);
 }
 
 bool gn_grid_matches(const struct gn_grid *g, uint64_t run, const json_t *doc)

@@ -29,6 +29,7 @@ struct gn_grid {
     const char *scenario; /* The scenario as the command line names it. */
     json_t *texts;        /* Maps the file name of each resolved scenario to its text. */
     json_t *sources;      /* Maps the names of the latency tables and traces in those texts to their paths. */
+    size_t distinct_len;  /* The number of different points. A --set option may repeat a value. */
 };
 
 /* Creates the grid of a command line. Checks every point as `sim run` would, and prints each warning once. Call

@@ -52,6 +52,7 @@ struct estimate {
 struct axis {
     struct estimate of[GN_STUDY_POINTS_MAX];
     bool has_data, is_log;
+    size_t numbered;  /* The number of categories if their names are too long for the axis, or 0. */
     double low, high; /* The range of the data. */
     double from, to;  /* The positions of `low` and `high` in the picture. */
 };
@@ -124,17 +125,32 @@ static const char *first_value(const struct gn_study *s, size_t point)
                              : gn_cli_sim_text_at(s->points[point].settings, "scenario");
 }
 
-/* Parses a value such as "8", "5%/h" or "90s". Returns its unit, which is the same for all durations and for all churn
- * rates, or NULL if the value is not a number. */
+/* Parses a value such as "8", "5%/h" or "90s". Returns its unit, which is the same for all values of one
+ * dimension, or NULL if the value is not a number. */
 static const char *parse_quantity(double *out, const char *text)
 {
+    static const struct {
+        const char *unit, *base;
+        double factor;
+    } multiples[] = {{"Mbit", "kbit", 1e3}, {"Gbit", "kbit", 1e6}};
     gn_time_us duration = 0;
+    uint64_t bytes = 0;
     char *unit = NULL;
 
     *out = strtod(text, &unit);
     if (*unit != '\0' && gn_units_parse_duration(&duration, text, strlen(text)) == GN_OK) {
         *out = (double)duration;
         return "us";
+    }
+    if (gn_units_parse_size(&bytes, text, strlen(text)) == GN_OK) {
+        *out = (double)bytes;
+        return "";
+    }
+    for (size_t i = 0; i < GN_ARRAY_LEN(multiples); i++) {
+        if (strcmp(unit, multiples[i].unit) == 0 && *out >= 0 && *out <= NUMBER_MAX) {
+            *out *= multiples[i].factor;
+            return multiples[i].base;
+        }
     }
     if (strncmp(unit, "%/", 2) == 0) {
         const char period[] = {'1', unit[2]}; /* The first letter suffices, since "1m" is a minute. */
@@ -150,7 +166,7 @@ static const char *parse_quantity(double *out, const char *text)
 static void measure_setting(struct axis *a, const struct gn_study *s)
 {
     const char *unit = parse_quantity(&a->of[0].mean, first_value(s, 0));
-    size_t categories = 0;
+    size_t categories = 0, longest = 0;
 
     for (size_t i = 1; unit && i < s->len; i++) {
         const char *other = parse_quantity(&a->of[i].mean, first_value(s, i));
@@ -163,7 +179,9 @@ static void measure_setting(struct axis *a, const struct gn_study *s)
         }
         double x = unit || same < i ? a->of[same].mean : (double)categories++;
         a->of[i] = (struct estimate){.is_known = true, .low = x, .mean = x, .high = x};
+        longest = strlen(first_value(s, i)) > longest ? strlen(first_value(s, i)) : longest;
     }
+    a->numbered = (double)(categories * (longest + 1U)) * LETTER_WIDTH > a->to - a->from ? categories : 0;
     fit_axis(a, s->len);
     a->low -= unit ? 0 : 0.5; /* Leave space for the long names of the first and the last category. */
     a->high += unit ? 0 : 0.5;
@@ -249,11 +267,26 @@ static void put_setting_ticks(const struct picture *p)
     double free_from = 0;
 
     for (size_t i = 0; i < p->study->len; i++) {
-        const char *label = first_value(p->study, p->order[i]);
+        char number[24];
+        (void)snprintf(number, sizeof number, "%g", p->x.of[p->order[i]].mean + 1);
+        const char *label = p->x.numbered > 0 ? number : first_value(p->study, p->order[i]);
         double value = p->x.of[p->order[i]].mean, half = (double)(strlen(label) + 1U) * LETTER_WIDTH / 2;
         if (i == 0 || position_of(&p->x, value) - half >= free_from) {
             put_tick(p, &p->x, value, label);
             free_from = position_of(&p->x, value) + half;
+        }
+    }
+}
+
+/* Lists the names of the numbered categories, starting at height `y`. */
+static void put_category_names(const struct picture *p, double y)
+{
+    char text[GN_STUDY_LABEL_MAX];
+
+    for (size_t i = 0, listed = 0; i < p->study->len && listed < p->x.numbered; i++) {
+        if ((size_t)p->x.of[i].mean == listed) {
+            (void)snprintf(text, sizeof text, "%zu: %s", listed + 1U, first_value(p->study, i));
+            put_text(p->file, LEFT, y + LINE_HEIGHT * (double)listed++, "start", text);
         }
     }
 }
@@ -395,8 +428,10 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
     arrange_points(&p);
     if (plot.x != GN_PLOT_SETTING) {
         measure_metric(&p.x, s, plot.x);
+        p.x.numbered = 0;
     }
-    const double notes = LEGEND + (p.series_len > 1U ? LINE_HEIGHT * (double)p.series_len : 0),
+    const double names = LEGEND + (p.series_len > 1U ? LINE_HEIGHT * (double)p.series_len : 0),
+                 notes = names + LINE_HEIGHT * (double)p.x.numbered,
                  height = notes + (has_crosses ? LINE_HEIGHT : 0) + 10;
     (void)fprintf(
         file,
@@ -405,6 +440,7 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
         "<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n",
         WIDTH, height, WIDTH, height, gn_cli_sim_figures[plot.y].label);
     put_axes(&p, setting);
+    put_category_names(&p, names);
     for (size_t i = 0; i < p.series_len; i++) {
         put_series(&p, i);
     }

@@ -104,6 +104,7 @@ int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
     struct gn_cli_sim_result *r = &p->runs[p->len++];
     gn_cli_sim_read_result(r, doc);
     add_planned(s, p, json_object_get(doc, "sweep"), r->seed);
+    p->is_sharded = p->is_sharded || json_is_true(json_object_get(doc, "sharded"));
     r->json = s->keeps_json ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
     return s->keeps_json && !r->json ? gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len) : -1;
 }
@@ -258,6 +259,10 @@ struct gn_study_counts gn_study_count(const struct gn_study_point *points, size_
     struct gn_study_counts c = {0};
 
     for (size_t i = 0; i < len; i++) {
+        const uint64_t planned = points[i].is_sharded ? points[i].last_seed - points[i].first_seed + 1U : 0;
+        const size_t absent = planned > points[i].len ? (size_t)(planned - points[i].len) : 0;
+        c.runs += absent;
+        c.missing += absent;
         for (size_t j = 0; j < points[i].len; j++) {
             const struct gn_cli_sim_result *r = &points[i].runs[j];
             c.runs++;
@@ -391,7 +396,8 @@ static bool have_equal_runs(const struct gn_study_point *a, const struct gn_stud
     bool equal = a->len == b->len && a->len > 0;
 
     for (size_t i = 0; equal && i < a->len; i++) {
-        equal = a->runs[i].trace_hash[0] != '\0' && strcmp(a->runs[i].trace_hash, b->runs[i].trace_hash) == 0;
+        equal = a->runs[i].state == b->runs[i].state && a->runs[i].trace_hash[0] != '\0' &&
+                strcmp(a->runs[i].trace_hash, b->runs[i].trace_hash) == 0;
     }
     return equal;
 }

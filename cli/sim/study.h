@@ -17,6 +17,7 @@ struct gn_study_point {
     struct gn_cli_sim_result *runs;
     size_t len, cap;
     uint64_t first_seed, last_seed; /* The range of seeds that the sweeps of these results were to run. */
+    bool is_sharded; /* The results are the output of shards, so each absent seed counts as a missing run. */
 };
 
 /* A zeroed struct is an empty study. Only study.c changes the points. */

@@ -108,7 +108,7 @@ static void print_varied(const struct gn_study *s, const struct gn_study_point *
     }
 }
 
-static void print_mean(struct gn_cli_sim_samples samples)
+static void print_mean(struct gn_cli_sim_samples samples, size_t runs)
 {
     char cell[CELL_MAX] = "-";
 
@@ -116,6 +116,9 @@ static void print_mean(struct gn_cli_sim_samples samples)
         (void)snprintf(cell, sizeof cell, "%.2f +- %.2f", samples.mean, gn_cli_sim_margin(&samples, GN_CLI_SIM_95));
     } else if (samples.len == 1U) {
         (void)snprintf(cell, sizeof cell, "%.2f", samples.mean);
+    }
+    if (samples.len > 0 && samples.len < runs) {
+        (void)snprintf(cell + strlen(cell), sizeof cell - strlen(cell), " (n=%zu)", samples.len);
     }
     (void)printf(" %24s", cell);
 }
@@ -136,9 +139,10 @@ void gn_summary_print_means(const struct gn_study *s)
         (void)putchar('\n');
         for (size_t i = 0; i < s->len; i++) {
             print_varied(s, &s->points[i]);
-            (void)printf("%5zu", gn_study_count(&s->points[i], 1).complete);
+            const size_t runs = gn_study_count(&s->points[i], 1).complete;
+            (void)printf("%5zu", runs);
             for (size_t m = first; m < end; m++) {
-                print_mean(gn_study_samples(&s->points[i], metrics[m]));
+                print_mean(gn_study_samples(&s->points[i], metrics[m]), runs);
             }
             (void)putchar('\n');
         }
@@ -262,6 +266,21 @@ bool gn_summary_is_requested(const struct gn_cli *cli)
         found = found || gn_cli_value(cli, outputs[i].option);
     }
     return found;
+}
+
+int gn_summary_check_unused(const char *folder)
+{
+    char path[PATH_MAX];
+
+    for (size_t i = 0; i < GN_SUMMARY_SVG; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", folder, outputs[i].name);
+        if (access(path, F_OK) == 0) {
+            return gn_cli_fail(
+                GN_EXIT_USAGE,
+                "the report of this sweep would overwrite %s. Move the file, or choose a new folder for --out", path);
+        }
+    }
+    return -1;
 }
 
 static int parse_metric(size_t *out, struct gn_slice text, const char *argument)

@@ -26,6 +26,8 @@ struct gn_summary_files {
 
 /* Returns true if an option names an output file or folder. */
 bool gn_summary_is_requested(const struct gn_cli *cli);
+/* Rejects a folder for a new sweep if `sim report` would overwrite a table or a page in that folder. */
+int gn_summary_check_unused(const char *folder);
 /* Opens the requested outputs. If none is requested and `folder` is not NULL, opens all outputs in that folder. Returns
  * -1 on success, or prints an error and returns the exit code. Call gn_summary_close in either case. */
 int gn_summary_open(struct gn_summary_files *f, const struct gn_cli *cli, const char *folder);

@@ -37,13 +37,25 @@ static void print_progress(const struct sweep *w, const struct gn_study_point *p
     }
 }
 
+/* Marks the results of a shard, so that a reader can distinguish a lost shard from seeds that the user has removed. */
+static int print_json(const struct sweep *w, const json_t *doc)
+{
+    json_t *copy = json_deep_copy(doc);
+    int code = !copy || (w->runner.shards > 1U && json_object_set_new(copy, "sharded", json_true()) != 0)
+                   ? gn_cli_fail(GN_EXIT_FAILED, "out of memory")
+                   : gn_cli_sim_put_json(copy);
+
+    json_decref(copy);
+    return code;
+}
+
 static bool print_result(void *ctx, const struct gn_study_point *point, const json_t *doc, bool is_last)
 {
     struct sweep *w = ctx;
 
     if (!w->cli->json) {
         print_progress(w, point, is_last);
-    } else if (gn_cli_sim_put_json(doc) != GN_EXIT_DONE) {
+    } else if (print_json(w, doc) != GN_EXIT_DONE) {
         return false;
     }
     if (fflush(stdout) != 0) {
@@ -112,6 +124,9 @@ int gn_cli_sim_sweep(struct gn_cli *cli)
 
     code = code < 0 ? gn_runner_parse(&w.runner, cli) : code;
     code = code < 0 ? load_grid(&w) : code;
+    if (code < 0 && w.runner.folder && !gn_study_folder_exists(w.runner.folder)) {
+        code = gn_summary_check_unused(w.runner.folder);
+    }
     code = code < 0 && scenario && w.runner.folder ? gn_study_folder_create(w.runner.folder, &w.grid) : code;
     if (code < 0 && gn_cli_value(cli, "prepare")) {
         gn_cli_say(cli, "%s is prepared for %zu runs", w.runner.folder, (size_t)w.grid.runs);

@@ -16,10 +16,11 @@ SMALL = "[scenario]\nname = small\nnodes = 20\nduration = 1m\n[users]\nlookup_ev
 GRID = "--set overlay.k=2,4,16 --set overlay.alpha=1,3 --seeds 1..3"
 
 
-def sim(words: str, code: int = 0, message: str = "") -> str:
+def sim(words: str, code: int = 0, message: str = "", absent: str = "") -> str:
     """Runs a command, checks its exit code and a part of its stderr, and returns its stdout."""
     done = subprocess.run([PROGRAM, "sim", *words.split()], capture_output=True, text=True, timeout=300)
     assert done.returncode == code and message in done.stderr, f"sim {words}: exit code {done.returncode}: {done.stderr}"
+    assert not absent or absent not in done.stderr, done.stderr
     return done.stdout
 
 
@@ -69,12 +70,22 @@ def a_moved_folder_resumes_to_the_results_of_a_plain_sweep() -> None:
 
 
 def rates_with_different_units_share_an_axis() -> None:
-    sim("sweep s.ini --seeds 1 --set churn.rate=5%/min,60%/h,2%/min --set churn.warm_up=1s --svg .")
-    x = sorted(float(dot.attrib["cx"]) for dot in ElementTree.parse("traffic-per-node.svg").findall(".//{*}circle"))
-    assert round((x[2] - x[1]) / (x[1] - x[0])) == 3
+    for values in ("churn.rate=5%/min,60%/h,2%/min --set churn.warm_up=1s", "network.up=1Mbit,200kbit,400kbit",
+                   "network.queue=20KiB,4096,8KiB --set network.up=1Mbit"):
+        sim(f"sweep s.ini --seeds 1 --set {values} --svg .")
+        x = sorted(float(dot.attrib["cx"]) for dot in ElementTree.parse("traffic-per-node.svg").findall(".//{*}circle"))
+        assert round((x[2] - x[1]) / (x[1] - x[0])) == 3, values
+
+
+def a_plot_names_every_category() -> None:
+    names = [letter * 30 for letter in "abc"]
+    sim(f"sweep s.ini --seeds 1 --set scenario.line={','.join(names)} --svg .")
+    assert all(f">{number}: {name}<" in read("traffic-per-node.svg") for number, name in enumerate(names, 1))
 
 
 def a_slip_does_not_overwrite_a_study() -> None:
+    write("runs.csv", "unrelated")
+    sim("sweep s.ini --seeds 1 --out .", 2, "would overwrite ./runs.csv")
     sim("sweep s.ini --seeds 1 --out d")
     result = read("d/runs/1-1.json")
     for path in ("manifest.json", "runs/1-1.json", "inputs/" + os.listdir("d/inputs")[0]):
@@ -96,7 +107,15 @@ def partial_results_are_reported() -> None:
     sim("compare busy busy --seeds 1..3", 0, "--seeds has no effect")
     sim("merge busy", 0, "1 of the 2 combinations")
     write("shard", sim("sweep s.ini --seeds 1..3 --shard 1/3 --json --csv part.csv", 0, "only this shard"))
-    sim("merge shard", 0, "2 of the seeds 1..3 are missing (1, 3)")
+    sim("merge shard --summary part.csv", 0, "2 of the seeds 1..3 are missing (1, 3)")
+    assert rows("part.csv")[0]["missing"] == "2"
+    write("even", sim("sweep s.ini --seeds 1..6 --shard 1/2 --json"))
+    sim("compare even even", 1, "only 3 of its 6 runs finished")
+    write("all", "".join(lines))
+    sim("compare all busy", 1, "expected 2 combinations of settings, got 1")
+    assert json.loads(sim("sweep s.ini --seeds 1 --set overlay.k=2,2 --json").splitlines()[0])["sweep"]["points"] == 1
+    sim("sweep s.ini --seeds 1..6 --set users.lookup_every=20m --out rare")
+    assert "(n=" in sim("report rare")
 
 
 def a_folder_accepts_only_its_own_build_and_inputs() -> None:
@@ -145,6 +164,7 @@ def settings_without_an_effect_are_reported() -> None:
     sim("run s.ini --set partition.for=1m", 0, "shortened to 15 s")
     sim("sweep s.ini --nodes 20 --set scenario.nodes=20,40", 2, "no effect together with --nodes")
     sim("sweep s.ini --seeds 1 --set overlay.replicas=4,8", 0, "exactly the same runs")
+    sim("sweep s.ini --seeds 1 --set pass.lookup_p50=1ms,9s", 1, absent="no effect")
 
 
 def a_run_reports_regions_and_unmeasured_fields() -> None:
@@ -158,7 +178,7 @@ def a_run_reports_regions_and_unmeasured_fields() -> None:
 for test in (a_moved_folder_resumes_to_the_results_of_a_plain_sweep, a_folder_accepts_only_its_own_build_and_inputs,
              runs_that_died_have_no_metrics_and_are_repeated, an_edited_scenario_is_not_merged_and_a_new_failure_fails_a_comparison,
              a_slip_does_not_overwrite_a_study, partial_results_are_reported, rates_with_different_units_share_an_axis,
-             settings_without_an_effect_are_reported, a_run_reports_regions_and_unmeasured_fields):
+             settings_without_an_effect_are_reported, a_run_reports_regions_and_unmeasured_fields, a_plot_names_every_category):
     if test.__name__ in sys.argv[1:] or len(sys.argv) == 1:
         with tempfile.TemporaryDirectory(prefix="gn-study-") as folder:
             os.chdir(folder)
