@@ -1,4 +1,6 @@
 /* cli/sim/merge.c - `ghostnet sim merge` and `sim report`, which summarize stored results. */
+#include <sys/stat.h>
+
 #include "cli/sim/study_folder.h"
 #include "cli/sim/summary.h"
 
@@ -11,12 +13,31 @@ static void print_json_lines(const struct gn_study *study)
     }
 }
 
+/* Refuses to replace JSON with a table, because `--csv *.jsonl` turns the first file of results into the output. */
+static int check_table_path(const struct gn_cli *cli, const char *option)
+{
+    const char *path = gn_cli_value(cli, option);
+    struct stat st;
+    FILE *file = path && stat(path, &st) == 0 && S_ISREG(st.st_mode) ? fopen(path, "re") : NULL;
+
+    if (!file) {
+        return -1;
+    }
+    const bool is_json = fgetc(file) == '{';
+    (void)fclose(file);
+    return is_json ? gn_cli_fail(GN_EXIT_USAGE,
+                                 "--%s would overwrite the JSON file %s: expected the name of a CSV file", option, path)
+                   : -1;
+}
+
 /* Prints the results, writes the output files, and returns the exit code. `folder` is NULL for `sim merge`. */
 static int summarize(const struct gn_cli *cli, const struct gn_study *study, const char *folder)
 {
-    struct gn_summary_files files;
-    int code = gn_summary_open(&files, cli, folder);
+    struct gn_summary_files files = {0};
+    int code = check_table_path(cli, "csv");
 
+    code = code < 0 ? check_table_path(cli, "summary") : code;
+    code = code < 0 ? gn_summary_open(&files, cli, folder) : code;
     code = code < 0 ? gn_summary_write(&files, study) : code;
     gn_summary_close(&files);
     if (code >= 0) {

@@ -195,6 +195,14 @@ int gn_study_folder_check_writable(const char *folder, const struct gn_grid *g)
         return gn_cli_fail(GN_EXIT_USAGE, "cannot continue the sweep in %s: expected build %.40s, but this is build %s",
                            folder, g->build, gn_cli_sim_build());
     }
+    for (uint64_t run = 0; g->has_file && run < g->runs; run += g->seeds) {
+        char path[PATH_MAX];
+        gn_study_folder_scenario(folder, path, g, run);
+        if (access(path, F_OK) != 0) {
+            return gn_cli_fail(GN_EXIT_NOT_FOUND,
+                               "cannot find %s. To restore the file, repeat the command that created the sweep", path);
+        }
+    }
     return make_subfolder(folder, "runs");
 }
 

@@ -388,8 +388,10 @@ int gn_summary_write(struct gn_summary_files *f, const struct gn_study *s)
             code = finish_file(&f->outputs[i]) < 0 ? code : GN_EXIT_FAILED;
         }
     }
-    /* The plots of earlier --plot options would otherwise keep showing old results. */
+    /* The plots of earlier reports would otherwise keep showing old results. */
     for (size_t y = 0; f->in_study_folder && y < GN_CLI_SIM_FIGURES; y++) {
+        code = code < 0 && !gn_study_has(s, y) ? save_plot(f, s, (struct gn_plot){.y = y, .x = GN_PLOT_SETTING}, true)
+                                               : code;
         for (size_t x = 0; code < 0 && x < GN_CLI_SIM_FIGURES; x++) {
             code = save_plot(f, s, (struct gn_plot){.y = y, .x = x}, true);
         }

@@ -91,6 +91,11 @@ def a_slip_does_not_overwrite_a_study() -> None:
     for path in ("manifest.json", "runs/1-1.json", "inputs/" + os.listdir("d/inputs")[0]):
         sim(f"report d -q --csv d/{path}", 2, "would overwrite")
     sim("sweep --out d --summary d/manifest.json", 2, "would overwrite")
+    write("other.json", result)
+    for option in ("csv", "summary"):
+        sim(f"merge --{option} d/runs/1-1.json other.json", 2, "would overwrite the JSON file")
+    shutil.rmtree("d/inputs")
+    sim("sweep --out d", 3, "cannot find d/inputs/")
     os.remove("d/manifest.json")
     sim("sweep s.ini --seeds 1 --nodes 21 --out d", 2, "from a different sweep")
     sim("sweep s.ini --seeds 1 --out d")
@@ -116,6 +121,9 @@ def partial_results_are_reported() -> None:
     assert json.loads(sim("sweep s.ini --seeds 1 --set overlay.k=2,2 --json").splitlines()[0])["sweep"]["points"] == 1
     sim("sweep s.ini --seeds 1..6 --set users.lookup_every=20m --out rare")
     assert "(n=" in sim("report rare")
+    shutil.rmtree("rare/runs")
+    sim("report rare", 1, "6 of 6 seeds are missing")
+    assert "<circle" not in read("rare/plots/traffic-per-node.svg")
 
 
 def a_folder_accepts_only_its_own_build_and_inputs() -> None:
