@@ -9,9 +9,11 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/hash.h"
 #include "storage/store/lmdb_env.h"
 
 #define LIMIT_BYTES (UINT64_C(64) << 30U)
+#define SUM_KEY "sum" /* This row of TABLE_META holds the sum of all row hashes. Release 0.2.0 did not write it. */
 
 enum { TABLE_META, TABLE_ROWS };
 
@@ -23,6 +25,7 @@ struct gn_lmdb_folder {
     struct gn_lmdb_env env;
     pthread_mutex_t mutex; /* Guards `shared`, and is held while the file may be remapped or reopened. */
     MDB_txn *shared;       /* A snapshot of the last commit, or NULL if the environment has failed. */
+    uint64_t sum_change;   /* The amount that the write transaction adds to the sum of the row hashes. */
 };
 
 static void drop_snapshot(struct gn_lmdb_folder *db)
@@ -38,6 +41,60 @@ static void take_snapshot(struct gn_lmdb_folder *db)
         db->shared = NULL;
 }
 
+static uint64_t hash_folder_row(MDB_val key, MDB_val value)
+{
+    uint8_t seed[16] = {0};
+    gn_store_u64(seed, gn_hash_table(key.mv_data, key.mv_size));
+    return gn_hash_short(seed, value.mv_data, value.mv_size);
+}
+
+static int compute_row_sum(const struct gn_lmdb_folder *db, uint64_t *sum, MDB_txn *txn)
+{
+    MDB_cursor *cursor = NULL;
+    MDB_val key, value;
+    int rc = mdb_cursor_open(txn, db->env.tables[TABLE_ROWS], &cursor);
+    if (rc != 0)
+        return rc;
+    for (*sum = 0; (rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0;)
+        *sum += hash_folder_row(key, value);
+    mdb_cursor_close(cursor);
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+static int load_row_sum(const struct gn_lmdb_folder *db, uint64_t *sum, MDB_txn *txn)
+{
+    MDB_val key = gn_lmdb_env_val(SUM_KEY, strlen(SUM_KEY)), value;
+    const int rc = mdb_get(txn, db->env.tables[TABLE_META], &key, &value);
+    *sum = rc == 0 && value.mv_size == sizeof *sum ? gn_load_u64(value.mv_data) : 0;
+    return rc;
+}
+
+static int save_row_sum(struct gn_lmdb_folder *db)
+{
+    uint64_t sum = 0;
+    uint8_t bytes[sizeof sum];
+    MDB_val key = gn_lmdb_env_val(SUM_KEY, strlen(SUM_KEY));
+    int rc = load_row_sum(db, &sum, db->env.write);
+    sum += db->sum_change;
+    if (rc == MDB_NOTFOUND)
+        rc = compute_row_sum(db, &sum, db->env.write);
+    gn_store_u64(bytes, sum);
+    MDB_val value = gn_lmdb_env_val(bytes, sizeof bytes);
+    return rc != 0 ? rc : mdb_put(db->env.write, db->env.tables[TABLE_META], &key, &value, 0);
+}
+
+/* The check of the file's structure cannot notice a changed bit in a key or a value. */
+static enum gn_err verify_row_sum(struct gn_lmdb_folder *db)
+{
+    MDB_txn *txn = NULL;
+    uint64_t stored = 0, actual = 0;
+    enum gn_err err = gn_lmdb_env_read(&db->env, &txn);
+    if (!err && load_row_sum(db, &stored, txn) != MDB_NOTFOUND)
+        err = gn_lmdb_env_error(&db->env, compute_row_sum(db, &actual, txn), "reading");
+    gn_lmdb_env_trim(&db->env);
+    return !err && stored != actual ? gn_lmdb_env_damaged(&db->env, "a row") : err;
+}
+
 enum gn_err gn_lmdb_folder_open(struct gn_lmdb_folder **out, char why[GN_LMDB_STORE_WHY_MAX],
                                 const struct gn_alloc *alloc, const char *path)
 {
@@ -46,10 +103,15 @@ enum gn_err gn_lmdb_folder_open(struct gn_lmdb_folder **out, char why[GN_LMDB_ST
         .format = "ghostnet folder", .version = GN_LMDB_FOLDER_FORMAT, .tables = tables, .tables_len = 2};
     const struct gn_lmdb_store_options options = {.path = path, .limit_bytes = LIMIT_BYTES};
     struct gn_lmdb_folder *db = gn_alloc_zeroed(alloc, 1, sizeof *db);
-    const enum gn_err err = db ? gn_lmdb_env_open(&db->env, alloc, &options, &schema) : GN_E_NO_MEMORY;
+    enum gn_err err = db ? gn_lmdb_env_open(&db->env, alloc, &options, &schema) : GN_E_NO_MEMORY;
+    const bool is_open = !err;
+    if (is_open)
+        err = verify_row_sum(db);
     (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%s", !err ? "" : db ? db->env.why : gn_err_text(err));
     *out = err ? NULL : db;
     if (err) {
+        if (is_open)
+            gn_lmdb_env_close(&db->env);
         gn_alloc_free(alloc, db);
         return err;
     }
@@ -98,6 +160,7 @@ static enum gn_err begin_write(struct gn_lmdb_folder *db)
 {
     if (db->env.write)
         return GN_OK;
+    db->sum_change = 0;
     gn_lmdb_folder_lock(db);
     drop_snapshot(db);
     const enum gn_err err = gn_lmdb_env_begin(&db->env, false);
@@ -143,6 +206,20 @@ enum gn_err gn_lmdb_folder_seek(struct gn_lmdb_folder *db, struct gn_slice from,
                : gn_lmdb_env_error(&db->env, seek_row(txn, db->env.tables[TABLE_ROWS], from, key, value), "reading");
 }
 
+static int write_summed_row(struct gn_lmdb_folder *db, MDB_val key, MDB_val *value)
+{
+    const MDB_dbi table = db->env.tables[TABLE_ROWS];
+    MDB_val old;
+    int rc = mdb_get(db->env.write, table, &key, &old);
+    if (rc != 0 && (rc != MDB_NOTFOUND || !value))
+        return rc;
+    const uint64_t change = (value ? hash_folder_row(key, *value) : 0) - (rc == 0 ? hash_folder_row(key, old) : 0);
+    rc = value ? mdb_put(db->env.write, table, &key, value, 0) : mdb_del(db->env.write, table, &key, NULL);
+    if (rc == 0)
+        db->sum_change += change;
+    return rc;
+}
+
 /* Writes a row, or deletes it if `value` is NULL. The arguments are copied first if this write starts the transaction,
  * because they may point into the map, which can move then. */
 static enum gn_err change_row(struct gn_lmdb_folder *db, struct gn_slice key, const struct gn_slice *value)
@@ -158,11 +235,8 @@ static enum gn_err change_row(struct gn_lmdb_folder *db, struct gn_slice key, co
         v.mv_data = value_len > 0 ? memcpy(copy + key.len, value->data, value_len) : copy;
     }
     enum gn_err err = begin_write(db);
-    const MDB_dbi table = db->env.tables[TABLE_ROWS];
     if (!err)
-        err = gn_lmdb_env_error(
-            &db->env, value ? mdb_put(db->env.write, table, &k, &v, 0) : mdb_del(db->env.write, table, &k, NULL),
-            "writing");
+        err = gn_lmdb_env_error(&db->env, write_summed_row(db, k, value ? &v : NULL), "writing");
     gn_alloc_free(db->alloc, copy);
     return err;
 }
@@ -181,7 +255,11 @@ enum gn_err gn_lmdb_folder_commit(struct gn_lmdb_folder *db)
 {
     if (!db->env.write)
         return GN_OK;
-    const enum gn_err err = gn_lmdb_env_commit(&db->env);
+    enum gn_err err = gn_lmdb_env_error(&db->env, save_row_sum(db), "writing");
+    if (err)
+        gn_lmdb_env_abort(&db->env);
+    else
+        err = gn_lmdb_env_commit(&db->env);
     gn_lmdb_folder_lock(db);
     drop_snapshot(db);
     take_snapshot(db);

@@ -108,12 +108,37 @@ static void a_database_of_a_newer_format_is_refused(void **state)
     temp_dir_remove(&dir);
 }
 
+static void a_changed_bit_in_a_row_is_detected(void **state)
+{
+    static char file[1U << 16U];
+    struct gn_lmdb_folder *db = NULL;
+    struct temp_dir dir;
+    char path[512], why[GN_LMDB_STORE_WHY_MAX];
+    (void)state;
+    temp_dir_make(&dir);
+    assert_int_equal(gn_lmdb_folder_open(&db, why, gn_alloc_default(), dir.path), GN_OK);
+    assert_int_equal(gn_lmdb_folder_put(db, gn_slice_str("name"), gn_slice_str("text")), GN_OK);
+    assert_int_equal(gn_lmdb_folder_commit(db), GN_OK);
+    gn_lmdb_folder_close(db);
+    const int fd = open(temp_dir_join(&dir, path, "data.mdb"), O_RDWR | O_CLOEXEC);
+    assert_true(read(fd, file, sizeof file) > 0);
+    const char *row = memmem(file, sizeof file, "nametext", 8);
+    assert_non_null(row);
+    for (unsigned i = 0; i < 2U; i++) {
+        assert_int_equal(pwrite(fd, i ? "oametext" : "nametexu", 8, row - file), 8);
+        assert_int_equal(gn_lmdb_folder_open(&db, why, gn_alloc_default(), dir.path), GN_E_CORRUPT);
+    }
+    assert_int_equal(close(fd), 0);
+    temp_dir_remove(&dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_path_leads_through_a_symbolic_link),
         cmocka_unit_test(the_reader_sees_only_the_last_commit),
         cmocka_unit_test(a_database_of_a_newer_format_is_refused),
+        cmocka_unit_test(a_changed_bit_in_a_row_is_detected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
