@@ -337,8 +337,9 @@ static void run_survey(struct gn_folders_driver *d, struct gn_folders_message *m
     struct survey s = {d, gn_slice_of(m->data, m->len)};
     struct gn_folder_status status;
     gn_folders_driver_status(d, &status);
-    m->err =
-        status.state == GN_FOLDER_SCANNING ? GN_E_CHANGED : gn_folder_engine_undelivered(d->engine, list_unsent, &s);
+    m->err = status.state == GN_FOLDER_SCANNING
+                 ? GN_E_CHANGED
+                 : gn_folder_engine_undelivered(d->engine, m->number != 0, list_unsent, &s);
     if (!m->err)
         gn_folder_engine_problems(d->engine, GN_FOLDER_ENTRIES_MAX, list_unpublished, &s);
     gn_list_push_back(d->out, &m->node);

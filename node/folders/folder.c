@@ -589,6 +589,7 @@ void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
     } else {
         f->deselection =
             (struct deselection){.call = call, .settings = *settings, .deadline = gn_os_clock_now() + SEND_WAIT};
+        gn_probes_refresh(f->probes, false); /* A member may have changed its own selection. */
         f->survey_due = 0;
         scan_unwatched(f);
         update_soon(f);
@@ -674,12 +675,12 @@ static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unse
     }
 }
 
-static void start_survey(struct gn_synced_folder *f, struct gn_slice only)
+static void start_survey(struct gn_synced_folder *f, struct gn_slice only, bool all)
 {
     const struct gn_folders_contents_config config = contents_config(f);
     GN_CHECK(f->index && !f->survey);
     f->survey_began_at = gn_os_clock_now();
-    f->survey = gn_folders_survey_new(&config, only); /* Without memory, the next update tries again. */
+    f->survey = gn_folders_survey_new(&config, only, all); /* Without memory, the next update tries again. */
 }
 
 /* A member that keeps all paths proves the delivery by being synced. Other members are asked for the files. */
@@ -691,12 +692,15 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
         return;
     gn_probes_summarize(f->probes, &members, l->space.mark, 0);
     const bool is_due = gn_os_clock_now() >= f->survey_due, is_new = f->surveyed != f->last.undelivered;
-    if (d->call && is_due) {
+    if (d->call && is_due &&
+        (!gn_probes_are_pending(f->probes, d->deadline - SEND_WAIT) || gn_os_clock_now() >= d->deadline)) {
         d->is_surveyed = true;
         d->was_sending =
             members.waiting || (members.reached > 0 &&
                                 (l->is_settling || l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING));
-        start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len));
+        /* If every member keeps only a part, this node may have the last copy of any file. */
+        const bool all_are_partial = members.reached > 0 && members.partial == members.known;
+        start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len), all_are_partial);
     } else if (l->state == GN_FOLDERS_SYNCED && f->last.undelivered && members.complete > 0) {
         (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->last.undelivered);
     } else if (!d->call && may_have_unsent(f, l, &members) &&
@@ -704,7 +708,7 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
         if (is_new)
             f->unsent.files = 0;
         f->surveyed = f->last.undelivered;
-        start_survey(f, gn_slice_str(""));
+        start_survey(f, gn_slice_str(""), false);
     }
 }
 

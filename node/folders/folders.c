@@ -512,6 +512,7 @@ void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *
         closed(data);
         return;
     }
+    gn_probe_server_stop(all->env.probes);
     GN_LIST_FOR (n, &all->slots) {
         struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
         if (!slot->closing)

@@ -275,6 +275,7 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
             continue;
         out->known++;
         out->reached += is_fresh(m, 0);
+        out->partial += m && m->report.state == GN_FOLDERS_SYNCED && m->report.cause >= GN_FOLDERS_CAUSE_PARTIAL;
         if (!seems_reachable(m, entry))
             continue;
         if (is_fresh(m, since) && gn_folders_state_is_stuck(m->report.state)) {
@@ -375,6 +376,24 @@ struct gn_probe_server *gn_probe_server_new(struct gn_host *host, const struct g
     gn_list_init(&server->folders);
     gn_link_admission_start(&server->admission, gn_host_links(host), &protocol, server);
     return server;
+}
+
+static void *report_shutdown(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
+                             const struct gn_link_stream_ops **ops)
+{
+    (void)owner;
+    (void)peer;
+    (void)ops;
+    gn_link_abort(stream, GN_LINK_SHUTDOWN);
+    return NULL;
+}
+
+void gn_probe_server_stop(struct gn_probe_server *server)
+{
+    if (!server)
+        return;
+    gn_link_admission_stop(&server->admission);
+    gn_links_serve(gn_host_links(server->host), GN_LINK_FOLDER_STATE, report_shutdown, NULL);
 }
 
 void gn_probe_server_free(struct gn_probe_server *server)

@@ -27,6 +27,8 @@ struct gn_probe_owner {
 /* Starts to accept probes. Returns NULL if there is no memory. */
 struct gn_probe_server *gn_probe_server_new(struct gn_host *host, const struct gn_alloc *alloc);
 /* Frees `server`, which may be NULL. The probes of all folders must have been freed. */
+/* Call this before a stopping node closes its folders, so that the members do not conclude that it has left them. */
+void gn_probe_server_stop(struct gn_probe_server *server);
 void gn_probe_server_free(struct gn_probe_server *server);
 
 /* Adds a folder. Borrows `members`, and copies the other arguments. Returns NULL if there is no memory. */
@@ -46,6 +48,7 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own);
 bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since);
 
 struct gn_probe_summary {
+    size_t partial; /* Members that have last reported a selection or their own ignore rules. */
     size_t known, reached;
     size_t complete; /* Members that are synced with the same index, and that keep all paths. */
     bool waiting; /* True if a member that is believed to be reachable has work, another index, or has not responded. */

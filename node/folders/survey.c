@@ -84,7 +84,8 @@ const struct gn_folders_unsent *gn_folders_survey_result(const struct gn_folders
     return s->is_listed && s->queries_len == 0 ? &s->result : NULL;
 }
 
-struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents_config *config, struct gn_slice only)
+struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents_config *config, struct gn_slice only,
+                                                bool all)
 {
     static const struct gn_folder_pull_owner owner = {.members = list_members, .done = on_query_done};
     struct gn_folders_survey *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
@@ -102,6 +103,7 @@ struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents
         gn_folders_survey_free(s);
         return NULL;
     }
+    m->number = all;
     gn_folders_worker_send(config->worker, m);
     return s;
 }

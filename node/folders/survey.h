@@ -17,8 +17,10 @@ struct gn_folders_unsent {
 };
 
 /* Starts a survey of the paths outside the selection `only`. If `only` is empty, the survey covers all paths, and ends
- * early once it has found unsent files. Returns NULL if there is no memory. */
-struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents_config *config, struct gn_slice only);
+ * early once it has found unsent files. Returns NULL if there is no memory. With `all`, the survey includes received
+ * and delivered files. */
+struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents_config *config, struct gn_slice only,
+                                                bool all);
 /* Frees `s`, which may be NULL. An unfinished survey may be freed only if its worker is stopping. */
 void gn_folders_survey_free(struct gn_folders_survey *s);
 /* Takes a GN_FOLDERS_UNSENT or GN_FOLDERS_SURVEY message of the worker. */

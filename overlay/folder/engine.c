@@ -527,7 +527,8 @@ void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered
 }
 
 struct file_listing {
-    const struct gn_folder_author *author;
+    struct gn_folder_engine *engine;
+    bool all;
     gn_folder_file_fn fn;
     void *data;
 };
@@ -535,17 +536,20 @@ struct file_listing {
 static bool list_undelivered(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
 {
     const struct file_listing *l = data;
+    const bool has_bytes =
+        row->base.content.kind == GN_FOLDER_FILE && row->base.content.length > 0 && !row->base.missing;
     (void)x;
-    if (gn_folder_author_is_undelivered(l->author, row))
+    if (gn_folder_author_is_undelivered(&l->engine->author, row) ||
+        (l->all && has_bytes && !gn_folder_rules_ignore(&l->engine->rules, row->path, GN_FOLDER_FILE)))
         l->fn(l->data, row->path, &row->base.content.root, row->base.content.length);
     return true;
 }
 
-enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, gn_folder_file_fn fn, void *data)
+enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, bool all, gn_folder_file_fn fn, void *data)
 {
     begin(e);
-    if (e->store.meta.last_counter > e->store.meta.delivered)
-        gn_folder_index_walk(&e->index, "", list_undelivered, &(struct file_listing){&e->author, fn, data});
+    if (all || e->store.meta.last_counter > e->store.meta.delivered)
+        gn_folder_index_walk(&e->index, "", list_undelivered, &(struct file_listing){e, all, fn, data});
     return commit(e) ? GN_OK : e->failure;
 }
 

@@ -151,9 +151,10 @@ void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder
 void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered);
 
 typedef void (*gn_folder_file_fn)(void *data, const char *path, const struct gn_folder_root *root, uint64_t length);
-/* Calls `fn` for each non-empty file that was published here since the last gn_folder_engine_delivered. Returns the
- * database's error. `fn` must not call the engine. */
-GN_MUST_CHECK enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, gn_folder_file_fn fn, void *data);
+/* Calls `fn` for each non-empty file that was published here since the last gn_folder_engine_delivered, or with
+ * `all` for each one that is synced here. Returns the database's error. `fn` must not call the engine. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, bool all, gn_folder_file_fn fn,
+                                                       void *data);
 
 /* ---- Commands of the user. These functions use the disk and the database before they return. ---- */
 

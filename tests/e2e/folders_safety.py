@@ -272,6 +272,7 @@ def a_member_keeps_only_the_selected_paths_and_deletes_nothing_else():
         shutil.rmtree(b.root / "work")
         b.reach("synced")
         check(sorted(tree(b.root)) == ["photos", "photos/cat"] and tree(a.root) == everything, f"{sorted(tree(a.root))}")
+        check("work/2026/plan" in a.folder("set", "only=photos", code=6), "the last copy is not named")
         b.folder("set", "only=default")
         check(settle(b, a) == everything, "the whole folder")
         b.folder("pause")

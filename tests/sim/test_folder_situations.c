@@ -1833,7 +1833,7 @@ TEST(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart
     put_many(b, "theirs", 5);
     settle();
     restart(a);
-    assert_int_equal(gn_folder_engine_undelivered(a->engine, list_file, text), GN_OK);
+    assert_int_equal(gn_folder_engine_undelivered(a->engine, false, list_file, text), GN_OK);
     assert_string_equal(text, "d/new:2 ");
 }
 

@@ -8,7 +8,10 @@
 static struct spaces_world sw;
 static const uint8_t seal_key[32] = {1};
 
+static bool was_refused; /* The last probe ended as if the node had left the folder. */
+
 struct response {
+    struct gn_link_stream *stream;
     size_t len;
     bool closed;
 };
@@ -22,6 +25,7 @@ static void on_data(void *user, struct gn_slice data, bool fin)
 static void on_closed(void *user, enum gn_err err)
 {
     (void)err;
+    was_refused = gn_link_was_bad_request(((struct response *)user)->stream);
     ((struct response *)user)->closed = true;
 }
 
@@ -43,15 +47,14 @@ static size_t probe_with(size_t len)
     struct gn_host *client = sw.w.nodes[CLIENT].host, *server = sw.w.nodes[0].host;
     uint8_t bytes[GN_PROBE_REPORT_BYTES];
     struct gn_addr listen[2];
-    struct gn_link_stream *stream = NULL;
     struct response response = {0};
     (void)gn_host_listen(server, listen);
     const struct gn_contact peer = {.id = *gn_host_id(server), .addr = listen[0]};
     gn_probe_report_encode(bytes, &(struct gn_probe_parties){seal_key, gn_host_id(client), &peer.id},
                            &(struct gn_probe_report){.state = GN_FOLDERS_SYNCED});
-    assert_int_equal(gn_links_open(gn_host_links(client), &stream, &peer, GN_LINK_FOLDER_STATE, &ops, &response),
-                     GN_OK);
-    assert_int_equal(gn_link_write(stream, gn_slice_of(bytes, len), true), GN_OK);
+    assert_int_equal(
+        gn_links_open(gn_host_links(client), &response.stream, &peer, GN_LINK_FOLDER_STATE, &ops, &response), GN_OK);
+    assert_int_equal(gn_link_write(response.stream, gn_slice_of(bytes, len), true), GN_OK);
     assert_true(world_run(&sw.w, &response.closed));
     return response.len;
 }
@@ -70,7 +73,10 @@ static void the_shorter_probe_of_an_earlier_release_gets_a_response(void **state
     assert_int_equal(probe_with(GN_PROBE_REPORT_MIN), GN_PROBE_REPORT_BYTES);
     assert_int_equal(probe_with(GN_PROBE_REPORT_MIN - 1U), 0);
     gn_probes_free(probes);
+    assert_true(probe_with(GN_PROBE_REPORT_BYTES) == 0 && was_refused);
+    gn_probe_server_stop(server);
     gn_probe_server_free(server);
+    assert_true(probe_with(GN_PROBE_REPORT_BYTES) == 0 && !was_refused);
     spaces_world_end(&sw);
 }
 
