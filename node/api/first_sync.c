@@ -34,14 +34,14 @@ struct delayed {
 bool gn_api_awaits_first_sync(const struct gn_node *n, const struct gn_id *space)
 {
     const struct gn_api_replica_state state = gn_spaces_state(n->spaces, space);
-    return state.incomplete && !state.offline;
+    return state.damaged || (state.incomplete && !state.offline);
 }
 
 void gn_api_fail_incomplete(struct gn_api_call *call)
 {
     gn_api_fail(call, GN_E_UNREACHABLE,
                 GN_API_SPACE_INCOMPLETE
-                ", because it has never synced with a member that has the space's keys. Nothing "
+                ", because it has never synced with a complete member, or was damaged since. Nothing "
                 "was changed. Wait with 'kv space wait', or use the replica as it is with 'kv "
                 "space offline'");
 }

@@ -1,4 +1,6 @@
 /* node/api/spaces.c - adapts the functions of node/spaces/spaces.h to the signatures of the control API. */
+#include <stdlib.h>
+
 #include "node/api/api.h"
 #include "node/spaces/service.h"
 
@@ -27,14 +29,38 @@ void gn_api_space_revoke(void *node, struct gn_api_call *call, const struct gn_a
     gn_spaces_revoke_with(spaces_of(node), call, (const struct gn_api_space_revocation *)req);
 }
 
+struct leave_request {
+    struct gn_api_call inner, *call;
+    struct gn_node *node;
+    struct gn_id space;
+    bool was_member;
+};
+
+static void on_space_left(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
+{
+    struct leave_request *r = inner->asker;
+    if (r->was_member && !gn_spaces_has(r->node->spaces, &r->space))
+        (void)!gn_names_remove(r->node->names, &r->space); /* After a failure, the user can remove the name. */
+    if (err)
+        gn_api_fail(r->call, err, detail);
+    else
+        gn_api_done(r->call, result);
+    free(r);
+}
+
 static void space_leave_with(void *node, struct gn_api_call *call, const struct gn_api_space_leave *req)
 {
-    struct gn_node *n = node;
-    const struct gn_id id = req->space;
-    const bool was_member = gn_spaces_has(n->spaces, &id);
-    gn_spaces_leave_with(n->spaces, call, req);
-    if (was_member && !gn_spaces_has(n->spaces, &id))
-        (void)!gn_names_remove(n->names, &id); /* If this fails, the name stays listed and can be removed later. */
+    struct leave_request *r = calloc(1, sizeof *r);
+    if (!r) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *r = (struct leave_request){.inner = {.finish = on_space_left, .asker = r},
+                                .call = call,
+                                .node = node,
+                                .space = req->space,
+                                .was_member = gn_spaces_has(spaces_of(node), &req->space)};
+    gn_spaces_leave_with(spaces_of(node), &r->inner, req);
 }
 
 static void space_leave(void *node, struct gn_api_call *call, const struct gn_id *space)

@@ -8,9 +8,10 @@
 #ifndef GN_NODE_SPACES_ABSENCE_H
 #define GN_NODE_SPACES_ABSENCE_H
 
+#include "node/spaces/members.h"
 #include "node/spaces/store.h"
 
-void gn_absence_load(struct gn_replica *r);
+void gn_absence_load(struct gn_replica *r, const struct gn_members *members);
 /* Sets the fields `history` and `screen`. */
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r);
 /* Records a session that has made both replicas equal. `is_first` is true if this replica was incomplete. */

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/repair.h"
 
 #define NOTE "first-sync" /* The note has one byte, an enum phase. A replica without the note is complete. */
 #define SILENCE GN_SECONDS(4)
@@ -16,6 +17,7 @@ struct gn_first_sync {
     struct gn_replica *replica;
     struct gn_members *members;
     enum phase phase;
+    bool is_leaving;
     gn_time_us opened_at;
     struct gn_list waiters;
     size_t waiters_len;
@@ -34,8 +36,8 @@ struct waiter {
 static void enter_phase(struct gn_first_sync *f, enum phase phase)
 {
     f->phase = phase;
-    gn_members_set_incomplete(f->members,
-                              phase == AWAITED || (phase == OFFLINE && !gn_replica_ticket(f->replica)->is_owner));
+    gn_members_set_incomplete(f->members, f->is_leaving || phase == AWAITED ||
+                                              (phase == OFFLINE && !gn_replica_ticket(f->replica)->is_owner));
 }
 
 static enum gn_err save_phase(struct gn_first_sync *f, enum phase phase)
@@ -84,6 +86,12 @@ enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f)
     return f->phase == AWAITED ? save_phase(f, OFFLINE) : GN_OK;
 }
 
+void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving)
+{
+    f->is_leaving = is_leaving;
+    enter_phase(f, f->phase);
+}
+
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
 {
     return (struct gn_api_replica_state){
@@ -117,13 +125,15 @@ bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, 
 static void end_wait(struct waiter *w, enum gn_err err)
 {
     struct gn_api_call *call = w->call;
+    const char *why = w->first_sync->phase == COMPLETE ? GN_API_SPACE_INCOMPLETE ", because " GN_REPAIR_DAMAGED
+                                                       : GN_API_SPACE_INCOMPLETE
+                          ", because its first sync has not finished";
     gn_list_remove(&w->node);
     w->first_sync->waiters_len--;
     gn_alloc_free(w->first_sync->env->alloc, w);
     call->cancel = NULL;
     if (err)
-        gn_api_fail(call, err,
-                    err == GN_E_TIMEOUT ? GN_API_SPACE_INCOMPLETE ", because its first sync has not finished" : NULL);
+        gn_api_fail(call, err, err == GN_E_TIMEOUT ? why : NULL);
     else
         gn_api_done(call, NULL);
 }
@@ -147,7 +157,7 @@ static bool are_members_silent(const struct gn_first_sync *f)
 static void check_waiter(struct waiter *w)
 {
     const struct gn_first_sync *f = w->first_sync;
-    if (f->phase == COMPLETE)
+    if (f->phase == COMPLETE && !gn_repair_is_marked(f->replica))
         end_wait(w, GN_OK);
     else if (gn_os_clock_now() >= w->until || (w->gives_up && (f->phase == OFFLINE || are_members_silent(f))))
         end_wait(w, GN_E_TIMEOUT);

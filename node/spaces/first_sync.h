@@ -24,6 +24,8 @@ void gn_first_sync_free(struct gn_first_sync *f); /* `f` may be NULL. No call ma
 GN_MUST_CHECK enum gn_err gn_first_sync_require(struct gn_first_sync *f);
 /* Records on disk that an incomplete replica may be used as it is. Does nothing if the replica is complete. */
 GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
+/* A leaving replica reports itself as incomplete, so that two members that leave together do not rely on each other. */
+void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving);
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 
 /* Returns true if this node's replica is known to lack entries, so that it must not complete another replica. */

@@ -148,6 +148,7 @@ enum gn_err gn_repair_accept(struct gn_repair *r)
     if (err)
         return err;
     r->phase = GN_REPAIR_INTACT;
+    gn_spaces_store_commit_soon(gn_replica_store(r->replica)); /* The watches then report that they have caught up. */
     gn_replica_request_sync(r->replica); /* Other members may be waiting for a complete replica. */
     return GN_OK;
 }

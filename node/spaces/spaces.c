@@ -58,7 +58,11 @@ struct space {
     struct gn_announce_space *announce;
     struct gn_writes_space *writes;
     struct gn_repair repair;
-    gn_time_us opened_at;           /* When the space was created, joined or loaded from disk. */
+    gn_time_us opened_at; /* When the space was created, joined or loaded from disk. */
+    struct {
+        struct gn_api_call *call; /* A request to leave that waits for a last sync, or NULL. */
+        gn_time_us since;
+    } last_sync;
     struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
     struct gn_api_space_left left;  /* The result of that request. */
     uint64_t mark_change; /* The store's last change, and the time, when the members were last given the fingerprint. */
@@ -159,7 +163,7 @@ static void fail_call(const struct gn_spaces *s, struct gn_api_call *call, enum 
 
 /* ---- The first sync ---- */
 
-/* A damaged replica is incomplete, but no request waits for its refill. */
+/* A damaged replica is incomplete. It counts as offline, so that its remaining keys can be exported. */
 static struct gn_api_replica_state replica_state_of(const struct space *sp)
 {
     struct gn_api_replica_state state = gn_first_sync_state(sp->first_sync);
@@ -549,7 +553,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
         gn_members_load_writers(sp->members, members);
     gn_older_load(replica, sp->members);
-    gn_absence_load(replica);
+    gn_absence_load(replica, sp->members);
     gn_rekeying_resume(sp->rekeying);
     gn_replica_older(replica)->avoids_groups = sp->reserved; /* A folder has few entries, and has its own conflicts. */
     gn_repair_load(&sp->repair, replica, sp->members);
@@ -792,7 +796,7 @@ void gn_spaces_rekey_state(struct gn_spaces *s, struct gn_api_call *call, const 
 static bool save_unsent(struct space *sp, struct gn_api_call *call)
 {
     char why[200];
-    const enum gn_err err = gn_unsent_save(&sp->left, sp->replica, sp->members, sp->spaces->path);
+    const enum gn_err err = gn_unsent_save(&sp->left, sp->replica, sp->members, sp->last_sync.since, sp->spaces->path);
     if (*sp->left.file)
         GN_LOG(sp->spaces->env.log, GN_LOG_INFO, "spaces.unsent.saved", GN_F_STR("path", sp->left.file));
     if (!err)
@@ -821,13 +825,9 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     gn_spaces_leave_with(s, call, &(struct gn_api_space_leave){.space = *space});
 }
 
-void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_leave *req)
+static void start_leaving(struct space *sp, struct gn_api_call *call)
 {
-    if (req->force && discard_locked(s, call, &req->space))
-        return;
-    struct space *sp = need_space(s, call, &req->space);
-    if (!sp || (!req->force && !sp->reserved && !save_unsent(sp, call)))
-        return;
+    struct gn_spaces *s = sp->spaces;
     enum gn_err err = gn_replica_leave(sp->replica);
     if (err) {
         fail_call(s, call, err);
@@ -842,6 +842,40 @@ void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const s
     gn_pushes_close(sp->pushes);
     gn_sync_leave(sp->sync);
     gn_alarm_within(s->env.tick, GN_SPACES_SOON);
+}
+
+static void leave_after_last_sync(struct space *sp)
+{
+    struct gn_api_call *call = sp->last_sync.call;
+    if (gn_unsent_awaits_sync(sp->members, sp->last_sync.since)) {
+        gn_alarm_within(sp->spaces->env.tick, GN_SPACES_SOON);
+        return;
+    }
+    sp->last_sync.call = NULL;
+    if (save_unsent(sp, call))
+        start_leaving(sp, call);
+    if (!sp->leave_call)
+        gn_first_sync_set_leaving(sp->first_sync, false);
+}
+
+void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_leave *req)
+{
+    if (req->force && discard_locked(s, call, &req->space))
+        return;
+    struct space *sp = need_space(s, call, &req->space);
+    if (!sp)
+        return;
+    if (sp->last_sync.call) {
+        gn_api_fail(call, GN_E_NOT_FOUND, "this node is already leaving the space");
+    } else if (req->force || sp->reserved) {
+        start_leaving(sp, call);
+    } else {
+        sp->last_sync.call = call;
+        sp->last_sync.since = gn_os_clock_now();
+        gn_first_sync_set_leaving(sp->first_sync, true);
+        gn_members_retry(sp->members);
+        leave_after_last_sync(sp);
+    }
 }
 
 /* Deletes the next part of a space that the node is leaving, and finishes the call after the last part. */
@@ -929,8 +963,10 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
         gn_members_changed(sp->members, NULL);
     note_mark(sp);
     save_members(sp);
-    gn_first_sync_tick(sp->first_sync);
     gn_repair_tick(&sp->repair);
+    gn_first_sync_tick(sp->first_sync);
+    if (sp->last_sync.call)
+        leave_after_last_sync(sp);
 }
 
 static void repair_spaces(struct gn_spaces *s)
@@ -1095,6 +1131,9 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
         struct gn_api_call *call = sp->leave_call;
+        if (sp->last_sync.call)
+            gn_api_fail(sp->last_sync.call, GN_E_CLOSED, "the node is stopping, and has not left the space");
+        sp->last_sync.call = NULL;
         gn_first_sync_close(sp->first_sync);
         gn_revocations_close(sp->revocations);
         gn_rekeying_close(sp->rekeying);

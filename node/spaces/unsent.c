@@ -14,10 +14,13 @@
 #include "base/os_file.h"
 #include "base/utf8.h"
 
+#define LAST_SYNC_WAIT GN_SECONDS(3)
+
 struct unsent {
     struct gn_api_space_left *out;
     struct gn_replica *replica;
     const struct gn_members *members;
+    gn_time_us since;
     uint64_t confirmed; /* Another member has all changes up to this number. */
     enum gn_err err;
     FILE *file; /* NULL until the first line. */
@@ -92,10 +95,23 @@ static bool save_entry(struct unsent *u, struct gn_slice name, const struct gn_k
 
 /* ---- The selection ---- */
 
-/* A member that refuses to sync has probably left the space. */
-static bool holds_replica(const struct gn_member *m)
+/* An earlier sync proves nothing, because the member may have left the space since. */
+static bool holds_replica(const struct gn_member *m, gn_time_us since)
 {
-    return !m->candidate && m->reach != GN_MEMBER_REFUSING && !m->last.withheld && !(m->flags & GN_ROSTER_REMOVED);
+    return !m->candidate && m->reach == GN_MEMBER_REACHED && m->last.began_at >= since && !m->last.is_incomplete &&
+           !m->last.withheld && !(m->flags & GN_ROSTER_REMOVED);
+}
+
+bool gn_unsent_awaits_sync(const struct gn_members *members, gn_time_us since)
+{
+    bool is_pending = false;
+    for (size_t i = 0; i < gn_members_len(members); i++) {
+        const struct gn_member *m = gn_members_at(members, i);
+        if (holds_replica(m, since) && m->equal_at >= since)
+            return false;
+        is_pending |= !m->candidate && m->last.began_at < since && m->refused_at < since;
+    }
+    return is_pending && gn_os_clock_now() - since < LAST_SYNC_WAIT;
 }
 
 static bool is_held_elsewhere(const struct unsent *u, const struct gn_kv_entry *e, uint64_t change)
@@ -106,7 +122,7 @@ static bool is_held_elsewhere(const struct unsent *u, const struct gn_kv_entry *
         return change <= u->confirmed;
     for (size_t i = 0; i < gn_members_records_len(u->members); i++) {
         const struct gn_member *m = gn_members_record_at(u->members, i);
-        if (holds_replica(m) && gn_id_eq(&m->writer, &e->writer))
+        if (holds_replica(m, u->since) && gn_id_eq(&m->writer, &e->writer))
             return true;
     }
     return false;
@@ -133,7 +149,7 @@ static bool save_conflict(void *data, const struct gn_losers_item *item)
 }
 
 enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *replica, const struct gn_members *members,
-                           const char *store_folder)
+                           gn_time_us since, const char *store_folder)
 {
     struct gn_losers *losers = gn_replica_losers(replica);
     const char *slash = strrchr(store_folder, '/');
@@ -145,13 +161,14 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
     if (!u)
         return GN_E_NO_MEMORY;
     u->out = out;
+    u->since = since;
     u->replica = replica;
     u->members = members;
     (void)snprintf(u->folder, sizeof u->folder, "%.*s", slash ? (int)(slash - store_folder) : 1,
                    slash ? store_folder : ".");
     for (size_t i = 0; i < gn_members_records_len(members); i++) {
         const struct gn_member *m = gn_members_record_at(members, i);
-        u->confirmed = holds_replica(m) && m->has > u->confirmed ? m->has : u->confirmed;
+        u->confirmed = holds_replica(m, since) && m->has > u->confirmed ? m->has : u->confirmed;
     }
     (void)gn_spaces_store_commit(gn_replica_store(replica));
     enum gn_err err = gn_replica_changes(replica, 0, save_write, u);

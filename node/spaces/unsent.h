@@ -13,6 +13,8 @@
 /* Writes the unconfirmed entries and all conflicts to a new, durable file with mode 0600 in the parent of
  * `store_folder`. Creates no file if there is nothing to save, or after an error. */
 GN_MUST_CHECK enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *replica,
-                                         const struct gn_members *members, const char *store_folder);
+                                         const struct gn_members *members, gn_time_us since, const char *store_folder);
+/* Only syncs that began at `since` or later confirm entries. Returns true while such a sync is worth waiting for. */
+bool gn_unsent_awaits_sync(const struct gn_members *members, gn_time_us since);
 
 #endif

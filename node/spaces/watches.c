@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "node/spaces/repair.h"
 #include "rpc/api/kv_conflicts.h"
 
 #define WATCH_TURN 200U /* Maximum number of changes sent to one watch in one loop iteration. */
@@ -256,7 +257,7 @@ static enum gn_err read_missed_changes(struct watch *w, uint64_t last)
     if (err || w->paused)
         return err;
     w->cursor = w->cursor > last ? w->cursor : last;
-    if (w->marks && (!state.incomplete || state.offline)) {
+    if (w->marks && !gn_repair_is_marked(w->all->replica) && (!state.incomplete || state.offline)) {
         (void)send_change(w,
                           &(struct gn_api_kv_event){.base = {.at_ms = gn_os_clock_wall_ms(), .cursor = state.cursor}});
         w->marks = w->paused = !w->over && w->call->full;

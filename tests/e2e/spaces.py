@@ -186,8 +186,10 @@ def an_owner_who_leaves_is_told_and_can_come_back():
         ticket = told.stderr.decode().split("'")[1]
         check(owner.cli("kv", "space", "join", ticket).stdout.decode().strip() == space, "the ticket that was told is of no use")
         check(join(owner, space, writer), "who came back does not own it")
-        writer.stop()
         put(owner, space, "unsent", "only here")
+        wait_equal([owner, writer], space)
+        writer.cli("kv", "space", "leave", space)
+        writer.stop()
         owner.cli("kv", "del", "k", "--space", space)
         told = owner.cli("kv", "space", "leave", space, "--json")
         saved = json.loads(told.stdout)["file"]

@@ -177,6 +177,27 @@ static void a_member_that_could_not_store_entries_completes_no_replica(void **st
     assert_false(gn_members_have_completed(members));
 }
 
+static bool is_complete(void *members)
+{
+    return !gn_members_is_incomplete(members);
+}
+
+static void a_replica_of_release_0_2_0_estimates_its_last_sync(void **state)
+{
+    (void)state;
+    assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
+    assert_int_equal(spaces_join(&sw, 1, &a, a.ticket), GN_OK);
+    const struct gn_spaces_parts parts = spaces_parts(&sw, 1, &space);
+    assert_true(world_run_until(&sw.w, is_complete, parts.members));
+    spaces_member_stop(&sw, 0);
+    assert_int_equal(gn_replica_set_urgent_note(parts.replica, "absence", gn_slice_of(NULL, 0)), GN_OK);
+    spaces_member_stop(&sw, 1);
+    spaces_member_start(&sw, 1);
+    assert_in_range(gn_replica_absence(spaces_parts(&sw, 1, &space).replica)->synced_at,
+                    gn_kv_version_ms(winner_version) / 1000U, gn_os_clock_wall());
+    spaces_member_start(&sw, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +206,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(conflicts_can_be_listed_on_a_full_disk, start, end),
         cmocka_unit_test_setup_teardown(a_record_of_release_0_2_0_is_listed_and_resolved, start, end),
         cmocka_unit_test_setup_teardown(a_member_that_could_not_store_entries_completes_no_replica, start, end),
+        cmocka_unit_test_setup_teardown(a_replica_of_release_0_2_0_estimates_its_last_sync, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
