@@ -176,7 +176,7 @@ size_t gn_qpath_packet_max(const struct gn_quic_link *link, const struct gn_quic
     const size_t probe = stream && link->connected && !link->small ? gn_qmtu_probe_due(m, link->q->now) : 0;
 
     /* ngtcp2 pads a datagram with an Initial packet to the full size, which is 16 KiB on loopback. */
-    if (!link->path.has_sent_connected) {
+    if (!link->path.has_sent_connected && m->size > GN_QMTU_MIN) {
         return GN_QMTU_MIN;
     }
     /* ngtcp2 pads PATH_CHALLENGE and PATH_RESPONSE to the full packet size. Only stream data reveals that the MTU has
