@@ -570,7 +570,7 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
     if (in->via == GN_VIA_DATAGRAM) {
         gn_probe_heard(k, &in->from.addr, &in->observed);
     }
-    gn_key_transfer_note_reply(k, &o->key_transfer);
+    gn_key_transfer_note_reply(k, &o->key_transfer, &in->from.addr);
     if (o->observed) {
         gn_public_address_heard(k, o->observed,
                                 k->all_private ? gn_load_u64(in->from.id.b) : gn_addr_wide_group(&in->from.addr),

@@ -67,9 +67,9 @@ static bool arm_early_attempt(struct gn_kad *k, struct gn_key_transfer *h)
     return true;
 }
 
-void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h)
+void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_addr *from)
 {
-    if (h->early == 0 && !h->run && k->server && (k->all_private || k->table.has_network_key) &&
+    if (h->early == 0 && !h->run && k->server && gn_table_relies_on(&k->table, from) &&
         (k->without & GN_WITHOUT_KEY_TRANSFER) == 0) {
         h->early = 1;
         arm_key_transfer(k, EARLY_US);

@@ -45,9 +45,9 @@ void gn_key_transfer_fini(struct gn_kad *k, struct gn_key_transfer *h);
 /* Returns the distance from the local id within which this node should store keys. The unit is a tenth of the mean
  * distance between adjacent nodes. */
 unsigned gn_key_transfer_tenths(const struct gn_kad *k);
-/* Records that a peer has replied. A new server of a private network then makes several early attempts, because a
- * rollout stops the previous holders as soon as the new nodes are ready. */
-void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h);
+/* Records that a peer has replied. A new server of a private network or a data centre then makes several early
+ * attempts, because a rollout stops the previous holders as soon as the new nodes are ready. */
+void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_addr *from);
 /* Handles GN_ALARM_KEY_TRANSFER by aborting any running transfer and starting the next. */
 void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h);
 /* Handles the local store's response to a GN_REQ_KEY_TRANSFER request. */
