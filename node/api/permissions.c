@@ -7,6 +7,7 @@
 
 #include "base/os_clock.h"
 #include "node/access/issuer.h"
+#include "node/api/rekey.h"
 #include "node/folders/folders.h"
 #include "node/gateway/gateway.h"
 #include "node/rotation/key_history.h"
@@ -148,7 +149,7 @@ static void on_members(struct gn_api_call *call, enum gn_err err, const char *de
     if (err)
         return;
     for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++)
-        if (m->state != GN_API_REKEY_REMOVED && !gn_id_is_zero(&m->id))
+        if (gn_api_rekey_has_access(c->node, &report->space, m) && !gn_id_is_zero(&m->id))
             add_permission(
                 c, &(struct gn_api_permission){
                        .resource = c->space, .right = rights[m->role], .peer = m->id, .admission = m->admission});

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/api/api.h"
+#include "node/spaces/members.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/service.h"
 
@@ -59,6 +60,16 @@ enum gn_err gn_api_rekey_visit(const struct gn_node *n, gn_api_rekey_visit_fn vi
     return v.err;
 }
 
+bool gn_api_rekey_has_access(const struct gn_node *n, const struct gn_id *space, const struct gn_api_rekey_member *m)
+{
+    struct gn_spaces_parts parts;
+    if (m->state != GN_API_REKEY_REMOVED)
+        return true;
+    const struct gn_member *record =
+        gn_spaces_parts(n->spaces, space, &parts) ? gn_members_record(parts.members, &m->id) : NULL;
+    return record && (record->flags & GN_ROSTER_INFORMED);
+}
+
 /* ---- The check of `ghostnet doctor` ---- */
 
 struct rekey_check {
@@ -97,7 +108,7 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
     char id[GN_ID_TEXT_LEN + 1U], device[GN_ID_TEXT_LEN + 1U] = "", members[LIST_MAX + 32U];
     const size_t pending = list_pending(members, c->node, r);
     for (const struct gn_api_rekey_member *m = r->members; m < r->members + r->members_len; m++)
-        if (m->state != GN_API_REKEY_REMOVED && gn_names_is_removed(c->node->names, &m->id))
+        if (gn_api_rekey_has_access(c->node, &r->space, m) && gn_names_is_removed(c->node->names, &m->id))
             gn_id_print(device, &m->id);
     if (!(r->is_removed || r->is_merged || pending > 0 || *device) || c->warnings++ >= WARNINGS_MAX)
         return;

@@ -12,5 +12,7 @@ enum gn_err gn_api_rekey_visit(const struct gn_node *n, gn_api_rekey_visit_fn vi
 
 /* Adds a warning for each space or folder that has left this node out, or whose rekey is not complete. */
 void gn_api_rekey_check(struct gn_node *n, struct gn_machine_report *report);
+/* Returns true unless the member is locked out. A removed id counts if it has proved the key of a later ticket. */
+bool gn_api_rekey_has_access(const struct gn_node *n, const struct gn_id *space, const struct gn_api_rekey_member *m);
 
 #endif

@@ -25,6 +25,7 @@ struct rekeying {
     struct gn_api_call call;
     struct removal *removal;
     struct gn_api_removal_step *step;
+    bool is_tentative; /* The step is dropped unless a member reports the device during the rekey's syncs. */
 };
 
 struct removal {
@@ -168,13 +169,17 @@ static void run_local_step(struct removal *r, struct gn_api_removal_step *step)
 static void release_removal(struct removal *r)
 {
     struct gn_node *n = r->node;
+    size_t len = 0;
     if (--r->pending > 0)
         return;
+    for (size_t i = 0; i < r->len; i++)
+        if (!r->rekeyings[i].is_tentative)
+            r->steps[len++] = r->steps[i];
     gn_api_done(r->call,
                 &(struct gn_api_removal){.peer = r->peer,
                                          .name = gn_names_of(n->names, &r->peer),
                                          .steps = r->steps,
-                                         .steps_len = r->len,
+                                         .steps_len = len,
                                          .has_network_key = *gn_config_text(n->config, GN_CONF_NETWORK_KEY) != '\0' &&
                                                             !r->is_locked_out});
     gn_permissions_fini(&r->permissions);
@@ -192,7 +197,8 @@ static void keep_members(struct removal *r, struct gn_api_removal_step *step, co
 
 static void on_rekeyed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
-    const struct rekeying *k = GN_CONTAINER_OF(call, struct rekeying, call);
+    struct rekeying *k = GN_CONTAINER_OF(call, struct rekeying, call);
+    k->is_tentative &= err == GN_E_NOT_FOUND;
     if (!err)
         keep_members(k->removal, k->step, result);
     if (!err && !k->step->members)
@@ -218,7 +224,9 @@ static bool is_member(const struct removal *r, const struct gn_id *space, const 
 static void start_rekey(struct removal *r, size_t index, const struct gn_api_access_remove *req)
 {
     struct gn_id *kept = calloc(req->keep_len + 1U, sizeof *kept);
+    const bool is_tentative = r->rekeyings[index].is_tentative;
     if (!kept) {
+        r->rekeyings[index].is_tentative = false;
         end_step(r, &r->steps[index], GN_E_NO_MEMORY, "", NULL);
         return;
     }
@@ -227,7 +235,7 @@ static void start_rekey(struct removal *r, size_t index, const struct gn_api_acc
                                  .without_len = 1,
                                  .keep = kept,
                                  .dry_run = r->dry_run,
-                                 .force = req->force,
+                                 .force = req->force && !is_tentative,
                                  .joined_before = req->joined_before};
     for (size_t i = 0; i < req->keep_len; i++)
         if (is_member(r, &rekey.space, &req->keep[i]))
@@ -239,7 +247,8 @@ static void start_rekey(struct removal *r, size_t index, const struct gn_api_acc
         rekey.keep_len = req->confirmed[i].members_len;
         rekey.exact = true;
     }
-    r->rekeyings[index] = (struct rekeying){.call.finish = on_rekeyed, .removal = r, .step = &r->steps[index]};
+    r->rekeyings[index] = (struct rekeying){
+        .call.finish = on_rekeyed, .removal = r, .step = &r->steps[index], .is_tentative = is_tentative};
     r->pending++;
     gn_api_rekey_ops.rekey(r->node, &r->rekeyings[index].call, &rekey);
     free(kept);
@@ -263,24 +272,27 @@ static void add_open_step(struct removal *r, const struct gn_api_permission *ope
 }
 
 /* A space whose key the device has already lost needs a step if the last rekey has not named the device, or if members
- * have not learned of that rekey. */
-static void add_earlier_rekey(void *removal, const char *kind, const struct gn_api_rekey_report *report)
+ * have not learned of that rekey. A space without a record of the device gets a tentative step, because the device may
+ * have joined through another member since the last sync. */
+static void add_unlisted_space(void *removal, const char *kind, const struct gn_api_rekey_report *report)
 {
     struct removal *r = removal;
     struct gn_spaces_parts parts;
-    bool was_member = false, has_pending = false;
+    bool is_known = false, was_member = false, has_pending = false;
     (void)kind;
     for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++) {
-        was_member |= m->state == GN_API_REKEY_REMOVED && gn_id_eq(&m->id, &r->peer);
+        is_known |= gn_id_eq(&m->id, &r->peer);
+        was_member |= gn_id_eq(&m->id, &r->peer) && !gn_api_rekey_has_access(r->node, &report->space, m);
         has_pending |= m->state == GN_API_REKEY_PENDING && !m->is_forgotten;
     }
-    if (!was_member || report->refusal || !gn_spaces_parts(r->node->spaces, &report->space, &parts))
+    if ((is_known && !was_member) || report->refusal || !gn_spaces_parts(r->node->spaces, &report->space, &parts))
         return;
     const bool is_done = gn_kv_epochs_remove(gn_replica_writers(parts.replica)->epochs, &r->peer);
     for (size_t i = 0; i < r->permissions.open_len && (has_pending || !is_done); i++) {
         const struct gn_api_permission *open = &r->permissions.open[i];
         if (open->basis != GN_API_BY_TICKET || !gn_id_eq(&open->resource.id, &report->space))
             continue;
+        r->rekeyings[r->len].is_tentative = !is_known && !is_done;
         struct gn_api_removal_step *step = &r->steps[r->len++];
         step->permission = *open;
         if (is_done) {
@@ -326,7 +338,7 @@ static void record_removal(struct removal *r)
 static void run_steps(struct removal *r, const struct gn_api_access_remove *req)
 {
     list_steps(r);
-    (void)gn_api_rekey_visit(r->node, add_earlier_rekey, r);
+    (void)gn_api_rekey_visit(r->node, add_unlisted_space, r);
     for (size_t i = 0; i < r->len; i++)
         run_local_step(r, &r->steps[i]);
     if (!r->dry_run) {

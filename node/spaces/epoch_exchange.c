@@ -83,9 +83,13 @@ static void compare_status(struct gn_epoch_exchange *x, const struct gn_contact 
 {
     struct gn_kv_epoch_status wanted = {.fetches = true};
     gn_older_observe(x->replica, x->members, &peer->id, false);
-    if (peer_proves(x, &peer->id, &theirs->current, gn_replica_ticket(x->replica)->read_key))
+    const uint8_t *key = gn_replica_ticket(x->replica)->read_key;
+    const bool is_removed = gn_kv_epochs_remove(records_of(x), &peer->id);
+    /* A removed device that holds a new ticket has the current key until the next rekey, whatever it sends later. */
+    if (peer_proves(x, &peer->id, &theirs->current, key) ||
+        (is_removed && peer_proves(x, &peer->id, &theirs->offered, key)))
         gn_roster_note_informed(x->roster, peer);
-    else
+    else if (!is_removed)
         gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_INFORMED, false);
     struct gn_member *m = gn_roster_find(x->roster, &peer->id);
     if (m)

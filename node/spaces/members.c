@@ -212,11 +212,13 @@ void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *con
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_member *m = gn_addr_is_usable(&contact->addr) ? gn_members_enrol(ms, &contact->id, false) : NULL;
+    if (!m || seems_live(m))
+        return;
+    (void)gn_members_enrol(ms, &contact->id, true); /* The peer has the key, even if this node cannot sync with it. */
     /* The report may be older than this node's failure to reach the member. */
-    if (!m || m->is_active || seems_live(m) || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) ||
+    if (m->is_active || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) ||
         (m->failures > 0 && now - m->lost_at < REPORT_AGE_MAX))
         return;
-    (void)gn_members_enrol(ms, &contact->id, true);
     m->addr = contact->addr;
     m->reach = GN_MEMBER_REPORTED;
     m->failures = 0;

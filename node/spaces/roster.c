@@ -115,8 +115,10 @@ void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer)
     const bool was_refusing = before && before->reach == GN_MEMBER_REFUSING;
     struct gn_member *m = gn_members_enrol(r->members, &peer->id, true);
     const bool is_news = m && !(m->flags & GN_ROSTER_INFORMED);
-    if (m)
+    if (m) {
         note_current_key(r, m);
+        change_flags(r, m, GN_ROSTER_INFORMED, 0); /* A removed id stays removed, but reports must list its key. */
+    }
     if (gn_replica_ticket(r->replica)->epoch == 0 || gn_replica_refuses(r->replica, &peer->id) ||
         (!is_news && !was_refusing))
         return;

@@ -111,6 +111,21 @@ def named_and_invited_members_get_the_key_and_a_copied_ticket_does_not():
         check({m["id"] for m in members if m["state"] == "removed"} == {lost.id, thief.id}, members)
 
 
+def a_removal_finds_a_device_that_got_the_key_from_another_member():
+    with Swarm() as swarm:
+        owner, friend, lost = swarm.start(3)
+        space = output(owner.cli("kv", "space", "new"))
+        output(friend.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", space))))
+        check("no permission" in output(owner.cli("access", "remove", lost.id, "--yes", "--force")), "a needless rekey")
+        output(lost.cli("kv", "space", "join", output(friend.cli("kv", "space", "invite", space))))
+        check("rekey without" in output(owner.cli("access", "remove", lost.id, "--yes")), "the device keeps the key")
+        wait_for("the rekey", lambda: friend.json("GET", f"/v1/spaces/{space}/rekey")["epoch"] == 1)
+        lost.json("POST", "/v1/spaces", {"ticket": output(friend.cli("kv", "space", "invite", space))})
+        wait_for("the report of the new ticket", lambda: permissions(owner, lost), 30)
+        check("rekey without" in output(owner.cli("access", "remove", lost.id, "--yes")), "the device keeps the second key")
+        check(permissions(owner, lost) == [], "the device is still listed")
+
+
 def remaining_access_is_named_and_sets_the_exit_code():
     with Swarm() as swarm:
         node, lost = swarm.start(2)
@@ -211,5 +226,5 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
 
 
 main(one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,
-     named_and_invited_members_get_the_key_and_a_copied_ticket_does_not,
+     named_and_invited_members_get_the_key_and_a_copied_ticket_does_not, a_removal_finds_a_device_that_got_the_key_from_another_member,
      a_running_transfer_ends_and_the_device_cannot_rotate_the_key, a_restored_node_repeats_a_removal_before_it_serves_data)
