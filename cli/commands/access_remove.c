@@ -174,8 +174,10 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
                                    gn_cli_text(step, "id"));
     }
     warn_about_pending_members(steps);
-    gn_cli_say(cli, "The device keeps the data that it already has. Tickets and tokens that this node has not seen it "
-                    "use stay valid: see 'ghostnet access'.\nRepeat the command on each of your other nodes");
+    gn_cli_say(cli,
+               "The device keeps the data that it already has. Tickets and tokens that this node has not seen it "
+               "use stay valid: see 'ghostnet access'.\nRepeat the command on each of your other nodes, with the id %s",
+               gn_cli_text(report, "peer"));
     const int code = json_is_true(json_object_get(report, "network_key"))
                          ? offer_rotation(cli, &rotates, gn_cli_text(report, "peer"), keep)
                          : GN_EXIT_DONE;

@@ -145,14 +145,16 @@ static void explain_state(const struct gn_cli *cli, const json_t *report, bool i
                     "their keys, so rekey once more with --old-tickets");
 }
 
-/* Omits the forgotten members. Returns NULL if the request fails. The caller releases the result. */
-static json_t *request_state(struct gn_cli *cli, const char *collection, const char *id)
+json_t *gn_cli_rekey_state(struct gn_cli *cli, const char *collection, const char *id)
 {
     char target[GN_ID_TEXT_LEN + 32];
     json_t *report = NULL;
     (void)snprintf(target, sizeof target, "/v1/%s/%s/rekey", collection, id);
     cli->allow_not_found = true; /* The node may run an earlier release. */
-    if (gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target}, GN_SECONDS(15), NULL, &report))
+    const int code =
+        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target}, GN_SECONDS(15), NULL, &report);
+    cli->allow_not_found = false;
+    if (code)
         return NULL;
     json_t *members = json_object_get(report, "members");
     for (size_t i = json_array_size(members); i-- > 0;)
@@ -164,7 +166,7 @@ static json_t *request_state(struct gn_cli *cli, const char *collection, const c
 
 void gn_cli_rekey_print_status(struct gn_cli *cli, const char *collection, const char *id, const char *prefix)
 {
-    json_t *report = request_state(cli, collection, id);
+    json_t *report = gn_cli_rekey_state(cli, collection, id);
     const json_t *members = has_flag(report, "removed") ? NULL : json_object_get(report, "members");
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
@@ -179,7 +181,7 @@ void gn_cli_rekey_print_status(struct gn_cli *cli, const char *collection, const
 
 void gn_cli_rekey_print_pending(struct gn_cli *cli, const char *collection, const char *id)
 {
-    json_t *report = request_state(cli, collection, id);
+    json_t *report = gn_cli_rekey_state(cli, collection, id);
     explain_state(cli, report, strcmp(collection, "folders") == 0);
     const json_t *members = json_object_get(report, "members");
     for (size_t i = 0; i < json_array_size(members); i++)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/units.h"
+#include "cli/commands/access.h"
 #include "cli/commands/members.h"
 #include "cli/commands/rekey.h"
 #include "cli/commands/value.h"
@@ -78,6 +79,20 @@ static void print_member(const char *indent, int id_len, const json_t *member)
                  has_contact ? " ago" : "");
 }
 
+/* In a large space, this node syncs with only some of the members that it knows. */
+static void mention_unlisted_members(struct gn_cli *cli, size_t listed)
+{
+    json_t *state = gn_cli_rekey_state(cli, "spaces", cli->args[1]);
+    const json_t *members = json_object_get(state, "members");
+    size_t known = 0;
+    for (size_t i = 0; i < json_array_size(members); i++)
+        known += strcmp(gn_cli_text(json_array_get(members, i), "state"), "removed") != 0;
+    if (known > listed && fflush(stdout) == 0)
+        gn_cli_say(cli, "this node syncs with %zu of %zu known members. 'ghostnet access' lists all members", listed,
+                   known);
+    json_decref(state);
+}
+
 int gn_cli_replica_members(struct gn_cli *cli)
 {
     json_t *replicas = NULL;
@@ -96,6 +111,8 @@ int gn_cli_replica_members(struct gn_cli *cli)
         else
             print_member("", GN_ID_TEXT_LEN, json_array_get(members, i));
     }
+    if (!code && !cli->json)
+        mention_unlisted_members(cli, json_array_size(members));
     json_decref(replicas);
     return code ? code : gn_cli_members_print_writers(cli, "spaces", cli->args[1]);
 }
@@ -103,8 +120,14 @@ int gn_cli_replica_members(struct gn_cli *cli)
 int gn_cli_replica_forget(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
+    char id[GN_ID_TEXT_LEN + 1U];
+    json_t *state = gn_cli_rekey_state(cli, "spaces", cli->args[1]);
+    const int code = gn_cli_find_device(cli, id, json_object_get(state, "members"), cli->args[2]);
+    json_decref(state);
+    if (code)
+        return code;
     init_target(&target, cli->args[1], "/members/");
-    gn_rpc_target_segment(&target, gn_slice_str(cli->args[2]));
+    gn_rpc_target_segment(&target, gn_slice_str(id));
     return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, RESPONSE_TIMEOUT,
                           NULL, NULL);
 }

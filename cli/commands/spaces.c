@@ -125,15 +125,25 @@ static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
         (void)get_space(cli, id, &space);
     }
     gn_progress_end(&bar);
-    const char *why = gn_cli_text(space, "trouble");
-    if (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms")))
-        gn_cli_say(cli,
-                   "joined the space, but %s\n"
-                   "The node keeps trying. Check the progress with 'ghostnet kv space list'",
-                   *why          ? why
-                   : entries > 0 ? "not all keys have arrived yet"
-                                 : "no member has responded yet");
     return space;
+}
+
+/* Explains why a joined space has not synced yet. Returns an exit code. */
+static int explain_missing_sync(struct gn_cli *cli, const json_t *space)
+{
+    const char *why = gn_cli_text(space, "trouble");
+    json_t *state = gn_cli_rekey_state(cli, "spaces", gn_cli_text(space, "id"));
+    const bool is_removed = json_is_true(json_object_get(state, "removed"));
+    json_decref(state);
+    if (is_removed)
+        return gn_cli_fail(GN_EXIT_REFUSED, "the members refuse this node, because %s", why);
+    gn_cli_say(cli,
+               "joined the space, but %s\n"
+               "The node keeps trying. Check the progress with 'ghostnet kv space list'",
+               *why                                  ? why
+               : gn_cli_number(space, "entries") > 0 ? "not all keys have arrived yet"
+                                                     : "no member has responded yet");
+    return GN_EXIT_DONE;
 }
 
 static void print_local_name(const struct gn_cli *cli, const json_t *space, const char *suggested)
@@ -183,9 +193,11 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
         code = gn_cli_fail(GN_EXIT_FAILED,
                            "joined the space, but %s. Free disk space, or raise the limit and restart the node",
                            gn_cli_text(answer, "trouble"));
-    else if (!cli->json && is_storage_only(answer))
+    else if (ticket && !json_is_number(json_object_get(answer, "equal_ago_ms")))
+        code = explain_missing_sync(cli, answer);
+    if (!code && !cli->json && is_storage_only(answer))
         gn_cli_say(cli, "this node is a storage-only member, which stores the space but cannot read it");
-    else if (!cli->json)
+    else if (!code && !cli->json)
         gn_cli_say(cli, "To use the space, run 'ghostnet kv %s --space %s'",
                    strcmp(gn_cli_text(answer, "role"), "reader") == 0 ? "get KEY" : "put KEY VALUE",
                    gn_cli_text(answer, *gn_cli_text(answer, "name") ? "name" : "id"));
@@ -348,7 +360,7 @@ static void print_revocation(struct gn_cli *cli, const json_t *report)
     const double pending = gn_cli_number(report, "pending");
     if (json_is_true(json_object_get(report, "writer_unreached")))
         gn_cli_say(cli, "the writer was revoked, but its node could not be reached. Entries that exist only on that "
-                        "node will be discarded");
+                        "node become conflicts there");
     if (pending > 0)
         gn_cli_say(cli,
                    "revoked, but %.0f %s not been synced yet. This node collects the writer's entries from each member "

@@ -31,7 +31,7 @@ def a_dead_member_is_reported_with_its_name_and_lag_until_it_is_forgotten():
         check(sorted(up) == [('the \\"x\\"', "1"), ("web2", "0")], f"{up}")
         alive.stop()
         for member in members_of(owner).values():
-            check(owner.cli("kv", "space", "forget", "team", member["id"]).returncode == 0, "forget")
+            check(owner.cli("kv", "space", "forget", "team", member["name"]).returncode == 0, "forget")
         owner.stop()
         check(owner.start().wait_ready().cli("kv", "space", "members", "team").stdout == b"", "a forgotten member has returned")
 

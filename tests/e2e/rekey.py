@@ -129,7 +129,7 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
             check(states(report) in (expected, {**expected, member.id: "pending"}), report)  # A rekey waits for only 4 s.
         for route in f"/v1/spaces/{space}/rekey", f"/v1/folders/{folder}/rekey":
             wait_for(f"the member in {route}", lambda: states(owner.json("GET", route)) == expected, 20)
-        say(clone, "kv", "space", "join", tickets[1])
+        say(clone, "kv", "space", "join", tickets[1], code=6)
         say(clone, "folder", "join", tickets[0], copy.root)
         for m in (laptop, copy):
             m.node.cli("kv", "put", "--space", space, "early-key", "stolen")  # This fails once the node knows of the rekey.
