@@ -116,6 +116,10 @@ void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member,
 
 enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket)
 {
+    /* The syncs from before this node was left out must not make the join look complete. */
+    for (size_t i = 0; gn_epochs_is_removed(r->epochs) && i < gn_members_len(r->members); i++)
+        if (gn_members_at(r->members, i)->reach == GN_MEMBER_REACHED)
+            gn_members_failed(r->members, &gn_members_at(r->members, i)->id, GN_E_REFUSED);
     const enum gn_err err = gn_epochs_offer(r->epochs, ticket);
     if (!err && gn_epochs_offered_key(r->epochs))
         gn_epoch_exchange_ask_all(r->exchange);
