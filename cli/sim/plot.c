@@ -334,8 +334,23 @@ static void put_dot(const struct picture *p, size_t point, double x, double y)
                       position_of(&p->x, across->high));
     }
     (void)fprintf(p->file, "<circle cx=\"%.1f\" cy=\"%.1f\" r=\"3\"/>\n", x, y);
-    if (p->plot.x != GN_PLOT_SETTING && p->study->varied_len > 0) {
-        put_text(p->file, x - 5, y - 6, "end", first_value(p->study, point));
+}
+
+struct label_box {
+    double left, right, y;
+};
+
+/* Labels a dot with the value of its setting, unless the label would overlap the previous label of the line. */
+static void put_dot_label(const struct picture *p, struct label_box *last, size_t point, double x, double y)
+{
+    if (p->plot.x == GN_PLOT_SETTING || p->study->varied_len == 0) {
+        return;
+    }
+    const char *label = first_value(p->study, point);
+    const double left = x - (double)strlen(label) * LETTER_WIDTH;
+    if (left >= last->right || x <= last->left || y >= last->y + LINE_HEIGHT || y <= last->y - LINE_HEIGHT) {
+        put_text(p->file, x - 5, y - 6, "end", label);
+        *last = (struct label_box){.left = left, .right = x, .y = y};
     }
 }
 
@@ -347,6 +362,7 @@ static void put_series(const struct picture *p, size_t series)
     const char *colour = colours[series % GN_ARRAY_LEN(colours)];
     char style[64], label[GN_STUDY_LABEL_MAX] = "";
     double last_x = 0, last_y = 0, legend = LEGEND + LINE_HEIGHT * (double)series;
+    struct label_box last_label = {0};
     bool has_last = false;
 
     (void)snprintf(style, sizeof style, "stroke-width=\"1.6\" stroke-dasharray=\"%s\"",
@@ -366,6 +382,7 @@ static void put_series(const struct picture *p, size_t series)
         }
         if (has_dot) {
             put_dot(p, i, x, y);
+            put_dot_label(p, &last_label, i, x, y);
         }
         if (has_x && counts.failed + counts.missing > 0) {
             put_cross(p->file, x, y);

@@ -406,7 +406,11 @@ void gn_study_warn_of_equal_points(const struct gn_study *s, const struct gn_cli
 {
     char one[GN_STUDY_LABEL_MAX], other[GN_STUDY_LABEL_MAX];
 
-    for (size_t i = 1; i < s->len && s->varied_len > 0; i++) {
+    if (s->len > 1U && s->varied_len == 0) {
+        gn_cli_say(cli, "warning: --set repeats a value, so all %zu combinations give exactly the same runs", s->len);
+        return;
+    }
+    for (size_t i = 1; i < s->len; i++) {
         for (size_t j = 0; j < i; j++) {
             if (have_equal_runs(&s->points[i], &s->points[j])) {
                 gn_study_label(s, one, &s->points[i], 0);

@@ -124,6 +124,10 @@ int gn_cli_sim_sweep(struct gn_cli *cli)
 
     code = code < 0 ? gn_runner_parse(&w.runner, cli) : code;
     code = code < 0 ? load_grid(&w) : code;
+    if (code < 0 && !w.runner.folder && w.runner.shards > w.grid.runs) { /* `sim merge` rejects an empty file. */
+        code = gn_cli_fail(GN_EXIT_USAGE, "too many shards for a sweep without --out: expected at most %zu, got %zu",
+                           (size_t)w.grid.runs, (size_t)w.runner.shards);
+    }
     if (code < 0 && w.runner.folder && !gn_study_folder_exists(w.runner.folder)) {
         code = gn_summary_check_unused(w.runner.folder);
     }

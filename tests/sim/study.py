@@ -81,6 +81,9 @@ def a_plot_names_every_category() -> None:
     names = [letter * 30 for letter in "abc"]
     sim(f"sweep s.ini --seeds 1 --set scenario.line={','.join(names)} --svg .")
     assert all(f">{number}: {name}<" in read("traffic-per-node.svg") for number, name in enumerate(names, 1))
+    sim("sweep s.ini --seeds 1 --set overlay.replicas=4,8 --svg . --plot memory-per-node:traffic-per-node")
+    plot = read("memory-per-node-vs-traffic-per-node.svg")
+    assert ">4<" in plot and ">8<" not in plot, "the labels of two equal dots overlap"
 
 
 def a_slip_does_not_overwrite_a_study() -> None:
@@ -130,6 +133,7 @@ def a_folder_accepts_only_its_own_build_and_inputs() -> None:
     sim("sweep s.ini --seeds 1 --out d --prepare")
     sim("sweep --out d --seeds 2", 2, "requires a SCENARIO")
     sim("sweep --out d --shard 3/2", 2, "invalid --shard")
+    sim("sweep s.ini --seeds 1..2 --shard 0/3", 2, "expected at most 2, got 3")
     manifest = json.loads(read("d/manifest.json"))
     assert manifest["format"] == 1
     write(f"d/inputs/{manifest['points'][0]['settings_hash']}.ini", SMALL + "[network]\nloss = 1%\n")
@@ -172,6 +176,7 @@ def settings_without_an_effect_are_reported() -> None:
     sim("run s.ini --set partition.for=1m", 0, "shortened to 15 s")
     sim("sweep s.ini --nodes 20 --set scenario.nodes=20,40", 2, "no effect together with --nodes")
     sim("sweep s.ini --seeds 1 --set overlay.replicas=4,8", 0, "exactly the same runs")
+    sim("sweep s.ini --seeds 1 --set overlay.k=4,4", 0, "repeats a value")
     sim("sweep s.ini --seeds 1 --set pass.lookup_p50=1ms,9s", 1, absent="no effect")
 
 
