@@ -100,6 +100,8 @@ def back_after_a_crash(crashed, same_port):
             publish(nodes["publisher"], "news", text)
             return text in listener.texts()
         wait_for("the first message", lambda: heard("before"), 15)
+        # A node that returns at a new port finds the other one only through that node's announcement.
+        wait_for("both announcements", lambda: all(node.json("GET", "/v1/node")["records"] > 0 for node in nodes.values()))
         for name in crashed:
             nodes[name].kill()
         for name in crashed:
