@@ -5,6 +5,10 @@
 
 #include "transport/link/links.h"
 
+/* Requests a search that looks up the peer's address record only once, or adds an address to a running search without
+ * extending that search. The value is free because DHT queries never start a search. */
+#define GN_LINK_BRIEF_SEARCH GN_LINK_QUERY
+
 /* Starts a search for paths to `peer`, because a stream of type `kind` needs a connection or the existing connection
  * has stopped responding. The finder calls gn_links_way for each address that responds, and then gn_links_ways_over.
  * It makes these calls from the event loop, never from inside this callback. GN_LINK_PUNCH requests a direct path

@@ -298,6 +298,7 @@ void gn_link_streams_finish(struct gn_links *l)
 /* Time limit for checking whether a peer is still alive. It allows for a long round trip and one or two lost
  * packets. */
 #define LIVENESS_TIMEOUT GN_SECONDS(3)
+#define WELL_CONNECTED 3U /* Number of working gossip connections with which a node searches only briefly. */
 
 /* ---- Connections ----------------------------------------------------------------------------------------------- */
 
@@ -373,6 +374,28 @@ void gn_links_search(struct gn_links *l, const struct gn_contact *peer, enum gn_
             l->finder(l->finder_owner, &(struct gn_contact){.id = peer->id, .addr = hints[i]}, kind);
 }
 
+static bool carries_gossip(const struct gn_link_conn *c)
+{
+    GN_LIST_FOR (n, &c->streams)
+        if (GN_CONTAINER_OF(n, struct gn_link_stream, node)->kind == GN_LINK_GOSSIP)
+            return true;
+    return false;
+}
+
+/* Returns the kind of search for a new stream. Topics and spaces often dial departed members, and repeat a failed dial
+ * themselves. They get a full search only while this node has few neighbours. */
+static enum gn_link_kind choose_search(const struct gn_links *l, enum gn_link_kind kind)
+{
+    size_t neighbours = 0;
+    GN_LIST_FOR (n, &l->conns) {
+        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        neighbours += c->connected && !c->closing && carries_gossip(c) && !gn_link_conn_is_silent(c);
+    }
+    if (neighbours >= WELL_CONNECTED && (kind == GN_LINK_GOSSIP || kind == GN_LINK_SPACE || kind == GN_LINK_EPOCH))
+        return GN_LINK_BRIEF_SEARCH;
+    return kind >= GN_LINK_SERVICE ? GN_LINK_FILE : kind;
+}
+
 /* Creates a placeholder connection that queues streams until the path search finds an address of the peer. */
 static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out, const struct gn_contact *peer,
                                    enum gn_link_kind kind)
@@ -383,7 +406,7 @@ static enum gn_err conn_await_addr(struct gn_links *l, struct gn_link_conn **out
     (*out)->peer = *peer;
     (*out)->dialled_at = gn_links_now(l);
     (*out)->searching = true;
-    gn_links_search(l, peer, kind >= GN_LINK_SERVICE ? GN_LINK_FILE : kind);
+    gn_links_search(l, peer, choose_search(l, kind));
     return GN_OK;
 }
 
@@ -452,7 +475,7 @@ void gn_links_hint(struct gn_links *l, const struct gn_contact *peer)
     if (!c || (c->connected && !gn_link_conn_is_silent(c)))
         return;
     if (l->finder)
-        l->finder(l->finder_owner, peer, GN_LINK_FILE);
+        l->finder(l->finder_owner, peer, !c->conn ? GN_LINK_BRIEF_SEARCH : GN_LINK_FILE);
     else if (!c->connected && !is_dialling(l, peer))
         /* A failure is ignored, because the earlier dial may still succeed. */
         (void)!gn_link_conn_dial(l, &c, peer, false);
@@ -981,6 +1004,8 @@ enum gn_err gn_links_open(struct gn_links *l, struct gn_link_stream **out, const
         err = gn_link_conn_dial(l, &c, peer, true);
     else if (!c)
         err = l->finder ? conn_await_addr(l, &c, peer, kind) : dial_known_addrs(l, &c, peer);
+    else if (!c->conn && l->finder) /* This stream may need a longer search than the one that is running. */
+        l->finder(l->finder_owner, peer, choose_search(l, kind));
     if (err)
         return err;
     if (!c->connected && c->streams_len >= GN_LINKS_WAITING_MAX)

@@ -5,6 +5,7 @@
 
 #include "base/list.h"
 #include "base/ratelimit.h"
+#include "transport/link/link_paths.h"
 #include "transport/nat/candidates.h"
 #include "transport/nat/relay/relay_wire.h"
 #include "transport/traversal/io.h"
@@ -82,7 +83,7 @@ struct search {
     bool has_record;
     bool direct_only; /* True if the peer is needed as a relay, and so must be reached directly. */
     bool any;         /* True if any probe has received a response. */
-    unsigned records_asked;
+    unsigned records_asked, records_max;
     /* Time of the next DHT lookup of the peer's address record. It is GN_TIME_NEVER while a lookup is running or one
      * of the peer's relays is known. */
     gn_time_us record_at;
@@ -353,6 +354,8 @@ void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact
     struct search *s = search_of(f, &peer->id);
 
     if (s) {
+        if (kind != GN_LINK_BRIEF_SEARCH)
+            s->records_max = RECORDS_MAX;
         probe_again(s);
         add_target(s, &peer->addr, false);
         return;
@@ -366,6 +369,7 @@ void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact
     f->next_cookie += GN_ARRAY_LEN(s->targets);
     s->began_at = gn_traversal_io_now(f->env->io);
     s->progress_at = s->began_at;
+    s->records_max = kind == GN_LINK_BRIEF_SEARCH ? 1U : RECORDS_MAX;
     s->direct_only = kind == GN_LINK_RELAY;
     add_target(s, &peer->addr, false);
     /* If the peer is needed as a relay, delay the DHT lookup of its address, because relays rarely change their
@@ -430,15 +434,19 @@ static void end_peer_search(struct search *s)
     gn_traversal_io_ways_over(f->env->io, &peer);
 }
 
-/* Returns true if the rate limits allow a probe to `addr`. A DHT record or a ghost: URL can name any address,
- * including hosts in this node's LAN. The limits keep its author from using this node to flood or scan those hosts. */
-static bool may_probe(struct gn_traversal_dial *f, const struct gn_addr *addr, gn_time_us now)
+/* Returns true if the rate limits allow a probe to `t`. A DHT record or a ghost: URL can name any address,
+ * including hosts in this node's LAN. The limits keep its author from using this node to flood or scan those hosts.
+ * Half of each burst is reserved for first probes, so that departed peers do not delay the dials to other peers. */
+static bool may_probe(struct gn_traversal_dial *f, const struct target *t, gn_time_us now)
 {
-    const bool is_private = gn_addr_is_private(addr);
+    const bool is_private = gn_addr_is_private(&t->addr), is_repeat = t->probes > 0;
+    const uint64_t group = gn_addr_limit_group(&t->addr, f->env->has_network_key);
 
-    if (is_private && gn_ratelimit_level(&f->private_probes, now) == 0)
+    if (is_private && gn_ratelimit_level(&f->private_probes, now) <= (is_repeat ? PRIVATE_BURST / 2U : 0))
         return false;
-    return gn_ratelimit_table_take(&f->probes, gn_addr_limit_group(addr, f->env->has_network_key), 1, now) &&
+    if (is_repeat && gn_ratelimit_table_level(&f->probes, group, now) <= PROBES_BURST / 2U)
+        return false;
+    return gn_ratelimit_table_take(&f->probes, group, 1, now) &&
            (!is_private || gn_ratelimit_take(&f->private_probes, 1, now));
 }
 
@@ -462,7 +470,7 @@ static gn_time_us probe_search_targets(struct search *s, gn_time_us now)
         const struct gn_contact to = {.id = s->peer, .addr = t->addr};
         if (t->answered || t->probes == PROBES_MAX)
             continue;
-        if (t->next_at <= now && !t->verified && !may_probe(s->dial, &t->addr, now))
+        if (t->next_at <= now && !t->verified && !may_probe(s->dial, t, now))
             t->next_at = gn_time_add(now, PROBE_AGAIN);
         if (t->next_at <= now) {
             if (t->probes == 0)
@@ -481,7 +489,7 @@ static bool search_is_over(const struct search *s, gn_time_us now)
     /* Allow more time while connecting to a relay, because that takes four round trips without any progress report. */
     const gn_time_us timeout = is_calling_relay(s, NULL) ? 2U * SEARCH_IDLE_TIMEOUT : SEARCH_IDLE_TIMEOUT;
     bool waits =
-        s->records_asked < RECORDS_MAX || s->asking || s->calls > 0 || s->meeting == GN_TRAVERSAL_MEETING_RUNNING;
+        s->records_asked < s->records_max || s->asking || s->calls > 0 || s->meeting == GN_TRAVERSAL_MEETING_RUNNING;
 
     for (size_t i = 0; i < s->targets_len; i++)
         waits = waits || (!s->targets[i].answered && now < s->targets[i].next_at);
@@ -511,7 +519,7 @@ static gn_time_us tick_search(struct search *s, gn_time_us now)
     }
     if (now >= s->offer_at)
         offer_circuit(s, now);
-    if (!s->any && s->records_asked < RECORDS_MAX) {
+    if (!s->any && s->records_asked < s->records_max) {
         if (s->record_at <= now)
             ask_record(s);
         next = gn_time_min(next, s->record_at);

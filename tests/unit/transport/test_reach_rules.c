@@ -4,6 +4,7 @@
 
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
+#include "transport/link/link_stream.h"
 #include "transport/traversal/engine.h"
 
 static struct rig {
@@ -11,7 +12,8 @@ static struct rig {
     struct gn_links *links;
     struct gn_traversal_engine *engine;
     gn_time_us now;
-    unsigned probes, near, node_lookups, aside;
+    unsigned probes, near, node_lookups, record_lookups, aside;
+    bool has_dht;
     struct gn_addr last_probed, verified;
 } rig;
 
@@ -41,11 +43,12 @@ static void on_probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *
     on_probe(ctx, cookie, to);
 }
 
-static bool nobody_looks(void *ctx, const struct gn_id *peer)
+static bool look_up(void *ctx, const struct gn_id *peer)
 {
     (void)ctx;
     (void)peer;
-    return false;
+    rig.record_lookups++;
+    return rig.has_dht;
 }
 
 static void find_node(void *ctx, const struct gn_id *peer)
@@ -72,7 +75,7 @@ static bool is_dialled(void *ctx)
 static const struct gn_links_driver driver = {.now = now_of, .wake = nothing, .pump = nothing};
 static const struct gn_traversal_calls calls = {.probe = on_probe,
                                                 .probe_aside = on_probe_aside,
-                                                .look_up = nobody_looks,
+                                                .look_up = look_up,
                                                 .find_node = find_node,
                                                 .is_dialled = is_dialled,
                                                 .wake = nothing};
@@ -209,6 +212,50 @@ static void an_unverified_public_address_is_first_probed_from_the_second_port(vo
     end();
 }
 
+static void departed_peers_leave_probes_for_the_next_dials(void **state)
+{
+    struct gn_contact peer = {.addr = {.family = GN_ADDR_V4, .ip = {10, 0, 0, 1}, .port = 1}};
+
+    (void)state;
+    begin();
+    for (unsigned round = 0; round < 2; round++) {
+        const unsigned before = rig.probes;
+        for (unsigned i = 0; i < 25; i++) {
+            peer.id.b[0] = ++peer.addr.ip[3];
+            gn_traversal_engine_hint(rig.engine, &peer);
+        }
+        (void)gn_traversal_engine_tick(rig.engine);
+        assert_true(rig.probes >= before + 25);
+        run_engine(GN_SECONDS(3));
+    }
+    end();
+}
+
+static unsigned count_record_lookups(enum gn_link_kind first, enum gn_link_kind second)
+{
+    const struct gn_contact peer = {.id.b = {9}, .addr = {.family = GN_ADDR_V4, .ip = {70, 1, 1, 1}, .port = 1}};
+
+    begin();
+    rig.has_dht = true;
+    gn_links_search(rig.links, &peer, first);
+    gn_links_search(rig.links, &peer, second);
+    for (unsigned i = 0; i < 150; i++) {
+        run_engine(GN_MS(100));
+        gn_traversal_engine_record_over(rig.engine, &peer.id);
+    }
+    assert_int_equal(rig.node_lookups, 1);
+    end();
+    return rig.record_lookups;
+}
+
+static void a_brief_search_looks_up_the_record_once_unless_a_full_search_is_requested(void **state)
+{
+    (void)state;
+    assert_int_equal(count_record_lookups(GN_LINK_BRIEF_SEARCH, GN_LINK_BRIEF_SEARCH), 1);
+    assert_int_equal(count_record_lookups(GN_LINK_BRIEF_SEARCH, GN_LINK_FILE), 5);
+    assert_int_equal(count_record_lookups(GN_LINK_FILE, GN_LINK_BRIEF_SEARCH), 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -218,6 +265,8 @@ int main(void)
         cmocka_unit_test(probes_to_all_private_networks_share_a_rate_limit),
         cmocka_unit_test(a_verified_address_is_probed_while_the_rate_limit_is_exhausted),
         cmocka_unit_test(a_stale_address_leads_to_a_node_lookup_and_to_the_directory),
+        cmocka_unit_test(departed_peers_leave_probes_for_the_next_dials),
+        cmocka_unit_test(a_brief_search_looks_up_the_record_once_unless_a_full_search_is_requested),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
