@@ -15,8 +15,8 @@
 #include "transport/link/link_admission.h"
 #include "transport/link/link_request.h"
 
-#define QUERIES_MAX 40U   /* Maximum number of queries of one space. The others wait. */
-#define DIALS_MAX 8U      /* A member without a connection is dialled only while fewer queries than this are open. */
+#define QUERIES_MAX 128U  /* Maximum number of queries of one space. The others wait. */
+#define DIALS_MAX 8U      /* A member without a connection is dialled only while fewer queries than this are new. */
 #define FETCHES_MAX 4U    /* Maximum number of those queries that fetch records. */
 #define RESPONSES_MAX 32U /* Maximum number of responses with records that are being sent. More are refused. */
 #define WRITE_MAX ((size_t)32768)
@@ -115,7 +115,7 @@ struct query {
     struct gn_contact peer;
     bool fetches;
     uint8_t key[32]; /* The key of the contact proof. */
-    gn_time_us heard_at;
+    gn_time_us began_at, heard_at;
     enum stage stage;
     struct gn_collect in;
     uint8_t buffer[GN_KV_EPOCH_ITEM];
@@ -285,7 +285,7 @@ static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *pe
     struct query *q = gn_alloc_zeroed(x->env->alloc, 1, sizeof *q);
     if (!q)
         return;
-    *q = (struct query){.x = x, .peer = *peer, .fetches = wanted != NULL};
+    *q = (struct query){.x = x, .peer = *peer, .fetches = wanted != NULL, .began_at = gn_os_clock_now()};
     /* Every member that has records knows the space's first read key. */
     memcpy(q->key, set->len ? set->items[0].lists[GN_KV_EPOCH_OLD_KEYS].data : gn_replica_ticket(x->replica)->read_key,
            sizeof q->key);
@@ -304,10 +304,10 @@ static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *pe
         free_query(q);
 }
 
-/* In a large space, a rekey spreads between active members, and each member then reports to the owners. */
+/* In a large space, a rekey spreads between reachable active members, and each member then reports to the owners. */
 static bool is_partner(const struct gn_epoch_exchange *x, const struct gn_member *m)
 {
-    return m->is_active || (m->flags & GN_ROSTER_OWNER) || gn_roster_len(x->roster) <= GN_MEMBERS_MAX;
+    return (m->is_active && !m->silent) || (m->flags & GN_ROSTER_OWNER) || gn_roster_len(x->roster) <= GN_MEMBERS_MAX;
 }
 
 static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_member *m)
@@ -329,11 +329,15 @@ static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_memb
 
 static void ask_due_members(struct gn_epoch_exchange *x)
 {
+    size_t recent = 0;
+    GN_LIST_FOR (n, &x->queries)
+        recent += gn_os_clock_now() - GN_CONTAINER_OF(n, struct query, node)->began_at < GN_MEMBERS_OVERDUE;
     for (size_t i = 0; i < gn_roster_len(x->roster) && x->queries_len < QUERIES_MAX; i++) {
         struct gn_member *m = gn_roster_at(x->roster, i);
         if (!is_query_due(x, m) || has_query(x, &m->id, false) ||
-            (x->queries_len >= DIALS_MAX && !gn_links_connected(gn_host_links(x->env->host), &m->id)))
+            (recent >= DIALS_MAX && !gn_links_connected(gn_host_links(x->env->host), &m->id)))
             continue;
+        recent++;
         m->asked_at = gn_os_clock_now();
         m->attempts += m->attempts < 16U;
         m->wants_query = false;

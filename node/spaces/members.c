@@ -290,18 +290,30 @@ static void deactivate(struct gn_members *ms, struct gn_member *m)
     ms->unsaved |= !m->candidate;
 }
 
+/* Returns true if the last sync with the member has failed, or if its response to the current sync is overdue. */
+static bool is_unresponsive(const struct gn_member *m)
+{
+    return m->failures > 0 ||
+           (m->meeting && m->heard_at < m->begun_at && gn_os_clock_now() - m->begun_at >= GN_MEMBERS_OVERDUE);
+}
+
 /* Returns true if the member may become inactive. */
 static bool is_spare(const struct gn_member *m)
 {
     if (m->is_neighbour || m->must_sync)
         return false;
-    if (m->failures > 0)
+    if (is_unresponsive(m))
         return true;
     return !m->meeting && m->pushes == 0 && !m->wants_query &&
            (m->reach == GN_MEMBER_REPORTED || (!m->behind && gn_os_clock_now() - m->listed_at >= LINGER));
 }
 
-/* Activates the member if a slot is free or spare. The spare member with the most failures loses its slot. */
+static unsigned count_misses(const struct gn_member *m)
+{
+    return m->failures + is_unresponsive(m);
+}
+
+/* Activates the member if a slot is free or spare. The spare member with the most misses loses its slot. */
 static void activate(struct gn_members *ms, struct gn_member *m)
 {
     struct gn_member *worst = NULL;
@@ -310,7 +322,7 @@ static void activate(struct gn_members *ms, struct gn_member *m)
     if (m->reach == GN_MEMBER_DORMANT)
         m->reach = GN_MEMBER_REPORTED;
     for (size_t i = 0; ms->len == GN_MEMBERS_MAX && i < ms->len; i++)
-        if (is_spare(ms->active[i]) && (!worst || ms->active[i]->failures > worst->failures))
+        if (is_spare(ms->active[i]) && (!worst || count_misses(ms->active[i]) > count_misses(worst)))
             worst = ms->active[i];
     if (worst)
         deactivate(ms, worst);
@@ -388,16 +400,21 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
     return true;
 }
 
+static bool is_available(const struct gn_member *m)
+{
+    return seems_live(m) && !is_unresponsive(m);
+}
+
 /* Activates the live member with the most recent news. Returns false if that has not added a live active member. */
 static bool recruit_member(struct gn_members *ms)
 {
     struct gn_member *best = NULL;
     bool has_slot = ms->len < GN_MEMBERS_MAX;
     for (size_t i = 0; i < ms->len; i++)
-        has_slot |= ms->active[i]->failures > 0 && is_spare(ms->active[i]);
+        has_slot |= is_unresponsive(ms->active[i]) && is_spare(ms->active[i]);
     for (size_t i = 0; has_slot && i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
-        if (!m->is_active && seems_live(m) &&
+        if (!m->is_active && is_available(m) &&
             (!best || gn_time_max(m->listed_at, m->synced_at) >= gn_time_max(best->listed_at, best->synced_at)))
             best = m;
     }
@@ -411,13 +428,15 @@ static bool recruit_member(struct gn_members *ms)
 /* Brings the number of live active members as close to `target` as possible. */
 static void balance_active(struct gn_members *ms, size_t target)
 {
-    size_t live = count_active(ms, GN_MEMBER_REPORTED) + count_active(ms, GN_MEMBER_REACHED);
+    size_t live = 0;
+    for (size_t i = 0; i < ms->len; i++)
+        live += is_available(ms->active[i]);
     while (live < target && recruit_member(ms))
         live++;
     for (size_t i = ms->len; i-- > 0;) {
         struct gn_member *m = ms->active[i];
-        if ((m->candidate ? m->failures > 0 : seems_live(m) && live > target) && is_spare(m)) {
-            live -= seems_live(m);
+        if ((m->candidate ? m->failures > 0 : is_available(m) && live > target) && is_spare(m)) {
+            live -= is_available(m);
             deactivate(ms, m);
         }
     }

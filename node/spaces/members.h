@@ -29,6 +29,8 @@
 /* Maximum number of records. A full table drops a peer that this node has never met, a removed member, or else the
  * member that has been silent for longest, if that is at least a day. Otherwise a new member is not recorded. */
 #define GN_MEMBERS_KNOWN_MAX 4096U
+/* A dial takes several seconds to fail. After this time without a response, it stops delaying other members. */
+#define GN_MEMBERS_OVERDUE GN_MS(750)
 #define GN_MEMBERS_TEXT_MAX (GN_MEMBERS_MAX * GN_CONTACT_TEXT_MAX)
 
 struct gn_members;

@@ -26,6 +26,7 @@
 
 #define BULK_ENTRIES 1024U /* This many entries in one session or push indicate an import. */
 #define EXCHANGES_MAX 16U  /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
+#define OVERDUE_MAX 32U    /* Number of additional sessions that may wait for an overdue first response. */
 #define OUT_BYTES (2U * GN_KV_FRAME_MAX)
 #define KEEPALIVE_INTERVAL GN_SECONDS(2)
 /* A sync that receives nothing for this long counts as stalled. The value must exceed KEEPALIVE_INTERVAL. */
@@ -355,11 +356,24 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
     return c;
 }
 
+/* Returns the number of sessions that count towards EXCHANGES_MAX. */
+static size_t count_used_slots(const struct gn_sync *s)
+{
+    const gn_time_us now = gn_os_clock_now();
+    size_t overdue = 0;
+    GN_LIST_FOR (n, &s->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        overdue += overdue < OVERDUE_MAX && m->space && m->begins && !m->authenticated_at &&
+                   now - m->began_at >= GN_MEMBERS_OVERDUE;
+    }
+    return s->exchanges_len - overdue;
+}
+
 static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, struct gn_kv_session_config *config)
 {
     struct gn_sync *s = m->sync;
     GN_CHECK(!m->space && !sp->leaving);
-    if (s->exchanges_len >= EXCHANGES_MAX)
+    if (count_used_slots(s) >= EXCHANGES_MAX)
         return GN_E_FULL;
     if (!m->is_push) {
         config->members = m->members;
@@ -851,16 +865,21 @@ static void ping_lost(struct gn_sync_space *sp)
 
 /* ---- Starting the syncs that are due ---- */
 
+/* Half of the slots are reserved for incoming sessions. Retries of members that ignore pings have a lower limit, which
+ * includes the overdue sessions. */
+static bool has_slot_for(const struct gn_sync *s, const struct gn_member *m)
+{
+    return m->failures > 0 && m->silent ? s->exchanges_len < EXCHANGES_MAX * 3U / 8U
+                                        : count_used_slots(s) < EXCHANGES_MAX / 2U;
+}
+
 static void sync_due_members(struct gn_sync_space *sp)
 {
     const struct gn_sync *s = sp->sync;
     gn_members_tick(sp->members);
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        /* Half of the allowed concurrent syncs are reserved for incoming sessions. Members that have failed before
-         * get a lower limit, so that they cannot use up the rest. */
-        const size_t slots = m->failures > 0 ? EXCHANGES_MAX * 3U / 8U : EXCHANGES_MAX / 2U;
-        if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || s->exchanges_len >= slots ||
+        if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || !has_slot_for(s, m) ||
             is_catching_up(sp, &m->id))
             continue;
         gn_members_begin(sp->members, &m->id);

@@ -1,4 +1,6 @@
 /* tests/unit/node/test_spaces_members.c - the limits of the member table, and the choice of the active members. */
+#include <unistd.h>
+
 #include "base/os_clock.h"
 #include "node/spaces/older.h"
 #include "node/spaces/rekey.h"
@@ -107,6 +109,41 @@ static void departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping(v
     assert_true(gn_members_is_due(members, gn_members_find(members, &peer(7)->id)));
 }
 
+static void a_member_whose_response_is_overdue_gives_way(void **state)
+{
+    (void)state;
+    report(0, GN_MEMBERS_MAX);
+    gn_members_widen(members);
+    gn_members_begin(members, &peer(5)->id);
+    report(100, 1);
+    assert_false(is_active(100));
+    gn_members_record(members, &peer(5)->id)->begun_at -= GN_MEMBERS_OVERDUE;
+    gn_members_tick(members);
+    assert_true(is_active(100) && !is_active(5));
+}
+
+static bool is_set(void *time)
+{
+    return *(const gn_time_us *)time != 0;
+}
+
+static void syncs_and_queries_do_not_wait_for_dials_to_departed_members(void **state)
+{
+    struct gn_addr nobody;
+    struct gn_member *last = NULL;
+    const int port = spaces_silent_port(&nobody);
+    (void)state;
+    for (unsigned i = 0; i < 12U; i++) {
+        gn_members_add(members, &(struct gn_contact){.id = peer(i)->id, .addr = nobody});
+        last = gn_members_record(members, &peer(i)->id);
+        last->wants_query = true;
+    }
+    assert_true(world_run_until(&sw.w, is_set, &last->begun_at));
+    assert_true(world_run_until(&sw.w, is_set, &last->asked_at));
+    assert_int_equal(gn_members_record(members, &peer(0)->id)->failures, 0);
+    (void)close(port);
+}
+
 static void a_full_table_survives_a_restart_and_drops_only_a_long_silent_member(void **state)
 {
     const unsigned max = GN_MEMBERS_KNOWN_MAX;
@@ -150,6 +187,8 @@ int main(void)
                                         start, end),
         cmocka_unit_test_setup_teardown(departed_members_give_way_and_a_stale_report_does_not_restore_them, start, end),
         cmocka_unit_test_setup_teardown(departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping, start, end),
+        cmocka_unit_test_setup_teardown(a_member_whose_response_is_overdue_gives_way, start, end),
+        cmocka_unit_test_setup_teardown(syncs_and_queries_do_not_wait_for_dials_to_departed_members, start, end),
         cmocka_unit_test_setup_teardown(a_full_table_survives_a_restart_and_drops_only_a_long_silent_member, start,
                                         end),
         cmocka_unit_test_setup_teardown(upgraded_members_do_not_displace_an_older_one_and_unknown_releases_are_not_sent,
