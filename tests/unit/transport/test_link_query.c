@@ -382,6 +382,24 @@ static bool measure(struct quic_pair *p, unsigned from, uint8_t *data, size_t le
     return true;
 }
 
+static void discard(void *user, struct gn_slice data, bool fin)
+{
+    (void)user;
+    (void)data;
+    (void)fin;
+}
+
+static void *accept_file(void *owner, struct gn_link_stream *stream, const struct gn_contact *peer,
+                         const struct gn_link_stream_ops **out)
+{
+    static const struct gn_link_stream_ops file_ops = {.data = discard, .closed = on_closed};
+
+    (void)stream;
+    (void)peer;
+    *out = &file_ops;
+    return owner;
+}
+
 /* The probes for a larger packet cost more than most values. */
 static void queries_travel_in_packets_that_every_path_takes(void **state)
 {
@@ -392,6 +410,7 @@ static void queries_travel_in_packets_that_every_path_takes(void **state)
     begin(&r);
     struct gn_contact to = {.id = *gn_quic_id(gn_links_quic(r.nodes[1].links)), .addr = r.pair.side[1].addr};
     struct gn_contact back = {.id = *gn_quic_id(gn_links_quic(r.nodes[0].links)), .addr = r.pair.side[0].addr};
+    gn_links_serve(r.nodes[0].links, GN_LINK_FILE, accept_file, &r);
     r.pair.tap = measure;
     largest = 0;
     ask(&r, BIG);
