@@ -400,9 +400,11 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
     return true;
 }
 
-static bool is_available(const struct gn_member *m)
+/* An overdue member is replaced only while an operation needs many members. On an overloaded network, all responses
+ * are overdue, and further dials would add to the load. */
+static bool is_available(const struct gn_members *ms, const struct gn_member *m)
 {
-    return seems_live(m) && !is_unresponsive(m);
+    return seems_live(m) && (gn_os_clock_now() >= ms->wide_until || !is_unresponsive(m));
 }
 
 /* Activates the live member with the most recent news. Returns false if that has not added a live active member. */
@@ -414,7 +416,7 @@ static bool recruit_member(struct gn_members *ms)
         has_slot |= is_unresponsive(ms->active[i]) && is_spare(ms->active[i]);
     for (size_t i = 0; has_slot && i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
-        if (!m->is_active && is_available(m) &&
+        if (!m->is_active && is_available(ms, m) &&
             (!best || gn_time_max(m->listed_at, m->synced_at) >= gn_time_max(best->listed_at, best->synced_at)))
             best = m;
     }
@@ -430,13 +432,13 @@ static void balance_active(struct gn_members *ms, size_t target)
 {
     size_t live = 0;
     for (size_t i = 0; i < ms->len; i++)
-        live += is_available(ms->active[i]);
+        live += is_available(ms, ms->active[i]);
     while (live < target && recruit_member(ms))
         live++;
     for (size_t i = ms->len; i-- > 0;) {
         struct gn_member *m = ms->active[i];
-        if ((m->candidate ? m->failures > 0 : is_available(m) && live > target) && is_spare(m)) {
-            live -= is_available(m);
+        if ((m->candidate ? m->failures > 0 : is_available(ms, m) && live > target) && is_spare(m)) {
+            live -= is_available(ms, m);
             deactivate(ms, m);
         }
     }
