@@ -293,14 +293,27 @@ static enum gn_err check_owners(struct gn_rekey_plan *p)
     return GN_OK;
 }
 
-/* A member counts as running if it has responded during the request, or if there was no time to ask it. */
+/* Returns true if the request removes a device whose admission is unknown, such as one with a read ticket. */
+static bool removes_unknown_admission(const struct gn_rekey_plan *p)
+{
+    for (size_t i = 0; i < p->len; i++)
+        if (p->members[i].state == GN_API_REKEY_REMOVED && had_key(p, i) &&
+            p->members[i].admission.kind == GN_API_ADMISSION_UNKNOWN)
+            return true;
+    return false;
+}
+
+/* Scripts for 0.2.0 remove a writer although a later reader is left out, so such a reader causes only a warning.
+ * A member counts as running if it has responded during the request, or if there was no time to ask it. */
 static enum gn_err check_consent(struct gn_rekey_plan *p)
 {
     char id[GN_ID_TEXT_LEN + 1U] = "";
+    const bool counts_unknown = p->req->without_len == 0 || removes_unknown_admission(p);
     size_t running = 0;
     for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
         const struct gn_member *m = gn_roster_at(p->roster, i);
         if (p->members[i].state == GN_API_REKEY_UNCONFIRMED &&
+            (counts_unknown || p->members[i].admission.kind != GN_API_ADMISSION_UNKNOWN) &&
             (m->answered_at >= p->began_at || (m->wants_query && !p->members[i].is_forgotten)) && running++ == 0)
             gn_id_print(id, &m->id);
     }
