@@ -98,8 +98,7 @@ static void report_trouble(const struct subscriber *l, const char *why)
 
 static uint64_t count_outages(const struct subscriber *l)
 {
-    struct gn_gossip_topic_info info;
-    return gn_gossip_topic(gn_topics_gossip(l->node->topics), &info, &l->target) ? info.outages : 0;
+    return gn_gossip_outages(gn_topics_gossip(l->node->topics), &l->target);
 }
 
 /* Only a later message of the same publisher shows a gap, so each outage is reported too. */

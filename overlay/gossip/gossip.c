@@ -248,6 +248,12 @@ bool gn_gossip_topic(const struct gn_gossip *g, struct gn_gossip_topic_info *out
     return t != NULL;
 }
 
+uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic)
+{
+    const struct topic *t = find_tag(g, gn_load_u64(topic->b));
+    return t ? gn_gossip_view_outages(t->view) : 0;
+}
+
 void gn_gossip_set_quiet(struct gn_gossip *g, const struct gn_id *topic)
 {
     const struct topic *t = find_tag(g, gn_load_u64(topic->b));

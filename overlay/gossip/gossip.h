@@ -166,7 +166,6 @@ struct gn_gossip_topic_info {
     size_t active, passive;
     size_t cached, cached_bytes; /* Number and total size of the messages in the cache. */
     uint64_t received, published, delivered, duplicates, missed;
-    uint64_t outages; /* Number of times that the connection to the last neighbour has failed. */
 };
 
 /* Fills `out` with the statistics of a topic. Returns false if the topic is not joined. */
@@ -175,6 +174,8 @@ bool gn_gossip_topic(const struct gn_gossip *g, struct gn_gossip_topic_info *out
  * not joined. */
 size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic, struct gn_gossip_neighbour *out,
                             size_t cap);
+/* Returns the number of times that the connection to the last neighbour has failed, or 0 if the topic is not joined. */
+uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic);
 /* Makes a joined topic search the DHT rarely while its searches find only neighbours, and request further neighbours
  * rarely while it has three. A lost neighbour or a network change restores the normal rate. This suits a caller that
  * has its own means to find members after a partition. */

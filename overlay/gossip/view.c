@@ -858,9 +858,14 @@ void gn_gossip_view_timer(struct gn_timer *t)
 
 /* ---- Inspection ---- */
 
+uint64_t gn_gossip_view_outages(const struct gn_gossip_view *v)
+{
+    return v->outages;
+}
+
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out)
 {
-    *out = (struct gn_gossip_topic_info){.topic = v->target, .outages = v->outages};
+    *out = (struct gn_gossip_topic_info){.topic = v->target};
     out->active = count_neighbours(v);
     out->passive = gn_gossip_passive_len(v->passive);
     gn_gossip_tree_info(v->tree, out);

@@ -40,6 +40,7 @@ void gn_gossip_view_timer(struct gn_timer *t);
 void gn_gossip_view_schedule(struct gn_gossip_view *v);
 
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out);
+uint64_t gn_gossip_view_outages(const struct gn_gossip_view *v);
 /* Writes up to `cap` neighbours to `out`, and returns the total number of neighbours. */
 size_t gn_gossip_view_neighbours(const struct gn_gossip_view *v, struct gn_gossip_neighbour *out, size_t cap);
 /* Returns the number of links in use, which includes pending NEIGHBOR requests. */
