@@ -101,7 +101,7 @@ rule overlay/spaces/validate.c 'gn_kv_rank_cmp(rank, stored) <= 0' 'gn_kv_rank_c
     "a replica that lets an old entry replace a new one" kv.session
 rule overlay/spaces/write.c 'return current == change->version;' 'return current >= change->version;' \
     "a condition that holds for later versions, too" kv.once
-rule overlay/spaces/write.c 'e->version = gn_kv_version_next(seen, wall_ms);' 'e->version = gn_kv_version_at(wall_ms) + 1;' \
+rule overlay/spaces/write.c 'gn_kv_conflict_inherit(' 'e->version = gn_kv_version_at(wall_ms) + 1; gn_kv_conflict_inherit(' \
     "a version that follows the clock alone" kv.session
 rule overlay/spaces/session.c 'queue_task(s, &tasks.items[i]);' 'if (tasks.items[i].act != GN_RANGES_GIVE) queue_task(s, &tasks.items[i]);' \
     "members that meet and give each other nothing" kv.converged
