@@ -14,7 +14,7 @@
 static bool is_ready(void *node)
 {
     struct gn_node *n = node;
-    return !n->draining && n->bootstrap && gn_bootstrap_done(n->bootstrap);
+    return !n->draining && n->bootstrap && gn_bootstrap_is_ready(n->bootstrap);
 }
 
 static void stop_node(void *node, struct gn_api_call *call)
@@ -96,7 +96,7 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
         .api_url = n->api_url,
         .pid = (uint64_t)getpid(),
         .uptime_us = gn_os_clock_now() - n->started,
-        .ready = is_ready(n),
+        .ready = !n->draining && n->bootstrap && gn_bootstrap_done(n->bootstrap),
         .listen = listen,
         .listen_len = gn_host_listen(n->host, listen),
         .external = external,

@@ -15,6 +15,7 @@
 #include "node/host/seeds.h"
 #include "node/loop/loop.h"
 #include "node/traversal/resolve.h"
+#include "overlay/health.h"
 
 #define FIRST_WAIT GN_MS(500)
 #define FIRST_ROUND GN_SECONDS(3) /* Startup does not wait longer than this for a bootstrap node. */
@@ -29,7 +30,8 @@
 /* Interval of the periodic timer. It is chosen so that the second tick comes just after FIRST_ROUND has expired. */
 #define TICK GN_MS(1800)
 #define SAMPLE_PAUSE_MIN GN_SECONDS(4)
-#define SAMPLE_CONTACTS 3U /* The node joins through this many contacts of an unknown responder. */
+#define SAMPLE_CONTACTS 3U          /* The node joins through this many contacts of an unknown responder. */
+#define RECORDS_WAIT GN_SECONDS(15) /* Behind a firewall, a node with a public address never fetches records. */
 #define TEXT_MAX 384U
 
 struct configured {
@@ -57,6 +59,7 @@ struct gn_bootstrap {
     struct gn_rng rng;
     bool first_round_done, joined, stopped;
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
+    gn_time_us records_until;   /* The end of RECORDS_WAIT. */
     size_t saved;               /* The size of the routing table when it was last saved. */
     uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
     gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
@@ -532,6 +535,7 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
     }
     b->config = *config;
     b->first_until = gn_time_add(gn_os_clock_now(), FIRST_ROUND + GN_MS(500));
+    b->records_until = gn_time_add(gn_os_clock_now(), RECORDS_WAIT);
     gn_group_init(&b->group, config->loop, NULL, free_bootstrap, b);
     gn_alarm_init(&b->timer, &b->group, on_timer, b);
     gn_list_init(&b->joinings);
@@ -596,6 +600,14 @@ size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b)
 bool gn_bootstrap_done(const struct gn_bootstrap *b)
 {
     return b->joined || (b->first_round_done && gn_bootstrap_others(b) == 0);
+}
+
+bool gn_bootstrap_is_ready(const struct gn_bootstrap *b)
+{
+    struct gn_overlay_health health = {0};
+    if (gn_os_clock_now() < b->records_until && gn_bootstrap_others(b) > 0)
+        gn_overlay_health(gn_host_overlay(b->config.host), &health);
+    return gn_bootstrap_done(b) && !health.awaits_records;
 }
 
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr)

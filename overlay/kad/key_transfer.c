@@ -105,6 +105,7 @@ static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
     GN_LOG(k->env->log, GN_LOG_DEBUG, "kad.handover.done", GN_F_U64("queries", h->run->queries),
            GN_F_U64("records", h->run->taken));
     drop_run(k, h);
+    h->has_fetched = true;
     if (arm_early_attempt(k, h)) {
         return;
     }

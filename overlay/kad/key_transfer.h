@@ -37,7 +37,8 @@ struct gn_key_transfer {
     gn_book_handle again;
     /* Number of completed key transfers. It is counted only during the quick transfers that follow joining. */
     uint8_t asked;
-    uint8_t early; /* Number of early attempts that have been scheduled. */
+    bool has_fetched; /* A transfer has finished. */
+    uint8_t early;    /* Number of early attempts that have been scheduled. */
 };
 
 void gn_key_transfer_init(struct gn_kad *k, struct gn_key_transfer *h, struct gn_server *server);

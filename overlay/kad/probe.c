@@ -629,6 +629,16 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
     }
 }
 
+bool gn_probe_has_public_addr(const struct gn_kad *k)
+{
+    for (unsigned i = 0; k->probe && !k->all_private && i < GN_PROBE_PROOFS; i++) {
+        if (i < GN_PROBE_SEEN ? k->probe->is_direct[i] : k->probe->proofs[i].addr.family != GN_ADDR_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled)
 {
     const struct gn_probe *p = k->probe;

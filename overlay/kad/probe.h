@@ -142,6 +142,8 @@ struct gn_probe_query {
 };
 /* Counts an incoming query as proof of reachability if it is a dial-back or is unsolicited. */
 void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *query);
+/* Returns true if this node has a public address of its own, or a configured or mapped one, proved or not. */
+bool gn_probe_has_public_addr(const struct gn_kad *k);
 /* Returns true if `dialled` is certainly not an address of this node, which means that another node forwarded the
  * query. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);

@@ -111,23 +111,29 @@ static bool is_ready(unsigned node)
     return client_wait(&(struct call){.node = node}, "GET /readyz")->status == 200;
 }
 
+static void await_ready(unsigned node)
+{
+    const gn_time_us deadline = scheduler_now() + SETTLE_TIME;
+    while (!is_ready(node)) {
+        if (scheduler_now() >= deadline)
+            world_fail("ready", "the rollout has stopped, because node %u is not ready", node);
+        scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+    }
+}
+
 /* As in a StatefulSet, the last pod is first, each pod keeps its volume, and it must be ready before the next stops. */
 static void run_rollout(struct action *a)
 {
     for (unsigned node = fleet.pods; node-- > 0;) {
-        const gn_time_us deadline = scheduler_now() + SETTLE_TIME;
         faults_stop(node);
         recreate_pod(node, false, false);
-        while (!is_ready(node)) {
-            if (scheduler_now() >= deadline)
-                world_fail("ready", "the rollout has stopped, because node %u is not ready", node);
-            scheduler_run_until(scheduler_now() + GN_SECONDS(1));
-        }
+        await_ready(node);
         scheduler_run_until(scheduler_now() + GN_SECONDS(a->args[0]));
     }
 }
 
-/* As in a Deployment without volumes, a quarter of the pods is replaced by empty ones in each second. */
+/* As in a Deployment without volumes, a quarter of the pods is replaced by empty ones as soon as the previous quarter
+ * is ready. */
 static void run_redeploy(struct action *a)
 {
     (void)a;
@@ -136,7 +142,8 @@ static void run_redeploy(struct action *a)
             faults_stop(node);
         for (unsigned node = quarter; node < fleet.pods; node += 4)
             recreate_pod(node, true, false);
-        scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+        for (unsigned node = quarter; node < fleet.pods; node += 4)
+            await_ready(node);
     }
 }
 
