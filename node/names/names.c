@@ -32,7 +32,7 @@ struct gn_names {
 
 static bool is_same_name(struct gn_slice a, struct gn_slice b)
 {
-    return a.len == b.len && strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0;
+    return a.len == b.len && (a.len == 0 || strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0);
 }
 
 bool gn_names_is_valid(struct gn_slice name)
