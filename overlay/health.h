@@ -9,7 +9,7 @@ struct gn_overlay_health {
     /* The routing table is not empty, but every peer in it has timed out, or no peer has replied since a lookup
      * failed. */
     bool isolated;
-    bool awaits_records; /* The node may become a public server, and has not fetched its share of the records. */
+    bool awaits_records; /* The node may serve other machines, and has not fetched its share of the records. */
     bool is_narrow;      /* The limits per subnet are relaxed (overlay/kad/table.h). */
     gn_time_us heard_at; /* Time of the latest reply from any peer, rounded down to a second. */
 };
