@@ -258,15 +258,17 @@ static bool has_unknown_loss(const struct repair *r)
            (has_damage[GN_SPACE_ENTRIES] && (has_damage[GN_SPACE_CHANGES] || r->audit.has_format_1));
 }
 
+/* A watcher may hold the change number of a lost log record, so more numbers are skipped than a log can contain. */
 static enum gn_err derive_rows(struct repair *r)
 {
+    const uint64_t lost_changes = r->has_log_gap || r->log.loaded.has_torn_end ? UINT64_C(1) << 22U : 0;
     enum gn_err err = each_row(r, GN_SPACE_CHANGES, 0, index_entry_row);
     if (!err)
         err = each_row(r, GN_SPACE_ENTRIES, 0, check_place_row);
     if (!err)
         err = each_row(r, GN_SPACE_SYSTEM, GN_SPACE_AUX_RECORD, index_record_row);
     if (!err)
-        err = gn_lmdb_space_skip(r->to, r->audit.last_change);
+        err = gn_lmdb_space_skip(r->to, r->audit.last_change + lost_changes);
     for (uint32_t space = 0; !err && gn_lmdb_space_number(r->to, &space, space) == GN_OK;) {
         err = gn_lmdb_space_forget(r->to, space);
         if (!err && has_unknown_loss(r))
