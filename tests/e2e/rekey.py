@@ -129,7 +129,8 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
             check(states(report) in (expected, {**expected, member.id: "pending"}), report)  # A rekey waits for only 4 s.
         for route in f"/v1/spaces/{space}/rekey", f"/v1/folders/{folder}/rekey":
             wait_for(f"the member in {route}", lambda: states(owner.json("GET", route)) == expected, 20)
-        say(clone, "kv", "space", "join", tickets[1], code=6)
+        joined = clone.cli("kv", "space", "join", tickets[1])  # The lost device still syncs until it learns of the rekey.
+        check(joined.returncode in (0, 6), joined)
         say(clone, "folder", "join", tickets[0], copy.root)
         for m in (laptop, copy):
             m.node.cli("kv", "put", "--space", space, "early-key", "stolen")  # This fails once the node knows of the rekey.
@@ -147,6 +148,7 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
             wait_for(f"the notice on node {m.node.index}", lambda: state(m.node, space)["removed"], 20)
             wait_for("the cause", lambda: "rekeyed" in m.reach("blocked")["detail"], 20)
             check("rekeyed" in say(m.node, "kv", "space", "list", "--json"), "the space does not name the cause")
+        say(clone, "kv", "space", "join", tickets[1], code=6)
         check("rekeyed without this node" in lost.cli("doctor").stdout.decode(), "the doctor does not name the cause")
         for node in (owner, member):
             check([get(node, space, key) for key in ("early-key", "laptop", "pushed")] == ["early-value", "kept", None], "a wrong value")
