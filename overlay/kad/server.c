@@ -74,9 +74,12 @@ static enum gn_err server_records_begin(struct gn_server *s, struct gn_outbox *b
         known.has_self = true;
         memcpy(known.self.b, in->client_key, sizeof known.self.b);
     }
-    /* Only a live contact at its known address may list records, so that unknown nodes cannot enumerate the store. */
+    /* Only a live contact at its known address may list records, so that unknown nodes cannot enumerate the store.
+     * The table may have the contact with its published port instead of its source port. */
     if (!known.has_self || !s->context.view.calls->is_live ||
-        !s->context.view.calls->is_live(s->context.view.ctx, &known.self, &in->addr)) {
+        !(s->context.view.calls->is_live(s->context.view.ctx, &known.self, &in->addr) ||
+          (gn_addr_same_ip(&query->q.reached, &in->addr) &&
+           s->context.view.calls->is_live(s->context.view.ctx, &known.self, &query->q.reached)))) {
         return gn_server_reply_status(&s->context, box, query, GN_MSG_REFUSED);
     }
     w = gn_server_wait_new(&s->waits, &known, now);

@@ -77,6 +77,10 @@ static void only_a_neighbour_that_lives_there_is_told(void **state)
     w.in.has_self = true;
     w.in.addr = test_addr("198.51.100.1:1001");
     assert_int_equal(ask(&w, &q), GN_MSG_REFUSED);
+    q.reached = neighbour.addr;
+    assert_int_equal(ask(&w, &q), GN_MSG_OK);
+    w.in.addr = test_addr("198.51.100.2:1000");
+    assert_int_equal(ask(&w, &q), GN_MSG_REFUSED);
     w.in.addr = neighbour.addr;
     w.in.self.id = test_id(0x41);
     assert_int_equal(ask(&w, &q), GN_MSG_REFUSED);
