@@ -88,6 +88,7 @@ def a_subscriber_is_warned_after_its_node_was_suspended():
         log = pathlib.Path(swarm.dir, "warnings")
         with log.open("w") as errors, subscription(subscriber, errors=errors):
             wait_for("a neighbour", lambda: post(publisher, b"first"), 20)
+            wait_for("the subscriber's end of the link", lambda: topic(subscriber)["neighbours"], 20)
             subscriber.process.send_signal(signal.SIGSTOP)
             try:
                 wait_for("the publisher to give up", lambda: post(publisher, b"x") == 0, 60)
