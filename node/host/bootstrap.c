@@ -30,8 +30,9 @@
 /* Interval of the periodic timer. It is chosen so that the second tick comes just after FIRST_ROUND has expired. */
 #define TICK GN_MS(1800)
 #define SAMPLE_PAUSE_MIN GN_SECONDS(4)
-#define SAMPLE_CONTACTS 3U          /* The node joins through this many contacts of an unknown responder. */
-#define RECORDS_WAIT GN_SECONDS(15) /* Behind a firewall, a node with a public address never fetches records. */
+#define SAMPLE_CONTACTS 3U /* The node joins through this many contacts of an unknown responder. */
+/* Readiness waits this long for the next record. Behind a firewall, a node with a public address never gets one. */
+#define RECORDS_WAIT GN_SECONDS(15)
 #define TEXT_MAX 384U
 
 struct configured {
@@ -60,6 +61,7 @@ struct gn_bootstrap {
     bool first_round_done, joined, stopped;
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
     gn_time_us records_until;   /* The end of RECORDS_WAIT. */
+    uint8_t records_fetched;    /* The overlay's counter at the last tick. */
     size_t saved;               /* The size of the routing table when it was last saved. */
     uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
     gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
@@ -504,6 +506,18 @@ static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
 
 /* ---- The service ---- */
 
+/* The wait starts when the node has joined, and starts again with each record. A wait that has ended stays ended. */
+static void extend_records_wait(struct gn_bootstrap *b, gn_time_us now)
+{
+    struct gn_overlay_health health;
+    if (now >= b->records_until)
+        return;
+    gn_overlay_health(gn_host_overlay(b->config.host), &health);
+    if (!gn_bootstrap_done(b) || (health.awaits_records && health.records_fetched != b->records_fetched))
+        b->records_until = gn_time_add(now, RECORDS_WAIT);
+    b->records_fetched = health.records_fetched;
+}
+
 static void on_timer(void *data)
 {
     struct gn_bootstrap *b = data;
@@ -511,6 +525,7 @@ static void on_timer(void *data)
     const size_t peers = gn_overlay_peers_len(gn_host_overlay(b->config.host));
     if (b->stopped)
         return;
+    extend_records_wait(b, now);
     if (now >= b->first_until)
         end_first_wait(b);
     if (!b->first_round_done)

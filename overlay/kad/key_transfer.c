@@ -15,9 +15,10 @@
 #define TIMEOUT_US GN_SECONDS(30)    /* Time limit for reading the local store and receiving one reply. */
 /* Number of key transfers that run in quick succession after this node has joined. */
 #define INITIAL_TRANSFERS 3U
-/* The delay before the first of the early attempts, which doubles for each further one. */
+/* The delay before the first early attempt of a fleet's server. The delay doubles for each further attempt. */
 #define EARLY_US GN_MS(50)
 #define EARLY_ATTEMPTS 6U
+#define EARLY_LIMIT_FACTOR 256U /* The first transfers of such a server may exceed the limits by this factor. */
 #define PICKS 3U
 /* Number of records per read of the local store. It is small because the store returns complete records. */
 #define BATCH 16U
@@ -28,7 +29,7 @@ struct gn_key_transfer_run {
     uint32_t call;       /* Handle of the query that awaits its reply, or 0. */
     uint8_t via;         /* A value of enum gn_via. */
     bool again;
-    uint16_t queries, taken;
+    uint32_t queries, taken;
     /* The key range to scan locally, which is wider than the range that the neighbour returns. */
     struct gn_range range;
     struct gn_msg_place at; /* The position up to which the local store has been scanned. */
@@ -76,6 +77,11 @@ void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, con
     }
 }
 
+bool gn_key_transfer_has_fetched(const struct gn_key_transfer *h)
+{
+    return h->finished >= (h->early > 0 ? INITIAL_TRANSFERS : 1U);
+}
+
 static void drop_run(struct gn_kad *k, struct gn_key_transfer *h)
 {
     if (h->run) {
@@ -105,7 +111,13 @@ static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
     GN_LOG(k->env->log, GN_LOG_DEBUG, "kad.handover.done", GN_F_U64("queries", h->run->queries),
            GN_F_U64("records", h->run->taken));
     drop_run(k, h);
-    h->has_fetched = true;
+    if (!gn_key_transfer_has_fetched(h)) {
+        h->finished++;
+    }
+    if (!gn_key_transfer_has_fetched(h)) {
+        arm_key_transfer(k, EARLY_US);
+        return;
+    }
     if (arm_early_attempt(k, h)) {
         return;
     }
@@ -262,6 +274,7 @@ static void store_received_records(struct gn_kad *k, struct gn_key_transfer *h, 
         /* A record that cannot be stored now is offered again in the next transfer. */
         if (gn_server_take(h->server, k->out, reply->values[i], source, k->now, k->wall) == GN_OK) {
             h->run->taken++;
+            h->received++;
         }
     }
 }
@@ -298,8 +311,9 @@ void gn_key_transfer_replied(struct gn_kad *k, struct gn_key_transfer *h, const 
     }
     store_received_records(k, h, reply);
     next = reply->has_next ? &reply->next : &run->q.until;
+    const uint32_t factor = h->early > 0 && !gn_key_transfer_has_fetched(h) ? EARLY_LIMIT_FACTOR : 1U;
     if ((!reply->has_next && !run->q.has_until) || gn_msg_place_compare(next, &run->q.from) <= 0 ||
-        run->taken >= GN_KEY_TRANSFER_RECORDS || run->queries >= GN_KEY_TRANSFER_QUERIES) {
+        run->taken >= factor * GN_KEY_TRANSFER_RECORDS || run->queries >= factor * GN_KEY_TRANSFER_QUERIES) {
         finish_key_transfer(k, h);
         return;
     }

@@ -37,8 +37,9 @@ struct gn_key_transfer {
     gn_book_handle again;
     /* Number of completed key transfers. It is counted only during the quick transfers that follow joining. */
     uint8_t asked;
-    bool has_fetched; /* A transfer has finished. */
+    uint8_t finished; /* Number of transfers that count towards gn_key_transfer_has_fetched. */
     uint8_t early;    /* Number of early attempts that have been scheduled. */
+    uint8_t received; /* Number of received records, modulo 256. */
 };
 
 void gn_key_transfer_init(struct gn_kad *k, struct gn_key_transfer *h, struct gn_server *server);
@@ -49,6 +50,9 @@ unsigned gn_key_transfer_tenths(const struct gn_kad *k);
 /* Records that a peer has replied. A new server of a private network or a data centre then makes several early
  * attempts, because a rollout stops the previous holders as soon as the new nodes are ready. */
 void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_addr *from);
+/* Returns true if this node has fetched its share of the records. A server that makes early attempts needs three
+ * transfers, because many of its neighbours may be as new as the server itself. */
+bool gn_key_transfer_has_fetched(const struct gn_key_transfer *h);
 /* Handles GN_ALARM_KEY_TRANSFER by aborting any running transfer and starting the next. */
 void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h);
 /* Handles the local store's response to a GN_REQ_KEY_TRANSFER request. */

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "overlay/health.h"
+#include "overlay/kad/key_transfer.h"
 #include "overlay/msg/record.h"
 #include "tests/support/step_net.h"
 
@@ -121,6 +123,36 @@ static void who_lacks_nothing_is_sent_nothing(void **state)
     step_net_free(n);
 }
 
+static void a_server_of_a_fleet_awaits_more_records_than_three_ordinary_transfers_fetch(void **state)
+{
+    enum { MANY = 3U * GN_KEY_TRANSFER_RECORDS + 100U, LAST = 3 };
+    struct step_net *n =
+        step_net_new(&(struct step_net_config){.seed = 11, .nodes = LAST + 1, .has_network_key = true});
+    struct gn_overlay_health health = {.awaits_records = true};
+
+    (void)state;
+    step_net_join_all(n, GN_MS(20));
+    step_net_run(n, GN_MINUTES(7));
+    step_net_kill(n, LAST);
+    for (unsigned i = 0; i < MANY; i++) {
+        struct gn_command c = {.type = GN_CMD_PUT};
+        char text[16];
+
+        (void)snprintf(text, sizeof text, "%u", i);
+        c.record = gn_slice_of(bytes, step_net_record(n, 0, bytes, 0, text, 7200));
+        assert_true(step_net_finish(n, step_net_command(n, 0, &c), GN_SECONDS(30)));
+    }
+    step_net_kill(n, 0);
+    assert_true(step_net_restart(n, LAST, true));
+    for (unsigned s = 0; s < 600 && health.awaits_records; s++) {
+        step_net_run(n, GN_SECONDS(1));
+        gn_overlay_health(step_net_overlay(n, LAST), &health);
+    }
+    assert_false(health.awaits_records);
+    assert_int_equal(step_net_stored(n, LAST), MANY);
+    step_net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +160,7 @@ int main(void)
         cmocka_unit_test(so_does_one_whose_packets_are_lost),
         cmocka_unit_test(large_values_come_on_streams),
         cmocka_unit_test(who_lacks_nothing_is_sent_nothing),
+        cmocka_unit_test(a_server_of_a_fleet_awaits_more_records_than_three_ordinary_transfers_fetch),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
