@@ -26,7 +26,7 @@
 #include "base/check.h"
 #include "base/heap.h"
 
-enum { HOSTS_MAX = 16, MTU = 1500, PACKETS_MAX = 1 << 17, BATCH = 256, UP = 0, DOWN = 1 };
+enum { HOSTS_MAX = 64, MTU = 1500, PACKETS_MAX = 1 << 17, BATCH = 256, UP = 0, DOWN = 1 };
 #define MS 1e6        /* in nanoseconds, the unit of all times here */
 #define TICK 250000.0 /* while packets flow, the loop runs at most this often and works in batches */
 

@@ -22,6 +22,7 @@ from liblines import Lab, Line
 from libtable import rows_of, spread
 
 DSL = Line(50, 10, 30)
+BRANCH = Line(50, 5, 10)
 FIBRE = Line(300, 300, 20, 20)
 FAR = Line(200, 200, 150, 75)
 MOBILE = Line(30, 10, 50, 100, jitter_ms=10, loss_percent=2, burst=4)
@@ -86,9 +87,9 @@ def neighbour(system: str) -> Figures:
         return {("time", "s"): figures["time", "s"], ("share left to CUBIC", ""): (lab.sent("c") - before) * 8e-6 / figures["time", "s"] / DSL.down}
 
 
-def swarm(system: str) -> Figures:
-    fetchers = list("bcdef")
-    with Lab(a=Line(50, 10, 30), **{host: Line(100, 100, 10) for host in fetchers}) as lab:
+def swarm(source: Line, line: Line, count: int, system: str) -> Figures:
+    fetchers = [f"b{i}" for i in range(count)]
+    with Lab(a=source, **dict.fromkeys(fetchers, line)) as lab:
         size = create_data(lab, 16)
         return timed(lab, SYSTEMS[system](lab, fetchers), fetchers, size)
 
@@ -123,7 +124,9 @@ ROWS = {
     "full-uplink": Row("256 KiB while an upload keeps a queue of 2.5 s full", full_uplink, TCP),
     "folder": Row("3,000 small files, 200 Mbit/s, 150 ms", partial(transfer, FAR, 0), ["rsync", "syncthing"], False),
     "neighbour": Row("48 MiB on DSL beside a CUBIC download", neighbour, ["tcp-bbr"]),
-    "swarm": Row("five fetchers, 16 MiB, one uplink of 10 Mbit/s", swarm, ["libtorrent"]),
+    "swarm": Row("five fetchers, 16 MiB, one uplink of 10 Mbit/s", partial(swarm, DSL, Line(100, 100, 10), 5), ["libtorrent"]),
+    "fleet-1": Row("one fetcher, 16 MiB, an uplink of 5 Mbit/s", partial(swarm, BRANCH, BRANCH, 1), ["libtorrent"]),
+    "fleet-32": Row("32 fetchers, 16 MiB, uplinks of 5 Mbit/s", partial(swarm, BRANCH, BRANCH, 32), ["libtorrent"], False),
     "bloat": Row("ping beside an upload, 10 Mbit/s, a queue of 500 ms", bloat, TCP),
 } | {f"new-{name}": Row(f"2 MiB over a new connection, {name}", partial(transfer, line, 2, cold=True), TCP, name == "satellite")
      for name, line in {"dsl": DSL, "fibre": FIBRE, "far": FAR, "mobile": MOBILE, "satellite": SATELLITE}.items()}
