@@ -25,6 +25,7 @@ struct gn_lmdb_folder {
     struct gn_lmdb_env env;
     pthread_mutex_t mutex; /* Guards `shared`, and is held while the file may be remapped or reopened. */
     MDB_txn *shared;       /* A snapshot of the last commit, or NULL if the environment has failed. */
+    MDB_cursor *cursor;    /* NULL until the write transaction uses it. LMDB frees it with the transaction. */
     uint64_t sum_change;   /* The amount that the write transaction adds to the sum of the row hashes. */
 };
 
@@ -161,6 +162,7 @@ static enum gn_err begin_write(struct gn_lmdb_folder *db)
     if (db->env.write)
         return GN_OK;
     db->sum_change = 0;
+    db->cursor = NULL;
     gn_lmdb_folder_lock(db);
     drop_snapshot(db);
     const enum gn_err err = gn_lmdb_env_begin(&db->env, false);
@@ -185,13 +187,23 @@ static int seek_row(MDB_txn *txn, MDB_dbi table, struct gn_slice from, struct gn
     return rc;
 }
 
+/* A row is usually read just before it is written. The cursor stays on its page, which saves searches from the root. */
+static int find_row(struct gn_lmdb_folder *db, MDB_txn *txn, MDB_val key, MDB_val *value)
+{
+    const MDB_dbi table = db->env.tables[TABLE_ROWS];
+    if (txn != db->env.write)
+        return mdb_get(txn, table, &key, value);
+    const int rc = db->cursor ? 0 : mdb_cursor_open(txn, table, &db->cursor);
+    return rc != 0 ? rc : mdb_cursor_get(db->cursor, &key, value, MDB_SET);
+}
+
 enum gn_err gn_lmdb_folder_get(struct gn_lmdb_folder *db, struct gn_slice key, struct gn_slice *value)
 {
     MDB_txn *txn = NULL;
     MDB_val k = gn_lmdb_env_val(key.data, key.len), v = {0};
     enum gn_err err = begin_read(db, &txn);
     if (!err)
-        err = gn_lmdb_env_error(&db->env, mdb_get(txn, db->env.tables[TABLE_ROWS], &k, &v), "reading");
+        err = gn_lmdb_env_error(&db->env, find_row(db, txn, k, &v), "reading");
     if (!err)
         *value = gn_slice_of(v.mv_data, v.mv_size);
     return err;
@@ -208,13 +220,12 @@ enum gn_err gn_lmdb_folder_seek(struct gn_lmdb_folder *db, struct gn_slice from,
 
 static int write_summed_row(struct gn_lmdb_folder *db, MDB_val key, MDB_val *value)
 {
-    const MDB_dbi table = db->env.tables[TABLE_ROWS];
-    MDB_val old;
-    int rc = mdb_get(db->env.write, table, &key, &old);
+    MDB_val old = {0};
+    int rc = find_row(db, db->env.write, key, &old);
     if (rc != 0 && (rc != MDB_NOTFOUND || !value))
         return rc;
     const uint64_t change = (value ? hash_folder_row(key, *value) : 0) - (rc == 0 ? hash_folder_row(key, old) : 0);
-    rc = value ? mdb_put(db->env.write, table, &key, value, 0) : mdb_del(db->env.write, table, &key, NULL);
+    rc = value ? mdb_cursor_put(db->cursor, &key, value, 0) : mdb_cursor_del(db->cursor, 0);
     if (rc == 0)
         db->sum_change += change;
     return rc;
