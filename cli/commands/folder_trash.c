@@ -130,6 +130,25 @@ bool gn_cli_parse_time(json_int_t *out, const char *text)
     return true;
 }
 
+/* The path of a directory ends with a slash. */
+static size_t count_listed_files(const json_t *result)
+{
+    const json_t *changes = json_object_get(result, "changes");
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const char *slash = strrchr(gn_cli_text(json_array_get(changes, i), "path"), '/');
+        count += !slash || slash[1] != '\0';
+    }
+    return count;
+}
+
+static const char *mention_dirs(const json_t *result)
+{
+    return count_listed_files(result) < json_array_size(json_object_get(result, "changes"))
+               ? ". The restore also changes directories"
+               : "";
+}
+
 static void print_plan(const struct gn_cli *cli, const json_t *plan)
 {
     const double files = gn_cli_number(plan, "files"), removed = gn_cli_number(plan, "removed");
@@ -141,8 +160,9 @@ static void print_plan(const struct gn_cli *cli, const json_t *plan)
         gn_cli_sanitize(path, sizeof path, gn_cli_text(change, "path"));
         (void)printf("%-9s %s\n", gn_cli_text(change, "action"), path);
     }
-    if (files + removed > (double)i)
-        (void)printf("%-9s and %.0f more\n", "", files + removed - (double)i);
+    const double unlisted = files + removed - (double)count_listed_files(plan);
+    if (unlisted > 0)
+        (void)printf("%-9s and %.0f more\n", "", unlisted);
     (void)fflush(stdout);
     gn_cli_say(cli, "would restore %.0f file%s, and move %.0f newer file%s to the trash", files, gn_cli_plural(files),
                removed, gn_cli_plural(removed));
@@ -174,8 +194,8 @@ static int restore_state(struct gn_cli *cli, const char *when)
     else if (!code && gn_cli_value(cli, "dry-run"))
         print_plan(cli, answer);
     else if (!code)
-        gn_cli_say(cli, "restored %.0f file%s, and moved %.0f newer ones to the trash", files, gn_cli_plural(files),
-                   gn_cli_number(answer, "removed"));
+        gn_cli_say(cli, "restored %.0f file%s, and moved %.0f newer ones to the trash%s", files, gn_cli_plural(files),
+                   gn_cli_number(answer, "removed"), mention_dirs(answer));
     if (!code && !cli->json)
         gn_cli_folder_print_problems(stderr, json_object_get(answer, "problems"), skipped);
     if (!code && skipped > 0)
@@ -229,7 +249,7 @@ const struct gn_cli_command gn_cli_cmd_folder_restore = {
     .help = "Brings the newest version of PATH back from the trash. PATH is a file or a directory, relative to the\n"
             "folder. The trash holds the files that the sync has deleted or replaced on this machine, so restore a\n"
             "file on another member than the one where it was deleted.\n\n"
-            "With --at, files get the names and the content that they had at that time, and newer files move to\n"
+            "With --at, files get the names, content and modes that they had at that time, and newer files move to\n"
             "the trash. The other members follow. The command lists the paths that it cannot restore.\n\n"
             "Without PATH or --at, cancels the deletions of a folder in the state 'held', and downloads the\n"
             "files again.\n\n" GN_CLI_FOLDER_HELP,

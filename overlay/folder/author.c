@@ -153,6 +153,8 @@ void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *r
         x->store->meta.joining && row->base.content.kind == GN_FOLDER_ABSENT && gn_folder_plan_find(row, NULL);
     const bool adopts = can_adopt(a, row, content);
     gn_folder_history_expect(row, x->store->wall_s);
+    gn_folder_problems_clear(x->store, GN_FOLDER_T_OVERFULL, row->path);
+    row->is_own_change = true;
     row->base.content = *content;
     row->base.missing = false;
     row->base.unpublished = !adopts && !a->writable;
@@ -177,6 +179,7 @@ void gn_folder_author_remove(struct gn_folder_author *a, struct gn_folder_row *r
 {
     const struct gn_folder_record removal = {.replaces = row->base.vector};
     row->base = (struct gn_folder_base){.vector = removal.replaces};
+    row->is_own_change = true;
     if (a->writable && base_replaces_live(a, row)) {
         send_record(a, row, &removal);
         send_parents(a, row->path);

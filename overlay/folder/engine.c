@@ -700,7 +700,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .held = meta->held,
         .conflicts = count_of(e, GN_FOLDER_T_CONFLICTS),
         .problems = count_blocked(e) + count_of(e, GN_FOLDER_T_SKIPPED) + count_of(e, GN_FOLDER_T_REPAIRED) +
-                    e->rules.notices + (meta->held > 0 ? missing : 0),
+                    count_of(e, GN_FOLDER_T_OVERFULL) + e->rules.notices + (meta->held > 0 ? missing : 0),
         .trash_files = count_of(e, GN_FOLDER_T_TRASH),
         .trash_bytes = meta->trash_bytes,
         .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
@@ -727,9 +727,9 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
 
 void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder_problem_fn fn, void *data)
 {
-    static const enum gn_folder_table tables[] = {GN_FOLDER_T_DAMAGED, GN_FOLDER_T_FAILED,  GN_FOLDER_T_UNREADABLE,
-                                                  GN_FOLDER_T_LOCAL,   GN_FOLDER_T_MISSING, GN_FOLDER_T_REPAIRED,
-                                                  GN_FOLDER_T_SKIPPED};
+    static const enum gn_folder_table tables[] = {GN_FOLDER_T_DAMAGED,  GN_FOLDER_T_FAILED,  GN_FOLDER_T_UNREADABLE,
+                                                  GN_FOLDER_T_LOCAL,    GN_FOLDER_T_MISSING, GN_FOLDER_T_REPAIRED,
+                                                  GN_FOLDER_T_OVERFULL, GN_FOLDER_T_SKIPPED};
     struct gn_folder_store *s = &e->store;
     size_t count = gn_folder_dirty_list_busy(&e->dirty, max, fn, data);
     gn_folder_store_begin(s);

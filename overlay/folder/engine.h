@@ -263,6 +263,7 @@ enum gn_folder_reason {
     GN_FOLDER_UNSELECTED,   /* The path is on the disk, but outside the selection. This blocks nothing. */
     GN_FOLDER_DOUBTFUL,     /* Like GN_FOLDER_DAMAGED, but the bytes may also be an edit. */
     GN_FOLDER_KEPT_BOTH,    /* The path is a conflict copy with doubtful bytes. This blocks nothing. */
+    GN_FOLDER_OVERFULL,     /* The path has had too many concurrent records. This blocks nothing. */
     /* These reasons occur only in the result of gn_folder_engine_rewind. */
     GN_FOLDER_NO_VERSION,
     GN_FOLDER_MAYBE_RENAMED,

@@ -10,6 +10,11 @@ static uint32_t earlier(uint32_t a, uint64_t b)
     return b < a ? (uint32_t)b : a;
 }
 
+static uint32_t later(uint32_t a, uint32_t b)
+{
+    return b > a ? b : a;
+}
+
 static bool has_bytes(const struct gn_folder_content *content)
 {
     return content->kind == GN_FOLDER_FILE || content->kind == GN_FOLDER_SYMLINK;
@@ -30,47 +35,68 @@ void gn_folder_history_miss(struct gn_folder_row *row, uint64_t removed_at)
         row->changed_at = earlier(UINT32_MAX, removed_at);
 }
 
-static void end_period(struct gn_folder_store *s, const struct gn_folder_row *row)
+static bool is_same_state(const struct gn_folder_content *a, const struct gn_folder_content *b)
 {
-    struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_HISTORY, s->wall_s);
-    struct gn_writer w = gn_folder_store_writer(s, sizeof(struct gn_folder_period) + strlen(row->path));
+    return gn_folder_content_eq(a, b) && (a->kind == GN_FOLDER_SYMLINK || a->mode == b->mode);
+}
+
+static void store_period(struct gn_folder_store *s, const struct gn_folder_period *p)
+{
+    struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_HISTORY, p->until);
+    struct gn_writer w = gn_folder_store_writer(s, sizeof *p + strlen(p->path));
     gn_folder_key_add_number(&key, ++s->meta.serial);
-    gn_writer_u32(&w, row->made_at);
-    gn_writer_u32(&w, row->changed_at);
-    gn_folder_content_write(&w, &row->stored_base.content);
-    gn_folder_string_write(&w, row->path);
+    gn_writer_u32(&w, (uint32_t)p->made_at);
+    gn_writer_u32(&w, (uint32_t)p->since);
+    gn_folder_content_write(&w, &p->content);
+    gn_folder_string_write(&w, p->path);
     GN_CHECK(!w.overflow || s->error != GN_OK);
     gn_folder_store_put(s, &key, gn_slice_of(w.data, w.len));
 }
 
+/* Two clocks date a change: the author's and this machine's, or this machine's before and after a setback. */
 static void record_change(struct gn_folder_store *s, struct gn_folder_row *row)
 {
     const struct gn_folder_content *old = &row->stored_base.content, *content = &row->base.content;
+    const uint32_t steady_s = earlier(UINT32_MAX, (uint64_t)s->wall_s + s->setback_s);
+    /* A file arrives unexpectedly only if its record was merged in format 2. */
+    const uint32_t dated = row->pending_since              ? row->pending_since
+                           : old->kind == GN_FOLDER_ABSENT ? GN_FOLDER_LONG_AGO
+                                                           : s->wall_s;
+    const uint32_t earliest = earlier(steady_s, dated),
+                   latest = later(row->is_own_change ? steady_s : s->wall_s, dated);
+    if (old->kind == GN_FOLDER_DIR)
+        store_period(s, &(struct gn_folder_period){.path = row->path,
+                                                   .content = *old,
+                                                   .made_at = earliest,
+                                                   .since = later(row->created_at, row->changed_at),
+                                                   .until = latest});
     if (old->kind == GN_FOLDER_ABSENT && row->changed_at == 0 &&
         (row->created_at == 0 || content->kind == GN_FOLDER_DIR))
-        row->created_at = s->wall_s;
+        row->created_at = latest;
     /* A first content with an older mtime may be a renamed file. An edit must not erase that evidence. */
     const int64_t first_s = old->mtime_ns / 1000000000;
     if (old->kind == GN_FOLDER_FILE && content->kind == GN_FOLDER_FILE && row->created_at == row->changed_at &&
         first_s < (int64_t)row->created_at)
         row->created_at = first_s > 0 ? (uint32_t)first_s : GN_FOLDER_LONG_AGO;
-    if (!has_bytes(old) && !has_bytes(content))
-        return;
     if (has_bytes(old) || row->changed_at != 0)
-        end_period(s, row);
-    /* A file arrives unexpectedly only if its record was merged in format 2. */
-    if (row->pending_since == 0)
-        row->pending_since = old->kind == GN_FOLDER_ABSENT ? GN_FOLDER_LONG_AGO : s->wall_s;
-    row->changed_at = s->wall_s;
-    row->made_at = earlier(s->wall_s, row->pending_since);
+        store_period(s, &(struct gn_folder_period){.path = row->path,
+                                                   .content = has_bytes(old) ? *old : (struct gn_folder_content){0},
+                                                   .made_at = row->made_at,
+                                                   .since = row->changed_at,
+                                                   .until = latest});
+    else if (!has_bytes(content))
+        return;
+    row->pending_since = dated;
+    row->changed_at = latest;
+    row->made_at = earliest;
 }
 
 void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *row,
                               const struct gn_folder_content *goal)
 {
-    if (!gn_folder_content_eq(&row->stored_base.content, &row->base.content))
+    if (!is_same_state(&row->stored_base.content, &row->base.content))
         record_change(s, row);
-    if (row->pending_since != 0 && (row->base.unpublished || gn_folder_content_eq(goal, &row->base.content))) {
+    if (row->pending_since != 0 && (row->base.unpublished || is_same_state(goal, &row->base.content))) {
         row->made_at = earlier(row->made_at, row->pending_since); /* A record can arrive after its successor. */
         row->pending_since = 0;
     }

@@ -15,7 +15,9 @@
 struct gn_folder_period {
     const char *path;
     struct gn_folder_content content;
-    uint64_t made_at; /* From this time until `since`, this disk lacked a change that had been made. */
+    /* From this time until `since`, the state is unknown, because this disk lacked a change or the clocks disagreed.
+     * For a directory, that interval ends at `until` instead. */
+    uint64_t made_at;
     uint64_t since, until;
 };
 

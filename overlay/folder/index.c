@@ -75,6 +75,9 @@ void gn_folder_index_add(struct gn_folder_index *x, struct gn_folder_row *row, c
         if (!obsoletes(x, record, &row->records[i].record))
             kept[len++] = row->records[i];
     }
+    if (len >= GN_FOLDER_ROW_RECORDS_MAX)
+        gn_folder_problems_set(x->store, GN_FOLDER_T_OVERFULL,
+                               (struct gn_folder_problem){.path = row->path, .reason = GN_FOLDER_OVERFULL});
     if (!kept || len >= GN_FOLDER_ROW_RECORDS_MAX)
         return;
     x->store->meta.obsoleted += row->records_len - len;

@@ -13,7 +13,7 @@
 #include "overlay/folder/actors.h"
 #include "overlay/folder/row.h"
 
-#define GN_FOLDER_ROW_RECORDS_MAX 400U /* Further concurrent records of one path are dropped. */
+#define GN_FOLDER_ROW_RECORDS_MAX 400U /* Further concurrent records of one path are dropped and reported. */
 
 /* The second byte of a key in the queue. A new directory may be the new name of a removed one, so it precedes the
  * removals. New files follow them, so that a moved file is found in the trash. */

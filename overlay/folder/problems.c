@@ -87,11 +87,13 @@ static const struct {
                             "when another member sends its copy. To accept the bytes as an edit, touch the file"},
     [GN_FOLDER_KEPT_BOTH] = {"kept_both", "has bytes that may be damage or an edit. The earlier version has the "
                                           "original name. Compare both files, and keep one"},
+    [GN_FOLDER_OVERFULL] = {"overfull",
+                            "has exceeded the limit of 400 concurrent versions. The further versions are only in the "
+                            "folder or trash of their authors. Save the file again to clear this notice"},
     [GN_FOLDER_NO_VERSION] = {"no_version", "has changed, and this machine lacks its earlier content"},
     [GN_FOLDER_MAYBE_RENAMED] = {"maybe_renamed", "was left in place, because it may be an older file with a new name"},
-    [GN_FOLDER_WAS_BEHIND] =
-        {"was_behind",
-         "was not in sync on this machine at that time. To use the older state of this machine, force the restore"},
+    [GN_FOLDER_WAS_BEHIND] = {"was_behind", "was not in sync on this machine at that time, or a clock was wrong. To "
+                                            "use the older state of this machine, force the restore"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

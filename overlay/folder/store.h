@@ -50,6 +50,7 @@ enum gn_folder_table {
     GN_FOLDER_T_DELETED,    /* Maps an entry key to the serial number of the path's last removed file in the trash. */
     GN_FOLDER_T_ORPHANED,   /* Paths with a record that no batch contains, and that this member cannot publish. */
     GN_FOLDER_T_HISTORY,    /* Maps a time and a serial number to a period that ended then. */
+    GN_FOLDER_T_OVERFULL,   /* Paths of which a record was dropped, because the row was full. */
     GN_FOLDER_TABLES = 40,  /* The number of counters that the stored format has for tables. */
 };
 
@@ -86,9 +87,10 @@ struct gn_folder_store {
     struct gn_folder_meta meta;
     struct gn_folder_meta committed; /* The value of `meta` in the database. */
     enum gn_err error;
-    bool open;         /* True during a transaction. */
-    bool base_changed; /* True if the transaction has changed a base, so that the marker must advance. */
-    uint32_t wall_s;   /* The wall-clock time of the step that uses the disk. */
+    bool open;          /* True during a transaction. */
+    bool base_changed;  /* True if the transaction has changed a base, so that the marker must advance. */
+    uint32_t wall_s;    /* The wall-clock time of the step that uses the disk. */
+    uint32_t setback_s; /* The amount by which the clock was recently set back. Either time may be right. */
     struct gn_folder_scratch *scratch;
     size_t scratch_used;
 };

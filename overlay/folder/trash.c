@@ -62,7 +62,7 @@ const char *gn_folder_trash_slot(struct gn_folder_store *s, uint64_t serial, con
 
 /* ---- Returning files to the tree ---- */
 
-enum gn_err gn_folder_trash_put_back(struct gn_folder_trash *t, const char *from, const char *path)
+void gn_folder_trash_make_parents(struct gn_folder_trash *t, const char *path)
 {
     struct gn_folder_tree *tree = t->local.tree;
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
@@ -72,6 +72,12 @@ enum gn_err gn_folder_trash_put_back(struct gn_folder_trash *t, const char *from
         if (tree->store->error == GN_OK && tree->disk.make_dir(tree->disk.ctx, dir, row.dir_mode) == GN_OK)
             gn_folder_tree_touch_parent(tree, dir);
     }
+}
+
+enum gn_err gn_folder_trash_put_back(struct gn_folder_trash *t, const char *from, const char *path)
+{
+    struct gn_folder_tree *tree = t->local.tree;
+    gn_folder_trash_make_parents(t, path);
     const enum gn_err err = gn_folder_tree_rename(tree, from, path);
     if (err == GN_OK)
         gn_folder_dirty_add(t->local.dirty, path, tree->now);

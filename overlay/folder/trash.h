@@ -35,6 +35,8 @@ void gn_folder_trash_finish_take(struct gn_folder_trash *t, uint64_t serial, boo
 void gn_folder_trash_recover(struct gn_folder_trash *t);
 /* Moves one of the engine's own files to `path`, after creating the missing parents, and requests a scan. */
 enum gn_err gn_folder_trash_put_back(struct gn_folder_trash *t, const char *from, const char *path);
+/* Creates the missing parents of `path` with their last modes. */
+void gn_folder_trash_make_parents(struct gn_folder_trash *t, const char *path);
 /* Stores the present time of the trash's clock. */
 void gn_folder_trash_tick(struct gn_folder_trash *t);
 /* Returns the seconds that a file has spent in the trash. */

@@ -10,6 +10,8 @@
 
 /* The marker has three lines: a title, the folder's id, and the epoch and generation in hexadecimal. Its length is
  * fixed and below one sector, so overwriting it in place is atomic. */
+#define SETBACK_MIN_S 10 /* A slow step can look like a smaller setback of the clock. */
+#define SETBACK_LASTS GN_MINUTES(60)
 #define MARKER_TITLE "ghostnet folder 1\n"
 #define MARKER_NUMBERS (sizeof MARKER_TITLE - 1U + GN_ID_TEXT_LEN + 1U)
 #define MARKER_LEN (MARKER_NUMBERS + 33U)
@@ -118,11 +120,25 @@ void gn_folder_tree_guard_trash(struct gn_folder_tree *t)
     ensure_file(t, GN_FOLDER_TRASH_DIR "/.git/HEAD", "ref: refs/heads/trash\n");
 }
 
+static void detect_setback(struct gn_folder_tree *t)
+{
+    struct gn_folder_store *s = t->store;
+    const int64_t now_s = (int64_t)(t->now / GN_SECONDS(1)), offset_s = s->wall_s - now_s;
+    if (t->setback_until == 0) /* The previous run has stored a reading of the clock. */
+        t->clock_offset_s = (int64_t)s->meta.trash_wall - now_s;
+    if (s->setback_s == 0)
+        t->setback_until = t->now + SETBACK_LASTS;
+    if (t->clock_offset_s - offset_s < SETBACK_MIN_S || t->now >= t->setback_until)
+        t->clock_offset_s = offset_s;
+    s->setback_s = (uint32_t)(t->clock_offset_s - offset_s);
+}
+
 bool gn_folder_tree_open(struct gn_folder_tree *t)
 {
     t->bytes_read = 0;
     if (t->store->error != GN_OK || !check_marker(t))
         return false;
+    detect_setback(t);
     if (t->store->meta.history_from == 0)
         t->store->meta.history_from = t->store->wall_s;
     if (t->store->meta.periods_from == 0)

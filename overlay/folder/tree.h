@@ -32,6 +32,8 @@ struct gn_folder_tree {
     bool stores_modes;         /* The disk stores permissions. Otherwise they come from its mount options. */
     bool probed;               /* False if an error interrupted gn_folder_tree_probe. */
     gn_time_us probed_at;
+    int64_t clock_offset_s;   /* The wall-clock time minus the monotonic time, before any recent setback. */
+    gn_time_us setback_until; /* A clock that is still set back at this time counts as correct. */
     bool lacks_exchange;
     bool polling;             /* A directory could not be watched. */
     struct gn_map listed;     /* Ids of the directories that the step has listed, and of their entries. */

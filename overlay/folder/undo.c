@@ -84,17 +84,23 @@ enum role {
     WAS_MOVED_IN,    /* The path is new, and has had the content of a file that has left another directory. */
 };
 
+struct old_dir {
+    uint8_t mode;
+    bool was_behind;
+};
+
 struct rewind {
     struct gn_folder_trash *trash;
     struct gn_folder_store *store;
     const char *path;
-    gn_wall_s at;
+    gn_wall_s at, now;
     bool is_complete;    /* The history has all changes since that time. Otherwise the trash supplements it. */
     struct gn_map moved; /* The roots of the files outside `path` that have disappeared since that time. */
     struct gn_map links; /* Maps the root of a symbolic link to the offset of its target in `targets`. */
     struct gn_buffer targets;
     bool has_links;            /* True once `links` has been filled. */
     struct gn_map roles;       /* Maps the id of a path to its role, as one byte. */
+    struct gn_map dirs;        /* Maps the id of a directory that has changed since that time to a struct old_dir. */
     struct gn_buffer new_dirs; /* A stack of the directories that did not exist at that time. */
     bool keeps_new;            /* A file of that time is gone, so each new file may be its only copy. */
     struct gn_folder_rewound *result;
@@ -252,7 +258,7 @@ static bool find_obstacle(struct rewind *r, const struct gn_folder_row *row)
 /* Returns true if this disk lacked a change at that time. A change in the future was recorded with a wrong clock. */
 static bool is_late(const struct rewind *r, uint64_t made_at, uint64_t arrived_at)
 {
-    return !r->result->force && r->at < arrived_at && (made_at <= r->at || arrived_at > r->store->wall_s);
+    return !r->result->force && r->at < arrived_at && (made_at <= r->at || made_at > r->now);
 }
 
 static bool was_behind(const struct rewind *r, const struct gn_folder_row *row)
@@ -268,6 +274,31 @@ static bool was_current(const struct rewind *r, const struct gn_folder_period *p
            p->content.kind != GN_FOLDER_DIR;
 }
 
+/* The scanner publishes the mode, as it does after a chmod by the user. */
+static enum gn_err restore_mode(struct rewind *r, const struct gn_folder_row *row, uint8_t mode)
+{
+    const struct gn_folder_local *local = &r->trash->local;
+    if (!local->tree->stores_modes)
+        return GN_E_UNSUPPORTED;
+    if (r->result->dry_run)
+        return GN_OK;
+    gn_folder_dirty_add(local->dirty, row->path, local->tree->now);
+    return gn_folder_tree_set_attributes(local->tree, row->path, NULL, mode, row->base.stat.mtime_ns);
+}
+
+static void restore_file_mode(struct rewind *r, const struct gn_folder_row *row, uint8_t mode)
+{
+    if (row->base.content.kind != GN_FOLDER_FILE || row->base.content.mode == mode)
+        return;
+    enum gn_err err = check_base(r->trash, row);
+    if (err == GN_OK)
+        err = restore_mode(r, row, mode);
+    if (err == GN_OK)
+        report_change(r, row->path, false);
+    else
+        skip_path(r, row->path, GN_FOLDER_UNWRITABLE, err);
+}
+
 /* An obstructed path is only marked. The function is called for it again when the newer paths have been removed. */
 static void restore_version(struct rewind *r, const struct gn_folder_period *p)
 {
@@ -277,8 +308,10 @@ static void restore_version(struct rewind *r, const struct gn_folder_period *p)
     if (r->store->error != GN_OK || was_behind(r, &row))
         return;
     set_role(r, p->path, IS_RESTORED);
-    if (!row.base.missing && gn_folder_content_eq(&row.base.content, &p->content))
+    if (!row.base.missing && gn_folder_content_eq(&row.base.content, &p->content)) {
+        restore_file_mode(r, &row, p->content.mode);
         return;
+    }
     enum gn_err err = gn_folder_path_is_rules(p->path) ? GN_E_NOT_FOUND : stage_content(r, p);
     if (err == GN_E_NOT_FOUND) {
         skip_row(r, &row, GN_FOLDER_NO_VERSION);
@@ -325,7 +358,22 @@ static void restore_versions(struct rewind *r, uint64_t last, uint8_t role)
     }
 }
 
-/* Marks the paths that were behind, and fills `moved`. */
+static const struct old_dir *find_old_dir(const struct rewind *r, const char *path)
+{
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    return gn_map_get(&r->dirs, &id);
+}
+
+/* All periods of a directory can start at its creation, so the period that ends first applies. */
+static void remember_dir(struct rewind *r, const struct gn_folder_period *p)
+{
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(p->path));
+    const struct old_dir dir = {.mode = p->content.mode, .was_behind = is_late(r, p->made_at, p->until)};
+    if (p->since <= r->at && !gn_map_get(&r->dirs, &id))
+        gn_folder_store_fail(r->store, gn_map_set(&r->dirs, &id, &dir));
+}
+
+/* Marks the paths that were behind, and fills `moved` and `dirs`. */
 static void survey_history(struct rewind *r)
 {
     struct gn_folder_period p;
@@ -333,7 +381,9 @@ static void survey_history(struct rewind *r)
     void *unused;
     for (struct gn_folder_cursor c = gn_folder_history_after(r->store, r->at);
          gn_folder_history_next(r->store, &c, &p);) {
-        if (is_late(r, p.made_at, p.since))
+        if (p.content.kind == GN_FOLDER_DIR)
+            remember_dir(r, &p);
+        else if (is_late(r, p.made_at, p.since))
             set_role(r, p.path, WAS_BEHIND);
         if (gn_folder_path_within(p.path, r->path) || !was_current(r, &p) || p.content.length == 0)
             continue;
@@ -392,7 +442,8 @@ static void remove_new_row(struct rewind *r, const struct gn_folder_row *row)
         gn_folder_rules_ignore(r->trash->local.rules, row->path, content->kind))
         return;
     if (content->kind == GN_FOLDER_DIR) {
-        gn_folder_store_push(r->store, &r->new_dirs, row->path, 0);
+        if (!find_old_dir(r, row->path))
+            gn_folder_store_push(r->store, &r->new_dirs, row->path, 0);
     } else if (gn_folder_path_is_rules(row->path)) { /* The rules protect secrets. */
         skip_path(r, row->path, GN_FOLDER_NO_VERSION, GN_OK);
     } else if (may_be_renamed(r, row)) {
@@ -427,6 +478,47 @@ static void walk_rows(struct rewind *r, const char *path, void (*fn)(struct rewi
     gn_buffer_fini(&stack, r->store->alloc);
 }
 
+/* A directory is listed with a final slash, and does not count as a file. */
+static void report_dir(struct rewind *r, const char *path, bool removed)
+{
+    if (r->result->on_changed)
+        r->result->on_changed(r->result->data, gn_folder_store_join(r->store, path, gn_slice_str("")), removed);
+}
+
+/* The directory may exist already, as the parent of a restored file. */
+static enum gn_err create_dir(struct rewind *r, const struct gn_folder_row *row, uint8_t mode)
+{
+    struct gn_folder_tree *tree = r->trash->local.tree;
+    struct gn_folder_stat st;
+    if (r->result->dry_run)
+        return GN_OK;
+    gn_folder_trash_make_parents(r->trash, row->path);
+    const enum gn_err err = tree->disk.make_dir(tree->disk.ctx, row->path, mode);
+    gn_folder_tree_touch_parent(tree, row->path);
+    gn_folder_dirty_add(r->trash->local.dirty, row->path, tree->now);
+    if (err != GN_E_EXISTS || gn_folder_tree_stat(tree, row->path, &st) != GN_OK || st.kind != GN_FOLDER_DIR)
+        return err;
+    return gn_folder_tree_set_attributes(tree, row->path, NULL, mode, 0);
+}
+
+static void restore_dir(struct rewind *r, const struct gn_folder_row *row)
+{
+    const struct old_dir *dir = find_old_dir(r, row->path);
+    const bool exists = gn_folder_base_is_dir(&row->base);
+    if (!dir || (exists && row->base.content.mode == dir->mode) || role_of(r, row->path) == IS_RESTORED ||
+        gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_DIR))
+        return;
+    if (dir->was_behind) {
+        skip_path(r, row->path, GN_FOLDER_WAS_BEHIND, GN_OK);
+        return;
+    }
+    const enum gn_err err = exists ? restore_mode(r, row, dir->mode) : create_dir(r, row, dir->mode);
+    if (err == GN_OK)
+        report_dir(r, row->path, false);
+    else
+        skip_path(r, row->path, GN_FOLDER_UNWRITABLE, err);
+}
+
 static void remove_new_dirs(struct rewind *r)
 {
     const struct gn_folder_local *local = &r->trash->local;
@@ -434,7 +526,11 @@ static void remove_new_dirs(struct rewind *r)
     const size_t mark = r->store->scratch_used;
     for (const char *path; (path = gn_folder_store_pop(r->store, &r->new_dirs, NULL));
          gn_folder_store_release(r->store, mark)) {
-        if (disk->remove_dir(disk->ctx, path) == GN_OK)
+        /* A dry run cannot tell which directories a skipped path keeps. */
+        if (r->result->dry_run ? r->result->skipped > 0 : disk->remove_dir(disk->ctx, path) != GN_OK)
+            continue;
+        report_dir(r, path, true);
+        if (!r->result->dry_run)
             gn_folder_dirty_add(local->dirty, path, local->tree->now);
     }
 }
@@ -449,12 +545,17 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
                                   struct gn_folder_rewound *out)
 {
     struct gn_folder_store *s = t->local.store;
-    struct rewind r = {
-        .trash = t, .store = s, .path = path, .at = at, .is_complete = at >= s->meta.periods_from, .result = out};
+    struct rewind r = {.trash = t,
+                       .store = s,
+                       .path = path,
+                       .at = at,
+                       .now = (gn_wall_s)s->wall_s + s->setback_s,
+                       .is_complete = at >= s->meta.periods_from,
+                       .result = out};
     const uint64_t last = s->meta.trash_serial;
     struct gn_folder_row row;
     gn_folder_index_load(t->local.index, &row, path);
-    if (at < s->meta.history_from || at > s->wall_s)
+    if (at < s->meta.history_from || at > r.now)
         return GN_E_EXPIRED;
     if (has_unscanned_changes(t))
         return GN_E_CHANGED;
@@ -463,15 +564,17 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
     gn_map_init(&r.roles, s->alloc, sizeof(struct gn_folder_path_id), sizeof(uint8_t), 0);
     gn_map_init(&r.moved, s->alloc, sizeof(struct gn_folder_root), 0, 0);
     gn_map_init(&r.links, s->alloc, sizeof(struct gn_folder_root), sizeof(size_t), 0);
+    gn_map_init(&r.dirs, s->alloc, sizeof(struct gn_folder_path_id), sizeof(struct old_dir), 0);
     survey_history(&r);
     restore_versions(&r, last, 0);
     walk_rows(&r, path, survey_row);
     walk_rows(&r, path, remove_new_row);
-    if (!out->dry_run)
-        remove_new_dirs(&r);
+    remove_new_dirs(&r);
     restore_versions(&r, last, IS_OBSTRUCTED);
+    walk_rows(&r, path, restore_dir);
     (void)t->local.tree->disk.remove_file(t->local.tree->disk.ctx, RESTORED);
     gn_buffer_fini(&r.targets, s->alloc);
+    gn_map_fini(&r.dirs);
     gn_map_fini(&r.links);
     gn_map_fini(&r.moved);
     gn_buffer_fini(&r.new_dirs, s->alloc);

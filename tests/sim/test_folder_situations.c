@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "overlay/folder/history.h"
+#include "overlay/folder/index.h"
 #include "overlay/folder/path.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/folder/oracle.h"
@@ -1414,7 +1415,7 @@ TEST(a_path_or_the_folder_returns_to_any_earlier_state)
     assert_int_equal(gn_folder_engine_rewind(b->engine, swarm.now, "", 1000, &unused), GN_E_EXPIRED);
     assert_int_equal(rewind_to(a, "d", first).skipped, 2);
     assert_int_equal(rewind_to(b, "d/edited", second).restored, 1);
-    EXPECT_EVERYWHERE("d/ d/edited=4 new/ new/x=5 same=3");
+    EXPECT_EVERYWHERE("d/ d/e/ d/edited=4 new/ new/x=5 same=3");
     for (unsigned i = 0; i < 2U; i++) {
         assert_int_equal(rewind_to(b, "", first).skipped, 0);
         EXPECT_EVERYWHERE("d/ d/e/ d/e/deleted=2 d/edited=1 same=3");
@@ -1625,6 +1626,9 @@ TEST(a_reader_drops_the_records_that_a_revocation_drops)
     put(a, "y", "3");
     settle();
     EXPECT_TREE(b, "x=1 y=3 y~=2");
+    gn_fmember_start(c);
+    settle();
+    EXPECT_TREE(c, "x=1 y=3 y~=2");
 }
 
 TEST(a_group_acts_only_when_it_is_complete)
@@ -1781,6 +1785,70 @@ TEST(a_rewind_leaves_the_paths_in_which_the_member_was_behind_unless_it_is_force
     assert_int_equal(gn_folder_engine_rewind(b->engine, swarm.now, "", before, &forced), GN_OK);
     settle();
     EXPECT_EVERYWHERE("list=good report=draft");
+}
+
+TEST(a_rewind_restores_modes_and_empty_directories)
+{
+    put(a, "d/x", "1");
+    assert_int_equal(ops(a).make_dir(&a->disk, "empty", GN_FOLDER_MODE_PRIVATE), GN_OK);
+    settle();
+    const gn_wall_s before = wall_time(b);
+    set_attributes(a, "d/x", GN_FOLDER_MODE_EXEC, DAY_NS);
+    set_attributes(a, "d", GN_FOLDER_MODE_PRIVATE, 0);
+    mv(a, "empty", "new");
+    settle();
+    const gn_wall_s after = wall_time(b);
+    const struct gn_folder_rewound result = rewind_to(b, "", before);
+    assert_true(result.restored == 1 && result.skipped == 0);
+    EXPECT_EVERYWHERE("d/ d/x=1 empty/");
+    assert_true(inode_at(a, "d/x").stat.mode == 0 && inode_at(a, "d").stat.mode == 0 &&
+                inode_at(a, "empty").stat.mode == GN_FOLDER_MODE_PRIVATE);
+    assert_int_equal(rewind_to(a, "", after).skipped, 0);
+    EXPECT_EVERYWHERE("d/ d/x=1 new/");
+    assert_true(inode_at(b, "d/x").stat.mode == GN_FOLDER_MODE_EXEC &&
+                inode_at(b, "d").stat.mode == GN_FOLDER_MODE_PRIVATE);
+}
+
+TEST(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock)
+{
+    put(a, "x", "1");
+    put(a, "y", "2");
+    settle();
+    const gn_wall_s before = wall_time(b);
+    b->disk.clock_offset_ns -= 1200 * SECOND_NS;
+    mv(a, "x", "z");
+    put(b, "own", "3");
+    settle();
+    restart(b);
+    put(a, "y", "4");
+    settle();
+    b->disk.clock_offset_ns += 1200 * SECOND_NS;
+    assert_int_equal(rewind_to(b, "", before).skipped, 2);
+    EXPECT_EVERYWHERE("own=3 x=1 y=4");
+    assert_int_equal(
+        gn_folder_engine_rewind(b->engine, swarm.now, "", before, &(struct gn_folder_rewound){.force = true}), GN_OK);
+    settle();
+    EXPECT_EVERYWHERE("x=1 y=2");
+}
+
+TEST(too_many_concurrent_records_are_reported_until_the_path_is_saved)
+{
+    struct gn_folder_store store = {.db = gn_fdb_interface(&a->db)};
+    struct gn_folder_index index = {.store = &store};
+    struct gn_folder_row row = {.path = "x"};
+    gn_folder_store_begin(&store);
+    for (uint64_t actor = 1; actor <= GN_FOLDER_ROW_RECORDS_MAX + 1U; actor++) {
+        assert_int_equal(gn_folder_store_count(&store, GN_FOLDER_T_OVERFULL), 0);
+        gn_folder_index_add(&index, &row,
+                            &(struct gn_folder_record){.content.kind = GN_FOLDER_FILE, .stamp = {actor, 1}});
+    }
+    assert_true(gn_folder_store_end(&store));
+    restart(a);
+    settle();
+    assert_string_equal(problems(a), "x:overfull");
+    put(a, "x", "1");
+    settle();
+    assert_string_equal(problems(a), "");
 }
 
 TEST(a_rewind_does_not_remove_files_that_were_selected_later)
@@ -1966,6 +2034,9 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_uses_the_trash_for_times_of_format_2_or_of_a_trimmed_history),
     CASE(a_rewind_undoes_renames_swaps_and_old_times_as_its_dry_run_predicts),
     CASE(a_rewind_leaves_the_paths_in_which_the_member_was_behind_unless_it_is_forced),
+    CASE(a_rewind_restores_modes_and_empty_directories),
+    CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
+    CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_selection_follows_a_move_but_not_a_deletion_with_an_older_copy),
     CASE(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart),
