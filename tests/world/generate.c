@@ -784,6 +784,17 @@ static void add_key_updates(struct generator *g, unsigned count, unsigned from_m
     }
 }
 
+typedef void add_updates_fn(struct generator *g, unsigned count, unsigned from_ms, unsigned span_ms);
+
+static void add_file_updates(struct generator *g, unsigned count, unsigned from_ms, unsigned span_ms)
+{
+    add_team_changes(g, count, from_ms, span_ms, 0);
+    for (count /= 3; count > 0; count--) {
+        const unsigned at_ms = from_ms + below(g, span_ms);
+        add(g, at_ms, "discard node=%u", 1 + below(g, g->nodes - 1));
+    }
+}
+
 /* The clock is wrong at boot, or is set while the node runs. Only the clock of node 2 is ever fast. */
 static void add_wrong_clock(struct generator *g, unsigned at_ms, unsigned node)
 {
@@ -798,7 +809,7 @@ static void add_wrong_clock(struct generator *g, unsigned at_ms, unsigned node)
 }
 
 /* For 40 days, some members stop or the owner is cut off. The other members sync every ten days, or are away too. */
-static void add_absence(struct generator *g, unsigned at_ms)
+static void add_absence(struct generator *g, unsigned at_ms, add_updates_fn *add_writes)
 {
     const unsigned steps = PICK(g, 1, 4, 4);
     const unsigned stopped = PICK(g, 0, 1, 1, 2);
@@ -814,10 +825,42 @@ static void add_absence(struct generator *g, unsigned at_ms)
         add(g, at_ms + 10000, "uplink site=%u state=up", g->site_of[node]);
         add(g, at_ms + 20000 * steps + 15000 + below(g, 120000), "start node=%u", node);
     }
-    add_key_updates(g, 12, at_ms, 15000);
+    add_writes(g, 12, at_ms, 15000);
     for (unsigned i = 1; i <= steps; i++)
         add(g, at_ms + 10000 + 20000 * i, "skip days=%u", 40 / steps);
-    add_key_updates(g, PICK(g, 0, 0, 4), at_ms + 30000, 200000);
+    add_writes(g, PICK(g, 0, 0, 4), at_ms + 30000, 200000);
+}
+
+/* A member without its index merges its files as in a join, so those plans discard no drafts. */
+static void add_folder_history(struct generator *g)
+{
+    enum { ABSENCE, CLOCKS, LEAVING, DAMAGE, KINDS };
+    const unsigned kind = below(g, KINDS);
+    for (unsigned node = 0; node < g->nodes; node++) {
+        g->site_of[node] = node;
+        add(g, 1 + 100 * node, "start node=%u", node);
+        if (node > 0)
+            add(g, node == 1 ? 6000 : 7000, "sync node=%u", node);
+    }
+    if (kind == ABSENCE || kind == CLOCKS)
+        add_file_updates(g, 20, 10000, 50000);
+    else
+        add_team_changes(g, 20, 10000, 50000, 0);
+    if (kind == ABSENCE)
+        add_absence(g, 60000, add_file_updates);
+    for (unsigned count = kind == ABSENCE ? 0 : 1 + below(g, 3); count > 0; count--) {
+        const unsigned at_ms = 12000 + below(g, 35000), node = 1 + below(g, g->nodes - 1);
+        if (chance(g, 30))
+            add_fault(g, OUTAGE, at_ms - 3000, node);
+        if (kind == CLOCKS) {
+            add_wrong_clock(g, at_ms, node);
+        } else if (kind == DAMAGE) {
+            add(g, at_ms, "flip-index node=%u bits=%u", node, PICK(g, 1, 4, 16));
+        } else {
+            add(g, at_ms, "membership node=%u task=leave", node);
+            add(g, at_ms + 100 + delay(g, 30000), "membership node=%u task=rejoin", node);
+        }
+    }
 }
 
 void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
@@ -827,6 +870,10 @@ void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
     out->len = 0;
     gn_rng_init_test(&g->rng, seed, 3);
     g->nodes = nodes > 0 ? nodes : 3 + below(g, 3);
+    if (seed % 4 == 0) {
+        add_folder_history(g);
+        return;
+    }
     for (unsigned node = 0; node < g->nodes; node++) {
         g->site_of[node] = node;
         add(g, 1 + 100 * node, "start node=%u", node);
@@ -836,7 +883,7 @@ void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
     add(g, 6000, "create node=1 sealed=%s", PICK_WORD(g, "no", "no", "yes"));
     add_key_updates(g, PICK(g, 10, 30, 60), 10000, 50000);
     if (chance(g, 40)) {
-        add_absence(g, 60000);
+        add_absence(g, 60000, add_key_updates);
         return;
     }
     for (unsigned count = 2 + below(g, 5); count > 0; count--) {

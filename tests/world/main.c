@@ -24,7 +24,7 @@ static const char usage[] =
     "  --rotate   generate plans that rotate the network key\n"
     "  --rekey    generate plans that rekey a space or a folder\n"
     "  --fleet    generate plans that scale and replace the 20 to 50 pods of a data centre\n"
-    "  --history  generate plans that update a space with wrong clocks, restores and absences of 40 days\n"
+    "  --history  generate plans that update a space or folder with wrong clocks, restores and absences of 40 days\n"
     "  --first    end the sweep at the first failure\n"
     "  -v         replay: print the actions, responses and logs (-vv adds debug logs, -vvv packets);\n"
     "             sweep: print every seed\n";

@@ -12,6 +12,7 @@
 #include "storage/spaces/lmdb_repair.h"
 #include "tests/world/faults.h"
 #include "tests/world/users/spaces.h"
+#include "tests/world/users/trees.h"
 
 #define ATTEMPTS_MAX 30U
 #define BITS_MAX 16U
@@ -117,6 +118,19 @@ static void run_flip(struct action *a)
     faults_start(node);
 }
 
+static void run_flip_index(struct action *a)
+{
+    char path[DISK_PATH_MAX];
+    struct gn_rng rng;
+    if (!folders_database(path, a->args[0]))
+        return;
+    faults_crash(a->args[0]);
+    gn_rng_init_test(&rng, a->at_ms, a->args[0]);
+    flip_bits(path, a->args[1], &rng);
+    scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+    faults_start(a->args[0]);
+}
+
 /* As the manual advises, a user accepts the loss if no complete replica is left. */
 static bool check_refill(struct problem *out, const char *space)
 {
@@ -151,6 +165,7 @@ static bool check_damage(struct problem *out)
 }
 
 static const struct verb verbs[] = {
+    {"flip-index", run_flip_index, {NODE_PARAMETER, {"bits", BITS_MAX, NULL}}},
     {"flip", run_flip, {NODE_PARAMETER, {"file", 0, "database|log"}, {"bits", BITS_MAX, NULL}}},
     {.name = NULL},
 };

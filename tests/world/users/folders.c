@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "tests/world/users/lockout.h"
@@ -28,6 +29,7 @@ struct member {
 static struct {
     char id[ID_MAX]; /* Empty until the folder has been added. */
     bool requested, was_restored;
+    bool lost_index;       /* A member has left, or has rebuilt its database. */
     bool owner_forgot;     /* The owner was restored from a backup that is older than the folder. */
     gn_time_us drafted_at; /* When the members wrote their last files after a rekey, or 0. */
     struct member members[MACHINES_MAX];
@@ -111,6 +113,28 @@ static void run_folder(struct action *a)
     static const char *const tasks[] = {"pause", "resume", "check"};
     if (folder.id[0])
         client_send(&(struct call){.node = a->args[0]}, "POST /v1/folders/%s/%s", folder.id, tasks[a->args[1]]);
+}
+
+/* The member keeps its files, and joins again with its ticket. */
+static void run_membership(struct action *a)
+{
+    enum { LEAVE, REJOIN };
+    const struct member *m = &folder.members[a->args[0]];
+    if (!m->ticket)
+        return;
+    folder.lost_index = true;
+    if (a->args[1] == LEAVE)
+        client_send(&(struct call){.node = m->node}, "DELETE /v1/folders/%s", folder.id);
+    else
+        add(m);
+}
+
+bool folders_database(char out[DISK_PATH_MAX], unsigned node)
+{
+    char name[2 * ID_MAX];
+    snprintf(name, sizeof name, "data/folders/%s/data.mdb", folder.id);
+    nodes_path(out, node, name);
+    return access(out, F_OK) == 0;
 }
 
 /* ---- Rekeying ---- */
@@ -251,7 +275,7 @@ static bool has_local_edits(const struct member *m)
  * device has. docs/design/folders.md says that saving a file there ends this state. */
 static void replace_unavailable(struct member *m, const json_t *problems)
 {
-    const bool has_cause = folder.was_restored || lockout.has_rekeyed || trees_has_lost_version();
+    const bool has_cause = folder.was_restored || folder.lost_index || lockout.has_rekeyed || trees_has_lost_version();
     bool has_saved = false;
     for (size_t i = 0; has_cause && !m->is_reader && i < json_array_size(problems); i++) {
         const json_t *problem = json_array_get(problems, i);
@@ -297,6 +321,8 @@ static bool attend(struct member *m, struct problem *out)
     const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
     const char *state = text_field(r->json, "state");
     const bool is_paused = strcmp(state, "paused") == 0, is_missing = strcmp(state, "missing") == 0;
+    const bool is_damaged = strstr(text_field(r->json, "detail"), "must be rebuilt") != NULL;
+    folder.lost_index = folder.lost_index || is_damaged;
     if (accept_status(&observer, r))
         return true;
     replace_unavailable(m, json_object_get(r->json, "problems"));
@@ -305,7 +331,7 @@ static bool attend(struct member *m, struct problem *out)
         add(m);
     else if ((r->status == 404 && folder.was_restored) || is_stranded(r))
         m->invited = false;
-    else if (is_paused || (is_missing && folder.was_restored))
+    else if (is_paused || is_damaged || (is_missing && folder.was_restored))
         client_send(&(struct call){.node = m->node}, "POST /v1/folders/%s/%s", folder.id,
                     is_paused ? "resume" : "confirm");
     else if (m->is_reader && (lockout.has_rekeyed || (folder.was_restored && can_be_synced())) && !has_local_edits(m) &&
@@ -323,6 +349,8 @@ static bool check_pair(struct problem *out, const struct member *a, const struct
     if (!has_local_edits(a) && !has_local_edits(b) && trees_digest(a->node) != trees_digest(b->node))
         return unfulfilled(out, "equal-trees", "the trees of nodes %u and %u differ: %s", a->node, b->node,
                            trees_difference(a->node, b->node));
+    if (!trees_check_deletions(out, b->node))
+        return false;
     return (a != b && (a->is_reader || has_local_edits(b))) || trees_check_versions(out, a->node, b->node);
 }
 
@@ -374,6 +402,7 @@ static void note_restore(unsigned node, gn_time_us backup_at)
 static const struct verb verbs[] = {
     {"sync", run_sync, {NODE_PARAMETER, {"right", 0, "write|read"}}},
     {"folder", run_folder, {NODE_PARAMETER, {"task", 0, "pause|resume|check"}}},
+    {"membership", run_membership, {NODE_PARAMETER, {"task", 0, "leave|rejoin"}}},
     {"await", run_await, {NODE_PARAMETER}},
     {"copy-ticket", run_copy_ticket, {NODE_PARAMETER, {"like", MACHINES_MAX - 1, NULL}, {"as", 0, "sharer|thief"}}},
     {"rekey-folder", run_rekey_folder, {{"without", MACHINES_MAX - 1, NULL}}},

@@ -32,6 +32,7 @@ struct version {
     bool is_retired;      /* A user has replaced or removed a copy, or a power cut has destroyed the only copy. */
     bool is_private;      /* The author's user had made the file private, and no user has made a copy readable. */
     uint64_t private_on;  /* A bit for each node whose user has made its copy private. */
+    bool is_discarded;    /* A user has removed this draft. */
     bool was_damaged, may_spread;
     unsigned damaged_on;
     struct audience audience;
@@ -321,6 +322,15 @@ bool trees_check_versions(struct problem *out, unsigned author, unsigned holder)
     return true;
 }
 
+bool trees_check_deletions(struct problem *out, unsigned node)
+{
+    observe(node);
+    for (unsigned i = 1; i <= latest_version; i++)
+        if (versions[i].is_discarded && has_intact(trees[node], i))
+            return unfulfilled(out, "lost-deletion", "node %u has version %u, which a user has deleted", node, i);
+    return true;
+}
+
 void trees_set_audience(unsigned node, uint64_t hidden_from, uint64_t refused_by)
 {
     audiences[node] = (struct audience){.hidden_from = hidden_from & ~(UINT64_C(1) << node), .refused_by = refused_by};
@@ -464,6 +474,22 @@ static void run_remove(struct action *a)
         unlinkat(AT_FDCWD, path, AT_REMOVEDIR); /* This fails unless the directory is empty. */
     }
     observe(a->args[0]);
+}
+
+/* Removes the oldest draft. No user edits or renames a draft, so no concurrent change can bring it back. */
+static void run_discard(struct action *a)
+{
+    const unsigned node = a->args[0];
+    char name[ENTRY_NAME_MAX], path[DISK_PATH_MAX];
+    observe(node);
+    for (unsigned i = 1; i <= latest_version; i++) {
+        name_draft(name, i);
+        if (!find_entry(trees[node], name) || !begin_edit(path, node, name))
+            continue;
+        versions[i].is_retired = versions[i].is_discarded = true;
+        GN_CHECK(unlinkat(AT_FDCWD, path, 0) == 0);
+        return;
+    }
 }
 
 static void run_rename(struct action *a)
@@ -620,6 +646,7 @@ static const struct verb verbs[] = {
      run_edit,
      {NODE_PARAMETER, PATH_PARAMETER, {"bytes", CONTENT_MAX, NULL}, {"by", 0, "rename|overwrite"}, MODE_PARAMETER}},
     {"remove", run_remove, {NODE_PARAMETER, PATH_PARAMETER}},
+    {"discard", run_discard, {NODE_PARAMETER}},
     {"rename", run_rename, {NODE_PARAMETER, PATH_PARAMETER, {"to", TREE_FILES - 1, NULL}}},
     {"chmod", run_chmod, {NODE_PARAMETER, PATH_PARAMETER, MODE_PARAMETER}},
     {"ignore", run_ignore, {NODE_PARAMETER, {"rules", 0, "shared|local|local-bom|local-utf16"}}},

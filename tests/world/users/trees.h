@@ -40,5 +40,10 @@ void trees_note_synced(unsigned node);
 /* Returns false unless the tree of `holder` has an intact copy of each version that a user wrote on `author`, and that
  * no user has replaced or removed. */
 bool trees_check_versions(struct problem *out, unsigned author, unsigned holder);
+/* Returns false if the node has a draft that a user has discarded. */
+bool trees_check_deletions(struct problem *out, unsigned node);
+
+/* Fills `out` with the path of the folder's database on the node. Returns false if the file does not exist. */
+bool folders_database(char out[DISK_PATH_MAX], unsigned node);
 
 #endif
