@@ -142,11 +142,22 @@ static void print_status(struct gn_cli *cli, const json_t *folder)
     print_problems(folder);
 }
 
+/* Returns true if every member is reachable, and none of them keeps some files of this machine. */
+static bool has_unkept_files(const json_t *folder)
+{
+    const json_t *members = json_object_get(folder, "members");
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (!json_is_true(json_object_get(json_array_get(members, i), "reached")))
+            return false;
+    return json_array_size(members) > 0 && strcmp(gn_cli_text(folder, "state"), "alone") == 0;
+}
+
 /* Returns true while the folder can still become synced without the user's help. */
 static bool is_progressing(const json_t *folder)
 {
     const char *state = gn_cli_text(folder, "state");
-    return strcmp(state, "scanning") == 0 || strcmp(state, "syncing") == 0 || strcmp(state, "alone") == 0;
+    return strcmp(state, "scanning") == 0 || strcmp(state, "syncing") == 0 ||
+           (strcmp(state, "alone") == 0 && !has_unkept_files(folder));
 }
 
 /* Makes the members scan the directories that they cannot watch. A node of an earlier release lacks this route. */
@@ -164,7 +175,7 @@ static int request_scan(struct gn_cli *cli, const struct gn_cli_folder *folder)
 /* `*blocked_since` is the time since which another member has blocked the folder, or 0. */
 static bool is_worth_waiting(const json_t *folder, gn_time_us *blocked_since)
 {
-    if (!*gn_cli_text(folder, "blocked_by"))
+    if (!*gn_cli_text(folder, "blocked_by") && !has_unkept_files(folder))
         return is_progressing(folder);
     if (*blocked_since == 0)
         *blocked_since = gn_os_clock_now();
@@ -174,7 +185,7 @@ static bool is_worth_waiting(const json_t *folder, gn_time_us *blocked_since)
 /* Warns once if the folder is still alone at the time `*warn_at`, and other networks cannot reach this node. */
 static void warn_if_alone(struct gn_cli *cli, const json_t *folder, gn_time_us *warn_at)
 {
-    if (gn_os_clock_now() < *warn_at || strcmp(gn_cli_text(folder, "state"), "alone") != 0)
+    if (gn_os_clock_now() < *warn_at || strcmp(gn_cli_text(folder, "state"), "alone") != 0 || has_unkept_files(folder))
         return;
     *warn_at = GN_TIME_NEVER;
     gn_progress_end(cli->bar);

@@ -326,12 +326,32 @@ const struct gn_cli_command gn_cli_cmd_folder_revoke = {
     .run = cmd_folder_revoke,
 };
 
+/* The files stay, so only an interruption makes this check fail. */
+static int warn_of_unsent(struct gn_cli *cli, const struct gn_cli_folder *folder)
+{
+    char target[GN_ID_TEXT_LEN + 32], warning[SHOWN_MAX];
+    json_t *answer = NULL;
+    (void)snprintf(target, sizeof target, "/v1/folders/%s/scan?unsent=1", folder->id);
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = target},
+                                    GN_CLI_FOLDER_SLOW, NULL, &answer);
+    if (code == GN_EXIT_INTERRUPTED)
+        return code;
+    gn_cli_sanitize(warning, sizeof warning, gn_cli_text(answer, "warning"));
+    if (code || *warning)
+        gn_cli_warn("%s", code ? "cannot check whether the other members have all files of this machine" : warning);
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
 static int cmd_folder_leave(struct gn_cli *cli)
 {
     struct gn_cli_folder folder;
     struct gn_rpc_target target;
     char shown[SHOWN_MAX];
     int code = gn_cli_folder_target(cli, &target, &folder, "");
+    if (code)
+        return code;
+    code = warn_of_unsent(cli, &folder);
     if (!code)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
                               GN_CLI_FOLDER_SLOW, NULL, NULL);
@@ -350,7 +370,8 @@ const struct gn_cli_command gn_cli_cmd_folder_leave = {
     .args = "FOLDER",
     .summary = "stop syncing a folder, and keep its files",
     .help = "Removes the folder from this node. The files stay, and the other members continue to sync. After the\n"
-            "owner has left, writers can no longer be invited or revoked.\n\n" GN_CLI_FOLDER_HELP,
+            "owner has left, writers can no longer be invited or revoked. The command first waits up to 20 s for\n"
+            "running transfers, and names the files that no other member has.\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_leave,

@@ -38,6 +38,7 @@ struct deselection {
     struct gn_api_call *call; /* NULL if no change waits. */
     struct gn_folders_settings settings;
     gn_time_us deadline;
+    bool is_query;    /* The call only asks for the unsent files, and changes no setting. */
     bool is_surveyed; /* The running survey belongs to this change. */
     bool was_sending; /* Transfers were running when that survey started. */
 };
@@ -253,7 +254,7 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
         (void)snprintf(detail, cap, "some directories cannot be watched, so the folder is scanned once a minute");
     if (is_held_up)
         return GN_FOLDERS_BLOCKED;
-    if (is_unsure && members.reached < members.known) /* An absent member may fetch the files. */
+    if (is_unsure)
         return has_unsent ? GN_FOLDERS_ALONE : GN_FOLDERS_SYNCING;
     return is_alone ? GN_FOLDERS_ALONE : is_idle && members.waiting ? GN_FOLDERS_SYNCING : l->state;
 }
@@ -579,21 +580,27 @@ static void save_settings(struct gn_synced_folder *f, struct gn_api_call *call,
         apply_settings(f, call, settings, is_checked);
 }
 
+static void start_deselection(struct gn_synced_folder *f, struct gn_api_call *call,
+                              const struct gn_folders_settings *settings, bool is_query)
+{
+    GN_CHECK(f->index && !f->deselection.call);
+    f->deselection = (struct deselection){
+        .call = call, .settings = *settings, .deadline = gn_os_clock_now() + SEND_WAIT, .is_query = is_query};
+    gn_probes_refresh(f->probes, false); /* A member may have changed its own selection. */
+    f->survey_due = 0;
+    scan_unwatched(f);
+    update_soon(f);
+}
+
 void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
                            const struct gn_folders_settings *settings, bool force)
 {
-    if (force || !f->index || !gn_folders_settings_deselects(&f->settings, settings)) {
+    if (force || !f->index || !gn_folders_settings_deselects(&f->settings, settings))
         save_settings(f, call, settings, false);
-    } else if (f->deselection.call) {
+    else if (f->deselection.call)
         gn_api_fail(call, GN_E_IN_USE, "another change of the selection is running. Try again");
-    } else {
-        f->deselection =
-            (struct deselection){.call = call, .settings = *settings, .deadline = gn_os_clock_now() + SEND_WAIT};
-        gn_probes_refresh(f->probes, false); /* A member may have changed its own selection. */
-        f->survey_due = 0;
-        scan_unwatched(f);
-        update_soon(f);
-    }
+    else
+        start_deselection(f, call, settings, false);
 }
 
 void gn_synced_folder_join(struct gn_synced_folder *f, struct gn_api_call *call,
@@ -634,6 +641,32 @@ static struct gn_folders_contents_config contents_config(const struct gn_synced_
                                                .root = f->worker_settings.root};
 }
 
+static void report_unsent(struct gn_synced_folder *f, struct gn_api_call *call, const struct gn_folders_unsent *unsent)
+{
+    struct gn_synced_folder_texts texts;
+    struct gn_api_folder folder;
+    char warning[GN_API_DETAIL_MAX];
+    (void)describe_folder(f, &folder, &texts, 0);
+    (void)snprintf(warning, sizeof warning, "this machine has %llu file%s that no reachable member has: %s",
+                   (unsigned long long)unsent->files, unsent->files == 1 ? "" : "s", unsent->names);
+    if (unsent->err)
+        folder.warning =
+            "this machine may have files that no other member has, because the folder is paused, stopped or busy";
+    else if (unsent->files > 0)
+        folder.warning = warning;
+    gn_api_done(call, &folder);
+}
+
+void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call)
+{
+    struct gn_folders_settings nothing = {.only_len = sizeof GN_FOLDER_OWN_DIR}; /* No synced path is selected. */
+    memcpy(nothing.only, GN_FOLDER_OWN_DIR, sizeof GN_FOLDER_OWN_DIR);
+    if (!f->index || f->deselection.call)
+        report_unsent(f, call, &(struct gn_folders_unsent){.err = GN_E_AGAIN});
+    else
+        start_deselection(f, call, &nothing, true);
+}
+
 static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_unsent *unsent)
 {
     char why[GN_API_DETAIL_MAX];
@@ -647,6 +680,8 @@ static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_
                    (unsigned long long)unsent->files, unsent->files == 1 ? "" : "s", unsent->names);
     if (call->gone)
         gn_api_fail(call, GN_E_CANCELLED, NULL);
+    else if (f->deselection.is_query)
+        report_unsent(f, call, unsent);
     else if (unsent->err)
         gn_api_fail(call, unsent->err,
                     "cannot check for unsent files, because the folder is scanning or has stopped. Try again, or force "
@@ -704,7 +739,7 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
     } else if (l->state == GN_FOLDERS_SYNCED && f->last.undelivered && members.complete > 0) {
         (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->last.undelivered);
     } else if (!d->call && may_have_unsent(f, l, &members) &&
-               (f->waiters_len > 0 ? is_new || is_due : is_new && is_due && members.reached < members.known)) {
+               (f->waiters_len > 0 ? is_new || is_due : is_new && is_due)) {
         if (is_new)
             f->unsent.files = 0;
         f->surveyed = f->last.undelivered;

@@ -62,6 +62,8 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
 /* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
  * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);
+/* Waits for running transfers, and finishes `call` with a struct gn_api_folder whose warning names the unsent files. */
+void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call);
 
 /* One of the user's requests of message.h. */
 struct gn_folders_command {

@@ -308,6 +308,10 @@ void gn_folders_control(void *service, struct gn_api_call *call, const struct gn
     struct gn_synced_folder *folder = need_folder(service, call, &req->folder);
     if (!folder)
         return;
+    if (req->action == GN_API_FOLDER_FIND_UNSENT) {
+        gn_synced_folder_find_unsent(folder, call);
+        return;
+    }
     if (req->action == GN_API_FOLDER_SCAN) {
         gn_synced_folder_status(folder, call, true);
         return;

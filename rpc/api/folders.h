@@ -85,7 +85,8 @@ enum gn_api_folder_action {
     GN_API_FOLDER_RESUME,
     GN_API_FOLDER_CONFIRM,
     GN_API_FOLDER_SCAN,
-    GN_API_FOLDER_CHECK
+    GN_API_FOLDER_CHECK,
+    GN_API_FOLDER_FIND_UNSENT
 };
 struct gn_api_folder_control {
     struct gn_id folder;

@@ -69,11 +69,16 @@ function restoreForm(folder, refresh) {
     h("label", { class: "entry" }, force, h("span", {}, "Force, even if this machine was not in sync then")), button));
 }
 
+async function unsentWarning(id) {
+  const { warning } = await api.ask("POST", `/v1/folders/${id}/scan?unsent=1`);
+  return warning ? ` Warning: ${warning}.` : "";
+}
+
 // Creates the buttons that control a folder. Each button is shown only in the states in which it applies.
 function controls(id, current, refresh) {
   const control = (label, applies, method, path, question) => {
     const button = h("button", { type: "button", onclick: act(null, async () => {
-      if (question && !confirm(question(current()))) return;
+      if (question && !confirm(await question(current()))) return;
       await api.ask(method, `/v1/folders/${id}${path}`, ["/restore", "/revert"].includes(path) ? {} : undefined);
       await refresh();
     }) }, label);
@@ -93,7 +98,7 @@ function controls(id, current, refresh) {
       (f) => `Permanently delete ${count(f.trash_files, "file")} from the trash?`),
     control("Pause", (f) => f.state !== "paused", "POST", "/pause"),
     control("Resume", (f) => f.state === "paused", "POST", "/resume"),
-    control("Stop syncing", () => true, "DELETE", "", (f) => `Stop syncing ${f.path}? The files stay on the disk.`
+    control("Stop syncing", () => true, "DELETE", "", async (f) => `Stop syncing ${f.path}? The files stay on the disk.${await unsentWarning(id)}`
       + (f.role === "owner" ? " This node owns the folder, so nobody will be able to invite or revoke writers." : "")),
   ];
 }

@@ -74,9 +74,17 @@ static void begin_confirm(struct gn_rpc_task *t, void *request)
     control_folder(t, request, GN_API_FOLDER_CONFIRM);
 }
 
+struct scan_request {
+    struct gn_id folder;
+    bool unsent;
+};
+
+static GN_JSON_TABLE(scan_json, struct scan_request, NULL, GN_FIELD(folder, GN_IN_PATH), GN_FIELD(unsent, GN_IN_QUERY));
+
 static void begin_scan(struct gn_rpc_task *t, void *request)
 {
-    control_folder(t, request, GN_API_FOLDER_SCAN);
+    const struct scan_request *req = request;
+    control_folder(t, &req->folder, req->unsent ? GN_API_FOLDER_FIND_UNSENT : GN_API_FOLDER_SCAN);
 }
 
 static void begin_check(struct gn_rpc_task *t, void *request)
@@ -198,7 +206,8 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
     {GN_HTTP_DELETE, "/v1/folders/{folder}", "Stop syncing a folder, and keep its files",
      GN_RPC_PLAIN(folder_leave, folder_id_json, gn_json_none), .status = 204},
     {GN_HTTP_POST, "/v1/folders/{folder}/scan",
-     "Make all members look for changes that cause no event, and get the state", CONTROL(begin_scan)},
+     "Make all members look for changes that cause no event, and get the state", .op = GN_RPC_OP(folder_control),
+     .request = scan_json, .response = folder_json, .begin = begin_scan},
     {GN_HTTP_POST, "/v1/folders/{folder}/check", "Start to read all files of a folder, and to repair damaged ones",
      CONTROL(begin_check)},
     {GN_HTTP_POST, "/v1/folders/{folder}/pause", "Pause a folder", CONTROL(begin_pause)},

@@ -259,12 +259,13 @@ def a_member_keeps_only_the_selected_paths_and_deletes_nothing_else():
         say(b.node, "folder", "join", ticket, b.root, "--only", "work/2026/", "--only", "fotos")
         check([p["path"] for p in b.reach("synced")["problems"]] == ["fotos"], f"{b.status()}")
         check(sorted(tree(b.root)) == ["work", "work/2026", "work/2026/plan"], f"{sorted(tree(b.root))}")
-        check("selected" in a.reach("synced")["members"][0]["reason"], f"{a.status()}")
+        check("selected" in a.reach("alone")["members"][0]["reason"], f"{a.status()}")
+        check("no reachable member keeps" in a.folder("status", "--wait", code=1), "the files have no second copy")
         a.folder("pause")
         (b.root / "work/2026/plan").write_text("unsent")
         check("work/2026/plan" in b.folder("set", "only=photos", code=6), "the unsent file is not named")
         a.folder("resume")
-        a.reach("synced")
+        a.reach("alone")
         (b.root / "work/2026/plan").write_text("just saved")
         b.folder("set", "only=photos")
         check((a.root / "work/2026/plan").read_text() == "just saved", "the edit was not sent first")
@@ -300,6 +301,10 @@ def a_partial_member_counts_only_for_its_paths_and_follows_their_move():
         check("such as photo" in a.reach("alone")["detail"], f"{a.status()}")
         check("1 file" in a.folder("set", "only=other", code=6), "the phone has the other file")
         a.folder("set", "only=job", "--force")
+        (a.root / "job/note").write_text("outside the selection of the phone")
+        wait_for("the scan", lambda: "job/note" in (a.status()["detail"] or ""))
+        left = a.node.cli("folder", "leave", str(a.root))
+        check(left.returncode == 0 and b"1 file that no reachable member has: job/note" in left.stderr, f"{left}")
 
 
 def members_have_names_and_disappear_when_they_leave():
