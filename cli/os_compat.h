@@ -43,4 +43,8 @@ int gn_os_compat_pipe_cloexec(int fds[2]);
 
 #endif
 
+#ifndef __linux__
+extern char **environ; /* Only the C libraries of Linux declare this variable in unistd.h. */
+#endif
+
 #endif

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 
 #include "base/check.h"
 #include "base/hash.h"
@@ -17,6 +16,7 @@
 #include "node/access/issuer.h"
 #include "node/backup/backup.h"
 #include "node/codes/codes.h"
+#include "node/config/secret_files.h"
 #include "node/config/validate.h"
 #include "node/events/events.h"
 #include "node/files/overlap.h"
@@ -57,7 +57,6 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
     char file[PATH_MAX] = "";
     uint8_t *secret = NULL;
     size_t len = 0;
-    struct stat st;
     enum gn_err err = *configured ? gn_key_history_resolve(file, why, n->dir.path, configured) : GN_OK;
     if (!err && *file)
         err = gn_settings_read_secret(&secret, &len, why, file);
@@ -66,7 +65,7 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
     if (strcmp(file, configured) != 0)
         GN_LOG(&n->log, GN_LOG_INFO, "network.key.replaced", GN_F_STR("retired", configured), GN_F_STR("file", file));
     gn_hash_256(&n->key_digest, gn_slice_of(secret, len));
-    if (*file && stat(file, &st) == 0 && (st.st_mode & 077) != 0)
+    if (*file && gn_secret_file_is_exposed(file))
         GN_LOG(&n->log, GN_LOG_WARN, "network.key.open", GN_F_STR("file", file),
                GN_F_STR("hint", "other users can read the network key file. Restrict it with chmod 600"));
     gn_seal_net_id(n->net_id, gn_slice_str(name), gn_slice_of(secret, len));
@@ -667,7 +666,8 @@ static enum gn_err open_services(struct gn_node *n, char why[GN_WHY_MAX], const 
 {
     const char *data_dir = config->data_dir;
     const uint64_t memory = gn_config_number(n->config, GN_CONF_LIMIT_MEMORY);
-    enum gn_err err = gn_datadir_open(&n->dir, why, data_dir);
+    enum gn_err err = gn_datadir_open_with(&n->dir, why, data_dir, gn_config_text(n->config, GN_CONF_IDENTITY),
+                                           gn_config_text(n->config, GN_CONF_API_TOKEN));
     n->peer_history = calloc(1, sizeof *n->peer_history);
     n->health = calloc(1, sizeof *n->health);
     if (!err && (!n->peer_history || !n->health))
@@ -859,6 +859,8 @@ static void on_spaces_closed(void *data)
 static void on_spaces_flushed(void *data)
 {
     struct gn_node *n = data;
+    if (n->spaces && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
+        gn_spaces_announce_departure(n->spaces);
     gn_spaces_close(n->spaces, on_spaces_closed, n);
 }
 

@@ -20,6 +20,10 @@ static const struct {
      "  $ ghostnet id --data-dir one                                                   # prints ADDRESS\n"
      "  $ ghostnet run --data-dir two --listen 127.0.0.1:0 --bootstrap ADDRESS --save  # keeps running\n"
      "  $ ghostnet stop --data-dir two\n"},
+    {",secrets,", "  $ ghostnet secrets keys\n"
+                  "  $ ghostnet run --data-dir one --listen 127.0.0.1:0 --join-space keys/owner.ticket --founders 1  # "
+                  "keeps running\n"
+                  "  $ ghostnet kv put --data-dir one fleet/colour blue\n"},
     {",pair,connect,", "  alice$ ghostnet pair --name desktop  # prints CODE and keeps running\n"
                        "  bob$   ghostnet pair --join CODE --name laptop\n"
                        "  bob$   ghostnet connect desktop\n"},

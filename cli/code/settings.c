@@ -59,7 +59,8 @@ static int copy_reported(struct gn_config *c, const struct gn_cli *cli, const js
             strcmp(gn_cli_text(setting, "name"), row->name) != 0 || !*value || strcmp(source, "default") == 0)
             continue;
         code = set_setting(c, key, row->type == GN_CONF_PATH ? node_path(buffer, cli, value) : value,
-                           strcmp(source, "flag") == 0 ? GN_CONF_FROM_FLAG : GN_CONF_FROM_FILE);
+                           strcmp(source, "flag") == 0 || strcmp(source, "environment") == 0 ? GN_CONF_FROM_FLAG
+                                                                                             : GN_CONF_FROM_FILE);
     }
     return code;
 }
@@ -128,7 +129,9 @@ int gn_user_settings_load(struct gn_user_settings *out, struct gn_cli *cli)
     if (gn_config_init(&out->config))
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     out->is_running = cli->data_dir[0] && gn_datadir_is_locked(cli->data_dir);
-    const int code = out->is_running ? load_running(out, cli) : gn_user_settings_read_file(&out->config, cli);
+    int code = out->is_running ? load_running(out, cli) : gn_user_settings_read_file(&out->config, cli);
+    if (!code && !out->is_running)
+        code = gn_cli_load_environment(&out->config);
     return code ? code : follow_rotation(&out->config, cli);
 }
 

@@ -103,9 +103,11 @@ char *gn_cli_trim(char *text);
 int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text,
                       const struct gn_cli_ids *among);
 
-/* Loads the defaults, then the configuration file, then the command-line options, and returns an exit code. The
+/* Loads the defaults, the configuration file, the environment and the options, and returns an exit code. The
  * caller must call gn_config_fini on `config` even after an error. */
 int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config);
+/* Applies the variables GHOSTNET_SET_KEY to `config`, and returns an exit code. */
+int gn_cli_load_environment(struct gn_config *config);
 /* Converts `path` to an absolute path without resolving symbolic links. Returns an exit code. */
 int gn_cli_absolute(char out[PATH_MAX], const char *path);
 

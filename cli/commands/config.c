@@ -7,6 +7,8 @@
 #include "cli/args/service.h"
 #include "cli/commands/cmd.h"
 #include "cli/commands/config_edit.h"
+#include "cli/os_compat.h"
+#include "node/config/environment.h"
 #include "node/config/saved_limits.h"
 #include "node/config/service_spec.h"
 #include "node/config/validate.h"
@@ -43,6 +45,12 @@ static int load_saved_limits(struct gn_cli *cli, struct gn_config *config)
     return err ? gn_cli_fail(err == GN_E_INVALID ? GN_EXIT_USAGE : GN_EXIT_FAILED, "%s", why) : GN_EXIT_DONE;
 }
 
+int gn_cli_load_environment(struct gn_config *config)
+{
+    char why[GN_WHY_MAX];
+    return gn_config_read_environment(config, why, environ) ? gn_cli_fail(GN_EXIT_USAGE, "%s", why) : GN_EXIT_DONE;
+}
+
 int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config)
 {
     char path[PATH_MAX];
@@ -59,6 +67,8 @@ int gn_cli_load_config(struct gn_cli *cli, struct gn_config *config)
         if (err)
             return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", file, gn_err_text(err));
     }
+    if (gn_cli_load_environment(config))
+        return GN_EXIT_USAGE;
     /* -q and -v set the log level. They are applied first, so that --log-level overrides them. */
     if (cli->quiet || cli->verbose) {
         char why[GN_CONF_WHY_MAX];
@@ -112,6 +122,14 @@ static void warn_about_closed_services(const struct gn_cli *cli, const struct gn
             gn_cli_say(cli, "%s: warning: the service '%s' has no access rule, and admits nobody", file, spec.name);
 }
 
+static void note_unchecked_credentials(const struct gn_cli *cli, const struct gn_config *config)
+{
+    for (enum gn_config_key key = 0; key < GN_CONF_KEYS; key++)
+        if (gn_settings_is_unit_credential(config, key))
+            gn_cli_say(cli, "note: '%s' was not checked, because it names a credential of a systemd unit",
+                       gn_config_row(key)->name);
+}
+
 static int cmd_config_check(struct gn_cli *cli)
 {
     struct gn_config config;
@@ -129,6 +147,7 @@ static int cmd_config_check(struct gn_cli *cli)
     if ((!err || err == GN_E_INVALID) && check_combinations(&config, file, errors))
         err = GN_E_INVALID;
     warn_about_closed_services(cli, &config, file);
+    note_unchecked_credentials(cli, &config);
     gn_config_fini(&config);
     if (errors != stderr)
         (void)fclose(errors);
@@ -261,7 +280,7 @@ const struct gn_cli_command gn_cli_cmd_config_show = {
     .args = "[KEY]",
     .summary = "print the current settings",
     .help = "Prints the setting KEY, or every setting, of the running node with its source: default, profile, file,\n"
-            "saved (limits.ini in the data folder) or flag.\n"
+            "saved (limits.ini in the data folder), environment or flag.\n"
             "With --config, or if no node is running, prints the settings that a new node would use.",
     .options = config_show_options,
     .args_max = 1,
@@ -314,7 +333,7 @@ const struct gn_cli_command gn_cli_cmd_config_reload = {
     .args = "",
     .summary = "make the running node read its settings again",
     .help = "Prints each setting that has changed, and whether the change is in force or needs a restart.\n"
-            "Options that were passed to 'ghostnet run' still override the file.\n"
+            "The options and the environment of 'ghostnet run' still override the file.\n"
             "Sending SIGHUP to the node has the same effect, and writes the result to the log.",
     .run = cmd_config_reload,
 };

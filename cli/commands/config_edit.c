@@ -96,7 +96,8 @@ int gn_cli_config_lasting_path(char out[PATH_MAX], const struct gn_config_row *r
     char expanded[GN_CONF_PATH_MAX];
     struct stat st;
     const int code = gn_cli_absolute(out, gn_config_resolve_path(expanded, NULL, path) == GN_OK ? expanded : path);
-    if (code || row == gn_config_row(GN_CONF_LOG_FILE) || row == gn_config_row(GN_CONF_RECORD))
+    if (code || row == gn_config_row(GN_CONF_LOG_FILE) || row == gn_config_row(GN_CONF_RECORD) ||
+        row == gn_config_row(GN_CONF_FOLDER_PATH))
         return code;
     /* The messages omit the path, because the user may have passed the secret itself. */
     if (strncmp(out, "/dev/fd/", 8) == 0 || strncmp(out, "/dev/std", 8) == 0 || strncmp(out, "/proc/", 6) == 0 ||
@@ -251,6 +252,8 @@ static int find_effect(const struct update *u, const char **state, const char **
     if (strcmp(source, gn_config_source_name(GN_CONF_FROM_FLAG)) == 0) {
         *text = "The change is not in force, because an option of 'ghostnet run' overrides the file. Restart the node "
                 "without that option";
+    } else if (strcmp(source, gn_config_source_name(GN_CONF_FROM_ENVIRONMENT)) == 0) {
+        *text = "The change is not in force, because the node's environment overrides the file";
     } else if (is_saved_limit(u->cli, u->change.key)) {
         *text = "The change is not in force, because " GN_SAVED_LIMITS_FILE " in the data folder overrides the file";
     } else if (!u->reloads) {

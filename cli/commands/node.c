@@ -82,15 +82,17 @@ const struct gn_cli_command gn_cli_cmd_run = {
     .name = "run",
     .args = "",
     .summary = "run a node in the foreground",
-    .help = "Runs a node until it receives Ctrl-C, SIGTERM or 'ghostnet stop'. The log goes to stderr.\n"
-            "When the node is ready, it prints one line to stdout:\n"
-            "  ready id=<id> listen=<host:port> api=<http url>\n"
-            "With --api-tls, the line ends with api-tls=<https url>.\n\n"
-            "Nodes on one LAN find each other automatically. To connect nodes on different networks, use\n"
-            "'ghostnet pair --internet'. If one node is publicly reachable, you can instead run 'ghostnet id'\n"
-            "there, and pass the result to --bootstrap on the others.\n\n"
-            "Options override config.ini, and --save stores them there. 'ghostnet help config.ini' lists all\n"
-            "settings. To run several nodes on one machine, give each its own --data-dir and --listen 127.0.0.1:0.",
+    .help =
+        "Runs a node until it receives Ctrl-C, SIGTERM or 'ghostnet stop'. The log goes to stderr.\n"
+        "When the node is ready, it prints one line to stdout:\n"
+        "  ready id=<id> listen=<host:port> api=<http url>\n"
+        "With --api-tls, the line ends with api-tls=<https url>.\n\n"
+        "Nodes on one LAN find each other automatically. To connect nodes on different networks, use\n"
+        "'ghostnet pair --internet'. If one node is publicly reachable, you can instead run 'ghostnet id'\n"
+        "there, and pass the result to --bootstrap on the others.\n\n"
+        "A variable such as GHOSTNET_SET_DHT_TTL overrides config.ini, and an option overrides both. --save stores\n"
+        "the options in config.ini. 'ghostnet help config.ini' lists all settings. To run several nodes on one\n"
+        "machine, give each its own --data-dir and --listen 127.0.0.1:0.",
     .run = cmd_run,
 };
 

@@ -116,6 +116,11 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
         return gn_cli_fail(GN_EXIT_FAILED,
                            "%s: %s. The node may be stopping; run the command again after it has restarted",
                            cli->command->name, detail);
+    if (err == GN_E_NOT_FOUND && strcmp(detail, "no such resource") == 0)
+        return gn_cli_fail(
+            GN_EXIT_NOT_FOUND,
+            "%s: the running node does not know this request. If ghostnet was upgraded, restart the node",
+            cli->command->name);
     if (err == GN_E_FULL && is_command(cli, "subscribe"))
         return gn_cli_fail(GN_EXIT_REFUSED, "%s: %s", cli->command->name, detail);
     if (err == GN_E_EXISTS && is_command(cli, "fetch") && !gn_cli_value(cli, "force"))

@@ -1,6 +1,7 @@
 /* cli/commands/run_save.c - stores the options of `run --save` in the configuration file. */
 #include "cli/commands/run_save.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/commands/config_edit.h"
@@ -21,19 +22,21 @@ static bool is_saved(const struct gn_cli *cli, enum gn_config_key key)
 
 int gn_cli_run_save_prepare(struct gn_cli *cli, struct gn_config *config)
 {
-    char path[PATH_MAX], why[GN_CONF_WHY_MAX];
+    char path[PATH_MAX];
     for (unsigned k = 0; k < GN_CONF_KEYS; k++) {
         const enum gn_config_key key = (enum gn_config_key)k;
         const struct gn_config_row *row = gn_config_row(key);
         if (is_for_one_start(key) && gn_cli_value(cli, row->flag))
             gn_cli_say(cli, "note: --%s applies only to this start, and is not saved", row->flag);
-        if (!is_saved(cli, key) || row->type != GN_CONF_PATH || !*gn_config_text(config, key))
-            continue;
-        const int code = gn_cli_config_lasting_path(path, row, gn_config_text(config, key));
-        if (code)
-            return code;
-        if (gn_config_set(config, why, key, path, GN_CONF_FROM_FLAG))
-            return gn_cli_fail(GN_EXIT_USAGE, "--%s: %s", row->flag, why);
+        for (size_t i = 0; is_saved(cli, key) && row->type == GN_CONF_PATH && i < gn_config_len(config, key); i++) {
+            char **text = &config->values[key].texts[i];
+            const int code = gn_cli_config_lasting_path(path, row, *text);
+            char *lasting = code ? NULL : strdup(path);
+            if (!lasting)
+                return code ? code : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
+            free(*text);
+            *text = lasting;
+        }
     }
     return GN_EXIT_DONE;
 }

@@ -89,6 +89,7 @@
     X(swarm_down) \
     X(pair) \
     X(network_new_key) \
+    X(secrets) \
     X(network_rotate_key) \
     X(network_export) \
     X(config_check) \

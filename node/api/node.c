@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
+#include "node/api/declared.h"
 #include "node/backup/backup.h"
 #include "node/folders/folders.h"
 #include "node/observe/health.h"
@@ -14,7 +15,7 @@
 static bool is_ready(void *node)
 {
     struct gn_node *n = node;
-    return !n->draining && n->bootstrap && gn_bootstrap_is_ready(n->bootstrap);
+    return !n->draining && n->bootstrap && gn_bootstrap_is_ready(n->bootstrap) && gn_api_declared_are_ready(n);
 }
 
 static void stop_node(void *node, struct gn_api_call *call)

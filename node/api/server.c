@@ -2,13 +2,30 @@
 #include "node/api/server.h"
 
 #include <limits.h>
+#include <string.h>
 
+#include "base/hex.h"
+#include "base/os_clock.h"
 #include "node/api/api.h"
+#include "node/config/secret_files.h"
+#include "rpc/server/tokens.h"
 
 static enum gn_err load_tokens(struct gn_rpc_server *s, char why[GN_WHY_MAX], const struct gn_node *n)
 {
-    char path[PATH_MAX];
-    enum gn_err err = gn_datadir_join(path, n->dir.path, "tokens.json");
+    char path[PATH_MAX], text[GN_DATADIR_TOKEN_MAX] = "";
+    uint8_t token[32];
+    const char *file = gn_config_text(n->config, GN_CONF_API_READ_TOKEN);
+    enum gn_err err = *file ? gn_secret_file_read_key(token, why, file, false) : GN_OK;
+    if (err)
+        return err;
+    if (*file)
+        gn_hex_encode(text, sizeof text, token, sizeof token);
+    if (strcmp(text, n->dir.token) == 0)
+        return gn_why_fail(why, GN_E_INVALID, "cannot use --api-read-token", file,
+                           "the token equals api.token, which has full access");
+    err = gn_datadir_join(path, n->dir.path, "tokens.json");
+    if (!err)
+        err = gn_tokens_configure(path, text, gn_os_clock_wall());
     if (!err)
         err = gn_rpc_server_load_tokens(s, path);
     return err ? gn_why_fail(why, err, "cannot read", path,

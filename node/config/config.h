@@ -1,4 +1,4 @@
-/* node/config/config.h - the settings of a node, which come from defaults, a profile, a file and command-line flags.
+/* node/config/config.h - the settings of a node, which are read from defaults, files, the environment and flags.
  *
  * Each setting is described once, as a row of the table in config.c. The options of `ghostnet run`, the help,
  * `config show` and `config check` are all derived from that table. Several threads may read a configuration as long
@@ -25,8 +25,16 @@ enum gn_config_key {
     GN_CONF_MAINLINE,
     GN_CONF_MAINLINE_BOOTSTRAP,
     GN_CONF_PUBLIC,
+    GN_CONF_IDENTITY,
+    GN_CONF_JOIN_SPACE,
+    GN_CONF_JOIN_FOLDER,
+    GN_CONF_FOLDER_PATH,
+    GN_CONF_FOUNDERS,
+    GN_CONF_EPHEMERAL,
     GN_CONF_API,
     GN_CONF_API_GROUP,
+    GN_CONF_API_TOKEN,
+    GN_CONF_API_READ_TOKEN,
     GN_CONF_API_TLS,
     GN_CONF_API_CERT,
     GN_CONF_API_KEY,
@@ -96,6 +104,7 @@ enum gn_config_source {
     GN_CONF_FROM_PROFILE,
     GN_CONF_FROM_FILE,
     GN_CONF_FROM_SAVED, /* The value is from limits.ini (node/config/saved_limits.h). */
+    GN_CONF_FROM_ENVIRONMENT,
     GN_CONF_FROM_FLAG,
 };
 

@@ -1,11 +1,11 @@
-/* node/config/setting_files.h - detects changes in the key, login and certificate files that the settings refer to. */
+/* node/config/setting_files.h - detects changes in the secret files and certificates that the settings refer to. */
 #ifndef GN_NODE_CONFIG_SETTING_FILES_H
 #define GN_NODE_CONFIG_SETTING_FILES_H
 
 #include "base/id.h"
 #include "node/config/config.h"
 
-#define GN_SETTING_FILES 4U
+#define GN_SETTING_FILES 8U
 
 struct gn_setting_files {
     struct {

@@ -3,8 +3,10 @@
 
 #include <ctype.h>
 #include <sodium.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/addr.h"
 #include "base/check.h"
@@ -12,6 +14,7 @@
 #include "base/os_file.h"
 #include "base/utf8.h"
 #include "base/why.h"
+#include "node/config/secret_files.h"
 #include "node/gateway/messages.h"
 #include <ghostnet/tls.h>
 
@@ -315,6 +318,44 @@ static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
     return err ? gn_why_fail(why, err, "cannot read the TURN credentials from", path, NULL) : GN_OK;
 }
 
+static enum gn_err check_key_file(char why[GN_WHY_MAX], const char *path, bool must_be_private)
+{
+    uint8_t key[32];
+    const enum gn_err err = *path ? gn_secret_file_read_key(key, why, path, must_be_private) : GN_OK;
+    sodium_memzero(key, sizeof key);
+    return err;
+}
+
+static enum gn_err check_tickets(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
+{
+    struct gn_kv_ticket ticket;
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; !err && i < gn_config_len(c, key); i++)
+        err = gn_secret_file_read_ticket(&ticket, why, gn_config_text_at(c, key, i), key == GN_CONF_JOIN_FOLDER);
+    gn_kv_ticket_wipe(&ticket);
+    return err;
+}
+
+static enum gn_err check_folder_paths(char why[GN_WHY_MAX], const struct gn_config *c)
+{
+    const size_t paths = gn_config_len(c, GN_CONF_FOLDER_PATH);
+    return paths >= gn_config_len(c, GN_CONF_JOIN_FOLDER)
+               ? GN_OK
+               : reject_value(why, "--join-folder", gn_config_text_at(c, GN_CONF_JOIN_FOLDER, paths),
+                              "expected a --folder-path DIR for each ticket");
+}
+
+bool gn_settings_is_unit_credential(const struct gn_config *c, enum gn_config_key key)
+{
+    static const char folder[] = "/run/credentials/";
+    for (size_t i = 0; gn_config_row(key)->type == GN_CONF_PATH && i < gn_config_len(c, key); i++) {
+        const char *path = gn_config_text_at(c, key, i);
+        if (strncmp(path, folder, strlen(folder)) == 0 && access(path, R_OK) != 0)
+            return !getenv("CREDENTIALS_DIRECTORY");
+    }
+    return false;
+}
+
 /* ---- Listening ports ---- */
 
 static bool is_any(const struct gn_addr *a)
@@ -400,6 +441,15 @@ static enum gn_err check_web(char why[GN_WHY_MAX], const struct gn_config *c, en
 
 enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
 {
+    if (gn_settings_is_unit_credential(c, key) ||
+        (key == GN_CONF_API_CERT && gn_settings_is_unit_credential(c, GN_CONF_API_KEY)))
+        return GN_OK;
+    if (key == GN_CONF_IDENTITY || key == GN_CONF_API_TOKEN || key == GN_CONF_API_READ_TOKEN)
+        return check_key_file(why, gn_config_text(c, key), key == GN_CONF_IDENTITY);
+    if (key == GN_CONF_JOIN_SPACE || key == GN_CONF_JOIN_FOLDER)
+        return check_tickets(why, c, key);
+    if (key == GN_CONF_FOLDER_PATH)
+        return check_folder_paths(why, c);
     if (key == GN_CONF_NETWORK_KEY)
         return check_secret(why, gn_config_text(c, key));
     if (key == GN_CONF_REQUIRE_KEY)

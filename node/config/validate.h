@@ -24,4 +24,8 @@ GN_MUST_CHECK enum gn_err gn_settings_check_start(char why[GN_WHY_MAX], const st
  * damaged by an editor. Errors from reading the file are passed on. */
 GN_MUST_CHECK enum gn_err gn_settings_read_secret(uint8_t **out, size_t *len, char why[GN_WHY_MAX], const char *path);
 
+/* Returns true if the setting names a credential of a systemd unit, and this process runs outside of the unit and
+ * cannot read the file. gn_settings_check skips such a setting. */
+bool gn_settings_is_unit_credential(const struct gn_config *c, enum gn_config_key key);
+
 #endif

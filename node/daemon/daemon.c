@@ -14,6 +14,7 @@
 #include "base/os_clock.h"
 #include "base/os_compat.h"
 #include "base/os_log.h"
+#include "node/api/declared.h"
 #include "node/api/server.h"
 #include "node/codes/codes.h"
 #include "node/daemon/https.h"
@@ -337,6 +338,8 @@ static enum gn_err serve(struct gn_daemon *d, char why[GN_WHY_MAX])
         err = open_codes(d, why);
     if (!err)
         err = watch_signals(d, why);
+    if (!err)
+        err = gn_api_declared_join(d->node, why);
     if (!err) {
         warn_about_folder(d->node);
         err = gn_node_start(d->node, why);

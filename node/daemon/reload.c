@@ -131,17 +131,17 @@ static bool can_apply(const struct gn_node *n, const struct gn_config *next, enu
 
 /* ---- Reading and comparing the settings ---- */
 
-/* Builds new settings from the original command-line flags, the saved limits and the configuration file. If the node
+/* Builds new settings from the original flags and environment, the saved limits and the configuration file. If the node
  * started without a file, config.ini in the data folder is used if it now exists. */
 static enum gn_err read_settings(const struct gn_node *n, struct gn_config *out, char why[GN_RELOAD_WHY_MAX])
 {
     char path[PATH_MAX], detail[GN_WHY_MAX] = "", saved_why[GN_CONF_EDIT_WHY_MAX] = "", *report = NULL;
     size_t report_len = 0;
+    const struct gn_config_value *values = n->config->values;
     enum gn_err err = gn_config_init(out);
     for (size_t k = 0; !err && k < GN_CONF_KEYS; k++)
-        for (size_t i = 0; n->config->values[k].source == GN_CONF_FROM_FLAG && !err && i < n->config->values[k].len;
-             i++)
-            err = gn_config_set(out, detail, (enum gn_config_key)k, n->config->values[k].texts[i], GN_CONF_FROM_FLAG);
+        for (size_t i = 0; !err && values[k].source >= GN_CONF_FROM_ENVIRONMENT && i < values[k].len; i++)
+            err = gn_config_set(out, detail, (enum gn_config_key)k, values[k].texts[i], values[k].source);
     if (!err)
         err = gn_datadir_join(path, n->dir.path, "config.ini");
     if (!err)

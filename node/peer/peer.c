@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/os_compat_file.h"
+#include "node/api/declared.h"
 #include "node/api/server.h"
 #include "node/node.h"
 #include "node/peer/fork.h"
@@ -245,6 +246,8 @@ static enum gn_err open_node(struct gn_peer *p, char why[GN_PEER_WHY_MAX], const
         return err;
     if (from->serve_api)
         err = gn_api_server_open(&p->api, why, p->node);
+    if (!err)
+        err = gn_api_declared_join(p->node, why);
     if (!err)
         err = gn_node_start(p->node, why);
     if (!err)

@@ -12,6 +12,7 @@
 #include "node/spaces/cipher.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/outgoing.h"
+#include "node/spaces/rekey.h"
 #include "node/spaces/watches.h"
 #include "overlay/msg/record.h"
 
@@ -33,6 +34,7 @@ struct gn_announce_space {
     struct gn_announce *announce;
     struct gn_replica *replica;
     struct gn_members *members;
+    struct gn_rekeying *rekeying;
     struct gn_watches *watches;
     bool leaving;
     struct gn_id topic; /* Id of the gossip topic in which the members find each other. */
@@ -58,6 +60,7 @@ struct gn_announce_space {
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define PLAIN_MAX (GN_GOSSIP_MESSAGE_MAX - NONCE - TAG)
+#define DEPARTURE "\x01" /* This message is too short for an entry, so earlier releases ignore it. */
 #define PAD_TO 256U
 _Static_assert(3U + GN_KV_GROUP_FIXED + 3U * GN_KV_GROUP_MAX + GN_KV_GROUP_BYTES <= PLAIN_MAX,
                "a group must fit into a message");
@@ -113,8 +116,12 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
     if (sealed.len < NONCE + TAG || sp->leaving || gn_id_eq(&message->publisher, gn_host_id(sp->announce->env->host)))
         return;
     derive_key(&key, sp, "ghostnet/1 v");
-    if (crypto_aead_xchacha20poly1305_ietf_decrypt(plain, &len, NULL, sealed.data + NONCE, sealed.len - NONCE, NULL, 0,
-                                                   sealed.data, key.b) == 0)
+    const bool is_valid =
+        crypto_aead_xchacha20poly1305_ietf_decrypt(plain, &len, NULL, sealed.data + NONCE, sealed.len - NONCE, NULL, 0,
+                                                   sealed.data, key.b) == 0;
+    if (is_valid && gn_slice_eq(gn_slice_of(plain, (size_t)len), gn_slice_str(DEPARTURE)))
+        (void)gn_rekeying_forget(sp->rekeying, &message->publisher);
+    else if (is_valid)
         store_gossiped_entries(sp, &message->publisher, gn_slice_of(plain, (size_t)len));
     sodium_memzero(&key, sizeof key);
 }
@@ -151,6 +158,12 @@ static enum gn_err publish_message(struct gn_announce_space *sp, struct gn_slice
                                                      key.b);
     sodium_memzero(&key, sizeof key);
     return gn_topics_publish(sp->announce->env->topics, &sp->topic, gn_slice_of(sealed, NONCE + (size_t)len));
+}
+
+void gn_announce_departure(struct gn_announce_space *sp)
+{
+    (void)!publish_message(sp,
+                           gn_slice_str(DEPARTURE)); /* After a failure, the members list this node as unreachable. */
 }
 
 struct gossip_batch {
@@ -584,7 +597,7 @@ void gn_announce_tick(struct gn_announce *a)
 }
 
 struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members,
-                                          const struct gn_first_sync *first_sync)
+                                          const struct gn_first_sync *first_sync, struct gn_rekeying *rekeying)
 {
     struct gn_announce_space *sp = gn_alloc_zeroed(a->env->alloc, 1, sizeof *sp);
     if (!sp)
@@ -597,6 +610,7 @@ struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_repli
     sp->announce = a;
     sp->replica = replica;
     sp->members = members;
+    sp->rekeying = rekeying;
     gn_list_push_back(&a->spaces, &sp->node);
     load_dht_cursor(sp);
     join_topic(sp);

@@ -17,6 +17,7 @@
 #include "rpc/api/spaces.h"
 
 struct gn_announce;
+struct gn_rekeying;
 struct gn_announce_space; /* The announcer's state for one space. */
 
 /* Creates the announcer, which borrows `env` and `store`. Returns NULL if there is no memory. */
@@ -31,7 +32,9 @@ void gn_announce_tick(struct gn_announce *a);
 
 /* Adds a space and joins its gossip topic. Borrows all arguments. Returns NULL if there is no memory. */
 struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members,
-                                          const struct gn_first_sync *first_sync);
+                                          const struct gn_first_sync *first_sync, struct gn_rekeying *rekeying);
+/* Publishes that this node will not return. The members that receive the message forget the node. */
+void gn_announce_departure(struct gn_announce_space *sp);
 /* Ends the space's watches and leaves its topic. Call this when the node leaves the space. */
 void gn_announce_leave(struct gn_announce_space *sp);
 /* Returns true if a DHT put for the space is still in progress. */

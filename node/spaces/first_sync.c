@@ -19,6 +19,7 @@ struct gn_first_sync {
     enum phase phase;
     bool is_leaving;
     gn_time_us opened_at;
+    size_t founders; /* See gn_first_sync_set_founders. */
     struct gn_list waiters;
     size_t waiters_len;
 };
@@ -120,6 +121,28 @@ bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, 
     return gn_kv_session_has_withheld(session);
 }
 
+/* ---- Founding a new space ---- */
+
+void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders)
+{
+    f->founders = founders < GN_MEMBERS_MAX ? founders : GN_MEMBERS_MAX;
+}
+
+/* Returns true if enough members have reported that they have never synced, and no member remains to be tried. */
+static bool have_founders_met(struct gn_first_sync *f)
+{
+    size_t met = 1;
+    gn_members_widen(f->members);
+    for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
+        const struct gn_member *m = gn_members_record_at(f->members, i);
+        if (m->synced_at ? !m->last.is_incomplete : m->is_active && m->reach == GN_MEMBER_REPORTED)
+            return false;
+        met += m->reach == GN_MEMBER_REACHED;
+    }
+    /* A member that has the data gets some time to appear, in case the fleet has more members than founders. */
+    return met >= f->founders && gn_os_clock_now() - f->opened_at > SILENCE;
+}
+
 /* ---- Waiting calls ---- */
 
 static void end_wait(struct waiter *w, enum gn_err err)
@@ -191,6 +214,8 @@ void gn_first_sync_tick(struct gn_first_sync *f)
     /* After a failure to save the state, the next tick tries again. */
     if (f->phase != COMPLETE && gn_members_have_completed(f->members))
         (void)!save_phase(f, COMPLETE);
+    if (f->phase == AWAITED && f->founders > 0 && have_founders_met(f) && save_phase(f, COMPLETE) == GN_OK)
+        GN_LOG(f->env->log, GN_LOG_INFO, "spaces.founded", GN_F_ID("space", &gn_replica_ticket(f->replica)->space));
     /* The callback of a finished call can cancel other calls, so the list is not iterated in place. */
     gn_list_init(&due);
     for (struct gn_list_node *n; (n = gn_list_first(&f->waiters));) {

@@ -24,6 +24,9 @@ void gn_first_sync_free(struct gn_first_sync *f); /* `f` may be NULL. No call ma
 GN_MUST_CHECK enum gn_err gn_first_sync_require(struct gn_first_sync *f);
 /* Records on disk that an incomplete replica may be used as it is. Does nothing if the replica is complete. */
 GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
+/* Also completes the replica when `founders` members, including this node, have met and are all incomplete, because the
+ * space is then new. At most GN_MEMBERS_MAX members are required. 0 turns this rule off. */
+void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders);
 /* A leaving replica reports itself as incomplete, so that two members that leave together do not rely on each other. */
 void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving);
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);

@@ -16,6 +16,8 @@ void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names);
 
 /* Returns the state of the replica, without touching the store. All fields are zero if this node is not a member. */
 struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const struct gn_id *space);
+/* Returns the module of first_sync.h for a space or folder, which is valid until the node leaves the space, or NULL. */
+struct gn_first_sync *gn_spaces_first_sync(const struct gn_spaces *s, const struct gn_id *space);
 /* Waits for the replica's first sync, as gn_first_sync_wait does. */
 void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req,
                                 bool gives_up);
@@ -63,6 +65,9 @@ void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const s
  * 1.5 seconds. Call this once, before gn_spaces_close. `s` may be NULL, and `done` may be called before this returns.
  */
 void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data);
+
+/* Asks the members of all spaces to forget this node. Call gn_spaces_close next, because a sync would undo that. */
+void gn_spaces_announce_departure(struct gn_spaces *s);
 
 /* Writes nothing, and finishes `call` like a write when `req->wait` replicas have stored all earlier writes of this
  * node. */

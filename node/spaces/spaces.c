@@ -179,6 +179,12 @@ struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const str
     return sp && !sp->reserved ? replica_state_of(sp) : (struct gn_api_replica_state){0};
 }
 
+struct gn_first_sync *gn_spaces_first_sync(const struct gn_spaces *s, const struct gn_id *space)
+{
+    const struct space *sp = find_space(s, space);
+    return sp ? sp->first_sync : NULL;
+}
+
 void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req,
                                 bool gives_up)
 {
@@ -540,7 +546,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->sync = sp->revocations ? gn_sync_add(s->sync, replica, sp->members, sp->revocations) : NULL;
     sp->rekeying = sp->sync ? gn_rekeying_new(s->epoch_server, replica, sp->members, on_rekeyed, sp) : NULL;
-    sp->announce = sp->rekeying ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync) : NULL;
+    sp->announce =
+        sp->rekeying ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync, sp->rekeying) : NULL;
     sp->writes = sp->announce ? gn_writes_add(s->writes, replica, sp->members, sp->pushes, sp->announce) : NULL;
     if (!sp->writes) {
         free_space(sp);
@@ -1110,6 +1117,12 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     if (!s->writes || !s->sync || !s->announce || !s->epoch_server)
         return GN_E_NO_MEMORY;
     return resume_spaces(s, why);
+}
+
+void gn_spaces_announce_departure(struct gn_spaces *s)
+{
+    GN_LIST_FOR (n, &s->spaces)
+        gn_announce_departure(GN_CONTAINER_OF(n, struct space, node)->announce);
 }
 
 void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data)

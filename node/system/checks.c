@@ -17,6 +17,7 @@
 #include "base/os_clock.h"
 #include "base/os_compat_socket.h"
 #include "base/units.h"
+#include "node/config/secret_files.h"
 #include "node/system/os_datadir.h"
 #include "transport/seal/seal.h"
 
@@ -149,8 +150,7 @@ void gn_machine_check_buffers(struct gn_machine_report *r)
 static bool others_may_read(const char *data_dir, const char *name)
 {
     char path[PATH_MAX];
-    struct stat st;
-    return gn_datadir_join(path, data_dir, name) == GN_OK && stat(path, &st) == 0 && (st.st_mode & 077) != 0;
+    return gn_datadir_join(path, data_dir, name) == GN_OK && gn_secret_file_is_exposed(path);
 }
 
 void gn_machine_check_folder(struct gn_machine_report *r, const char *data_dir)

@@ -20,6 +20,7 @@
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_random.h"
+#include "node/config/secret_files.h"
 
 #define SECRET_HEX 64U
 #define EPOCH_AHEAD_S 60U
@@ -194,51 +195,47 @@ enum gn_err gn_datadir_mark_moved(const struct gn_datadir *d)
     return err ? err : gn_os_file_write(path, text, sizeof text - 1, 0600);
 }
 
-static enum gn_err write_new_secret(uint8_t out[32], const char *path)
+static enum gn_err write_secret(const uint8_t secret[32], const char *path)
 {
     char text[SECRET_HEX + 2];
-    enum gn_err err = gn_os_random_fill(out, 32);
-    gn_hex_encode(text, sizeof text, out, 32);
+    gn_hex_encode(text, sizeof text, secret, 32);
     text[SECRET_HEX] = '\n';
-    if (!err)
-        err = gn_os_file_write(path, text, SECRET_HEX + 1, 0600);
+    const enum gn_err err = gn_os_file_write(path, text, SECRET_HEX + 1, 0600);
     sodium_memzero(text, sizeof text);
     return err;
 }
 
-/* Reads a 32-byte secret in hexadecimal from the file `name`, which only its owner may access. If the file is
- * missing, creates it with a random secret. */
+static enum gn_err write_new_secret(uint8_t out[32], const char *path)
+{
+    const enum gn_err err = gn_os_random_fill(out, 32);
+    return err ? err : write_secret(out, path);
+}
+
+/* Loads the secret in the folder's file `name`. A missing file gets the secret in the file `source`, or a random secret
+ * if `source` is empty. `source` also replaces a different token, but never an identity. */
 static enum gn_err load_or_make_secret(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], uint8_t out[32],
-                                       const char *name)
+                                       const char *name, const char *source)
 {
     char path[PATH_MAX];
-    uint8_t *data = NULL;
-    size_t len = 0;
-    struct stat st;
+    uint8_t stored[32];
+    const bool is_identity = strcmp(name, "identity.key") == 0;
     enum gn_err err = gn_datadir_join(path, d->path, name);
     if (err)
         return fail_datadir(why, err, "cannot use the data folder", d->path, "use a shorter path");
-    err = gn_os_file_read(gn_alloc_default(), &data, &len, path, 4096);
-    if (err == GN_E_NOT_FOUND) {
-        err = write_new_secret(out, path);
-        return err ? fail_datadir(why, err, "cannot write", path, "check the free disk space and the permissions")
-                   : GN_OK;
-    }
+    err = *source ? gn_secret_file_read_key(out, why, source, is_identity) : GN_OK;
     if (err)
-        return fail_datadir(why, err == GN_E_LIMIT ? GN_E_CORRUPT : err, "cannot read", path,
-                            "check the permissions and the disk of the data folder");
-    while (len > 0 && (data[len - 1] == '\n' || data[len - 1] == '\r'))
-        len--;
-    size_t got = 0;
-    if (len != SECRET_HEX || gn_hex_decode(out, 32, &got, (const char *)data, len) || got != 32)
-        err = fail_datadir(
-            why, GN_E_CORRUPT, "cannot parse", path,
-            "expected 64 hexadecimal digits. Restore the file from a backup, or remove it to generate a new secret");
-    else if (stat(path, &st) == 0 && (st.st_mode & 077) != 0)
-        err = fail_datadir(why, GN_E_PERMISSION, "other users can read", path, "restrict the file with chmod 600");
-    sodium_memzero(data, len);
-    gn_alloc_free(gn_alloc_default(), data);
-    return err;
+        return err;
+    err = gn_secret_file_read_key(*source ? stored : out, why, path, true);
+    const bool differs = !err && *source && sodium_memcmp(stored, out, sizeof stored) != 0;
+    sodium_memzero(stored, sizeof stored);
+    if (differs && is_identity)
+        return gn_why_fail(why, GN_E_REFUSED, "cannot use --identity", source,
+                           "the data folder belongs to a node with a different identity");
+    if (!differs && err != GN_E_NOT_FOUND)
+        return err;
+    why[0] = '\0';
+    err = *source ? write_secret(out, path) : write_new_secret(out, path);
+    return err ? fail_datadir(why, err, "cannot write", path, "check the free disk space and the permissions") : GN_OK;
 }
 
 static enum gn_err make_folder(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path)
@@ -266,6 +263,12 @@ enum gn_err gn_datadir_lock(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], 
 
 enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path)
 {
+    return gn_datadir_open_with(d, why, path, "", "");
+}
+
+enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path,
+                                 const char *identity_file, const char *token_file)
+{
     uint8_t token[32];
     enum gn_err err = make_folder(d, why, path);
     if (err)
@@ -282,9 +285,9 @@ enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], 
     if (!err)
         err = check_not_moved(d, why);
     if (!err)
-        err = load_or_make_secret(d, why, d->seed, "identity.key");
+        err = load_or_make_secret(d, why, d->seed, "identity.key", identity_file);
     if (!err)
-        err = load_or_make_secret(d, why, token, "api.token");
+        err = load_or_make_secret(d, why, token, "api.token", token_file);
     if (!err)
         gn_hex_encode(d->token, sizeof d->token, token, sizeof token);
     sodium_memzero(token, sizeof token);
@@ -295,12 +298,9 @@ enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], 
 
 enum gn_err gn_datadir_read_identity(uint8_t seed[32], char why[GN_DATADIR_WHY_MAX], const char *path)
 {
-    struct gn_datadir d = {.lock_fd = -1};
     char file[PATH_MAX];
-    if (gn_datadir_join(file, path, "identity.key") || (access(file, F_OK) != 0 && errno == ENOENT))
-        return GN_E_NOT_FOUND;
-    (void)snprintf(d.path, sizeof d.path, "%s", path);
-    return load_or_make_secret(&d, why, seed, "identity.key");
+    return gn_datadir_join(file, path, "identity.key") ? GN_E_NOT_FOUND
+                                                       : gn_secret_file_read_key(seed, why, file, true);
 }
 
 enum gn_err gn_datadir_replace_identity(const char *path)

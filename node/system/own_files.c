@@ -35,7 +35,7 @@ static bool find_setting_file(char out[PATH_MAX], const struct gn_config *c, enu
     if (type == GN_CONF_PORT) {
         path = strstr(path, GN_SPEC_FILE_PREFIX "/");
         path = path ? path + strlen(GN_SPEC_FILE_PREFIX) : "";
-    } else if (type != GN_CONF_PATH || key == GN_CONF_DASHBOARD_ROOT) {
+    } else if (type != GN_CONF_PATH || key == GN_CONF_DASHBOARD_ROOT || key == GN_CONF_FOLDER_PATH) {
         return false;
     }
     if (*path == '/')

@@ -64,7 +64,7 @@ struct gn_api_setting {
     const char *section;
     const char *name;
     const char *value;  /* The setting's value as text. It is empty if the setting is a secret. */
-    const char *source; /* Origin of the value: "default", "profile", "file", "saved" or "flag". */
+    const char *source; /* Origin of the value: "default", "profile", "file", "saved", "environment" or "flag". */
 };
 struct gn_api_settings {
     const struct gn_api_setting *items;

@@ -170,7 +170,9 @@ const struct gn_rpc_route gn_rpc_metrics_routes[] = {
      .media = "text/plain", .begin = begin_metrics},
     {GN_HTTP_GET, "/healthz", "Check that the node is running", .right = GN_RPC_RIGHT_NONE, .media = "text/plain",
      .begin = begin_healthz},
-    {GN_HTTP_GET, "/readyz", "Check that the node has joined the network. The status is 503 until then",
+    {GN_HTTP_GET, "/readyz",
+     "Check that the node has joined the network, and has synced the spaces and folders of its settings. The status is "
+     "503 until then",
      .right = GN_RPC_RIGHT_NONE, .media = "text/plain", .begin = begin_readyz},
     {.pattern = NULL},
 };

@@ -119,6 +119,22 @@ enum gn_err gn_tokens_add(struct gn_tokens *tokens, char text[GN_TOKEN_TEXT_MAX]
     return change_list(tokens, NULL, token, path);
 }
 
+enum gn_err gn_tokens_configure(const char *path, const char *text, gn_wall_s now)
+{
+    struct gn_tokens tokens;
+    struct gn_token token = {
+        .name = "(read-token)", .created = now, .read_only = true}; /* Users cannot choose this name. */
+    enum gn_err err = gn_tokens_load(&tokens, path);
+    if (err)
+        return err;
+    const struct gn_token *old = gn_tokens_by_name(&tokens, gn_slice_str(token.name));
+    gn_hash_256(&token.hash, gn_slice_str(text));
+    if (old ? !gn_id_eq(&old->hash, &token.hash) : *text != '\0')
+        err = change_list(&tokens, old, *text ? &token : NULL, path);
+    gn_tokens_fini(&tokens);
+    return err;
+}
+
 enum gn_err gn_tokens_remove(struct gn_tokens *tokens, const struct gn_token *token, const char *path)
 {
     return change_list(tokens, token, NULL, path);

@@ -55,6 +55,9 @@ void gn_tokens_fini(struct gn_tokens *tokens);
  * there are GN_TOKENS_MAX tokens, or a file error. */
 GN_MUST_CHECK enum gn_err gn_tokens_add(struct gn_tokens *tokens, char text[GN_TOKEN_TEXT_MAX], struct gn_token *token,
                                         const char *path);
+/* Stores `text` in the file at `path` as the read-only token of the settings, in place of the previous such token. An
+ * empty `text` only removes that token. Returns an error of gn_tokens_load or gn_tokens_add. */
+GN_MUST_CHECK enum gn_err gn_tokens_configure(const char *path, const char *text, gn_wall_s now);
 /* Removes `token`, which is an element of the list. Returns a file error if the change cannot be saved. */
 GN_MUST_CHECK enum gn_err gn_tokens_remove(struct gn_tokens *tokens, const struct gn_token *token, const char *path);
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
-#include "node/config/config.h"
+#include "node/config/environment.h"
 #include "tests/support/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -19,6 +19,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     enum gn_err err = gn_config_read_text(&c, "/f", data, size, errors);
     (void)fclose(errors);
     GN_CHECK((err == GN_E_INVALID) == (told[0] != '\0'));
+    char variable[8192], message[GN_WHY_MAX] = "";
+    (void)snprintf(variable, sizeof variable, "GHOSTNET_SET_%.*s", (int)size, size ? (const char *)data : "");
+    err = gn_config_read_environment(&c, message, (char *[]){variable, NULL});
+    GN_CHECK((err != GN_OK) == (message[0] != '\0'));
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {
         struct gn_config again;
         GN_CHECK(gn_config_init(&again) == GN_OK);

@@ -233,7 +233,7 @@ static void what_is_not_ours_is_refused_and_kept(void **state)
          "backup"},
         {"identity.key", "00000000000000000000000000000000000000000000000000000000000000000", 0600, GN_E_CORRUPT,
          "backup"},
-        {"identity.key", "0000000000000000000000000000000000000000000000000000000000000001", 0640, GN_E_PERMISSION,
+        {"identity.key", "0000000000000000000000000000000000000000000000000000000000000001", 0644, GN_E_PERMISSION,
          "chmod"},
         {"api.token", "0", 0600, GN_E_CORRUPT, "api.token"},
     };

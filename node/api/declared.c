@@ -1,0 +1,167 @@
+/* node/api/declared.c - joins spaces and folders from ticket files, with the operations of the control API. */
+#include "node/api/declared.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/api/api.h"
+#include "node/config/secret_files.h"
+#include "node/folders/folders.h"
+#include "node/spaces/first_sync.h"
+#include "node/spaces/reserve.h"
+#include "node/spaces/service.h"
+
+struct outcome {
+    bool is_known;
+    enum gn_err err;
+    char detail[GN_API_DETAIL_MAX];
+};
+
+/* A rejected join finishes immediately. The join of a folder otherwise finishes later, when `outcome` is NULL. */
+struct join_call {
+    struct gn_api_call call;
+    struct outcome *outcome;
+};
+
+static void on_join_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct join_call *j = GN_CONTAINER_OF(call, struct join_call, call);
+    (void)result;
+    if (!j->outcome) {
+        free(j);
+        return;
+    }
+    j->outcome->is_known = true;
+    j->outcome->err = err;
+    (void)snprintf(j->outcome->detail, sizeof j->outcome->detail, "%s", detail ? detail : "");
+}
+
+static bool has_synced_folder(struct gn_node *n, const struct gn_id *id)
+{
+    struct gn_id other;
+    struct gn_slice settings;
+    for (size_t i = 0; gn_spaces_reserved_at(n->spaces, &other, &settings, i); i++)
+        if (gn_id_eq(&other, id))
+            return true;
+    return false;
+}
+
+/* Returns true if a rekey has replaced the keys of the ticket since this node joined. */
+static bool is_superseded(struct gn_node *n, const struct gn_kv_ticket *ticket)
+{
+    struct gn_spaces_parts parts;
+    return !ticket->is_owner && gn_spaces_parts(n->spaces, &ticket->space, &parts) &&
+           ticket->epoch < gn_replica_ticket(parts.replica)->epoch;
+}
+
+/* `path` is NULL for a space. An existing folder gets only the ticket's permissions, so that it stays paused. */
+static enum gn_err apply_ticket(struct gn_node *n, struct outcome *out, const struct gn_kv_ticket *ticket,
+                                const char *path)
+{
+    char text[GN_SECRET_TICKET_MAX];
+    const struct gn_api_folder_add folder = {.path = path, .ticket = text};
+    const bool is_new_folder = path && !has_synced_folder(n, &ticket->space);
+    const enum gn_err err = path ? gn_folders_check_join(n->folders, out->detail, &ticket->space, &folder) : GN_OK;
+    if (err || is_superseded(n, ticket))
+        return err;
+    struct join_call *j = malloc(sizeof *j);
+    if (!j)
+        return GN_E_NO_MEMORY;
+    *j = (struct join_call){.call = {.finish = on_join_finished, .asker = n->spaces}, .outcome = out};
+    gn_secret_file_print_ticket(text, ticket, is_new_folder);
+    if (is_new_folder)
+        gn_folders_add(n->folders, &j->call, &folder);
+    else if (path)
+        gn_spaces_join(n->spaces, &j->call, &(struct gn_api_space_join){.ticket = text});
+    else
+        gn_api_space_join(n, &j->call, &(struct gn_api_space_join){.ticket = text});
+    sodium_memzero(text, sizeof text);
+    j->outcome = NULL;
+    if (out->is_known)
+        free(j);
+    return out->err;
+}
+
+static void await_first_sync(struct gn_node *n, const struct gn_kv_ticket *ticket)
+{
+    struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, &ticket->space);
+    const uint64_t founders = gn_config_number(n->config, GN_CONF_FOUNDERS);
+    GN_CHECK(first_sync && n->awaited_len < GN_ARRAY_LEN(n->awaited));
+    n->awaited[n->awaited_len++] = ticket->space;
+    /* A ticket that names a peer was issued by a node, so its space is not new. */
+    if (!ticket->is_owner || ticket->peers_len > 0 || !gn_first_sync_state(first_sync).incomplete)
+        return;
+    gn_first_sync_set_founders(first_sync, (size_t)founders);
+    if (founders == 0)
+        GN_LOG(
+            &n->log, GN_LOG_WARN, "spaces.unfounded", GN_F_ID("space", &ticket->space),
+            GN_F_STR("advice", "the node waits for a member that has the data. If the space is new, set --founders"));
+}
+
+static enum gn_err join_from_file(struct gn_node *n, char why[GN_WHY_MAX], const char *file, const char *path)
+{
+    struct gn_kv_ticket ticket;
+    struct outcome outcome = {0};
+    enum gn_err err = gn_secret_file_read_ticket(&ticket, why, file, path != NULL);
+    if (err)
+        return err;
+    err = apply_ticket(n, &outcome, &ticket, path);
+    if (err)
+        (void)snprintf(why, GN_WHY_MAX, "cannot join with the ticket in %.200s: %.260s", file,
+                       *outcome.detail ? outcome.detail : gn_err_text(err));
+    else
+        await_first_sync(n, &ticket);
+    gn_kv_ticket_wipe(&ticket);
+    return err;
+}
+
+enum gn_err gn_api_declared_join(struct gn_node *n, char why[GN_WHY_MAX])
+{
+    char path[GN_CONF_PATH_MAX];
+    const struct gn_config *c = n->config;
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; !err && i < gn_config_len(c, GN_CONF_JOIN_SPACE); i++)
+        err = join_from_file(n, why, gn_config_text_at(c, GN_CONF_JOIN_SPACE, i), NULL);
+    for (size_t i = 0; !err && i < gn_config_len(c, GN_CONF_JOIN_FOLDER); i++) {
+        const char *given = gn_config_text_at(c, GN_CONF_FOLDER_PATH, i);
+        err = gn_config_resolve_path(path, ".", given);
+        err = err ? gn_why_fail(why, err, "cannot use --folder-path", given, NULL)
+                  : join_from_file(n, why, gn_config_text_at(c, GN_CONF_JOIN_FOLDER, i), path);
+    }
+    return err;
+}
+
+/* ---- Readiness ---- */
+
+struct file_check {
+    const struct gn_id *id;
+    bool lacks_files;
+};
+
+static void check_folder_files(void *data, const struct gn_api_folder *folder, enum gn_folders_state state)
+{
+    struct file_check *check = data;
+    if (gn_id_eq(&folder->id, check->id))
+        check->lacks_files =
+            state != GN_FOLDERS_SYNCED && state != GN_FOLDERS_ALONE && gn_id_is_zero(&folder->blocked_by);
+}
+
+static bool is_replica_ready(struct gn_node *n, const struct gn_id *id)
+{
+    const struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, id);
+    struct file_check check = {.id = id};
+    if (!first_sync)
+        return false;
+    const struct gn_api_replica_state state = gn_first_sync_state(first_sync);
+    gn_folders_visit(n->folders, check_folder_files, &check);
+    return (!state.incomplete || state.offline) && !gn_spaces_state(n->spaces, id).damaged && !check.lacks_files;
+}
+
+bool gn_api_declared_are_ready(struct gn_node *n)
+{
+    for (size_t i = n->awaited_len; i-- > 0;)
+        if (is_replica_ready(n, &n->awaited[i]))
+            n->awaited[i] = n->awaited[--n->awaited_len];
+    return n->awaited_len == 0;
+}

@@ -1,0 +1,110 @@
+"""declared.py - nodes that take their settings from the environment, and their secrets and memberships from files."""
+import http.client
+import os
+from pathlib import Path
+
+from libswarm import Node, Swarm, check, extended, main, run, wait_for
+
+
+def create_secrets(swarm: Swarm, *kinds: str) -> Path:
+    keys = Path(swarm.dir, "keys")
+    check(run("secrets", str(keys), *kinds).returncode == 0, "the secrets are created")
+    return keys
+
+
+def start(swarm: Swarm, index: int, **settings: object) -> Node:
+    variables = {f"GHOSTNET_SET_{name.upper()}": str(value) for name, value in settings.items()}
+    return Node(swarm, index, env=os.environ | variables).start().wait_ready()
+
+
+def output(node: Node, *args: str) -> str:
+    result = node.cli(*args)
+    check(result.returncode == 0, f"{args}: {result.stderr!r}")
+    return result.stdout.decode()
+
+
+def status_with(node: Node, token: Path, target: str) -> int:
+    connection = http.client.HTTPConnection(node.api.removeprefix("http://"))
+    connection.request("GET", target, headers={"Authorization": f"Bearer {token.read_text()}"})
+    return connection.getresponse().status
+
+
+def is_ready(node: Node) -> bool:
+    return node.ask("GET", "/readyz")[0] == 200
+
+
+def secrets_from_files_are_used_and_checked() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm)
+        contents = {file: file.read_text() for file in keys.iterdir()}
+        check(contents == {file: file.read_text() for file in create_secrets(swarm).iterdir()}, "a second run changes nothing")
+        for file in contents:
+            file.chmod(0o440)
+        node = start(swarm, 0, identity=keys / "identity.key", api_token=keys / "api.token", api_read_token=keys / "read.token")
+        statuses = [status_with(node, keys / token, target) for token in ("api.token", "read.token") for target in ("/metrics", "/v1/tokens")]
+        check(statuses == [200, 200, 200, 403], f"the tokens have their permissions: {statuses}")
+        check(output(node, "config", "reload") == "", "a reload keeps the environment")
+        check("(environment)" in output(node, "config", "show", "identity"), "the source is named")
+        node.stop()
+        node = start(swarm, 0)
+        check(status_with(node, keys / "read.token", "/metrics") == 401, "the token ends with its setting")
+        node.stop()
+        (keys / "identity.key").chmod(0o444)
+        for option, file, code, text in (("--identity", "identity.key", 6, b"other users can read"),
+                                         ("--identity", "read.token", 6, b"a different identity"),
+                                         ("--api-read-token", "api.token", 2, b"full access"),
+                                         ("--join-space", "api.token", 2, b"invalid ticket"),
+                                         ("--join-folder", "read.ticket", 2, b"invalid ticket")):
+            result = node.cli("run", "--listen", "127.0.0.1:0", option, str(keys / file))
+            check(result.returncode == code and text in result.stderr, f"{option} {file}: {result}")
+
+
+@extended
+def a_fleet_founds_its_space_and_folder_only_once() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space", "folder")
+        seed, = swarm.start(1)
+
+        def member(index: int, right: str, **settings: object) -> Node:
+            return start(swarm, index, bootstrap=seed.address, join_space=keys / f"{right}.ticket", founders=2,
+                         join_folder=keys / f"folder-{right}.ticket", folder_path=f"{swarm.dir}/files{index}", **settings)
+
+        owner, writer = member(1, "owner"), member(2, "write")
+        wait_for("the new fleet", lambda: is_ready(owner) and is_ready(writer), 60)
+        folder = writer.json("GET", "/v1/folders")["folders"][0]["id"]
+        output(writer, "kv", "put", "fleet/colour", "blue", "--wait", "2")
+        Path(swarm.dir, "files2/note").write_text("text")
+        wait_for("the file", Path(swarm.dir, "files1/note").exists, 60)
+        writer.stop()
+        owner.stop()
+
+        owner = member(3, "owner")
+        check(owner.cli("kv", "space", "wait", "fleet", "--timeout", "6s").returncode != 0 and not is_ready(owner),
+              "an owner with an empty data folder waits for the data")
+        writer = member(2, "write")
+        wait_for("the new owner", lambda: is_ready(owner), 60)
+        check(output(owner, "kv", "get", "fleet/colour") == "blue", "a ready node has the keys")
+        check(Path(swarm.dir, "files3/note").exists(), "a ready node has the files")
+
+        output(writer, "folder", "pause", folder)
+        writer.stop()
+        check(member(2, "write").json("GET", "/v1/folders")["folders"][0]["state"] == "paused", "a start does not resume a folder")
+
+
+@extended
+def members_forget_an_ephemeral_node_when_it_stops() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space")
+        owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=2)
+        guest = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address, ephemeral="yes")
+        wait_for("the new fleet", lambda: is_ready(guest), 60)
+        output(guest, "kv", "put", "fleet/last", "words")
+        check(guest.id in output(owner, "kv", "space", "members", "fleet", "--json"), "a running node is listed")
+        guest.stop()
+        wait_for("the departure", lambda: guest.id not in output(owner, "kv", "space", "members", "fleet", "--json"))
+        check(output(owner, "kv", "get", "fleet/last") == "words", "the last write has arrived")
+
+
+if __name__ == "__main__":
+    main(secrets_from_files_are_used_and_checked, a_fleet_founds_its_space_and_folder_only_once,
+         members_forget_an_ephemeral_node_when_it_stops)
