@@ -6,7 +6,7 @@
  *
  * The notes "admissions", "admissions.1" and so on add to those rows, for the members that were invited or never met:
  *
- *   format 1 u8 | for each such member: id 32 | listed u64 | invitation 16 | label 32, both padded with zeros
+ *   format 1 u8 | for each such member: a record of admission.h
  */
 #include "node/spaces/roster.h"
 
@@ -16,26 +16,25 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/os_clock.h"
-#include "base/utf8.h"
+#include "node/spaces/admission.h"
 #include "node/spaces/older.h"
 
 #define NOTE "roster"
 #define NOTE_FORMAT 2U
 #define ADMISSIONS "admissions"
 #define ADMISSIONS_FORMAT 1U
-#define ADMISSION_ROW (GN_ID_BYTES + 56U)
 #define NOTE_ROWS 512U
 #define NOTE_NAME_MAX 32U
 #define STORED_OLDER 2U /* The stored flag for GN_KV_RELEASE_OLDER. */
 /* Release 0.2.0 recorded only whether an invitation was for one device or for several. */
 #define STORED_INVITED_ALONE 128U
 #define STORED_INVITED_GROUP 256U
-#define NOTE_BYTES (HEADER + NOTE_ROWS * ADMISSION_ROW)
+#define NOTE_BYTES (HEADER + NOTE_ROWS * GN_ADMISSION_BYTES)
 #define HEADER (1U + GN_ID_BYTES)
 #define ROW (2U * GN_ID_BYTES + 18U)
 #define SAVE_AFTER_MS 60000U /* The last contact with a lost member is saved if it is newer by this much. */
 
-_Static_assert(ROW <= ADMISSION_ROW && NOTE_BYTES <= GN_SPACE_INFO_MAX, "the rows must fit into a note");
+_Static_assert(ROW <= GN_ADMISSION_BYTES && NOTE_BYTES <= GN_SPACE_INFO_MAX, "the rows must fit into a note");
 
 struct gn_roster {
     const struct gn_spaces_env *env;
@@ -189,14 +188,10 @@ static enum gn_err save_admissions(struct gn_roster *r, uint8_t *bytes, size_t f
     gn_writer_u8(&w, ADMISSIONS_FORMAT);
     for (size_t i = first; i < gn_roster_len(r) && i < first + NOTE_ROWS; i++) {
         const struct gn_member *m = gn_roster_at(r, i);
-        if (m->first_ms > 0 && !*m->invitation.id)
-            continue;
-        gn_writer_bytes(&w, m->id.b, GN_ID_BYTES);
-        gn_writer_u64(&w, m->listed_ms);
-        gn_writer_bytes(&w, m->invitation.id, sizeof m->invitation.id - 1U);
-        gn_writer_bytes(&w, m->invitation.label, sizeof m->invitation.label - 1U);
+        if (m->first_ms == 0 || *m->invitation.id)
+            gn_admission_encode(&w, &(struct gn_admission){m->id, m->listed_ms, m->invitation});
     }
-    GN_CHECK(!w.overflow && w.len % ADMISSION_ROW == 1U);
+    GN_CHECK(!w.overflow && w.len % GN_ADMISSION_BYTES == 1U);
     return gn_replica_set_urgent_note(r->replica, name_note(name, ADMISSIONS, first), gn_slice_of(bytes, w.len));
 }
 
@@ -269,32 +264,22 @@ static bool load_row(struct gn_roster *r, struct gn_slice row)
     return true;
 }
 
-static void read_padded_text(struct gn_reader *in, char *out, size_t cap)
-{
-    gn_reader_copy(in, out, cap - 1U);
-    if (!gn_utf8_is_text((const uint8_t *)out, strlen(out)))
-        memset(out, 0, cap);
-}
-
 static void load_admissions(struct gn_roster *r, size_t first)
 {
     char name[NOTE_NAME_MAX];
     struct gn_slice note;
     struct gn_reader in;
-    struct gn_id id;
+    struct gn_admission admission;
     if (gn_replica_note(r->replica, &note, name_note(name, ADMISSIONS, first)) || note.len == 0 ||
         note.data[0] != ADMISSIONS_FORMAT)
         return;
-    for (size_t at = 1; at + ADMISSION_ROW <= note.len; at += ADMISSION_ROW) {
-        gn_reader_init(&in, gn_slice_of(note.data + at, ADMISSION_ROW));
-        gn_reader_copy(&in, id.b, GN_ID_BYTES);
-        struct gn_member *m = gn_roster_find(r, &id);
+    gn_reader_init(&in, gn_slice_of(note.data + 1, note.len - 1U));
+    while (gn_admission_decode(&admission, &in)) {
+        struct gn_member *m = gn_roster_find(r, &admission.member);
         if (!m)
             continue;
-        m->listed_ms = gn_reader_u64(&in);
-        read_padded_text(&in, m->invitation.id, sizeof m->invitation.id);
-        read_padded_text(&in, m->invitation.label, sizeof m->invitation.label);
-        m->invitation.kind = *m->invitation.id ? GN_API_ADMISSION_INVITATION : GN_API_ADMISSION_UNKNOWN;
+        m->listed_ms = admission.listed_ms;
+        m->invitation = admission.invitation;
     }
 }
 
