@@ -237,6 +237,12 @@ struct gn_peer_rekey {
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_rekey(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                         struct gn_peer_member ***members, const char *space,
                                                         const struct gn_peer_rekey *rekey);
+/* Works like gn_peer_space_rekey, and also gives the key to each member whose `first_seen` is at most the Unix time
+ * `joined_before`. This keeps the members that share a ticket with a removed device. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_rekey_keeping(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                                struct gn_peer_member ***members, const char *space,
+                                                                const struct gn_peer_rekey *rekey,
+                                                                uint64_t joined_before);
 /* Returns the known members of `space` in `*members`, as a NULL-terminated array of pointers that the caller frees. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_members(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                           struct gn_peer_member ***members, const char *space);

@@ -17,6 +17,7 @@ _Static_assert((int)GN_PEER_MEMBER_CURRENT == GN_API_REKEY_MEMBER &&
 
 struct peer_lists {
     const char *const *without, *const *with;
+    uint64_t joined_before;
 };
 
 static void *copy_rekey_members(struct gn_peer_op *op, const void *result)
@@ -71,6 +72,7 @@ static void begin_rekey(struct gn_peer_op *op)
     struct gn_id *with = without + GN_API_REKEY_MEMBERS_MAX;
     struct gn_api_rekey request = {.without = without,
                                    .keep = with,
+                                   .joined_before = lists->joined_before,
                                    .exact = flags & GN_PEER_REKEY_EXACT,
                                    .dry_run = flags & GN_PEER_REKEY_DRY_RUN,
                                    .force = flags & GN_PEER_REKEY_FORCE};
@@ -87,13 +89,20 @@ static void begin_rekey(struct gn_peer_op *op)
 enum gn_err gn_peer_space_rekey(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_member ***members,
                                 const char *space, const struct gn_peer_rekey *rekey)
 {
+    return gn_peer_space_rekey_keeping(peer, why, members, space, rekey, 0);
+}
+
+enum gn_err gn_peer_space_rekey_keeping(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                        struct gn_peer_member ***members, const char *space,
+                                        const struct gn_peer_rekey *rekey, uint64_t joined_before)
+{
     static const struct gn_peer_op_type type = {
         .failure = "cannot rekey the space", .begin = begin_rekey, .copy_result = copy_rekey_members};
     void *result = NULL;
     *members = NULL;
     if (!rekey)
         return gn_peer_explain(why, GN_E_INVALID, type.failure, space, "expected a struct gn_peer_rekey");
-    struct peer_lists lists = {rekey->without, rekey->with};
+    struct peer_lists lists = {rekey->without, rekey->with, joined_before};
     const enum gn_err err = gn_peer_op_run(
         peer, why, &result, &type,
         &(struct gn_peer_args){.subject = space, .space = space, .number = rekey->flags, .pointer = &lists});

@@ -196,6 +196,35 @@ static void a_revoked_writer_cannot_write_and_its_entries_stay_until_they_are_er
     free(after);
 }
 
+static void a_rekey_keeps_the_members_that_joined_before_a_time(void **state)
+{
+    struct rig *r = *state;
+    struct gn_peer *members[] = {open_peer("two", "127.0.0.1:0"), open_peer("three", "127.0.0.1:0")};
+    struct gn_peer_member **known = NULL, **plan = NULL;
+    char *ticket = NULL, joined[GN_PEER_KEY_MAX];
+    ASSERT_OK(gn_peer_space_ticket(r->one, r->why, &ticket, r->space, GN_PEER_WRITE, "pods"));
+    for (size_t i = 0; i < 2; i++)
+        ASSERT_OK(gn_peer_space_join(members[i], r->why, joined, ticket));
+    free(ticket);
+    for (unsigned ms = 0; !known || !known[0] || !known[1] || !*known[0]->name || !*known[1]->name; ms += 10) {
+        assert_true(ms < PATIENCE_MS);
+        (void)usleep(10000);
+        free(known);
+        ASSERT_OK(gn_peer_space_members(r->one, r->why, &known, r->space));
+    }
+    const struct gn_peer_rekey rekey = {.without = (const char *[]){known[0]->id, NULL},
+                                        .flags = GN_PEER_REKEY_DRY_RUN};
+    for (unsigned earlier = 0; earlier < 2; earlier++) {
+        ASSERT_OK(gn_peer_space_rekey_keeping(r->one, r->why, &plan, r->space, &rekey, known[1]->first_seen - earlier));
+        const struct gn_peer_member *other = plan[0]->state == GN_PEER_MEMBER_REMOVED ? plan[1] : plan[0];
+        assert_int_equal(other->state, earlier ? GN_PEER_MEMBER_UNCONFIRMED : GN_PEER_MEMBER_CURRENT);
+        free(plan);
+    }
+    free(known);
+    for (size_t i = 0; i < 2; i++)
+        ASSERT_OK(gn_peer_close(members[i]));
+}
+
 static void conditions_and_invalid_arguments_are_reported(void **state)
 {
     struct rig *r = *state;
@@ -472,6 +501,7 @@ int main(void)
         TEST(keys_replicate_and_a_watch_resumes_at_its_cursor),
         TEST(a_losing_write_is_flagged_listed_and_dismissed),
         TEST(a_revoked_writer_cannot_write_and_its_entries_stay_until_they_are_erased),
+        TEST(a_rekey_keeps_the_members_that_joined_before_a_time),
         TEST(conditions_and_invalid_arguments_are_reported),
         TEST(a_slow_watcher_and_a_paged_listing_see_every_key),
         TEST(a_held_key_is_deleted_when_it_is_released),
