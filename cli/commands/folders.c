@@ -13,6 +13,7 @@
 #include "cli/commands/invite.h"
 #include "cli/commands/members.h"
 #include "cli/commands/reach.h"
+#include "cli/commands/rekey.h"
 #include "cli/commands/same_path.h"
 #include "overlay/spaces/ticket.h"
 
@@ -43,8 +44,12 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
         json_decref(body);
     else
         code = gn_cli_folder_post(cli, "/v1/folders", body ? gn_cli_with_path(body, path) : NULL, &answer);
-    if (code)
+    if (!code && ticket)
+        code = gn_cli_rekey_check_join(cli, gn_cli_text(answer, "id"));
+    if (code) {
+        json_decref(answer);
         return code;
+    }
     const char *id = gn_cli_text(answer, "id");
     gn_cli_sanitize(shown, sizeof shown, gn_cli_text(answer, "path"));
     if (cli->json)

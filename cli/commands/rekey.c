@@ -12,6 +12,8 @@
 #include "cli/commands/folder_id.h"
 #include "cli/commands/prompt.h"
 
+#define JOIN_TIMEOUT_MS 2000U
+#define JOIN_POLL_US 20000U
 #define REQUEST_TIMEOUT GN_SECONDS(120)
 #define NAME_MAX_SHOWN 160U
 
@@ -162,6 +164,47 @@ json_t *gn_cli_rekey_state(struct gn_cli *cli, const char *collection, const cha
             (void)json_array_remove(members, i);
     gn_cli_rekey_label_roles(cli, count_members(report, "pending") > 0 ? members : NULL, id);
     return report;
+}
+
+static bool has_reached_member(const json_t *folder)
+{
+    const json_t *members = json_object_get(folder, "members");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i), *silence = json_object_get(m, "last_contact_ms");
+        if (has_flag(m, "reached") || (json_is_number(silence) && json_number_value(silence) < JOIN_TIMEOUT_MS))
+            return true;
+    }
+    return false;
+}
+
+/* A refusal counts only at the deadline, because it may be the response to this node's previous ticket. */
+int gn_cli_rekey_check_join(struct gn_cli *cli, const char *id)
+{
+    bool is_refused = false;
+    char target[GN_ID_TEXT_LEN + 32];
+    const gn_time_us deadline = gn_os_clock_now() + GN_MS(JOIN_TIMEOUT_MS);
+    (void)snprintf(target, sizeof target, "/v1/folders/%s", id);
+    for (; gn_os_clock_now() < deadline; (void)usleep(JOIN_POLL_US)) {
+        json_t *folder = NULL;
+        const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target},
+                                        REQUEST_TIMEOUT, NULL, &folder);
+        if (code)
+            return code;
+        json_t *report = gn_cli_rekey_state(cli, "folders", id);
+        is_refused = has_flag(report, "removed");
+        const bool is_accepted = !is_refused && has_reached_member(folder);
+        json_decref(report);
+        json_decref(folder);
+        if (is_accepted)
+            return GN_EXIT_DONE;
+    }
+    if (is_refused)
+        return gn_cli_fail(
+            GN_EXIT_REFUSED,
+            "the members refuse this node, because the folder was rekeyed without this device, or after the ticket "
+            "was issued. Join with a new ticket, or ask the owner for 'rekey --with'");
+    gn_cli_say(cli, "no member has accepted the ticket yet. The node keeps trying");
+    return GN_EXIT_DONE;
 }
 
 void gn_cli_rekey_print_status(struct gn_cli *cli, const char *collection, const char *id, const char *prefix)

@@ -131,7 +131,8 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
             wait_for(f"the member in {route}", lambda: states(owner.json("GET", route)) == expected, 20)
         joined = clone.cli("kv", "space", "join", tickets[1])  # The lost device still syncs until it learns of the rekey.
         check(joined.returncode in (0, 6), joined)
-        say(clone, "folder", "join", tickets[0], copy.root)
+        joined = clone.cli("folder", "join", tickets[0], copy.root)
+        check(joined.returncode in (0, 6), joined)
         for m in (laptop, copy):
             m.node.cli("kv", "put", "--space", space, "early-key", "stolen")  # This fails once the node knows of the rekey.
             m.node.ask("PUT", f"/v1/kv/{space}/pushed?wait=3&timeout=1", b"stolen", {"Content-Type": "application/octet-stream"})
@@ -149,6 +150,7 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
             wait_for("the cause", lambda: "rekeyed" in m.reach("blocked")["detail"], 20)
             check("rekeyed" in say(m.node, "kv", "space", "list", "--json"), "the space does not name the cause")
         say(clone, "kv", "space", "join", tickets[1], code=6)
+        say(clone, "folder", "join", tickets[0], copy.root, code=6)
         check("rekeyed without this node" in lost.cli("doctor").stdout.decode(), "the doctor does not name the cause")
         for node in (owner, member):
             check([get(node, space, key) for key in ("early-key", "laptop", "pushed")] == ["early-value", "kept", None], "a wrong value")
