@@ -460,6 +460,7 @@ static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
                                      .limits = n->limits,
                                      .budget = n->budget,
                                      .trace = gn_traversal_trace(n->reach),
+                                     .names = n->names,
                                      .never = n->dir.path,
                                      .guard = n->guard,
                                      .alloc = n->alloc,

@@ -270,7 +270,7 @@ static int cmd_network_rotate_key(struct gn_cli *cli)
 
 static const struct gn_cli_option rotate_key_options[] = {
     {"without", 0, "PEER", "lock this peer out; can be repeated"},
-    {"with", 0, "PEER", "also give the key to this peer, which has no name; can be repeated"},
+    {"with", 0, "PEER", "also give the key to this peer, which the plan omits; can be repeated"},
     {"dry-run", 0, NULL, "only show who would get the key"},
     {"yes", 'y', NULL, "do not ask for confirmation"},
     {"force", 0, NULL, "leave behind a server, a running member, or a member that lacks a rekey"},

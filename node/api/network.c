@@ -12,6 +12,8 @@
 #include "node/api/rekey.h"
 #include "node/rotation/plan.h"
 #include "node/rotation/sender.h"
+#include "node/spaces/epochs.h"
+#include "node/spaces/service.h"
 
 #define DEFAULT_TIMEOUT_S 10U
 #define REMOVALS_SHOWN 4U
@@ -22,8 +24,14 @@ struct roster {
     const struct gn_key_set *removed;
     struct gn_api_rotation_member *items;
     size_t len, cap;
+    size_t requested_len; /* The number of items, at the start, that the request lists. */
     enum gn_err err;
 };
+
+static bool is_removed_here(const struct roster *r, const struct gn_id *id)
+{
+    return gn_key_set_has(r->removed, id) || gn_names_is_removed(r->node->names, id);
+}
 
 /* Adds a peer with the given state, unless the roster has that peer already. Returns NULL for this node's id, and after
  * an error. */
@@ -39,8 +47,7 @@ static struct gn_api_rotation_member *add_to_roster(struct roster *r, const stru
         return NULL;
     const struct gn_slice name = gn_names_of(r->node->names, id);
     struct gn_api_rotation_member *m = &r->items[r->len++];
-    *m = (struct gn_api_rotation_member){.id = *id,
-                                         .state = gn_key_set_has(r->removed, id) ? GN_API_ROTATION_REMOVED : state};
+    *m = (struct gn_api_rotation_member){.id = *id, .state = is_removed_here(r, id) ? GN_API_ROTATION_REMOVED : state};
     if (name.len > 0)
         (void)snprintf(m->name, sizeof m->name, "%.*s", (int)name.len, (const char *)name.data);
     return m;
@@ -67,6 +74,35 @@ static void add_known_servers(struct roster *r, const struct gn_traversal_status
     }
 }
 
+/* Leaves out the devices that an owner of the space has removed with `access remove`. Only an owner whose own rotation
+ * this node would accept has that authority. */
+static void follow_owners_removals(void *roster, const char *kind, const struct gn_api_rekey_report *report)
+{
+    struct roster *r = roster;
+    const struct gn_names *names = r->node->names;
+    struct gn_spaces_parts parts;
+    struct gn_id owner;
+    (void)kind;
+    if (!gn_spaces_parts(r->node->spaces, &report->space, &parts))
+        return;
+    for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++) {
+        if (m->role != GN_API_REKEY_OWNER || !gn_names_find_peer(names, &owner, gn_names_of(names, &m->id)) ||
+            is_removed_here(r, &owner))
+            continue;
+        for (size_t i = r->requested_len; i < r->len; i++)
+            if (gn_epochs_is_removed_by(gn_replica_writers(parts.replica)->epochs, &r->items[i].id, &owner))
+                r->items[i].state = GN_API_ROTATION_REMOVED;
+    }
+}
+
+static bool is_locked_out(const struct roster *r, const struct gn_id *id)
+{
+    for (size_t i = 0; i < r->len; i++)
+        if (gn_id_eq(&r->items[i].id, id))
+            return r->items[i].state == GN_API_ROTATION_REMOVED;
+    return is_removed_here(r, id);
+}
+
 /* A member without the new network key can no longer learn of a rekey, but can still reach the removed device. */
 static void add_exposed_members(void *roster, const char *kind, const struct gn_api_rekey_report *report)
 {
@@ -75,7 +111,7 @@ static void add_exposed_members(void *roster, const char *kind, const struct gn_
     bool needs_rekey = false;
     (void)kind;
     for (const struct gn_api_rekey_member *m = report->members; m < end; m++)
-        needs_rekey |= m->state != GN_API_REKEY_REMOVED && gn_key_set_has(r->removed, &m->id);
+        needs_rekey |= m->state != GN_API_REKEY_REMOVED && is_locked_out(r, &m->id);
     for (const struct gn_api_rekey_member *m = report->members; m < end; m++) {
         const bool is_exposed = m->state == GN_API_REKEY_PENDING || (needs_rekey && m->state == GN_API_REKEY_MEMBER);
         struct gn_api_rotation_member *peer =
@@ -100,6 +136,7 @@ static enum gn_err fill_roster(struct roster *r, struct gn_node *n, const struct
         add_to_roster(r, &req->without[i], GN_API_ROTATION_REMOVED);
     for (size_t i = 0; i < req->recipients_len; i++)
         add_to_roster(r, &req->recipients[i], GN_API_ROTATION_READY);
+    r->requested_len = r->len;
     for (struct gn_slice rest = gn_names_entries(n->names); gn_names_next(&entry, &rest);)
         if (entry.kind == GN_API_NAME_PEER)
             add_to_roster(r, &entry.id, req->dry_run ? GN_API_ROTATION_READY : GN_API_ROTATION_SKIPPED);
@@ -110,7 +147,8 @@ static enum gn_err fill_roster(struct roster *r, struct gn_node *n, const struct
             add_to_roster(r, &peers[i].contact.id, GN_API_ROTATION_UNKNOWN);
     add_known_servers(r, &reach);
     free(peers);
-    const enum gn_err err = gn_api_rekey_visit(n, add_exposed_members, r);
+    enum gn_err err = gn_api_rekey_visit(n, follow_owners_removals, r);
+    err = err ? err : gn_api_rekey_visit(n, add_exposed_members, r);
     return err ? err : r->err;
 }
 
@@ -131,7 +169,7 @@ static const char *apply_removals(struct gn_key_set *removed, const struct gn_no
             return "cannot remove more than 256 devices from one network";
     }
     for (size_t i = 0; i < req->recipients_len; i++)
-        if (gn_key_set_has(removed, &req->recipients[i]))
+        if (gn_key_set_has(removed, &req->recipients[i]) || gn_names_is_removed(n->names, &req->recipients[i]))
             return "a removed device cannot be a recipient of the network key";
     return NULL;
 }

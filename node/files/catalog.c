@@ -9,6 +9,7 @@
 #include "base/os_clock.h"
 #include "base/os_file.h"
 #include "node/files/announce.h"
+#include "node/names/names.h"
 #include "overlay/files/discovery.h"
 
 #define META_VERSION 1U
@@ -495,7 +496,11 @@ static bool is_in_share(struct gn_files_catalog *c, struct gn_files_audience *a,
 
 bool gn_files_item_allows(struct gn_files_catalog *c, const struct gn_files_item *item, const struct gn_id *peer)
 {
-    if (!(item->flags & GN_BLOB_RESTRICTED) || (item->audience && gn_files_audience_has_peer(item->audience, peer)))
+    if (!(item->flags & GN_BLOB_RESTRICTED))
+        return true;
+    if (c->env->names && gn_names_is_removed(c->env->names, peer))
+        return false;
+    if (item->audience && gn_files_audience_has_peer(item->audience, peer))
         return true;
     GN_LIST_FOR (n, &c->audiences) {
         struct gn_files_audience *a = GN_CONTAINER_OF(n, struct gn_files_audience, node);

@@ -21,6 +21,7 @@ struct gn_budget;
 struct gn_files_opens;
 struct gn_limits;
 
+struct gn_names;
 struct gn_traversal_trace;
 
 #define GN_FILES_TICK_MS 100U
@@ -40,6 +41,7 @@ struct gn_files_env {
     struct gn_limits *limits;               /* The node's resource limits, or NULL if it has none. */
     struct gn_budget *budget;               /* The bandwidth budget of the connections, or NULL. */
     const struct gn_traversal_trace *trace; /* Explains failed connections. May be NULL. */
+    const struct gn_names *names;           /* Lists the removed devices. May be NULL. */
     const char *never;                      /* A folder that must never be shared, or NULL. */
     struct gn_blob_guard *guard;            /* The node's own files, or NULL. */
     const struct gn_alloc *alloc;

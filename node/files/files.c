@@ -231,6 +231,7 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
                                    .limits = config->limits,
                                    .budget = config->budget,
                                    .trace = config->trace,
+                                   .names = config->names,
                                    .never = config->never,
                                    .guard = config->guard,
                                    .alloc = config->alloc,

@@ -25,6 +25,7 @@ struct gn_files;
 struct gn_limits;
 struct gn_workers;
 
+struct gn_names;
 struct gn_traversal_trace;
 
 struct gn_files_config {
@@ -40,6 +41,7 @@ struct gn_files_config {
     struct gn_limits *limits; /* The node's resource limits. This pointer and `budget` may be NULL. */
     struct gn_budget *budget;
     const struct gn_traversal_trace *trace; /* Explains failed connections. May be NULL. */
+    const struct gn_names *names;           /* Lists the removed devices. May be NULL. */
     /* If a transfer receives no data for this long, its status explains why it has stalled. 0 means five seconds. */
     gn_time_us stuck_after;
 };

@@ -160,7 +160,7 @@ static enum gn_api_rotation_state check_sender(struct gn_rotation_member *m, con
     if (name.len == 0 || !gn_names_find_peer(m->config.names, &named, name))
         return GN_API_ROTATION_UNTRUSTED;
     enum gn_err err = gn_key_history_load(&history, why, m->dir);
-    if (!err && gn_key_set_has(&history.removed, peer))
+    if (!err && (gn_key_set_has(&history.removed, peer) || gn_names_is_removed(m->config.names, peer)))
         return GN_API_ROTATION_REFUSED;
     if (!err)
         err = begin_rotation(m, why, peer, &request->removed, request->reserves);

@@ -380,6 +380,13 @@ bool gn_epochs_is_removed(const struct gn_epochs *ep)
     return gn_replica_key_state(ep->replica) == GN_REPLICA_KEY_WITHHELD;
 }
 
+bool gn_epochs_is_removed_by(const struct gn_kv_epochs *set, const struct gn_id *device, const struct gn_id *remover)
+{
+    struct gn_id mark;
+    gn_kv_epoch_removal_mark(&mark, device, remover);
+    return gn_kv_epochs_remove(set, device) && gn_kv_epochs_find(set, GN_KV_EPOCH_SUPERSEDED, mark.b);
+}
+
 enum gn_err gn_epochs_offer(struct gn_epochs *ep, const struct gn_kv_ticket *ticket)
 {
     const struct gn_kv_ticket *ours = gn_replica_ticket(ep->replica);

@@ -36,6 +36,8 @@ void gn_epochs_discard(struct gn_kv_epochs *set, const struct gn_alloc *alloc);
 void gn_epochs_note_withheld(struct gn_epochs *ep, const struct gn_id *id);
 /* Returns true if a record is withheld, unless this node is just presenting a new ticket. */
 bool gn_epochs_is_removed(const struct gn_epochs *ep);
+/* Returns true if the records say that the node `remover` refuses `device` beyond the space. `set` may be NULL. */
+bool gn_epochs_is_removed_by(const struct gn_kv_epochs *set, const struct gn_id *device, const struct gn_id *remover);
 
 /* Call this before the permissions of another ticket are added to the replica. A newer read key in the ticket does not
  * replace the current key, but entitles this node to the records. Returns the errors of the store. */

@@ -45,15 +45,11 @@ struct gn_rekeying {
 /* A node that was restored from a backup finds its own later removals in the records. */
 static void recall_removals(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh)
 {
-    struct gn_id mark;
     for (size_t i = 0; i < gn_roster_len(r->roster) && r->env->names; i++) {
         const struct gn_member *m = gn_roster_at(r->roster, i);
-        if ((m->flags & GN_ROSTER_REMOVED) || !gn_kv_epochs_remove(fresh, &m->id))
+        if ((m->flags & GN_ROSTER_REMOVED) || !gn_epochs_is_removed_by(fresh, &m->id, gn_host_id(r->env->host)))
             continue;
-        gn_kv_epoch_removal_mark(&mark, &m->id, gn_host_id(r->env->host));
-        const enum gn_err err = gn_kv_epochs_find(fresh, GN_KV_EPOCH_SUPERSEDED, mark.b)
-                                    ? gn_names_mark_removed(r->env->names, &m->id, gn_slice_str(m->invitation.label))
-                                    : GN_OK;
+        const enum gn_err err = gn_names_mark_removed(r->env->names, &m->id, gn_slice_str(m->invitation.label));
         if (err)
             GN_LOG(r->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
                    GN_F_ID("space", &gn_replica_ticket(r->replica)->space), GN_F_ERR("err", err));
@@ -129,6 +125,23 @@ enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *
 struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struct gn_id *writer)
 {
     return gn_epochs_current_writer(r->epochs, writer);
+}
+
+bool gn_rekeying_is_unused_successor(const struct gn_rekeying *r, const struct gn_id *writer)
+{
+    bool has_removed_user = false, knows_all_keys = true;
+    if (!gn_epochs_is_successor(gn_epochs_records(r->epochs), writer) ||
+        gn_id_eq(writer, gn_replica_writer(r->replica)))
+        return false;
+    for (size_t i = 0; i < gn_roster_len(r->roster); i++) {
+        const struct gn_member *m = gn_roster_at(r->roster, i);
+        const struct gn_id key = gn_epochs_current_writer(r->epochs, &m->writer);
+        if (gn_id_eq(&key, writer) && !(m->flags & GN_ROSTER_REMOVED))
+            return false;
+        has_removed_user |= gn_id_eq(&key, writer);
+        knows_all_keys &= (m->flags & (GN_ROSTER_SYNCED | GN_ROSTER_REMOVED)) != 0;
+    }
+    return has_removed_user || knows_all_keys;
 }
 
 enum gn_err gn_rekeying_erase(struct gn_rekeying *r, const struct gn_id *writer)

@@ -51,6 +51,8 @@ void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member,
 /* These two functions work like gn_epochs_offer and gn_epochs_current_writer. */
 GN_MUST_CHECK enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket);
 struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struct gn_id *writer);
+/* Returns true if a rekey has created the key only in case an absent member needs it, and no member is using it. */
+bool gn_rekeying_is_unused_successor(const struct gn_rekeying *r, const struct gn_id *writer);
 /* Works like gn_replica_erase, and also erases all predecessors and successors of `writer`. */
 GN_MUST_CHECK enum gn_err gn_rekeying_erase(struct gn_rekeying *r, const struct gn_id *writer);
 

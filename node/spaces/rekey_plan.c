@@ -590,7 +590,7 @@ static enum gn_err fill_draft(struct gn_rekey_plan *p, struct draft *d)
     for (size_t i = 0; i < p->len && !err; i++)
         err = p->members[i].state == GN_API_REKEY_MEMBER ? add_box(d, &p->members[i].id) : GN_OK;
     if (!err && d->lists[GN_KV_EPOCH_BOXES].overflow)
-        err = fail_plan(p, GN_E_LIMIT, "too many members: a rekey can have at most 512");
+        err = fail_plan(p, GN_E_LIMIT, GN_API_REKEY_TOO_MANY);
     if (!err)
         err = add_history(p, d);
     return err ? err : add_retired_keys(p, d);

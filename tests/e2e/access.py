@@ -193,6 +193,7 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
         for node in friend, lost:
             output(node.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", "team", "--once"))))
         output(owner.cli("kv", "put", "team/early", "1", "--wait", "3"))
+        link = output(owner.cli("share", phrase, "--to", lost.id))
         owner.stop()
         output(owner.cli("backup", backup, "--passphrase-file", phrase))
         shutil.rmtree(owner.dir)
@@ -220,6 +221,8 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
         output(owner.cli("restore", backup, "--passphrase-file", phrase))
         owner.start().wait_ready()
         wait_for("the news of the removal", lambda: "removed;" in output(owner.cli("access")), 30)
+        with Command(lost, "fetch", link, "-o", lost.dir + ".got"):
+            wait_for("the refusal of the share", lambda: "not shared with this node" in str(lost.json("GET", "/v1/transfers")), 30)
         other = "--data-dir", f"{swarm.dir}/other"
         output(run("restore", backup, "--passphrase-file", phrase, "--new-identity", *other))
         check(pathlib.Path(other[1], "identity.key").read_text() != pathlib.Path(owner.dir, "identity.key").read_text(), "the same identity")

@@ -165,7 +165,15 @@ def access_remove_gives_the_key_to_an_unnamed_peer_with_the_option():
     with Swarm() as swarm:
         desk, unnamed, lost = private_network(swarm, 3)
         name(desk, lost)
+        name(unnamed, lost)
+        space = desk.cli("kv", "space", "new").stdout.decode().strip()
+        for node in unnamed, lost:
+            ticket = desk.cli("kv", "space", "invite", space, "--once").stdout.decode().strip()
+            check(node.cli("kv", "space", "join", ticket).returncode == 0, "the join has failed")
+        check(desk.cli("access", "remove", lost.id, "--yes").returncode == 0, "the removal has failed")
+        check(plan(unnamed)[lost.id] != "removed", "an owner without a name has removed a device from the network")
         name(unnamed, desk)
+        wait_for("the removal in another member's plan", lambda: plan(unnamed)[lost.id] == "removed")
         result = desk.cli("access", "remove", lost.id, "--with", unnamed.id, "--rotate-key", "--yes")
         check(result.returncode == 0 and len(keys(unnamed)) == 1 and keys(unnamed) == keys(desk), result.stderr)
 

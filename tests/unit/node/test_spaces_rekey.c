@@ -217,6 +217,19 @@ static void an_unused_ticket_gets_a_successor_only_for_an_absent_member(void **s
     assert_memory_not_equal(successor_of(&unused).b, unused.b, GN_ID_BYTES);
 }
 
+static void the_successor_of_a_removed_writer_counts_as_unused(void **state)
+{
+    const struct gn_id keys[] = {invite_writer(), invite_writer()};
+    const struct gn_id lost[] = {add_synced(1, &keys[0]), add_synced(2, &keys[1])}, absent = add_synced(3, &keys[1]);
+    const struct gn_rekeying *r = gn_spaces_rekeying(sw.members[0].spaces, &space);
+    (void)state;
+    assert_int_equal(rekey((struct gn_api_rekey){.without = lost, .without_len = 2, .keep = &absent, .keep_len = 1}),
+                     GN_OK);
+    const struct gn_id unused = successor_of(&keys[0]), shared = successor_of(&keys[1]);
+    assert_true(gn_rekeying_is_unused_successor(r, &unused));
+    assert_false(gn_rekeying_is_unused_successor(r, &shared));
+}
+
 static void erasing_a_successor_erases_its_predecessors(void **state)
 {
     struct gn_id keys[3] = {invite_writer()};
@@ -464,6 +477,7 @@ int main(void)
         TEST(an_owner_stays_an_owner_after_it_has_proved_another_key),
         TEST(all_keys_are_retired_if_the_lost_device_has_switched_keys),
         TEST(an_unused_ticket_gets_a_successor_only_for_an_absent_member),
+        TEST(the_successor_of_a_removed_writer_counts_as_unused),
         TEST(erasing_a_successor_erases_its_predecessors),
         TEST(a_removal_survives_the_loss_of_the_rosters_commit),
         TEST(the_invitations_in_a_released_roster_still_count),
