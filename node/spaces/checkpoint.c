@@ -40,6 +40,9 @@ void gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *
 
 void gn_spaces_checkpoint_final(struct gn_space_store *db, const struct gn_spaces_env *env)
 {
-    if (db)
-        (void)make_checkpoint(db, env, false);
+    if (!db)
+        return;
+    /* With two checkpoints, each of LMDB's two headers covers all writes. The second one logs any error. */
+    (void)!gn_lmdb_space_checkpoint(db, true);
+    (void)make_checkpoint(db, env, false);
 }

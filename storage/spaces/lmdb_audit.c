@@ -7,7 +7,6 @@
 #include "base/hash.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "storage/spaces/space_row.h"
-#include "storage/store/lmdb_check.h"
 #include "storage/store/lmdb_format.h"
 
 #define CHANGE_MAX (UINT64_C(1) << 58U) /* A reference to a group could not hold a higher change number. */
@@ -214,12 +213,13 @@ static bool audit_table(void *data, struct gn_slice name)
     return true;
 }
 
-enum gn_err gn_lmdb_audit_file(struct gn_space_audit *out, const struct gn_alloc *alloc, int fd)
+static enum gn_err audit_commit(struct gn_space_audit *out, const struct gn_alloc *alloc, int fd,
+                                enum gn_lmdb_header header)
 {
     struct auditing a = {.out = out};
     const struct gn_lmdb_visitor visitor = {
-        .on_table = audit_table, .on_row = audit_row, .on_damage = note_damage, .data = &a};
-    *out = (struct gn_space_audit){0};
+        .on_table = audit_table, .on_row = audit_row, .on_damage = note_damage, .header = header, .data = &a};
+    *out = (struct gn_space_audit){.header = header};
     const enum gn_err err = gn_lmdb_check_visit(alloc, fd, &visitor);
     if (err || a.tables_seen != (2U << GN_SPACE_TABLES) - 1U)
         return err ? err : GN_E_CORRUPT;
@@ -232,4 +232,24 @@ enum gn_err gn_lmdb_audit_file(struct gn_space_audit *out, const struct gn_alloc
     out->names_differ = a.names != 0;
     out->mirror_differs = a.mirror != 0;
     return out->format > GN_SPACE_FORMAT_LOG ? GN_E_VERSION : GN_OK;
+}
+
+static bool is_later_commit(const struct gn_space_audit *a, const struct gn_space_audit *b)
+{
+    return a->last_change != b->last_change ? a->last_change > b->last_change : a->epoch > b->epoch;
+}
+
+enum gn_err gn_lmdb_audit_file(struct gn_space_audit *out, const struct gn_alloc *alloc, int fd)
+{
+    struct gn_space_audit second;
+    enum gn_err err = audit_commit(out, alloc, fd, GN_LMDB_HEADER_NEWER);
+    if (err != GN_E_CORRUPT)
+        return err;
+    err = audit_commit(out, alloc, fd, GN_LMDB_HEADER_FIRST);
+    if (err && err != GN_E_CORRUPT)
+        return err;
+    const enum gn_err second_err = audit_commit(&second, alloc, fd, GN_LMDB_HEADER_SECOND);
+    if (!second_err && (err || is_later_commit(&second, out)))
+        *out = second;
+    return second_err == GN_E_CORRUPT ? err : second_err;
 }

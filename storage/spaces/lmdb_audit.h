@@ -8,6 +8,7 @@
 #define GN_STORAGE_SPACES_LMDB_AUDIT_H
 
 #include "storage/spaces/lmdb_tables.h"
+#include "storage/store/lmdb_check.h"
 
 enum gn_space_row_kind {
     GN_SPACE_ROW_DAMAGED,
@@ -29,6 +30,8 @@ struct gn_space_checked_row {
 struct gn_space_checked_row gn_lmdb_audit_row(enum gn_space_table table, struct gn_slice key, struct gn_slice value);
 
 struct gn_space_audit {
+    /* The header that was used. A selected header means that the last commit may be lost. */
+    enum gn_lmdb_header header;
     bool has_damage[GN_SPACE_TABLES + 1U]; /* For each table, and last for the list of free pages. */
     bool is_inconsistent;                  /* An index, a sum, a counter or a mirror row is wrong. */
     /* These two differences need not be damage. Two entries can have the same name, and earlier releases maintain no
@@ -41,7 +44,7 @@ struct gn_space_audit {
     uint64_t last_change; /* The highest change number that can be trusted. */
 };
 
-/* Reads the database file `fd`. Returns GN_E_CORRUPT only if the file's header or its list of tables is unusable, and
+/* Reads the database file `fd`. Returns GN_E_CORRUPT only if neither header leads to a list of tables, and
  * GN_E_VERSION if a newer release has written the file. May also return GN_E_IO or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_lmdb_audit_file(struct gn_space_audit *out, const struct gn_alloc *alloc, int fd);
 

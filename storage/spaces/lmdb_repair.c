@@ -13,11 +13,13 @@
 #include "storage/spaces/lmdb_audit.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "storage/spaces/space_row.h"
-#include "storage/store/lmdb_check.h"
+#include "storage/store/lmdb_format.h"
 
 #define DATABASE "data.mdb"
 #define WORK_FOLDER "repair"
 #define BATCH_ROWS 256U /* This many rows of any size fit into one batch. */
+/* The search for changed bits hashes at most this many bytes in one repair, which takes a few seconds. */
+#define SEARCH_BYTES_MAX (UINT64_C(1) << 32U)
 
 struct repair {
     const struct gn_alloc *alloc;
@@ -31,7 +33,7 @@ struct repair {
     struct gn_space_tables *tables;
     enum gn_space_table table; /* The old table that is being read. */
     enum gn_err err;           /* The error that has stopped the reading. */
-    uint64_t rows;
+    uint64_t rows, searched_bytes;
     uint8_t key[GN_SPACE_ROW_KEY_MAX + 1U], value[GN_SPACE_SCRATCH]; /* The copy of a row. */
 };
 
@@ -117,6 +119,15 @@ static enum gn_err mark_loss(struct repair *r, uint32_t space)
     return gn_lmdb_space_set_info(r->to, space, GN_SPACE_INFO_DAMAGED, gn_slice_str("1"));
 }
 
+static enum gn_err mark_rewind(struct repair *r, uint32_t space)
+{
+    struct gn_slice mark;
+    r->has_loss = true;
+    if (gn_lmdb_space_info(r->to, &mark, space, GN_SPACE_INFO_DAMAGED) == GN_OK && mark.len > 0)
+        return GN_OK;
+    return gn_lmdb_space_set_info(r->to, space, GN_SPACE_INFO_DAMAGED, gn_slice_str(GN_SPACE_DAMAGE_REWOUND));
+}
+
 /* ---- Copying the intact rows ---- */
 
 static enum gn_err convert_format_1(struct repair *r, uint32_t space, const struct gn_space_entry *e)
@@ -147,6 +158,29 @@ static enum gn_err copy_row(struct repair *r, enum gn_space_table table, struct 
     return is_copied ? put_row(r, table, key, value) : GN_OK;
 }
 
+/* If inverting one bit makes the row's checksum valid, points `*key` and `*value` to a corrected copy. */
+static void correct_bit(struct repair *r, struct gn_slice *key, struct gn_slice *value)
+{
+    const size_t len = key->len + value->len;
+    const uint64_t cost = (uint64_t)len * len * CHAR_BIT;
+    if (len > sizeof r->value || cost > SEARCH_BYTES_MAX - r->searched_bytes)
+        return;
+    r->searched_bytes += cost;
+    const struct gn_slice new_key = gn_slice_of(memcpy(r->value, key->data, key->len), key->len);
+    const struct gn_slice new_value = gn_slice_of(memcpy(r->value + key->len, value->data, value->len), value->len);
+    for (size_t bit = 0; bit < len * CHAR_BIT; bit++) {
+        const uint8_t mask = (uint8_t)(1U << bit % CHAR_BIT);
+        struct gn_slice data;
+        r->value[bit / CHAR_BIT] ^= mask;
+        if (gn_lmdb_format_unwrap(&data, new_key, new_value) == GN_OK) {
+            *key = new_key;
+            *value = new_value;
+            return;
+        }
+        r->value[bit / CHAR_BIT] ^= mask;
+    }
+}
+
 static bool on_old_table(void *data, struct gn_slice name)
 {
     struct repair *r = data;
@@ -157,6 +191,9 @@ static bool on_old_table(void *data, struct gn_slice name)
 static bool on_old_row(void *data, struct gn_slice key, struct gn_slice value)
 {
     struct repair *r = data;
+    if ((r->table == GN_SPACE_CHANGES || r->table == GN_SPACE_SYSTEM) && r->audit.has_damage[r->table] &&
+        gn_lmdb_audit_row(r->table, key, value).kind == GN_SPACE_ROW_DAMAGED)
+        correct_bit(r, &key, &value);
     /* The table of an orphaned page is unknown. A wrong guess fails the check of the row. */
     const enum gn_space_table guess = key.data[0] == 0 ? GN_SPACE_CHANGES : GN_SPACE_SYSTEM;
     r->err = copy_row(r, r->table == GN_SPACE_TABLES ? guess : r->table, key, value);
@@ -183,6 +220,7 @@ static enum gn_err copy_database_rows(struct repair *r)
                                             .on_row = on_old_row,
                                             .on_damage = on_old_damage,
                                             .finds_orphans = are_tables_damaged(&r->audit) || r->audit.mirror_differs,
+                                            .header = r->audit.header,
                                             .data = r};
     const enum gn_err err = gn_lmdb_check_visit(r->alloc, r->fd, &visitor);
     return r->err ? r->err : err;
@@ -249,11 +287,16 @@ static enum gn_err index_record_row(struct repair *r, struct gn_slice key, struc
     return len > 0 ? put_row(r, GN_SPACE_SYSTEM, gn_slice_of(due, len), gn_slice_str("")) : GN_OK;
 }
 
-/* Returns true if any space may have lost rows. */
+static bool may_lack_commits(const struct repair *r)
+{
+    return r->has_log_gap || r->log.loaded.has_torn_end || r->audit.header != GN_LMDB_HEADER_NEWER;
+}
+
+/* Returns true if any space may have lost rows, apart from those at the end of the log. */
 static bool has_unknown_loss(const struct repair *r)
 {
     const bool *has_damage = r->audit.has_damage;
-    return r->has_log_gap || r->log.loaded.has_torn_end || has_damage[GN_SPACE_SYSTEM] ||
+    return r->log.loaded.has_gap || r->audit.header != GN_LMDB_HEADER_NEWER || has_damage[GN_SPACE_SYSTEM] ||
            (has_damage[GN_SPACE_INFO] && (r->audit.is_inconsistent || !r->audit.has_mirror)) ||
            (has_damage[GN_SPACE_ENTRIES] && (has_damage[GN_SPACE_CHANGES] || r->audit.has_format_1));
 }
@@ -261,7 +304,7 @@ static bool has_unknown_loss(const struct repair *r)
 /* A watcher may hold the change number of a lost log record, so more numbers are skipped than a log can contain. */
 static enum gn_err derive_rows(struct repair *r)
 {
-    const uint64_t lost_changes = r->has_log_gap || r->log.loaded.has_torn_end ? UINT64_C(1) << 22U : 0;
+    const uint64_t lost_changes = may_lack_commits(r) ? UINT64_C(1) << 22U : 0;
     enum gn_err err = each_row(r, GN_SPACE_CHANGES, 0, index_entry_row);
     if (!err)
         err = each_row(r, GN_SPACE_ENTRIES, 0, check_place_row);
@@ -273,6 +316,8 @@ static enum gn_err derive_rows(struct repair *r)
         err = gn_lmdb_space_forget(r->to, space);
         if (!err && has_unknown_loss(r))
             err = mark_loss(r, space);
+        else if (!err && may_lack_commits(r))
+            err = mark_rewind(r, space);
     }
     return err;
 }
@@ -458,8 +503,8 @@ enum gn_err gn_lmdb_repair_open(struct gn_space_store **out, bool *repaired, cha
     struct repair *r = NULL;
     /* If the audit fails, gn_lmdb_space_open creates the missing store or explains the error. */
     const bool is_audited = begin_repair(&r, alloc, options->path) == GN_OK;
-    const bool is_damaged =
-        is_audited && (r->has_log_gap || are_tables_damaged(&r->audit) || r->audit.has_damage[GN_SPACE_TABLES]);
+    const bool is_damaged = is_audited && (r->has_log_gap || r->audit.header != GN_LMDB_HEADER_NEWER ||
+                                           are_tables_damaged(&r->audit) || r->audit.has_damage[GN_SPACE_TABLES]);
     const enum gn_err failure = is_damaged ? rebuild(r) : GN_OK;
     const enum gn_err err = gn_lmdb_space_open(out, why, alloc, options);
     *repaired = is_damaged && !failure;

@@ -573,6 +573,7 @@ void gn_lmdb_space_bypass_log(struct gn_space_store *s)
 {
     GN_CHECK(s->db.in_batch);
     s->db.log.is_usable = false;
+    s->db.needs_both_headers = true;
 }
 
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s)

@@ -204,8 +204,8 @@ static enum gn_err write_log_row(struct gn_space_tables *t, const uint64_t *epoc
 
 /* LMDB reuses the pages that a transaction has freed only in the second transaction after it. An additional, tiny
  * transaction lets the next checkpoint reuse them, so that the file holds two copies of the indexes instead of three.
- */
-static void release_old_pages(struct gn_space_tables *t)
+ * Both headers then also describe the same rows. */
+static void repeat_commit(struct gn_space_tables *t)
 {
     const uint64_t epoch = t->log.epoch;
     if (gn_lmdb_env_begin(&t->env, false) == GN_OK && write_log_row(t, &epoch) == GN_OK)
@@ -236,8 +236,8 @@ static enum gn_err checkpoint(struct gn_space_tables *t, bool keep_log)
             gn_space_log_remove(&t->log);
         t->may_have_log = keep_log;
         t->format = t->batch_format;
-        if (keep_log && is_large)
-            release_old_pages(t);
+        if (keep_log && (is_large || t->needs_both_headers))
+            repeat_commit(t);
     }
     t->batch_format = t->format;
     abort_transaction(t);
@@ -423,7 +423,7 @@ void gn_lmdb_tables_rollback(struct gn_space_tables *t)
     /* LMDB cannot undo a part of a transaction, so the next access replays the earlier batches from the log. */
     if (t->has_writes || t->log.durable_len == 0)
         abort_transaction(t);
-    t->in_batch = t->has_writes = false;
+    t->in_batch = t->has_writes = t->needs_both_headers = false;
     t->batch_format = t->format;
 }
 

@@ -128,6 +128,14 @@ static int write_record(struct gn_space_log *log)
     return gn_os_io_write_at(log->fd, record, len + zeros, log->offset) ? errno : 0;
 }
 
+/* The receipt needs no sync and no error handling, because its absence only hides later damage to the last record. */
+static void write_receipt(const struct gn_space_log *log)
+{
+    uint8_t receipt[GN_WAL_RECORD_HEAD + GN_WAL_RECORD_TAIL];
+    gn_wal_record_finish(receipt, sizeof receipt, log->epoch, log->number);
+    (void)!gn_os_io_write_at(log->fd, receipt, sizeof receipt, log->offset);
+}
+
 int gn_space_log_commit(struct gn_space_log *log)
 {
     static const uint8_t no_record[GN_WAL_RECORD_HEAD];
@@ -142,6 +150,7 @@ int gn_space_log_commit(struct gn_space_log *log)
         log->number++;
         log->offset += gn_wal_record_padded(log->records.len - log->durable_len);
         log->durable_len = log->records.len;
+        write_receipt(log);
         return 0;
     }
     /* Linux marks the pages as clean after a failed sync, so a later sync would succeed without writing them. No

@@ -10,6 +10,9 @@
  *
  * In format 5, the file's first block holds GN_WAL_MAGIC, and each record starts a new block, so that no write touches
  * the block of an acknowledged record. Format 4 has neither the first block nor any padding.
+ *
+ * A receipt is a record without operations. It is written after each sync, and the next record overwrites it. A damaged
+ * last record thus leaves a gap in the numbers, whereas a record that a power cut has interrupted does not.
  */
 #ifndef GN_STORAGE_SPACES_WAL_RECORD_H
 #define GN_STORAGE_SPACES_WAL_RECORD_H

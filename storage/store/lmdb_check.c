@@ -16,6 +16,7 @@
 #define META_PAGE_LEN 152U /* Size of the page header and the meta data with 8-byte words. */
 #define DEPTH_MAX 32U
 #define PAGE_MAX 65536U
+#define NEW_PAGE_MAX 32768 /* LMDB creates a file with the system's page size, up to this limit. */
 #define KEY_MAX 511U
 /* The file may be this many pages shorter than its header says, because LMDB does not write pages that a transaction
  * allocated and freed again. */
@@ -560,6 +561,20 @@ static enum gn_err read_meta(struct check *c, struct meta_head *out, uint64_t fi
     return GN_OK;
 }
 
+static enum gn_err read_selected_meta(struct check *c, struct meta_head *out, uint64_t file_len)
+{
+    uint8_t bytes[META_PAGE_LEN] = {0};
+    const long system_page = sysconf(_SC_PAGESIZE);
+    c->word = sizeof(size_t);
+    c->page_size = system_page > 0 && system_page < NEW_PAGE_MAX ? (uint64_t)system_page : NEW_PAGE_MAX;
+    c->file_pages = file_len / c->page_size;
+    c->last_page = c->file_pages + TAIL_SLACK;
+    const enum gn_err e =
+        read_at(c, bytes, sizeof bytes, c->visitor->header == GN_LMDB_HEADER_FIRST ? 0 : c->page_size);
+    *out = load_meta_head(c, bytes + page_head_len(c));
+    return e;
+}
+
 static enum gn_err walk_file(struct check *c)
 {
     struct stat st;
@@ -570,7 +585,8 @@ static enum gn_err walk_file(struct check *c)
     if (st.st_size == 0)
         return report_corrupt(c, "the file is empty, possibly after a power cut or a failed copy");
     struct meta_head meta;
-    enum gn_err e = read_meta(c, &meta, (uint64_t)st.st_size);
+    const bool is_selected = c->visitor && c->visitor->header != GN_LMDB_HEADER_NEWER;
+    enum gn_err e = (is_selected ? read_selected_meta : read_meta)(c, &meta, (uint64_t)st.st_size);
     if (e == GN_OK) {
         c->seen = gn_alloc_zeroed(c->alloc, 1, (size_t)(c->file_pages / 8U + 1U));
         e = c->seen ? GN_OK : GN_E_NO_MEMORY;

@@ -22,6 +22,10 @@
  * word size than this program, so that LMDB cannot open it. */
 GN_MUST_CHECK enum gn_err gn_lmdb_check_file(const char **why, bool *foreign, const struct gn_alloc *alloc, int fd);
 
+/* A file has two headers, which describe its last two commits. If a walk selects one of them, it reads only the roots
+ * of the trees from that header, and assumes this machine's word size and page size. */
+enum gn_lmdb_header { GN_LMDB_HEADER_NEWER, GN_LMDB_HEADER_FIRST, GN_LMDB_HEADER_SECOND };
+
 /* Receives the name of each table, followed by the table's rows in key order. A callback returns false to stop. */
 struct gn_lmdb_visitor {
     bool (*on_table)(void *data, struct gn_slice name);
@@ -33,6 +37,7 @@ struct gn_lmdb_visitor {
     /* With `on_damage`, this makes the walk rely on the list of free pages. A table's reference to a free page is not
      * followed, and the rows of pages that are neither free nor referenced are visited last. */
     bool finds_orphans;
+    enum gn_lmdb_header header;
     void *data;
 };
 

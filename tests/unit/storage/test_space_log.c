@@ -187,13 +187,15 @@ static void a_log_without_its_database_is_reported_and_kept(void **state)
     assert_int_equal(access(log, F_OK), 0);
 }
 
-static void a_damaged_last_record_is_dropped_and_reported(void **state)
+static void an_interrupted_last_record_is_dropped_and_reported(void **state)
 {
     (void)state;
     commit_keys(0, 2); /* The first batch is committed by a checkpoint, so the log has one record. */
     for (size_t damaged = 0; damaged <= 40; damaged += 40) {
         struct gn_space_store *copy = NULL;
+        char log[512];
         copy_files(damaged);
+        assert_int_equal(truncate(temp_dir_join(&killed, log, "log"), 2 * GN_WAL_BLOCK), 0); /* Removes the receipt. */
         assert_int_equal(open_in(&copy, &killed, 0), GN_OK);
         assert_int_equal(gn_lmdb_space_has_dropped_record(copy), damaged > 0);
         assert_keys(copy, damaged > 0 ? 1 : 2);
@@ -299,7 +301,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_records_of_an_earlier_epoch_are_not_replayed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_rollback_keeps_the_earlier_batches_of_the_transaction, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_without_its_database_is_reported_and_kept, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_damaged_last_record_is_dropped_and_reported, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_interrupted_last_record_is_dropped_and_reported, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_log_is_emptied_and_is_replayed_under_a_lower_size_limit, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(the_log_of_a_store_with_a_large_index_is_longer_and_is_replayed, setup,

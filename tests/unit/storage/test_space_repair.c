@@ -84,7 +84,7 @@ static int setup(void **state)
         commit_keys(key, key + 1U);
     database = read_image("data.mdb");
     log_file = read_image("log");
-    log_file.len = (1U + LOGGED_KEYS) * GN_WAL_BLOCK;
+    log_file.len = (2U + LOGGED_KEYS) * GN_WAL_BLOCK;
     assert_int_equal(gn_lmdb_space_checkpoint(s, true), GN_OK);
     commit_keys(0, KEYS);
     later_log = read_image("log");
@@ -151,17 +151,14 @@ static uint8_t *find_in_database(const char *text)
     return at;
 }
 
-/* Only the two header pages, the list of tables and the number of the format cannot be repaired. */
+/* A changed format number cannot be distinguished from the format of a newer release. */
 static void check_damage_at(size_t at)
 {
-    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
-    const uint8_t *start = database.bytes + at / page * page;
     write_images();
     const enum gn_err err = open_store();
     if (!err)
         (void)check_and_close();
-    else if (err != GN_E_VERSION && at >= 2U * page && !memmem(start, page, "changes", 7) &&
-             !memmem(start, page, "expiry", 6))
+    else if (err != GN_E_VERSION)
         fail_msg("damage at the offset %zu was not repaired", at);
 }
 
@@ -179,19 +176,15 @@ static void a_changed_bit_never_loses_a_key_silently(void **state)
 static void a_blank_page_loses_only_its_own_rows(void **state)
 {
     uint8_t saved[4096];
-    unsigned refusals = 0;
+    unsigned lost_commits = 0;
     (void)state;
     for (size_t at = 0; at < database.len; at += sizeof saved) {
         memcpy(saved, database.bytes + at, sizeof saved);
         memset(database.bytes + at, 0, sizeof saved);
-        write_images();
-        if (open_store() == GN_OK)
-            assert_true(check_and_close() <= (size_t)sysconf(_SC_PAGESIZE) / 100U);
-        else
-            refusals++;
+        lost_commits += count_lost_keys() > (size_t)sysconf(_SC_PAGESIZE) / 100U;
         memcpy(database.bytes + at, saved, sizeof saved);
     }
-    assert_in_range(refusals, 3, 4);
+    assert_in_range(lost_commits, 0, 3); /* Only the newer header and its list of tables affect a whole commit. */
 }
 
 static void the_intact_records_of_a_damaged_log_are_kept(void **state)
@@ -201,6 +194,27 @@ static void the_intact_records_of_a_damaged_log_are_kept(void **state)
     log_file.bytes[2U * GN_WAL_BLOCK + 40U] ^= 1U;
     assert_true(count_lost_keys() == 1 && repaired);
     log_file.bytes[0] ^= 1U;
+    assert_int_equal(count_lost_keys(), 1);
+}
+
+static void one_changed_bit_in_an_entry_or_a_header_loses_nothing(void **state)
+{
+    const size_t magic_at = sizeof(size_t) + 8U;
+    (void)state;
+    *find_in_database("value-050") ^= 1U;
+    assert_true(count_lost_keys() == 0 && repaired);
+    database.bytes[magic_at] ^= 1U;
+    database.bytes[(size_t)sysconf(_SC_PAGESIZE) + magic_at] ^= 1U;
+    assert_int_equal(count_lost_keys(), 0);
+}
+
+static void a_damaged_or_blank_last_record_is_a_marked_loss(void **state)
+{
+    uint8_t *last = log_file.bytes + LOGGED_KEYS * GN_WAL_BLOCK;
+    (void)state;
+    last[40] ^= 1U;
+    assert_int_equal(count_lost_keys(), 1);
+    memset(last, 0, GN_WAL_BLOCK);
     assert_int_equal(count_lost_keys(), 1);
 }
 
@@ -232,7 +246,7 @@ static void a_failed_repair_loses_nothing_and_can_be_repeated_in_the_open_store(
 {
     char path[512];
     (void)state;
-    *find_in_database("value-050") ^= 1U;
+    *find_in_database("value-050") ^= 3U;
     write_images();
     gn_failing_disk_arm(1, ENOSPC, true);
     assert_int_equal(open_store(), GN_OK);
@@ -250,6 +264,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_changed_bit_never_loses_a_key_silently, setup, teardown),
         cmocka_unit_test_setup_teardown(a_blank_page_loses_only_its_own_rows, setup, teardown),
         cmocka_unit_test_setup_teardown(the_intact_records_of_a_damaged_log_are_kept, setup, teardown),
+        cmocka_unit_test_setup_teardown(one_changed_bit_in_an_entry_or_a_header_loses_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_damaged_or_blank_last_record_is_a_marked_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(a_blank_missing_or_later_log_is_a_marked_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_of_format_4_is_replayed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_failed_repair_loses_nothing_and_can_be_repeated_in_the_open_store, setup,
