@@ -90,13 +90,19 @@ static int next_page(const struct export *ex, json_t **page, const char *prefix)
 
 static int report_export(const struct export *ex)
 {
+    if (ex->is_damaged && !ex->is_offline)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "kv export: this replica is incomplete, because it was damaged. The output has only %zu "
+                           "key%s. Start another member, or accept the loss with 'ghostnet kv space offline'",
+                           ex->printed, gn_cli_plural((double)ex->printed));
     if (ex->is_incomplete && !ex->is_offline)
         return gn_cli_fail(GN_EXIT_FAILED,
                            "kv export: this replica is incomplete, because it has never synced. The output has only "
                            "%zu key%s. Wait for the others with 'ghostnet kv space wait'",
                            ex->printed, gn_cli_plural((double)ex->printed));
     if (ex->is_damaged)
-        gn_cli_warn("this replica is incomplete, because it was damaged. Keys may be missing. See 'ghostnet doctor'");
+        gn_cli_warn(
+            "the log was damaged, so this space may have lost the writes just before a crash. See 'ghostnet doctor'");
     else if (ex->is_incomplete)
         gn_cli_warn("this replica is incomplete, because it has never synced. Keys may be missing");
     gn_cli_say(ex->cli, "%zu key%s exported", ex->printed, gn_cli_plural((double)ex->printed));
@@ -121,8 +127,9 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
     for (bool more = true; more && !code; more = json_is_true(json_object_get(page, "more"))) {
         const bool is_first = !page;
         code = next_page(&ex, &page, prefix);
-        ex.is_damaged |= json_is_true(json_object_get(page, "damaged"));
-        if (is_first) {
+        const bool is_damaged = json_is_true(json_object_get(page, "damaged"));
+        ex.is_damaged |= is_damaged;
+        if (is_first || is_damaged) {
             ex.is_incomplete = json_is_true(json_object_get(page, "incomplete"));
             ex.is_offline = json_is_true(json_object_get(page, "offline"));
         }

@@ -7,9 +7,8 @@
 #include "node/spaces/heirs.h"
 #include "storage/spaces/lmdb_repair.h"
 
-#define REPAIR_INTERVAL \
-    GN_MINUTES(1) /* A repair blocks the event loop, so a bad disk must not repeat it constantly. \
-                   */
+/* A repair blocks the event loop, so a bad disk must not repeat it constantly. */
+#define REPAIR_INTERVAL GN_MINUTES(1)
 
 bool gn_repair_store(struct gn_spaces_store *store, gn_time_us *retry_at, const struct gn_spaces_env *env)
 {
@@ -106,9 +105,12 @@ bool gn_repair_is_marked(const struct gn_replica *replica)
 
 void gn_repair_load(struct gn_repair *r, struct gn_replica *replica, struct gn_members *members)
 {
+    struct gn_slice note;
     *r = (struct gn_repair){.replica = replica, .members = members};
     if (!gn_repair_is_marked(replica))
         return;
+    r->is_rewound = gn_replica_note(replica, &note, GN_SPACE_INFO_DAMAGED) == GN_OK &&
+                    gn_slice_eq(note, gn_slice_str(GN_SPACE_DAMAGE_REWOUND));
     log_for_space(r, GN_LOG_WARN, "spaces.damaged");
     gn_replica_renew_author(replica); /* A new write has not seen the lost writes of this node. */
     gn_losers_invalidate(gn_replica_losers(replica));
@@ -136,6 +138,11 @@ void gn_repair_tick(struct gn_repair *r)
 bool gn_repair_is_damaged(const struct gn_repair *r)
 {
     return r->phase != GN_REPAIR_INTACT;
+}
+
+bool gn_repair_is_usable(const struct gn_repair *r)
+{
+    return r->is_rewound && gn_replica_ticket(r->replica)->is_owner && gn_members_known_len(r->members) == 0;
 }
 
 enum gn_err gn_repair_accept(struct gn_repair *r)

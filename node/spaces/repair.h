@@ -17,6 +17,7 @@ struct gn_repair {
     struct gn_replica *replica;
     struct gn_members *members;
     enum { GN_REPAIR_INTACT, GN_REPAIR_REGROUPING, GN_REPAIR_REFILLING } phase;
+    bool is_rewound;  /* True if only the end of the log was lost. */
     gn_time_us since; /* The time of the last attempt to regroup. */
 };
 
@@ -28,6 +29,9 @@ bool gn_repair_store(struct gn_spaces_store *store, gn_time_us *retry_at, const 
 void gn_repair_load(struct gn_repair *r, struct gn_replica *replica, struct gn_members *members);
 void gn_repair_tick(struct gn_repair *r);
 bool gn_repair_is_damaged(const struct gn_repair *r);
+/* Returns true if a damaged replica may be used as it is, because it has an intact earlier state of the space, and
+ * knows no member that could have a later state. */
+bool gn_repair_is_usable(const struct gn_repair *r);
 /* Works like gn_repair_is_damaged, but reads the stored state. */
 bool gn_repair_is_marked(const struct gn_replica *replica);
 /* Records on disk that the replica no longer waits for a refill. Does nothing if it does not wait. */

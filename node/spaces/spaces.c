@@ -163,13 +163,14 @@ static void fail_call(const struct gn_spaces *s, struct gn_api_call *call, enum 
 
 /* ---- The first sync ---- */
 
-/* A damaged replica is incomplete. It counts as offline, so that its remaining keys can be exported. */
 static struct gn_api_replica_state replica_state_of(const struct space *sp)
 {
     struct gn_api_replica_state state = gn_first_sync_state(sp->first_sync);
     state.damaged = gn_repair_is_damaged(&sp->repair);
-    if (state.damaged && !state.incomplete)
-        state.incomplete = state.offline = true;
+    if (state.damaged) {
+        state.offline = !state.incomplete && gn_repair_is_usable(&sp->repair);
+        state.incomplete = true;
+    }
     return state;
 }
 

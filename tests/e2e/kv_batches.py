@@ -190,7 +190,7 @@ def a_damaged_replica_is_reported_until_a_member_has_refilled_it():
         restart(a)
         export = a.cli("kv", "export", "--space", space)
         check(b"was damaged" in export.stderr and len(export.stdout.splitlines()) == 3 and store_fails(a), f"{export}")
-        for words in ("get", "key"), ("put", "key", "new", "--if-version", "0"), ("del", "--prefix", "k"):
+        for words in ("export",), ("get", "key"), ("put", "key", "new", "--if-version", "0"), ("del", "--prefix", "k"):
             check(a.cli("kv", *words, "--space", space).returncode == 1, f"{words} treats the lost key as absent")
         check(a.cli("kv", "space", "wait", space, "--timeout", "1s").returncode != 0, "the replica counts as complete")
         watch = a.cli("kv", "watch", "--after", "0", "--mark", "--timeout", "500ms", "--space", space)
