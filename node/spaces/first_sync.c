@@ -1,11 +1,14 @@
 /* node/spaces/first_sync.c - the state of a replica's first sync. */
 #include "node/spaces/first_sync.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/spaces/repair.h"
 
-#define NOTE "first-sync" /* The note has one byte, an enum phase. A replica without the note is complete. */
+#define NOTE "first-sync"      /* The note has one byte, an enum phase. A replica without the note is complete. */
+#define NOTE_REFUSED "refused" /* The id of a member whose entries this replica lacks, or an empty value. */
 #define SILENCE GN_SECONDS(4)
 #define WAIT_MAX_S 86400U
 
@@ -19,7 +22,9 @@ struct gn_first_sync {
     enum phase phase;
     bool is_leaving;
     gn_time_us opened_at;
-    size_t founders; /* See gn_first_sync_set_founders. */
+    size_t founders;       /* See gn_first_sync_set_founders. */
+    struct gn_id refused;  /* The value of NOTE_REFUSED, or zero. */
+    gn_time_us tracked_at; /* The time of the last sync that has shown or ended a refusal. */
     struct gn_list waiters;
     size_t waiters_len;
 };
@@ -54,6 +59,46 @@ static enum gn_err save_phase(struct gn_first_sync *f, enum phase phase)
     return GN_OK;
 }
 
+static bool has_refused_entries(const struct gn_members *members)
+{
+    const enum gn_kv_refusal why = gn_members_why_incomplete(members);
+    return why == GN_KV_REFUSED_SPACE || (why == GN_KV_REFUSED_AHEAD && gn_members_clock_off(members) > 0);
+}
+
+/* `member` is NULL to clear the note. */
+static enum gn_err save_refusal(struct gn_first_sync *f, const struct gn_id *member)
+{
+    enum gn_err err = gn_replica_set_urgent_note(f->replica, NOTE_REFUSED,
+                                                 member ? gn_slice_of(member->b, GN_ID_BYTES) : gn_slice_of(NULL, 0));
+    if (!err)
+        err = gn_spaces_store_commit(f->store);
+    if (err)
+        return err;
+    f->refused = member ? *member : (struct gn_id){{0}};
+    if (!member)
+        gn_replica_request_sync(f->replica); /* Other members may be waiting for a complete replica. */
+    return GN_OK;
+}
+
+/* A refusal lasts until this replica has been equal to that of the refused member, or to a complete one. After a
+ * failure to save the note, the next sync tries again. */
+static void track_refusal(struct gn_first_sync *f)
+{
+    const bool is_refusing = has_refused_entries(f->members), is_saved = !gn_id_is_zero(&f->refused);
+    for (size_t i = 0; (is_refusing || is_saved) && i < gn_members_len(f->members); i++) {
+        const struct gn_member *m = gn_members_at(f->members, i);
+        const bool is_source = !m->last.is_incomplete || gn_id_eq(&m->id, &f->refused);
+        const bool is_decisive =
+            is_refusing ? m->last.refused_here != GN_KV_REFUSALS : is_source && m->equal_at >= m->synced_at;
+        if (!is_decisive || m->synced_at <= f->tracked_at)
+            continue;
+        f->tracked_at = m->synced_at;
+        if (is_refusing != is_saved)
+            (void)!save_refusal(f, is_refusing ? &m->id : NULL);
+        return;
+    }
+}
+
 struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store,
                                         struct gn_replica *replica, struct gn_members *members)
 {
@@ -66,6 +111,8 @@ struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct 
     gn_list_init(&f->waiters);
     if (gn_replica_note(replica, &note, NOTE) == GN_OK && note.len == 1)
         enter_phase(f, note.data[0] <= OFFLINE ? (enum phase)note.data[0] : AWAITED);
+    if (gn_replica_note(replica, &note, NOTE_REFUSED) == GN_OK && note.len == GN_ID_BYTES)
+        memcpy(f->refused.b, note.data, GN_ID_BYTES);
     return f;
 }
 
@@ -84,7 +131,8 @@ enum gn_err gn_first_sync_require(struct gn_first_sync *f)
 
 enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f)
 {
-    return f->phase == AWAITED ? save_phase(f, OFFLINE) : GN_OK;
+    const enum gn_err err = gn_id_is_zero(&f->refused) ? GN_OK : save_refusal(f, NULL);
+    return !err && f->phase == AWAITED ? save_phase(f, OFFLINE) : err;
 }
 
 void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving)
@@ -99,11 +147,11 @@ struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
         .incomplete = f->phase != COMPLETE, .offline = f->phase == OFFLINE, .cursor = gn_spaces_store_cursor(f->store)};
 }
 
-bool gn_first_sync_lacks_entries(const struct gn_members *members)
+bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members)
 {
-    const enum gn_kv_refusal why = gn_members_why_incomplete(members);
-    return gn_members_is_incomplete(members) || why == GN_KV_REFUSED_SPACE ||
-           (why == GN_KV_REFUSED_AHEAD && gn_members_clock_off(members) > 0);
+    struct gn_slice note;
+    return gn_members_is_incomplete(members) || has_refused_entries(members) ||
+           (gn_replica_note(replica, &note, NOTE_REFUSED) == GN_OK && note.len > 0);
 }
 
 /* A member of release 0.1.0 does not report that it lacks grouped entries, so the other members are tried first. */
@@ -211,6 +259,7 @@ void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint6
 void gn_first_sync_tick(struct gn_first_sync *f)
 {
     struct gn_list due;
+    track_refusal(f);
     /* After a failure to save the state, the next tick tries again. */
     if (f->phase != COMPLETE && gn_members_have_completed(f->members))
         (void)!save_phase(f, COMPLETE);

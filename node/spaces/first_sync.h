@@ -22,7 +22,7 @@ void gn_first_sync_free(struct gn_first_sync *f); /* `f` may be NULL. No call ma
 
 /* Marks a new replica as incomplete, and commits that state together with the open batch. */
 GN_MUST_CHECK enum gn_err gn_first_sync_require(struct gn_first_sync *f);
-/* Records on disk that an incomplete replica may be used as it is. Does nothing if the replica is complete. */
+/* Records on disk that an incomplete replica may be used as it is. Also forgets that entries were refused. */
 GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
 /* Also completes the replica when `founders` members, including this node, have met and are all incomplete, because the
  * space is then new. At most GN_MEMBERS_MAX members are required. 0 turns this rule off. */
@@ -32,7 +32,7 @@ void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving);
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 
 /* Returns true if this node's replica is known to lack entries, so that it must not complete another replica. */
-bool gn_first_sync_lacks_entries(const struct gn_members *members);
+bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members);
 /* Returns true if the finished `session` with `peer` must not count as a first sync. May schedule another sync. */
 bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, const struct gn_kv_session *session);
 
@@ -40,7 +40,7 @@ bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, 
  * `gives_up` is true, the call also fails when no member has been sending for a few seconds. Fails with GN_E_FULL if
  * too many calls are waiting. */
 void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool gives_up);
-/* Notices a completed first sync, and finishes the calls that need not wait any longer. */
+/* Saves a completed first sync or a refusal of entries, and finishes the calls that need not wait any longer. */
 void gn_first_sync_tick(struct gn_first_sync *f);
 /* Fails all waiting calls with GN_E_CLOSED. */
 void gn_first_sync_close(struct gn_first_sync *f);

@@ -342,7 +342,7 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
                                      .writer =
                                          ticket->is_owner || ticket->can_write ? gn_replica_writer(sp->replica) : NULL,
                                      .proves_writer = true,
-                                     .is_incomplete = gn_first_sync_lacks_entries(sp->members),
+                                     .is_incomplete = gn_first_sync_lacks_entries(sp->replica, sp->members),
                                      .begins = begins,
                                      .wall_ms = gn_os_clock_wall_ms()};
     memcpy(c.read_key, gn_replica_traffic_key(sp->replica, peer), sizeof c.read_key);

@@ -161,6 +161,12 @@ static bool has_met_owner(void *data)
     return owner && owner->synced_at;
 }
 
+static bool has_saved_refusal(void *r)
+{
+    struct gn_slice note;
+    return gn_replica_note(r, &note, "refused") == GN_OK;
+}
+
 static void a_member_that_could_not_store_entries_completes_no_replica(void **state)
 {
     const struct gn_contact source = {.id = {{1}}};
@@ -169,6 +175,9 @@ static void a_member_that_could_not_store_entries_completes_no_replica(void **st
     gn_members_add(members, &source);
     gn_members_synced(members, &source.id, &(struct gn_member_sync){.refused_here = GN_KV_REFUSED_SPACE});
     gn_members_failed(members, &source.id, GN_E_TIMEOUT);
+    assert_true(world_run_until(&sw.w, has_saved_refusal, replica()));
+    spaces_member_stop(&sw, 0);
+    spaces_member_start(&sw, 0);
     assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
     assert_int_equal(spaces_join(&sw, 1, &a, a.ticket), GN_OK);
     members = spaces_parts(&sw, 1, &space).members;
