@@ -6,12 +6,13 @@
 
 /* The note is: format u8 | synced_at u64 | away_since u64 | back_at u64 | forgotten u64. */
 #define NOTE_ABSENCE "absence"
+#define NOTE_GRACE "grace" /* The note is: grace_ends u64. */
+#define GRACE_S (UINT64_C(7) * 86400U)
 #define ABSENCE_FORMAT 1U
 #define ABSENCE_BYTES 33U
 #define SAVE_INTERVAL_S 60U
-#define MARGIN_S \
-    600U /* Covers the clocks' differences, and the entries that gossip has carried since the last sync. \
-          */
+/* The margin covers the clocks' differences, and the entries that gossip has carried since the last sync. */
+#define MARGIN_S 600U
 #define LONG_ABSENCE_S (GN_KV_MARK_S / 2U)
 #define RENEWAL_INTERVAL_S 86400U
 
@@ -45,6 +46,8 @@ void gn_absence_load(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     struct gn_slice note;
+    if (gn_replica_note(r, &note, NOTE_GRACE) == GN_OK && note.len == 8U)
+        a->grace_ends = gn_load_u64(note.data);
     if (gn_replica_note(r, &note, NOTE_ABSENCE) || note.len != ABSENCE_BYTES || note.data[0] != ABSENCE_FORMAT) {
         estimate_last_sync(r, members);
         return;
@@ -120,6 +123,30 @@ void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica
     config->screen_data = r;
 }
 
+bool gn_absence_is_in_grace(struct gn_replica *r)
+{
+    const gn_wall_s left = gn_time_sub(gn_replica_absence(r)->grace_ends, gn_os_clock_wall());
+    return left > 0 && left <= GRACE_S + MARGIN_S;
+}
+
+static void set_grace_end(struct gn_replica *r, gn_wall_s ends)
+{
+    uint8_t note[8];
+    gn_replica_absence(r)->grace_ends = ends;
+    gn_store_u64(note, ends);
+    (void)!gn_replica_set_urgent_note(r, NOTE_GRACE, gn_slice_of(note, sizeof note)); /* An error loses no write. */
+}
+
+/* Each absence has only one grace period, so that a space whose other members never return still discards tombstones.
+ */
+static void start_grace_if_away(struct gn_replica *r)
+{
+    const struct gn_replica_absence *a = gn_replica_absence(r);
+    const gn_wall_s now = gn_os_clock_wall(), away_from = a->synced_at + LONG_ABSENCE_S;
+    if (a->synced_at > 0 && now > away_from && a->grace_ends <= away_from && !gn_replica_losers(r)->is_reserved)
+        set_grace_end(r, now + GRACE_S);
+}
+
 void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, bool is_first)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
@@ -130,6 +157,9 @@ void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session
     gn_absence_tick(r);
     if (is_first && a->synced_at == 0) /* A new replica is as outdated as its source. */
         a->synced_at = gn_time_min(peer.informed, now);
+    start_grace_if_away(r);
+    if (gn_absence_is_in_grace(r) && forgotten + GN_KV_MARK_S > informed_until(a) + MARGIN_S)
+        set_grace_end(r, 0); /* The peer has discarded tombstones during the absence. */
     if (a->synced_at > 0 && now > a->synced_at + LONG_ABSENCE_S) {
         a->away_since = informed_until(a);
         a->back_at = now;
@@ -159,6 +189,7 @@ void gn_absence_tick(struct gn_replica *r)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     const gn_wall_s now = gn_os_clock_wall();
+    start_grace_if_away(r);
     if (a->withdrawn > 0) {
         GN_LOG(
             gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.dropped",

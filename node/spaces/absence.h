@@ -18,6 +18,9 @@ void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica
 void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, bool is_first);
 /* Records that the tombstone or expired entry `row` is being discarded. Writes to the caller's open transaction. */
 GN_MUST_CHECK enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry *row);
+/* Returns true during the grace period after a long absence, in which old tombstones are kept and accepted. If all
+ * members were away, they thus still exchange their deletions, and no entry is in doubt. */
+bool gn_absence_is_in_grace(struct gn_replica *r);
 /* Call this regularly while the space has other members. Starts the check of all entries that renews tombstones. */
 void gn_absence_tick(struct gn_replica *r);
 /* Returns true if that check must renew `e`, which is an entry of this node. */

@@ -140,11 +140,11 @@ static enum gn_err release_expired(struct gn_spaces_store *store, gn_wall_s wall
     return err;
 }
 
-/* Returns true while tombstones are being renewed (absence.h). A full store cannot wait for that. */
-static bool awaits_renewal(const struct gn_spaces_store *store)
+/* Returns true while tombstones are renewed or kept after an absence (absence.h). A full store cannot wait for that. */
+static bool must_keep_tombstones(const struct gn_spaces_store *store)
 {
     for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(store, r));)
-        if (gn_replica_is_checking(r) && gn_replica_recheck(r)->renews_from > 0)
+        if (gn_absence_is_in_grace(r) || (gn_replica_is_checking(r) && gn_replica_recheck(r)->renews_from > 0))
             return !gn_lmdb_space_is_tight(gn_spaces_store_db(store));
     return false;
 }
@@ -155,7 +155,7 @@ static void remove_expired(struct gn_spaces_expiry *x)
     struct gn_space_store *db = gn_spaces_store_db(x->store);
     const gn_time_us now = gn_os_clock_now();
     size_t removed = 0;
-    if (now < x->next_removal || awaits_renewal(x->store))
+    if (now < x->next_removal || must_keep_tombstones(x->store))
         return;
     x->next_removal = now + EXPIRY_CHECK;
     (void)gn_spaces_store_commit(x->store);

@@ -2,6 +2,7 @@
 #include "node/spaces/intake.h"
 
 #include "base/os_clock.h"
+#include "node/spaces/absence.h"
 #include "node/spaces/conflicts.h"
 #include "node/spaces/displaced.h"
 #include "node/spaces/heirs.h"
@@ -28,6 +29,20 @@ static enum gn_err more_serious(enum gn_err a, enum gn_err b)
     return severity_of(a) > severity_of(b) ? a : b;
 }
 
+/* A tombstone can outlast its time in a grace period (absence.h). The renewed copy of such a tombstone replaces it. */
+static enum gn_err judge_against_slot(struct gn_replica *r, const struct candidate *c, const struct gn_kv_rank *rank)
+{
+    const uint64_t wall_ms = gn_os_clock_wall_ms();
+    const struct gn_kv_rank *stored = c->slot.found ? &c->slot.rank : NULL;
+    if (stored && stored->version == rank->version && gn_kv_entry_ends(&c->slot.entry) <= wall_ms / 1000U &&
+        c->entry.expires > c->slot.entry.expires)
+        stored = NULL;
+    const enum gn_err err = gn_kv_judge_unsigned(rank, &c->entry, stored, gn_replica_writers(r), wall_ms);
+    if (err != GN_E_EXPIRED || stored || !gn_absence_is_in_grace(r) || gn_kv_version_is_ahead(rank->version, wall_ms))
+        return err;
+    return gn_kv_writers_check_entry(gn_replica_writers(r), &c->entry) ? err : GN_OK;
+}
+
 static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
                                const struct gn_id *hash)
 {
@@ -37,8 +52,7 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
     if (err)
         return err;
     const struct gn_kv_rank rank = gn_kv_rank_of(&c->entry, hash);
-    err = gn_kv_judge_unsigned(&rank, &c->entry, c->slot.found ? &c->slot.rank : NULL, gn_replica_writers(r),
-                               gn_os_clock_wall_ms());
+    err = judge_against_slot(r, c, &rank);
     const bool adopts = in->adopts && !gn_kv_writers_refuses(gn_replica_writers(r), &c->entry) &&
                         !gn_replica_is_after_revocation(r, &c->entry);
     return err == GN_E_PERMISSION && adopts && gn_replica_inherits_from(r, &c->entry.writer) ? GN_OK : err;

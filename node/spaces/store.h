@@ -286,6 +286,7 @@ struct gn_replica_absence {
     gn_wall_s synced_at;           /* The last complete sync, by the slower one of the two clocks. */
     gn_wall_s away_since, back_at; /* The last long absence. */
     gn_wall_s forgotten;           /* The date of the latest deletion whose tombstone was discarded. */
+    gn_wall_s grace_ends;          /* The end of the grace period after the last long absence. */
     gn_wall_s saved_at, renewed_at;
     uint64_t withdrawn; /* Number of removed entries that have not been reported yet. */
 };
