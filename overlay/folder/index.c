@@ -427,7 +427,8 @@ void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
     if (row->base.content.kind == GN_FOLDER_DIR)
         row->dir_mode = row->base.content.mode;
     const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, row);
-    gn_folder_history_update(x->store, row, &plan.goal);
+    /* The removal of a directory stays pending while its children keep the directory alive. */
+    gn_folder_history_update(x->store, row, plan.winner ? &plan.goal : &(struct gn_folder_content){0});
     store_row(x, row);
     update_derived(x->store, row);
     if (live != row->stored_live)

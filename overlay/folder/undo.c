@@ -526,7 +526,7 @@ static void remove_new_dirs(struct rewind *r)
     const size_t mark = r->store->scratch_used;
     for (const char *path; (path = gn_folder_store_pop(r->store, &r->new_dirs, NULL));
          gn_folder_store_release(r->store, mark)) {
-        /* A dry run cannot tell which directories a skipped path keeps. */
+        /* A dry run cannot determine which directories a skipped path keeps. */
         if (r->result->dry_run ? r->result->skipped > 0 : disk->remove_dir(disk->ctx, path) != GN_OK)
             continue;
         report_dir(r, path, true);

@@ -1787,6 +1787,20 @@ TEST(a_rewind_leaves_the_paths_in_which_the_member_was_behind_unless_it_is_force
     EXPECT_EVERYWHERE("list=good report=draft");
 }
 
+TEST(a_rewind_does_not_create_a_directory_whose_removal_arrived_late)
+{
+    put(a, "d/x", "1");
+    settle();
+    gn_fmember_stop(b);
+    rm(a, "d");
+    settle();
+    const gn_wall_s before = wall_time(a);
+    gn_fmember_start(b);
+    settle();
+    assert_int_equal(rewind_to(b, "", before).skipped, 2);
+    EXPECT_EVERYWHERE("");
+}
+
 TEST(a_rewind_restores_modes_and_empty_directories)
 {
     put(a, "d/x", "1");
@@ -2034,6 +2048,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_uses_the_trash_for_times_of_format_2_or_of_a_trimmed_history),
     CASE(a_rewind_undoes_renames_swaps_and_old_times_as_its_dry_run_predicts),
     CASE(a_rewind_leaves_the_paths_in_which_the_member_was_behind_unless_it_is_forced),
+    CASE(a_rewind_does_not_create_a_directory_whose_removal_arrived_late),
     CASE(a_rewind_restores_modes_and_empty_directories),
     CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
     CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
