@@ -26,8 +26,8 @@ bool gn_repair_store(struct gn_spaces_store *store, gn_time_us *retry_at, const 
 
 /* ---- Groups that have lost an entry or their record ---- */
 
-/* No member would accept an entry without its proof. This node signs its own entries again, and removes the entries of
- * other writers, so that a sync delivers them with a new proof. */
+/* No member would accept an entry without its proof. This node signs its own entries again, and turns the entries of
+ * other writers into conflicts until a sync delivers them with a new proof. */
 static enum gn_err regroup_entry(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
 {
     struct gn_groups *groups = gn_replica_groups(r);
@@ -39,9 +39,13 @@ static enum gn_err regroup_entry(struct gn_replica *r, const uint8_t place[GN_KV
         err = gn_lmdb_space_get(groups->db, &row, groups->number, place);
     if (err)
         return err;
-    const struct gn_sodium_identity *key = gn_kv_entry_decode(&e, row.bytes) ? NULL : gn_replica_key_of(r, &e.writer);
-    if (!key)
+    if (gn_kv_entry_decode(&e, row.bytes))
         return gn_lmdb_space_remove(groups->db, groups->number, place);
+    const struct gn_sodium_identity *key = gn_replica_key_of(r, &e.writer);
+    if (!key) {
+        err = gn_losers_add(gn_replica_losers(r), &e);
+        return err && err != GN_E_STALE ? err : gn_lmdb_space_remove(groups->db, groups->number, place);
+    }
     err = gn_groups_add(groups, &index, key, &row.hash, row.bytes.len);
     if (!err) /* Closing the previous group may have moved the row. */
         err = gn_lmdb_space_get(groups->db, &row, groups->number, place);

@@ -201,6 +201,7 @@ def a_damaged_replica_is_reported_until_a_member_has_refilled_it():
         damage(b, b"about to be")  # The running node loses the entry's whole group, which the writer has signed again.
         wait_for("the repair", lambda: b.cli("kv", "export", "--space", space).stdout.count(b"\n") == 4, 30)
         wait_equal([a, b], space)
+        check(b.json("GET", f"/v1/spaces/{space}/conflicts")["conflicts"] == [], "refilled entries remain conflicts")
 
 
 def a_replica_without_its_ticket_is_locked_until_the_node_joins_again():

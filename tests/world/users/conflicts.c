@@ -28,7 +28,8 @@ struct update {
 
 static struct update updates[UPDATES_MAX];
 static size_t updates_len;
-static gn_time_us skipped_at; /* When days last passed, or 0. */
+static gn_time_us damaged_at[MACHINES_MAX]; /* When the node last reported a loss of rows, or 0. */
+static gn_time_us skipped_at;               /* When days last passed, or 0. */
 
 /* The value of an update is its index. */
 static struct update *update_of(struct gn_slice value, unsigned node)
@@ -223,7 +224,8 @@ static bool read_conflicts(struct problem *out, unsigned space, unsigned node, u
             world_fail("value", "node %u lists a conflict with an invalid value", node);
         struct update *u = update_of(gn_slice_of(value, len), node);
         u->listed_on |= UINT64_C(1) << node;
-        if (u->space != space || u->key != key || !may_be_listed(u, current))
+        if (u->space != space || u->key != key ||
+            !(may_be_listed(u, current) || (u != current && u->sent_at < damaged_at[node])))
             return unfulfilled(out, "false-conflict", "node %u lists update %td of node %u", node, u - updates,
                                u->node);
     }
@@ -279,6 +281,8 @@ static bool check_conflicts(struct problem *out)
 
 static void forget_updates(unsigned node, gn_time_us backup_at)
 {
+    if (backup_at == 0) /* damage.c reports a loss as a restore without a backup. */
+        damaged_at[node] = scheduler_now();
     for (struct update *u = updates; u < updates + updates_len; u++)
         if (u->held_at[node] >= backup_at)
             u->held_at[node] = 0;
