@@ -27,6 +27,7 @@ struct generator {
     bool needs_key;
     bool has_no_server; /* The homes depend on Mainline alone, and node 0 never starts. */
     unsigned site_of[MACHINES_MAX], start_ms[MACHINES_MAX];
+    unsigned backup_min_ms[MACHINES_MAX]; /* The earliest time for a backup of each node. */
     /* The times at which a node does something that a fault could disturb. */
     struct moment {
         unsigned at_ms, node;
@@ -222,6 +223,14 @@ static void add_updates(struct generator *g, const unsigned *group, unsigned len
     g->rng = outer;
 }
 
+/* Without a server, new members know only the owner in their tickets. They could never find each other if a restore
+ * made the owner forget the space, so the owner's backups must contain it. */
+static void note_creation(struct generator *g, unsigned at_ms, unsigned owner)
+{
+    if (g->has_no_server && at_ms + 500 > g->backup_min_ms[owner])
+        g->backup_min_ms[owner] = at_ms + 500;
+}
+
 static void add_space(struct generator *g, unsigned space)
 {
     unsigned group[GROUP_MAX] = {0}, joined_ms[GROUP_MAX] = {0};
@@ -230,6 +239,7 @@ static void add_space(struct generator *g, unsigned space)
     unsigned latest_ms = joined_ms[0] = g->start_ms[owner] + delay(g, 10000);
     add(g, latest_ms, "create node=%u space=%u sealed=%s public=%s", owner, space, sealed,
         PICK_WORD(g, "no", "no", "yes"));
+    note_creation(g, latest_ms, owner);
     add(g, latest_ms + 20, "configure node=%u space=%u", owner, space);
     for (unsigned i = 1; i < len; i++) {
         joined_ms[i] = time_for(g, group[i], joined_ms[0] + 50);
@@ -401,6 +411,7 @@ static void add_folder(struct generator *g)
     const unsigned added_ms = g->start_ms[group[0]] + 1 + delay(g, 10000);
     const bool ignores = chance(g, 30);
     unsigned joined_ms = added_ms;
+    note_creation(g, added_ms, group[0]);
     add_edit(g, added_ms - 1, group[0], 0);
     add_edit(g, added_ms - 1, group[0], 1);
     for (unsigned i = 0; i < len; i++) {
@@ -437,6 +448,8 @@ enum fault { OUTAGE, LATE_UPLINK, MTU, LOSS, MOVE, RENUMBER, FAMILIES, RESTART, 
 
 static void add_fault(struct generator *g, enum fault fault, unsigned at_ms, unsigned node)
 {
+    if (fault == RESTORE && at_ms < g->backup_min_ms[node])
+        at_ms = g->backup_min_ms[node];
     const unsigned site = g->site_of[node], end_ms = at_ms + 2 * delay(g, 60000);
     switch (fault) {
     case OUTAGE:
