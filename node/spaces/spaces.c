@@ -743,7 +743,7 @@ void gn_spaces_writers(struct gn_spaces *s, struct gn_api_call *call, const stru
 {
     const struct space *sp = need_space(s, call, space);
     if (sp)
-        gn_tickets_list_writers(call, sp->replica);
+        gn_tickets_list_writers(call, sp->replica, sp->rekeying);
 }
 
 void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/os_random.h"
+#include "node/spaces/rekey.h"
 #include "overlay/sodium_crypto.h"
 
 bool gn_tickets_is_valid(const struct gn_kv_ticket *t)
@@ -98,7 +99,8 @@ enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *ho
     return GN_OK;
 }
 
-void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica)
+void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica,
+                             const struct gn_rekeying *rekeying)
 {
     struct gn_api_writer items[GN_KV_WRITERS_MAX];
     const struct gn_kv_writers *writers = gn_replica_writers(replica);
@@ -107,7 +109,7 @@ void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *
         const struct gn_kv_grant *g = &writers->items[i];
         /* Skip the replacement keys (heir keys) that re-sign a revoked writer's entries, because the revoked writer
          * itself is already listed. */
-        if (g->until != GN_KV_UNTIL_HEIR)
+        if (g->until != GN_KV_UNTIL_HEIR && !gn_rekeying_is_unused_successor(rekeying, &g->writer))
             items[len++] = (struct gn_api_writer){.id = g->writer,
                                                   .name = gn_slice_of(g->name, g->name_len),
                                                   .revoked = g->until != GN_KV_VERSION_MAX ||

@@ -6,6 +6,8 @@
 #include "rpc/api/call.h"
 #include "rpc/api/spaces.h"
 
+struct gn_rekeying;
+
 /* Returns true if the secret keys and the grant in the ticket belong to the ticket's space. */
 bool gn_tickets_is_valid(const struct gn_kv_ticket *t);
 /* Finishes `call` as gn_spaces_export does, and returns GN_OK. If the store or the random source fails, returns that
@@ -13,6 +15,7 @@ bool gn_tickets_is_valid(const struct gn_kv_ticket *t);
 GN_MUST_CHECK enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *host,
                                             struct gn_replica *replica, const struct gn_api_space_export *req);
 /* Finishes `call` with a struct gn_api_writers, which lists the writers that tickets have added. */
-void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica);
+void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica,
+                             const struct gn_rekeying *rekeying);
 
 #endif
