@@ -765,7 +765,8 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
                        .first = (uint32_t)first,
                        .count = (uint32_t)(last - first),
                        .serial = gn_files_part_serial(g)};
-    unsigned flags = is_same_group(&c->requested, &e) && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
+    const bool has_proof = is_same_group(&c->requested, &e) && (!act->in_swarm || is_same_group(&c->proved, &e));
+    unsigned flags = has_proof && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
     if (!c->reveal && !tail && gn_files_part_is_in_blocks(g))
         flags |= GN_FILE_WIRE_IN_BLOCKS | (act->may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
     c->requested = (struct group){.serial = e.serial, .number = first / GN_MERKLE_GROUP_LEAVES};

@@ -9,7 +9,9 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/os_clock.h"
 #include "node/transfer/server.h"
+#include "overlay/files/upload_slots.h"
 #include "overlay/files/wire.h"
 
 #define READ_BUFS GN_TRANSFER_READ_BUFS /* Number of buffers that one job fills, 1 MiB in total. */
@@ -60,6 +62,7 @@ struct gn_files_server {
     struct gn_files_parts *parts;
     struct gn_files_eviction *eviction;
     uint64_t served_bytes;
+    struct gn_upload_slots slots;
 };
 
 static struct stream *stream_of(struct gn_transfer_stream *base)
@@ -297,9 +300,7 @@ static bool refer_request(struct stream *s, uint32_t block)
     uint8_t reply[GN_FILE_WIRE_REPLY + GN_CONTACT_TEXT_MAX];
     char *text = (char *)reply + GN_FILE_WIRE_REPLY;
     const struct stream *other = s->open && (s->now.flags & GN_FILE_WIRE_MAY_REFER) ? find_receiver(s, block) : NULL;
-    const struct gn_files_item *item = other ? gn_files_item_get(server_of(s)->catalog, &s->now.content) : NULL;
-    /* The downloaders of restricted content do not serve it. */
-    if (!item || (item->flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED)))
+    if (!other)
         return false;
     const struct gn_contact contact = {.id = other->base.peer, .addr = gn_link_addr(other->base.link)};
     if (gn_addr_is_relayed(&contact.addr))
@@ -311,6 +312,31 @@ static bool refer_request(struct stream *s, uint32_t block)
         reply, &(struct gn_file_wire_reply){.op = s->now.op, .status = GN_FILE_WIRE_ELSEWHERE, .len = (uint32_t)len});
     send_reply(s, reply, GN_FILE_WIRE_REPLY + len);
     return true;
+}
+
+/* Returns true if the downloaders of the requested file serve its blocks to each other. */
+static bool is_swarm_request(const struct stream *s)
+{
+    const struct gn_files_item *item = gn_files_item_get(server_of(s)->catalog, &s->now.content);
+    return (s->now.flags & GN_FILE_WIRE_IN_BLOCKS) && gn_merkle_leaves(s->length) > GN_FILE_WIRE_GROUP &&
+           (item ? !(item->flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED)) : s->download != NULL);
+}
+
+/* The requesting stream counts too while it is receiving a block, so that the downloaders take turns. */
+static bool has_upload_slot(const struct stream *s)
+{
+    struct gn_files_server *server = server_of(s);
+    uint64_t unacked = 0, in_flight = 0;
+    uint32_t busy = 0;
+    GN_LIST_FOR (n, &server->base.streams) {
+        const struct stream *each = GN_CONTAINER_OF(n, struct stream, base.node);
+        if (!gn_transfer_stream_is_open(&each->base) || each->base.lent + each->base.bufs_len == 0)
+            continue;
+        unacked += gn_link_unacked(each->base.link, &in_flight);
+        busy += gn_id_eq(&each->sent_content, &s->now.content);
+    }
+    const uint64_t delivered = server->served_bytes > unacked ? server->served_bytes - unacked : 0;
+    return gn_upload_slots_admit(&server->slots, busy, delivered, gn_os_clock_now());
 }
 
 static void note_block_sent(struct stream *s, uint32_t block)
@@ -330,8 +356,14 @@ static void begin_served_range(struct stream *s)
         return;
     }
     const uint32_t block = s->now.first / gn_file_wire_block_leaves(s->length);
-    if (refer_request(s, block))
-        return;
+    if (is_swarm_request(s)) {
+        if (refer_request(s, block))
+            return;
+        if (!has_upload_slot(s)) {
+            send_status(s, GN_E_FULL);
+            return;
+        }
+    }
     note_block_sent(s, block);
     s->at = (uint64_t)s->now.first * GN_MERKLE_LEAF;
     s->end = s->at + gn_merkle_range_len(s->length, s->now.first, s->now.count);

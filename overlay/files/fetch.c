@@ -537,9 +537,10 @@ void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now)
     p->received_at = now;
     p->pause_until = 0;
     begin_trial(p, now);
+    const bool may_be_partial = p->is_partial || (f->in_swarm && !p->delivered);
     for (uint32_t i = 0; i < f->files_len; i++) {
         p->have[i].querying = false;
-        if (p->is_partial && f->files[i].used && p->have[i].state == GN_FETCH_HAVE_ALL)
+        if (may_be_partial && f->files[i].used && p->have[i].state == GN_FETCH_HAVE_ALL)
             p->have[i] = (struct gn_fetch_have){.state = GN_FETCH_HAVE_NOTHING, .query_at = now};
     }
     f->version++;
@@ -735,6 +736,25 @@ static void cancel_overtaken(struct gn_fetch *f, gn_time_us now)
     }
 }
 
+/* Returns true if the connection limit is reached while another provider is waiting to be connected. */
+static bool is_slot_wanted(const struct gn_fetch *f, gn_time_us now)
+{
+    uint32_t taken = 0;
+    bool waits = false;
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        const struct gn_fetch_provider *p = &f->providers[i];
+        taken += p->state == GN_FETCH_P_CONNECTED || p->state == GN_FETCH_P_CONNECTING;
+        waits = waits || (p->state == GN_FETCH_P_IDLE && now >= p->next_at);
+    }
+    return waits && taken >= f->config.connected_max;
+}
+
+/* Returns true if `p` is another downloader from which nothing is requested. */
+static bool is_replaceable(const struct gn_fetch_provider *p, const struct gn_fetch_file *file)
+{
+    return is_connected(p) && p->requests_len == 0 && p->have[gn_fetch_slot(file)].state == GN_FETCH_HAVE_SOME;
+}
+
 static void note_referred(struct gn_fetch *f, struct gn_fetch_file *file, uint32_t range)
 {
     if (!file->referred)
@@ -795,6 +815,8 @@ void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint3
         return;
     case GN_FETCH_F_BUSY:
         pause_provider(f, p, at, now);
+        if (at && is_replaceable(p, at) && is_slot_wanted(f, now))
+            replace_stream(f, p, p->pause_until);
         return;
     case GN_FETCH_F_ELSEWHERE:
         if (at)
@@ -916,19 +938,6 @@ static void on_provider_stalled(struct gn_fetch *f, struct gn_fetch_provider *p,
     p->want_close = true;
 }
 
-/* Returns true if the connection limit is reached while another provider is waiting to be connected. */
-static bool is_slot_wanted(const struct gn_fetch *f, gn_time_us now)
-{
-    uint32_t taken = 0;
-    bool waits = false;
-    for (uint32_t i = 0; i < f->providers_len; i++) {
-        const struct gn_fetch_provider *p = &f->providers[i];
-        taken += p->state == GN_FETCH_P_CONNECTED || p->state == GN_FETCH_P_CONNECTING;
-        waits = waits || (p->state == GN_FETCH_P_IDLE && now >= p->next_at);
-    }
-    return waits && taken >= f->config.connected_max;
-}
-
 /* Returns true if `p` holds one of the GN_FETCH_COPIES requests for a range that another provider could deliver. */
 static bool is_range_wanted(struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
@@ -971,6 +980,8 @@ static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p,
         fetch_provider_free(f, p); /* The next search may add this provider again. */
         return;
     }
+    if (now >= p->pause_until)
+        p->pause_until = 0;
     if (p->state != GN_FETCH_P_CONNECTED || p->requests_len == 0)
         return;
     if (now >= stall_deadline(f, p)) {
@@ -993,6 +1004,7 @@ static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p,
 
 #define WINDOW_DEFAULT (UINT64_C(64) * 1024U * 1024U)
 #define PROVIDERS_ENOUGH 4U
+#define PROVIDERS_ENOUGH_SWARM 32U /* The uplink of a downloader that nobody knows would stay unused. */
 
 /* ---- life cycle ---- */
 
@@ -1283,6 +1295,7 @@ static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_
         if (!focused && !fetch_pick(f, p, &out->file, &out->range))
             continue;
         out->may_refer = !focused && may_be_referred(f, fetch_file_of(f, out->file), out->range);
+        out->in_swarm = f->in_swarm;
         add_request(f, p, out->file, out->range, now);
         p->requests[p->requests_len - 1U].skip = out->skip;
         f->turn = at + 1U;
@@ -1291,11 +1304,16 @@ static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_
     return false;
 }
 
+static bool wants_providers(const struct gn_fetch *f)
+{
+    const uint32_t usable = count_providers(f, GN_FETCH_P_CONNECTED) + count_providers(f, GN_FETCH_P_CONNECTING) +
+                            count_providers(f, GN_FETCH_P_IDLE);
+    return usable < (f->in_swarm ? PROVIDERS_ENOUGH_SWARM : PROVIDERS_ENOUGH);
+}
+
 static bool next_search(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
 {
-    uint32_t usable = count_providers(f, GN_FETCH_P_CONNECTED) + count_providers(f, GN_FETCH_P_CONNECTING) +
-                      count_providers(f, GN_FETCH_P_IDLE);
-    if (now < f->search_at || usable >= PROVIDERS_ENOUGH)
+    if (now < f->search_at || !wants_providers(f))
         return false;
     f->search_at = gn_time_add(now, gn_delay_doubled(GN_FETCH_SEARCH_SOON, f->searches++, GN_FETCH_SEARCH_AGAIN));
     return set_fetch_act(out, GN_FETCH_SEARCH, GN_FETCH_NONE);
@@ -1335,7 +1353,7 @@ static gn_time_us provider_deadline(const struct gn_fetch *f, const struct gn_fe
         if (!p->requests[i].late)
             at = gn_time_min(at, p->requests[i].late_at);
     }
-    if (p->pause_until > p->received_at)
+    if (p->pause_until != 0)
         at = gn_time_min(at, p->pause_until);
     for (uint32_t i = 0; i < f->files_len; i++) {
         if (f->files[i].used && !p->have[i].querying)
@@ -1348,11 +1366,9 @@ gn_time_us gn_fetch_deadline(const struct gn_fetch *f)
 {
     gn_time_us at = GN_TIME_NEVER;
     bool incomplete = lacks_ranges(f);
-    uint32_t usable = count_providers(f, GN_FETCH_P_CONNECTED) + count_providers(f, GN_FETCH_P_CONNECTING) +
-                      count_providers(f, GN_FETCH_P_IDLE);
     for (uint32_t i = 0; i < f->providers_len && (incomplete || f->providers[i].want_close); i++)
         at = gn_time_min(at, provider_deadline(f, &f->providers[i]));
-    if (incomplete && usable < PROVIDERS_ENOUGH)
+    if (incomplete && wants_providers(f))
         at = gn_time_min(at, f->search_at);
     return at;
 }

@@ -10,6 +10,7 @@
  *   availability.
  * - Ranges are requested in order. Once other downloaders are known, the rarest range is requested first, with ties
  *   broken at random. A range that a provider has referred to another downloader counts as having one more holder.
+ * - Another downloader that is busy gives its connection slot to a waiting provider, which spreads the load.
  * - A focus is a position at which a local reader needs data. The ranges that follow it are requested before all
  *   others. If the reader has just jumped there, a long queue of earlier requests is cancelled.
  * - A provider stalls if it sends nothing for 2 s or four probe timeouts, whichever is longer. Its stream is then
@@ -93,6 +94,7 @@ struct gn_fetch_act {
     enum gn_fetch_reason reason;
     /* For GN_FETCH_REQUEST: the provider may redirect this node to another downloader instead of sending the range. */
     bool may_refer;
+    bool in_swarm; /* For GN_FETCH_REQUEST: other downloaders are known, so refusals are common. */
     /* For GN_FETCH_REQUEST: the number of bytes at the start of the range that no reader needs now. If the caller
      * omits them from the request, it reports the end of the request with gn_fetch_tail_done. */
     uint64_t skip;

@@ -535,6 +535,32 @@ static void no_more_than_eight_are_connected(void **state)
     assert_int_equal(connects, GN_FETCH_CONNECTED_MAX);
 }
 
+static void a_busy_downloader_is_replaced_immediately(void **state)
+{
+    struct gn_fetch_act act;
+    const uint8_t first_range = 0x80;
+    bool has_connected_ninth = false;
+    (void)state;
+    for (unsigned i = 0; i <= GN_FETCH_CONNECTED_MAX; i++)
+        (void)peer(1000);
+    open_file(8U * MIB);
+    while (gn_fetch_next(f, &act, now())) {
+        if (act.type == GN_FETCH_CONNECT) {
+            has_connected_ninth = has_connected_ninth || act.provider == GN_FETCH_CONNECTED_MAX;
+            gn_fetch_connected(f, act.provider, now());
+            gn_fetch_available(f, act.provider, file, false, gn_slice_of(&first_range, 1), now());
+        } else if (act.type == GN_FETCH_REQUEST) {
+            gn_fetch_failed(f, act.provider, file, act.range, GN_FETCH_F_BUSY, now());
+        }
+    }
+    assert_true(has_connected_ninth);
+    /* A pause that has ended sets no deadline, although the provider has nothing more to offer. */
+    gn_fetch_file_mark(f, file, 0);
+    now_ms += 1000;
+    assert_false(gn_fetch_next(f, &act, now()));
+    assert_true(gn_fetch_deadline(f) > now());
+}
+
 static void eight_providers_that_are_always_busy_make_room_for_the_ninth(void **state)
 {
     (void)state;
@@ -746,6 +772,7 @@ int main(void)
         T(the_rarest_range_comes_first),
         T(the_window_bounds_what_is_in_flight),
         T(no_more_than_eight_are_connected),
+        T(a_busy_downloader_is_replaced_immediately),
         T(eight_providers_that_are_always_busy_make_room_for_the_ninth),
         T(three_providers_that_let_bytes_drip_do_not_keep_a_range),
         T(a_slow_provider_without_a_replacement_stays),
