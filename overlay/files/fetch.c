@@ -326,7 +326,8 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
         if (*range != GN_FETCH_NONE)
             return true;
     }
-    if (p->requests_len == 0 && pick_copy(f, p, false, file, range))
+    /* In a swarm, other downloaders need the provider's uplink, so only the last ranges are worth a second copy. */
+    if (p->requests_len == 0 && !(f->in_swarm && next_file(f, 0)) && pick_copy(f, p, false, file, range))
         return true;
     p->version = f->version;
     return false;
@@ -1315,7 +1316,8 @@ static bool next_search(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us
 {
     if (now < f->search_at || !wants_providers(f))
         return false;
-    f->search_at = gn_time_add(now, gn_delay_doubled(GN_FETCH_SEARCH_SOON, f->searches++, GN_FETCH_SEARCH_AGAIN));
+    const gn_time_us first = f->in_swarm ? GN_FETCH_SEARCH_SOON / 4U : GN_FETCH_SEARCH_SOON;
+    f->search_at = gn_time_add(now, gn_delay_doubled(first, f->searches++, GN_FETCH_SEARCH_AGAIN));
     return set_fetch_act(out, GN_FETCH_SEARCH, GN_FETCH_NONE);
 }
 
