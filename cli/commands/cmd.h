@@ -36,6 +36,9 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
  * json_pack returns NULL for an argument that is not UTF-8. */
 int gn_cli_post(struct gn_cli *cli, const struct gn_rpc_request *request, gn_time_us default_timeout, json_t *body,
                 json_t **response);
+/* Implements --if-missing. Returns true if the command must end with the exit code *code, because the list `array` at
+ * the API path `target` has a valid entry called `name`, or after an error. Prints the id of an existing space. */
+bool gn_cli_skips_existing(struct gn_cli *cli, int *code, const char *target, const char *array, const char *name);
 /* Sends a request with an endless response, and passes each line to request->on_line. Ctrl-C ends it successfully. */
 int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request);
 /* Prints `value` to stdout as one line of JSON. */

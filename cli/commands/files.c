@@ -103,7 +103,8 @@ static int share_one(struct gn_cli *cli, const char *argument)
     json_t *file = NULL;
     int code = gn_cli_absolute(path, argument);
     if (!code)
-        code = gn_cli_share_copy(cli, &file, path);
+        code = strcmp(argument, "-") == 0 && access(path, F_OK) != 0 ? gn_cli_share_stdin(cli, &file)
+                                                                     : gn_cli_share_copy(cli, &file, path);
     const bool copied = file != NULL;
     if (!code && !copied)
         code = gn_cli_same_path_source(cli, path);
@@ -171,7 +172,8 @@ const struct gn_cli_command gn_cli_cmd_share = {
             "  ghost:<id>?name=...&size=...&peer=...\n"
             "Only holders of the link can fetch the content, unless you pass --public.\n"
             "With --to, only the named peers can fetch the content, and they do not serve it to other peers.\n"
-            "A node that runs as another user and cannot read PATH, such as the system service, gets a copy.",
+            "A node that runs as another user and cannot read PATH, such as the system service, gets a copy.\n"
+            "The PATH '-' shares a copy of stdin.",
     .options = share_options,
     .args_min = 1,
     .args_max = -1,

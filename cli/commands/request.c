@@ -252,6 +252,34 @@ int gn_cli_post(struct gn_cli *cli, const struct gn_rpc_request *request, gn_tim
     return code;
 }
 
+bool gn_cli_skips_existing(struct gn_cli *cli, int *code, const char *target, const char *array, const char *name)
+{
+    json_t *response = NULL, *entry = NULL, *found = NULL;
+    size_t i = 0;
+    if (!gn_cli_value(cli, "if-missing"))
+        return false;
+    *code = name && *name ? gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target},
+                                           GN_SECONDS(15), NULL, &response)
+                          : gn_cli_fail(GN_EXIT_USAGE, "--if-missing requires a name");
+    if (*code || !name)
+        return true;
+    json_array_foreach(json_object_get(response, array), i, entry)
+    {
+        const double expires = gn_cli_number(entry, "expires");
+        if (strcmp(gn_cli_text(entry, "name"), name) == 0 && !json_is_true(json_object_get(entry, "revoked")) &&
+            (expires == 0 || expires > (double)gn_os_clock_wall()))
+            found = entry;
+    }
+    if (found && cli->json)
+        gn_cli_print_json(found);
+    else if (found && strcmp(array, "spaces") == 0)
+        (void)printf("%s\n", gn_cli_text(found, "id"));
+    if (found)
+        gn_cli_say(cli, "'%s' already exists, so nothing was created", name);
+    json_decref(response);
+    return found != NULL;
+}
+
 int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request)
 {
     cli->listening = true;

@@ -208,16 +208,16 @@ static void report_skipped(const struct sender *s)
         gn_cli_say(s->cli, "skipped: %zu more", s->walk.skipped - GN_WALK_SKIPS_LISTED);
 }
 
-static void make_target(const struct sender *s, struct gn_rpc_target *target)
+static void make_target(const struct gn_cli *cli, struct gn_rpc_target *target, const char *route, const char *name)
 {
     const char *separator = "&to=";
-    gn_rpc_target_init(target, "/v1/bundles");
-    gn_rpc_target_query(target, "name", gn_slice_str(s->name));
-    for (size_t i = 0; i < s->cli->given_len; i++) {
-        if (strcmp(s->cli->given[i].option->name, "to") != 0)
+    gn_rpc_target_init(target, route);
+    gn_rpc_target_query(target, "name", gn_slice_str(name));
+    for (size_t i = 0; i < cli->given_len; i++) {
+        if (strcmp(cli->given[i].option->name, "to") != 0)
             continue;
         gn_rpc_target_raw(target, separator);
-        gn_rpc_target_segment(target, gn_slice_str(s->cli->given[i].value));
+        gn_rpc_target_segment(target, gn_slice_str(cli->given[i].value));
         separator = ",";
     }
 }
@@ -229,7 +229,7 @@ static int upload(struct sender *s, json_t **file)
     struct gn_rpc_response response = {0};
     const char *base = strrchr(s->walk.root, '/') + 1;
     gn_name_sanitize(s->name, gn_slice_str(*base ? base : "root"));
-    make_target(s, &target);
+    make_target(cli, &target, "/v1/bundles", s->name);
     struct gn_rpc_request request = {.method = "POST", .target = target.text, .source = produce, .data = s};
     gn_progress_init(&s->bar, cli);
     cli->bar = &s->bar;
@@ -292,4 +292,20 @@ int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path)
     gn_os_walk_free(&s->walk);
     free(s);
     return code;
+}
+
+static enum gn_err produce_stdin(void *data, uint8_t *out, size_t *len, size_t cap)
+{
+    (void)data;
+    *len = fread(out, 1, cap, stdin);
+    return ferror(stdin) ? GN_E_IO : GN_OK;
+}
+
+int gn_cli_share_stdin(struct gn_cli *cli, json_t **file)
+{
+    struct gn_rpc_target target;
+    make_target(cli, &target, "/v1/files", "stdin");
+    struct gn_rpc_request request = {.method = "POST", .target = target.text, .source = produce_stdin};
+    const int code = gn_cli_expect_stdin(cli, "the content");
+    return code ? code : gn_cli_request(cli, &request, 0, NULL, file);
 }

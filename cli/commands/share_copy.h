@@ -8,5 +8,7 @@
  * read all of it. Sets *file to the description of the share, which the caller releases, or to NULL if the path should
  * be shared in place. Returns an exit code. */
 int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path);
+/* Uploads stdin as a file, and sets *file in the same way. Returns an exit code. */
+int gn_cli_share_stdin(struct gn_cli *cli, json_t **file);
 
 #endif

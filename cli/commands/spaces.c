@@ -207,6 +207,9 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
 
 static int space_new(struct gn_cli *cli)
 {
+    int code = GN_EXIT_DONE;
+    if (gn_cli_skips_existing(cli, &code, "/v1/spaces", "spaces", gn_cli_value(cli, "name")))
+        return code;
     return create_or_join_space(cli, NULL, gn_cli_value(cli, "name"), "");
 }
 
@@ -309,9 +312,14 @@ static int space_invite(struct gn_cli *cli)
                         : gn_cli_value(cli, "write")        ? "write"
                         : gn_cli_value(cli, "storage-only") ? "keep"
                                                             : "read";
+    char writers[GN_ID_TEXT_LEN + 32];
+    int code = GN_EXIT_DONE;
+    (void)snprintf(writers, sizeof writers, "/v1/spaces/%s/writers", cli->args[1]);
+    if (gn_cli_skips_existing(cli, &code, writers, "writers", gn_cli_value(cli, "name")))
+        return code;
     if (gn_cli_wants_invitation(cli))
         return gn_cli_invite(cli, cli->args[1], right, gn_cli_value(cli, "name"));
-    int code = request_ticket(cli, cli->args[1], right, gn_cli_value(cli, "name"), &answer);
+    code = request_ticket(cli, cli->args[1], right, gn_cli_value(cli, "name"), &answer);
     if (code)
         return code;
     if (cli->json)
@@ -458,14 +466,14 @@ static const struct action {
     const char *options; /* The options that apply to the action. */
     int (*run)(struct gn_cli *cli);
 } actions[] = {
-    {"new", "", 0, 0, "public sealed name", space_new},
+    {"new", "", 0, 0, "public sealed name if-missing", space_new},
     {"join", " TICKET|-", 1, 0, "name", space_join},
     {"list", "", 0, 0, "", space_list},
     {"wait", " ID", 1, 1, "", gn_cli_replica_wait},
     {"offline", " ID", 1, 1, "", gn_cli_replica_offline},
     {"members", " ID", 1, 1, "", gn_cli_replica_members},
     {"forget", " ID PEER", 2, 1, "", gn_cli_replica_forget},
-    {"invite", " ID", 1, 1, "write owner storage-only name expires once", space_invite},
+    {"invite", " ID", 1, 1, "write owner storage-only name if-missing expires once", space_invite},
     {"writers", " ID", 1, 1, "", space_writers},
     {"revoke", " ID WRITER", 2, 1, "erase force", space_revoke},
     {"rekey", " ID", 1, 1, "without with old-tickets joined-before force dry-run status yes", gn_cli_rekey_space},
@@ -570,6 +578,8 @@ static const struct gn_cli_option kv_space_options[] = {
     {"storage-only", 0, NULL,
      "with invite: create a storage-only ticket, which lets an untrusted node store a sealed space but not read it"},
     {"name", 0, "NAME", "with new or join: a local name for the space; with invite --write: the writer's name"},
+    {"if-missing", 0, NULL,
+     "with new or invite: create nothing if a space or a writer has this --name; save a ticket with >>, not >"},
     GN_CLI_INVITATION_OPTIONS,
     {"erase", 0, NULL, "with revoke: also remove every entry that the writer has written"},
     {"force", 0, NULL,

@@ -86,6 +86,8 @@
     X(swarm_status) \
     X(swarm_exec) \
     X(swarm_churn) \
+    X(swarm_restart) \
+    X(swarm_grow) \
     X(swarm_down) \
     X(pair) \
     X(network_new_key) \

@@ -34,6 +34,9 @@ static int cmd_token_new(struct gn_cli *cli)
     json_t *response = NULL;
     if (!read_only && !gn_cli_value(cli, "space") && !gn_cli_value(cli, "topic"))
         return gn_cli_fail(GN_EXIT_USAGE, "token new: expected at least one of --read-only, --space and --topic");
+    int code = GN_EXIT_DONE;
+    if (gn_cli_skips_existing(cli, &code, "/v1/tokens", "tokens", cli->args[0]))
+        return code;
     const char *ttl_text = gn_cli_value(cli, "ttl");
     gn_time_us ttl = 0;
     if (ttl_text && (gn_units_parse_duration(&ttl, ttl_text, strlen(ttl_text)) || ttl < GN_SECONDS(1)))
@@ -45,8 +48,8 @@ static int cmd_token_new(struct gn_cli *cli)
         (!ttl_text || json_object_set_new(body, "ttl", json_integer((json_int_t)(ttl / GN_SECONDS(1)))) == 0);
     if (!valid)
         json_decref(body);
-    const int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/tokens"}, REQUEST_TIMEOUT,
-                                 valid ? body : NULL, &response);
+    code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/tokens"}, REQUEST_TIMEOUT, valid ? body : NULL,
+                       &response);
     if (!code && cli->json) {
         gn_cli_print_json(response);
     } else if (!code) {
@@ -62,6 +65,7 @@ static const struct gn_cli_option token_new_options[] = {
     {"read-only", 0, NULL, "forbid writing and publishing"},
     {"space", 0, "SPACE", "allow access to this space (an id, a name, or 'own' for this node's keys); can be repeated"},
     {"topic", 0, "TOPIC", "allow access to this topic; can be repeated"},
+    {"if-missing", 0, NULL, "print no token and succeed if NAME exists; save the output with >>, not >"},
     {"ttl", 0, "T", "time until the token expires, from 1s to 3650d (default: never)"},
     {0},
 };

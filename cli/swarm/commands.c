@@ -1,4 +1,4 @@
-/* cli/swarm/commands.c - the commands `swarm up`, `status`, `exec`, `churn` and `down`. */
+/* cli/swarm/commands.c - the commands `swarm up`, `status`, `exec`, `churn`, `restart`, `grow` and `down`. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -294,8 +294,8 @@ static void choose_leavers(struct swarm_command *s, const struct churn_plan *pla
     }
 }
 
-/* Finds a responsive node among the first `count` entries of s->nodes. Returns an exit code. */
-static int find_bootstrap(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_command *s, unsigned count)
+/* Finds a responsive node among the first `count` entries of s->nodes, or leaves `contact` empty. */
+static void find_contact(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_command *s, unsigned count)
 {
     *contact = '\0';
     for (unsigned i = 0; i < count && !*contact; i++) {
@@ -305,6 +305,11 @@ static int find_bootstrap(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_
                            gn_cli_text(node, "address"));
         json_decref(node);
     }
+}
+
+static int find_bootstrap(char contact[GN_CONTACT_TEXT_MAX], const struct swarm_command *s, unsigned count)
+{
+    find_contact(contact, s, count);
     return *contact ? GN_EXIT_DONE
                     : gn_cli_fail(GN_EXIT_NO_NODE,
                                   "no running node would remain for new nodes to join. Start again "
@@ -390,6 +395,88 @@ const struct gn_cli_command gn_cli_cmd_swarm_churn = {
             "new identity joins under the same number. Nodes that have already stopped are replaced first.",
     .options = churn_options,
     .run = cmd_swarm_churn,
+};
+
+/* ---- restart and grow ---- */
+
+/* Starts `count` stopped nodes from the number `first` on. If no node is running, they found the network again. */
+static int start_range(struct swarm_command *s, unsigned first, unsigned count)
+{
+    char contact[GN_CONTACT_TEXT_MAX];
+
+    find_contact(contact, s, s->folder.record.nodes);
+    const int code = gn_swarm_nodes_start(&s->folder, s->nodes + first, count, contact);
+    if (!code && s->cli->json)
+        return print_swarm_json(json_pack("{s:i,s:i}", "size", (int)s->folder.record.nodes, "started", (int)count));
+    if (!code)
+        (void)printf("started %u node%s of %u\n", count, gn_cli_plural(count), s->folder.record.nodes);
+    return code;
+}
+
+static int swarm_restart(struct swarm_command *s)
+{
+    unsigned node = 0;
+
+    gn_process_block_signals();
+    int code = gn_swarm_folder_open(&s->folder, true);
+    if (!code && s->folder.record.nodes == 0)
+        code = gn_cli_fail(GN_EXIT_NO_NODE, "the swarm has no nodes");
+    if (!code)
+        code = parse_count(&node, s->cli->args[0], "node", 0, s->folder.record.nodes - 1U);
+    if (!code)
+        code = gn_swarm_nodes_stop(&s->folder, &node, 1, SIGTERM);
+    return code ? code : start_range(s, node, 1);
+}
+
+static int cmd_swarm_restart(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_restart);
+}
+
+const struct gn_cli_command gn_cli_cmd_swarm_restart = {
+    .name = "swarm restart",
+    .args = "NODE",
+    .summary = "restart a node of the swarm",
+    .help =
+        "Stops the node with the number NODE if it is running, and starts it with its identity and data on a new port.",
+    .options = dir_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_swarm_restart,
+};
+
+static int swarm_grow(struct swarm_command *s)
+{
+    unsigned count = 0;
+
+    gn_process_block_signals();
+    int code = gn_swarm_folder_open(&s->folder, true);
+    const unsigned size = s->folder.record.nodes;
+    if (!code && size == 0)
+        code = gn_cli_fail(GN_EXIT_NO_NODE, "the swarm has no nodes");
+    if (!code)
+        code = parse_count(&count, s->cli->args[0], "number of nodes", 1, GN_SWARM_RECORD_NODES_MAX - size);
+    if (!code)
+        code = gn_swarm_nodes_check_limits(&s->folder, count);
+    if (!code) /* The record grows first, so that `swarm down` finds every node after a failure. */
+        code = gn_swarm_folder_grow(&s->folder, count);
+    return code ? code : start_range(s, size, count);
+}
+
+static int cmd_swarm_grow(struct gn_cli *cli)
+{
+    return with_swarm(cli, swarm_grow);
+}
+
+const struct gn_cli_command gn_cli_cmd_swarm_grow = {
+    .name = "swarm grow",
+    .args = "N",
+    .summary = "add N nodes to the swarm",
+    .help = "Starts N more nodes with the next numbers, and waits until all of them have joined.",
+    .options = dir_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_swarm_grow,
 };
 
 /* ---- down ---- */

@@ -247,6 +247,17 @@ int gn_swarm_folder_open(struct gn_swarm_folder *f, bool lock)
     return st.st_nlink == 0 ? report_no_swarm(f) : accept_record(f, path, text, (size_t)len);
 }
 
+int gn_swarm_folder_grow(struct gn_swarm_folder *f, unsigned count)
+{
+    char line[GN_SWARM_RECORD_MAX];
+
+    f->record.nodes += count;
+    const size_t len = gn_swarm_record_print(line, &f->record);
+    if (pwrite(f->fd, line, len, 0) == (ssize_t)len && fsync(f->fd) == 0)
+        return GN_EXIT_DONE;
+    return gn_cli_fail(GN_EXIT_FAILED, "cannot write to %s: %s", f->path, strerror(errno));
+}
+
 void gn_swarm_folder_close(struct gn_swarm_folder *f)
 {
     if (f->fd >= 0)

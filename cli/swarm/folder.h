@@ -41,6 +41,8 @@ int gn_swarm_folder_create(struct gn_swarm_folder *f, unsigned nodes);
 bool gn_swarm_folder_exists(const struct gn_swarm_folder *f);
 /* Reads an existing swarm. With `lock`, fails if another command is changing the swarm. Returns an exit code. */
 int gn_swarm_folder_open(struct gn_swarm_folder *f, bool lock);
+/* Adds `count` nodes to the record of a locked swarm. Returns an exit code. */
+int gn_swarm_folder_grow(struct gn_swarm_folder *f, unsigned count);
 void gn_swarm_folder_close(struct gn_swarm_folder *f);
 /* Deletes the swarm's files, and the folder unless it contains other files. No node may be running. Returns an exit
  * code. */

@@ -59,6 +59,16 @@ def secrets_from_files_are_used_and_checked() -> None:
             check(result.returncode == code and text in result.stderr, f"{option} {file}: {result}")
 
 
+def a_setup_script_can_be_repeated() -> None:
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        script = ("kv space new --name team", "kv space invite team --write --name web", "token new web --space team")
+        first, second = ([output(node, *line.split(), "--if-missing") for line in script] for _ in range(2))
+        check(all(first) and second == [first[0], "", ""], f"the second run creates nothing: {second}")
+        link = node.cli("share", "-", stdin=b"content").stdout.decode().strip()
+        check(output(node, "fetch", link, "-o", "-") == "content", "stdin is shared")
+
+
 @extended
 def a_fleet_founds_its_space_and_folder_only_once() -> None:
     with Swarm() as swarm:
@@ -106,5 +116,5 @@ def members_forget_an_ephemeral_node_when_it_stops() -> None:
 
 
 if __name__ == "__main__":
-    main(secrets_from_files_are_used_and_checked, a_fleet_founds_its_space_and_folder_only_once,
+    main(secrets_from_files_are_used_and_checked, a_setup_script_can_be_repeated, a_fleet_founds_its_space_and_folder_only_once,
          members_forget_an_ephemeral_node_when_it_stops)

@@ -77,7 +77,11 @@ def a_swarm_outlives_up_and_can_be_crawled_churned_and_removed():
         check(3 in changed and 0 not in changed, f"the wrong nodes were replaced: {changed}")
         check(swarm(folder, "exec", "3", "get", key) == [1], "the new node reads another value")
 
-        check(swarm(folder, "down")["stopped"] == 5, "not all nodes were stopped")
+        swarm(folder, "restart", "2")
+        swarm(folder, "grow", "1")
+        old, new = after["nodes"][2], swarm(folder, "status")["nodes"][2]
+        check(old["id"] == new["id"] and old["pid"] != new["pid"], f"the node was not restarted: {new}")
+        check(swarm(folder, "down")["stopped"] == 6, "not all nodes were stopped")
         check_removed(folder)
         check(swarm(folder, "down")["stopped"] == 0, "a second down stopped a node")
         swarm(folder, "status", code=4)
