@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "node/api/api.h"
 #include "node/config/secret_files.h"
@@ -83,12 +84,11 @@ static enum gn_err apply_ticket(struct gn_node *n, struct outcome *out, const st
     return out->err;
 }
 
-static void await_first_sync(struct gn_node *n, const struct gn_kv_ticket *ticket)
+static void expect_founders(struct gn_node *n, const struct gn_kv_ticket *ticket)
 {
     struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, &ticket->space);
     const uint64_t founders = gn_config_number(n->config, GN_CONF_FOUNDERS);
-    GN_CHECK(first_sync && n->awaited_len < GN_ARRAY_LEN(n->awaited));
-    n->awaited[n->awaited_len++] = ticket->space;
+    GN_CHECK(first_sync);
     /* A ticket that names a peer was issued by a node, so its space is not new. */
     if (!ticket->is_owner || ticket->peers_len > 0 || !gn_first_sync_state(first_sync).incomplete)
         return;
@@ -99,7 +99,8 @@ static void await_first_sync(struct gn_node *n, const struct gn_kv_ticket *ticke
             GN_F_STR("advice", "the node waits for a member that has the data. If the space is new, set --founders"));
 }
 
-static enum gn_err join_from_file(struct gn_node *n, char why[GN_WHY_MAX], const char *file, const char *path)
+static enum gn_err join_from_file(struct gn_node *n, struct gn_id *id, char why[GN_WHY_MAX], const char *file,
+                                  const char *path)
 {
     struct gn_kv_ticket ticket;
     struct outcome outcome = {0};
@@ -111,7 +112,8 @@ static enum gn_err join_from_file(struct gn_node *n, char why[GN_WHY_MAX], const
         (void)snprintf(why, GN_WHY_MAX, "cannot join with the ticket in %.200s: %.260s", file,
                        *outcome.detail ? outcome.detail : gn_err_text(err));
     else
-        await_first_sync(n, &ticket);
+        expect_founders(n, &ticket);
+    *id = ticket.space;
     gn_kv_ticket_wipe(&ticket);
     return err;
 }
@@ -119,17 +121,23 @@ static enum gn_err join_from_file(struct gn_node *n, char why[GN_WHY_MAX], const
 enum gn_err gn_api_declared_join(struct gn_node *n, char why[GN_WHY_MAX])
 {
     char path[GN_CONF_PATH_MAX];
+    struct gn_id ids[GN_ARRAY_LEN(n->awaited)];
+    size_t len = 0;
     const struct gn_config *c = n->config;
     enum gn_err err = GN_OK;
     for (size_t i = 0; !err && i < gn_config_len(c, GN_CONF_JOIN_SPACE); i++)
-        err = join_from_file(n, why, gn_config_text_at(c, GN_CONF_JOIN_SPACE, i), NULL);
+        err = join_from_file(n, &ids[len++], why, gn_config_text_at(c, GN_CONF_JOIN_SPACE, i), NULL);
     for (size_t i = 0; !err && i < gn_config_len(c, GN_CONF_JOIN_FOLDER); i++) {
         const char *given = gn_config_text_at(c, GN_CONF_FOLDER_PATH, i);
         err = gn_config_resolve_path(path, ".", given);
         err = err ? gn_why_fail(why, err, "cannot use --folder-path", given, NULL)
-                  : join_from_file(n, why, gn_config_text_at(c, GN_CONF_JOIN_FOLDER, i), path);
+                  : join_from_file(n, &ids[len++], why, gn_config_text_at(c, GN_CONF_JOIN_FOLDER, i), path);
     }
-    return err;
+    if (err)
+        return err;
+    memcpy(n->awaited, ids, len * sizeof *ids);
+    n->awaited_len = len;
+    return GN_OK;
 }
 
 /* ---- Readiness ---- */
@@ -164,4 +172,11 @@ bool gn_api_declared_are_ready(struct gn_node *n)
         if (is_replica_ready(n, &n->awaited[i]))
             n->awaited[i] = n->awaited[--n->awaited_len];
     return n->awaited_len == 0;
+}
+
+void gn_api_declared_upkeep(struct gn_node *n)
+{
+    char why[GN_WHY_MAX];
+    if (!n->draining && !gn_api_declared_are_ready(n) && gn_api_declared_join(n, why))
+        GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_STR("why", why));
 }

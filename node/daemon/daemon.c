@@ -187,6 +187,7 @@ static void on_upkeep(void *data)
 {
     struct gn_daemon *d = data;
     gn_https_upkeep(&d->https);
+    gn_api_declared_upkeep(d->node);
     (void)malloc_trim(0);
 }
 

@@ -1,0 +1,54 @@
+# A private network of ghostnet nodes that share a space. The manual's recipe "Deploy a fleet" has the details.
+#
+#   ghostnet secrets keys
+#   KEYS_UID=$(id -u) NODES=30 docker compose up -d --scale node=29
+name: ghostnet
+
+x-settings: &settings
+  GHOSTNET_SET_NETWORK: team
+  GHOSTNET_SET_NETWORK_KEY: /run/secrets/network.key
+  GHOSTNET_SET_BOOTSTRAP: owner:4747,node:4747
+  GHOSTNET_SET_API: 0.0.0.0:4780
+  GHOSTNET_SET_API_TOKEN: /run/secrets/api.token
+  GHOSTNET_SET_API_READ_TOKEN: /run/secrets/read.token
+
+x-service: &service
+  image: ${IMAGE:-ghostnet}
+  # Compose mounts each secret with its owner and mode. With a rootless engine, your files belong to user 0.
+  user: ${KEYS_UID:?expected the id of the user that owns the folder keys}
+  read_only: true
+  cap_drop: [ALL]
+  restart: unless-stopped
+
+services:
+  owner:
+    <<: *service
+    container_name: ${COMPOSE_PROJECT_NAME}-owner # A fixed name prevents a second container with this identity.
+    environment:
+      <<: *settings
+      GHOSTNET_SET_IDENTITY: /run/secrets/identity.key
+      GHOSTNET_SET_JOIN_SPACE: /run/secrets/owner.ticket
+      GHOSTNET_SET_FOUNDERS: ${NODES:-3} # The number of nodes, including the owner.
+    secrets: [network.key, api.token, read.token, identity.key, owner.ticket]
+    volumes: [owner:/data]
+
+  node:
+    <<: *service
+    scale: 2
+    environment:
+      <<: *settings
+      GHOSTNET_SET_JOIN_SPACE: /run/secrets/write.ticket
+      GHOSTNET_SET_EPHEMERAL: "yes" # An anonymous volume survives an upgrade, but not `down` or scaling down.
+    secrets: [network.key, api.token, read.token, write.ticket]
+    volumes: [/data]
+
+volumes:
+  owner:
+
+secrets:
+  network.key: {file: keys/network.key}
+  identity.key: {file: keys/identity.key}
+  api.token: {file: keys/api.token}
+  read.token: {file: keys/read.token}
+  owner.ticket: {file: keys/owner.ticket}
+  write.ticket: {file: keys/write.ticket}

@@ -1,0 +1,10 @@
+{{- if eq .Values.kind "StatefulSet" -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .Release.Name }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: {{ .Release.Name }}}
+{{- end }}

@@ -1,0 +1,79 @@
+{{- $v := .Values }}
+{{- if not (has $v.kind (list "StatefulSet" "DaemonSet")) }}{{ fail "kind: expected StatefulSet or DaemonSet" }}{{ end }}
+{{- if lt (int $v.replicas) 1 }}{{ fail "replicas: expected at least 1" }}{{ end }}
+{{- /* The owner has its own StatefulSet, because all pods of one workload mount the same files. */}}
+{{- range $isOwner := ternary (list false true) (list false) $v.space }}
+{{- $kind := ternary "StatefulSet" $v.kind $isOwner }}
+{{- $storage := and (eq $kind "StatefulSet") (ternary $v.ownerStorage $v.storage $isOwner) }}
+{{- $labels := printf "{app: %s%s}" $.Release.Name (ternary ", role: owner" "" $isOwner) }}
+{{- $settings := dict "bootstrap" (printf "%s:4747" $.Release.Name) }}
+{{- $files := dict "network-key" "network.key" }}
+{{- if $v.tokens }}{{ $files = merge $files (dict "api-token" "api.token" "api-read-token" "read.token") }}{{ end }}
+{{- if $isOwner }}
+{{- $files = merge $files (dict "identity" "identity.key" "join-space" "owner.ticket") }}
+{{- $settings = set $settings "founders" $v.replicas }}
+{{- else if $v.space }}{{ $files = set $files "join-space" $v.ticket }}{{ end }}
+{{- if not $storage }}{{ $settings = set $settings "ephemeral" "yes" }}{{ end }}
+{{- range $key, $file := $files }}{{ $settings = set $settings $key (print "/secret/" $file) }}{{ end }}
+---
+apiVersion: apps/v1
+kind: {{ $kind }}
+metadata:
+  name: {{ $.Release.Name }}{{ if $isOwner }}-owner{{ end }}
+spec:
+  {{- if eq $kind "StatefulSet" }}
+  serviceName: {{ $.Release.Name }}
+  replicas: {{ ternary 1 (sub $v.replicas (ternary 1 0 $v.space)) $isOwner }}
+  podManagementPolicy: Parallel
+  {{- end }}
+  selector:
+    matchLabels: {{ $labels }}
+  template:
+    metadata:
+      labels: {{ $labels }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 10 # A node shuts down within 5 s.
+      securityContext: {{- toYaml $v.podSecurityContext | nindent 8 }}
+      {{- with $v.podSpec }}{{ toYaml . | nindent 6 }}{{ end }}
+      containers:
+        - name: node
+          image: {{ $v.image }}
+          {{- with $v.imagePullPolicy }}
+          imagePullPolicy: {{ . }}
+          {{- end }}
+          env:
+            {{- range $key, $value := mergeOverwrite $settings $v.settings }}
+            {{- if kindIs "float64" $value }}{{ $value = toJson $value }}{{ end }}
+            - {name: GHOSTNET_SET_{{ regexReplaceAll "[.-]" $key "_" | upper }}, value: {{ join "\n" $value | quote }}}
+            {{- end }}
+          ports: [{containerPort: 4747, protocol: UDP}, {name: api, containerPort: {{ splitList ":" $v.settings.api | last }}}]
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          startupProbe: {httpGet: {path: /healthz, port: api}, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300}
+          livenessProbe: {httpGet: {path: /healthz, port: api}, timeoutSeconds: 5, periodSeconds: 60}
+          readinessProbe: {httpGet: {path: /readyz, port: api}, timeoutSeconds: 5, periodSeconds: 2}
+          resources: {{- toYaml $v.resources | nindent 12 }}
+          volumeMounts: [{name: data, mountPath: /data}, {name: key, mountPath: /secret, readOnly: true}]
+      volumes:
+        - name: key
+          secret:
+            secretName: {{ $v.secret }}
+            defaultMode: 0400
+            items:
+              {{- range $files }}
+              - {key: {{ . }}, path: {{ . }}}
+              {{- end }}
+  {{- if not $storage }}
+        - {name: data, emptyDir: {}}
+  {{- else }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ $storage }}}}
+        {{- with $v.storageClass }}
+        storageClassName: {{ . }}
+        {{- end }}
+  {{- end }}
+{{- end }}
