@@ -40,7 +40,7 @@ run_trial() (
     (
         echo "$BASHPID" >"$cgroup/cgroup.procs" &&
             exec timeout --foreground -s KILL 20m unshare --net --mount --uts --ipc --cgroup --pid --kill-child --mount-proc \
-                bash tests/cluster/sandbox.sh "$1" "$program" "$logs"
+                bash tests/cluster/sandbox.sh "$1" "$program" "$logs" "$released"
     )
 )
 
@@ -50,12 +50,14 @@ for trial in "$@"; do
     [[ " ${known[*]} " = *" $trial "* ]] || die "unknown trial '$trial': expected one of ${known[*]}"
 done
 [ "$(id -u)" = 0 ] || die "./dev cluster needs root, because it creates namespaces and mounts"
-install_missing binutils iproute2 jq openssl procps util-linux
+install_missing binutils git iproute2 iptables jq openssl procps python3 util-linux
 [ -n "${GN_PROGRAM:-}" ] || build dev ghostnet
 program=$(realpath "${GN_PROGRAM:-build/dev/ghostnet}")
 failed=()
 for trial in "$@"; do
     fetch_engine "${trial##*-}"
+    released=$(sed -n 's/^# release: //p' "tests/cluster/$trial.sh")
+    [ -z "$released" ] || released=${GN_OLD_PROGRAM:-$(program_of "$released")}
     say "$trial"
     run_trial "$trial" || failed+=("$trial")
 done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# sandbox.sh NAME-ENGINE PROGRAM LOGS - prepares the namespaces that `./dev cluster` created, and then sources the engine
-# and the trial. Both start in an empty folder, with ghostnet in PATH and the source tree in /run/source.
+# sandbox.sh NAME-ENGINE PROGRAM LOGS [RELEASED_PROGRAM] - prepares the namespaces that `./dev cluster` created, and then
+# sources the engine and the trial. Both start in an empty folder, with ghostnet in PATH and the source tree in /run/source.
 set -euo pipefail
 
 fail() {
@@ -33,6 +33,7 @@ mount -t tmpfs -o mode=755 tmpfs /run
 mkdir /run/{source,trial,engine,home}
 mount --rbind . /run/source
 strip -o /run/ghostnet "$2"
+[ -z "${4:-}" ] || install -D "$4" /run/release/ghostnet
 mount --bind "$3" /var/log
 cover /etc /etc
 cover /usr "/run/source/build/tools/cluster/$engine/usr:/usr"

@@ -1,20 +1,41 @@
 # shellcheck shell=bash
-# kubernetes.sh - starts Kubernetes with one node and the image ghostnet:latest. There is no cluster DNS and no kube-proxy,
-# and resource limits are not enforced.
-# apt: containerd containernetworking-plugins curl iptables runc
-# conda: etcd kubernetes-client=1.34 kubernetes-node=1.34 kubernetes-server=1.34
+# kubernetes.sh - starts Kubernetes with one node and the images ghostnet:latest, :1 and :2. There is no kube-proxy, and
+# resource limits are not enforced.
+# apt: containerd containernetworking-plugins curl dnsmasq-base iptables runc
+# conda: etcd kubernetes-client=1.34 kubernetes-helm kubernetes-node=1.34 kubernetes-server=1.34
+# shellcheck source=../libimage.sh
+. /run/source/tests/cluster/libimage.sh
 
-# import_image NAME PROGRAM [ARGUMENT...]: creates an image from a local program and its libraries, without a registry.
-import_image() (
-    cd "$(mktemp -d)" || exit
-    { echo "$2"; ldd "$2" | grep -o '/[^ ]*'; } | cut -c2- | tar -c --dereference -f layer.tar -C / -T -
-    jq -n --arg layer "sha256:$(sha256sum layer.tar | cut -c-64)" --arg architecture "$architecture" \
-        '{$architecture, os: "linux", rootfs: {type: "layers", diff_ids: [$layer]},
-          config: {User: "4747", Env: ["PATH=/usr/local/bin", "XDG_DATA_HOME=/data"], Entrypoint: $ARGS.positional}}' \
-        --args -- "${@:2}" >config.json
-    jq -n --arg name "$1" '[{Config: "config.json", RepoTags: [$name], Layers: ["layer.tar"]}]' >manifest.json
-    tar -c manifest.json config.json layer.tar | ctr --namespace k8s.io images import - >>/var/log/images.log
-)
+import_image() { print_image "$@" | ctr --namespace k8s.io images import - >>/var/log/images.log; }
+
+# Keeps the addresses of the headless Service `ghostnet` in the file that dnsmasq serves.
+publish_endpoints() {
+    while sleep 1; do
+        api "/apis/discovery.k8s.io/v1/endpointslices?labelSelector=kubernetes.io/service-name=ghostnet" |
+            jq -r --arg name ghostnet.default.svc.cluster.local \
+                '.items[].endpoints[]? | select(.conditions.ready) | "\(.addresses[0]) \($name) \(.hostname).\($name)"' >hosts.new || continue
+        cmp -s hosts.new hosts || { mv hosts.new hosts && kill -HUP "$1"; }
+    done
+}
+
+# prepare_fleet N: starts the cluster's DNS, enforces the restricted pod security level, and offers N volumes.
+prepare_fleet() (
+    cd /run/engine || exit
+    daemon dns dnsmasq --keep-in-foreground --conf-file= --user=root --no-resolv --no-hosts --addn-hosts="$PWD/hosts" --local=/#/
+    daemon endpoints publish_endpoints $!
+    kubectl label namespace default pod-security.kubernetes.io/enforce=restricted
+    for i in $(seq "$1"); do
+        mkdir "/var/lib/volume$i"
+        cat <<YAML
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: volume$i}
+spec: {accessModes: [ReadWriteOnce], capacity: {storage: 5Gi}, local: {path: /var/lib/volume$i},
+       nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}}
+YAML
+    done | kubectl create -f -
+) >/var/log/volumes.log
 
 # claim_volume NAME FOLDER: offers a local folder as a ReadWriteMany volume claim.
 claim_volume() {
@@ -35,18 +56,12 @@ YAML
 api() { curl -fsS --cacert /run/engine/tls/apiserver.crt --oauth2-bearer "$token" "https://192.0.2.1:6443$1"; }
 is_node_ready() { api /api/v1/nodes/head | jq -en 'input.status.conditions[] | select(.type == "Ready") | .status == "True"'; }
 
-# The kubelet writes these kernel settings, which no namespace separates, and runc changes the owner of /dev/null. Both
-# programs get substitutes, so that this machine stays unchanged.
+# The kubelet writes these kernel settings, which no namespace separates. It gets substitutes, so that this machine stays unchanged.
 for setting in /proc/sys/{vm/{overcommit_memory,panic_on_oom},kernel/{panic,panic_on_oops,keys/root_max{keys,bytes}}}; do
     cat "$setting" >"${setting##*/}"
     mount --bind "${setting##*/}" "$setting"
 done
-mknod --mode=666 null c 1 3
-for device in null kmsg; do mount --bind null "/dev/$device"; done
-umount --recursive /sys/fs/cgroup
-mount -t sysfs sysfs /sys
-mount -t cgroup2 cgroup2 /sys/fs/cgroup
-mount --make-rshared /
+prepare_for_containers
 
 mkdir cni
 cat >cni/pods.conf <<'JSON'
@@ -70,6 +85,8 @@ kind: KubeletConfiguration
 authentication: {anonymous: {enabled: true}}
 authorization: {mode: AlwaysAllow}
 cgroupsPerQOS: false
+clusterDNS: [192.0.2.1]
+clusterDomain: cluster.local
 enforceNodeAllocatable: []
 evictionHard: {memory.available: 1Mi}
 failSwapOn: false
@@ -78,7 +95,6 @@ makeIPTablesUtilChains: false
 oomScoreAdj: 0
 resolvConf: ""
 YAML
-architecture=$(dpkg --print-architecture)
 token=$(openssl rand -hex 16)
 echo "$token,trial,trial,system:masters" >tokens.csv
 openssl ecparam -genkey -noout -name prime256v1 -out accounts.key
@@ -95,8 +111,8 @@ YAML
 daemon containerd containerd --config containerd.toml
 daemon etcd etcd
 wait_for containerd ctr version
-import_image idle:latest /usr/bin/sleep infinity
-import_image ghostnet:latest /usr/local/bin/ghostnet run --no-mdns --no-portmap
+import_image /usr/bin/sleep idle:latest sleep infinity
+import_image /usr/local/bin/ghostnet "ghostnet:latest ghostnet:1 ghostnet:2"
 daemon apiserver kube-apiserver --advertise-address 192.0.2.1 --cert-dir tls --etcd-servers http://localhost:2379 \
     --service-account-issuer https://head --service-account-{,signing-}key-file=accounts.key \
     --service-cluster-ip-range 10.2.0.0/24 --token-auth-file tokens.csv --watch-cache=false

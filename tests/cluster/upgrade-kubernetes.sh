@@ -1,0 +1,42 @@
+# shellcheck shell=bash
+# upgrade-kubernetes.sh - applies today's manifest to a fleet of release 0.2.0, whose space was joined by hand.
+# release: 485aae22
+# shellcheck source=libfleet.sh
+. /run/source/tests/cluster/libfleet.sh
+
+# apply IMAGE: applies the manifest on stdin.
+apply() {
+    sed "s/image: ghostnet$/image: $1/" | kubectl apply -f -
+    kubectl rollout status statefulset/ghostnet --timeout 5m
+} >>/var/log/deploy.log
+describe_nodes() { for node in $(nodes); do on "$node" status --json | jq -r .id; done; }
+write_until_stopped() {
+    for ((i = 0; ; i++)); do
+        [ ! -e stop ] || return 0
+        ! on "pod/ghostnet-$((i % count))" kv put -q --space fleet "key$i" "key$i" --wait 2 --timeout 3s >&2 || echo "key$i"
+        sleep 0.5
+    done
+}
+
+exec </dev/null
+recipe Kubernetes
+count=3 owner=pod/ghostnet-0 manifest=packaging/kubernetes/ghostnet.yaml
+prepare_fleet $count
+import_image /run/release/ghostnet ghostnet:released ghostnet run --no-mdns --no-portmap
+ghostnet secrets -q keys network
+kubectl create secret generic ghostnet --from-file=keys >>/var/log/deploy.log
+git -C /run/source show 485aae22:$manifest | apply ghostnet:released
+on $owner kv space new -q --name fleet >>/var/log/deploy.log
+for node in pod/ghostnet-{1,2}; do
+    on $owner kv space invite -q fleet --write | on "$node" kv space join -q - >>/var/log/deploy.log
+done
+before=$(describe_nodes)
+write_until_stopped >acknowledged 2>/var/log/client.log &
+client=$!
+expect_service "the released manifest"
+apply ghostnet:2 </run/source/$manifest
+expect_service "the upgrade"
+touch stop
+wait $client
+[ "$(describe_nodes)" = "$before" ] || fail "a node has lost its identity"
+expect_no_loss
