@@ -19,8 +19,9 @@ write_until_stopped() {
 }
 
 exec </dev/null
+count=3
 recipe Kubernetes
-count=3 owner=pod/ghostnet-0 manifest=packaging/kubernetes/ghostnet.yaml
+owner=pod/ghostnet-0 manifest=packaging/kubernetes/ghostnet.yaml
 prepare_fleet $count
 import_image /run/release/ghostnet ghostnet:released ghostnet run --no-mdns --no-portmap
 ghostnet secrets -q keys network
