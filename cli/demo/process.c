@@ -85,7 +85,7 @@ bool gn_process_spawn(struct gn_process *p, const struct gn_process_config *conf
         errno = -failed;
         return false;
     }
-    const pid_t pid = mkdir(config->dir, 0700) == 0 ? fork() : -1;
+    const pid_t pid = mkdir(config->dir, 0700) == 0 || errno == EEXIST ? fork() : -1;
     if (pid == 0)
         exec_node(config, fds[1]);
     const int error = errno;
