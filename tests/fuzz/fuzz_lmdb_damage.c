@@ -160,7 +160,11 @@ static void salvage(bool finds_orphans)
 {
     bool is_damaged = false, foreign = false;
     const char *why = NULL;
-    const struct gn_lmdb_visitor visitor = {accept_table, accept_row, note_damage, finds_orphans, &is_damaged};
+    const struct gn_lmdb_visitor visitor = {.on_table = accept_table,
+                                            .on_row = accept_row,
+                                            .on_damage = note_damage,
+                                            .finds_orphans = finds_orphans,
+                                            .data = &is_damaged};
     const int fd = open(image.file, O_RDONLY | O_CLOEXEC);
     if (gn_lmdb_check_visit(gn_alloc_default(), fd, &visitor) == GN_OK && !is_damaged &&
         gn_lmdb_check_file(&why, &foreign, gn_alloc_default(), fd) != GN_OK)
