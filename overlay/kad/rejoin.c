@@ -11,6 +11,7 @@
 /* If this many lost peers return, a partition has probably healed, so the check for it runs without the backoff
  * delay. */
 #define MANY_RETURNED 4U
+#define SEED_CHECKERS 100U /* On a private network, about this many nodes check a seed in each interval. */
 
 static void arm_rejoin_at(struct gn_kad *k, gn_time_us at)
 {
@@ -103,6 +104,15 @@ static void check_returned_peer(struct gn_kad *k)
     gn_book_drop(k->book, back);
 }
 
+/* The seed of a private network is usually an ordinary node, whose traffic must not grow with the network. */
+static bool skips_seed_check(struct gn_kad *k, const struct gn_contact *seed)
+{
+    const uint32_t size = gn_netsize_estimate(&k->size);
+
+    return size > SEED_CHECKERS && gn_table_relies_on(&k->table, &seed->addr) &&
+           gn_rng_below(k->env->rng, size) >= SEED_CHECKERS;
+}
+
 static void check_missing_seed(struct gn_kad *k)
 {
     struct gn_lost_peers *r = &k->missing;
@@ -110,7 +120,9 @@ static void check_missing_seed(struct gn_kad *k)
     gn_lost_peers_schedule_seed(k);
     for (unsigned i = 0; i < r->seeds_len; i++) {
         r->turn = (uint8_t)((r->turn + 1U) % r->seeds_len);
-        if (!gn_lost_peers_is_live(k, gn_book_get(k->book, r->seeds[r->turn]))) {
+        const struct gn_contact *seed = gn_book_get(k->book, r->seeds[r->turn]);
+
+        if (!gn_lost_peers_is_live(k, seed) && !skips_seed_check(k, seed)) {
             start_peer_check(k, r->seeds[r->turn]);
             return;
         }
