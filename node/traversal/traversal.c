@@ -72,7 +72,7 @@ static void on_timer(void *data)
         gn_traversal_ports_tick(&r->ports, now);
         tick_dual_stack(r, now);
     }
-    const gn_time_us due = gn_time_min(gn_traversal_engine_tick(r->engine), gn_time_add(r->ticked_at, TICK));
+    const gn_time_us due = gn_traversal_engine_tick(r->engine); /* The engine is due at least once a second. */
 
     /* Wait at least 1 ms. libuv before 1.45 reruns a timer with a timeout of 0 without polling for I/O, which
      * starves the loop. */

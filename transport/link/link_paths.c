@@ -183,6 +183,14 @@ static void follow_other_conn(struct gn_link_conn *c)
     }
 }
 
+static bool carries_only_gossip(const struct gn_link_conn *c)
+{
+    GN_LIST_FOR (n, &c->streams)
+        if (GN_CONTAINER_OF(n, struct gn_link_stream, node)->kind != GN_LINK_GOSSIP)
+            return false;
+    return true;
+}
+
 bool gn_links_retry(struct gn_links *l)
 {
     bool inbound = false;
@@ -199,8 +207,11 @@ bool gn_links_retry(struct gn_links *l)
             gn_link_conn_suspect(c);
             gn_links_touch(l);
         }
+        const enum gn_link_kind search = gn_link_conn_choose_search(c);
+        if (search == GN_LINK_BRIEF_SEARCH && carries_only_gossip(c))
+            continue; /* The topics choose another neighbour instead. */
         if (l->finder && (!c->inbound || needs_replacement(c)))
-            gn_links_search(l, &c->peer, GN_LINK_FILE);
+            gn_links_search(l, &c->peer, search);
     }
     return inbound;
 }

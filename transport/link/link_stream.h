@@ -100,6 +100,8 @@ GN_MUST_CHECK enum gn_err gn_link_conn_dial(struct gn_links *l, struct gn_link_c
 /* Starts a search for paths to the peer, by passing the contact and all cached addresses of that peer to l->finder.
  * l->finder must be set. */
 void gn_links_search(struct gn_links *l, const struct gn_contact *peer, enum gn_link_kind kind);
+/* Returns the kind of search that the streams of an unresponsive connection need. */
+enum gn_link_kind gn_link_conn_choose_search(const struct gn_link_conn *c);
 /* Returns `least`, or three round trips of the connection if that is longer. */
 gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least);
 /* Returns true if the connection is established and an acknowledgement is overdue by several round trips. */

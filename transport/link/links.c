@@ -382,18 +382,37 @@ static bool carries_gossip(const struct gn_link_conn *c)
     return false;
 }
 
-/* Returns the kind of search for a new stream. Topics and spaces often dial departed members, and repeat a failed dial
- * themselves. They get a full search only while this node has few neighbours. */
-static enum gn_link_kind choose_search(const struct gn_links *l, enum gn_link_kind kind)
+/* Topics and spaces often dial departed members, and repeat a failed dial themselves. They get a full search only while
+ * this node has few neighbours. */
+static bool is_background(unsigned kind)
+{
+    return kind == GN_LINK_GOSSIP || kind == GN_LINK_SPACE || kind == GN_LINK_EPOCH;
+}
+
+static bool is_well_connected(const struct gn_links *l)
 {
     size_t neighbours = 0;
     GN_LIST_FOR (n, &l->conns) {
         const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         neighbours += c->connected && !c->closing && carries_gossip(c) && !gn_link_conn_is_silent(c);
     }
-    if (neighbours >= WELL_CONNECTED && (kind == GN_LINK_GOSSIP || kind == GN_LINK_SPACE || kind == GN_LINK_EPOCH))
+    return neighbours >= WELL_CONNECTED;
+}
+
+/* Returns the kind of search for a new stream. */
+static enum gn_link_kind choose_search(const struct gn_links *l, enum gn_link_kind kind)
+{
+    if (is_background(kind) && is_well_connected(l))
         return GN_LINK_BRIEF_SEARCH;
     return kind >= GN_LINK_SERVICE ? GN_LINK_FILE : kind;
+}
+
+enum gn_link_kind gn_link_conn_choose_search(const struct gn_link_conn *c)
+{
+    GN_LIST_FOR (n, &c->streams)
+        if (!is_background(GN_CONTAINER_OF(n, struct gn_link_stream, node)->kind))
+            return GN_LINK_FILE;
+    return is_well_connected(c->links) ? GN_LINK_BRIEF_SEARCH : GN_LINK_FILE;
 }
 
 /* Creates a placeholder connection that queues streams until the path search finds an address of the peer. */
@@ -475,7 +494,7 @@ void gn_links_hint(struct gn_links *l, const struct gn_contact *peer)
     if (!c || (c->connected && !gn_link_conn_is_silent(c)))
         return;
     if (l->finder)
-        l->finder(l->finder_owner, peer, !c->conn ? GN_LINK_BRIEF_SEARCH : GN_LINK_FILE);
+        l->finder(l->finder_owner, peer, !c->conn ? GN_LINK_BRIEF_SEARCH : gn_link_conn_choose_search(c));
     else if (!c->connected && !is_dialling(l, peer))
         /* A failure is ignored, because the earlier dial may still succeed. */
         (void)!gn_link_conn_dial(l, &c, peer, false);

@@ -349,6 +349,13 @@ static void probe_again(struct search *s)
             s->targets[i] = (struct target){.addr = s->targets[i].addr, .verified = s->targets[i].verified};
 }
 
+/* On a private network, a silent peer has usually departed or is overloaded. A brief search therefore delays the lookup
+ * of the record, and does not look up the id. */
+static bool is_frugal(const struct search *s)
+{
+    return s->records_max < RECORDS_MAX && s->targets_len > 0 && gn_addr_is_private(&s->targets[0].addr);
+}
+
 void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact *peer, enum gn_link_kind kind)
 {
     struct search *s = search_of(f, &peer->id);
@@ -374,7 +381,7 @@ void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact
     add_target(s, &peer->addr, false);
     /* If the peer is needed as a relay, delay the DHT lookup of its address, because relays rarely change their
      * address. */
-    const gn_time_us record_after = s->direct_only ? FIND_NODE_AFTER : RECORD_AFTER;
+    const gn_time_us record_after = s->direct_only || is_frugal(s) ? FIND_NODE_AFTER : RECORD_AFTER;
 
     s->record_at = gn_time_add(s->began_at, s->targets_len > 0 ? record_after : 0);
     GN_LOG(f->env->log, GN_LOG_DEBUG, "reach.search", GN_F_ID("peer", &peer->id), GN_F_ADDR("addr", &peer->addr));
@@ -512,7 +519,7 @@ static gn_time_us tick_search(struct search *s, gn_time_us now)
     search_mainline(s, now);
     gn_time_us next = probe_search_targets(s, now);
 
-    if (!s->node_looked_up && !s->any && s->calls == 0 &&
+    if (!s->node_looked_up && !s->any && s->calls == 0 && !is_frugal(s) &&
         (s->targets_len == 0 || gn_time_sub(now, s->began_at) >= FIND_NODE_AFTER)) {
         s->node_looked_up = true;
         gn_traversal_io_find_node(s->dial->env->io, &s->peer);

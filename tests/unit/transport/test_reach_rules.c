@@ -248,6 +248,22 @@ static unsigned count_record_lookups(enum gn_link_kind first, enum gn_link_kind 
     return rig.record_lookups;
 }
 
+static void a_brief_search_for_a_private_address_makes_one_late_lookup(void **state)
+{
+    const struct gn_contact peer = {.id.b = {9}, .addr = {.family = GN_ADDR_V4, .ip = {10, 1, 1, 1}, .port = 1}};
+
+    (void)state;
+    begin();
+    rig.has_dht = true;
+    gn_links_search(rig.links, &peer, GN_LINK_BRIEF_SEARCH);
+    run_engine(GN_MS(500));
+    assert_int_equal(rig.record_lookups, 0);
+    run_engine(GN_SECONDS(5));
+    assert_int_equal(rig.record_lookups, 1);
+    assert_int_equal(rig.node_lookups, 0);
+    end();
+}
+
 static void a_brief_search_looks_up_the_record_once_unless_a_full_search_is_requested(void **state)
 {
     (void)state;
@@ -266,6 +282,7 @@ int main(void)
         cmocka_unit_test(a_verified_address_is_probed_while_the_rate_limit_is_exhausted),
         cmocka_unit_test(a_stale_address_leads_to_a_node_lookup_and_to_the_directory),
         cmocka_unit_test(departed_peers_leave_probes_for_the_next_dials),
+        cmocka_unit_test(a_brief_search_for_a_private_address_makes_one_late_lookup),
         cmocka_unit_test(a_brief_search_looks_up_the_record_once_unless_a_full_search_is_requested),
     };
 
