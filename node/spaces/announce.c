@@ -40,9 +40,10 @@ struct gn_announce_space {
     struct gn_id topic; /* Id of the gossip topic in which the members find each other. */
     /* The subscription to the space's gossip topic, or NULL if the node is not subscribed. */
     struct gn_topics_subscription *subscription;
-    bool wrote;         /* True if a local write has not been published in the topic yet. */
-    bool skips_gossip;  /* True if the unpublished writes reach the members by push instead. */
-    uint64_t published; /* The last change number that was published in the topic. */
+    gn_time_us suggested_at; /* When members were last suggested to the topic, or when the topic was joined. */
+    bool wrote;              /* True if a local write has not been published in the topic yet. */
+    bool skips_gossip;       /* True if the unpublished writes reach the members by push instead. */
+    uint64_t published;      /* The last change number that was published in the topic. */
     bool is_public;
     unsigned puts;             /* Number of DHT puts in progress. */
     uint64_t dht_cursor;       /* The last change number that was put into the DHT. */
@@ -248,6 +249,22 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     sp->published = gn_spaces_store_last_change(a->store);
 }
 
+/* A large space suggests each member that has just synced, because that member has the key and a connection. After a
+ * rekey, the new topic therefore gets the neighbours of the old topic without searches or handshakes. */
+static void guide_topic(struct gn_announce_space *sp)
+{
+    const bool is_large = gn_members_is_large(sp->members);
+    if (!sp->subscription)
+        return;
+    gn_topics_set_pace(sp->subscription, is_large ? GN_GOSSIP_PACE_SLOW : GN_GOSSIP_PACE_QUIET);
+    for (size_t i = 0; is_large && i < gn_members_len(sp->members); i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        if (!m->is_neighbour && m->synced_at > sp->suggested_at)
+            gn_topics_suggest(sp->subscription, &(struct gn_contact){.id = m->id, .addr = m->addr});
+    }
+    sp->suggested_at = gn_os_clock_now();
+}
+
 static void join_topic(struct gn_announce_space *sp)
 {
     static const struct gn_topics_listener listener = {.message = on_topic_message, .neighbour = on_topic_neighbour};
@@ -259,12 +276,14 @@ static void join_topic(struct gn_announce_space *sp)
     enum gn_err err = gn_topics_subscribe(env->topics, &sp->subscription, &sp->topic, gn_slice_str(""), &listener, sp);
     if (err) /* Joining the topic has failed, but the members that are already known can still be synced. */
         GN_LOG(env->log, GN_LOG_WARN, "spaces.topic.failed", GN_F_ERR("err", err));
-    else /* After a partition, sync.c finds the known members again without the topic's searches. */
-        gn_topics_set_quiet(sp->subscription);
+    sp->suggested_at = gn_os_clock_now();
+    guide_topic(sp);
 }
 
 static void leave_topic(struct gn_announce_space *sp)
 {
+    if (sp->subscription && gn_members_is_large(sp->members))
+        gn_topics_set_pace(sp->subscription, GN_GOSSIP_PACE_STOPPED);
     if (sp->subscription)
         gn_topics_unsubscribe(sp->subscription);
     sp->subscription = NULL;
@@ -589,6 +608,7 @@ void gn_announce_tick(struct gn_announce *a)
 {
     GN_LIST_FOR (n, &a->spaces) {
         struct gn_announce_space *sp = GN_CONTAINER_OF(n, struct gn_announce_space, node);
+        guide_topic(sp);
         if (sp->dht_cursor_unsaved && !sp->leaving)
             (void)!save_dht_cursor(sp);
     }

@@ -25,6 +25,7 @@
     GN_SECONDS(1) /* The pause between queries to a member that lacks the key doubles up to PAUSE_MAX. \
                    */
 #define PAUSE_MAX GN_MINUTES(5)
+#define REPORT_SPACING GN_MS(50) /* Average pause between the reports that an owner of a large space receives. */
 #define UNKNOWN_SPACE 0U /* The entire response if no space matches. Earlier releases reset the stream instead. */
 
 struct gn_epoch_server {
@@ -42,6 +43,8 @@ struct gn_epoch_exchange {
     struct gn_roster *roster;
     struct gn_list queries, responses;
     size_t queries_len, fetches_len, responses_len;
+    size_t scan_at;       /* Index of the record at which the next tick continues. */
+    gn_time_us report_at; /* Earliest time at which an inactive owner is queried. */
 };
 
 /* ---- Messages ---- */
@@ -307,7 +310,8 @@ static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *pe
 /* In a large space, a rekey spreads between reachable active members, and each member then reports to the owners. */
 static bool is_partner(const struct gn_epoch_exchange *x, const struct gn_member *m)
 {
-    return (m->is_active && !m->silent) || (m->flags & GN_ROSTER_OWNER) || gn_roster_len(x->roster) <= GN_MEMBERS_MAX;
+    return (m->is_active && !m->silent) || ((m->flags & GN_ROSTER_OWNER) && gn_os_clock_now() >= x->report_at) ||
+           gn_roster_len(x->roster) <= GN_MEMBERS_MAX;
 }
 
 static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_member *m)
@@ -327,26 +331,47 @@ static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_memb
            (!m->asked_at || gn_os_clock_now() - m->asked_at >= gn_delay_doubled(PAUSE_MIN, m->attempts, PAUSE_MAX));
 }
 
+static size_t count_new_queries(const struct gn_epoch_exchange *x)
+{
+    size_t count = 0;
+    GN_LIST_FOR (n, &x->queries)
+        count += gn_os_clock_now() - GN_CONTAINER_OF(n, struct query, node)->began_at < GN_MEMBERS_OVERDUE;
+    return count;
+}
+
+/* Returns false if a query is due, but must wait for other queries. */
+static bool ask_if_due(struct gn_epoch_exchange *x, struct gn_member *m)
+{
+    if (m->candidate || !is_query_due(x, m) || has_query(x, &m->id, false))
+        return true;
+    if (x->queries_len >= QUERIES_MAX ||
+        (count_new_queries(x) >= DIALS_MAX && !gn_links_connected(gn_host_links(x->env->host), &m->id)))
+        return false;
+    m->asked_at = gn_os_clock_now();
+    m->attempts += m->attempts < 16U;
+    m->wants_query = false;
+    start_query(x, &(struct gn_contact){.id = m->id, .addr = m->addr}, NULL);
+    return true;
+}
+
+/* The active members are queried first, because they pass a rekey on. */
 static void ask_due_members(struct gn_epoch_exchange *x)
 {
-    size_t recent = 0;
-    GN_LIST_FOR (n, &x->queries)
-        recent += gn_os_clock_now() - GN_CONTAINER_OF(n, struct query, node)->began_at < GN_MEMBERS_OVERDUE;
-    for (size_t i = 0; i < gn_roster_len(x->roster) && x->queries_len < QUERIES_MAX; i++) {
-        struct gn_member *m = gn_roster_at(x->roster, i);
-        if (!is_query_due(x, m) || has_query(x, &m->id, false) ||
-            (recent >= DIALS_MAX && !gn_links_connected(gn_host_links(x->env->host), &m->id)))
-            continue;
-        recent++;
-        m->asked_at = gn_os_clock_now();
-        m->attempts += m->attempts < 16U;
-        m->wants_query = false;
-        start_query(x, &(struct gn_contact){.id = m->id, .addr = m->addr}, NULL);
-    }
+    for (size_t i = 0; i < gn_members_len(x->members); i++)
+        (void)ask_if_due(x, gn_members_record(x->members, &gn_members_at(x->members, i)->id));
+    if (x->scan_at >= gn_roster_len(x->roster))
+        x->scan_at = 0;
+    const size_t end = x->scan_at + GN_MEMBERS_SCAN_MAX;
+    while (x->scan_at < end && x->scan_at < gn_roster_len(x->roster) &&
+           ask_if_due(x, gn_roster_at(x->roster, x->scan_at)))
+        x->scan_at++;
 }
 
 void gn_epoch_exchange_ask_all(struct gn_epoch_exchange *x)
 {
+    x->report_at = 0;
+    if (gn_members_is_large(x->members) && !gn_epochs_offered_key(x->epochs))
+        x->report_at = gn_os_clock_now() + REPORT_SPACING * gn_rng_below(x->env->rng, gn_roster_len(x->roster));
     for (size_t i = 0; i < gn_roster_len(x->roster); i++) {
         struct gn_member *m = gn_roster_at(x->roster, i);
         m->wants_query |=

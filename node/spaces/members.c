@@ -35,9 +35,10 @@
 #define DEPARTED_MS UINT64_C(86400000)
 #define FAILURES_MAX 16U
 #define PING_MIN GN_SECONDS(1)
-/* Longest interval between pings, so that members sync within 30 s after a partition has healed. */
+/* A long outage raises the interval between pings to this length, so that members sync within 30 s after its end. */
 #define PING_MAX GN_SECONDS(15)
-#define PING_SPACING GN_MS(450) /* Average pause between the pings to different members. */
+/* Average pause between the pings to different members. An unanswered ping costs up to 900 bytes. */
+#define PING_SPACING GN_MS(1500)
 #define NO_PUSH GN_MINUTES(10)
 #define NO_PUSH_SLOW GN_SECONDS(10)  /* Pause after a large push has timed out, for example on a slow connection. */
 #define PING_DIVISOR 32U             /* The ping interval is the length of the outage divided by this number. */
@@ -53,6 +54,8 @@ struct gn_members {
     gn_time_us wide_until; /* See gn_members_widen. */
     gn_time_us turn_at;    /* When the last of the dials that take turns began, or 0. */
     gn_time_us owner_sync_at;
+    size_t scan_left; /* Number of records that the current pass of the ticks has not visited yet. */
+    bool is_large;
     void (*probe_free)(struct gn_probe *probe);
     bool unsaved, writers_unsaved;
     bool is_incomplete, has_completed;
@@ -452,24 +455,39 @@ void gn_members_widen(struct gn_members *ms)
     ms->wide_until = now + LINGER;
 }
 
+static void schedule_owner_syncs(struct gn_members *ms, gn_time_us now)
+{
+    ms->owner_sync_at = now + OWNER_SYNC_INTERVAL;
+    for (size_t i = 0; ms->known_len > GN_MEMBERS_MAX && i < ms->known_len; i++) {
+        struct gn_member *m = ms->records[i];
+        m->must_sync |= (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_OWNER;
+    }
+}
+
 void gn_members_tick(struct gn_members *ms)
 {
     const gn_time_us now = gn_os_clock_now();
-    const bool syncs_owners = now >= ms->owner_sync_at && ms->known_len > GN_MEMBERS_MAX;
     size_t live = 0;
     if (now >= ms->owner_sync_at)
-        ms->owner_sync_at = now + OWNER_SYNC_INTERVAL;
-    for (size_t i = ms->records_len; i-- > 0;) {
-        struct gn_member *m = ms->records[i];
-        m->must_sync |=
-            syncs_owners && (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_OWNER;
-        live += seems_live(m);
+        schedule_owner_syncs(ms, now);
+    for (size_t i = 0; i < ms->known_len && live <= GN_MEMBERS_MAX; i++)
+        live += seems_live(ms->records[i]);
+    ms->is_large = live > GN_MEMBERS_MAX;
+    if (ms->scan_left == 0 || ms->scan_left > ms->records_len)
+        ms->scan_left = ms->records_len;
+    for (unsigned i = 0; i < GN_MEMBERS_SCAN_MAX && ms->scan_left > 0; i++) {
+        struct gn_member *m = ms->records[--ms->scan_left];
         if (m->is_neighbour || m->must_sync)
             activate(ms, m);
         else if (m->candidate && !m->is_active && !m->release_at)
             free_record(ms, m);
     }
-    balance_active(ms, live <= GN_MEMBERS_MAX || now < ms->wide_until ? GN_MEMBERS_MAX : GN_MEMBERS_MIN);
+    balance_active(ms, !ms->is_large || now < ms->wide_until ? GN_MEMBERS_MAX : GN_MEMBERS_MIN);
+}
+
+bool gn_members_is_large(const struct gn_members *ms)
+{
+    return ms->is_large;
 }
 
 size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
@@ -857,8 +875,8 @@ void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
     GN_CHECK(m != NULL);
     const gn_time_us lost_for = m->failures > 0 ? now - m->lost_at : 0;
     const size_t lost = count_active(ms, GN_MEMBER_UNREACHABLE) + count_active(ms, GN_MEMBER_REFUSING);
-    const gn_time_us least = gn_time_max(PING_MIN, lost * PING_SPACING);
-    const gn_time_us every = gn_time_min(gn_time_max(lost_for / PING_DIVISOR, least), PING_MAX);
+    const gn_time_us least = lost > 1 ? (lost - 1U) * PING_SPACING : PING_MIN;
+    const gn_time_us every = gn_time_max(gn_time_min(lost_for / PING_DIVISOR, PING_MAX), least);
     m->ping_at = now + gn_rng_jitter(ms->env->rng, every, 25);
 }
 

@@ -29,6 +29,8 @@
 /* Maximum number of records. A full table drops a peer that this node has never met, a removed member, or else the
  * member that has been silent for longest, if that is at least a day. Otherwise a new member is not recorded. */
 #define GN_MEMBERS_KNOWN_MAX 4096U
+#define GN_MEMBERS_SCAN_MAX \
+    64U /* Periodic work visits this many records in one tick, and continues in the next tick. */
 /* A dial takes several seconds to fail. After this time without a response, it stops delaying other members. */
 #define GN_MEMBERS_OVERDUE GN_MS(750)
 #define GN_MEMBERS_TEXT_MAX (GN_MEMBERS_MAX * GN_CONTACT_TEXT_MAX)
@@ -189,6 +191,8 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id);
 /* Keeps GN_MEMBERS_MAX members active for the next 30 seconds, even in a large space. */
 void gn_members_widen(struct gn_members *ms);
 void gn_members_tick(struct gn_members *ms); /* Activates and deactivates members. */
+/* Returns true if more than GN_MEMBERS_MAX members seemed to be running at the last tick. */
+bool gn_members_is_large(const struct gn_members *ms);
 
 /* Writes the active members' ids and addresses to `text` if they have changed since the last call. Returns the length
  * of the text, or 0 if nothing has changed. */

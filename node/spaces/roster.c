@@ -32,7 +32,8 @@
 #define NOTE_BYTES (HEADER + NOTE_ROWS * GN_ADMISSION_BYTES)
 #define HEADER (1U + GN_ID_BYTES)
 #define ROW (2U * GN_ID_BYTES + 18U)
-#define SAVE_AFTER_MS 60000U /* The last contact with a lost member is saved if it is newer by this much. */
+#define SAVE_AFTER_MS 60000U          /* The last contact with a lost member is saved if it is newer by this much. */
+#define SAVE_PAUSE_PER_ROW GN_MS(100) /* This pause limits the rate of writes to about 2 kB/s. */
 
 _Static_assert(ROW <= GN_ADMISSION_BYTES && NOTE_BYTES <= GN_SPACE_INFO_MAX, "the rows must fit into a note");
 
@@ -41,9 +42,10 @@ struct gn_roster {
     struct gn_replica *replica;
     struct gn_members *members;
     const struct gn_epochs *epochs;
-    struct gn_id key_hash; /* The hash of the read key to which the flags refer. */
-    size_t saved_len;      /* Number of stored members. */
-    gn_time_us rekeyed_at; /* When the read key last changed, or 0 if it has not changed since the node started. */
+    struct gn_id key_hash;  /* The hash of the read key to which the flags refer. */
+    size_t saved_len;       /* Number of stored members. */
+    gn_time_us rekeyed_at;  /* When the read key last changed, or 0 if it has not changed since the node started. */
+    gn_time_us pause_until; /* See gn_roster_update. */
     bool unsaved;
 };
 
@@ -85,6 +87,7 @@ bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id)
         return false;
     (void)gn_members_remove(r->members, id);
     change_flags(r, m, GN_ROSTER_FORGOTTEN, 0);
+    r->pause_until = 0;
     m->heard_at = 0; /* Only a later contact ends this state. */
     return true;
 }
@@ -103,6 +106,7 @@ void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const s
     if (!m)
         return;
     m->invitation = *invitation;
+    r->pause_until = 0;
     r->unsaved = true;
     note_current_key(r, m);
     gn_alarm_within(r->env->tick, GN_SPACES_SOON);
@@ -119,7 +123,7 @@ void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer)
         change_flags(r, m, GN_ROSTER_INFORMED, 0); /* A removed id stays removed, but reports must list its key. */
     }
     if (gn_replica_ticket(r->replica)->epoch == 0 || gn_replica_refuses(r->replica, &peer->id) ||
-        (!is_news && !was_refusing))
+        (!is_news && !was_refusing) || (!before && gn_members_is_large(r->members)))
         return;
     gn_members_add(r->members, peer);
     gn_members_want(r->members, &peer->id, is_news);
@@ -224,6 +228,8 @@ static void save_roster(struct gn_roster *r)
         return;
     r->unsaved = false; /* A full store is not tried again until the roster changes. */
     r->saved_len = gn_roster_len(r);
+    if (gn_members_is_large(r->members) && !gn_replica_ticket(r->replica)->is_owner)
+        r->pause_until = gn_os_clock_now() + r->saved_len * SAVE_PAUSE_PER_ROW;
     for (size_t notes = r->saved_len / NOTE_ROWS + 1U; notes-- > 0 && !err;) {
         err = save_admissions(r, bytes, notes * NOTE_ROWS);
         err = err ? err : save_rows(r, bytes, notes * NOTE_ROWS);
@@ -233,7 +239,7 @@ static void save_roster(struct gn_roster *r)
 
 void gn_roster_update(struct gn_roster *r)
 {
-    if (r->unsaved || r->saved_len != gn_roster_len(r))
+    if ((r->unsaved || r->saved_len != gn_roster_len(r)) && gn_os_clock_now() >= r->pause_until)
         save_roster(r);
 }
 

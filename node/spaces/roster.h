@@ -18,7 +18,8 @@ struct gn_roster *gn_roster_new(const struct gn_spaces_env *env, struct gn_repli
  * table has been loaded. */
 void gn_roster_resume(struct gn_roster *r);
 void gn_roster_free(struct gn_roster *r); /* `r` may be NULL. */
-/* Writes the roster to the open batch if it has changed. */
+/* Writes the roster to the open batch if it has changed. In a large space, a node that is not an owner pauses between
+ * these writes, unless its user has made the change. */
 void gn_roster_update(struct gn_roster *r);
 
 /* These functions return the records that are not candidates. */

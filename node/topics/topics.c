@@ -57,6 +57,8 @@ struct gn_topics_topic {
     gn_time_us keep_until;  /* When to leave the topic if it has no subscribers. */
     gn_time_us announce_at; /* When to announce membership again, or GN_TIME_NEVER if no announcement is scheduled. */
     enum announcement announcement;
+    bool is_deferred; /* The announcement waits until a search shows that the DHT lists few members. */
+    enum gn_gossip_pace pace;
     unsigned announce_failed; /* The number of consecutive failed announcements. */
     bool announced_on_lan;    /* The latest announcement succeeded, but reached no node outside this node's LAN. */
     struct gn_topics_found found[GN_GOSSIP_MEMBERS_MAX];
@@ -208,6 +210,8 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
 /* ---- Finding members through provider records in the DHT ---- */
 
 #define ANNOUNCE_EVERY GN_MINUTES(27)
+#define DEFER_FIRST GN_SECONDS(45) /* Longest time for which the first announcement waits for a search. */
+#define LISTED_ONE_IN 8U
 #define RETRY_FIRST GN_SECONDS(2)
 #define RETRY_MAX GN_SECONDS(256)
 
@@ -288,10 +292,24 @@ static void topics_announce(struct gn_topics *t, struct gn_topics_topic *topic)
                                  .ttl_s = GN_TOPICS_ANNOUNCE_FOR_S};
     topic->announcement = ANNOUNCED_AS_MEMBER;
     topic->announce_at = GN_TIME_NEVER;
-    topic->announced_on_lan = false;
+    topic->announced_on_lan = topic->is_deferred = false;
     topics_note_addrs(t);
     if (topics_begin_op(t, &command, on_announced))
         topic->announce_at = gn_time_add(gn_os_clock_now(), RETRY_FIRST);
+}
+
+static void defer_announcement(struct gn_topics_topic *topic, gn_time_us delay)
+{
+    topic->announcement = ANNOUNCED_AS_MEMBER;
+    topic->is_deferred = true;
+    topic->announce_at = gn_time_add(gn_os_clock_now(), delay);
+}
+
+/* All announcements of a topic are sent to the same few nodes, so most members of a large topic skip theirs. */
+static bool skips_announcement(struct gn_topics *t, const struct gn_topics_topic *topic)
+{
+    return topic->pace >= GN_GOSSIP_PACE_SLOW && gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) > 0 &&
+           gn_rng_below(&t->rng, LISTED_ONE_IN) > 0;
 }
 
 /* Lists a node that only publishes for a short time, so that a subscriber that starts or restarts can find it. */
@@ -379,6 +397,10 @@ static void on_found(void *data, const struct gn_op_event *ev)
     if (ev->type != GN_OPEV_DONE)
         return;
     struct gn_topics_topic *topic = t ? topics_find(t, &op->target) : NULL;
+    if (topic && topic->is_deferred && op->found_len < GN_GOSSIP_MEMBERS_MAX)
+        topics_announce(t, topic);
+    else if (topic && topic->is_deferred) /* The delay shows whether the listed members respond. */
+        defer_announcement(topic, RETRY_FIRST);
     if (topic && op->found_len == 0)
         announce_briefly(t, topic);
     /* The nodes of one LAN form a DHT of their own, which lists no member of another LAN. */
@@ -791,6 +813,8 @@ static void on_timer(void *data)
     topics_run_posts(t);
     GN_LIST_FOR_SAFE (n, after, &t->topics) {
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
+        if (topic->announce_at <= now && skips_announcement(t, topic))
+            defer_announcement(topic, gn_rng_jitter(&t->rng, ANNOUNCE_EVERY, 50));
         if (topic->announce_at <= now) {
             /* Search before announcing, because the new announcement would overwrite the record of another node that
              * uses the same identity. */
@@ -946,7 +970,10 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
     topic->listeners += listener != &post_listener;
     *out = s;
     if (listener != &post_listener && topic->announcement != ANNOUNCED_AS_MEMBER) {
-        topics_announce(t, topic);
+        if (name.len > 0)
+            topics_announce(t, topic);
+        else
+            defer_announcement(topic, DEFER_FIRST);
         topics_arm(t);
     }
     if (listener->alone) {
@@ -957,9 +984,19 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
     return GN_OK;
 }
 
-void gn_topics_set_quiet(struct gn_topics_subscription *s)
+void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pace)
 {
-    gn_gossip_set_quiet(s->topics->gossip, &s->topic->target);
+    if (s->topic->pace == pace)
+        return;
+    s->topic->pace = pace;
+    gn_gossip_set_pace(s->topics->gossip, &s->topic->target, pace);
+    topics_arm(s->topics);
+}
+
+void gn_topics_suggest(struct gn_topics_subscription *s, const struct gn_contact *member)
+{
+    struct gn_gossip_input in = {.type = GN_GOSSIP_IN_SUGGEST, .topic = s->topic->target, .peer = *member};
+    (void)topics_step(s->topics, &in);
 }
 
 void gn_topics_unsubscribe(struct gn_topics_subscription *s)

@@ -86,8 +86,10 @@ GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_top
                                               const struct gn_id *target, struct gn_slice name,
                                               const struct gn_topics_listener *listener, void *data);
 void gn_topics_unsubscribe(struct gn_topics_subscription *s);
-/* Calls gn_gossip_set_quiet for the subscribed topic. */
-void gn_topics_set_quiet(struct gn_topics_subscription *s);
+/* Sets the pace of the subscribed topic. Only some members of a slow topic are listed in the DHT. */
+void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pace);
+/* Offers a running member of the subscribed topic as a neighbour. */
+void gn_topics_suggest(struct gn_topics_subscription *s, const struct gn_contact *member);
 /* Publishes a copy of `data` immediately to a topic that the node has joined.
  *
  * Returns GN_E_LIMIT if `data` is longer than GN_GOSSIP_MESSAGE_MAX, and GN_E_NOT_FOUND if the topic is not joined.

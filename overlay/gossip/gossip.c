@@ -135,11 +135,19 @@ static enum gn_err on_frame(struct gn_gossip *g, const struct gn_gossip_input *i
 
 /* ---- Steps ---- */
 
+static bool are_all_topics_slow(const struct gn_gossip *g)
+{
+    for (size_t i = 0; i < g->topics_len; i++)
+        if (gn_gossip_view_pace(g->topics[i].view) < GN_GOSSIP_PACE_SLOW)
+            return false;
+    return g->topics_len > 0;
+}
+
 static void on_timer(struct gn_gossip *g)
 {
     for (struct gn_timer *t; (t = gn_timer_pop(&g->core.timers, g->core.now));) {
         if (t->kind == GN_GOSSIP_TIMER_PEERS)
-            gn_gossip_peers_timer(g->peers);
+            gn_gossip_peers_timer(g->peers, are_all_topics_slow(g));
         else
             gn_gossip_view_timer(t);
     }
@@ -205,6 +213,11 @@ static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_go
         if (t)
             gn_gossip_view_members(t->view, in->members, in->members_len);
         return GN_OK;
+    case GN_GOSSIP_IN_SUGGEST:
+        t = find_topic(g, &in->topic);
+        if (t)
+            gn_gossip_view_suggest(t->view, &in->peer);
+        return GN_OK;
     case GN_GOSSIP_IN_NET_CHANGED:
         on_net_changed(g);
         return GN_OK;
@@ -254,11 +267,11 @@ uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic)
     return t ? gn_gossip_view_outages(t->view) : 0;
 }
 
-void gn_gossip_set_quiet(struct gn_gossip *g, const struct gn_id *topic)
+void gn_gossip_set_pace(struct gn_gossip *g, const struct gn_id *topic, enum gn_gossip_pace pace)
 {
     const struct topic *t = find_tag(g, gn_load_u64(topic->b));
     if (t)
-        gn_gossip_view_set_quiet(t->view);
+        gn_gossip_view_set_pace(t->view, pace);
 }
 
 size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic, struct gn_gossip_neighbour *out,

@@ -46,6 +46,7 @@ enum gn_gossip_input_type {
     GN_GOSSIP_IN_ROOM,    /* The stream to `peer` accepts data again. */
     GN_GOSSIP_IN_MEMBERS, /* `members` holds the result of a GN_GOSSIP_FX_SEARCH for `topic`. The list may be empty. */
     GN_GOSSIP_IN_NET_CHANGED, /* Addresses or routes changed, or the machine resumed from suspend. */
+    GN_GOSSIP_IN_SUGGEST,     /* `peer` is a running member of `topic`, and may become a neighbour. */
 };
 
 struct gn_gossip_input {
@@ -176,10 +177,21 @@ size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic
                             size_t cap);
 /* Returns the number of times that the connection to the last neighbour has failed, or 0 if the topic is not joined. */
 uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic);
-/* Makes a joined topic search the DHT rarely while its searches find only neighbours, and request further neighbours
- * rarely while it has three. A lost neighbour or a network change restores the normal rate. This suits a caller that
- * has its own means to find members after a partition. */
-void gn_gossip_set_quiet(struct gn_gossip *g, const struct gn_id *topic);
+
+/* The effort that a topic spends on finding and checking neighbours. Each pace includes the savings of the previous
+ * one. */
+enum gn_gossip_pace {
+    GN_GOSSIP_PACE_NORMAL,
+    /* The topic searches the DHT rarely while its searches find only neighbours, and requests further neighbours rarely
+     * while it has three. This suits a caller that has its own means to find members after a partition. */
+    GN_GOSSIP_PACE_QUIET,
+    /* The caller knows many members, and supplies some with GN_GOSSIP_IN_SUGGEST. The first search is delayed, and
+     * shuffles are less frequent. So are keep-alives, unless another topic has a faster pace. */
+    GN_GOSSIP_PACE_SLOW,
+    GN_GOSSIP_PACE_STOPPED, /* The topic will be left soon, and replaces no neighbours. */
+};
+
+void gn_gossip_set_pace(struct gn_gossip *g, const struct gn_id *topic, enum gn_gossip_pace pace);
 /* Returns the engine's counters, which each step updates. */
 const struct gn_gossip_counters *gn_gossip_counters(const struct gn_gossip *g);
 /* Returns true if all internal invariants hold. This check is slow and is meant for tests, fuzzing and simulation. */

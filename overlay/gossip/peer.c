@@ -6,6 +6,7 @@
 #include "base/ratelimit.h"
 
 #define KEEPALIVE_MS 5000U
+#define RELAXED_FACTOR 3U /* The longer interval must stay well below the idle timeouts of QUIC and of NATs. */
 #define HOLD_BACK_SECONDS 10U
 /* A peer gets an unsolicited PONG each time this many bytes have arrived from it. If the peer sends faster than its
  * connection allows, its PINGs are stuck in its own queue, and it would otherwise consider this node dead. */
@@ -54,6 +55,7 @@ struct gn_gossip_peers {
     struct gn_map map; /* Maps a node id to a pointer to struct gn_gossip_peer. */
     struct gn_ratelimit_table publishers;
     unsigned slowness; /* Rises from 0 to SLOWNESS_MAX when this node is slow, and lengthens the keep-alive timeouts. */
+    bool is_relaxed;
 };
 
 static gn_time_us keepalive_interval(const struct gn_gossip_peers *ps)
@@ -111,9 +113,10 @@ void gn_gossip_peer_toggle_topic(struct gn_gossip_peer *p, uint64_t topic)
 
 static gn_time_us due_of(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p)
 {
+    const unsigned factor = ps->is_relaxed ? RELAXED_FACTOR : 1U;
     if (p->pinged == 0)
-        return gn_time_add(p->heard, keepalive_interval(ps));
-    const gn_time_us timeout = gn_time_max(ps->core->second, 4U * p->srtt_us) * (1U + ps->slowness);
+        return gn_time_add(p->heard, factor * keepalive_interval(ps));
+    const gn_time_us timeout = gn_time_max(ps->core->second, 4U * p->srtt_us) * (factor + ps->slowness);
     return gn_time_add(p->pinged, timeout << p->missed);
 }
 
@@ -194,10 +197,11 @@ void gn_gossip_peer_measure(struct gn_gossip_peers *ps, struct gn_gossip_peer *p
         send_ping(ps, p);
 }
 
-void gn_gossip_peers_timer(struct gn_gossip_peers *ps)
+void gn_gossip_peers_timer(struct gn_gossip_peers *ps, bool is_relaxed)
 {
     void *value = NULL;
     bool late = false;
+    ps->is_relaxed = is_relaxed;
     for (uint32_t cursor = 0; gn_map_next(&ps->map, &cursor, NULL, &value);) {
         struct gn_gossip_peer *p = *(struct gn_gossip_peer **)value;
         gn_time_us due = due_of(ps, p);

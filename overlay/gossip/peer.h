@@ -56,7 +56,8 @@ void gn_gossip_peer_on_keepalive(struct gn_gossip_peers *ps, const struct gn_con
 void gn_gossip_peer_measure(struct gn_gossip_peers *ps, struct gn_gossip_peer *p);
 /* Pings all peers immediately to find out which of them are still reachable. */
 void gn_gossip_peers_suspect(struct gn_gossip_peers *ps);
-void gn_gossip_peers_timer(struct gn_gossip_peers *ps);
+/* Sends the keep-alives that are due. `is_relaxed` lengthens their interval and their timeouts. */
+void gn_gossip_peers_timer(struct gn_gossip_peers *ps, bool is_relaxed);
 /* Sends a REJECT or DISCONNECT frame. If no topic uses the peer, the stream is closed afterwards. */
 void gn_gossip_peers_refuse(struct gn_gossip_peers *ps, const struct gn_contact *to, enum gn_gossip_frame_type type,
                             uint64_t topic, uint8_t flags);

@@ -24,6 +24,7 @@
 #define SCORE_FORGED (-50)
 #define SCORE_UNDELIVERED (-5) /* Penalty for announcing a message and not sending it on request. */
 #define SHUFFLE_EVERY GN_SECONDS(30)
+#define SLOW_SHUFFLE_EVERY GN_MINUTES(3)
 /* A passive view that stays empty means that every member is a neighbour, so a shuffle has nothing to find. After
  * SMALL_AFTER such rounds, only one round in SMALL_ONE_IN sends a shuffle. */
 #define SMALL_AFTER 3U
@@ -59,6 +60,7 @@
 /* For this long after it has lost its last neighbour, a member pauses for about 4 s between searches. */
 #define CUT_OFF_FOR GN_MINUTES(1)
 #define CUT_OFF_EVERY_MAX GN_SECONDS(8)
+#define SLOW_SEARCH_DELAY GN_SECONDS(30) /* Time in which a slow topic relies on suggested members. */
 #define SEARCH_ANSWER GN_SECONDS(30)
 /* In a quiet topic, a search that finds only neighbours is followed by a pause. The pause starts at REST_MIN and
  * doubles up to REST_MAX. */
@@ -108,7 +110,7 @@ struct gn_gossip_view {
     unsigned request_backoff; /* The request timeout is doubled this many times because ACCEPTs arrived too late. */
     unsigned empty_rounds;    /* Number of consecutive shuffle rounds in which the passive view was empty. */
     bool searching, rescue;
-    bool quiet;                   /* See gn_gossip_set_quiet. */
+    enum gn_gossip_pace pace;
     gn_time_us rest, rest_until;  /* Length and end of the current pause in the periodic searches, or 0. */
     struct gn_gossip_member lost; /* The most recently lost neighbour. A network partition may have caused the loss. */
     uint64_t outages;
@@ -146,6 +148,17 @@ static unsigned count_links(const struct gn_gossip_view *v, enum link_state stat
 static unsigned count_neighbours(const struct gn_gossip_view *v)
 {
     return count_links(v, LINK_UP, false);
+}
+
+static bool is_quiet(const struct gn_gossip_view *v)
+{
+    return v->pace >= GN_GOSSIP_PACE_QUIET;
+}
+
+/* Returns true if the topic is slow and has enough neighbours. */
+static bool is_settled(const struct gn_gossip_view *v)
+{
+    return v->pace == GN_GOSSIP_PACE_SLOW && count_neighbours(v) >= ACTIVE_MIN;
 }
 
 static bool has_free_link(const struct gn_gossip_view *v)
@@ -198,7 +211,7 @@ static void end_link(struct gn_gossip_view *v, struct link *l, bool notify)
     if (l->state == LINK_UP) {
         emit_link_change(v, gn_gossip_peer_contact(p), false);
         gn_gossip_peer_toggle_topic(p, v->tag);
-        if (v->quiet)
+        if (is_quiet(v))
             v->fill_at = gn_time_min(v->fill_at, gn_time_add(v->core->now, FILL_EVERY));
     }
     gn_gossip_tree_remove(v->tree, index_of(v, l));
@@ -574,7 +587,7 @@ static gn_time_us next_search(const struct gn_gossip_view *v)
 /* Lengthens the pause between the searches of a quiet topic if every member that was found is a neighbour. */
 static void update_rest(struct gn_gossip_view *v, const struct gn_contact *members, size_t len)
 {
-    bool complete = v->quiet && len > 0;
+    bool complete = is_quiet(v) && len > 0;
     for (size_t i = 0; i < len && complete; i++) {
         const struct link *l = find_link(v, &members[i].id);
         complete = l && l->state == LINK_UP;
@@ -583,9 +596,26 @@ static void update_rest(struct gn_gossip_view *v, const struct gn_contact *membe
     v->rest_until = complete ? gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, v->rest, 25)) : 0;
 }
 
-void gn_gossip_view_set_quiet(struct gn_gossip_view *v)
+void gn_gossip_view_set_pace(struct gn_gossip_view *v, enum gn_gossip_pace pace)
 {
-    v->quiet = true;
+    if (v->pace == GN_GOSSIP_PACE_NORMAL && pace == GN_GOSSIP_PACE_SLOW)
+        v->search_at = gn_time_add(v->core->now, gn_rng_jitter(v->core->env->rng, SLOW_SEARCH_DELAY, 50));
+    v->pace = pace;
+    gn_gossip_view_schedule(v);
+}
+
+enum gn_gossip_pace gn_gossip_view_pace(const struct gn_gossip_view *v)
+{
+    return v->pace;
+}
+
+/* Many nodes may be given the same member, so the request is urgent only after another request has failed. */
+void gn_gossip_view_suggest(struct gn_gossip_view *v, const struct gn_contact *member)
+{
+    const unsigned up = count_neighbours(v);
+    if (up + 1U < GN_GOSSIP_ACTIVE_MAX)
+        request_neighbour(v, &(struct gn_gossip_member){.id = member->id, .addr = member->addr},
+                          up < ACTIVE_MIN && v->failed > 0 ? GN_GOSSIP_URGENT : 0);
 }
 
 static uint8_t request_flags(const struct gn_gossip_view *v)
@@ -614,7 +644,8 @@ void gn_gossip_view_members(struct gn_gossip_view *v, const struct gn_contact *m
         request_neighbour(v, &m, GN_GOSSIP_URGENT);
     }
     v->search_at = next_search(v);
-    v->fill_at = v->core->now;
+    if (!is_settled(v))
+        v->fill_at = v->core->now;
     gn_gossip_view_schedule(v);
 }
 
@@ -635,12 +666,12 @@ static void fill_active_view(struct gn_gossip_view *v)
         asked += v->links[i].state == LINK_PENDING && now < gn_time_add(v->links[i].since, REQUEST_FRESH);
     unsigned doubled = v->refused < 6U && up >= ACTIVE_MIN ? v->refused : 0;
     v->fill_at = gn_time_add(now, gn_delay_doubled(FILL_EVERY, doubled, FILL_EVERY_MAX));
-    if (v->quiet && up >= ACTIVE_MIN)
+    if (is_quiet(v) && up >= ACTIVE_MIN)
         v->fill_at = gn_time_add(now, gn_delay_doubled(FILL_EVERY, v->quiet_fills++, QUIET_FILL_EVERY_MAX));
     unsigned wanted = up == 0 ? 2U * REQUESTS_MAX : up < ACTIVE_MIN ? REQUESTS_MAX : 1U;
     /* An urgent request displaces another member's neighbour, so a quiet topic sends spare ones only after a failure.
      */
-    if (v->quiet && up < ACTIVE_MIN && v->failed == 0)
+    if (is_quiet(v) && up < ACTIVE_MIN && v->failed == 0)
         wanted = ACTIVE_MIN - up;
     uint8_t need = request_flags(v);
     /* A member is taken from the passive view only if a link is free, because it would otherwise be lost. */
@@ -659,7 +690,7 @@ static void retry_lost_neighbour(struct gn_gossip_view *v)
 {
     if (v->lost_at == 0 || gn_rng_below(v->core->env->rng, LOST_ONE_IN) > 0)
         return;
-    const bool has_enough = v->quiet && count_neighbours(v) >= ACTIVE_MIN;
+    const bool has_enough = is_quiet(v) && count_neighbours(v) >= ACTIVE_MIN;
     if (gn_time_sub(v->core->now, v->lost_at) > (has_enough ? QUIET_LOST_FOR : LOST_FOR))
         v->lost_at = 0;
     else if (gn_addr_is_usable(&v->lost.addr))
@@ -688,7 +719,8 @@ static void on_view_timer(struct gn_gossip_view *v)
     gn_time_us now = v->core->now;
     expire_requests(v);
     if (now >= v->shuffle_at) {
-        v->shuffle_at = gn_time_add(now, gn_rng_jitter(v->core->env->rng, SHUFFLE_EVERY, 50));
+        const gn_time_us pause = is_settled(v) ? SLOW_SHUFFLE_EVERY : SHUFFLE_EVERY;
+        v->shuffle_at = gn_time_add(now, gn_rng_jitter(v->core->env->rng, pause, 50));
         const bool is_small = count_neighbours(v) > 0 && gn_gossip_passive_len(v->passive) == 0;
         v->empty_rounds = is_small ? v->empty_rounds + 1U : 0;
         if (v->empty_rounds <= SMALL_AFTER || v->empty_rounds % SMALL_ONE_IN == 0)
@@ -697,7 +729,8 @@ static void on_view_timer(struct gn_gossip_view *v)
         gn_gossip_tree_check(v->tree, to ? index_of(v, to) : GN_GOSSIP_LINKS);
         v->refused = 0;
         retry_lost_neighbour(v);
-        size_t known = 2U + count_neighbours(v) + gn_gossip_passive_len(v->passive);
+        size_t known = v->pace == GN_GOSSIP_PACE_SLOW ? RESCUE_ONE_IN
+                                                      : 2U + count_neighbours(v) + gn_gossip_passive_len(v->passive);
         if (now >= v->rest_until &&
             gn_rng_below(v->core->env->rng, known < RESCUE_ONE_IN ? known : RESCUE_ONE_IN) == 0) {
             v->rescue = true;
@@ -706,9 +739,11 @@ static void on_view_timer(struct gn_gossip_view *v)
     }
     if (count_neighbours(v) >= ACTIVE_MIN)
         v->searches = 0;
+    if (is_settled(v) && !v->rescue && !v->searching)
+        v->search_at = GN_TIME_NEVER;
     if (now >= v->search_at)
         search_members(v);
-    if (now >= v->fill_at && (!v->quiet || wants_neighbour(v)))
+    if (now >= v->fill_at && (!is_quiet(v) || wants_neighbour(v)))
         fill_active_view(v);
     gn_gossip_view_schedule(v);
 }
@@ -723,7 +758,7 @@ void gn_gossip_view_schedule(struct gn_gossip_view *v)
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
         if (v->links[i].state == LINK_PENDING)
             due = gn_time_min(due, gn_time_add(v->links[i].since, request_timeout(v)));
-    gn_timer_set(&v->core->timers, &v->timer, due);
+    gn_timer_set(&v->core->timers, &v->timer, v->pace == GN_GOSSIP_PACE_STOPPED ? GN_TIME_NEVER : due);
 }
 
 /* ---- Inputs ---- */

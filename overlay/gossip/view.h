@@ -33,7 +33,9 @@ void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer);
 /* Sends the messages that were held back while the peer's stream was full. */
 void gn_gossip_view_writable(struct gn_gossip_view *v, const struct gn_id *peer);
 void gn_gossip_view_net_changed(struct gn_gossip_view *v);
-void gn_gossip_view_set_quiet(struct gn_gossip_view *v); /* See gn_gossip_set_quiet. */
+void gn_gossip_view_suggest(struct gn_gossip_view *v, const struct gn_contact *member);
+void gn_gossip_view_set_pace(struct gn_gossip_view *v, enum gn_gossip_pace pace);
+enum gn_gossip_pace gn_gossip_view_pace(const struct gn_gossip_view *v);
 /* Handles a timer of kind GN_GOSSIP_TIMER_VIEW or GN_GOSSIP_TIMER_TREE for the view that contains it. */
 void gn_gossip_view_timer(struct gn_timer *t);
 /* Sets the view's timer. Must be called after any link or deadline changes. */

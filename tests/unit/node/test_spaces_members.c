@@ -109,6 +109,17 @@ static void departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping(v
     assert_true(gn_members_is_due(members, gn_members_find(members, &peer(7)->id)));
 }
 
+static void departed_members_together_get_less_than_one_ping_a_second(void **state)
+{
+    const gn_time_us before = gn_os_clock_now();
+    (void)state;
+    report(0, GN_MEMBERS_MAX);
+    for (unsigned i = 0; i < GN_MEMBERS_MAX; i++)
+        gn_members_failed(members, &peer(i)->id, GN_E_TIMEOUT);
+    gn_members_pinged(members, &peer(0)->id);
+    assert_true(gn_members_find(members, &peer(0)->id)->ping_at > before + GN_SECONDS(GN_MEMBERS_MAX));
+}
+
 static void a_member_whose_response_is_overdue_gives_way(void **state)
 {
     (void)state;
@@ -142,6 +153,19 @@ static void syncs_and_queries_do_not_wait_for_dials_to_departed_members(void **s
     assert_true(world_run_until(&sw.w, is_set, &last->asked_at));
     assert_int_equal(gn_members_record(members, &peer(0)->id)->failures, 0);
     (void)close(port);
+}
+
+static void successive_ticks_visit_every_record_of_a_large_table(void **state)
+{
+    (void)state;
+    report(0, 4U * GN_MEMBERS_SCAN_MAX);
+    struct gn_member *queried = gn_members_record(members, &peer(3U * GN_MEMBERS_SCAN_MAX)->id);
+    queried->wants_query = gn_members_record(members, &peer(0)->id)->must_sync = true;
+    for (unsigned i = 0; i < 4U; i++) {
+        gn_members_tick(members);
+        gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space));
+    }
+    assert_true(is_active(0) && queried->asked_at != 0);
 }
 
 static void a_full_table_survives_a_restart_and_drops_only_a_long_silent_member(void **state)
@@ -187,6 +211,8 @@ int main(void)
                                         start, end),
         cmocka_unit_test_setup_teardown(departed_members_give_way_and_a_stale_report_does_not_restore_them, start, end),
         cmocka_unit_test_setup_teardown(departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping, start, end),
+        cmocka_unit_test_setup_teardown(departed_members_together_get_less_than_one_ping_a_second, start, end),
+        cmocka_unit_test_setup_teardown(successive_ticks_visit_every_record_of_a_large_table, start, end),
         cmocka_unit_test_setup_teardown(a_member_whose_response_is_overdue_gives_way, start, end),
         cmocka_unit_test_setup_teardown(syncs_and_queries_do_not_wait_for_dials_to_departed_members, start, end),
         cmocka_unit_test_setup_teardown(a_full_table_survives_a_restart_and_drops_only_a_long_silent_member, start,

@@ -114,7 +114,7 @@ static void a_quiet_topic_searches_rarely_until_it_loses_a_neighbour(void **stat
     (void)state;
     assert_true(count_searches(b, GN_HOURS(1)) > 20U);
     for (size_t i = 0; i < 3; i++)
-        gn_gossip_set_quiet(b->members[i].engine, &b->topic);
+        gn_gossip_set_pace(b->members[i].engine, &b->topic, GN_GOSSIP_PACE_QUIET);
     assert_in_range(count_searches(b, GN_HOURS(1)), 3, 6);
     assert_in_range(count_searches(b, GN_HOURS(2)), 1, 3);
     b->members[2].silent = true;
@@ -143,12 +143,68 @@ static void members_of_a_quiet_topic_rarely_request_further_neighbours(void **st
     b->meddle_data = &normal;
     gossip_bus_run(b, GN_MINUTES(30));
     for (size_t i = 0; i < b->len; i++)
-        gn_gossip_set_quiet(b->members[i].engine, &b->topic);
+        gn_gossip_set_pace(b->members[i].engine, &b->topic, GN_GOSSIP_PACE_QUIET);
     b->meddle_data = &quiet;
     gossip_bus_run(b, GN_MINUTES(30));
     assert_true(4U * quiet < normal);
     for (size_t i = 0; i < b->len; i++)
         assert_true(neighbours(b, i) >= 3U);
+    end(b);
+}
+
+static bool count_every_frame(void *data, size_t from, size_t to, uint8_t *bytes, size_t len)
+{
+    (void)from;
+    (void)to;
+    (void)bytes;
+    *(unsigned *)data += len > 0;
+    return true;
+}
+
+static unsigned count_frames_at_pace(struct gossip_bus *b, enum gn_gossip_pace pace)
+{
+    unsigned frames = 0;
+    for (size_t i = 0; i < b->len; i++)
+        gn_gossip_set_pace(b->members[i].engine, &b->topic, pace);
+    b->meddle = count_every_frame;
+    b->meddle_data = &frames;
+    gossip_bus_run(b, GN_MINUTES(20));
+    b->meddle = NULL;
+    return frames;
+}
+
+static void a_slow_topic_sends_less_and_a_stopped_one_replaces_no_neighbour(void **state)
+{
+    struct gossip_bus *b = begin(GOSSIP_BUS_MEMBERS);
+    (void)state;
+    const unsigned quiet = count_frames_at_pace(b, GN_GOSSIP_PACE_QUIET);
+    assert_true(2U * count_frames_at_pace(b, GN_GOSSIP_PACE_SLOW) < quiet);
+    assert_true(neighbours(b, 0) >= 3U);
+    gn_gossip_set_pace(b->members[0].engine, &b->topic, GN_GOSSIP_PACE_STOPPED);
+    b->meddle = drop_every_frame;
+    assert_int_equal(count_searches(b, GN_SECONDS(25)), 0);
+    assert_int_equal(neighbours(b, 0), 0);
+    end(b);
+}
+
+static void a_slow_topic_searches_only_if_too_few_members_are_suggested(void **state)
+{
+    struct gossip_bus *b = begin(5);
+    (void)state;
+    b->topic.b[0] ^= 1U;
+    for (size_t i = 0; i < b->len; i++) {
+        assert_int_equal(gossip_bus_step(b, i, (struct gn_gossip_input){.type = GN_GOSSIP_IN_JOIN}), GN_OK);
+        gn_gossip_set_pace(b->members[i].engine, &b->topic, GN_GOSSIP_PACE_SLOW);
+    }
+    for (size_t i = 1; i <= 3U; i++) {
+        const struct gn_gossip_input in = {.type = GN_GOSSIP_IN_SUGGEST, .peer = b->members[i].contact};
+        assert_int_equal(gossip_bus_step(b, 0, in), GN_OK);
+    }
+    gossip_bus_run(b, GN_SECONDS(4));
+    assert_int_equal(neighbours(b, 0), 3);
+    assert_int_equal(neighbours(b, 4), 0);
+    gossip_bus_run(b, GN_MINUTES(1));
+    assert_true(neighbours(b, 4) >= 3U);
     end(b);
 }
 
@@ -475,6 +531,8 @@ int main(void)
         cmocka_unit_test(a_member_that_asks_without_end_is_answered_now_and_then),
         cmocka_unit_test(an_old_message_is_refused_though_it_is_signed),
         cmocka_unit_test(after_a_partition_both_sides_hear_what_they_missed),
+        cmocka_unit_test(a_slow_topic_sends_less_and_a_stopped_one_replaces_no_neighbour),
+        cmocka_unit_test(a_slow_topic_searches_only_if_too_few_members_are_suggested),
         cmocka_unit_test(members_of_a_quiet_topic_rarely_request_further_neighbours),
         cmocka_unit_test(memory_may_run_out_at_any_moment),
         cmocka_unit_test(a_message_reaches_one_member_more_than_the_active_view_holds),
