@@ -3,18 +3,21 @@
 
 No member may send more than 2 kB/s, including IP and UDP headers, in any minute from two to ten minutes after a write. The same
 limit applies after half of the members were replaced. The owner then removes one member. The spaces are separate networks, and
-are measured during the same minutes. Before that, each of five writes must reach 200 members within one second."""
+are measured during the same minutes. Before that, each of five writes must reach 200 members within one second.
+The data folders are in memory, because the members would otherwise wait for one shared disk. A complete run needs 8 GB."""
 import argparse
 import contextlib
 import json
-import os
 import pathlib
 import resource
 import selectors
 import statistics
 import sys
+import tempfile
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import TypeVar
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import libswarm  # noqa: E402
@@ -24,6 +27,8 @@ RATE_MAX = 2000
 DELIVERY_SECONDS_MAX = 1
 FIRST_MINUTE = 2
 HEADER_BYTES = 28
+JOINING_MAX = 4
+T = TypeVar("T")
 
 
 def command(node: Node, *args: str) -> str:
@@ -32,19 +37,24 @@ def command(node: Node, *args: str) -> str:
     return str(done.stdout.decode().strip())
 
 
+def disconnect(node: Node) -> None:
+    """Closes the API connection, which would otherwise wake the node regularly."""
+    if node.conn:
+        node.conn.close()
+
+
+def map_nodes(function: Callable[[Node], T], nodes: list[Node]) -> list[T]:
+    with ThreadPoolExecutor(32) as pool:
+        return list(pool.map(function, nodes))
+
+
 def await_all(what: str, nodes: list[Node], condition: Callable[[Node], bool]) -> None:
-    until = time.monotonic() + 300
-    while nodes := [node for node in nodes if not condition(node)]:
-        check(time.monotonic() < until, f"after 300 s, {len(nodes)} members still lack {what}, for example node {nodes[0].index}")
-        time.sleep(0.1 + len(nodes) / 200)
-
-
-def await_spare_cpu() -> None:
-    """Waits until few threads of this machine are runnable."""
-    until = time.monotonic() + 120
-    while int(pathlib.Path("/proc/loadavg").read_text().split()[3].partition("/")[0]) > 6 * (os.cpu_count() or 1):
-        check(time.monotonic() < until, "this machine has been overloaded for 120 s. Select fewer members with --sizes")
-        time.sleep(0.05)
+    until, waiting = time.monotonic() + 300, nodes
+    while waiting := [node for node, is_done in zip(waiting, map_nodes(condition, waiting)) if not is_done]:
+        check(time.monotonic() < until, f"after 300 s, {len(waiting)} members still lack {what}, for example node {waiting[0].index}")
+        time.sleep(0.1 + len(waiting) / 200)
+    for node in nodes:
+        disconnect(node)
 
 
 class Fleet:
@@ -58,22 +68,30 @@ class Fleet:
         self.fill()
 
     def fill(self) -> None:
-        """Members join one at a time. They share this machine's processors, and would otherwise time each other out."""
-        for _ in range(self.size - len(self.swarm.running)):
-            i = len(self.swarm.nodes)
-            node = self.swarm.start(1, ["--listen", f"127.1.{i // 250}.{i % 250 + 1}:0"])[0]
-            node.json("POST", "/v1/spaces", {"ticket": self.ticket})
-            await_all("the first sync", [node], lambda n: n.ask("GET", f"/v1/spaces/{self.space}/synced")[0] == 204)
-            await_spare_cpu()
+        """Only a few members join at a time, because all members share this machine's processors."""
+        while missing := self.size - len(self.swarm.running):
+            first = len(self.swarm.nodes)
+            for i in range(first, first + min(missing, JOINING_MAX)):
+                options = ["--listen", f"127.1.{i // 250}.{i % 250 + 1}:0", "--bootstrap", self.owner.address]
+                self.swarm.nodes.append(Node(self.swarm, i, options).start())
+            joining = self.swarm.nodes[first:]
+            for node in joining:
+                node.wait_ready(120).json("POST", "/v1/spaces", {"ticket": self.ticket})
+            await_all("the first sync", joining, lambda node: node.ask("GET", f"/v1/spaces/{self.space}/synced")[0] == 204)
 
     def replace_half(self) -> None:
         """Replaces every second member with a new one, in turn. Half of those members crash, and the others stop cleanly."""
-        for i, node in enumerate(self.swarm.running[1::2]):
+        leaving = self.swarm.running[1::2]
+        for i, node in enumerate(leaving, 1):
             if i % 2:
-                node.kill()
+                node.process.terminate()
             else:
-                node.stop(60)
-            self.fill()
+                node.kill()
+            if i % JOINING_MAX == 0:
+                self.fill()
+        for node in leaving[::2]:
+            node.wait_end(60)
+        self.fill()
 
     def put(self) -> str:
         self.writes += 1
@@ -110,7 +128,7 @@ class Fleet:
         others = [node for node in self.swarm.running if node is not removed]
         began = time.monotonic()
         command(self.owner, "kv", "space", "rekey", self.space, "--without", removed.id, "--joined-before", "now", "--yes")
-        await_all("the new key", others, lambda node: node.json("GET", f"/v1/spaces/{self.space}/rekey")["epoch"] == 1)
+        await_all("the new key", others, lambda node: "spaces.rekeyed" in pathlib.Path(f"{node.dir}.log").read_text())
         seconds = time.monotonic() - began
         target = self.put()
         self.await_key(target, others)
@@ -132,6 +150,7 @@ class Report:
 def read_sent(node: Node) -> tuple[float, float]:
     """Returns the current time, and the bytes that the node has sent."""
     lines = node.ask("GET", "/metrics")[2].decode().splitlines()
+    disconnect(node)
     sent = {line.partition("{")[0]: float(line.split()[-1]) for line in lines if '{direction="out"}' in line}
     return time.monotonic(), sent["ghostnet_udp_bytes_total"] + HEADER_BYTES * sent["ghostnet_udp_packets_total"]
 
@@ -148,7 +167,7 @@ def measure_idle(report: Report, fleets: list[Fleet], phase: str, last_minute: i
         for fleet in fleets:
             nodes = fleet.swarm.running
             check(len(nodes) == fleet.size, f"{fleet.size - len(nodes)} members have exited")
-            now = [read_sent(node) for node in nodes]
+            now = map_nodes(read_sent, nodes)
             if fleet in before:
                 rates = [(b1 - b0) / (t1 - t0) for (t0, b0), (t1, b1) in zip(before[fleet], now)]
                 minutes[fleet].append(rates)
@@ -171,6 +190,7 @@ def main() -> int:
     if args.minutes <= FIRST_MINUTE or min(args.sizes, default=3) < 3:
         parser.error("expected at least 3 minutes and 3 members")
     libswarm.PROGRAM = args.program
+    tempfile.tempdir = "/dev/shm"
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     report = Report(args.json)
