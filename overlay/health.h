@@ -9,10 +9,11 @@ struct gn_overlay_health {
     /* The routing table is not empty, but every peer in it has timed out, or no peer has replied since a lookup
      * failed. */
     bool isolated;
-    bool awaits_records;     /* The node may serve other machines, and has not fetched its share of the records. */
-    uint8_t records_fetched; /* This counter wraps, and only shows that the node is making progress. */
-    bool is_narrow;          /* The limits per subnet are relaxed (overlay/kad/table.h). */
-    gn_time_us heard_at;     /* Time of the latest reply from any peer, rounded down to a second. */
+    bool may_serve;   /* The node stores records for other machines, or may start to do so. */
+    bool has_fetched; /* The node has fetched its share of the records from the peers that it knows. */
+    uint32_t records_fetched;
+    bool is_narrow;      /* The limits per subnet are relaxed (overlay/kad/table.h). */
+    gn_time_us heard_at; /* Time of the latest reply from any peer, rounded down to a second. */
 };
 
 void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out);

@@ -92,7 +92,8 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
         }
     }
     const bool may_serve = o->kad.server ? !gn_addr_is_loopback(&o->kad.addr) : gn_probe_has_public_addr(&o->kad);
-    out->awaits_records = !gn_key_transfer_has_fetched(&o->key_transfer) && o->kad.mode != GN_MODE_CLIENT && may_serve;
+    out->may_serve = may_serve && o->kad.mode != GN_MODE_CLIENT;
+    out->has_fetched = gn_key_transfer_has_fetched(&o->key_transfer);
     out->records_fetched = o->key_transfer.received;
     out->is_narrow = gn_table_is_narrow(t);
     out->isolated = t->len > 0 && (out->responding == 0 || o->kad.rpc.lookup_unanswered);

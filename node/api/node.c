@@ -15,7 +15,7 @@
 static bool is_ready(void *node)
 {
     struct gn_node *n = node;
-    return !n->draining && n->bootstrap && gn_bootstrap_is_ready(n->bootstrap) && gn_api_declared_are_ready(n);
+    return !n->draining && n->bootstrap && gn_bootstrap_check_ready(n->bootstrap) && gn_api_declared_are_ready(n);
 }
 
 static void stop_node(void *node, struct gn_api_call *call)

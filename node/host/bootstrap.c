@@ -60,8 +60,8 @@ struct gn_bootstrap {
     struct gn_rng rng;
     bool first_round_done, joined, stopped;
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
-    gn_time_us records_until;   /* The end of RECORDS_WAIT. */
-    uint8_t records_fetched;    /* The overlay's counter at the last tick. */
+    gn_time_us records_until;   /* The end of RECORDS_WAIT, or 0 if the node became ready earlier. */
+    uint32_t records_fetched;   /* The overlay's counter at the last check. */
     size_t saved;               /* The size of the routing table when it was last saved. */
     uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
     gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
@@ -90,6 +90,12 @@ static struct gn_peer_info *copy_table(const struct gn_bootstrap *b, size_t *len
 static bool is_own_id(const struct gn_bootstrap *b, const struct gn_id *id)
 {
     return gn_id_eq(id, gn_host_id(b->config.host));
+}
+
+/* Returns true if most nodes of a bootstrap name are unknown. Those nodes may hold all of the records. */
+static bool is_minority(const struct gn_bootstrap *b)
+{
+    return gn_bootstrap_named_nodes(b) > 2U * gn_overlay_peers_len(gn_host_overlay(b->config.host));
 }
 
 /* ---- Joining through one name ---- */
@@ -239,7 +245,8 @@ static void match_configured(struct configured *c, const struct gn_id *id)
     view.peers = peers;
     if (gn_id_is_zero(id) || is_own_id(b, id))
         view.own_len = gn_host_addrs(b->config.host, own);
-    c->is_connected = gn_seeds_match(&c->seeds, &view) && c->has_joined;
+    c->is_connected =
+        gn_seeds_match(&c->seeds, &view) && c->has_joined && (gn_os_clock_now() >= b->records_until || !is_minority(b));
     free(peers);
 }
 
@@ -367,7 +374,8 @@ static void note_failure(struct configured *c, enum gn_err err)
 
 static gn_time_us next_check(const struct gn_bootstrap *b, gn_time_us now)
 {
-    return gn_time_add(now, now < b->unsettled_until ? CHECK_UNSETTLED : CHECK_EVERY);
+    return gn_time_add(now, now < b->unsettled_until || (now < b->records_until && is_minority(b)) ? CHECK_UNSETTLED
+                                                                                                   : CHECK_EVERY);
 }
 
 static void note_success(struct configured *c, const struct gn_contact *peer, gn_time_us rtt)
@@ -458,7 +466,7 @@ static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
         if (c->joining || now < c->due_at)
             continue;
         c->due_at = next_check(b, now);
-        if (is_first || !skips_round(b))
+        if (is_first || now < b->records_until || !skips_round(b))
             join_configured(c);
     }
     b->network_changes = changes;
@@ -506,16 +514,20 @@ static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
 
 /* ---- The service ---- */
 
-/* The wait starts when the node has joined, and starts again with each record. A wait that has ended stays ended. */
-static void extend_records_wait(struct gn_bootstrap *b, gn_time_us now)
+bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
 {
+    const gn_time_us now = gn_os_clock_now();
     struct gn_overlay_health health;
     if (now >= b->records_until)
-        return;
+        return gn_bootstrap_done(b);
     gn_overlay_health(gn_host_overlay(b->config.host), &health);
-    if (!gn_bootstrap_done(b) || (health.awaits_records && health.records_fetched != b->records_fetched))
+    if (gn_bootstrap_done(b) &&
+        (!health.may_serve || gn_bootstrap_others(b) == 0 || (health.has_fetched && !is_minority(b))))
+        b->records_until = 0;
+    else if (!gn_bootstrap_done(b) || (!health.has_fetched && health.records_fetched != b->records_fetched))
         b->records_until = gn_time_add(now, RECORDS_WAIT);
     b->records_fetched = health.records_fetched;
+    return b->records_until == 0;
 }
 
 static void on_timer(void *data)
@@ -525,7 +537,7 @@ static void on_timer(void *data)
     const size_t peers = gn_overlay_peers_len(gn_host_overlay(b->config.host));
     if (b->stopped)
         return;
-    extend_records_wait(b, now);
+    (void)gn_bootstrap_check_ready(b);
     if (now >= b->first_until)
         end_first_wait(b);
     if (!b->first_round_done)
@@ -615,14 +627,6 @@ size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b)
 bool gn_bootstrap_done(const struct gn_bootstrap *b)
 {
     return b->joined || (b->first_round_done && gn_bootstrap_others(b) == 0);
-}
-
-bool gn_bootstrap_is_ready(const struct gn_bootstrap *b)
-{
-    struct gn_overlay_health health = {0};
-    if (gn_os_clock_now() < b->records_until && gn_bootstrap_others(b) > 0)
-        gn_overlay_health(gn_host_overlay(b->config.host), &health);
-    return gn_bootstrap_done(b) && !health.awaits_records;
 }
 
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr)

@@ -48,9 +48,10 @@ size_t gn_bootstrap_others(const struct gn_bootstrap *b);
 size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b);
 /* Returns true if another node has responded at least once, or if no bootstrap setting leads to another node. */
 bool gn_bootstrap_done(const struct gn_bootstrap *b);
-/* Works like gn_bootstrap_done. During its first 15 s, a DHT server must also have fetched its share of the records,
- * because a rollout stops the previous holders as soon as this node is ready. */
-bool gn_bootstrap_is_ready(const struct gn_bootstrap *b);
+/* Works like gn_bootstrap_done. A DHT server must also know half of the nodes of each bootstrap name and have fetched
+ * its share of the records, because a rollout stops the previous holders as soon as this node is ready. That wait ends
+ * after 15 s without a record, and never starts again. */
+bool gn_bootstrap_check_ready(struct gn_bootstrap *b);
 /* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);
 /* If the last attempt failed for every other bootstrap node, returns the first node's address as configured and stores

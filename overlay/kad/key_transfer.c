@@ -70,9 +70,14 @@ static bool arm_early_attempt(struct gn_kad *k, struct gn_key_transfer *h)
 
 void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_addr *from)
 {
-    if (h->early == 0 && !h->run && k->server && gn_table_relies_on(&k->table, from) &&
-        (k->without & GN_WITHOUT_KEY_TRANSFER) == 0) {
-        h->early = 1;
+    if (k->table.len < h->restart_at || !k->server || !gn_table_relies_on(&k->table, from) ||
+        (k->without & GN_WITHOUT_KEY_TRANSFER) != 0) {
+        return;
+    }
+    h->restart_at = (uint32_t)(k->table.len + k->table.len / 2U + 1U);
+    h->finished = 0;
+    h->early = 1;
+    if (!h->run) {
         arm_key_transfer(k, EARLY_US);
     }
 }

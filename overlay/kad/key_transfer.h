@@ -35,11 +35,12 @@ struct gn_key_transfer {
     /* A neighbour that refused a query because it did not know this node yet, and that is retried once. 0 if there
      * is none. This field holds a reference. */
     gn_book_handle again;
+    uint32_t restart_at; /* The early attempts start again when the routing table has this many peers. */
     /* Number of completed key transfers. It is counted only during the quick transfers that follow joining. */
     uint8_t asked;
-    uint8_t finished; /* Number of transfers that count towards gn_key_transfer_has_fetched. */
-    uint8_t early;    /* Number of early attempts that have been scheduled. */
-    uint8_t received; /* Number of received records, modulo 256. */
+    uint8_t finished;  /* Number of transfers that count towards gn_key_transfer_has_fetched. */
+    uint8_t early;     /* Number of early attempts that have been scheduled. */
+    uint32_t received; /* Number of records that all transfers have received. */
 };
 
 void gn_key_transfer_init(struct gn_kad *k, struct gn_key_transfer *h, struct gn_server *server);
@@ -48,7 +49,8 @@ void gn_key_transfer_fini(struct gn_kad *k, struct gn_key_transfer *h);
  * distance between adjacent nodes. */
 unsigned gn_key_transfer_tenths(const struct gn_kad *k);
 /* Records that a peer has replied. A new server of a private network or a data centre then makes several early
- * attempts, because a rollout stops the previous holders as soon as the new nodes are ready. */
+ * attempts, because a rollout stops the previous holders as soon as the new nodes are ready. The attempts start again
+ * whenever the routing table has grown by half, because the earlier peers may all have been new. */
 void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_addr *from);
 /* Returns true if this node has fetched its share of the records. A server that makes early attempts needs three
  * transfers, because many of its neighbours may be as new as the server itself. */

@@ -128,7 +128,7 @@ static void a_server_of_a_fleet_awaits_more_records_than_three_ordinary_transfer
     enum { MANY = 3U * GN_KEY_TRANSFER_RECORDS + 100U, LAST = 3 };
     struct step_net *n =
         step_net_new(&(struct step_net_config){.seed = 11, .nodes = LAST + 1, .has_network_key = true});
-    struct gn_overlay_health health = {.awaits_records = true};
+    struct gn_overlay_health health = {0};
 
     (void)state;
     step_net_join_all(n, GN_MS(20));
@@ -144,11 +144,11 @@ static void a_server_of_a_fleet_awaits_more_records_than_three_ordinary_transfer
     }
     step_net_kill(n, 0);
     assert_true(step_net_restart(n, LAST, true));
-    for (unsigned s = 0; s < 600 && health.awaits_records; s++) {
+    for (unsigned s = 0; s < 600 && !health.has_fetched; s++) {
         step_net_run(n, GN_SECONDS(1));
         gn_overlay_health(step_net_overlay(n, LAST), &health);
     }
-    assert_false(health.awaits_records);
+    assert_true(health.has_fetched);
     assert_int_equal(step_net_stored(n, LAST), MANY);
     step_net_free(n);
 }

@@ -38,6 +38,7 @@ struct attachment {
     enum families families; /* 0 until the machine is attached. */
     uint8_t host;
     bool is_pod;
+    gn_time_us isolated_until;
 };
 
 static struct {
@@ -295,6 +296,21 @@ static bool is_multicast(const struct gn_addr *addr)
     return addr->family == GN_ADDR_V4 ? addr->ip[0] >> 4U == 14U : addr->ip[0] == 0xffU;
 }
 
+void network_isolate_pod(const struct machine *m, gn_time_us until)
+{
+    network.attachments[m->index].isolated_until = until;
+}
+
+/* Returns the end of the isolation of the pod that has this address, or 0 if no such pod is isolated. */
+static gn_time_us isolation_of(const struct gn_addr *addr)
+{
+    for (unsigned i = 0; i < MACHINES_MAX; i++)
+        if (network.attachments[i].isolated_until > scheduler_now() &&
+            gn_addr_same_ip(&machine_at(i)->addrs[addr->family == GN_ADDR_V6], addr))
+            return network.attachments[i].isolated_until;
+    return 0;
+}
+
 static void on_lan(struct event *e)
 {
     struct packet *p = GN_CONTAINER_OF(e, struct packet, arrival);
@@ -303,7 +319,7 @@ static void on_lan(struct event *e)
             network.attachments[i].site == p->site ? machine_addr(machine_at(i), p->to.family) : NULL;
         if (own && is_multicast(&p->to)) {
             network.deliver(machine_at(i), new_packet(p->site, &p->from, &p->to, gn_slice_of(p->data, p->len)));
-        } else if (own && gn_addr_same_ip(own, &p->to)) {
+        } else if (own && gn_addr_same_ip(own, &p->to) && isolation_of(own) == isolation_of(&p->from)) {
             network.deliver(machine_at(i), p);
             return;
         }

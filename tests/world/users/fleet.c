@@ -133,15 +133,18 @@ static void run_rollout(struct action *a)
 }
 
 /* As in a Deployment without volumes, a quarter of the pods is replaced by empty ones as soon as the previous quarter
- * is ready. */
+ * is ready. A late network policy lets the new pods reach only each other at first. */
 static void run_redeploy(struct action *a)
 {
-    (void)a;
     for (unsigned quarter = 4; quarter-- > 0;) {
         for (unsigned node = quarter; node < fleet.pods; node += 4)
             faults_stop(node);
         for (unsigned node = quarter; node < fleet.pods; node += 4)
+            await_stop(node);
+        for (unsigned node = quarter; node < fleet.pods; node += 4) {
             recreate_pod(node, true, false);
+            network_isolate_pod(machine_at(node), scheduler_now() + GN_SECONDS(a->args[0]));
+        }
         for (unsigned node = quarter; node < fleet.pods; node += 4)
             await_ready(node);
     }
@@ -255,7 +258,7 @@ static const struct verb verbs[] = {
     {"scale", run_scale, {{"pods", MACHINES_MAX, NULL}}},
     {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
-    {"redeploy", run_redeploy, {{.name = NULL}}},
+    {"redeploy", run_redeploy, {{"isolated-s", 10, NULL}}},
     {"audit", run_audit, {{.name = NULL}}},
     {.name = NULL},
 };
