@@ -121,7 +121,8 @@ void gn_cli_help_settings(FILE *out)
 {
     const char *section = "";
     (void)fputs("A node reads these settings from config.ini in its data folder, or from the file that you pass to\n"
-                "'ghostnet run --config'. Command-line options override the file. Use 'ghostnet config check FILE'\n"
+                "'ghostnet run --config'. A variable such as GHOSTNET_SET_DHT_TTL overrides the file, and\n"
+                "command-line options override both. Use 'ghostnet config check FILE'\n"
                 "to find errors, and 'ghostnet config show' to print the current values.\n",
                 out);
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {

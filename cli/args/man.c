@@ -163,7 +163,8 @@ void gn_cli_help_man_settings(FILE *out)
     put_paragraphs(
         out, "'ghostnet run' reads config.ini in its data folder, or the file given with --config. Each setting\n"
              "is a line 'name = value' under a [section]. A '#' or ';' at the start of a line or after a space\n"
-             "starts a comment. Command-line options override the file.\n\n"
+             "starts a comment. A variable such as GHOSTNET_SET_DHT_TTL overrides the file, and\n"
+             "command-line options override both.\n\n"
              "'ghostnet config check FILE' prints every error with its line number. 'ghostnet config show' prints\n"
              "the current values and their sources.");
     (void)fputs(".SH SETTINGS\n", out);

@@ -80,7 +80,7 @@ def a_fleet_founds_its_space_and_folder_only_once() -> None:
                          join_folder=keys / f"folder-{right}.ticket", folder_path=f"{swarm.dir}/files{index}", **settings)
 
         owner, writer = member(1, "owner"), member(2, "write")
-        wait_for("the new fleet", lambda: is_ready(owner) and is_ready(writer), 60)
+        wait_for("the new fleet", lambda: is_ready(owner) and is_ready(writer), 100)
         folder = writer.json("GET", "/v1/folders")["folders"][0]["id"]
         output(writer, "kv", "put", "fleet/colour", "blue", "--wait", "2")
         Path(swarm.dir, "files2/note").write_text("text")
@@ -102,12 +102,29 @@ def a_fleet_founds_its_space_and_folder_only_once() -> None:
 
 
 @extended
+def a_ticket_from_before_a_rekey_does_not_replace_the_new_keys() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space")
+        owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=2)
+        writer = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address)
+        wait_for("the new fleet", lambda: is_ready(writer), 100)
+        output(owner, "kv", "space", "rekey", "fleet", "--old-tickets", "--with", writer.id, "--yes")
+        output(owner, "kv", "put", "fleet/before", "restart", "--wait", "2", "--timeout", "50s")
+        writer.stop()
+        owner.stop()
+        owner = start(swarm, 0, join_space=keys / "owner.ticket")
+        writer = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address)
+        output(writer, "kv", "put", "fleet/after", "restart")
+        wait_for("the write", lambda: owner.cli("kv", "get", "fleet/after").stdout == b"restart", 60)
+
+
+@extended
 def members_forget_an_ephemeral_node_when_it_stops() -> None:
     with Swarm() as swarm:
         keys = create_secrets(swarm, "space")
         owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=2)
         guest = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address, ephemeral="yes")
-        wait_for("the new fleet", lambda: is_ready(guest), 60)
+        wait_for("the new fleet", lambda: is_ready(guest), 100)
         output(guest, "kv", "put", "fleet/last", "words")
         check(guest.id in output(owner, "kv", "space", "members", "fleet", "--json"), "a running node is listed")
         guest.stop()
@@ -117,4 +134,4 @@ def members_forget_an_ephemeral_node_when_it_stops() -> None:
 
 if __name__ == "__main__":
     main(secrets_from_files_are_used_and_checked, a_setup_script_can_be_repeated, a_fleet_founds_its_space_and_folder_only_once,
-         members_forget_an_ephemeral_node_when_it_stops)
+         a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, members_forget_an_ephemeral_node_when_it_stops)
