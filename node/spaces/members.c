@@ -59,6 +59,7 @@ struct gn_members {
     void (*probe_free)(struct gn_probe *probe);
     bool unsaved, writers_unsaved;
     bool is_incomplete, has_completed;
+    gn_time_us complete_since; /* When `is_incomplete` was last cleared, or 0. */
     gn_members_observer_fn observer;
     void *observer_data;
 };
@@ -772,7 +773,8 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     if (!m)
         return;
     const bool was_settled = m->reach == GN_MEMBER_REACHED;
-    m->behind |= sync->cut;
+    /* A session that began while this replica was incomplete cannot have completed the member's replica. */
+    m->behind |= sync->cut || (sync->is_incomplete && sync->began_at < ms->complete_since);
     m->failures = 0;
     m->reach = GN_MEMBER_REACHED;
     m->silent = m->must_sync = false;
@@ -845,6 +847,8 @@ void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t
 
 void gn_members_set_incomplete(struct gn_members *ms, bool incomplete)
 {
+    if (ms->is_incomplete && !incomplete)
+        ms->complete_since = gn_os_clock_now();
     ms->is_incomplete = incomplete;
     for (size_t i = 0; i < ms->len && !incomplete; i++)
         if (ms->active[i]->last.is_incomplete)

@@ -204,6 +204,22 @@ static void upgraded_members_do_not_displace_an_older_one_and_unknown_releases_a
     assert_int_equal(gn_members_known_len(members), 0);
 }
 
+static void a_sync_that_overlaps_the_completion_of_this_replica_is_repeated_once(void **state)
+{
+    struct gn_member_sync sync = {
+        .began_at = gn_os_clock_now() - 1U, .is_incomplete = true, .refused_here = GN_KV_REFUSALS};
+    (void)state;
+    gn_members_add(members, peer(0));
+    gn_members_set_incomplete(members, true);
+    gn_members_set_incomplete(members, false);
+    for (unsigned round = 0; round < 2; round++) {
+        gn_members_begin(members, &peer(0)->id);
+        gn_members_synced(members, &peer(0)->id, &sync);
+        assert_int_equal(gn_members_find(members, &peer(0)->id)->behind, round == 0);
+        sync.began_at = gn_os_clock_now();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +235,8 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(upgraded_members_do_not_displace_an_older_one_and_unknown_releases_are_not_sent,
                                         start, end),
+        cmocka_unit_test_setup_teardown(a_sync_that_overlaps_the_completion_of_this_replica_is_repeated_once, start,
+                                        end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
