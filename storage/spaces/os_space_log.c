@@ -38,6 +38,12 @@ void gn_space_log_fini(struct gn_space_log *log)
 
 /* ---- Reading ---- */
 
+/* The step in which a record ends is synced before the next record is written, so no crash can shorten that step. */
+static bool is_log_truncated(const struct gn_wal_scan *scan, size_t file_len)
+{
+    return scan->has_magic && scan->last_at > GN_WAL_BLOCK && scan->last_at > file_len / STEP * STEP;
+}
+
 static int read_records(struct gn_space_log *log, int fd)
 {
     struct stat st;
@@ -53,6 +59,7 @@ static int read_records(struct gn_space_log *log, int fd)
     if (gn_os_io_read_at(fd, file, cap, &file_len, 0))
         return errno;
     log->loaded = gn_wal_record_scan(file, file_len, log->epoch);
+    log->loaded.has_gap |= is_log_truncated(&log->loaded, file_len);
     const size_t len = log->loaded.len;
     /* A killed process may have written a record without syncing it. Without this sync, the node could acknowledge
      * the record's entries to other members, and then lose them in a power cut. */

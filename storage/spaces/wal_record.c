@@ -104,6 +104,7 @@ struct gn_wal_scan gn_wal_record_scan(uint8_t *file, size_t file_len, uint64_t e
         }
         scan.has_gap |= gn_load_u32(file + at + NUMBER_AT) != number++;
         scan.has_torn_end = false;
+        scan.last_at = len > FRAME_BYTES ? at : 0;
         memmove(file + scan.len, file + at, len);
         scan.len += len;
         at += len;

@@ -56,7 +56,8 @@ void gn_wal_record_finish(uint8_t *record, size_t len, uint64_t epoch, uint32_t 
 struct gn_slice gn_wal_record_take(struct gn_reader *r);
 
 struct gn_wal_scan {
-    size_t len; /* The total length of the intact records. */
+    size_t len;     /* The total length of the intact records. */
+    size_t last_at; /* The position of the last intact record in the file, or 0 if that is a receipt. */
     bool has_magic;
     bool has_torn_end; /* The last record is incomplete or damaged, which a power cut can cause. */
     bool has_gap;      /* A record is missing before an intact one, or a later epoch has overwritten the file. */

@@ -203,6 +203,17 @@ static void an_interrupted_last_record_is_dropped_and_reported(void **state)
     }
 }
 
+static void a_log_that_was_truncated_between_records_is_damaged(void **state)
+{
+    struct gn_space_store *copy = NULL;
+    char log[512];
+    (void)state;
+    commit_keys(0, 9);
+    copy_files(0);
+    assert_int_equal(truncate(temp_dir_join(&killed, log, "log"), 4 * GN_WAL_BLOCK), 0);
+    assert_int_equal(open_in(&copy, &killed, 0), GN_E_CORRUPT);
+}
+
 static void a_full_log_is_emptied_and_is_replayed_under_a_lower_size_limit(void **state)
 {
     char path[512];
@@ -302,6 +313,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_rollback_keeps_the_earlier_batches_of_the_transaction, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_without_its_database_is_reported_and_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(an_interrupted_last_record_is_dropped_and_reported, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_log_that_was_truncated_between_records_is_damaged, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_log_is_emptied_and_is_replayed_under_a_lower_size_limit, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(the_log_of_a_store_with_a_large_index_is_longer_and_is_replayed, setup,
