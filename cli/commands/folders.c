@@ -23,6 +23,14 @@
 
 /* ---- add, join, invite ---- */
 
+static void print_folder_warning(const json_t *answer)
+{
+    char warning[512];
+    gn_cli_sanitize(warning, sizeof warning, gn_cli_text(answer, "warning"));
+    if (*warning)
+        gn_cli_warn("%s", warning);
+}
+
 /* Starts to sync `directory`, as a new folder if `ticket` is NULL. Prints only the id to stdout, for scripts. */
 static int add_folder(struct gn_cli *cli, const char *directory, const char *ticket)
 {
@@ -62,10 +70,7 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     else if (!cli->json)
         gn_cli_say(cli, "added %s. To sync it with another machine, run 'ghostnet folder invite %.8s --write'", shown,
                    id);
-    char warning[512];
-    gn_cli_sanitize(warning, sizeof warning, gn_cli_text(answer, "warning"));
-    if (*warning)
-        gn_cli_warn("%s", warning);
+    print_folder_warning(answer);
     json_decref(answer);
     return GN_EXIT_DONE;
 }
@@ -205,6 +210,7 @@ static int control_folder(struct gn_cli *cli, const char *action, const char *do
         gn_cli_print_json(answer);
     else if (!code)
         gn_cli_say(cli, "%s", done);
+    print_folder_warning(answer);
     json_decref(answer);
     return code;
 }

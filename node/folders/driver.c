@@ -20,6 +20,7 @@
 #define SCAN_VALID GN_SECONDS(5)
 #define COMMAND_WAIT GN_SECONDS(10) /* A command waits at most this long for the index or for a scan. */
 #define TRIM_AFTER GN_SECONDS(3)    /* Time after a step at which the mapped pages of the database are released. */
+#define VERIFY_PAUSE_FACTOR 200U    /* The pause after a verification of the database, as a multiple of its duration. */
 
 struct gn_folders_driver {
     const struct gn_alloc *alloc;
@@ -33,7 +34,7 @@ struct gn_folders_driver {
     bool has_newer_batch;    /* True if a batch was skipped because of its format. */
     bool loaded;
     struct gn_buffer keys; /* Keys of the batches that were received before GN_FOLDERS_LOADED. */
-    gn_time_us retry_at, root_check_at, trim_at;
+    gn_time_us retry_at, root_check_at, trim_at, verify_at;
     gn_time_us scan_started_at, scanning_at; /* The start and the latest step of the last scan. */
     bool was_scanning;
     gn_time_us commands_due; /* The time at which the waiting commands run, or GN_TIME_NEVER if none waits. */
@@ -404,12 +405,34 @@ static void handle_messages(struct gn_folders_driver *d, struct gn_list *in, gn_
     d->commands_due = gn_list_is_empty(in) ? GN_TIME_NEVER : gn_time_min(d->commands_due, now + COMMAND_WAIT);
 }
 
+static void postpone_verification(struct gn_folders_driver *d, gn_time_us began_at)
+{
+    d->verify_at = began_at + VERIFY_PAUSE_FACTOR * (gn_os_clock_now() - began_at);
+}
+
+/* The engine trusts its rows, but the disk can change them while the database is open. The rows are therefore verified
+ * before the engine works, as often as the cost allows, and always for a check that the user has requested. */
+static bool find_database_damage(struct gn_folders_driver *d, const struct gn_list *in, gn_time_us now)
+{
+    bool is_due = now >= d->verify_at && (!gn_list_is_empty(in) || gn_folder_engine_deadline(d->engine) <= now);
+    GN_LIST_FOR (n, in)
+        is_due |= GN_CONTAINER_OF(n, struct gn_folders_message, node)->type == GN_FOLDERS_VERIFY;
+    if (!is_due || !d->loaded)
+        return false;
+    const bool is_damaged = gn_lmdb_folder_is_damaged(d->db);
+    postpone_verification(d, now);
+    d->trim_at = gn_time_min(d->trim_at, now + TRIM_AFTER);
+    return is_damaged;
+}
+
 enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *in, struct gn_list *out)
 {
     struct gn_folder_status status;
     gn_time_us now = gn_os_clock_now();
     d->out = out;
     gn_folders_watch_read(d->disk.watch, on_event, d);
+    if (find_database_damage(d, in, gn_os_clock_now()))
+        return GN_E_CORRUPT;
     handle_messages(d, in, now);
     work_off_backlog(d, now);
     if (now >= d->root_check_at)
@@ -496,8 +519,10 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
                                       .trash_age_s = config->trash_age_s,
                                       .trash_bytes_max = config->trash_size};
     enum gn_err err = gn_os_random_fill(engine.seed, sizeof engine.seed);
+    const gn_time_us opened_at = gn_os_clock_now();
     if (!err)
         err = gn_lmdb_folder_open(&d->db, why, config->alloc, config->db_path);
+    postpone_verification(d, opened_at);
     engine.db = gn_folders_db_writer(d->db);
     if (!err)
         err = gn_folder_engine_new(&d->engine, &engine);

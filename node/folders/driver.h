@@ -69,8 +69,8 @@ GN_MUST_CHECK enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, 
 void gn_folders_driver_free(struct gn_folders_driver *d); /* `d` may be NULL. */
 
 /* Handles the list `in`, reads file system events, and runs the engine once if it is due. Commands that wait for a scan
- * stay in `in`. Appends requests and responses to `out`. Returns GN_E_NO_MEMORY if a message was lost, after which the
- * driver must be freed. */
+ * stay in `in`. Appends requests and responses to `out`. Returns GN_E_NO_MEMORY if a message was lost, and
+ * GN_E_CORRUPT if the database is damaged. The driver must then be freed. */
 GN_MUST_CHECK enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *in, struct gn_list *out);
 /* Returns the time at which gn_folders_driver_run must be called, even without messages or events. */
 gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d);

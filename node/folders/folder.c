@@ -25,6 +25,10 @@
 #define SEND_WAIT GN_SECONDS(20)  /* A smaller selection waits this long for running transfers of unsent files. */
 #define SURVEY_PAUSE GN_SECONDS(1)
 #define WAITERS_MAX 64U
+#define DELETIONS_WARNING "leaving discards unsent deletions"
+#define MERGE_WARNING \
+    "the directory is merged as in a join, so files that were deleted on any member since this machine last synced " \
+    "will return"
 
 /* A call that is finished with the folder's description. */
 struct waiter {
@@ -38,9 +42,10 @@ struct deselection {
     struct gn_api_call *call; /* NULL if no change waits. */
     struct gn_folders_settings settings;
     gn_time_us deadline;
-    bool is_query;    /* The call only asks for the unsent files, and changes no setting. */
-    bool is_surveyed; /* The running survey belongs to this change. */
-    bool was_sending; /* Transfers were running when that survey started. */
+    bool is_query;      /* The call only asks for the unsent files, and changes no setting. */
+    bool is_surveyed;   /* The running survey belongs to this change. */
+    bool was_sending;   /* Transfers were running when that survey started. */
+    bool is_conclusive; /* That survey includes the received files, or a synced member keeps all paths. */
 };
 
 struct gn_synced_folder {
@@ -126,7 +131,7 @@ static void examine_running(struct gn_synced_folder *f, struct local *l)
     } else if (l->state != GN_FOLDERS_SCANNING && l->state != GN_FOLDERS_SYNCING) {
         l->is_settling = l->worker.is_stale || l->space.has_unread || gn_folders_index_is_busy(f->index) ||
                          gn_folders_index_awaits_sync(f->index);
-        if (l->is_settling && l->state == GN_FOLDERS_SYNCED)
+        if ((l->is_settling || f->last.lacks_batches) && l->state == GN_FOLDERS_SYNCED)
             l->state = GN_FOLDERS_SYNCING;
     }
 }
@@ -138,7 +143,7 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
     if (f->is_restored) {
         l->state = GN_FOLDERS_PAUSED;
         l->reason = "the folder has no database, for example because the node was restored from a backup. Check the "
-                    "path, then run 'ghostnet folder resume'";
+                    "path, then run 'ghostnet folder resume', which undoes unsynced deletions";
     } else if (f->settings.paused) {
         l->state = GN_FOLDERS_PAUSED;
     } else if (f->index) {
@@ -151,7 +156,8 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
         l->cause = NULL;
     } else if (f->err && l->state == GN_FOLDERS_SCANNING) {
         l->state = GN_FOLDERS_BLOCKED;
-        l->reason = f->err == GN_E_CORRUPT ? "the folder's database must be rebuilt with 'ghostnet folder confirm'"
+        l->reason = f->err == GN_E_CORRUPT ? "the folder's database must be rebuilt with 'ghostnet folder confirm', "
+                                             "which undoes unsynced deletions"
                                            : "cannot start the folder";
         l->cause = f->fault;
     }
@@ -510,7 +516,7 @@ static void discard_database(struct gn_synced_folder *f, struct gn_api_call *cal
     }
     f->err = GN_OK;
     f->restart_at = 0;
-    add_waiter(f, call, 0, NULL);
+    add_waiter(f, call, 0, MERGE_WARNING);
 }
 
 void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, const char *path,
@@ -561,13 +567,15 @@ static void apply_settings(struct gn_synced_folder *f, struct gn_api_call *call,
                            const struct gn_folders_settings *settings, bool is_checked)
 {
     const bool warns = !is_checked && gn_folders_settings_deselects(&f->settings, settings);
+    const bool merges = f->is_restored && !settings->paused;
     f->settings = *settings;
     f->is_restored &= settings->paused;
     f->restart_at = 0;
     add_waiter(f, call, 0,
                warns ? "the paths that have left the selection may have changes that no other member has. Check that "
                        "before you delete them"
-                     : NULL);
+               : merges ? MERGE_WARNING
+                        : NULL);
 }
 
 static void save_settings(struct gn_synced_folder *f, struct gn_api_call *call,
@@ -603,14 +611,19 @@ void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
         start_deselection(f, call, settings, false);
 }
 
+static bool lacks_file(const char *dir, const char *name)
+{
+    char path[PATH_MAX + NAME_MAX];
+    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    return access(path, F_OK) != 0 && errno == ENOENT;
+}
+
 void gn_synced_folder_join(struct gn_synced_folder *f, struct gn_api_call *call,
                            const struct gn_folders_settings *settings)
 {
-    char marker[PATH_MAX + sizeof GN_FOLDER_MARKER];
-    (void)snprintf(marker, sizeof marker, "%s/" GN_FOLDER_MARKER, settings->root);
     /* The unchanged root of a running folder may be a mount point whose disk is absent. */
-    f->forget = (f->settings.paused || strcmp(f->settings.root, settings->root) != 0) && access(marker, F_OK) != 0 &&
-                errno == ENOENT;
+    f->forget = (f->settings.paused || strcmp(f->settings.root, settings->root) != 0) &&
+                lacks_file(settings->root, GN_FOLDER_MARKER);
     apply_settings(f, call, settings, f->forget);
 }
 
@@ -641,19 +654,31 @@ static struct gn_folders_contents_config contents_config(const struct gn_synced_
                                                .root = f->worker_settings.root};
 }
 
+static bool has_only_absent_members(const struct gn_api_folder *folder)
+{
+    for (size_t i = 0; i < folder->members_len; i++)
+        if (folder->members[i].reached)
+            return false;
+    return folder->members_len > 0;
+}
+
 static void report_unsent(struct gn_synced_folder *f, struct gn_api_call *call, const struct gn_folders_unsent *unsent)
 {
     struct gn_synced_folder_texts texts;
     struct gn_api_folder folder;
     char warning[GN_API_DETAIL_MAX];
     (void)describe_folder(f, &folder, &texts, 0);
-    (void)snprintf(warning, sizeof warning, "this machine has %llu file%s that no reachable member has: %s",
-                   (unsigned long long)unsent->files, unsent->files == 1 ? "" : "s", unsent->names);
+    const bool is_alone = has_only_absent_members(&folder);
+    (void)snprintf(warning, sizeof warning, "%s machine has %llu file%s that no reachable member has: %s",
+                   is_alone ? DELETIONS_WARNING ". This" : "this", (unsigned long long)unsent->files,
+                   unsent->files == 1 ? "" : "s", unsent->names);
     if (unsent->err)
         folder.warning =
             "this machine may have files that no other member has, because the folder is paused, stopped or busy";
     else if (unsent->files > 0)
         folder.warning = warning;
+    else if (is_alone)
+        folder.warning = DELETIONS_WARNING;
     gn_api_done(call, &folder);
 }
 
@@ -689,7 +714,7 @@ static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_
     else if (unsent->files > 0)
         gn_api_fail(call, GN_E_REFUSED, why);
     else
-        save_settings(f, call, &f->deselection.settings, true);
+        save_settings(f, call, &f->deselection.settings, f->deselection.is_conclusive);
 }
 
 static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unsent)
@@ -733,9 +758,11 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
         d->was_sending =
             members.waiting || (members.reached > 0 &&
                                 (l->is_settling || l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING));
-        /* If every member keeps only a part, this node may have the last copy of any file. */
-        const bool all_are_partial = members.reached > 0 && members.partial == members.known;
-        start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len), all_are_partial);
+        /* Without a complete member, this node may have the last copy of any file. An absent member probably has
+         * the received files, so its absence causes a warning instead of a refusal. */
+        const bool all = members.complete == 0 && (d->is_query || d->was_sending || members.partial == members.known);
+        d->is_conclusive = all || members.complete > 0;
+        start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len), all);
     } else if (l->state == GN_FOLDERS_SYNCED && f->last.undelivered && members.complete > 0) {
         (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->last.undelivered);
     } else if (!d->call && may_have_unsent(f, l, &members) &&
@@ -861,7 +888,7 @@ static void manage_worker(struct gn_synced_folder *f)
     if (wanted && !f->worker && gn_os_clock_now() >= f->restart_at)
         start_worker(f, &view);
     if (f->index)
-        gn_folders_index_pump(f->index, &view);
+        gn_folders_index_pump(f->index, &view, f->last.lacks_batches);
 }
 
 static void on_folder_rekeyed(void *data)
@@ -955,7 +982,9 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
         (void)!gn_lmdb_folder_remove(f->db_path);
         (void)!gn_os_file_mkdirs(f->db_path, 0700); /* start_worker tries again, and reports an error. */
     }
-    f->is_restored = !is_new && access(f->db_path, F_OK) != 0;
+    /* The marker is created after the database, so a crash during the first start leaves no marker. */
+    const bool lost_file = lacks_file(f->db_path, "data.mdb") && !lacks_file(settings->root, GN_FOLDER_MARKER);
+    f->is_restored = !is_new && (lost_file || access(f->db_path, F_OK) != 0);
     gn_group_init(&f->group, env->loop, NULL, destroy_folder, f);
     gn_alarm_init(&f->update, &f->group, update_folder, f);
     update_soon(f);

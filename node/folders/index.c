@@ -159,7 +159,7 @@ static void request_sync(struct gn_folders_index *x)
             gn_members_want(members, &gn_members_at(members, i)->id, false);
 }
 
-void gn_folders_index_pump(struct gn_folders_index *x, const struct gn_attachment_view *view)
+void gn_folders_index_pump(struct gn_folders_index *x, const struct gn_attachment_view *view, bool needs_sync)
 {
     if (gn_folders_worker_has_room(x->worker)) {
         gn_attachment_resume(x->space);
@@ -167,7 +167,7 @@ void gn_folders_index_pump(struct gn_folders_index *x, const struct gn_attachmen
             x->loaded = send_signal(x, GN_FOLDERS_LOADED);
         if (!view->has_unread && x->loaded && !gn_folders_index_is_busy(x)) {
             report_sync(x);
-            if (x->has_removal)
+            if (x->has_removal || needs_sync)
                 request_sync(x);
         }
     }

@@ -17,8 +17,9 @@ void gn_folders_index_free(struct gn_folders_index *x); /* `x` may be NULL. */
 
 /* Takes a GN_FOLDERS_PUBLISH or GN_FOLDERS_RETRACT request, which gn_folders_index_pump writes to the space. */
 void gn_folders_index_queue(struct gn_folders_index *x, struct gn_folders_message *m);
-/* Starts the next write, continues the delivery of batches, and reports finished syncs to the worker. */
-void gn_folders_index_pump(struct gn_folders_index *x, const struct gn_attachment_view *view);
+/* Starts the next write, continues the delivery of batches, and reports finished syncs to the worker. With
+ * `needs_sync`, also requests a sync with the reachable members. */
+void gn_folders_index_pump(struct gn_folders_index *x, const struct gn_attachment_view *view, bool needs_sync);
 /* Returns true if requests have not been written yet. */
 bool gn_folders_index_is_busy(const struct gn_folders_index *x);
 /* Returns true if a batch has left the space, and a member is reachable. The engine publishes or drops the batch's

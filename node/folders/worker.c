@@ -117,6 +117,8 @@ static void *run_worker(void *data)
     while (!w->err && !atomic_load(&w->stopping)) {
         take_input(w, &in);
         w->err = gn_folders_driver_run(d, &in, &out);
+        if (w->err == GN_E_CORRUPT) /* A report would read the damaged database. */
+            break;
         report_progress(w, d, &out, &listed_at);
         if (!w->err)
             sleep_until(w, gn_folders_driver_deadline(d));

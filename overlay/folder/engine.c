@@ -51,6 +51,7 @@ struct gn_folder_engine {
     bool loaded;         /* The state in memory matches the database. */
     bool recovered;      /* The intents were settled since the engine started, failed, or lost its disk. */
     bool stalled;        /* The planner's queue cannot advance before the next input. */
+    bool has_met;        /* A sync with a member has finished since the engine started. */
     bool repair_due, retract_due, compacting;
     uint64_t followed;    /* One bit for each removed path of the selection whose new name has been searched. */
     gn_time_us resume_at; /* No step runs before this time after a failure. */
@@ -150,7 +151,7 @@ static void deliver_inbox(struct gn_folder_engine *e)
     if (!gn_folder_inbox_deliver(&e->inbox, &e->groups))
         return;
     e->store.meta.has_synced = 1;
-    e->repair_due = e->retract_due = true;
+    e->has_met = e->repair_due = e->retract_due = true;
     e->incomplete_until = 0;
     e->retry_pause = 0; /* The first retry may still fail, for example on the old connection to a restarted member. */
     if (e->retry_at != GN_TIME_NEVER)
@@ -708,6 +709,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .undelivered = meta->last_counter > meta->delivered ? meta->last_counter : 0,
         .check = e->scan.check,
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
+        .lacks_batches = !e->has_met && count_of(e, GN_FOLDER_T_BROKEN) > 0,
         .polling = e->tree.polling,
     };
     if (e->tree.missing)

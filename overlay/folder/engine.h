@@ -238,6 +238,7 @@ struct gn_folder_status {
     uint64_t damage_found; /* Files that were found to be damaged since the engine started. */
     uint64_t undelivered;  /* The counter of the latest own version, or 0 if other members have its content. */
     struct gn_folder_check check;
+    bool lacks_batches;   /* The space has lost batches, which the first sync of this run will repair. */
     bool has_local_rules; /* True if GN_FOLDER_LOCAL_IGNORE has a pattern. */
     bool polling;         /* True if some directories cannot be watched, so that the folder is scanned every minute. */
 };

@@ -85,14 +85,12 @@ static int save_row_sum(struct gn_lmdb_folder *db)
 }
 
 /* The check of the file's structure cannot notice a changed bit in a key or a value. */
-static enum gn_err verify_row_sum(struct gn_lmdb_folder *db)
+static enum gn_err verify_row_sum(struct gn_lmdb_folder *db, MDB_txn *txn)
 {
-    MDB_txn *txn = NULL;
     uint64_t stored = 0, actual = 0;
-    enum gn_err err = gn_lmdb_env_read(&db->env, &txn);
-    if (!err && load_row_sum(db, &stored, txn) != MDB_NOTFOUND)
+    enum gn_err err = GN_OK;
+    if (load_row_sum(db, &stored, txn) != MDB_NOTFOUND)
         err = gn_lmdb_env_error(&db->env, compute_row_sum(db, &actual, txn), "reading");
-    gn_lmdb_env_trim(&db->env);
     return !err && stored != actual ? gn_lmdb_env_damaged(&db->env, "a row") : err;
 }
 
@@ -106,8 +104,11 @@ enum gn_err gn_lmdb_folder_open(struct gn_lmdb_folder **out, char why[GN_LMDB_ST
     struct gn_lmdb_folder *db = gn_alloc_zeroed(alloc, 1, sizeof *db);
     enum gn_err err = db ? gn_lmdb_env_open(&db->env, alloc, &options, &schema) : GN_E_NO_MEMORY;
     const bool is_open = !err;
-    if (is_open)
-        err = verify_row_sum(db);
+    MDB_txn *txn = NULL;
+    if (!err)
+        err = gn_lmdb_env_read(&db->env, &txn);
+    if (!err)
+        err = verify_row_sum(db, txn);
     (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%s", !err ? "" : db ? db->env.why : gn_err_text(err));
     *out = err ? NULL : db;
     if (err) {
@@ -118,7 +119,7 @@ enum gn_err gn_lmdb_folder_open(struct gn_lmdb_folder **out, char why[GN_LMDB_ST
     }
     db->alloc = alloc;
     GN_CHECK(pthread_mutex_init(&db->mutex, NULL) == 0);
-    take_snapshot(db);
+    gn_lmdb_folder_trim(db); /* This also takes the first snapshot. */
     return GN_OK;
 }
 
@@ -281,6 +282,13 @@ enum gn_err gn_lmdb_folder_commit(struct gn_lmdb_folder *db)
 void gn_lmdb_folder_abort(struct gn_lmdb_folder *db)
 {
     gn_lmdb_env_abort(&db->env);
+}
+
+bool gn_lmdb_folder_is_damaged(struct gn_lmdb_folder *db)
+{
+    MDB_txn *txn = NULL;
+    GN_CHECK(!db->env.write);
+    return begin_read(db, &txn) == GN_OK && verify_row_sum(db, txn) == GN_E_CORRUPT;
 }
 
 void gn_lmdb_folder_trim(struct gn_lmdb_folder *db)

@@ -33,6 +33,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_folder_del(struct gn_lmdb_folder *db, struct g
 /* Makes the writes durable. After an error, none of them has happened. Does nothing if there are no writes. */
 GN_MUST_CHECK enum gn_err gn_lmdb_folder_commit(struct gn_lmdb_folder *db);
 void gn_lmdb_folder_abort(struct gn_lmdb_folder *db);
+/* Reads all rows, and compares them with their checksum. No transaction may be open. */
+bool gn_lmdb_folder_is_damaged(struct gn_lmdb_folder *db);
 /* Unmaps the resident pages, which stay in the kernel's cache. */
 void gn_lmdb_folder_trim(struct gn_lmdb_folder *db);
 

@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import struct
 import subprocess
@@ -308,6 +309,66 @@ def a_partial_member_counts_only_for_its_paths_and_follows_their_move():
         check(left.returncode == 0 and b"1 file that no reachable member has: job/note" in left.stderr, f"{left}")
 
 
+@extended
+def a_damaged_or_lost_database_stops_the_folder_and_its_rebuild_warns():
+    with Swarm() as swarm:
+        a, = start(swarm)
+        (a.root / "document-1").write_text("text")
+        wait_for("the scan", lambda: a.reach("alone")["files"] == 1)
+        database = pathlib.Path(a.node.dir, "folders", a.id, "data.mdb")
+        with open(database, "r+b", buffering=0) as file:
+            for match in re.finditer(b"document-1", file.read()):
+                os.pwrite(file.fileno(), b"e", match.start())
+        check(a.node.cli("folder", "check", str(a.root)).returncode != 0, "the check has missed the damage")
+        wait_for("the advice", lambda: "undoes unsynced deletions" in a.reach("blocked")["detail"])
+        check(b"will return" in a.node.cli("folder", "confirm", str(a.root)).stderr, "confirm does not warn")
+        a.reach("alone")
+        a.node.stop()
+        database.unlink()
+        a.node.start().wait_ready()
+        a.reach("paused")
+        check(b"will return" in a.node.cli("folder", "resume", str(a.root)).stderr, "resume does not warn")
+        wait_for("the merge", lambda: a.reach("alone")["files"] == 1)
+
+
+@extended
+def changes_that_the_space_has_lost_are_sent_before_the_folder_is_synced():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        b.reach("synced")
+        a.node.stop()
+        b.node.stop()
+        database = pathlib.Path(b.node.dir, "spaces/data.mdb")
+        earlier = database.read_bytes()
+        (b.root / "new").write_text("text")
+        b.node.start().wait_ready()
+        wait_for("the scan", lambda: b.reach("alone")["files"] == 1, 30)
+        b.node.stop()
+        database.write_bytes(earlier)
+        b.node.start().wait_ready()
+        a.node.options += ["--bootstrap", b.node.address]
+        a.node.start().wait_ready()
+        check(list(settle(b, a)) == ["new"], "the lost change")
+
+
+@extended
+def the_last_copy_of_a_received_file_is_not_dropped_silently():
+    with Swarm() as swarm:
+        a, b, c = start(swarm, "write", "write")
+        wait_for("the members", lambda: sum(m["reached"] for m in c.status()["members"]) == 2, 30)
+        a.node.stop()
+        for name in "one", "two":
+            (b.root / name).write_text(name)
+        wait_for("the files", lambda: c.status()["files"] == 2, 30)
+        b.folder("leave")
+        c.reach("alone")
+        done = c.node.cli("folder", "set", str(c.root), "only=one")
+        check(done.returncode == 0 and b"no other member has" in done.stderr, f"{done}")
+        c.reach("alone")
+        done = c.node.cli("folder", "leave", str(c.root))
+        check(b"no reachable member has: one" in done.stderr and b"unsent deletions" in done.stderr, f"{done}")
+
+
 def members_have_names_and_disappear_when_they_leave():
     with Swarm() as swarm:
         a, b, c = start(swarm, "write", "write")
@@ -335,5 +396,8 @@ if __name__ == "__main__":
         restore_at_undoes_a_bad_hour_on_all_members,
         a_member_keeps_only_the_selected_paths_and_deletes_nothing_else,
         a_partial_member_counts_only_for_its_paths_and_follows_their_move,
+        a_damaged_or_lost_database_stops_the_folder_and_its_rebuild_warns,
+        changes_that_the_space_has_lost_are_sent_before_the_folder_is_synced,
+        the_last_copy_of_a_received_file_is_not_dropped_silently,
         members_have_names_and_disappear_when_they_leave,
     )
