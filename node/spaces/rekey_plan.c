@@ -225,19 +225,21 @@ static bool share_admission(const struct gn_api_rekey_member *a, const struct gn
 /* The facts about the devices that a request removes. */
 struct lost_devices {
     uint64_t first_ms; /* The earliest first contact with one of them, or report of one that was never met. */
+    size_t first_row;  /* The lowest of their roster indexes. The order of the roster does not depend on a clock. */
     bool may_hold_any_key;
 };
 
 /* Also marks the members that share an admission with those devices. */
 static struct lost_devices survey_lost_devices(struct gn_rekey_plan *p)
 {
-    struct lost_devices lost = {.first_ms = UINT64_MAX};
+    struct lost_devices lost = {.first_ms = UINT64_MAX, .first_row = SIZE_MAX};
     for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
         const struct gn_member *m = gn_roster_at(p->roster, i);
         const uint64_t first_ms = m->first_ms ? m->first_ms : m->listed_ms;
         if (!had_key(p, i) || !is_lost(p, &m->id))
             continue;
         lost.first_ms = first_ms < lost.first_ms ? first_ms : lost.first_ms;
+        lost.first_row = i < lost.first_row ? i : lost.first_row;
         lost.may_hold_any_key |= may_hold_any_key(p, i);
         for (size_t k = 0; k < p->len; k++)
             p->members[k].shares_ticket |= k != i && share_admission(&p->members[k], &p->members[i]);
@@ -255,7 +257,7 @@ static bool is_confirmed(const struct gn_rekey_plan *p, size_t member, const str
     const bool is_verified =
         m->admission.kind == GN_API_ADMISSION_INVITATION ||
         (m->admission.kind == GN_API_ADMISSION_TICKET && !lost->may_hold_any_key && !may_hold_any_key(p, member));
-    const bool is_earlier = row->first_ms > 0 && row->first_ms < lost->first_ms;
+    const bool is_earlier = row->first_ms > 0 && row->first_ms < lost->first_ms && member < lost->first_row;
     return (!m->is_forgotten || m->role == GN_API_REKEY_OWNER) &&
            (is_chosen || (!m->shares_ticket && (is_verified || is_earlier)));
 }

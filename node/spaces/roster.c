@@ -142,6 +142,15 @@ static void note_new_writer(struct gn_roster *r, struct gn_member *m, const stru
     r->unsaved = true;
 }
 
+/* A date that is too early could give a thief the next key, so this function returns the latest of the local time, the
+ * members' time and the network's time. */
+static uint64_t latest_time_ms(const struct gn_roster *r)
+{
+    const int64_t behind_ms = gn_members_clock_off(r->members);
+    return gn_time_max(gn_os_clock_wall_ms() + (behind_ms > 0 ? (uint64_t)behind_ms : 0),
+                       gn_host_wall(r->env->host) * 1000U);
+}
+
 static void on_member_news(void *data, struct gn_member *m, const struct gn_id *old_writer)
 {
     struct gn_roster *r = data;
@@ -154,12 +163,14 @@ static void on_member_news(void *data, struct gn_member *m, const struct gn_id *
         note_new_writer(r, m, old_writer);
     /* A member whose writer key is in a table from an earlier release has synced with this node, too. */
     if (m->first_ms == 0 && (m->heard_at || (m->flags & GN_ROSTER_INFORMED) || !gn_id_is_zero(&m->writer))) {
-        m->first_ms = m->last_ms = gn_os_clock_wall_ms();
+        m->first_ms = latest_time_ms(r);
+        m->last_ms = gn_os_clock_wall_ms();
         r->unsaved = true;
     }
     if (m->first_ms > 0 && contact_at) {
-        const uint64_t contact_ms = gn_os_clock_wall_ms() - (gn_os_clock_now() - contact_at) / GN_MS(1);
-        m->last_ms = contact_ms > m->first_ms ? contact_ms : m->first_ms;
+        const uint64_t now_ms = gn_os_clock_wall_ms();
+        m->last_ms =
+            gn_time_max(now_ms - (gn_os_clock_now() - contact_at) / GN_MS(1), gn_time_min(m->first_ms, now_ms));
     }
     r->unsaved |= m->failures > 0 && m->last_ms > m->saved_ms + SAVE_AFTER_MS;
     if (m->synced_at)

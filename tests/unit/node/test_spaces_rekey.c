@@ -422,6 +422,30 @@ static void a_time_decides_which_users_of_one_ticket_stay(void **state)
     assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
 }
 
+static void a_clock_change_does_not_reorder_the_members(void **state)
+{
+    const struct gn_id earlier = add_synced(1, NULL), lost = add_synced(2, NULL), thief = add_synced(3, NULL);
+    (void)state;
+    gn_members_record(parts(0).members, &thief)->first_ms -= 3600000U;
+    save_and_restart_owner();
+    assert_int_equal(rekey_without(&lost), GN_OK);
+    assert_int_equal(reported_member(&earlier).state, GN_API_REKEY_PENDING);
+    assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
+}
+
+static void a_slow_clock_does_not_backdate_a_new_member(void **state)
+{
+    const struct gn_id fleet = invite_writer(), lost = add_reported(1);
+    const struct gn_kv_event hour_ahead = {.type = GN_KV_EVENT_CLOCK, .clock_ms = 3600000, .writer = fleet};
+    const gn_wall_s loss = gn_os_clock_wall() + 1800U;
+    (void)state;
+    assert_true(gn_members_note_clock(parts(0).members, &lost, &hour_ahead));
+    const struct gn_id thief = add_synced(2, &fleet);
+    assert_int_equal(
+        rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = loss, .force = true}), GN_OK);
+    assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
+}
+
 static bool has_key_state(void *wanted)
 {
     return gn_replica_key_state(parts(1).replica) == *(const enum gn_replica_key_state *)wanted;
@@ -489,6 +513,8 @@ int main(void)
         TEST(a_member_with_unsendable_writes_is_not_equal),
         TEST(a_removed_id_stays_removed_until_a_rekey_lists_it),
         TEST(a_time_decides_which_users_of_one_ticket_stay),
+        TEST(a_clock_change_does_not_reorder_the_members),
+        TEST(a_slow_clock_does_not_backdate_a_new_member),
         TEST(a_running_member_is_left_out_only_with_consent_and_then_drops_its_key),
         TEST(only_a_rekey_of_more_than_512_members_needs_an_upgrade),
     };
