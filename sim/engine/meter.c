@@ -100,24 +100,28 @@ void gn_meter_init(struct gn_meter *m, uint64_t limit)
     m->alloc = (struct gn_alloc){.calloc = meter_calloc, .realloc = meter_realloc, .free = meter_free, .ctx = m};
 }
 
-void gn_meter_report(struct gn_meter *m)
-{
-    struct gn_meter *whole = m->whole;
-
-    if (m->apart && whole) {
-        whole->bytes += m->bytes - m->reported;
-        whole->bytes_most = whole->bytes > whole->bytes_most ? whole->bytes : whole->bytes_most;
-        m->reported = m->bytes;
-    }
-}
-
-void gn_meter_allot(struct gn_meter *m, unsigned shares)
+void gn_meter_detach(struct gn_meter *m, unsigned shares)
 {
     const struct gn_meter *whole = m->whole;
 
-    if (m->apart && whole && whole->limit != 0) {
-        uint64_t left = whole->limit > whole->bytes ? whole->limit - whole->bytes : 0;
-        /* The final + 1 keeps the limit from becoming 0, which would mean unlimited. */
-        m->limit = m->bytes + left / shares + 1U;
+    GN_CHECK(!m->apart);
+    m->apart = true;
+    m->reported = m->bytes;
+    if (whole && whole->limit != 0) {
+        const uint64_t limit = m->bytes + (whole->limit - whole->bytes) / shares;
+        m->limit = limit > 0 ? limit : 1U; /* 0 would mean unlimited. */
+    }
+}
+
+void gn_meter_attach(struct gn_meter *m)
+{
+    struct gn_meter *whole = m->whole;
+
+    GN_CHECK(m->apart);
+    m->apart = false;
+    m->limit = 0;
+    if (whole) {
+        whole->bytes += m->bytes - m->reported;
+        whole->bytes_most = whole->bytes > whole->bytes_most ? whole->bytes : whole->bytes_most;
     }
 }

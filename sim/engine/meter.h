@@ -17,16 +17,16 @@ struct gn_meter {
     uint64_t limit;
     uint64_t calls;         /* Number of allocations, and of resizes that grew an allocation. */
     struct gn_meter *whole; /* Parent meter that also counts and limits these allocations, or NULL. */
-    bool apart; /* True if this meter runs on its own thread. The parent is then updated only by gn_meter_report. */
+    bool apart; /* True if this meter runs on its own thread. The parent is then updated only by gn_meter_attach. */
     uint64_t reported;
 };
 
 /* Initializes a meter with a limit in bytes, or 0 for no limit. An allocation beyond the limit fails as if memory
  * had run out. */
 void gn_meter_init(struct gn_meter *m, uint64_t limit);
-/* Adds the change in this meter's usage to its parent. Does nothing unless `apart` is set. */
-void gn_meter_report(struct gn_meter *m);
-/* Limits a meter with `apart` set to its current usage plus 1/`shares` of the parent's remaining memory. */
-void gn_meter_allot(struct gn_meter *m, unsigned shares);
+/* Prepares the meter for its own thread, which may use 1/`shares` of the parent's remaining memory. Nobody may use the
+ * parent until gn_meter_attach has added the change in this meter's usage to the parent. */
+void gn_meter_detach(struct gn_meter *m, unsigned shares);
+void gn_meter_attach(struct gn_meter *m);
 
 #endif

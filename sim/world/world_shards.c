@@ -48,7 +48,6 @@ static enum gn_err new_shard(struct gn_world *w, unsigned number)
     l->mail_at = GN_TIME_NEVER;
     gn_meter_init(&l->meter, 0);
     l->meter.whole = w->config.meter;
-    l->meter.apart = w->shards_len > 1U;
     l->scratch.alloc = &l->meter.alloc;
     l->env = (struct gn_env){.alloc = &l->meter.alloc, .crypto = &l->crypto};
     gn_wheel_init(&l->wheel, &l->meter.alloc);
@@ -97,7 +96,6 @@ static void free_shard(struct gn_shard *l)
     gn_alloc_free(alloc, l->asked);
     gn_world_disks_fini(l);
     GN_CHECK(l->meter.bytes == 0); /* No memory may leak, even after an error. */
-    gn_meter_report(&l->meter);
 }
 
 void gn_world_shards_free(struct gn_world *w)
@@ -207,14 +205,18 @@ static void run_shard(void *ctx, unsigned number)
     update_next_time(l);
 }
 
-/* Adds each shard's memory use to the total, and divides the remaining memory equally among the shards. */
-static void settle_memory(struct gn_world *w)
+/* Divides the remaining memory equally among the shards while their threads run. */
+static void detach_meters(struct gn_world *w)
 {
     for (unsigned i = 0; i < w->shards_len; i++) {
-        gn_meter_report(&w->shards[i]->meter);
+        gn_meter_detach(&w->shards[i]->meter, w->shards_len);
     }
+}
+
+static void attach_meters(struct gn_world *w)
+{
     for (unsigned i = 0; i < w->shards_len; i++) {
-        gn_meter_allot(&w->shards[i]->meter, w->shards_len);
+        gn_meter_attach(&w->shards[i]->meter);
     }
 }
 
@@ -231,8 +233,9 @@ unsigned gn_world_shard_of(const struct gn_world *w, uint32_t place)
 void gn_world_share(struct gn_world *w, void (*job)(void *ctx, unsigned shard), void *ctx)
 {
     if (w->shards_len > 1U) {
+        detach_meters(w);
         w->config.threads->run(w->config.threads->ctx, job, ctx);
-        settle_memory(w);
+        attach_meters(w);
     } else {
         job(ctx, 0);
     }
@@ -244,7 +247,9 @@ static void run_window(struct gn_world *w)
 
     w->round++;
     if (w->shards_len > 1U) {
+        detach_meters(w);
         threads->run_brief(threads->ctx, run_shard, w);
+        attach_meters(w);
     } else {
         run_shard(w, 0);
     }
@@ -278,7 +283,6 @@ static void fold_seconds(struct gn_world *w, gn_time_us now)
         }
         w->fold = gn_draw_mix(w->fold ^ sum) + w->second;
         trim_shards(w);
-        settle_memory(w);
     }
 }
 
@@ -338,7 +342,6 @@ enum gn_err gn_world_run(struct gn_world *w, gn_time_us until)
             err = handle_alarm(w, &alarm);
         }
     }
-    settle_memory(w);
     gn_world_fail(w->shards[0], err);
     return err;
 }
