@@ -90,8 +90,8 @@
     X(swarm_grow) \
     X(swarm_down) \
     X(pair) \
-    X(network_new_key) \
     X(secrets) \
+    X(network_new_key) \
     X(network_rotate_key) \
     X(network_export) \
     X(config_check) \

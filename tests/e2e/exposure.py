@@ -23,7 +23,7 @@ COMMANDS = {
         receive, ls, files, folder list, folder status, folder pause, folder resume, folder confirm, folder restore, folder revoke,
         folder rekey, folder conflicts, folder revert, folder members, service members, service revoke, service leave,
         folder check, folder trash, folder set, folder leave, dashboard, access*, token *, subscribe, topics, forward, streams, doctor, top, logs, backup, restore,
-        demo, swarm *, network *, config *, version, help, sim *""",
+        demo, swarm *, secrets, network *, config *, version, help, sim *""",
 }
 ROUTES = {
     "TELLS": """post /v1/records, put /v1/kv/{space}/{key}, post /v1/kv/{space}, post /v1/spaces, post /v1/spaces/{space}/tickets,
@@ -43,7 +43,7 @@ ROUTES = {
 }
 FUNCTIONS = {
     "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, space_create, space_ticket, share, fetch, publish, listen, service_ticket""",
-    "LOCAL": """new, close, join, address, get, get_status, space_join, space_leave, space_list, space_revoke, space_rekey, space_members, set_name, kv_get, kv_delete,
+    "LOCAL": """new, close, join, address, get, get_status, space_join, space_leave, space_list, space_revoke, space_rekey*, space_members, set_name, kv_get, kv_delete,
         kv_list, kv_watch, watch_next, unshare, subscribe, unsubscribe, topic_neighbours, dial, accept, stream_result, service_revoke_*,
         kv_delete_prefix, kv_follow, kv_conflicts, kv_dismiss, change_has_conflict, space_wait, space_work_offline, fd, next_ready, op_*""",
 }
