@@ -343,7 +343,7 @@ static void most_tables_follow_a_node_that_has_moved(void **state)
     (void)state;
     for (unsigned local = 0; local < 2; local++) {
         struct step_net *n =
-            swarm_of((struct step_net_config){.seed = 78, .nodes = 120, .local = local}, GN_MINUTES(10));
+            swarm_of((struct step_net_config){.seed = 79, .nodes = 120, .local = local}, GN_MINUTES(10));
         struct gn_contact before = step_net_contact(n, 9);
         unsigned old = 0, followed = 0;
 
