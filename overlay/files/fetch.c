@@ -1005,7 +1005,7 @@ static void fetch_provider_tick(struct gn_fetch *f, struct gn_fetch_provider *p,
 
 #define WINDOW_DEFAULT (UINT64_C(64) * 1024U * 1024U)
 #define PROVIDERS_ENOUGH 4U
-#define PROVIDERS_ENOUGH_SWARM 32U /* The uplink of a downloader that nobody knows would stay unused. */
+#define PROVIDERS_ENOUGH_SWARM 32U /* The uplink of an unknown downloader would stay unused. */
 
 /* ---- life cycle ---- */
 

@@ -24,8 +24,8 @@ struct gn_meter {
 /* Initializes a meter with a limit in bytes, or 0 for no limit. An allocation beyond the limit fails as if memory
  * had run out. */
 void gn_meter_init(struct gn_meter *m, uint64_t limit);
-/* Prepares the meter for its own thread, which may use 1/`shares` of the parent's remaining memory. Nobody may use the
- * parent until gn_meter_attach has added the change in this meter's usage to the parent. */
+/* Prepares the meter for its own thread, which may use 1/`shares` of the parent's remaining memory. The parent must
+ * stay unused until gn_meter_attach has added the change in this meter's usage to the parent. */
 void gn_meter_detach(struct gn_meter *m, unsigned shares);
 void gn_meter_attach(struct gn_meter *m);
 
