@@ -154,6 +154,11 @@ static void save_limit(void *node, struct gn_api_call *call, const struct gn_api
     const enum gn_query_limit which = parse_request(n, call, &value, req);
     if (which == GN_LIMIT_KINDS)
         return;
+    if (n->config->values[gn_limits_setting(which)].source == GN_CONF_FROM_ENVIRONMENT) {
+        gn_api_fail(call, GN_E_REFUSED,
+                    "cannot save the limit, because a GHOSTNET_SET_ variable in the node's environment overrides it");
+        return;
+    }
     const enum gn_err err = n->hooks.save_setting
                                 ? n->hooks.save_setting(n->hooks.owner, why, gn_limits_setting(which), req->value)
                                 : GN_E_UNSUPPORTED;

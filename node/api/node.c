@@ -12,10 +12,27 @@
 #include "node/traversal/traversal.h"
 #include "transport/link/link_info.h"
 
+/* Returns NULL if the node is ready. The result may point into `buffer`. */
+static const char *why_not_ready(struct gn_node *n, char buffer[GN_API_DETAIL_MAX])
+{
+    char id[GN_ID_TEXT_LEN + 1];
+    if (n->draining)
+        return "the node is stopping";
+    if (!n->bootstrap || !gn_bootstrap_check_ready(n->bootstrap))
+        return "the node has not joined the network yet";
+    if (gn_api_declared_are_ready(n))
+        return NULL;
+    gn_id_print(id, &n->awaited[0]);
+    (void)snprintf(buffer, GN_API_DETAIL_MAX,
+                   "the node has no complete copy of %.8s yet, which the setting join-space or join-folder requires",
+                   id);
+    return buffer;
+}
+
 static bool is_ready(void *node)
 {
-    struct gn_node *n = node;
-    return !n->draining && n->bootstrap && gn_bootstrap_check_ready(n->bootstrap) && gn_api_declared_are_ready(n);
+    char buffer[GN_API_DETAIL_MAX];
+    return !why_not_ready(node, buffer);
 }
 
 static void stop_node(void *node, struct gn_api_call *call)
@@ -87,6 +104,8 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
         gn_api_fail(call, err, gn_store_error_text(n->store));
         return;
     }
+    char host[256] = "", reason[GN_API_DETAIL_MAX];
+    (void)gethostname(host, sizeof host - 1U);
     struct gn_api_node info = {
         .id = *gn_host_id(n->host),
         .version = GN_VERSION,
@@ -120,6 +139,8 @@ void gn_api_node_info(void *node, struct gn_api_call *call)
         .tunnel = reach.tunnel,
         .relays = reach.relays,
         .relays_len = reach.relays_len,
+        .host = host,
+        .not_ready = why_not_ready(n, reason),
     };
     gn_health_sample(n->health, &info.health, n->host, n->bootstrap, n->topics);
     gn_api_done(call, &info);

@@ -58,6 +58,8 @@ struct gn_api_node {
     size_t relays_len;
     bool network_key; /* True if the node runs with a network key, so that only holders of the key can connect. */
     struct gn_api_health health;
+    const char *host;      /* The machine's host name. */
+    const char *not_ready; /* The reason why /readyz fails, or NULL. */
 };
 
 struct gn_api_setting {
