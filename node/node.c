@@ -659,6 +659,8 @@ static enum gn_err open_issuer(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_issuer_config config = {
         .alloc = n->alloc, .log = &n->log, .host = n->host, .store = n->store, .spaces = n->spaces, .names = n->names};
+    n->offers = (struct gn_offers){.host = n->host, .store = n->store, .names = n->names, .log = &n->log};
+    gn_offers_start(&n->offers);
     const enum gn_err err = gn_issuer_new(&n->issuer, &config);
     return err ? gn_why_fail(why, err, "cannot read the invitations in", n->dir.path, NULL) : GN_OK;
 }
@@ -915,6 +917,7 @@ void gn_node_close(struct gn_node *n)
         activity->close(activity);
     }
     stop_joining(n);
+    gn_offers_stop(&n->offers);
     gn_issuer_free(n->issuer);
     n->issuer = NULL;
     gn_codes_close(n->codes);

@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "base/list.h"
+#include "node/access/offers.h"
 #include "node/config/config.h"
 #include "node/events/log_tail.h"
 #include "node/events/recent_errors.h"
@@ -57,6 +58,7 @@ struct gn_node {
     struct gn_spaces *spaces;
     struct gn_folders *folders; /* NULL once the node is closing. */
     struct gn_issuer *issuer;   /* Issues invitations. NULL once the node is closing. */
+    struct gn_offers offers;
     struct gn_names *names;
     struct gn_topics *topics;
     struct gn_node_streams *streams; /* NULL once the node is closing. */

@@ -1,6 +1,7 @@
 /* cli/commands/folder_conflicts.c - the command `folder conflicts`, which lists and resolves conflict copies. */
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "cli/commands/folder_id.h"
 #include "cli/commands/same_path.h"
@@ -28,6 +29,48 @@ static int list_conflicts(struct gn_cli *cli, const char *target)
     return code;
 }
 
+static void print_side(const json_t *comparison, const char *name)
+{
+    const json_t *side = json_object_get(comparison, name);
+    const time_t modified = (time_t)gn_cli_number(side, "modified");
+    char when[32] = "";
+    struct tm local;
+    if (localtime_r(&modified, &local))
+        (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", &local);
+    if (json_is_true(json_object_get(side, "exists")))
+        (void)printf("%-8s  %s  %s  %.0f bytes\n", name, gn_cli_text(side, "device"), when,
+                     gn_cli_number(side, "size"));
+    else
+        (void)printf("%-8s  deleted\n", name);
+}
+
+static int show_conflict(struct gn_cli *cli)
+{
+    struct gn_cli_folder folder;
+    struct gn_rpc_target target;
+    char relative[PATH_MAX];
+    const char *path = NULL;
+    json_t *response = NULL;
+    int code = gn_cli_folder_target(cli, &target, &folder, "/comparison");
+    if (!code)
+        code = gn_cli_folder_path(cli, &path, relative, &folder);
+    if (code)
+        return code;
+    if (!path || gn_cli_value(cli, "choose"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--show requires the path of a conflict copy, and excludes --choose");
+    gn_rpc_target_query(&target, "path", gn_slice_str(path));
+    code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, GN_CLI_FOLDER_SLOW,
+                          NULL, &response);
+    if (!code && cli->json) {
+        gn_cli_print_json(response);
+    } else if (!code) {
+        print_side(response, "original");
+        print_side(response, "copy");
+    }
+    json_decref(response);
+    return code;
+}
+
 static int cmd_folder_conflicts(struct gn_cli *cli)
 {
     struct gn_cli_folder folder;
@@ -35,6 +78,8 @@ static int cmd_folder_conflicts(struct gn_cli *cli)
     char relative[PATH_MAX];
     json_t *answer = NULL;
     const char *keep = gn_cli_value(cli, "choose");
+    if (gn_cli_value(cli, "show"))
+        return show_conflict(cli);
     if (keep && strcmp(keep, "original") != 0 && strcmp(keep, "copy") != 0)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --choose '%s': expected 'original' or 'copy'", keep);
     int code = gn_cli_folder_target(cli, &target, &folder, "/conflicts");
@@ -56,6 +101,7 @@ static int cmd_folder_conflicts(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option folder_conflicts_options[] = {
+    {"show", 0, NULL, "print the device, time and size of the original and of COPY"},
     {"choose", 0, "SIDE", "keep the 'original', or give its name to the 'copy'"},
     {0},
 };

@@ -213,6 +213,13 @@ static int cmd_folder_restore(struct gn_cli *cli)
     struct gn_rpc_target target;
     char relative[PATH_MAX] = "";
     json_t *answer = NULL;
+    const char *version = gn_cli_value(cli, "trash-version");
+    const json_int_t number = version && !version[strspn(version, "0123456789")] ? strtoll(version, NULL, 10) : 0;
+    if (version && (number == 0 || gn_cli_value(cli, "at")))
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "invalid --trash-version '%.40s': expected a version from 'ghostnet folder trash --json', and no --at",
+            version);
     if (gn_cli_value(cli, "list"))
         return list_trash(cli);
     if (gn_cli_value(cli, "at"))
@@ -223,7 +230,8 @@ static int cmd_folder_restore(struct gn_cli *cli)
     if (code)
         return code;
     const char *path = gn_cli_folder_path_from_root(cli, relative, &folder);
-    code = gn_cli_folder_post(cli, target.text, path ? gn_cli_with_path(json_object(), path) : json_object(), &answer);
+    json_t *body = version ? json_pack("{sI}", "version", number) : json_object();
+    code = gn_cli_folder_post(cli, target.text, path ? gn_cli_with_path(body, path) : body, &answer);
     const double files = gn_cli_number(answer, "files");
     if (!code && cli->json)
         gn_cli_print_json(answer);
@@ -236,6 +244,7 @@ static int cmd_folder_restore(struct gn_cli *cli)
 
 static const struct gn_cli_option folder_restore_options[] = {
     {"list", 0, NULL, "list the files in the trash, and restore nothing"},
+    {"trash-version", 0, "N", "restore this version of the file, from 'folder trash --json'"},
     {"at", 0, "TIME", "return PATH or the folder to its state at '2026-03-01 14:30', or 2h ago with '2h'"},
     {"dry-run", 0, NULL, "with --at, list the changes without making them"},
     {"force", 0, NULL, "with --at, use the state of this machine even if it was not in sync at that time"},

@@ -31,9 +31,11 @@ static void print_folder_warning(const json_t *answer)
         gn_cli_warn("%s", warning);
 }
 
-/* Starts to sync `directory`, as a new folder if `ticket` is NULL. Prints only the id to stdout, for scripts. */
-static int add_folder(struct gn_cli *cli, const char *directory, const char *ticket)
+/* Starts to sync `directory`. `offer` is the API path of an offer. If both `ticket` and `offer` are NULL, the folder is
+ * new. Prints only the id to stdout, for scripts. */
+static int add_folder(struct gn_cli *cli, const char *directory, const char *ticket, const char *offer)
 {
+    const bool joins = ticket || offer;
     char path[PATH_MAX], shown[SHOWN_MAX];
     json_t *answer = NULL;
     int code = *directory ? gn_cli_absolute(path, directory)
@@ -41,7 +43,7 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     if (!code)
         code = gn_cli_same_path_synced(cli, path);
     if (!code)
-        code = ticket ? gn_cli_same_path_target(cli, path) : gn_cli_same_path_source(cli, path);
+        code = joins ? gn_cli_same_path_target(cli, path) : gn_cli_same_path_source(cli, path);
     if (code)
         return code;
     json_t *body = ticket ? json_pack("{ss}", "ticket", ticket) : json_object();
@@ -51,8 +53,9 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
     if (code)
         json_decref(body);
     else
-        code = gn_cli_folder_post(cli, "/v1/folders", body ? gn_cli_with_path(body, path) : NULL, &answer);
-    if (!code && ticket)
+        code =
+            gn_cli_folder_post(cli, offer ? offer : "/v1/folders", body ? gn_cli_with_path(body, path) : NULL, &answer);
+    if (!code && joins)
         code = gn_cli_rekey_check_join(cli, gn_cli_text(answer, "id"));
     if (code) {
         json_decref(answer);
@@ -64,7 +67,7 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
         gn_cli_print_json(answer);
     else
         (void)printf("%s\n", id);
-    if (!cli->json && fflush(stdout) == 0 && ticket)
+    if (!cli->json && fflush(stdout) == 0 && joins)
         gn_cli_say(cli, "joined the folder with %s access. To follow the sync of %s, run 'ghostnet folder status %.8s'",
                    strcmp(gn_cli_text(answer, "role"), "reader") == 0 ? "read-only" : "write", shown, id);
     else if (!cli->json)
@@ -77,7 +80,7 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
 
 static int cmd_folder_add(struct gn_cli *cli)
 {
-    return add_folder(cli, cli->args[0], NULL);
+    return add_folder(cli, cli->args[0], NULL, NULL);
 }
 
 const struct gn_cli_command gn_cli_cmd_folder_add = {
@@ -116,7 +119,7 @@ static int cmd_folder_join(struct gn_cli *cli)
                        gn_slice_of(data, len)))
         code = reject_ticket(gn_slice_of(data, len));
     else
-        code = add_folder(cli, cli->args[1], ticket);
+        code = add_folder(cli, cli->args[1], ticket, NULL);
     if (!code)
         gn_cli_warn_if_only_lan_reaches(cli);
     sodium_memzero(ticket, sizeof ticket);
@@ -142,6 +145,26 @@ const struct gn_cli_command gn_cli_cmd_folder_join = {
     .args_min = 2,
     .args_max = 2,
     .run = cmd_folder_join,
+};
+
+static int cmd_folder_accept(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    gn_rpc_target_init(&target, "/v1/offers/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
+    return add_folder(cli, cli->args[1], NULL, target.text);
+}
+
+const struct gn_cli_command gn_cli_cmd_folder_accept = {
+    .name = "folder accept",
+    .args = "OFFER DIR",
+    .summary = "join a folder that a paired device has offered",
+    .help = "Syncs DIR with the offered folder, as 'folder join' does. OFFER is a name or an id from\n"
+            "'ghostnet folder offers'. The device that made the offer must be running.\n"
+            "Every member of the folder can read the files that a writer has in DIR.",
+    .args_min = 2,
+    .args_max = 2,
+    .run = cmd_folder_accept,
 };
 
 static int cmd_folder_invite(struct gn_cli *cli)

@@ -40,6 +40,10 @@
     X(ls) \
     X(files) \
     X(folder_add) \
+    X(folder_offer) \
+    X(folder_offers) \
+    X(folder_accept) \
+    X(folder_decline) \
     X(folder_invite) \
     X(folder_members) \
     X(folder_join) \

@@ -2,7 +2,7 @@
  *
  * The value is the format number 1 in one byte, followed by the entries. An entry is a service ticket with its devices
  * (node/streams/tickets.c), the hash of the space's key, the right in one byte, the length and the bytes of the
- * writer's name, and one writer seed for each device.
+ * writer's name, and one writer seed for each device. A device that is not admitted yet has the seed `reserved_seed`.
  */
 #include "node/access/invitations.h"
 
@@ -13,6 +13,21 @@
 
 #define FORMAT 1U
 #define ENTRY_BYTES_MAX (GN_SERVICE_TICKET_BYTES_MAX + 34U + GN_KV_GRANT_NAME_MAX + GN_SERVICE_TICKET_DEVICES_MAX * 32U)
+
+static const uint8_t reserved_seed[32] = "reserved";
+
+void gn_invitation_reserve(struct gn_invitation *invitation, const struct gn_id *device)
+{
+    invitation->ticket.once = true;
+    invitation->ticket.devices[0] = *device;
+    invitation->ticket.devices_len = 1;
+    memcpy(invitation->writer_seeds[0], reserved_seed, sizeof reserved_seed);
+}
+
+bool gn_invitation_is_reserved(const struct gn_invitation *invitation)
+{
+    return sodium_memcmp(invitation->writer_seeds[0], reserved_seed, sizeof reserved_seed) == 0;
+}
 
 void gn_invitations_fini(struct gn_invitations *list)
 {

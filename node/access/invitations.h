@@ -23,6 +23,11 @@ struct gn_invitation {
     uint8_t writer_seeds[GN_SERVICE_TICKET_DEVICES_MAX][32]; /* One for each device, and zero without write access. */
 };
 
+/* Records `device` in advance, so that no other device can use the invitation. */
+void gn_invitation_reserve(struct gn_invitation *invitation, const struct gn_id *device);
+/* Returns true until that device, which is ticket.devices[0], has been admitted. */
+bool gn_invitation_is_reserved(const struct gn_invitation *invitation);
+
 /* Set the fields up to `owner` before use. The other fields are read-only for other modules. */
 struct gn_invitations {
     const struct gn_alloc *alloc;

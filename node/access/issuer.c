@@ -106,6 +106,17 @@ static enum gn_err export_ticket(const struct gn_issuer *issuer, struct gn_kv_ti
     return e.err;
 }
 
+static const struct gn_invitation *find_reserved(const struct gn_issuer *issuer,
+                                                 const struct gn_api_invitation_new *req)
+{
+    size_t cursor = 0;
+    for (const struct gn_invitation *invitation; (invitation = gn_issuer_next(issuer, &cursor));)
+        if (gn_invitation_is_reserved(invitation) && gn_id_eq(&invitation->space, &req->space) &&
+            gn_id_eq(&invitation->ticket.devices[0], &req->device))
+            return invitation;
+    return NULL;
+}
+
 enum gn_err gn_issuer_invite(struct gn_issuer *issuer, struct gn_invitation *out, char why[GN_API_DETAIL_MAX],
                              const struct gn_api_invitation_new *req)
 {
@@ -130,7 +141,9 @@ enum gn_err gn_issuer_invite(struct gn_issuer *issuer, struct gn_invitation *out
     gn_base32_encode(out->ticket.name, sizeof out->ticket.name, id, sizeof id);
     memcpy(out->writer_name, req->name, strlen(req->name));
     (void)hash_current_key(issuer, out->key_hash, &req->space);
-    return store_change(issuer, why, NULL, out);
+    if (!gn_id_is_zero(&req->device))
+        gn_invitation_reserve(out, &req->device);
+    return store_change(issuer, why, find_reserved(issuer, req), out);
 }
 
 /* ---- Redeeming ---- */
@@ -144,6 +157,8 @@ static enum gn_err admit_device(struct gn_issuer *issuer, struct gn_kv_ticket *o
     enum gn_err err = export_ticket(
         issuer, out, why, &(struct gn_api_space_export){.space = changed.space, .right = changed.right, .name = name});
     if (!err) {
+        if (gn_invitation_is_reserved(invitation))
+            changed.ticket.devices_len = 0;
         memcpy(changed.writer_seeds[changed.ticket.devices_len], out->writer_seed, sizeof out->writer_seed);
         changed.ticket.devices[changed.ticket.devices_len++] = *device;
         err = store_change(issuer, why, invitation, &changed);
@@ -207,8 +222,9 @@ static enum gn_invitation_status redeem_for(struct gn_issuer *issuer, struct gn_
         return GN_INVITATION_UNKNOWN;
     if (gn_rekeying_refuses(gn_spaces_rekeying(issuer->config.spaces, &invitation->space), &device->id))
         return GN_INVITATION_REMOVED;
-    const bool is_known = gn_service_ticket_has_device(&invitation->ticket, &device->id);
-    if (!is_known && gn_service_ticket_is_full(&invitation->ticket))
+    const bool is_listed = gn_service_ticket_has_device(&invitation->ticket, &device->id);
+    const bool is_known = is_listed && !gn_invitation_is_reserved(invitation);
+    if (!is_listed && gn_service_ticket_is_full(&invitation->ticket))
         return GN_INVITATION_USED;
     (void)snprintf(admission.id, sizeof admission.id, "%.16s", invitation->ticket.name);
     (void)snprintf(admission.label, sizeof admission.label, "%s", invitation->writer_name);

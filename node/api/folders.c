@@ -20,6 +20,7 @@ const struct gn_api_ops gn_api_folders_ops = {
     .folder_trash = gn_folders_trash,
     .folder_empty_trash = gn_folders_empty_trash,
     .folder_conflicts = gn_folders_conflicts,
+    .folder_compare = gn_folders_compare,
     .folder_resolve = gn_folders_resolve,
     .folder_invite = gn_folders_invite,
     .folder_writers = gn_folders_writers,

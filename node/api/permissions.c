@@ -171,6 +171,10 @@ static void collect_space(struct collector *c, enum gn_api_access_kind kind, con
         struct gn_api_open_ticket ticket =
             describe_issued(&invitation->ticket, "invitation", c->space, rights[invitation->right]);
         ticket.name = invitation->writer_name;
+        if (gn_invitation_is_reserved(invitation)) {
+            ticket.offered_to = ticket.devices[0];
+            ticket.devices_len = 0;
+        }
         if (gn_id_eq(&invitation->space, id))
             add_ticket(c, ticket);
     }

@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
+#include "base/utf8.h"
 #include "node/folders/db.h"
 #include "node/folders/disk.h"
 #include "overlay/folder/path.h"
@@ -190,8 +191,11 @@ static void list_trashed(void *data, const struct gn_folder_trashed *file)
     struct gn_folders_trash_list *l = data;
     const char *path = keep_text(l->text, &l->text_len, sizeof l->text, file->path);
     if (path && l->len < GN_ARRAY_LEN(l->items))
-        l->items[l->len++] = (struct gn_api_folder_trashed){
-            .path = path, .size = file->size, .trashed_at = file->trashed_at, .damaged = file->damaged};
+        l->items[l->len++] = (struct gn_api_folder_trashed){.path = path,
+                                                            .version = file->version,
+                                                            .size = file->size,
+                                                            .trashed_at = file->trashed_at,
+                                                            .damaged = file->damaged};
 }
 
 static void list_trash(struct gn_folders_driver *d, void *data, uint64_t older_than_s)
@@ -218,6 +222,24 @@ static void list_conflicts(struct gn_folders_driver *d, void *data)
     gn_folder_engine_conflicts(d->engine, GN_ARRAY_LEN(l->items), list_conflict, l);
     gn_folder_engine_status(d->engine, &status);
     l->total = status.conflicts;
+}
+
+static struct gn_api_folder_side convert_side(const struct gn_folder_side *side)
+{
+    return (struct gn_api_folder_side){
+        .exists = side->stat.kind != GN_FOLDER_ABSENT,
+        .device = side->member,
+        .size = side->stat.size,
+        .modified = side->stat.mtime_ns / 1000000000,
+        .text = side->has_bytes && gn_utf8_is_text(side->bytes, side->len) ? (const char *)side->bytes : NULL};
+}
+
+static enum gn_err compare_sides(struct gn_folders_driver *d, void *data, gn_time_us now)
+{
+    struct gn_folders_comparison *c = data;
+    const enum gn_err err = gn_folder_engine_compare(d->engine, now, c->path, &c->original, &c->copy);
+    c->result = (struct gn_api_folder_comparison){convert_side(&c->original), convert_side(&c->copy)};
+    return err;
 }
 
 /* ---- Other inputs ---- */
@@ -298,6 +320,8 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
         list_trash(d, m->data, m->number);
     else if (m->type == GN_FOLDERS_CONFLICTS)
         list_conflicts(d, m->data);
+    else if (m->type == GN_FOLDERS_COMPARE)
+        m->err = compare_sides(d, m->data, now);
     else if (m->type == GN_FOLDERS_RESOLVE)
         m->err = gn_folder_engine_resolve(d->engine, now, m->data, m->number == 1U);
     else if (m->type == GN_FOLDERS_REWIND)
@@ -308,7 +332,8 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
         m->err = gn_folder_engine_empty_trash(d->engine, now, (struct gn_folder_trash_filter){m->data, m->number},
                                               &m->number);
     else
-        m->err = gn_folder_engine_restore(d->engine, now, m->type == GN_FOLDERS_RESTORE ? m->data : NULL, &m->number);
+        m->err = gn_folder_engine_restore(d->engine, now, m->type == GN_FOLDERS_RESTORE ? m->data : NULL, m->number,
+                                          &m->number);
     gn_list_push_back(d->out, &m->node);
 }
 

@@ -32,6 +32,12 @@ struct gn_folders_conflict_list {
     char text[GN_FOLDERS_TEXT_BYTES];
 };
 
+struct gn_folders_comparison {
+    char path[GN_FOLDER_PATH_MAX + 1U]; /* The path of the request, which is the start of a message's data. */
+    struct gn_folder_side original, copy;
+    struct gn_api_folder_comparison result; /* Points into the two sides. */
+};
+
 struct gn_folders_problem_list {
     struct gn_api_folder_problem items[GN_API_FOLDER_PROBLEMS_MAX];
     enum gn_folders_cause cause; /* Summarizes the problems for other members. */

@@ -464,7 +464,7 @@ static const char *why_command_failed(const struct gn_folders_message *m)
                "confirm'";
     if (m->err == GN_E_CHANGED)
         return "some files have changed since they were scanned. Try again in a moment";
-    if (m->type == GN_FOLDERS_RESOLVE)
+    if (m->type == GN_FOLDERS_RESOLVE || m->type == GN_FOLDERS_COMPARE)
         return why_resolving_failed(m->err);
     if (m->type == GN_FOLDERS_REWIND || m->type == GN_FOLDERS_REVERT)
         return why_undoing_failed(m->err);
@@ -480,6 +480,7 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
 {
     const struct gn_folders_trash_list *trash = (const void *)m->data;
     const struct gn_folders_conflict_list *conflicts = (const void *)m->data;
+    const struct gn_folders_comparison *comparison = (const void *)m->data;
     const struct gn_folders_rewind *rewind = (const void *)m->data;
     if (m->err)
         gn_api_fail(m->call, m->err == GN_E_EXPIRED ? GN_E_INVALID : m->err, why_command_failed(m));
@@ -498,6 +499,8 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
     else if (m->type == GN_FOLDERS_CONFLICTS)
         gn_api_done(m->call, &(struct gn_api_folder_conflicts){
                                  .items = conflicts->items, .len = conflicts->len, .total = conflicts->total});
+    else if (m->type == GN_FOLDERS_COMPARE)
+        gn_api_done(m->call, &comparison->result);
     else if (m->type == GN_FOLDERS_TRASH)
         gn_api_done(m->call,
                     &(struct gn_api_folder_trash){.items = trash->items, .len = trash->len, .more = trash->more});
@@ -536,6 +539,7 @@ void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *ca
     const size_t path_len = strlen(path);
     const struct gn_slice data = {.len = type == GN_FOLDERS_TRASH       ? sizeof(struct gn_folders_trash_list)
                                          : type == GN_FOLDERS_CONFLICTS ? sizeof(struct gn_folders_conflict_list)
+                                         : type == GN_FOLDERS_COMPARE   ? sizeof(struct gn_folders_comparison)
                                          : type == GN_FOLDERS_REWIND    ? sizeof(struct gn_folders_rewind)
                                                                         : path_len};
     GN_CHECK(path_len <= GN_FOLDER_PATH_MAX);

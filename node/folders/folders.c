@@ -346,10 +346,14 @@ void gn_folders_restore(void *service, struct gn_api_call *call, const struct gn
                                                                                : GN_FOLDERS_UNDELETE;
     if ((req->dry_run || req->force) && type != GN_FOLDERS_REWIND)
         gn_api_fail(call, GN_E_INVALID, "the fields \"dry_run\" and \"force\" require the field \"at\"");
+    else if (req->version && type != GN_FOLDERS_RESTORE)
+        gn_api_fail(call, GN_E_INVALID, "a version requires the path of a file, and cannot be combined with a time");
     else
-        run_on_path(
-            need_folder(service, call, &req->folder), call, req->path,
-            (struct gn_folders_command){.type = type, .number = req->at, .dry_run = req->dry_run, .force = req->force});
+        run_on_path(need_folder(service, call, &req->folder), call, req->path,
+                    (struct gn_folders_command){.type = type,
+                                                .number = type == GN_FOLDERS_REWIND ? req->at : req->version,
+                                                .dry_run = req->dry_run,
+                                                .force = req->force});
 }
 
 void gn_folders_revert(void *service, struct gn_api_call *call, const struct gn_api_folder_restore *req)
@@ -358,8 +362,8 @@ void gn_folders_revert(void *service, struct gn_api_call *call, const struct gn_
                 (struct gn_folders_command){.type = GN_FOLDERS_REVERT});
 }
 
-static void run_on_trash(struct gn_folders *all, struct gn_api_call *call, enum gn_folders_message_type type,
-                         const struct gn_api_folder_filter *req)
+static void run_on_filter(struct gn_folders *all, struct gn_api_call *call, enum gn_folders_message_type type,
+                          const struct gn_api_folder_filter *req)
 {
     char path[GN_FOLDER_PATH_MAX + 1U];
     (void)snprintf(path, sizeof path, "%.*s", (int)req->path.len, req->path.len ? (const char *)req->path.data : "");
@@ -372,17 +376,22 @@ static void run_on_trash(struct gn_folders *all, struct gn_api_call *call, enum 
 
 void gn_folders_trash(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req)
 {
-    run_on_trash(service, call, GN_FOLDERS_TRASH, req);
+    run_on_filter(service, call, GN_FOLDERS_TRASH, req);
 }
 
 void gn_folders_empty_trash(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req)
 {
-    run_on_trash(service, call, GN_FOLDERS_EMPTY, req);
+    run_on_filter(service, call, GN_FOLDERS_EMPTY, req);
 }
 
 void gn_folders_conflicts(void *service, struct gn_api_call *call, const struct gn_id *id)
 {
     run_on_path(need_folder(service, call, id), call, NULL, (struct gn_folders_command){.type = GN_FOLDERS_CONFLICTS});
+}
+
+void gn_folders_compare(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req)
+{
+    run_on_filter(service, call, GN_FOLDERS_COMPARE, req);
 }
 
 void gn_folders_resolve(void *service, struct gn_api_call *call, const struct gn_api_folder_resolve *req)

@@ -64,6 +64,7 @@ void gn_folders_set(void *service, struct gn_api_call *call, const struct gn_api
 void gn_folders_trash(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req);
 void gn_folders_empty_trash(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req);
 void gn_folders_conflicts(void *service, struct gn_api_call *call, const struct gn_id *id);
+void gn_folders_compare(void *service, struct gn_api_call *call, const struct gn_api_folder_filter *req);
 void gn_folders_resolve(void *service, struct gn_api_call *call, const struct gn_api_folder_resolve *req);
 void gn_folders_invite(void *service, struct gn_api_call *call, const struct gn_api_folder_invite *req);
 void gn_folders_writers(void *service, struct gn_api_call *call, const struct gn_id *id);

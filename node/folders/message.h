@@ -41,10 +41,11 @@ enum gn_folders_message_type {
     GN_FOLDERS_CONFIRM,
     GN_FOLDERS_VERIFY,    /* Start to read all files. */
     GN_FOLDERS_UNDELETE,  /* Cancel the held deletions. */
-    GN_FOLDERS_RESTORE,   /* Restore the path `data` from the trash. */
+    GN_FOLDERS_RESTORE,   /* Restore the path `data` from the trash. `number` is a version, or 0. */
     GN_FOLDERS_TRASH,     /* Fill `data`, which is a struct gn_folders_trash_list. `number` is the minimum age. */
     GN_FOLDERS_EMPTY,     /* Delete the files at or below `data` that have been in the trash for `number` seconds. */
     GN_FOLDERS_CONFLICTS, /* Fill `data`, which is a struct gn_folders_conflict_list. */
+    GN_FOLDERS_COMPARE,   /* Fill `data`, which is a struct gn_folders_comparison. */
     GN_FOLDERS_RESOLVE,   /* Keep the conflict copy `data` if `number` is 1, and otherwise its original. */
     GN_FOLDERS_REWIND,    /* Return to the state at the time `number`. `data` is a struct gn_folders_rewind. */
     GN_FOLDERS_REVERT,    /* Undo the local changes at or below `data`. */

@@ -270,7 +270,8 @@ static enum gn_err rename_to_copy(struct round *r, struct gn_folder_row *copy, c
     char path[GN_FOLDER_PATH_MAX + 1U];
     enum gn_err err = GN_E_EXISTS;
     if (actor)
-        conflict = (struct gn_folder_conflict){actor->member, loser->content.mtime_ns, actor->id, loser->stamp.counter};
+        conflict =
+            (struct gn_folder_conflict){actor->member, loser->content.mtime_ns, actor->id, loser->stamp.counter, false};
     for (unsigned attempt = 0; err == GN_E_EXISTS && attempt < COPY_NAME_TRIES; attempt++) {
         if (!gn_folder_path_conflict(path, row->path, &conflict, attempt) || !gn_folder_path_ok(gn_slice_str(path)))
             return GN_E_LIMIT;

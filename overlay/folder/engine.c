@@ -15,6 +15,7 @@
 #include "overlay/folder/inbox.h"
 #include "overlay/folder/move.h"
 #include "overlay/folder/path.h"
+#include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
 #include "overlay/folder/retention.h"
 #include "overlay/folder/scan.h"
@@ -603,11 +604,12 @@ static enum gn_err begin_command(struct gn_folder_engine *e, gn_time_us now, uin
     return awaits_first_sync(e) ? GN_E_NOT_FOUND : open_tree(e) ? GN_OK : GN_E_UNREACHABLE;
 }
 
-enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path, uint64_t *count)
+enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path, uint64_t version,
+                                     uint64_t *count)
 {
     const enum gn_err err = begin_command(e, now, count);
     if (err != GN_OK || path)
-        return end_command(e, err != GN_OK ? err : gn_folder_trash_restore(&e->trash, path, count));
+        return end_command(e, err != GN_OK ? err : gn_folder_trash_restore(&e->trash, path, version, count));
     *count = e->store.meta.held;
     if (*count > 0)
         gn_folder_deletions_cancel(&e->deletions);
@@ -768,4 +770,40 @@ void gn_folder_engine_conflicts(struct gn_folder_engine *e, size_t max, gn_folde
             fn(data, (const char *)c.value.data, original);
     }
     (void)gn_folder_store_end(&e->store);
+}
+
+static void describe_side(struct gn_folder_engine *e, struct gn_folder_side *out, const char *path)
+{
+    struct gn_folder_row row;
+    struct gn_folder_tree *tree = &e->tree;
+    char member[GN_ID_TEXT_LEN + 1];
+    gn_folder_index_load(&e->index, &row, path);
+    if (gn_folder_tree_stat(tree, path, &out->stat) != GN_OK)
+        out->stat = row.base.stat;
+    /* A file that has no published version was changed on this disk. */
+    const struct gn_folder_record *version =
+        gn_folder_stat_eq_moved(&out->stat, &row.base.stat) ? gn_folder_plan_find(&row, &row.base.content) : NULL;
+    const struct gn_folder_actor *actor =
+        version ? gn_folder_actors_find(&e->index.actors, version->stamp.actor) : NULL;
+    gn_id_print(member, actor ? &actor->member : &e->author.member);
+    memcpy(out->member, member, sizeof out->member - 1U);
+    /* The index has no ignored or secret files, so their bytes are never returned. */
+    out->has_bytes = row.base.content.kind == GN_FOLDER_FILE &&
+                     tree->disk.read(tree->disk.ctx, path, out->bytes, GN_FOLDER_SIDE_BYTES_MAX, &out->len) == GN_OK;
+}
+
+enum gn_err gn_folder_engine_compare(struct gn_folder_engine *e, gn_time_us now, const char *path,
+                                     struct gn_folder_side *original, struct gn_folder_side *copy)
+{
+    char name[GN_FOLDER_PATH_MAX + 1U];
+    uint64_t unused = 0;
+    const enum gn_err err = begin_command(e, now, &unused);
+    if (err != GN_OK || !gn_folder_problems_has(&e->store, GN_FOLDER_T_CONFLICTS, path) ||
+        !gn_folder_path_original(name, path))
+        return end_command(e, err != GN_OK ? err : GN_E_NOT_FOUND);
+    describe_side(e, original, name);
+    describe_side(e, copy, path);
+    /* Any member can publish the copy, but its name records the author. */
+    memcpy(copy->member, gn_folder_path_conflict_facts(path), sizeof copy->member - 1U);
+    return end_command(e, GN_OK);
 }

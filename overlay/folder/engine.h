@@ -164,10 +164,11 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *
 GN_MUST_CHECK enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, gn_time_us now, uint64_t *count);
 /* If `path` is NULL, cancels the held deletions, so that the files are fetched again. Otherwise restores the newest
  * trashed version of every deleted file at or below `path`, which may be "". If `path` names a file that exists, its
- * newest trashed version is restored beside it under a conflict name. Sets `*count` to the number of files. Returns
- * GN_E_NOT_FOUND if there is nothing to restore, and GN_E_UNREACHABLE if the folder is missing. */
+ * newest trashed version is restored beside it as a copy. A `version` other than 0 selects that version of the file.
+ * Sets `*count` to the number of files. Returns GN_E_NOT_FOUND if there is nothing to restore, and GN_E_UNREACHABLE if
+ * the folder is missing. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path,
-                                                   uint64_t *count);
+                                                   uint64_t version, uint64_t *count);
 
 /* Ends a conflict. Moves the conflict copy to the trash, or, with `keep_copy`, moves the original there and gives its
  * name to the copy. Returns GN_E_NOT_FOUND if `copy` is not a conflict copy, GN_E_CHANGED if a file has changed since
@@ -282,6 +283,7 @@ struct gn_folder_problem {
 
 struct gn_folder_trashed {
     const char *path; /* The file's path before it was displaced. Valid only during the callback. */
+    uint64_t version; /* Identifies the file in this trash. */
     uint64_t size;
     gn_wall_s trashed_at;
     bool damaged;
@@ -304,6 +306,21 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_empty_trash(struct gn_folder_engine *
 typedef void (*gn_folder_conflict_fn)(void *data, const char *copy, const char *original);
 /* Calls `fn` for at most `max` conflict copies. Reads the database. `fn` must not call the engine. */
 void gn_folder_engine_conflicts(struct gn_folder_engine *e, size_t max, gn_folder_conflict_fn fn, void *data);
+
+#define GN_FOLDER_SIDE_BYTES_MAX 262144U
+
+/* One side of a conflict. */
+struct gn_folder_side {
+    char member[9]; /* The start of the id of the member that wrote this version. */
+    struct gn_folder_stat stat;
+    bool has_bytes; /* False unless the path is a readable file that fits into `bytes`. */
+    size_t len;
+    uint8_t bytes[GN_FOLDER_SIDE_BYTES_MAX + 1U];
+};
+
+/* Fills the zeroed sides for the conflict copy `path`. Returns GN_E_NOT_FOUND if `path` is not a conflict copy. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_compare(struct gn_folder_engine *e, gn_time_us now, const char *path,
+                                                   struct gn_folder_side *original, struct gn_folder_side *copy);
 
 /* Fills `out` from memory. The call is cheap enough to follow every step. */
 void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_status *out);

@@ -141,8 +141,9 @@ bool gn_folder_path_conflict(char out[GN_FOLDER_PATH_MAX + 1U], const char *path
     if (attempt > 0)
         (void)snprintf(number, sizeof number, "-%u", attempt + 1U);
     const size_t tail_len =
-        (size_t)snprintf(tail, sizeof tail, GN_FOLDER_CONFLICT_TAG "%.8s-%u-%04x%" PRIx64 "%s%s", member,
-                         date_of(c->mtime_ns), (unsigned)(c->actor & 0xffffU), c->counter, number, extension);
+        (size_t)snprintf(tail, sizeof tail, "%s%.8s-%u-%04x%" PRIx64 "%s%s",
+                         c->is_restored ? GN_FOLDER_RESTORED_TAG : GN_FOLDER_CONFLICT_TAG, member, date_of(c->mtime_ns),
+                         (unsigned)(c->actor & 0xffffU), c->counter, number, extension);
     const size_t dir_len = (size_t)(name - path);
     if (dir_len + tail_len > GN_FOLDER_PATH_MAX)
         return false;
@@ -173,12 +174,19 @@ static const char *skip_conflict_facts(const char *p)
     return stamp_len > 4U && (*p == '\0' || *p == '.') ? p : NULL;
 }
 
+const char *gn_folder_path_conflict_facts(const char *copy)
+{
+    const char *facts = NULL;
+    for (const char *p = gn_folder_path_name(copy); (p = strstr(p, GN_FOLDER_CONFLICT_TAG)); p++)
+        facts = p + strlen(GN_FOLDER_CONFLICT_TAG);
+    return facts;
+}
+
 bool gn_folder_path_original(char *out, const char *copy)
 {
-    const char *name = gn_folder_path_name(copy), *tag = NULL;
-    for (const char *p = name; (p = strstr(p, GN_FOLDER_CONFLICT_TAG)); p++)
-        tag = p;
-    const char *extension = tag && tag != name ? skip_conflict_facts(tag + strlen(GN_FOLDER_CONFLICT_TAG)) : NULL;
+    const char *facts = gn_folder_path_conflict_facts(copy);
+    const char *tag = facts ? facts - strlen(GN_FOLDER_CONFLICT_TAG) : NULL;
+    const char *extension = tag && tag != gn_folder_path_name(copy) ? skip_conflict_facts(facts) : NULL;
     if (extension && out) {
         memcpy(out, copy, (size_t)(tag - copy));
         memcpy(out + (tag - copy), extension, strlen(extension) + 1U);

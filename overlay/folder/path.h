@@ -6,6 +6,7 @@
 #include "overlay/folder/disk.h"
 
 #define GN_FOLDER_CONFLICT_TAG ".conflict-"
+#define GN_FOLDER_RESTORED_TAG ".restored-"
 #define GN_FOLDER_RULES_COPY GN_FOLDER_SHARED_IGNORE ".conflict-" /* The start of the name of a conflict copy. */
 
 /* A 128-bit hash that identifies a path in keys and maps. */
@@ -18,6 +19,7 @@ struct gn_folder_conflict {
     struct gn_id member;
     int64_t mtime_ns;
     uint64_t actor, counter;
+    bool is_restored; /* The user has requested the copy, so its name has GN_FOLDER_RESTORED_TAG. */
 };
 
 /* Returns true if a record may name `path`. The path must be relative and within the length limits. It must not contain
@@ -43,6 +45,8 @@ bool gn_folder_path_is_conflict(const char *path);
 /* Reverses gn_folder_path_conflict, except that a shortened name stays short. Returns false if `copy` does not have
  * exactly the form of a conflict name. `out` may be NULL. */
 bool gn_folder_path_original(char *out, const char *copy);
+/* Returns the text after the last GN_FOLDER_CONFLICT_TAG in the name of `copy`, or NULL. The member is first. */
+const char *gn_folder_path_conflict_facts(const char *copy);
 /* Returns true for the shared ignore rules and for their conflict copies. */
 bool gn_folder_path_is_rules(const char *path);
 /* Returns the largest length up to `max` at which `name` can be cut without splitting a UTF-8 character. */

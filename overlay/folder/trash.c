@@ -92,11 +92,14 @@ static enum gn_err move_to(struct gn_folder_trash *t, const struct gn_folder_tra
     return err;
 }
 
-/* Moves a file to a conflict name beside `path`. */
-static enum gn_err move_beside(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e, const char *path)
+/* Moves a file to the name of a conflict copy or of a restored copy of `path`. */
+static enum gn_err move_beside(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e, const char *path,
+                               bool is_restored)
 {
-    const struct gn_folder_conflict conflict = {
-        .member = t->local.author->member, .mtime_ns = e->stat.mtime_ns, .counter = e->serial};
+    const struct gn_folder_conflict conflict = {.member = t->local.author->member,
+                                                .mtime_ns = e->stat.mtime_ns,
+                                                .counter = e->serial,
+                                                .is_restored = is_restored};
     char copy[GN_FOLDER_PATH_MAX + 1U];
     enum gn_err err = GN_E_EXISTS;
     for (unsigned attempt = 0; err == GN_E_EXISTS && attempt < COPY_NAME_TRIES; attempt++)
@@ -114,8 +117,8 @@ static void give_back(struct gn_folder_trash *t, const struct gn_folder_trash_en
     gn_folder_index_load(t->local.index, &row, e->path);
     if (is_edit && e->removed && row.base.content.kind == GN_FOLDER_ABSENT && move_to(t, e, e->path) == GN_OK)
         return;
-    if (move_beside(t, e, e->path) != GN_OK)
-        (void)move_beside(t, e, gn_folder_path_name(e->path));
+    if (move_beside(t, e, e->path, false) != GN_OK)
+        (void)move_beside(t, e, gn_folder_path_name(e->path), false);
 }
 
 /* Handles a file that was changed through another hard link. The bytes belong to that other name. */
@@ -336,14 +339,15 @@ void gn_folder_trash_step(struct gn_folder_trash *t)
 
 /* ---- Commands ---- */
 
-enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path, uint64_t *count)
+enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path, uint64_t version, uint64_t *count)
 {
     struct gn_folder_store *s = t->local.store;
     struct gn_buffer serials = {0};
     struct gn_folder_trash_entry e;
     struct gn_folder_cursor c = gn_folder_trashed_from(s, 0);
     while (gn_folder_trashed_next(s, &c, &e)) {
-        if (e.damaged ? strcmp(e.path, path) == 0 : gn_folder_path_within(e.path, path))
+        if ((version == 0 || version == e.serial) &&
+            (e.damaged || version ? strcmp(e.path, path) == 0 : gn_folder_path_within(e.path, path)))
             gn_folder_store_append(s, &serials, &c.key.b[1], 8);
     }
     enum gn_err failure = GN_E_NOT_FOUND;
@@ -359,7 +363,7 @@ enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path,
         enum gn_err err = move_to(t, &e, e.path);
         if (err == GN_E_EXISTS && named && gn_folder_tree_stat(t->local.tree, path, &st) == GN_OK &&
             st.kind != GN_FOLDER_DIR)
-            err = move_beside(t, &e, path);
+            err = move_beside(t, &e, path, true);
         done = named && err == GN_OK;
         *count += err == GN_OK ? 1U : 0U;
         if (err != GN_OK && err != GN_E_EXISTS && err != GN_E_NOT_FOUND)
@@ -387,8 +391,11 @@ uint64_t gn_folder_trash_list(struct gn_folder_trash *t, struct gn_folder_trash_
     uint64_t left = total;
     for (struct gn_folder_cursor c = gn_folder_trashed_from(s, 0); left > 0 && gn_folder_trashed_next(s, &c, &e);) {
         if (matches(t, &e, filter) && left-- <= max)
-            fn(data, &(struct gn_folder_trashed){
-                         .path = e.path, .size = e.content.length, .trashed_at = e.trashed_at, .damaged = e.damaged});
+            fn(data, &(struct gn_folder_trashed){.path = e.path,
+                                                 .version = e.serial,
+                                                 .size = e.content.length,
+                                                 .trashed_at = e.trashed_at,
+                                                 .damaged = e.damaged});
     }
     return total;
 }

@@ -50,7 +50,7 @@ enum gn_err gn_folder_trash_delete(struct gn_folder_trash *t, struct gn_folder_t
 void gn_folder_trash_step(struct gn_folder_trash *t);
 gn_time_us gn_folder_trash_deadline(const struct gn_folder_trash *t);
 /* These functions implement gn_folder_engine_restore, gn_folder_engine_trash and gn_folder_engine_empty_trash. */
-enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path, uint64_t *count);
+enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path, uint64_t version, uint64_t *count);
 uint64_t gn_folder_trash_list(struct gn_folder_trash *t, struct gn_folder_trash_filter filter, size_t max,
                               gn_folder_trashed_fn fn, void *data);
 enum gn_err gn_folder_trash_empty(struct gn_folder_trash *t, struct gn_folder_trash_filter filter, uint64_t *count);

@@ -67,7 +67,7 @@ enum gn_err gn_folder_undo_resolve(struct gn_folder_trash *t, const char *copy, 
         return err;
     err = gn_folder_tree_rename(t->local.tree, copy, original);
     if (err != GN_OK && row.base.content.kind != GN_FOLDER_ABSENT)
-        (void)gn_folder_trash_restore(t, original, &restored);
+        (void)gn_folder_trash_restore(t, original, 0, &restored);
     gn_folder_dirty_add(t->local.dirty, copy, t->local.tree->now + GN_FOLDER_QUIET);
     gn_folder_dirty_add(t->local.dirty, original, t->local.tree->now + GN_FOLDER_QUIET);
     return err;

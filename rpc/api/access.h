@@ -14,9 +14,10 @@
 struct gn_api_invitation_new {
     struct gn_id space; /* A space or a synced folder. */
     enum gn_api_space_right right;
-    const char *name; /* Display name of the new writer, or "". */
-    uint32_t ttl_s;   /* 0 selects GN_API_INVITATION_TTL_S. */
-    bool once;        /* Only the first device that uses the invitation is admitted. */
+    const char *name;    /* Display name of the new writer, or "". */
+    uint32_t ttl_s;      /* 0 selects GN_API_INVITATION_TTL_S. */
+    bool once;           /* Only the first device that uses the invitation is admitted. */
+    struct gn_id device; /* Unless this is zero, only this device is admitted, and its unused offer is replaced. */
 };
 struct gn_api_invitation {
     const char *id;   /* The id by which the invitation can be revoked. */
@@ -29,6 +30,34 @@ struct gn_api_invitation {
 struct gn_api_service_invite {
     struct gn_api_service_access ticket;
     bool once; /* Only the first device that uses the ticket is admitted. */
+};
+
+/* ---- Folder offers ---- */
+
+struct gn_api_offer_send {
+    struct gn_id folder;
+    struct gn_slice device; /* The device's local name or complete id. */
+    bool write;
+};
+
+/* An offer that this node has received. */
+struct gn_api_offer {
+    const char *id;
+    struct gn_id folder, device;
+    const char *name; /* The name of the folder's directory on the sender's machine. */
+    struct gn_slice device_name;
+    bool write;
+    gn_wall_s expires;
+};
+struct gn_api_offers {
+    const struct gn_api_offer *items;
+    size_t len;
+};
+
+struct gn_api_offer_accept {
+    struct gn_slice offer; /* The id of the offer, or the name of its folder. */
+    const char *path;      /* This field and the next are those of struct gn_api_folder_add. */
+    bool is_on_tcp;
 };
 
 /* ---- The list of permissions ---- */
@@ -90,6 +119,7 @@ struct gn_api_open_ticket {
     bool once;
     const struct gn_id *devices; /* The devices that are known to have used it. */
     size_t devices_len;
+    struct gn_id offered_to; /* The device that has yet to accept the invitation as an offer, or zero. */
 };
 
 struct gn_api_access {

@@ -126,6 +126,7 @@ struct gn_api_folder_restore {
     gn_wall_s at; /* Unless this is GN_API_FOLDER_NO_TIME, returns the path or the folder to its state at that time. */
     bool dry_run; /* With `at`, only lists the changes. */
     bool force;   /* With `at`, also restores the paths in which this node was not in sync at that time. */
+    uint64_t version; /* The version of the file in the trash, or 0 for the newest. */
 };
 
 #define GN_API_FOLDER_CHANGES_MAX 1000U
@@ -148,7 +149,7 @@ struct gn_api_folder_count {
     uint64_t files;
 };
 
-/* Selects files in the trash. */
+/* Selects files in the trash, or a conflict copy. */
 struct gn_api_folder_filter {
     struct gn_id folder;
     struct gn_slice
@@ -158,6 +159,7 @@ struct gn_api_folder_filter {
 
 struct gn_api_folder_trashed {
     const char *path; /* The former path of the file, relative to the folder's root. */
+    uint64_t version;
     uint64_t size;
     gn_wall_s trashed_at;
     bool damaged;
@@ -176,6 +178,17 @@ struct gn_api_folder_conflicts {
     const struct gn_api_folder_conflict *items;
     size_t len;
     uint64_t total;
+};
+
+struct gn_api_folder_side {
+    bool exists;
+    const char *device; /* The first 8 characters of the id of the member that wrote this version. */
+    uint64_t size;
+    int64_t modified; /* Unix seconds. */
+    const char *text; /* The content, or NULL unless it is UTF-8 text of at most 256 KiB. */
+};
+struct gn_api_folder_comparison {
+    struct gn_api_folder_side original, copy;
 };
 
 enum gn_api_folder_keep { GN_API_FOLDER_KEEP_ORIGINAL, GN_API_FOLDER_KEEP_COPY };

@@ -199,7 +199,12 @@
     REQUEST(space_leave_with, struct gn_api_space_leave, struct gn_api_space_left) \
     REQUEST(kv_conflicts, struct gn_api_kv_conflict_list, struct gn_api_kv_conflicts) \
     REQUEST(kv_dismiss, struct gn_api_kv_dismiss, struct gn_api_kv_dismissed) \
-    REQUEST(access_readmit, struct gn_id, void)
+    REQUEST(access_readmit, struct gn_id, void) \
+    REQUEST(folder_compare, struct gn_api_folder_filter, struct gn_api_folder_comparison) \
+    REQUEST(offer_send, struct gn_api_offer_send, struct gn_api_invitation) \
+    PLAIN(offers, struct gn_api_offers) \
+    REQUEST(offer_accept, struct gn_api_offer_accept, struct gn_api_folder) \
+    REQUEST(offer_decline, struct gn_slice, void)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

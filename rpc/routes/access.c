@@ -28,7 +28,7 @@ static GN_JSON_TABLE(device_json, struct gn_api_device, NULL, GN_FIELD(id), GN_F
 static GN_JSON_TABLE(open_ticket_json, struct gn_api_open_ticket, NULL, GN_FIELD(type, .choices = "invitation|ticket"),
                      GN_FIELD(id), GN_FIELD(name), GN_FIELD_OBJECT("for", resource, resource_json), GN_FIELD(right),
                      GN_FIELD(expires, GN_NULL_IF_MAX), GN_FIELD(once),
-                     GN_FIELD_VALUES("devices", devices, devices_len));
+                     GN_FIELD_VALUES("devices", devices, devices_len), GN_FIELD(offered_to, GN_NULL_IF_ZERO));
 
 struct access_view {
     struct gn_api_access node;

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/utf8.h"
+#include "rpc/api/access.h"
 #include "rpc/routes/common.h"
 
 static GN_JSON_TABLE(problem_json, struct gn_api_folder_problem, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
@@ -115,7 +117,8 @@ static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("fo
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL),
                      GN_FIELD_AS("at", restore.at, GN_OPTIONAL, .default_number = GN_API_FOLDER_NO_TIME),
                      GN_FIELD_AS("dry_run", restore.dry_run, GN_OPTIONAL),
-                     GN_FIELD_AS("force", restore.force, GN_OPTIONAL));
+                     GN_FIELD_AS("force", restore.force, GN_OPTIONAL),
+                     GN_FIELD_AS("version", restore.version, GN_OPTIONAL));
 static GN_JSON_TABLE(revert_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL));
 static GN_JSON_TABLE(change_json, struct gn_api_folder_change, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
@@ -158,6 +161,13 @@ static void begin_revert(struct gn_rpc_task *t, void *request)
         GN_RPC_CALL(t, folder_revert, &req.restore, gn_rpc_respond, NULL);
 }
 
+/* Reports whether gn_rpc_path_write escapes the path, which must be the first member of `object`. */
+static json_t *write_is_escaped(const void *object)
+{
+    return json_boolean(!gn_utf8_is_printable(*(const char *const *)object));
+}
+#define ESCAPED_FIELD GN_FIELD_COMPUTED("escaped", GN_TYPE_BOOL, .write = write_is_escaped)
+
 struct resolve_request {
     struct gn_api_folder_resolve resolve;
     bool escaped;
@@ -166,9 +176,16 @@ static GN_JSON_TABLE(resolve_json, struct resolve_request, NULL, GN_FIELD_AS("fo
                      GN_FIELD_AS("path", resolve.path), GN_FIELD(escaped, GN_OPTIONAL),
                      GN_FIELD_AS("keep", resolve.keep, .choices = "original|copy"));
 static GN_JSON_TABLE(conflict_json, struct gn_api_folder_conflict, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
-                     GN_FIELD(original, .write = gn_rpc_path_write));
+                     GN_FIELD(original, .write = gn_rpc_path_write), ESCAPED_FIELD);
 static GN_JSON_TABLE(conflicts_json, struct gn_api_folder_conflicts, NULL,
                      GN_FIELD_LIST("conflicts", items, len, conflict_json), GN_FIELD(total));
+
+static GN_JSON_TABLE(copy_json, struct gn_api_folder_filter, NULL, GN_FIELD(folder, GN_IN_PATH),
+                     GN_FIELD(path, GN_IN_QUERY, .max = GN_RPC_PATH_MAX - 1U));
+static GN_JSON_TABLE(side_json, struct gn_api_folder_side, NULL, GN_FIELD(exists), GN_FIELD(device), GN_FIELD(size),
+                     GN_FIELD(modified), GN_FIELD(text, GN_NULLABLE));
+static GN_JSON_TABLE(comparison_json, struct gn_api_folder_comparison, NULL,
+                     GN_FIELD_OBJECT("original", original, side_json), GN_FIELD_OBJECT("copy", copy, side_json));
 
 static void begin_resolve(struct gn_rpc_task *t, void *request)
 {
@@ -179,7 +196,7 @@ static void begin_resolve(struct gn_rpc_task *t, void *request)
 }
 
 static GN_JSON_TABLE(trashed_json, struct gn_api_folder_trashed, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
-                     GN_FIELD(size), GN_FIELD(trashed_at), GN_FIELD(damaged));
+                     GN_FIELD(size), GN_FIELD(trashed_at), GN_FIELD(damaged), GN_FIELD(version), ESCAPED_FIELD);
 static GN_JSON_TABLE(trash_json, struct gn_api_folder_trash, NULL, GN_FIELD_LIST("files", items, len, trashed_json),
                      GN_FIELD(more));
 
@@ -191,6 +208,30 @@ static GN_JSON_TABLE(set_json, struct gn_api_folder_set, NULL, GN_FIELD(folder, 
                      GN_FIELD(trash_age_s, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
                      GN_FIELD(trash_size, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
                      GN_FIELD_VALUES("only", only, only_len, GN_OPTIONAL, .max = GN_API_FOLDER_ONLY_MAX));
+
+static GN_JSON_TABLE(send_json, struct gn_api_offer_send, NULL, GN_FIELD(folder, GN_IN_PATH), GN_FIELD(device),
+                     GN_FIELD(write, GN_OPTIONAL));
+static GN_JSON_TABLE(sent_json, struct gn_api_invitation, NULL, GN_FIELD_AS("invitation", id), GN_FIELD(expires));
+static GN_JSON_TABLE(offer_json, struct gn_api_offer, NULL, GN_FIELD(id), GN_FIELD(folder), GN_FIELD(name),
+                     GN_FIELD(device), GN_FIELD(device_name), GN_FIELD(write), GN_FIELD(expires));
+static GN_JSON_TABLE(offers_json, struct gn_api_offers, NULL, GN_FIELD_LIST("offers", items, len, offer_json));
+static GN_JSON_TABLE(offer_id_json, struct gn_slice, NULL, GN_FIELD_SELF("offer", GN_IN_PATH));
+
+struct accept_request {
+    struct gn_slice offer;
+    struct gn_rpc_path root;
+};
+static GN_JSON_TABLE(accept_json, struct accept_request, NULL, GN_FIELD(offer, GN_IN_PATH),
+                     GN_FIELD_AS("path", root.path), GN_FIELD_AS("escaped", root.escaped, GN_OPTIONAL));
+
+static void begin_accept(struct gn_rpc_task *t, void *request)
+{
+    const struct accept_request *req = request;
+    struct gn_api_offer_accept accept = {.offer = req->offer, .is_on_tcp = !t->x->request.from_unix};
+    char buffer[GN_RPC_PATH_MAX];
+    if (gn_rpc_path_decode(t, &accept.path, buffer, &req->root, GN_RPC_PATH_SYNC))
+        GN_RPC_CALL(t, offer_accept, &accept, gn_rpc_respond, NULL);
+}
 
 #define CONTROL(function) \
     .op = GN_RPC_OP(folder_control), .request = folder_id_json, .response = folder_json, .begin = (function)
@@ -226,6 +267,8 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
      GN_RPC_PLAIN(folder_set, set_json, folder_json)},
     {GN_HTTP_GET, "/v1/folders/{folder}/conflicts", "List the conflict copies in a folder",
      GN_RPC_PLAIN(folder_conflicts, folder_id_json, conflicts_json)},
+    {GN_HTTP_GET, "/v1/folders/{folder}/comparison", "Describe both sides of a conflict",
+     GN_RPC_PLAIN(folder_compare, copy_json, comparison_json)},
     {GN_HTTP_POST, "/v1/folders/{folder}/conflicts", "Keep one side of a conflict, and move the other to the trash",
      .op = GN_RPC_OP(folder_resolve), .request = resolve_json, .response = folder_json, .begin = begin_resolve},
     {GN_HTTP_POST, "/v1/folders/{folder}/tickets",
@@ -235,5 +278,16 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
      GN_RPC_PLAIN(folder_writers, folder_id_json, writers_json)},
     {GN_HTTP_DELETE, "/v1/folders/{folder}/writers/{writer}", "End a member's permission to write, but not to read",
      GN_RPC_PLAIN(folder_revoke, revoke_json, revoked_json)},
+    {GN_HTTP_POST, "/v1/folders/{folder}/offers",
+     "Offer a folder to a paired device. Only that device can join with the offer",
+     GN_RPC_PLAIN(offer_send, send_json, sent_json), .status = 201},
+    {GN_HTTP_GET, "/v1/offers", "List the folders that paired devices have offered",
+     GN_RPC_PLAIN(offers, gn_json_none, offers_json)},
+    {GN_HTTP_POST, "/v1/offers/{offer}",
+     "Accept an offer. Every member of the folder can read the files that a writer has in the directory",
+     .op = GN_RPC_OP(offer_accept), .request = accept_json, .response = folder_json, .status = 201,
+     .begin = begin_accept},
+    {GN_HTTP_DELETE, "/v1/offers/{offer}", "Decline an offer", GN_RPC_PLAIN(offer_decline, offer_id_json, gn_json_none),
+     .status = 204},
     {.pattern = NULL},
 };

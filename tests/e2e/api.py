@@ -206,6 +206,12 @@ def ask_about_folders(api):
     folder = api.ask("POST", "/v1/folders", {"path": root})["id"]
     wait_for("the first scan", lambda: api.ask("GET", "/v1/folders/{folder}", folder=folder)["state"] == "alone")
     copy, = api.ask("GET", "/v1/folders/{folder}/conflicts", folder=folder)["conflicts"]
+    sides = api.ask("GET", "/v1/folders/{folder}/comparison", query="?path=" + copy["path"], folder=folder)
+    check(not sides["original"]["exists"] and (sides["copy"]["device"], sides["copy"]["text"]) == ("abcdefgh", ""), str(sides))
+    api.ask("POST", "/v1/folders/{folder}/offers", {"device": "nobody"}, folder=folder)
+    api.ask("GET", "/v1/offers")
+    api.ask("POST", "/v1/offers/{offer}", {"path": root}, offer="none")
+    api.ask("DELETE", "/v1/offers/{offer}", offer="none")
     api.ask("POST", "/v1/folders/{folder}/conflicts", {"path": copy["path"], "keep": "copy"}, folder=folder)
     api.ask("POST", "/v1/folders/{folder}/scan", folder=folder)
     api.ask("POST", "/v1/folders/{folder}/check", folder=folder)

@@ -17,12 +17,12 @@ SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 READERS = re.compile(r"\b(any node|anyone|only|every member)\b[^.]*\bcan (then |also )?(read|fetch|download|connect|join)\b", re.I)
 
 COMMANDS = {
-    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, folder add, folder invite, folder join, publish, pair, service invite",
+    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, folder add, folder invite, folder join, folder offer, folder accept, publish, pair, service invite",
     "NEEDS_OPTION": "run, expose, pipe",
     "LOCAL": """stop, status, limits, id, peers, ping, connect, find, crawl, get, republish, kv get, kv del, kv list, kv watch, kv export, kv conflicts,
         receive, ls, files, folder list, folder status, folder pause, folder resume, folder confirm, folder restore, folder revoke,
         folder rekey, folder conflicts, folder revert, folder members, service members, service revoke, service leave,
-        folder check, folder trash, folder set, folder leave, dashboard, access*, token *, subscribe, topics, forward, streams, doctor, top, logs, backup, restore,
+        folder offers, folder decline, folder check, folder trash, folder set, folder leave, dashboard, access*, token *, subscribe, topics, forward, streams, doctor, top, logs, backup, restore,
         demo, swarm *, secrets, network *, config *, version, help, sim *""",
 }
 ROUTES = {
@@ -30,7 +30,7 @@ ROUTES = {
         post /v1/files, post /v1/bundles, post /v1/files/{root}/public, post /v1/transfers, post /v1/folders,
         post /v1/codes, post /v1/codes/{id}/answer,
         post /v1/folders/{folder}/tickets, post /v1/topics/{topic}, get /v1/topics/{topic}, post /v1/services/{service}/tickets,
-        post /v1/invitations""",
+        post /v1/invitations, post /v1/folders/{folder}/offers, post /v1/offers/{offer}""",
     "NEEDS_OPTION": "post /v1/services",
     "LOCAL": """get *, delete *, post /v1/dht/*, post /v1/limits, put /v1/names/{name}, post /v1/node/*, post /v1/config/reload,
         post /v1/backup, post /v1/passes, post /v1/peers*, post /v1/connect, post /v1/qr, post /v1/files/{root}/pin, post /v1/storage/*,

@@ -104,7 +104,7 @@ def changes_arrive_and_survive_a_kill():
         wait_for("the link", lambda: os.path.islink(reader.root / "link") and os.readlink(reader.root / "link") == "note")
         a.reach("blocked")
         say(reader.node, "folder", "restore", reader.root / "link")
-        check([os.readlink(p) for p in reader.root.glob("link.conflict-*")] == ["/etc"], "restore followed a link")
+        check([os.readlink(p) for p in reader.root.glob("link.restored-*")] == ["/etc"], "restore followed a link")
         b.folder("leave")
         check(say(b.node, "folder", "list") == "" and (b.root / "note").exists(), "leave")
         swarm.drain()

@@ -217,11 +217,17 @@ def conflicts_are_shown_and_either_side_can_be_kept():
         first, second = a.folder("conflicts").splitlines()
         check("conflicts 2" in a.folder("status") and "2 conflicts" in say(a.node, "status"), a.folder("status"))
         check("not a conflict copy" in a.folder("conflicts", "two", "--keep", "copy", code=3), "an ordinary file")
+        authors = [(a if files[name][0] == b"from a" else b).node.id[:8] for name in ("one.txt", first)]
+        check([line.split()[1] for line in a.folder("conflicts", first, "--show").splitlines()] == authors, "the authors")
         a.folder("conflicts", first, "--keep", "copy")
         say(a.node, "folder", "conflicts", a.root / second, "--keep", "original")
         after = settle(a, b)
         check(after["one.txt"] == files[first] and after["two"] == files["two"] and len(after) == 3, f"{after}")
         check(b.status()["conflicts"] == 0 and len(a.folder("trash").splitlines()) == 2, a.folder("trash"))
+        one, two = (str(json.loads(line)["version"]) for line in a.folder("trash", "--json").splitlines())
+        a.folder("restore", "one.txt", "--trash-version", two, code=3)
+        a.folder("restore", "one.txt", "--trash-version", one)
+        check([p.read_bytes() for p in a.root.glob("one.restored-*.txt")] == [files["one.txt"][0]], "the restored version")
         swarm.drain()
 
 

@@ -88,6 +88,35 @@ def an_invitation_ends_with_its_expiry_revocation_or_restore():
         fails(first.cli("folder", "join", shared["ticket"], copies[0]), 6, "revoked")
 
 
+def a_folder_is_offered_only_between_named_devices():
+    with Swarm() as swarm:
+        desk, laptop = swarm.start(2)
+        os.mkdir(source := f"{swarm.dir}/My notes")
+        folder, copy = output(desk.cli("folder", "add", source)), f"{swarm.dir}/copy"
+
+        def offered():
+            return [(t["offered_to"], t["right"]) for t in desk.json("GET", "/v1/access")["tickets"] if t["offered_to"]]
+
+        fails(desk.cli("folder", "offer", folder, laptop.id), 3, "unknown device")
+        output(desk.cli("peers", "name", "laptop", laptop.id))
+        output(laptop.cli("connect", f"{desk.id}@{desk.listen}"))
+        fails(desk.cli("folder", "offer", folder, "laptop"), 6, "no name for this node")
+        check(not offered(), "a refused offer has left an invitation")
+        output(laptop.cli("peers", "name", "desk", desk.id))
+        output(desk.cli("folder", "offer", folder, "laptop"))
+        output(laptop.cli("folder", "decline", "My notes"))
+        fails(laptop.cli("folder", "accept", "My notes", copy), 3, "no open offer")
+        output(desk.cli("folder", "offer", folder, "laptop", "--write"))
+        check(offered() == [(laptop.id, "write")], "the first offer was not replaced")
+        crash(laptop)
+        fails(laptop.cli("folder", "accept", "My notes", f"{laptop.dir}/sub"), 6, "data folder")
+        check(output(laptop.cli("folder", "offers")).endswith("from desk  write  My notes"), "the offer is not listed")
+        check(output(laptop.cli("folder", "accept", "My notes", copy)) == folder, "another folder was joined")
+        check(not output(laptop.cli("folder", "offers")) and not offered(), "the accepted offer is still open")
+        os.mkdir(f"{copy}/new")
+        wait_for("the laptop's change", lambda: os.path.exists(f"{source}/new"))
+
+
 def a_service_ticket_for_one_device_refuses_a_second():
     with Swarm() as swarm:
         server, first, second = swarm.start(3)
@@ -105,4 +134,4 @@ def a_service_ticket_for_one_device_refuses_a_second():
 
 
 main(an_invitation_admits_one_device_also_after_a_crash, an_invitation_ends_with_its_expiry_revocation_or_restore,
-     a_service_ticket_for_one_device_refuses_a_second)
+     a_folder_is_offered_only_between_named_devices, a_service_ticket_for_one_device_refuses_a_second)

@@ -1,10 +1,11 @@
-/* tests/fuzz/fuzz_invitation.c - the text of an invitation, the issuer's response, and the stored lists. */
+/* tests/fuzz/fuzz_invitation.c - the text of an invitation, the issuer's response, offers, and the stored lists. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "node/access/invitations.h"
 #include "node/access/messages.h"
+#include "node/access/offers.h"
 #include "storage/store/mem_store.h"
 #include "tests/support/fuzz.h"
 
@@ -66,11 +67,31 @@ static void check_stored(struct gn_slice input)
     gn_store_close(list.store);
 }
 
+static void check_offers(struct gn_slice input)
+{
+    uint8_t buffer[GN_OFFER_MESSAGE_MAX];
+    struct gn_folder_offer offer;
+    struct gn_offers offers = {.host = NULL};
+    struct gn_offer_list *list = NULL;
+    struct gn_names *names = NULL;
+    if (gn_folder_offer_decode(&offer, input))
+        GN_CHECK(gn_slice_eq(input, gn_folder_offer_encode(buffer, &offer)));
+    GN_CHECK(gn_mem_store_new(&offers.store, gn_alloc_default(), 1U << 24U) == GN_OK);
+    GN_CHECK(gn_names_new(&names, NULL, offers.store) == GN_OK);
+    offers.names = names;
+    if (gn_store_meta_put(offers.store, GN_OFFERS_VALUE, input) == GN_OK && gn_offers_load(&offers, &list) == GN_OK)
+        GN_CHECK(list->len == 0); /* No sender has a name. */
+    free(list);
+    gn_names_free(names);
+    gn_store_close(offers.store);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct gn_slice input = gn_slice_of(data, size);
     check_text(input);
     check_response(input);
     check_stored(input);
+    check_offers(input);
     return 0;
 }

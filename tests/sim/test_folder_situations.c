@@ -126,13 +126,13 @@ static void list_entry(void *data, const char *path, const struct gn_fdisk_inode
 {
     char *out = data;
     const size_t len = strlen(out);
-    const char *tag = strstr(path, ".conflict-");
+    const char *tag = strstr(path, strstr(path, ".restored-") ? ".restored-" : ".conflict-");
     const char *separator = inode->stat.kind == GN_FOLDER_DIR ? "/" : inode->stat.kind == GN_FOLDER_SYMLINK ? ">" : "=";
     (void)snprintf(out + len, LISTING_SIZE - len, "%s%.*s%s%s%s", len ? " " : "",
                    (int)(tag ? (size_t)(tag - path) : strlen(path)), path, tag ? "~" : "", separator, inode->data);
 }
 
-/* Describes a tree as "dir/ file=text link>target". A conflict name is cut to its stem and a tilde. */
+/* Describes a tree as "dir/ file=text link>target". The name of a copy is cut to its stem and a tilde. */
 static const char *listing(const struct gn_fmember *m)
 {
     static char text[LISTING_SIZE];
@@ -1379,6 +1379,7 @@ TEST(deleted_and_replaced_files_can_be_restored)
     assert_int_equal(gn_fmember_restore(b, "y", &count), GN_OK);
     settle();
     EXPECT_EVERYWHERE("d/ d/e/ d/e/x=3 y=4 y~=2");
+    assert_int_equal(status(a).conflicts, 0);
     assert_true(inode_at(a, "d").stat.mode == GN_FOLDER_MODE_PRIVATE && inode_at(a, "d/e").stat.mode == 0);
 }
 

@@ -55,7 +55,8 @@ enum gn_link_kind {
 #define GN_LINK_ROTATION ((enum gn_link_kind)12)     /* Passes on a new network key. See "Key rotation". */
 #define GN_LINK_INVITATION ((enum gn_link_kind)13)   /* Exchanges an invitation for a ticket. See "Invitations". */
 #define GN_LINK_EPOCH ((enum gn_link_kind)14)        /* Passes on the rekeys of a space. See "Rekeying". */
-#define GN_LINK_KINDS_ALL 15U                        /* One more than the highest kind. */
+#define GN_LINK_OFFER ((enum gn_link_kind)15)        /* Offers a synced folder. See "Folder offers". */
+#define GN_LINK_KINDS_ALL 16U                        /* One more than the highest kind. */
 
 /* Application error codes for the QUIC frames RESET_STREAM, STOP_SENDING and CONNECTION_CLOSE. */
 enum gn_link_code {

@@ -240,7 +240,7 @@ enum gn_err gn_fmember_confirm(struct gn_fmember *m, uint64_t *count)
 enum gn_err gn_fmember_restore(struct gn_fmember *m, const char *path, uint64_t *count)
 {
     enter_engine(m);
-    const enum gn_err err = gn_folder_engine_restore(m->engine, m->swarm->now, path, count);
+    const enum gn_err err = gn_folder_engine_restore(m->engine, m->swarm->now, path, 0, count);
     leave_engine(m);
     return err;
 }

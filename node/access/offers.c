@@ -1,0 +1,185 @@
+/* node/access/offers.c - stores the received folder offers as one named value.
+ *
+ * The value is the format number 1 in one byte, followed by the entries. An entry is the expiry in 8 bytes, the length
+ * of the message in 2 bytes, and the message.
+ */
+#include "node/access/offers.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/base32.h"
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/os_clock.h"
+#include "base/utf8.h"
+#include "node/host/host.h"
+#include "rpc/api/access.h"
+#include "rpc/api/folders.h"
+#include "storage/store/store.h"
+
+#define FORMAT 1U
+#define ID_BYTES 5U
+
+/* ---- The message ---- */
+
+struct gn_slice gn_folder_offer_encode(uint8_t out[GN_OFFER_MESSAGE_MAX], const struct gn_folder_offer *offer)
+{
+    struct gn_writer w;
+    gn_writer_init(&w, out, GN_OFFER_MESSAGE_MAX);
+    gn_writer_u8(&w, offer->write);
+    gn_writer_u8(&w, (uint8_t)strlen(offer->name));
+    gn_writer_bytes(&w, offer->name, strlen(offer->name));
+    gn_writer_bytes(&w, offer->invitation, strlen(offer->invitation));
+    GN_CHECK(!w.overflow);
+    return gn_slice_of(out, w.len);
+}
+
+bool gn_folder_offer_decode(struct gn_folder_offer *out, struct gn_slice message)
+{
+    struct gn_service_remote issuer;
+    struct gn_reader r;
+    struct gn_id hash;
+    gn_reader_init(&r, message);
+    const unsigned write = gn_reader_u8(&r), name_len = gn_reader_u8(&r);
+    *out = (struct gn_folder_offer){.write = write == 1U};
+    if (write > 1U || name_len == 0 || name_len > GN_OFFER_NAME_MAX || memchr(message.data + 1, '\0', message.len - 1U))
+        return false;
+    gn_reader_copy(&r, out->name, name_len);
+    if (r.failed || gn_reader_left(&r) >= sizeof out->invitation || !gn_utf8_is_printable(out->name) ||
+        strchr(out->name, '/'))
+        return false;
+    gn_reader_copy(&r, out->invitation, gn_reader_left(&r));
+    if (gn_invitation_parse(&issuer, &out->folder, GN_API_FOLDER_TICKET_PREFIX, out->invitation))
+        return false;
+    out->sender = issuer.peer;
+    gn_hash_256(&hash, message);
+    gn_base32_encode(out->id, sizeof out->id, hash.b, ID_BYTES);
+    return true;
+}
+
+/* ---- The list ---- */
+
+static bool may_offer(const struct gn_offers *offers, const struct gn_id *peer)
+{
+    struct gn_id named; /* The owner of a named space could otherwise use the space's key as a node's identity. */
+    return gn_names_find_peer(offers->names, &named, gn_names_of(offers->names, peer)) &&
+           !gn_names_is_removed(offers->names, peer);
+}
+
+enum gn_err gn_offers_load(const struct gn_offers *offers, struct gn_offer_list **out)
+{
+    struct gn_slice value;
+    struct gn_reader r;
+    struct gn_offer_list *list = *out = calloc(1, sizeof *list);
+    const enum gn_err err = list ? gn_store_meta_get(offers->store, &value, GN_OFFERS_VALUE) : GN_E_NO_MEMORY;
+    if (err)
+        return err == GN_E_NOT_FOUND ? GN_OK : err;
+    gn_reader_init(&r, value);
+    if (gn_reader_u8(&r) != FORMAT)
+        return r.failed ? GN_E_CORRUPT : GN_E_VERSION;
+    while (gn_reader_left(&r) > 0) {
+        struct gn_folder_offer *offer = &list->items[list->len];
+        const gn_wall_s expires = gn_reader_u64(&r);
+        if (list->len == GN_OFFERS_MAX || !gn_folder_offer_decode(offer, gn_reader_take(&r, gn_reader_u16(&r))))
+            return GN_E_CORRUPT;
+        offer->expires = expires;
+        list->len += expires > gn_os_clock_wall() && may_offer(offers, &offer->sender);
+    }
+    return GN_OK;
+}
+
+static enum gn_err save_offers(const struct gn_offers *offers, const struct gn_offer_list *list)
+{
+    const size_t cap = 1U + list->len * (10U + GN_OFFER_MESSAGE_MAX);
+    uint8_t buffer[GN_OFFER_MESSAGE_MAX], *value = malloc(cap);
+    struct gn_writer w;
+    if (!value)
+        return GN_E_NO_MEMORY;
+    gn_writer_init(&w, value, cap);
+    gn_writer_u8(&w, FORMAT);
+    for (size_t i = 0; i < list->len; i++) {
+        const struct gn_slice message = gn_folder_offer_encode(buffer, &list->items[i]);
+        gn_writer_u64(&w, list->items[i].expires);
+        gn_writer_u16(&w, (uint16_t)message.len);
+        gn_writer_bytes(&w, message.data, message.len);
+    }
+    GN_CHECK(!w.overflow);
+    if (offers->host)
+        gn_host_flush(offers->host);
+    const enum gn_err err = gn_store_meta_put(offers->store, GN_OFFERS_VALUE, gn_slice_of(value, w.len));
+    free(value);
+    return err;
+}
+
+enum gn_err gn_offers_delete(const struct gn_offers *offers, const char *id)
+{
+    struct gn_offer_list *list = NULL;
+    enum gn_err err = gn_offers_load(offers, &list);
+    for (size_t i = 0; !err && i < list->len; i++) {
+        if (strcmp(list->items[i].id, id) != 0)
+            continue;
+        list->items[i] = list->items[--list->len];
+        err = save_offers(offers, list);
+    }
+    free(list);
+    return err;
+}
+
+/* Returns false if a limit is reached. */
+static bool insert_offer(struct gn_offer_list *list, const struct gn_folder_offer *offer)
+{
+    size_t of_sender = 0;
+    for (struct gn_folder_offer *old = list->items; old < list->items + list->len; old++) {
+        if (!gn_id_eq(&old->sender, &offer->sender))
+            continue;
+        if (gn_id_eq(&old->folder, &offer->folder)) {
+            *old = *offer;
+            return true;
+        }
+        of_sender++;
+    }
+    if (of_sender >= GN_OFFERS_PER_PEER || list->len == GN_OFFERS_MAX)
+        return false;
+    list->items[list->len++] = *offer;
+    return true;
+}
+
+/* ---- Receiving ---- */
+
+enum gn_offer_status gn_offers_receive(const struct gn_offers *offers, const struct gn_id *sender,
+                                       struct gn_slice message)
+{
+    struct gn_offer_list *list = NULL;
+    struct gn_folder_offer offer;
+    if (!may_offer(offers, sender))
+        return GN_OFFER_UNNAMED;
+    const bool is_valid = gn_folder_offer_decode(&offer, message) && gn_id_eq(&offer.sender, sender);
+    offer.expires = gn_os_clock_wall() + (gn_wall_s)GN_API_INVITATION_TTL_S;
+    enum gn_err err = is_valid ? gn_offers_load(offers, &list) : GN_E_MALFORMED;
+    if (!err)
+        err = insert_offer(list, &offer) ? save_offers(offers, list) : GN_E_LIMIT;
+    free(list);
+    GN_LOG(offers->log, err ? GN_LOG_WARN : GN_LOG_INFO, "offer.received", GN_F_ID("peer", sender),
+           GN_F_ERR("err", err));
+    return err == GN_E_LIMIT ? GN_OFFER_FULL : err ? GN_OFFER_FAILED : GN_OFFER_STORED;
+}
+
+static void on_offer_message(void *offers, struct gn_link_stream *link, struct gn_slice message)
+{
+    const uint8_t status = (uint8_t)gn_offers_receive(offers, &gn_link_peer(link)->id, message);
+    if (gn_link_write(link, gn_slice_of(&status, 1), true))
+        gn_link_abort(link, GN_LINK_INTERNAL);
+}
+
+void gn_offers_start(struct gn_offers *offers)
+{
+    static const struct gn_link_protocol protocol = {
+        .kind = GN_LINK_OFFER, .message_max = GN_OFFER_MESSAGE_MAX, .message_min = 1, .admit = on_offer_message};
+    gn_link_admission_start(&offers->admission, gn_host_links(offers->host), &protocol, offers);
+}
+
+void gn_offers_stop(struct gn_offers *offers)
+{
+    gn_link_admission_stop(&offers->admission);
+}
