@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/path.h"
+
 enum gn_err gn_offer_add(struct gn_offer *offer, const char *link, const char *name)
 {
     struct gn_file_link item;
@@ -16,8 +18,8 @@ enum gn_err gn_offer_add(struct gn_offer *offer, const char *link, const char *n
         (void)snprintf(item.file_name, sizeof item.file_name, "%s", name);
     if (!item.file_name[0])
         memcpy(item.file_name, item.name, sizeof item.file_name);
-    if (item.folder && item.file_name[0] == '.')
-        item.file_name[0] = '_';
+    if (item.folder)
+        gn_path_unhide_folder(item.file_name);
     gn_name_sanitize(item.name, gn_slice_str(item.file_name));
     item.restricted = true;
     item.is_public = false;

@@ -8,10 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "storage/blob/merkle.h"
 #include "storage/blob/os_blob_folder.h"
-
-#define PART_SUFFIX ".ghostnet-part"
+#include "storage/blob/os_place.h"
 
 static bool find_in_journal(struct gn_id *out, const struct gn_target *t, const char *path)
 {
@@ -33,25 +31,15 @@ static int open_parent(const struct gn_target *t, const char *path)
     return gn_blob_folder_open(&folder, path, path[root_len] ? root_len : 0, false) ? -1 : folder;
 }
 
+static bool is_interrupted(void *temp)
+{
+    return gn_temp_node_yield(temp) != GN_EXIT_DONE;
+}
+
 /* Returns true if `path` is a readable regular file, and sets `*out` to its content id. */
 static bool identify(struct gn_id *out, const struct gn_target *t, const char *path)
 {
-    uint8_t buffer[65536];
-    struct gn_merkle_builder builder;
-    struct stat st;
-    const int fd = lstat(path, &st) == 0 && S_ISREG(st.st_mode)
-                       ? open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW)
-                       : -1;
-    if (fd < 0)
-        return false;
-    gn_merkle_builder_init(&builder, NULL, NULL);
-    ssize_t len = read(fd, buffer, sizeof buffer);
-    while (len > 0 && gn_merkle_builder_add(&builder, buffer, (size_t)len) == GN_OK && !gn_temp_node_yield(t->temp))
-        len = read(fd, buffer, sizeof buffer);
-    (void)close(fd);
-    if (len == 0)
-        gn_merkle_builder_end(&builder, NULL, out);
-    return len == 0;
+    return gn_place_identify(out, AT_FDCWD, path, is_interrupted, t->temp) == GN_OK;
 }
 
 int gn_target_open(struct gn_target *t, bool *is_related)
@@ -67,10 +55,9 @@ int gn_target_open(struct gn_target *t, bool *is_related)
 
 static int stop_at_finished_file(const char *path, const struct stat *st, int type, struct FTW *walk)
 {
-    const size_t len = strlen(path), suffix_len = strlen(PART_SUFFIX);
     (void)st;
     (void)walk;
-    return type != FTW_D && (len < suffix_len || strcmp(path + len - suffix_len, PART_SUFFIX) != 0);
+    return type != FTW_D && !gn_path_is_part(path);
 }
 
 /* Returns true if the entry is at `path`. In a resumed transfer, it may also be missing or outdated. */
@@ -188,7 +175,6 @@ int gn_target_begin(struct gn_target *t)
 
 static bool make_executable(const struct gn_target *t, const char *path)
 {
-    struct stat st;
     const int folder = open_parent(t, path);
     if (folder < 0)
         return false;
@@ -196,9 +182,7 @@ static bool make_executable(const struct gn_target *t, const char *path)
     (void)close(folder);
     if (fd < 0)
         return false;
-    /* Everyone who may read the file may then run it. */
-    const bool done = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
-                      ((st.st_mode & S_IXUSR) || fchmod(fd, (st.st_mode & 0777U) | (st.st_mode & 0444U) >> 2U) == 0);
+    const bool done = gn_place_make_executable(fd);
     (void)close(fd);
     return done;
 }

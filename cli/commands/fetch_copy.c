@@ -17,6 +17,7 @@
 #include "cli/term/progress.h"
 #include "node/files/catalog.h"
 #include "node/files/selection.h"
+#include "node/files/target.h"
 #include "overlay/files/manifest_path.h"
 
 #define ATTEMPTS_MAX 3U
@@ -77,25 +78,13 @@ static int fail_target(struct copy *c, const char *path, enum gn_err err)
 
 /* ---- the targets ---- */
 
-/* Chooses the same target as the node does for a download to a path (node/files/transfer.c). */
 static int choose_target(struct copy *c)
 {
-    struct stat st;
-    size_t len = strlen(c->path);
-    const bool dot = len >= 2U && strcmp(c->path + len - 2U, "/.") == 0;
-    const bool inside =
-        dot || c->path[len - 1U] == '/' || (!c->folder && stat(c->path, &st) == 0 && S_ISDIR(st.st_mode));
-    for (len -= dot; len > 0 && c->path[len - 1U] == '/';)
-        len--;
-    if (c->link->name[0])
-        (void)snprintf(c->name, sizeof c->name, "%s", c->link->name);
-    else
-        (void)snprintf(c->name, sizeof c->name, "ghost-%.16s", c->root);
-    const char *name = !inside ? "" : c->link->file_name[0] ? c->link->file_name : c->name;
-    const bool hidden = c->folder && name[0] == '.'; /* A peer must not choose a name such as ~/.ssh. */
-    const int n = snprintf(c->target, sizeof c->target, "%.*s%s%s%s", (int)len, c->path, inside ? "/" : "",
-                           hidden ? "_" : "", name + hidden);
-    return n > 0 && (size_t)n < sizeof c->target ? GN_EXIT_DONE : fail_target(c, c->path, GN_E_LIMIT);
+    struct gn_file_link link = *c->link;
+    link.folder = c->folder;
+    gn_files_target_name(&link, NULL);
+    memcpy(c->name, link.name, sizeof c->name);
+    return gn_files_target_choose(c->target, &link, c->path) ? fail_target(c, c->path, GN_E_LIMIT) : GN_EXIT_DONE;
 }
 
 static void single_target(const struct copy *c, struct gn_save_target *out, uint64_t size)

@@ -12,48 +12,23 @@
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_place.h"
 
-static enum gn_err hash_rest(struct gn_merkle_builder *hash, int fd)
+static uint32_t flags_of(const struct gn_save_target *t)
 {
-    uint8_t buffer[4U * GN_MERKLE_LEAF];
-    enum gn_err err = GN_OK;
-    for (ssize_t n; !err && (n = read(fd, buffer, sizeof buffer)) != 0;) {
-        if (n > 0)
-            err = gn_merkle_builder_add(hash, buffer, (size_t)n);
-        else if (errno != EINTR)
-            err = gn_err_from_errno(errno);
-    }
-    return err;
-}
-
-static bool has_id(struct gn_merkle_builder *hash, const struct gn_id *expected)
-{
-    struct gn_id id;
-    gn_merkle_builder_end(hash, NULL, &id);
-    return gn_id_eq(&id, expected);
-}
-
-static bool has_content(int folder, const struct gn_save_target *t)
-{
-    struct gn_merkle_builder hash;
-    const int fd = openat(folder, gn_blob_folder_name(t->path), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (fd < 0)
-        return false;
-    gn_merkle_builder_init(&hash, NULL, NULL);
-    const bool same = hash_rest(&hash, fd) == GN_OK && has_id(&hash, &t->id);
-    (void)close(fd);
-    return same;
+    return (t->executable ? GN_BLOB_EXECUTABLE : 0U) | (t->is_private ? GN_BLOB_PRIVATE : 0U);
 }
 
 static enum gn_err check_in(bool *present, int folder, const struct gn_save_target *t)
 {
+    const char *name = gn_blob_folder_name(t->path);
     struct stat st;
-    if (fstatat(folder, gn_blob_folder_name(t->path), &st, t->folder ? 0 : AT_SYMLINK_NOFOLLOW) != 0)
+    if (fstatat(folder, name, &st, t->folder ? 0 : AT_SYMLINK_NOFOLLOW) != 0)
         return errno == ENOENT && faccessat(folder, ".", W_OK, 0) == 0 ? GN_OK : gn_err_from_errno(errno);
-    if (t->folder ? !S_ISDIR(st.st_mode)
-                  : S_ISDIR(st.st_mode) || gn_blob_folder_is_special(folder, gn_blob_folder_name(t->path)))
+    if (t->folder ? !S_ISDIR(st.st_mode) : !gn_place_is_replaceable(folder, name))
         return GN_E_INVALID;
-    *present = t->folder || ((t->size == UINT64_MAX || t->size == (uint64_t)st.st_size) && has_content(folder, t));
+    *present = t->folder || ((t->size == UINT64_MAX || t->size == (uint64_t)st.st_size) &&
+                             gn_place_has_content(folder, name, &t->id));
     return *present || t->overwrite ? GN_OK : GN_E_EXISTS;
 }
 
@@ -101,33 +76,31 @@ static void name_temporary(struct gn_save *s)
     const char *name = gn_blob_folder_name(s->target->path);
     gn_id_print(id, &s->target->id);
     gn_merkle_leaf_hash(&hash, (const uint8_t *)name, strnlen(name, GN_MERKLE_LEAF));
-    (void)snprintf(s->name, sizeof s->name, ".%.16s-%02x%02x%02x%02x%s%s.ghostnet-part", id, hash.b[0], hash.b[1],
+    (void)snprintf(s->name, sizeof s->name, ".%.16s-%02x%02x%02x%02x%s%s" GN_PATH_PART_SUFFIX, id, hash.b[0], hash.b[1],
                    hash.b[2], hash.b[3], s->target->is_private ? "p" : "", s->target->executable ? "x" : "");
 }
 
 enum gn_err gn_os_save_open(struct gn_save *s, const struct gn_save_target *target)
 {
-    const int flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
+    int fd = -1;
     *s = (struct gn_save){.target = target, .folder = -1, .fd = -1};
     gn_merkle_builder_init(&s->hash, NULL, NULL);
     name_temporary(s);
     enum gn_err err = gn_blob_folder_open(&s->folder, target->path, target->root_len, true);
     if (err)
         return err == GN_E_EXISTS ? GN_E_INVALID : err;
-    const mode_t mode = (target->executable ? 0777U : 0666U) & (target->is_private ? 0700U : 0777U);
-    int fd = openat(s->folder, s->name, flags | O_CREAT | O_EXCL, mode);
-    const bool created = fd >= 0;
-    if (!created && errno == EEXIST)
-        fd = openat(s->folder, s->name, flags);
+    err = gn_place_create(&fd, s->folder, s->name, flags_of(target));
+    if (err == GN_E_EXISTS && (fd = openat(s->folder, s->name, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)) < 0)
+        err = gn_err_from_errno(errno);
     if (fd < 0)
-        return gn_err_from_errno(errno);
-    err = lock_temporary(s, fd, created);
+        return err;
+    err = lock_temporary(s, fd, err == GN_OK);
     if (err) {
         (void)close(fd);
         return err;
     }
     s->fd = fd;
-    return hash_rest(&s->hash, fd);
+    return gn_place_hash(&s->hash, fd, NULL, NULL);
 }
 
 enum gn_err gn_os_save_write(struct gn_save *s, struct gn_slice bytes)
@@ -136,37 +109,26 @@ enum gn_err gn_os_save_write(struct gn_save *s, struct gn_slice bytes)
     return err ? err : gn_merkle_builder_add(&s->hash, bytes.data, bytes.len);
 }
 
-/* Renames the temporary file over the target, whose read and write permissions are kept. Returns an errno value. */
-static int replace_target(const struct gn_save *s, const char *name)
-{
-    struct stat old;
-    if (fstatat(s->folder, name, &old, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(old.st_mode)) {
-        const mode_t run = s->target->executable ? (old.st_mode & 0444U) >> 2U : 0U;
-        /* Errors are ignored, because some file systems have no permissions. */
-        (void)fchmod(s->fd, ((old.st_mode & 0666U) | run) & (s->target->is_private ? 0700U : 0777U));
-    }
-    /* A power cut must leave either the old or the new content. */
-    return fsync(s->fd) == 0 && renameat(s->folder, s->name, s->folder, name) == 0 ? 0 : errno;
-}
-
 enum gn_err gn_os_save_finish(struct gn_save *s)
 {
-    const char *name = gn_blob_folder_name(s->target->path);
-    const bool single = s->target->root_len == 0;
-    if (!has_id(&s->hash, &s->target->id))
-        return GN_E_CORRUPT;
-    int error = single && fsync(s->fd) != 0 ? errno : gn_blob_folder_rename(s->folder, s->name, s->folder, name);
-    if (error == EEXIST && s->target->overwrite)
-        error = replace_target(s, name);
-    if (error == EEXIST)
-        return has_content(s->folder, s->target) ? GN_OK : GN_E_EXISTS;
-    if (error)
-        return gn_err_from_errno(error);
-    const int fd = s->fd;
+    const struct gn_save_target *t = s->target;
+    struct gn_id id;
+    struct gn_place place = {.fd = s->fd,
+                             .part_folder = s->folder,
+                             .folder = s->folder,
+                             .part = s->name,
+                             .name = gn_blob_folder_name(t->path),
+                             .policy = t->overwrite ? GN_PLACE_REPLACE : GN_PLACE_REFUSE,
+                             .flags = flags_of(t),
+                             .id = &t->id};
+    /* A replacement is synced immediately, so that a power cut leaves either the old or the new content. */
+    place.defers_sync = t->root_len > 0 && faccessat(s->folder, place.name, F_OK, 0) != 0;
+    gn_merkle_builder_end(&s->hash, NULL, &id);
+    const enum gn_err err = gn_id_eq(&id, &t->id) ? gn_place_commit(&place) : GN_E_CORRUPT;
+    if (place.stage != GN_PLACE_RENAMED)
+        return err;
     s->fd = -1;
-    if (close(fd) != 0)
-        return gn_err_from_errno(errno);
-    return single ? gn_blob_folder_sync(s->folder) : GN_OK;
+    return close(place.fd) == 0 ? err : gn_err_from_errno(errno);
 }
 
 void gn_os_save_close(struct gn_save *s, bool resumable)

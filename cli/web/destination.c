@@ -13,23 +13,18 @@
 #include "base/utf8.h"
 #include "cli/commands/cmd.h"
 #include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_place.h"
 
 /* An upload leaves this many bytes free, or a twentieth of a smaller disk. */
 #define RESERVE_BYTES (UINT64_C(64) << 20U)
 #define RESERVE_INODES 16U
-#define PART_SUFFIX ".ghostnet-part"
 #define MARKED_NAME_MAX 224U /* This length leaves space for the mark and a number. */
 #define NUMBER_MAX 1000000U
-/* After this many taken numbers, a file continues with numbers of its own, so that equal names take linear time. */
-#define CONSECUTIVE_NUMBERS 1000U
 
 static bool is_in_data_folder(const char *path, const struct gn_cli *cli)
 {
     char folder[PATH_MAX];
-    if (!cli->data_dir[0] || !realpath(cli->data_dir, folder))
-        return false;
-    const size_t len = strlen(folder);
-    return strncmp(path, folder, len) == 0 && (path[len] == '/' || path[len] == '\0');
+    return cli->data_dir[0] && realpath(cli->data_dir, folder) && gn_path_below(folder, path);
 }
 
 /* The files are not deleted, because another command may still be writing them. */
@@ -42,9 +37,8 @@ static void report_other_parts(const struct gn_web_destination *d)
     if (!dir)
         return;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        const char *suffix = strrchr(e->d_name, '.');
         struct stat st;
-        if (e->d_name[0] == '.' && suffix && strcmp(suffix, PART_SUFFIX) == 0 &&
+        if (e->d_name[0] == '.' && gn_path_is_part(e->d_name) &&
             fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode)) {
             count++;
             bytes += (uint64_t)st.st_size;
@@ -55,7 +49,7 @@ static void report_other_parts(const struct gn_web_destination *d)
     gn_cli_sanitize(shown, sizeof shown, d->path);
     if (count > 0)
         gn_cli_warn("%s has %zu incomplete file%s (%s) from another transfer. Unless that transfer is still running, "
-                    "you can delete .*" PART_SUFFIX " there",
+                    "you can delete .*" GN_PATH_PART_SUFFIX " there",
                     shown, count, gn_cli_plural((double)count), size);
 }
 
@@ -98,14 +92,14 @@ enum gn_err gn_web_destination_check_space(const struct gn_web_destination *d, u
 void gn_web_destination_name_part(char out[GN_WEB_PART_NAME_MAX], const struct gn_web_destination *d, size_t upload,
                                   size_t file)
 {
-    (void)snprintf(out, GN_WEB_PART_NAME_MAX, ".%.12s-%zu-%zu" PART_SUFFIX, d->token, upload, file);
+    (void)snprintf(out, GN_WEB_PART_NAME_MAX, ".%.12s-%zu-%zu" GN_PATH_PART_SUFFIX, d->token, upload, file);
 }
 
 static enum gn_err create_numbered_folder(const struct gn_web_destination *d, char out[GN_WEB_NAME_MAX],
                                           const char *name)
 {
     for (uint32_t n = 1; n < NUMBER_MAX; n++) {
-        gn_web_name_number(out, name, n, true);
+        gn_path_number(out, name, n, true);
         if (mkdirat(d->fd, out, 0777) == 0)
             return GN_OK;
         if (errno != EEXIST)
@@ -135,36 +129,27 @@ enum gn_err gn_web_destination_finish_folder(const struct gn_web_destination *d,
     return err ? err : gn_blob_folder_sync(d->fd);
 }
 
-static enum gn_err rename_part(const struct gn_web_destination *d, struct gn_web_commit *c, int folder)
-{
-    char numbered[GN_WEB_NAME_MAX];
-    char *name = strrchr(c->target, '/') + 1;
-    int error = EEXIST;
-    for (uint32_t n = 1; error == EEXIST && n < NUMBER_MAX; n += n == CONSECUTIVE_NUMBERS ? c->ordinal + 1U : 1U) {
-        gn_web_name_number(numbered, name, n, false);
-        error = gn_blob_folder_rename(d->fd, c->part, folder, numbered);
-    }
-    if (error)
-        return gn_err_from_errno(error);
-    memcpy(name, numbered, strlen(numbered) + 1U);
-    return gn_blob_folder_sync(folder);
-}
-
 enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct gn_web_commit *c)
 {
     const struct timespec times[2] = {
         {.tv_nsec = UTIME_OMIT},
         {.tv_sec = (time_t)(c->modified_ms / 1000U), .tv_nsec = (long)(c->modified_ms % 1000U) * 1000000L}};
-    int folder = -1;
+    char *name = strrchr(c->target, '/') + 1;
+    struct gn_place place = {.fd = c->fd,
+                             .part_folder = d->fd,
+                             .part = c->part,
+                             .name = name,
+                             .policy = GN_PLACE_NUMBER,
+                             .ordinal = c->ordinal};
     if (c->modified_ms > 0)
         (void)futimens(c->fd, times); /* Some file systems cannot set the time, which does not damage the file. */
-    c->is_synced = fsync(c->fd) == 0;
-    if (!c->is_synced)
-        return gn_err_from_errno(errno);
-    enum gn_err err = gn_blob_folder_open(&folder, c->target, c->root_len, c->root_len > 0);
+    enum gn_err err = gn_blob_folder_open(&place.folder, c->target, c->root_len, c->root_len > 0);
     if (err)
         return err;
-    err = rename_part(d, c, folder);
-    (void)close(folder);
+    err = gn_place_commit(&place);
+    (void)close(place.folder);
+    c->is_damaged = place.stage == GN_PLACE_WRITTEN;
+    if (!err)
+        memcpy(name, place.numbered, strlen(place.numbered) + 1U);
     return err;
 }

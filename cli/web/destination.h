@@ -27,7 +27,7 @@ struct gn_web_commit {
     size_t root_len;                /* The length of the uploaded folder's path in `target`, or 0 for a single file. */
     uint64_t modified_ms;
     uint32_t ordinal; /* The file's index in its upload. */
-    bool is_synced;   /* Set by the commit. If this is false after an error, the part file may be damaged. */
+    bool is_damaged;  /* The commit could not sync the part file. */
 };
 
 /* Creates and opens the folder of the option --output, and reports the part files of other commands. `d->fd` is -1

@@ -13,6 +13,7 @@
 #include "base/units.h"
 #include "cli/web/page.h"
 #include "cli/web/site.h"
+#include "storage/blob/os_place.h"
 
 #define LISTS_MAX 2U /* Maximum number of lists that are being received, each of which is held in memory. */
 #define MESSAGE_MAX 256U
@@ -346,7 +347,7 @@ static void on_committed(struct gn_job *job)
     u->inbox->written_at = gn_os_clock_now();
     if (!u->err)
         finish_file(u);
-    else if (!u->commit.is_synced)
+    else if (u->commit.is_damaged)
         discard_part(u->inbox, u->batch, u->file);
     if (u->err) /* Responding may close the exchange, which must not free `u` yet. */
         fail_file(u->inbox, x, u->file, u->err);
@@ -456,9 +457,9 @@ static enum gn_err open_part(struct gn_web_upload *u)
     if (c->fd >= 0)
         (void)close(c->fd);
     discard_part(u->inbox, u->batch, u->file);
-    c->fd = openat(d->fd, c->part, flags | O_CREAT | O_EXCL, 0666);
-    u->file->has_part = c->fd >= 0;
-    return c->fd >= 0 ? GN_OK : gn_err_from_errno(errno);
+    const enum gn_err err = gn_place_create(&c->fd, d->fd, c->part, 0);
+    u->file->has_part = !err;
+    return err;
 }
 
 static void start_slice(struct gn_web_inbox *in, struct gn_exchange *x, struct gn_web_batch *b,

@@ -9,30 +9,8 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "base/utf8.h"
 
-#define EXTENSION_MAX 16U
 #define KEY_BYTES 16U
-
-const char *gn_web_name_extension(const char *name)
-{
-    const char *dot = strrchr(name, '.');
-    const size_t tar_len = strlen(".tar");
-    if (!dot || dot == name || strlen(dot) > EXTENSION_MAX)
-        return "";
-    return (size_t)(dot - name) > tar_len && strncasecmp(dot - tar_len, ".tar", tar_len) == 0 ? dot - tar_len : dot;
-}
-
-void gn_web_name_number(char out[GN_WEB_NAME_MAX], const char *name, uint32_t number, bool is_folder)
-{
-    char suffix[16] = "";
-    const char *extension = is_folder ? "" : gn_web_name_extension(name);
-    if (number > 1)
-        (void)snprintf(suffix, sizeof suffix, " (%u)", number);
-    const size_t stem_len = gn_utf8_cut((const uint8_t *)name, strlen(name) - strlen(extension),
-                                        GN_NAME_COMPONENT_MAX - strlen(suffix) - strlen(extension));
-    (void)snprintf(out, GN_WEB_NAME_MAX, "%.*s%s%s", (int)stem_len, name, suffix, extension);
-}
 
 /* Windows treats these names as devices, even with an extension. */
 static bool is_device_name(const char *name)
@@ -63,7 +41,7 @@ static void make_portable(char out[GN_WEB_NAME_MAX], struct gn_slice name, bool 
         len += is_forbidden ? 1U : char_len;
         at += char_len;
     }
-    gn_web_name_number(out, len == 1 || is_device_name(text + 1) ? text : text + 1, 1, is_folder);
+    gn_path_number(out, len == 1 || is_device_name(text + 1) ? text : text + 1, 1, is_folder);
     char *last = out + strlen(out) - 1;
     if (*last == '.' || *last == ' ')
         *last = '_';
@@ -93,13 +71,13 @@ static enum gn_err claim_name(struct gn_web_names *n, size_t at, const char *nam
     void *value = NULL;
     if (at + GN_WEB_NAME_MAX >= GN_WEB_PATH_MAX)
         return GN_E_LIMIT;
-    gn_web_name_number(n->converted + at, name, 1, is_folder);
+    gn_path_number(n->converted + at, name, 1, is_folder);
     hash_folded(plain_key, n);
     enum gn_err err = gn_map_add(&n->taken, &value, plain_key);
     while (err == GN_E_EXISTS) {
         n->is_numbered = true;
         uint32_t *repeats = gn_map_get(&n->taken, plain_key);
-        gn_web_name_number(n->converted + at, name, ++*repeats + 1U, is_folder);
+        gn_path_number(n->converted + at, name, ++*repeats + 1U, is_folder);
         hash_folded(key, n);
         err = gn_map_add(&n->taken, &value, key);
     }

@@ -5,17 +5,11 @@
 #include <locale.h>
 
 #include "base/map.h"
-#include "base/name.h"
+#include "base/path.h"
 
 #define GN_WEB_NAME_MAX (GN_NAME_COMPONENT_MAX + 1U)
 /* Buffer size for a converted path. Each of its 129 components may grow by a number. */
 #define GN_WEB_PATH_MAX 8192U
-
-/* Returns the end of `name` that gives the file's type, such as ".txt" or ".tar.gz", or an empty string. */
-const char *gn_web_name_extension(const char *name);
-/* Copies the valid UTF-8 `name`, and inserts " (NUMBER)" before its extension if `number` is above 1. A name that would
- * become too long is shortened before the extension. */
-void gn_web_name_number(char out[GN_WEB_NAME_MAX], const char *name, uint32_t number, bool is_folder);
 
 /* Converts the paths of an archive, so that every file can be unpacked on Windows and none replaces another. */
 struct gn_web_names {

@@ -32,11 +32,11 @@ static void sanitize_component(char out[GN_WEB_NAME_MAX], struct gn_slice raw)
     if (raw.len <= TAIL_BYTES)
         return;
     gn_name_sanitize(tail, gn_slice_of(raw.data + raw.len - TAIL_BYTES, TAIL_BYTES));
-    const char *extension = gn_web_name_extension(tail);
+    const char *extension = gn_path_extension(tail);
     if (strlen(out) < strlen(extension) || strcmp(out + strlen(out) - strlen(extension), extension) == 0)
         return;
     (void)snprintf(joined, sizeof joined, "%s%s", out, extension);
-    gn_web_name_number(out, joined, 1, false);
+    gn_path_number(out, joined, 1, false);
 }
 
 static enum gn_err decode_path(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice coded)
@@ -49,6 +49,8 @@ static enum gn_err decode_path(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice 
     for (struct gn_slice rest = gn_slice_of(raw, raw_len); rest.len > 0;) {
         char name[GN_NAME_COMPONENT_MAX + 1U];
         sanitize_component(name, split_at(&rest, '/'));
+        if (depth == 0 && rest.len > 0)
+            gn_path_unhide_folder(name);
         if (++depth > GN_WEB_SELECTION_DEPTH_MAX || len + strlen(name) >= GN_NAME_PATH_MAX)
             return GN_E_LIMIT;
         if (len > 0)

@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
+#include "base/path.h"
 #include "node/files/announce.h"
 #include "node/names/names.h"
 #include "overlay/files/discovery.h"
@@ -522,17 +523,11 @@ bool gn_files_item_is_private(struct gn_files_catalog *c, const struct gn_id *id
     return false;
 }
 
-static bool is_path_within(const char *path, const char *folder)
-{
-    const size_t len = strlen(folder);
-    return strncmp(path, folder, len) == 0 && (path[len] == '/' || path[len] == '\0');
-}
-
 const char *gn_files_catalog_find_restricted(struct gn_files_catalog *c, const char *path)
 {
     GN_LIST_FOR (n, &c->audiences) {
         const char *shared = gn_files_item_get(c, &GN_CONTAINER_OF(n, struct gn_files_audience, node)->share)->path;
-        if (shared && (is_path_within(shared, path) || is_path_within(path, shared)))
+        if (shared && (gn_path_below(shared, path) || gn_path_below(path, shared)))
             return shared;
     }
     return NULL;

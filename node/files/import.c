@@ -19,6 +19,8 @@
 #include "node/files/os_walk.h"
 #include "node/limits/limits.h"
 #include "overlay/files/manifest.h"
+#include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_place.h"
 
 struct gn_files_import {
     const struct gn_files_env *env;
@@ -1012,17 +1014,31 @@ static enum gn_err hash_upload(struct upload *u)
     return err;
 }
 
+static enum gn_err place_upload(const struct upload *u, const char *path)
+{
+    struct gn_place place = {.fd = u->fd,
+                             .part_folder = AT_FDCWD,
+                             .part = u->path,
+                             .name = gn_blob_folder_name(path),
+                             .policy = GN_PLACE_REPLACE,
+                             .flags = GN_BLOB_PRIVATE};
+    enum gn_err err = gn_blob_folder_open(&place.folder, path, 0, false);
+    if (err)
+        return err;
+    err = gn_place_commit(&place);
+    (void)close(place.folder);
+    return err;
+}
+
 static void run_commit_upload(struct gn_job *w)
 {
     struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
     char path[GN_BLOB_PATH_MAX + 1U];
-    u->err = fsync(u->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
-    if (!u->err)
-        u->err = hash_upload(u);
+    u->err = hash_upload(u);
     if (!u->err)
         u->err = gn_files_own_path(u->import->env, path, &u->entry.id);
-    if (!u->err && rename(u->path, path) != 0)
-        u->err = gn_err_from_errno(errno);
+    if (!u->err)
+        u->err = place_upload(u, path);
     if (u->err)
         return;
     u->path[0] = '\0';

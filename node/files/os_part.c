@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,17 +10,12 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
-#include "base/utf8.h"
 #include "overlay/files/manifest.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_sync.h"
 
 #define HASH_STEP (UINT64_C(64) * 1024U * 1024U)
 #define COMPARE_BYTES ((size_t)256 * 1024U)
-#define KEPT_NAME_MAX \
-    230U /* A name is truncated to this many bytes to leave space for the ".before-repair" suffix. \
-          */
-#define KEPT_FILES_MAX 999U
 
 /* Appends "/." to the path, because gn_blob_folder_open creates only the parent folders of its argument. */
 enum gn_err gn_os_part_mkdirs(const struct gn_blob_dir *dir, const char *path)
@@ -137,100 +131,24 @@ static enum gn_err make_folder(struct gn_os_part *g)
     return err;
 }
 
-/* Keeps the file at the target as NAME.before-repair, or with a number if that name is taken. A repair cannot tell
- * damage from an edit that preserved the file's size and time. */
-static enum gn_err keep_old_file(const struct gn_os_part *g, int folder)
-{
-    const char *name = gn_blob_folder_name(g->what.target);
-    const int len = (int)gn_utf8_cut((const uint8_t *)name, strlen(name), KEPT_NAME_MAX);
-    int error = EEXIST;
-    for (unsigned n = 1; error == EEXIST && n <= KEPT_FILES_MAX; n++) {
-        char kept[NAME_MAX + 1U];
-        if (n == 1)
-            (void)snprintf(kept, sizeof kept, "%.*s.before-repair", len, name);
-        else
-            (void)snprintf(kept, sizeof kept, "%.*s.before-repair-%u", len, name, n);
-        /* A hard link leaves no moment without a file at the target. Some file systems can only rename. */
-        error = linkat(folder, name, folder, kept, 0) == 0 ? 0 : gn_blob_folder_rename(folder, name, folder, kept);
-    }
-    if (error)
-        return error == ENOENT ? GN_OK : gn_err_from_errno(error);
-    return gn_blob_folder_sync(folder);
-}
-
-/* Gives the new file its final name, and replaces any file at the target. */
-static enum gn_err rename_to_target(const struct gn_os_part *g, int folder, const char *tmp)
-{
-    const enum gn_err err = g->repair && !(g->what.flags & GN_BLOB_OWN_FILE) ? keep_old_file(g, folder) : GN_OK;
-    if (err)
-        return err;
-    if (renameat(folder, tmp, folder, gn_blob_folder_name(g->what.target)) != 0)
-        return gn_err_from_errno(errno);
-    return g->quick ? GN_OK : gn_blob_folder_sync(folder);
-}
-
-/* Writes the path of a hidden temporary file in the same folder as the target. */
-static enum gn_err temporary_path(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_state *what)
-{
-    char id[GN_ID_TEXT_LEN + 1U];
-    const char *name = gn_blob_folder_name(what->target);
-    gn_id_print(id, &what->id);
-    int n =
-        snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s.%.16s.ghostnet-new", (int)(name - what->target), what->target, id);
-    return n < 0 || (size_t)n > GN_BLOB_PATH_MAX ? GN_E_LIMIT : GN_OK;
-}
-
 /* ---- existing files ---- */
-
-static int open_target(const struct gn_os_part *g, int folder)
-{
-    return openat(folder, gn_blob_folder_name(g->what.target),
-                  O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
-}
 
 static bool stat_target(const struct gn_os_part *g, int folder, struct stat *st)
 {
     return fstatat(folder, gn_blob_folder_name(g->what.target), st, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* Computes the content id of the file `fd`, and closes `fd`. */
-static enum gn_err identify_file(struct gn_id *id, int fd)
+static bool is_target_intact(const struct gn_os_part *g, int folder)
 {
-    struct gn_merkle_builder b;
-    uint8_t *buf = malloc(COMPARE_BYTES);
-    enum gn_err err = buf ? GN_OK : GN_E_NO_MEMORY;
-    if (!err && fd < 0)
-        err = gn_err_from_errno(errno);
-    gn_merkle_builder_init(&b, NULL, NULL);
-    while (!err) {
-        ssize_t n = read(fd, buf, COMPARE_BYTES);
-        if (n == 0)
-            break;
-        if (n > 0)
-            err = gn_merkle_builder_add(&b, buf, (size_t)n);
-        else if (errno != EINTR)
-            err = gn_err_from_errno(errno);
-    }
-    if (!err)
-        gn_merkle_builder_end(&b, NULL, id);
-    if (fd >= 0)
-        (void)close(fd);
-    free(buf);
-    return err;
-}
-
-/* Returns true if the file `fd` has the requested content. Closes `fd`. */
-static bool has_content(const struct gn_os_part *g, int fd)
-{
-    struct gn_id id;
-    return identify_file(&id, fd) == GN_OK && gn_id_eq(&id, &g->what.id);
+    return gn_place_has_content(folder, gn_blob_folder_name(g->what.target), &g->what.id);
 }
 
 static bool is_target_zero(const struct gn_os_part *g, int folder)
 {
     const uint64_t length = g->what.length;
     uint8_t *buf = malloc(COMPARE_BYTES);
-    int fd = open_target(g, folder);
+    int fd =
+        openat(folder, gn_blob_folder_name(g->what.target), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
     bool zero = buf && fd >= 0;
     for (uint64_t at = 0; zero && at < length; at += COMPARE_BYTES) {
         size_t n = (size_t)(length - at < COMPARE_BYTES ? length - at : COMPARE_BYTES);
@@ -248,7 +166,7 @@ static enum gn_err hash_target(struct gn_os_part *g, int folder)
 {
     struct gn_blob_hash *h = NULL;
     struct gn_id id;
-    enum gn_err err = identify_file(&id, open_target(g, folder));
+    enum gn_err err = gn_place_identify(&id, folder, gn_blob_folder_name(g->what.target), NULL, NULL);
     if (!err && !gn_id_eq(&id, &g->what.id))
         return GN_E_EXISTS;
     if (!err)
@@ -280,7 +198,7 @@ static enum gn_err check_target(struct gn_os_part *g, int folder)
      * interrupted. */
     if (g->resumed && strcmp(g->entry.path, g->what.target) == 0)
         return GN_OK;
-    return has_content(g, open_target(g, folder)) ? GN_OK : GN_E_EXISTS;
+    return is_target_intact(g, folder) ? GN_OK : GN_E_EXISTS;
 }
 
 /* Returns true if a resumed download finds an empty or all-zero file at the target. A power cut can leave such a
@@ -299,14 +217,14 @@ static void distrust_index(struct gn_os_part *g)
 {
     if (!g->copied || !g->resumed || !g->quick)
         return;
-    bool whole = has_content(g, open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
+    bool whole = gn_place_has_content(AT_FDCWD, g->entry.path, &g->what.id);
     bool here = strcmp(g->entry.path, g->what.target) == 0;
     if (whole && !here)
         return;
     g->copied = false; /* The index entry is ignored, so any file at the target is hashed again. */
-    if (here && !whole && gn_blob_entry_check(&g->entry) == GN_OK)
+    if (here && !whole && g->policy == GN_PLACE_REFUSE && gn_blob_entry_check(&g->entry) == GN_OK)
         /* The user has not modified the file since this download wrote it, so it may be replaced. */
-        g->overwrite = true;
+        g->policy = GN_PLACE_REPLACE;
 }
 
 /* Checks a small file after fsync has failed. The file may read correctly without being on the disk, or its lost
@@ -323,81 +241,88 @@ static enum gn_err distrust_target(struct gn_os_part *g, int folder)
     if (!S_ISREG(st.st_mode) || (uint64_t)st.st_size != g->what.length)
         return GN_OK;
     const bool unmodified = indexed && gn_blob_entry_check(&g->entry) == GN_OK;
-    if (!unmodified && !has_content(g, open_target(g, folder)) && !is_target_zero(g, folder))
+    if (!unmodified && !is_target_intact(g, folder) && !is_target_zero(g, folder))
         return indexed ? GN_OK : GN_E_EXISTS;
-    g->overwrite = true;
-    g->repair = false;
+    g->policy = GN_PLACE_REPLACE;
     return GN_E_NOT_FOUND;
 }
 
-/* Copies the local file g->entry.path to `to`. A small file of a folder is synced later, together with the others. */
-static enum gn_err copy_file(const struct gn_os_part *g, int folder, const char *to)
+/* Returns true if the file with wrong content was not modified after it was indexed, so the disk must have damaged
+ * it. */
+static bool is_damaged_target(const struct gn_os_part *g, const struct stat *st)
 {
-    const mode_t mode = g->what.flags & GN_BLOB_PRIVATE ? 0600 : 0666;
-    struct stat st;
-    enum gn_err err = g->quick ? gn_blob_sync_note(g->dir, folder) : GN_OK;
-    if (err)
-        return err;
-    int in = open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    if (in >= 0 && fstat(in, &st) == 0 && gn_blob_guard_check_read(g->dir, g->entry.path, &st)) {
-        (void)close(in);
-        return GN_E_CHANGED;
-    }
-    int out = in < 0 ? -1 : openat(folder, to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
-    err = out < 0 ? gn_err_from_errno(errno) : gn_blob_folder_copy(out, in, g->what.length);
-    if (!err && (g->what.flags & GN_BLOB_EXECUTABLE) && fstat(out, &st) == 0)
-        (void)fchmod(out, (st.st_mode & 0777U) | ((st.st_mode & 0444U) >> 2U));
-    if (!err && !g->quick && fsync(out) != 0)
-        err = gn_err_from_errno(errno);
-    if (in >= 0)
-        (void)close(in);
-    if (out >= 0 && close(out) != 0 && !err)
-        err = gn_err_from_errno(errno);
-    return err;
+    return S_ISREG(st->st_mode) && (uint64_t)st->st_size == g->what.length && st->st_mtime <= (time_t)g->known_at;
 }
 
-/* Gives the new file the permissions of the file that it replaces. A private file is restricted to its owner. */
-static void keep_mode(const struct gn_os_part *g, int folder, const char *tmp)
+/* Returns the policy for the file that is at the target now. Sets g->guarded if that file is in the data folder, and
+ * the settings name it. */
+static enum gn_place_policy choose_policy(struct gn_os_part *g, int folder)
+{
+    const char *name = gn_blob_folder_name(g->what.target);
+    struct stat st;
+    if (g->policy == GN_PLACE_REFUSE || !stat_target(g, folder, &st))
+        return GN_PLACE_REFUSE;
+    g->guarded = g->zone != GN_BLOB_ZONE_OUTSIDE && gn_blob_guard_is_in_use(g->dir, folder, name);
+    if (g->guarded || !gn_place_is_replaceable(folder, name) ||
+        (g->policy == GN_PLACE_KEEP_COPY && !is_damaged_target(g, &st)))
+        return GN_PLACE_REFUSE;
+    return is_user_target(g) ? g->policy : GN_PLACE_REPLACE;
+}
+
+/* Copies the local file g->entry.path to the empty file `out`. */
+static enum gn_err copy_file(const struct gn_os_part *g, int out)
 {
     struct stat st;
-    if (!stat_target(g, folder, &st) || !S_ISREG(st.st_mode))
-        return;
-    mode_t run = g->repair ? st.st_mode & 0111U : 0U;
-    if (g->what.flags & GN_BLOB_EXECUTABLE)
-        run = (st.st_mode & 0444U) >> 2U;
-    const mode_t allowed = g->what.flags & GN_BLOB_PRIVATE ? 0700U : 0777U;
-    /* Errors are ignored because some file systems have no permissions. */
-    (void)!fchmodat(folder, tmp, ((st.st_mode & 0666U) | run) & allowed, 0);
+    const int in = open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    if (in < 0)
+        return gn_err_from_errno(errno);
+    enum gn_err err = fstat(in, &st) == 0 ? gn_blob_guard_check_read(g->dir, g->entry.path, &st) : GN_E_IO;
+    if (!err)
+        err = gn_blob_folder_copy(out, in, g->what.length);
+    (void)close(in);
+    return err;
 }
 
 static enum gn_err copy_here(struct gn_os_part *g, int folder)
 {
-    char path[GN_BLOB_PATH_MAX + 1U];
+    char id[GN_ID_TEXT_LEN + 1U], part[GN_NAME_COMPONENT_MAX + 1U];
+    struct gn_place place = {.part_folder = folder,
+                             .folder = folder,
+                             .part = part,
+                             .name = gn_blob_folder_name(g->what.target),
+                             .flags = g->what.flags,
+                             .id = &g->what.id,
+                             .defers_sync = g->quick};
+    gn_id_print(id, &g->what.id);
+    (void)snprintf(part, sizeof part, ".%.16s" GN_PATH_PART_SUFFIX, id);
     enum gn_err err = gn_blob_entry_check(&g->entry);
+    if (!err && g->quick)
+        err = gn_blob_sync_note(g->dir, folder);
     if (!err)
-        err = temporary_path(path, &g->what);
+        err = gn_place_recreate(&place.fd, folder, part, place.flags);
     if (err)
         return err;
-    const char *tmp = gn_blob_folder_name(path);
-    err = copy_file(g, folder, tmp);
-    if (!err && !has_content(g, openat(folder, tmp, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)))
+    err = copy_file(g, place.fd);
+    if (!err && !gn_place_has_content(folder, part, place.id))
         err = GN_E_CHANGED; /* The local copy is damaged, or was modified meanwhile. */
-    if (!err) {
-        keep_mode(g, folder, tmp);
-        err = rename_to_target(g, folder, tmp);
-    }
+    place.policy = choose_policy(g, folder);
+    if (!err)
+        err = gn_place_commit(&place);
+    if (close(place.fd) != 0 && !err)
+        err = gn_err_from_errno(errno);
     if (err)
-        (void)unlinkat(folder, tmp, 0);
+        (void)unlinkat(folder, part, 0);
     return err;
 }
 
 /* ---- starting or resuming a download ---- */
 
-static enum gn_err recheck_part(struct gn_blob_part *p)
+/* A cancelled download is opened without verification, because its owner only closes or discards it. */
+static enum gn_err recheck_part(const struct gn_os_part *g, struct gn_blob_part *p)
 {
     bool done = false;
     enum gn_err err = GN_OK;
-    while (!err && !done)
+    while (!err && !done && !atomic_load(&g->is_cancelled))
         err = gn_blob_part_recheck(p, &done, HASH_STEP);
     return err;
 }
@@ -417,7 +342,7 @@ static enum gn_err resume_part(struct gn_os_part *g)
     if (!err)
         err = gn_blob_part_resume(&p, g->dir, &g->what.id);
     if (!err)
-        err = recheck_part(p);
+        err = recheck_part(g, p);
     if (err) {
         gn_blob_part_close(p);
         if (err == GN_E_CORRUPT)
@@ -428,43 +353,17 @@ static enum gn_err resume_part(struct gn_os_part *g)
     return GN_OK;
 }
 
-/* Returns true if the file with wrong content was not modified after it was indexed, so the disk must have damaged
- * it. */
-static bool is_damaged_target(const struct gn_os_part *g, const struct stat *st)
-{
-    return S_ISREG(st->st_mode) && (uint64_t)st->st_size == g->what.length && st->st_mtime <= (time_t)g->known_at;
-}
-
-/* Returns true if the existing target may be replaced. A folder, device, FIFO or socket is never replaced. */
-static bool may_replace(const struct gn_os_part *g, int folder)
-{
-    struct stat st;
-    if (!g->overwrite || !stat_target(g, folder, &st))
-        return g->overwrite;
-    return !S_ISDIR(st.st_mode) && !gn_blob_folder_is_special(folder, gn_blob_folder_name(g->what.target)) &&
-           (!g->repair || is_damaged_target(g, &st));
-}
-
-/* Returns true, and sets g->guarded, if the download would overwrite a file in the data folder that the settings name.
- */
-static bool refuses_overwrite(struct gn_os_part *g, int folder)
-{
-    g->guarded = g->overwrite && g->zone != GN_BLOB_ZONE_OUTSIDE &&
-                 gn_blob_guard_is_in_use(g->dir, folder, gn_blob_folder_name(g->what.target));
-    return g->guarded;
-}
-
 static enum gn_err begin_part(struct gn_os_part *g, int folder)
 {
     distrust_index(g);
     enum gn_err err = g->what.again ? distrust_target(g, folder) : check_target(g, folder);
-    if (err == GN_E_EXISTS && !g->overwrite)
-        g->overwrite = is_left_over(g, folder);
-    if (err == GN_E_EXISTS && refuses_overwrite(g, folder))
-        return GN_E_REFUSED;
-    if (err == GN_E_EXISTS && may_replace(g, folder))
+    if (err == GN_E_EXISTS && g->policy == GN_PLACE_REFUSE && is_left_over(g, folder))
+        g->policy = GN_PLACE_REPLACE;
+    if (err == GN_E_EXISTS && choose_policy(g, folder) != GN_PLACE_REFUSE)
         err = GN_E_NOT_FOUND;
-    if (err == GN_E_EXISTS && g->repair && !g->single)
+    if (g->guarded)
+        return GN_E_REFUSED;
+    if (err == GN_E_EXISTS && g->policy == GN_PLACE_KEEP_COPY && !g->single)
         /* A repair keeps a file that the user has modified, and continues with the folder's other files. */
         return GN_OK;
     if (err != GN_E_NOT_FOUND)
@@ -494,35 +393,6 @@ enum gn_err gn_os_part_open(struct gn_os_part *g)
 
 /* ---- moving the file to its target ---- */
 
-/* Replaces the existing file atomically, so that the target is never missing. */
-static enum gn_err replace_target(struct gn_os_part *g, int folder)
-{
-    char path[GN_BLOB_PATH_MAX + 1U];
-    enum gn_err err = temporary_path(path, &g->what);
-    if (err)
-        return err;
-    const char *tmp = gn_blob_folder_name(path);
-    (void)unlinkat(folder, tmp, 0); /* A crashed download may have left this temporary file. */
-    err = gn_blob_part_finish(g->part, &g->entry, path);
-    if (!err) {
-        keep_mode(g, folder, tmp);
-        err = rename_to_target(g, folder, tmp);
-    }
-    if (!err)
-        memcpy(g->entry.path, g->what.target, sizeof g->entry.path);
-    return err;
-}
-
-static enum gn_err finish_part(struct gn_os_part *g, int folder)
-{
-    if (g->what.again && may_replace(g, folder))
-        return replace_target(g, folder);
-    enum gn_err err = gn_blob_part_finish(g->part, &g->entry, NULL);
-    if (err == GN_E_EXISTS && refuses_overwrite(g, folder))
-        return GN_E_REFUSED;
-    return err == GN_E_EXISTS && may_replace(g, folder) ? replace_target(g, folder) : err;
-}
-
 static bool is_manifest(const struct gn_os_part *g)
 {
     const size_t len = (size_t)g->what.length;
@@ -548,7 +418,9 @@ enum gn_err gn_os_part_finish(struct gn_os_part *g)
     if (err)
         return err;
     gn_blob_part_lend_folder(g->part, folder);
-    err = finish_part(g, folder);
+    err = gn_blob_part_finish(g->part, &g->entry, choose_policy(g, folder));
+    if (err == GN_E_EXISTS && g->guarded)
+        err = GN_E_REFUSED;
     gn_blob_part_lend_folder(g->part, -1);
     leave_folder(g, folder);
     /* If a failed fsync has lost some data, return GN_E_CORRUPT so that the caller fetches that data again. This is

@@ -6,6 +6,8 @@
 #ifndef GN_NODE_FILES_OS_PART_H
 #define GN_NODE_FILES_OS_PART_H
 
+#include <stdatomic.h>
+
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob.h"
 #include "storage/blob/os_blob_folder.h"
@@ -15,11 +17,11 @@ struct gn_os_part {
     struct gn_blob_dir *dir;
     struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
     bool folder;               /* Only an empty folder is created at the target. */
-    bool overwrite;
-    /* If set together with `overwrite`, an existing file is replaced only if it has not been modified since
-     * known_at, and a backup of it is kept. */
-    bool repair;
-    gn_wall_s known_at; /* When the content was added to the index, or 0 if it is not indexed. */
+    /* A repair uses GN_PLACE_KEEP_COPY, because it cannot tell damage from an edit that preserved the file's size and
+     * time. It replaces only a file that has not been modified since known_at. */
+    enum gn_place_policy policy;
+    atomic_bool is_cancelled; /* Any thread may set this field to stop the verification of a resumed download. */
+    gn_wall_s known_at;       /* When the content was added to the index, or 0 if it is not indexed. */
     /* True if this is a small file within a folder. The caller syncs all such files to disk together at the end. */
     bool quick;
     bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */

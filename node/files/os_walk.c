@@ -11,12 +11,11 @@
 
 #include "base/array.h"
 #include "base/check.h"
-#include "base/name.h"
+#include "base/path.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/manifest_path.h"
 #include "overlay/folder/disk.h"
 
-#define PART_SUFFIX ".ghostnet-part"
 #define SHOWN_MAX 160U /* Maximum size of a path in a message. */
 
 /* A stack of the folders that have not been read yet, as paths relative to the root. */
@@ -108,12 +107,6 @@ static enum gn_err push_folder(const struct gn_walk *w, struct todo *t, const ch
     return GN_OK;
 }
 
-static bool is_part(const char *name)
-{
-    size_t len = strlen(name), suffix = strlen(PART_SUFFIX);
-    return len > suffix && strcmp(name + len - suffix, PART_SUFFIX) == 0;
-}
-
 static bool join_walk_path(char out[GN_BLOB_PATH_MAX + 1U], const char *a, const char *b)
 {
     int n = *a ? snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s/%s", a, b) : snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s", b);
@@ -155,7 +148,7 @@ static const char *why_left_out(struct gn_walk *w, const struct stat *st, const 
         return "not a regular file or folder";
     if (gn_blob_guard_is_secret(w->guard, st))
         return why_secret;
-    if (is_part(name))
+    if (gn_path_is_part(name))
         return "unfinished downloads are not shared";
     if (S_ISDIR(st->st_mode) && is_sync_state(full, name)) {
         w->is_synced = true;
@@ -250,19 +243,13 @@ static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
     return err;
 }
 
-static bool is_below(const char *path, const char *folder)
-{
-    size_t len = strlen(folder);
-    return strncmp(path, folder, len) == 0 && (path[len] == '/' || path[len] == '\0');
-}
-
 enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop)
 {
     char real[PATH_MAX], shown[SHOWN_MAX];
     struct stat st;
     if (!realpath(path, real) || stat(real, &st) != 0)
         return fail_walk(w, gn_err_from_errno(errno), path);
-    if (w->never && is_below(real, w->never)) {
+    if (w->never && gn_path_below(w->never, real)) {
         (void)snprintf(w->detail, sizeof w->detail,
                        "cannot share the data folder or a path inside it, because it holds the node's private keys");
         return GN_E_PERMISSION;

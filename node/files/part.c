@@ -111,8 +111,9 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
     g->disk = (struct gn_os_part){.dir = all->env->dir,
                                   .what = config->what,
                                   .folder = config->folder,
-                                  .overwrite = config->overwrite,
-                                  .repair = config->repair,
+                                  .policy = config->repair      ? GN_PLACE_KEEP_COPY
+                                            : config->overwrite ? GN_PLACE_REPLACE
+                                                                : GN_PLACE_REFUSE,
                                   .single = config->single,
                                   .maybe_file = config->maybe_file,
                                   .quick = config->quick,
@@ -594,6 +595,7 @@ void gn_files_part_end(struct gn_files_part *g, bool discard)
     g->all->waiting -= g->state == GN_FILES_PART_WAITING;
     g->state = GN_FILES_PART_ENDED;
     g->discard = discard;
+    atomic_store(&g->disk.is_cancelled, true);
     g->want_finish = false;
     free_if_idle(g);
 }

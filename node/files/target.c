@@ -1,7 +1,10 @@
 /* node/files/target.c - chooses the name and the path of a download. */
 #include "node/files/target.h"
 
-#include "base/name.h"
+#include <stdio.h>
+#include <string.h>
+
+#include "base/path.h"
 #include "node/files/os_part.h"
 
 /* Returns true for "DIR/" and "DIR/.", which mean that the content is placed inside DIR under its own name. */
@@ -25,23 +28,18 @@ void gn_files_target_name(struct gn_file_link *link, const char *path)
     (void)snprintf(link->name, sizeof link->name, "ghost-%.16s", id);
 }
 
-enum gn_err gn_files_target_choose(char **out, const struct gn_files_env *env, struct gn_file_link *link,
-                                   const char *path)
+enum gn_err gn_files_target_choose(char out[GN_BLOB_PATH_MAX + 1U], struct gn_file_link *link, const char *path)
 {
-    char target[GN_BLOB_PATH_MAX + 1U];
     size_t len = strlen(path);
     bool inside = is_for_inside(path) || (!link->folder && gn_os_part_is_folder(path));
     if (len >= 2U && strcmp(path + len - 2U, "/.") == 0)
         len--;
-    while (len > 1U && path[len - 1U] == '/')
+    while (len > 0 && path[len - 1U] == '/')
         len--;
     char *name = link->file_name[0] ? link->file_name : link->name;
-    if (inside && link->folder && name[0] == '.')
-        name[0] = '_';
-    int n = inside ? snprintf(target, sizeof target, "%.*s/%s", (int)len, path, name)
-                   : snprintf(target, sizeof target, "%.*s", (int)len, path);
-    if (n < 0 || (size_t)n >= sizeof target || target[0] != '/')
-        return GN_E_INVALID;
-    *out = gn_files_text(env, target);
-    return *out ? GN_OK : GN_E_NO_MEMORY;
+    if (inside && link->folder)
+        gn_path_unhide_folder(name);
+    const int n =
+        snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s%s%s", (int)len, path, inside ? "/" : "", inside ? name : "");
+    return n < 0 || (size_t)n > GN_BLOB_PATH_MAX || out[0] != '/' ? GN_E_INVALID : GN_OK;
 }

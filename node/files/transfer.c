@@ -506,7 +506,12 @@ static void fill_files(struct gn_files_transfer *t)
 
 static enum gn_err choose_target(struct gn_files_transfer *t)
 {
-    return t->path ? gn_files_target_choose(&t->target, t->shared->env, &t->link, t->path) : GN_OK;
+    char target[GN_BLOB_PATH_MAX + 1U];
+    const enum gn_err err = t->path ? gn_files_target_choose(target, &t->link, t->path) : GN_OK;
+    if (err || !t->path)
+        return err;
+    t->target = gn_files_text(t->shared->env, target);
+    return t->target ? GN_OK : GN_E_NO_MEMORY;
 }
 
 /* Returns GN_E_UNSUPPORTED for a partial transfer, which needs a folder. */

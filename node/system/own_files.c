@@ -8,6 +8,7 @@
 
 #include "base/alloc.h"
 #include "base/os_file.h"
+#include "base/path.h"
 #include "node/config/service_spec.h"
 #include "node/system/layout.h"
 #include "node/system/os_datadir.h"
@@ -205,9 +206,7 @@ struct secret_search {
 static enum gn_err match_secret(void *data, const char *path)
 {
     const struct secret_search *s = data;
-    const size_t len = strlen(s->folder);
-    return realpath(path, s->found) && strncmp(s->found, s->folder, len) == 0 && s->found[len] == '/' ? GN_E_EXISTS
-                                                                                                      : GN_OK;
+    return realpath(path, s->found) && gn_path_below(s->folder, s->found) ? GN_E_EXISTS : GN_OK;
 }
 
 bool gn_own_files_find_secret(char out[PATH_MAX], const char *data_folder, const char *folder)

@@ -416,7 +416,7 @@ enum gn_err gn_blob_part_checkpoint(struct gn_blob_part *p)
     return e;
 }
 
-/* ---- Rechecking leaves after a crash ---- */
+/* ---- Verifying the leaves of a resumed download ---- */
 
 static enum gn_err recheck_leaf(struct gn_blob_part *p, uint8_t *buf, const struct gn_merkle_hash *hash, uint64_t leaf)
 {
@@ -424,10 +424,12 @@ static enum gn_err recheck_leaf(struct gn_blob_part *p, uint8_t *buf, const stru
     enum gn_err e = gn_blob_tree_pread(p->fd, buf, len, leaf * GN_MERKLE_LEAF);
     if (e == GN_OK && gn_merkle_verify_leaf(hash, p->what.length, leaf, buf, len) == GN_OK)
         (void)blob_part_mark(p, leaf);
+    else
+        blob_part_unmark(p, leaf);
     return e == GN_E_IO ? GN_OK : e; /* An unreadable leaf stays missing and is downloaded again. */
 }
 
-/* Verifies up to RECHECK_HASHES leaves that may have been written after the last checkpoint, and adds the number of
+/* Verifies up to RECHECK_HASHES leaves that may have been written, and adds the number of
  * bytes read to `*bytes`. */
 static enum gn_err recheck_some(struct gn_blob_part *p, uint8_t *buf, uint64_t *bytes)
 {
@@ -437,7 +439,7 @@ static enum gn_err recheck_some(struct gn_blob_part *p, uint8_t *buf, uint64_t *
     enum gn_err e = gn_blob_tree_read(&p->tree, first, hashes, n);
     *bytes += n * sizeof hashes[0];
     for (size_t i = 0; e == GN_OK && i < n; i++) {
-        if (gn_blob_part_have(p, first + i) || gn_merkle_hash_is_zero(&hashes[i]))
+        if (!gn_blob_part_have(p, first + i) && gn_merkle_hash_is_zero(&hashes[i]))
             continue;
         e = recheck_leaf(p, buf, &hashes[i], first + i);
         *bytes += GN_MERKLE_LEAF;
@@ -467,8 +469,6 @@ enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t by
 }
 
 /* ---- Finishing a download ---- */
-
-#define COMPARE_BYTES ((size_t)64 * 1024U)
 
 /* ---- Completing the tree ---- */
 
@@ -563,12 +563,11 @@ static enum gn_err check_for_truncation(struct gn_blob_part *p)
 static enum gn_err replace_with_copy(struct gn_blob_part *p)
 {
     const char *name = gn_blob_folder_name(p->path);
-    (void)unlinkat(p->folder, name, 0);
-    int fd = openat(p->folder, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY,
-                    p->what.flags & GN_BLOB_PRIVATE ? 0600 : 0666);
-    if (fd < 0)
-        return gn_err_from_errno(errno);
-    enum gn_err e = gn_blob_folder_copy(fd, p->fd, p->what.length);
+    int fd = -1;
+    enum gn_err e = gn_place_recreate(&fd, p->folder, name, p->what.flags);
+    if (e != GN_OK)
+        return e;
+    e = gn_blob_folder_copy(fd, p->fd, p->what.length);
     /* dup3 swaps the descriptor atomically, because other threads may be reading from it. */
     if (e == GN_OK && dup3(fd, p->fd, O_CLOEXEC) < 0)
         e = gn_err_from_errno(errno);
@@ -595,72 +594,25 @@ static enum gn_err check_name(struct gn_blob_part *p)
 
 /* ---- Moving the file to its target ---- */
 
-/* Returns true if the file `name` in `folder` has the same contents as the downloaded data. */
-static bool is_identical(struct gn_blob_part *p, int folder, const char *name)
+static enum gn_err place_part(struct gn_blob_part *p, enum gn_place_policy policy)
 {
-    struct stat st;
-    bool same = false;
-    uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 2, COMPARE_BYTES);
-    int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY | O_NONBLOCK);
-    if (!buf || fd < 0 || fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || (uint64_t)st.st_size != p->what.length)
-        goto out;
-    same = true;
-    for (uint64_t at = 0; same && at < p->what.length; at += COMPARE_BYTES) {
-        uint64_t left = p->what.length - at;
-        size_t n = (size_t)(left < COMPARE_BYTES ? left : COMPARE_BYTES);
-        same = gn_blob_tree_pread(fd, buf, n, at) == GN_OK &&
-               gn_blob_tree_pread(p->fd, buf + COMPARE_BYTES, n, at) == GN_OK &&
-               memcmp(buf, buf + COMPARE_BYTES, n) == 0;
-    }
-out:
-    if (fd >= 0)
-        (void)close(fd);
-    gn_alloc_free(p->dir->alloc, buf);
-    return same;
-}
-
-static enum gn_err sync_data(struct gn_blob_part *p)
-{
-    struct stat st;
-    /* Add execute permission wherever the umask allowed read permission. Errors are ignored, because some file
-     * systems have no modes. */
-    if ((p->what.flags & GN_BLOB_EXECUTABLE) && !p->placed && fstat(p->fd, &st) == 0)
-        (void)fchmod(p->fd, (st.st_mode & 0777U) | ((st.st_mode & 0444U) >> 2U));
-    if (p->quick)
-        return GN_OK;
-    enum gn_err e = fsync(p->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
-    if (e == GN_OK)
-        e = gn_blob_tree_sync(&p->tree);
-    if (e != GN_OK)
-        discard_unsynced(p, e);
-    return e;
-}
-
-static enum gn_err place_part(struct gn_blob_part *p, const char *target)
-{
-    int to = -1;
-    if (p->placed)
-        /* An earlier attempt renamed the file, but its sync may have failed. */
+    struct gn_place place = {.fd = p->fd,
+                             .part_folder = p->folder,
+                             .folder = p->folder,
+                             .part = gn_blob_folder_name(p->path),
+                             .name = gn_blob_folder_name(p->what.target),
+                             .policy = policy,
+                             .flags = p->what.flags,
+                             .id = &p->what.id,
+                             .defers_sync = p->quick};
+    if (p->placed) /* An earlier attempt renamed the file, but the sync of the folder may have failed. */
         return p->quick ? GN_OK : gn_blob_folder_sync(p->folder);
-    enum gn_err e = p->lent_folder < 0 ? gn_blob_folder_open(&to, target, p->what.root_len, false) : GN_OK;
-    to = p->lent_folder < 0 ? to : p->lent_folder;
-    if (e != GN_OK)
-        return e;
-    const char *name = gn_blob_folder_name(target);
-    int rc = gn_blob_folder_rename(p->folder, gn_blob_folder_name(p->path), to, name);
-    if (rc == EEXIST && is_identical(p, to, name)) {
-        (void)unlinkat(p->folder, gn_blob_folder_name(p->path), 0);
-        rc = 0;
-    }
-    if (rc != 0) {
-        e = rc == EXDEV ? GN_E_INVALID : gn_err_from_errno(rc);
-    } else {
-        memmove(p->what.target, target, strlen(target) + 1U);
-        p->placed = true;
-        e = p->quick ? GN_OK : gn_blob_folder_sync(to);
-    }
-    close_part_folder(p);
-    p->folder = to;
+    enum gn_err e = p->quick ? GN_OK : gn_blob_tree_sync(&p->tree);
+    if (e == GN_OK)
+        e = gn_place_commit(&place);
+    if (place.stage == GN_PLACE_WRITTEN)
+        discard_unsynced(p, e);
+    p->placed = place.stage == GN_PLACE_RENAMED;
     return e;
 }
 
@@ -701,23 +653,6 @@ static enum gn_err fill_entry(struct gn_blob_part *p, struct gn_blob_entry *entr
     return GN_OK;
 }
 
-/* Converts the errno value from creating a file. FUSE file systems may report a name that FAT forbids as ENOENT, so
- * ENOENT in an existing folder becomes GN_E_INVALID. */
-static enum gn_err explain_create_error(int folder, int error)
-{
-    struct stat st;
-    const bool there = fstat(folder, &st) == 0 && st.st_nlink > 0;
-    return error == ENOENT && there ? GN_E_INVALID : gn_err_from_errno(error);
-}
-
-static enum gn_err open_new_part(struct gn_blob_part *p)
-{
-    p->fd =
-        openat(p->folder, gn_blob_folder_name(p->path), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW | O_NOCTTY,
-               p->what.flags & GN_BLOB_PRIVATE ? 0600 : 0666);
-    return p->fd < 0 ? explain_create_error(p->folder, errno) : GN_OK;
-}
-
 /* Creates the temporary file of a small download from the buffer p->small, with a single write. */
 static enum gn_err write_small_file(struct gn_blob_part *p)
 {
@@ -725,7 +660,7 @@ static enum gn_err write_small_file(struct gn_blob_part *p)
         return GN_OK; /* An earlier attempt has already written the file. */
     enum gn_err e = gn_blob_sync_note(p->dir, p->folder);
     if (e == GN_OK)
-        e = open_new_part(p);
+        e = gn_place_recreate(&p->fd, p->folder, gn_blob_folder_name(p->path), p->what.flags);
     if (e == GN_OK && p->what.length > 0)
         e = gn_os_io_write_at(p->fd, p->small, (size_t)p->what.length, 0);
     if (e == GN_OK || p->fd < 0)
@@ -736,20 +671,13 @@ static enum gn_err write_small_file(struct gn_blob_part *p)
     return e;
 }
 
-/* Syncs the completely downloaded temporary file, renames it to `target` and fills `entry`. */
-static enum gn_err place_data(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
-{
-    enum gn_err e = sync_data(p);
-    if (e == GN_OK)
-        e = place_part(p, target);
-    return e == GN_OK ? fill_entry(p, entry) : e;
-}
-
-static enum gn_err finish_small_file(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
+static enum gn_err finish_small_file(struct gn_blob_part *p, struct gn_blob_entry *entry, enum gn_place_policy policy)
 {
     enum gn_err e = write_small_file(p);
     if (e == GN_OK)
-        e = place_data(p, entry, target);
+        e = place_part(p, policy);
+    if (e == GN_OK)
+        e = fill_entry(p, entry);
     if (e != GN_OK)
         return e;
     (void)close(p->fd); /* Close on this worker thread, so that a slow close does not block the event loop. */
@@ -757,7 +685,7 @@ static enum gn_err finish_small_file(struct gn_blob_part *p, struct gn_blob_entr
     return GN_OK;
 }
 
-static enum gn_err finish_in_folder(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
+static enum gn_err finish_in_folder(struct gn_blob_part *p, struct gn_blob_entry *entry, enum gn_place_policy policy)
 {
     enum gn_err e = complete_tree(p);
     if (e == GN_OK && !p->placed)
@@ -765,7 +693,9 @@ static enum gn_err finish_in_folder(struct gn_blob_part *p, struct gn_blob_entry
     if (e == GN_OK)
         e = check_name(p);
     if (e == GN_OK)
-        e = place_data(p, entry, target);
+        e = place_part(p, policy);
+    if (e == GN_OK)
+        e = fill_entry(p, entry);
     if (e == GN_OK)
         e = place_tree(p);
     if (e != GN_OK)
@@ -774,24 +704,19 @@ static enum gn_err finish_in_folder(struct gn_blob_part *p, struct gn_blob_entry
     return p->quick || fsync(p->dir->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
 }
 
-enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target)
+enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *entry, enum gn_place_policy policy)
 {
     memset(entry, 0, sizeof *entry);
-    if (!target || p->placed)
-        target = p->what.target;
-    size_t len = strlen(target);
-    if (len == 0 || len > GN_BLOB_PATH_MAX || target[0] != '/' || target[len - 1U] == '/')
-        return GN_E_INVALID;
+    GN_CHECK(policy != GN_PLACE_NUMBER);
     if (!gn_blob_part_complete(p))
         return GN_E_AGAIN;
     enum gn_err e = open_part_folder(p);
     if (e == GN_OK)
-        e = p->small ? finish_small_file(p, entry, target) : finish_in_folder(p, entry, target);
+        e = p->small ? finish_small_file(p, entry, policy) : finish_in_folder(p, entry, policy);
     close_part_folder(p);
     return e;
 }
 
-#define PART_SUFFIX ".ghostnet-part"
 /* Maximum number of bytes of the target's name that are used in the name of the temporary download file. */
 #define NAME_KEPT 180U
 #define ID_KEPT 8 /* Number of characters of the content id in the name of the temporary download file. */
@@ -809,7 +734,7 @@ static enum gn_err blob_part_path(char out[GN_BLOB_PATH_MAX + 1U], const struct 
         return GN_E_LIMIT; /* The target's name is too long. Fail now, because the final rename would fail. */
     gn_id_print(id, &what->id);
     size_t name_len = gn_utf8_cut((const uint8_t *)slash + 1, strlen(slash + 1), NAME_KEPT);
-    int n = snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s/.%.*s.%.*s" PART_SUFFIX, (int)(slash - what->target),
+    int n = snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s/.%.*s.%.*s" GN_PATH_PART_SUFFIX, (int)(slash - what->target),
                      what->target, (int)name_len, slash + 1, ID_KEPT, id);
     return n < 0 || (size_t)n > GN_BLOB_PATH_MAX ? GN_E_LIMIT : GN_OK;
 }
@@ -1027,7 +952,7 @@ static enum gn_err make_data(struct gn_blob_part *p)
         e = gn_blob_sync_note(p->dir, p->folder);
     if (e != GN_OK)
         return e;
-    e = open_new_part(p);
+    e = gn_place_recreate(&p->fd, p->folder, gn_blob_folder_name(p->path), p->what.flags);
     if (e != GN_OK)
         return e;
     e = account_tmpfs_space(p);

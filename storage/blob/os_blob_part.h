@@ -3,10 +3,9 @@
  * The data is written to the part file `.<name>.<start of id>.ghostnet-part` in the target's folder, so that
  * finishing is a rename. The Merkle tree and the state file are in the blob folder, which the download borrows.
  *
- * A leaf's bit in the state file is written only after the leaf's data has been synced, so marked leaves are trusted
- * after a crash. Hashes are stored before their data, so gn_blob_part_recheck can find and verify the leaves that
- * were written after the last checkpoint. Verified data is therefore not downloaded twice, and unsynced data is not
- * trusted after a power cut.
+ * A leaf's bit in the state file is written only after the leaf's data has been synced. Hashes are stored before their
+ * data, so gn_blob_part_recheck can verify every leaf in the part file, including those that were written after the
+ * last checkpoint. Intact data is therefore not downloaded twice, and changed data is never kept.
  *
  * Several threads may call _accept and _write concurrently for different ranges. Any thread may call _have,
  * _missing, _bytes, _read and _prove at any time, and one thread may call _checkpoint at any time. All other
@@ -25,6 +24,7 @@
 #include "storage/blob/blob_state.h"
 #include "storage/blob/merkle.h"
 #include "storage/blob/os_blob.h"
+#include "storage/blob/os_place.h"
 
 struct gn_blob_part;
 
@@ -49,7 +49,7 @@ GN_MUST_CHECK enum gn_err gn_blob_part_find(struct gn_blob_state *out, struct gn
  * Returns GN_E_AGAIN and changes nothing if the target's disk appears to be unmounted. Returns GN_E_CORRUPT if the
  * state is damaged, in which case the download should be discarded. */
 GN_MUST_CHECK enum gn_err gn_blob_part_resume(struct gn_blob_part **out, struct gn_blob_dir *d, const struct gn_id *id);
-/* Verifies about `bytes_max` bytes of the leaves that were written after the last checkpoint, and sets `*done` when
+/* Verifies about `bytes_max` bytes of the leaves that earlier attempts have written, and sets `*done` when
  * none is left. Call this on a worker thread. Returns GN_E_NOT_FOUND and discards the download if the temporary data
  * file is missing and the file at the target has different content. */
 GN_MUST_CHECK enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t bytes_max);
@@ -104,19 +104,20 @@ GN_MUST_CHECK enum gn_err gn_blob_part_prove(struct gn_blob_part *p, struct gn_m
                                              struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX], size_t *uncles_len,
                                              uint64_t first, uint64_t count);
 
-/* Completes a download and fills `entry`. Verifies the root, syncs the data, renames the part file to `target` and
- * deletes the state file. A NULL `target` selects the path in the state. An identical file at the target is accepted
- * as the result. This function is slow, so call it on a worker thread.
+/* Completes a download and fills `entry`. Verifies the root, moves the part file to the target with gn_place_commit,
+ * and deletes the state file. `policy` must not be GN_PLACE_NUMBER. This function is slow, so call it on a worker
+ * thread.
  *
  * Errors:
  *   GN_E_AGAIN      Some leaves are still missing.
- *   GN_E_EXISTS     A different file is at the target. Retry with another target in the same folder.
+ *   GN_E_EXISTS     A different file is at the target, and must not be replaced.
  *   GN_E_CORRUPT    Hashes were lost or the part file was truncated. The affected leaves are missing again.
  *   GN_E_NOT_FOUND  The target's disk is no longer mounted. The download is kept.
  *   GN_E_REFUSED    A symbolic link leads out of the download's root folder.
  *   GN_E_IO, GN_E_NO_SPACE: If a sync failed, the leaves written since the last good sync are missing again.
  */
-GN_MUST_CHECK enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *entry, const char *target);
+GN_MUST_CHECK enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *entry,
+                                              enum gn_place_policy policy);
 /* Supplies an open descriptor of the target's folder, so that gn_blob_part_finish need not open it. The descriptor
  * is borrowed. Pass -1 to withdraw it. */
 void gn_blob_part_lend_folder(struct gn_blob_part *p, int folder);

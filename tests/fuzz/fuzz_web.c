@@ -16,8 +16,10 @@ static void check_selection(struct gn_slice input)
     const bool is_valid = gn_web_selection_decode(&s, &why, input) == GN_OK;
     for (size_t i = 0; is_valid && i < s.len; i++)
         GN_CHECK(gn_name_path_ok(gn_slice_str(s.files[i].path)) && s.files[i].root < s.roots_len);
-    for (size_t i = 0; is_valid && i < s.roots_len; i++)
+    for (size_t i = 0; is_valid && i < s.roots_len; i++) {
+        GN_CHECK(!s.roots[i].is_folder || s.files[s.roots[i].first].path[0] != '.');
         total += s.roots[i].size;
+    }
     GN_CHECK(is_valid ? total == s.total : why != NULL);
     gn_web_selection_fini(&s);
 }

@@ -39,7 +39,7 @@ static void assert_arrives(struct world *w, struct gn_blob_part *p)
     static struct gn_blob_entry entry;
     gn_loop_disk_leave(&disk, SIZE_MAX);
     complete(p, &w->src);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     assert_true(gn_loop_disk_remount(&disk));
     assert_file(w->what.target, &w->src);
@@ -61,9 +61,9 @@ static void the_last_sync_is_not_tried_until_it_succeeds(void **state)
     static struct gn_blob_entry entry;
     need_disk(w);
     struct gn_blob_part *p = lose_most(w);
-    enum gn_err e = gn_blob_part_finish(p, &entry, NULL);
+    enum gn_err e = gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE);
     assert_true(e == GN_E_IO || e == GN_E_NO_SPACE);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_AGAIN);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_AGAIN);
     assert_int_equal(gn_blob_part_leaves_done(p), 100);
     assert_arrives(w, p);
 }

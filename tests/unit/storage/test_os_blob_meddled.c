@@ -25,7 +25,7 @@ static void assert_arrives(struct world *w, struct gn_blob_part *p)
     enum gn_err e = GN_E_AGAIN;
     for (unsigned i = 0; i < 3 && (e == GN_E_AGAIN || e == GN_E_CORRUPT); i++) {
         complete(p, &w->src);
-        e = gn_blob_part_finish(p, &entry, NULL);
+        e = gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE);
     }
     assert_int_equal(e, GN_OK);
     gn_blob_part_close(p);
@@ -72,6 +72,23 @@ static void a_file_that_got_longer_arrives_in_its_length(void **state)
     assert_arrives(w, p);
 }
 
+static void a_resumed_download_drops_a_leaf_that_changed_after_its_checkpoint(void **state)
+{
+    struct world *w = *state;
+    struct gn_blob_part *p = begin_half(w);
+    assert_int_equal(accept(p, &w->src, 0, 512), GN_OK);
+    const uint64_t written = gn_blob_part_leaves_done(p);
+    assert_int_equal(gn_blob_part_checkpoint(p), GN_OK);
+    gn_blob_part_close(p);
+    const int fd = open(part, O_WRONLY | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, "changed", 7, GN_MERKLE_LEAF), 7);
+    (void)close(fd);
+    assert_int_equal(gn_blob_part_resume(&p, w->blobs, &w->src.id), GN_OK);
+    recheck(p);
+    assert_int_equal(gn_blob_part_leaves_done(p), written - 1U);
+    assert_arrives(w, p);
+}
+
 static void a_removed_part_file_arrives(void **state)
 {
     struct world *w = *state;
@@ -100,10 +117,10 @@ static void a_download_whose_disk_has_gone_is_not_copied_below_it(void **state)
     complete(p, &w->src);
     assert_int_equal(rename(disk, temp_dir_join(&w->dir, away, "away")), 0);
     assert_int_equal(mkdir(disk, 0700), 0); /* where it was mounted */
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_NOT_FOUND);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_NOT_FOUND);
     assert_int_equal(rmdir(disk), 0); /* nothing is in it */
     assert_int_equal(rename(away, disk), 0);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     assert_file(w->what.target, &w->src);
 }
@@ -117,6 +134,7 @@ int main(void)
         TEST(a_file_that_is_cut_at_the_end_of_its_download_arrives),
         TEST(a_file_that_was_cut_and_is_long_again_arrives),
         TEST(a_file_that_got_longer_arrives_in_its_length),
+        TEST(a_resumed_download_drops_a_leaf_that_changed_after_its_checkpoint),
         TEST(a_removed_part_file_arrives),
         TEST(another_file_in_its_place_is_not_taken_for_it),
         TEST(a_download_whose_disk_has_gone_is_not_copied_below_it),

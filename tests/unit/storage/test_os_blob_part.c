@@ -18,11 +18,11 @@ static void a_complete_download_becomes_the_file_and_is_served(void **state)
     w->what.flags = GN_BLOB_EXECUTABLE;
     struct gn_blob_part *p = begin(w);
     assert_true(gn_blob_part_leaves(p) == LEAVES && gn_blob_part_leaves_done(p) == 0 && gn_blob_part_bytes(p) == 0);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_AGAIN);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_AGAIN);
     complete(p, &w->src);
     assert_true(gn_blob_part_leaves_done(p) == LEAVES && gn_blob_part_bytes(p) == LENGTH);
     assert_int_equal(access(w->what.target, F_OK), -1); /* half a file is never seen under its name */
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     assert_file(w->what.target, &w->src);
     assert_int_equal(stat(w->what.target, &st), 0);
@@ -55,7 +55,7 @@ static void an_empty_file_is_complete_at_once(void **state)
     assert_int_equal(gn_blob_part_recheck(p, &done, 10), GN_OK);
     assert_true(done && gn_blob_part_complete(p));
     assert_int_equal(gn_blob_part_checkpoint(p), GN_OK);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     assert_int_equal(stat(w->what.target, &st), 0);
     assert_int_equal(st.st_size, 0);
@@ -196,7 +196,7 @@ static void several_threads_write_while_one_makes_checkpoints(void **state)
         assert_int_equal(pthread_join(threads[i], NULL), 0);
         assert_true(writers[i].ok);
     }
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     assert_file(w->what.target, &w->src);
 }
@@ -225,7 +225,7 @@ static void leaves_after_the_last_checkpoint_are_found_again(void **state)
     assert_int_equal(gn_blob_part_leaves_done(p), 150);
     assert_true(gn_blob_part_have(p, 249) && !gn_blob_part_have(p, 250));
     complete(p, &w->src);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     assert_file(w->what.target, &w->src);
     assert_int_equal(gn_blob_part_resume(&p, w->blobs, &w->src.id), GN_E_NOT_FOUND);
@@ -335,7 +335,7 @@ static void no_reported_leaf_is_lost_when_the_process_is_killed(void **state)
     recheck(p);
     assert_true(gn_blob_part_leaves_done(p) > 0);
     complete(p, &w->src);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     assert_file(w->what.target, &w->src);
 }
@@ -349,7 +349,7 @@ static void a_kill_at_any_step_of_finishing_is_recovered_from(void **state)
         complete(p, &w->src);
         assert_int_equal(gn_blob_part_checkpoint(p), GN_OK);
         gn_failing_disk_arm(n, EIO, true); /* from here on nothing reaches the disk: as if the process had died */
-        enum gn_err e = gn_blob_part_finish(p, &entry, NULL);
+        enum gn_err e = gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE);
         bool failed = gn_failing_disk_disarm();
         assert_int_equal(e, failed ? GN_E_IO : GN_OK);
         gn_blob_part_close(p);
@@ -361,7 +361,7 @@ static void a_kill_at_any_step_of_finishing_is_recovered_from(void **state)
                 assert_int_equal(e, GN_OK);
                 recheck(p);
                 assert_true(gn_blob_part_complete(p));
-                assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+                assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
                 gn_blob_part_close(p);
             }
         }

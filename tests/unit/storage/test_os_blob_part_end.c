@@ -13,29 +13,27 @@ static void a_file_that_is_there_is_not_overwritten(void **state)
 {
     struct world *w = *state;
     static struct gn_blob_entry entry;
-    char other[512];
-    char folder[512];
+    char kept[sizeof w->what.target + 16U];
+    (void)snprintf(kept, sizeof kept, "%s.before-repair", w->what.target);
     for (unsigned old = 0; old < 2; old++) { /* also on file systems without RENAME_NOREPLACE */
         gn_failing_disk_old(false, old == 1);
         struct gn_blob_part *p = begin(w);
         complete(p, &w->src);
         write_file(w->what.target, "mine", 4);
-        assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_EXISTS);
-        assert_int_equal(gn_blob_part_finish(p, &entry, "relative"), GN_E_INVALID);
-        assert_int_equal(gn_blob_part_finish(p, &entry, temp_dir_join(&w->dir, folder, "folder/")), GN_E_INVALID);
-        assert_int_equal(gn_blob_part_finish(p, &entry, temp_dir_join(&w->dir, folder, "no/such")), GN_E_NOT_FOUND);
-        assert_int_equal(gn_blob_part_finish(p, &entry, temp_dir_join(&w->dir, other, "other")), GN_OK);
-        assert_string_equal(entry.path, other);
+        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_EXISTS);
+        assert_int_equal(chmod(w->what.target, 0540), 0);
+        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_KEEP_COPY), GN_OK);
         gn_blob_part_close(p);
-        assert_file(other, &w->src);
+        assert_file(w->what.target, &w->src);
         struct stat st;
-        assert_int_equal(stat(w->what.target, &st), 0);
-        assert_int_equal(st.st_size, 4);
-        /* the same content there already: taken as the result */
-        assert_int_equal(rename(other, w->what.target), 0);
+        assert_true(stat(w->what.target, &st) == 0 && (st.st_mode & 0777U) == 0540U);
+        assert_true(stat(kept, &st) == 0 && st.st_size == 4);
+        assert_int_equal(unlink(kept), 0);
+        assert_int_equal(chmod(w->what.target, 0600), 0);
+        /* A target with the same content counts as the result. */
         p = begin(w);
         complete(p, &w->src);
-        assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
         gn_blob_part_close(p);
         assert_file(w->what.target, &w->src);
         assert_int_equal(left_in(w, ".", "-part"), 0);
@@ -45,7 +43,9 @@ static void a_file_that_is_there_is_not_overwritten(void **state)
         (void)close(fd);
         p = begin(w);
         complete(p, &w->src);
-        assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_EXISTS);
+        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_EXISTS);
+        assert_true(unlink(w->what.target) == 0 && mkfifo(w->what.target, 0600) == 0);
+        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REPLACE), GN_E_EXISTS);
         gn_blob_part_discard(p);
         gn_blob_part_close(p);
         assert_int_equal(unlink(w->what.target), 0);
@@ -67,7 +67,7 @@ static void damage_on_the_disk_is_found_before_the_file_gets_its_name(void **sta
     int fd = open(temp_dir_join(&w->dir, path, name), O_RDWR | O_CLOEXEC);
     memset(&h, 1, sizeof h);
     assert_int_equal(pwrite(fd, &h, sizeof h, 128 + 32 * 77), 32);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_CORRUPT);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_CORRUPT);
     assert_int_equal(gn_blob_part_leaves_done(p), LEAVES - 1U);
     assert_false(gn_blob_part_have(p, 77));
     complete(p, &w->src);
@@ -76,11 +76,11 @@ static void damage_on_the_disk_is_found_before_the_file_gets_its_name(void **sta
     gn_merkle_leaf_hash(&h, leaf, sizeof leaf);
     assert_int_equal(pwrite(fd, &h, sizeof h, 128 + 32 * 5), 32);
     assert_int_equal(gn_blob_part_write(p, NULL, 5, 1, NULL, gn_slice_of(leaf, sizeof leaf)), GN_OK);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_CORRUPT);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_CORRUPT);
     assert_int_equal(gn_blob_part_leaves_done(p), 0);
     assert_int_equal(gn_blob_part_bytes(p), 0);
     complete(p, &w->src);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     (void)close(fd);
     assert_file(w->what.target, &w->src);
@@ -139,14 +139,14 @@ static void every_disk_call_of_a_download_may_fail(void **state)
         if (e == GN_OK)
             e = gn_blob_part_checkpoint(p);
         if (e == GN_OK)
-            e = gn_blob_part_finish(p, &entry, NULL);
+            e = gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE);
         bool failed = gn_failing_disk_disarm();
         assert_int_equal(e, !failed ? GN_OK : n % 2 ? GN_E_NO_SPACE : GN_E_IO);
         if (failed) { /* the disk is well again: it goes on where it was */
             assert_int_equal(accept(p, &small, 0, 8), GN_OK);
             assert_int_equal(write_run(p, &small, 0, 5), GN_OK);
             assert_int_equal(gn_blob_part_checkpoint(p), GN_OK);
-            assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+            assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
         }
         gn_blob_part_close(p);
         assert_file(w->what.target, &small);
@@ -176,7 +176,7 @@ static void a_small_file_of_a_folder_is_made_at_once(void **state)
         assert_int_equal(gn_blob_part_new_quick(&p, w->blobs, &w->what), GN_OK);
         const uint64_t count = gn_blob_part_leaves(p);
         if (count > 0) {
-            assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_AGAIN);
+            assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_AGAIN);
             assert_int_equal(gn_blob_part_read(p, got, 0, 1), GN_E_AGAIN);
             assert_int_equal(gn_blob_part_prove(p, leaves, uncles, &n, 0, count), GN_E_AGAIN);
             assert_int_equal(accept(p, &small, 0, 4), GN_OK);
@@ -190,11 +190,11 @@ static void a_small_file_of_a_folder_is_made_at_once(void **state)
         }
         assert_int_equal(left_in(w, "blobs", "e") + left_in(w, ".", "-part"), 0);
         write_file(w->what.target, "mine", 4);
-        assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_E_EXISTS);
+        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_EXISTS);
         assert_int_equal(unlink(w->what.target), 0);
         for (int k = 1; k < 20; k++) {
             gn_failing_disk_arm(k, ENOSPC, false);
-            enum gn_err e = gn_blob_part_finish(p, &entry, NULL);
+            enum gn_err e = gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE);
             if (!gn_failing_disk_disarm() || e == GN_OK)
                 break;
             assert_int_equal(e, GN_E_NO_SPACE);
@@ -249,7 +249,7 @@ static void every_allocation_of_a_download_may_fail(void **state)
         if (e == GN_OK)
             e = gn_blob_part_recheck(p, &done, UINT64_MAX);
         if (e == GN_OK)
-            e = gn_blob_part_finish(p, &entry, NULL);
+            e = gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE);
         gn_blob_part_close(p);
         gn_blob_dir_close(d);
         assert_int_equal(fa.live, 0);
@@ -290,7 +290,7 @@ static void a_file_system_that_cannot_reserve_still_serves(void **state)
     gn_failing_disk_old(true, true);
     struct gn_blob_part *p = begin(w);
     complete(p, &w->src);
-    assert_int_equal(gn_blob_part_finish(p, &entry, NULL), GN_OK);
+    assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     assert_file(w->what.target, &w->src);
 }

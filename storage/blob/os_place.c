@@ -1,0 +1,181 @@
+/* storage/blob/os_place.c - sets the permissions of a received file, syncs it, and renames it by a policy. */
+#include "storage/blob/os_place.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/os_compat_file.h"
+#include "base/os_io.h"
+#include "base/utf8.h"
+#include "storage/blob/os_blob_folder.h"
+
+#define KEPT_NAME_MAX 230U /* This length leaves space for ".before-repair" and a number. */
+#define KEPT_FILES_MAX 999U
+#define NUMBER_MAX 1000000U
+/* After this many taken numbers, a file continues with numbers of its own, so that equal names take linear time. */
+#define CONSECUTIVE_NUMBERS 1000U
+
+/* ---- Existing files ---- */
+
+enum gn_err gn_place_hash(struct gn_merkle_builder *hash, int fd, gn_place_cancel_fn cancel, void *data)
+{
+    uint8_t buffer[4U * GN_MERKLE_LEAF];
+    enum gn_err err = GN_OK;
+    for (size_t len = sizeof buffer; !err && len == sizeof buffer;) {
+        err = cancel && cancel(data) ? GN_E_CANCELLED : gn_os_io_read(fd, buffer, sizeof buffer, &len);
+        err = err ? err : gn_merkle_builder_add(hash, buffer, len);
+    }
+    return err;
+}
+
+enum gn_err gn_place_identify(struct gn_id *out, int folder, const char *name, gn_place_cancel_fn cancel, void *data)
+{
+    struct gn_merkle_builder hash;
+    struct stat st;
+    if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(st.st_mode))
+        return GN_E_INVALID;
+    const int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
+    if (fd < 0)
+        return gn_err_from_errno(errno);
+    gn_merkle_builder_init(&hash, NULL, NULL);
+    const enum gn_err err = gn_place_hash(&hash, fd, cancel, data);
+    (void)close(fd);
+    if (!err)
+        gn_merkle_builder_end(&hash, NULL, out);
+    return err;
+}
+
+bool gn_place_has_content(int folder, const char *name, const struct gn_id *id)
+{
+    struct gn_id found;
+    return gn_place_identify(&found, folder, name, NULL, NULL) == GN_OK && gn_id_eq(&found, id);
+}
+
+bool gn_place_is_replaceable(int folder, const char *name)
+{
+    struct stat st;
+    return fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
+           (!S_ISDIR(st.st_mode) && !gn_blob_folder_is_special(folder, name));
+}
+
+/* ---- Part files ---- */
+
+enum gn_err gn_place_create(int *fd, int folder, const char *part, uint32_t flags)
+{
+    struct stat st;
+    GN_CHECK(gn_path_is_part(part));
+    *fd = openat(folder, part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, flags & GN_BLOB_PRIVATE ? 0600 : 0666);
+    if (*fd >= 0)
+        return GN_OK;
+    /* FUSE file systems may report a name that FAT forbids as ENOENT. */
+    const int error = errno;
+    return error == ENOENT && fstat(folder, &st) == 0 && st.st_nlink > 0 ? GN_E_INVALID : gn_err_from_errno(error);
+}
+
+enum gn_err gn_place_recreate(int *fd, int folder, const char *part, uint32_t flags)
+{
+    const enum gn_err err = gn_place_create(fd, folder, part, flags);
+    if (err != GN_E_EXISTS)
+        return err;
+    return unlinkat(folder, part, 0) == 0 ? gn_place_create(fd, folder, part, flags) : gn_err_from_errno(errno);
+}
+
+static mode_t executable_mode(mode_t mode)
+{
+    return (mode & 0777U) | (mode & 0444U) >> 2U;
+}
+
+bool gn_place_make_executable(int fd)
+{
+    struct stat st;
+    return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
+           ((st.st_mode & S_IXUSR) || fchmod(fd, executable_mode(st.st_mode)) == 0);
+}
+
+/* ---- The policies. A function that returns an int returns 0 or an errno value. ---- */
+
+static int rename_if_free(const struct gn_place *p)
+{
+    const int error = gn_blob_folder_rename(p->part_folder, p->part, p->folder, p->name);
+    if (error != EEXIST || !p->id || !gn_place_has_content(p->folder, p->name, p->id))
+        return error;
+    (void)unlinkat(p->part_folder, p->part, 0);
+    return 0;
+}
+
+static int rename_with_number(struct gn_place *p)
+{
+    int error = EEXIST;
+    for (uint32_t n = 1; error == EEXIST && n < NUMBER_MAX; n += n == CONSECUTIVE_NUMBERS ? p->ordinal + 1U : 1U) {
+        gn_path_number(p->numbered, p->name, n, false);
+        error = gn_blob_folder_rename(p->part_folder, p->part, p->folder, p->numbered);
+    }
+    return error;
+}
+
+static int keep_old_file(int folder, const char *name)
+{
+    const int len = (int)gn_utf8_cut((const uint8_t *)name, strlen(name), KEPT_NAME_MAX);
+    int error = EEXIST;
+    for (unsigned n = 1; error == EEXIST && n <= KEPT_FILES_MAX; n++) {
+        char kept[GN_NAME_COMPONENT_MAX + 1U];
+        if (n == 1)
+            (void)snprintf(kept, sizeof kept, "%.*s.before-repair", len, name);
+        else
+            (void)snprintf(kept, sizeof kept, "%.*s.before-repair-%u", len, name, n);
+        /* A hard link leaves no moment without a file at the target. Some file systems can only rename. */
+        error = linkat(folder, name, folder, kept, 0) == 0 ? 0 : gn_blob_folder_rename(folder, name, folder, kept);
+    }
+    if (error)
+        return error == ENOENT ? 0 : error;
+    return gn_blob_folder_sync(folder) ? errno : 0;
+}
+
+static mode_t inherited_mode(const struct gn_place *p, mode_t old)
+{
+    const mode_t kept = old & (p->policy == GN_PLACE_KEEP_COPY ? 0777U : 0666U);
+    return (p->flags & GN_BLOB_EXECUTABLE ? executable_mode(kept) : kept) &
+           (p->flags & GN_BLOB_PRIVATE ? 0700U : 0777U);
+}
+
+static int rename_over_target(const struct gn_place *p)
+{
+    struct stat old;
+    GN_CHECK(p->policy == GN_PLACE_REPLACE || p->policy == GN_PLACE_KEEP_COPY);
+    if (!gn_place_is_replaceable(p->folder, p->name))
+        return EEXIST;
+    const bool inherits = fstatat(p->folder, p->name, &old, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(old.st_mode);
+    const int error = p->policy == GN_PLACE_KEEP_COPY ? keep_old_file(p->folder, p->name) : 0;
+    if (error)
+        return error;
+    if (inherits) /* The part file stays writable, so that the transfer can resume if the rename fails. */
+        (void)fchmod(p->fd, inherited_mode(p, old.st_mode) | 0600U);
+    if (renameat(p->part_folder, p->part, p->folder, p->name) != 0)
+        return errno;
+    if (inherits && (old.st_mode & 0600U) != 0600U)
+        (void)fchmod(p->fd, inherited_mode(p, old.st_mode));
+    return 0;
+}
+
+/* Errors of fchmod are ignored, because some file systems have no permissions. */
+enum gn_err gn_place_commit(struct gn_place *p)
+{
+    GN_CHECK(p->stage == GN_PLACE_WRITTEN && p->fd >= 0);
+    if (p->flags & GN_BLOB_EXECUTABLE)
+        (void)gn_place_make_executable(p->fd);
+    if (!p->defers_sync && fsync(p->fd) != 0)
+        return gn_err_from_errno(errno);
+    p->stage = GN_PLACE_SYNCED;
+    const int error = p->policy == GN_PLACE_REFUSE   ? rename_if_free(p)
+                      : p->policy == GN_PLACE_NUMBER ? rename_with_number(p)
+                                                     : rename_over_target(p);
+    if (error)
+        return gn_err_from_errno(error);
+    p->stage = GN_PLACE_RENAMED;
+    return p->defers_sync ? GN_OK : gn_blob_folder_sync(p->folder);
+}
