@@ -107,3 +107,13 @@ bool gn_files_active_may_start_batch(const struct gn_files_active *a, gn_time_us
 {
     return a->shorts_len + OPEN_FILES_MIN / 2U <= open_files_max(rtt);
 }
+
+bool gn_files_active_expects_data(const struct gn_files_active *a)
+{
+    for (size_t i = 0; i < a->len; i++) {
+        const enum gn_files_part_state state = gn_files_part_state(a->files[i].part);
+        if (state == GN_FILES_PART_WAITING || state == GN_FILES_PART_RUNNING)
+            return true;
+    }
+    return false;
+}

@@ -28,6 +28,8 @@ void gn_files_active_remove(struct gn_files_active *a, const struct gn_files_par
 void gn_files_active_end(struct gn_files_active *a, bool discard);
 /* Returns the file with this number of the scheduler, or NULL. */
 struct gn_files_part *gn_files_active_find(const struct gn_files_active *a, uint32_t number);
+/* Returns false if every file is being opened or finished. Opening a resumed file takes as long as hashing it. */
+bool gn_files_active_expects_data(const struct gn_files_active *a);
 /* Returns a file that waits for data from providers, or NULL. */
 const struct gn_files_part *gn_files_active_waiting(const struct gn_files_active *a);
 /* Returns the number of bytes that the files have on disk. */

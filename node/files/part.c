@@ -580,6 +580,10 @@ static void free_if_idle(struct gn_files_part *g)
     /* A small file within a folder has no state file, so its download cannot be resumed. */
     if (part && (g->discard || g->config.quick) && !g->disk.have_entry)
         gn_blob_part_discard(part);
+    /* A download into the data folder may have been cancelled while a worker thread was renaming its file. */
+    if (part && g->discard && !g->disk.have_entry && (g->disk.what.flags & GN_BLOB_OWN_FILE) &&
+        gn_blob_part_complete(part))
+        gn_files_discard(all->catalog, &g->disk.what.id, GN_BLOB_OWN_FILE);
     gn_blob_part_close(part);
     release_content(g);
     gn_list_remove(&g->node);

@@ -121,7 +121,7 @@ static const char *shown_name_of(const struct gn_files_transfer *t, const struct
 /* Returns true if the transfer is waiting for data from providers, and not for a worker thread or a missing disk. */
 static bool expects_bytes(const struct gn_files_transfer *t)
 {
-    return t->status.wait != GN_FILES_WAIT_DISK && (t->phase == PHASE_INFO || gn_files_active_waiting(&t->active));
+    return t->status.wait != GN_FILES_WAIT_DISK && (t->phase == PHASE_INFO || gn_files_active_expects_data(&t->active));
 }
 
 static void update_status(struct gn_files_transfer *t, gn_time_us now)
