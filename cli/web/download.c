@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "cli/web/names.h"
 #include "cli/web/page.h"
+#include "transport/http/conditional.h"
 #include "transport/http/exchange.h"
 #include "transport/http/uri.h"
 
@@ -223,7 +224,7 @@ static void on_download_closed(struct gn_exchange *x, bool complete)
 
 struct head {
     struct gn_web_fields fields;
-    char tag[24], range[80], disposition[DISPOSITION_MAX];
+    char tag[24], range[GN_CONTENT_RANGE_MAX], disposition[DISPOSITION_MAX];
 };
 
 /* Writes the name in ASCII for old clients, and then in UTF-8 (RFC 6266). */
@@ -249,7 +250,7 @@ static unsigned prepare_head(struct head *h, struct download *d)
 {
     const struct gn_exchange_request *request = &d->x->request;
     const struct gn_web_resource r = d->resource;
-    const unsigned long long length = gn_web_outbox_length(r);
+    const uint64_t length = gn_web_outbox_length(r);
     const uint64_t version = r.file ? r.file->version : d->all->outbox->entries[r.archive->first].version + length;
     struct gn_range range = {.len = length};
     (void)snprintf(h->tag, sizeof h->tag, "\"%016llx\"", (unsigned long long)version);
@@ -260,22 +261,16 @@ static unsigned prepare_head(struct head *h, struct download *d)
     const enum gn_condition condition = gn_conditional_check(request->method, request->headers, &validators);
     if (condition != GN_CONDITION_HOLDS)
         return condition == GN_CONDITION_FAILED ? 412 : 304;
-    const enum gn_range_result result =
-        gn_conditional_part(&range, request->method, request->headers, length, &validators);
-    d->first = d->at = result == GN_RANGE_OK ? range.first : 0U;
-    d->end = result == GN_RANGE_OK ? range.first + range.len : length;
-    if (result == GN_RANGE_UNMET)
-        (void)snprintf(h->range, sizeof h->range, "bytes */%llu", length);
-    else
-        (void)snprintf(h->range, sizeof h->range, "bytes %llu-%llu/%llu", (unsigned long long)d->first,
-                       (unsigned long long)d->end - 1U, length);
-    if (result != GN_RANGE_NONE)
+    const unsigned status = gn_conditional_select(&range, h->range, request, length, &validators);
+    if (status != 200)
         gn_web_fields_add(&h->fields, "Content-Range", h->range);
-    if (result == GN_RANGE_UNMET)
-        return 416;
+    if (status == 416)
+        return status;
+    d->first = d->at = range.first;
+    d->end = range.first + range.len;
     write_disposition(h->disposition, r);
     gn_web_fields_add(&h->fields, "Content-Disposition", h->disposition);
-    return result == GN_RANGE_OK ? 206 : 200;
+    return status;
 }
 
 void gn_web_download_init(struct gn_web_downloads *all, bool is_behind_gateway)

@@ -4,14 +4,13 @@
  * of memory. The headers are sent with the first piece, so that the client receives an error document if the data of a
  * file that is still downloading does not arrive.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "rpc/routes/common.h"
 #include "rpc/server/state.h"
+#include "transport/http/conditional.h"
 #include "transport/http/uri.h"
-#include <ghostnet/http_server.h>
 
 #define FIRST_PIECE ((size_t)16 * 1024)
 #define PIECE_MIN ((size_t)64 * 1024)
@@ -22,7 +21,7 @@
 struct fields {
     unsigned status;
     char etag[GN_ID_TEXT_LEN + 3];
-    char range[80];
+    char range[GN_CONTENT_RANGE_MAX];
     char disposition[3 * NAME_MAX_BYTES + 64];
     struct gn_http_header items[8];
     size_t len;
@@ -143,14 +142,6 @@ static void start_download(struct gn_rpc_task *t)
     pump_download(t);
 }
 
-static void answer_unmet(struct gn_rpc_task *t, struct fields *f, uint64_t size)
-{
-    (void)snprintf(f->range, sizeof f->range, "bytes */%" PRIu64, size);
-    add_field(f, "Content-Range", f->range);
-    t->answered = true;
-    gn_exchange_respond(t->x, 416, (struct gn_http_headers){f->items, f->len}, gn_slice_of(NULL, 0));
-}
-
 static void on_opened(struct gn_rpc_task *t, const void *result)
 {
     const struct gn_api_open_file *file = result;
@@ -159,7 +150,7 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
     if (!t->x)
         return; /* The client has disconnected. close_file releases the handle. */
     struct fields *f = t->route_state;
-    struct gn_range range;
+    struct gn_range range = {.len = 0};
     char root[GN_ID_TEXT_LEN + 1] = "";
     size_t root_len = t->match.params[0].len < GN_ID_TEXT_LEN ? t->match.params[0].len : GN_ID_TEXT_LEN;
     memcpy(root, t->match.params[0].data, root_len);
@@ -174,14 +165,12 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
         gn_rpc_task_fail(t, GN_E_CONFLICT, "the file's ETag does not match the If-Match header");
         return;
     }
-    if (condition == GN_CONDITION_UNCHANGED) {
+    f->status = condition == GN_CONDITION_UNCHANGED ? 304 : gn_conditional_select(&range, f->range, r, file->size, &v);
+    if (f->status == 206 || f->status == 416)
+        add_field(f, "Content-Range", f->range);
+    if (f->status >= 300) {
         t->answered = true;
-        gn_exchange_respond(t->x, 304, (struct gn_http_headers){f->items, f->len}, gn_slice_of(NULL, 0));
-        return;
-    }
-    enum gn_range_result wanted = gn_conditional_part(&range, r->method, r->headers, file->size, &v);
-    if (wanted == GN_RANGE_UNMET) {
-        answer_unmet(t, f, file->size);
+        gn_exchange_respond(t->x, f->status, (struct gn_http_headers){f->items, f->len}, gn_slice_of(NULL, 0));
         return;
     }
     /* The content may come from a peer, so a browser must never run it as a page or a script of this origin. The
@@ -190,16 +179,8 @@ static void on_opened(struct gn_rpc_task *t, const void *result)
     add_field(f, "X-Content-Type-Options", "nosniff");
     add_field(f, "Content-Security-Policy", "default-src 'none'; sandbox");
     add_disposition(f, file->name ? file->name : "file");
-    t->stream.at = 0;
-    t->stream.left = file->size;
-    if (wanted == GN_RANGE_OK) {
-        t->stream.at = range.first;
-        t->stream.left = range.len;
-        (void)snprintf(f->range, sizeof f->range, "bytes %" PRIu64 "-%" PRIu64 "/%" PRIu64, range.first,
-                       range.first + range.len - 1, file->size);
-        add_field(f, "Content-Range", f->range);
-    }
-    f->status = wanted == GN_RANGE_OK ? 206 : 200;
+    t->stream.at = range.first;
+    t->stream.left = range.len;
     start_download(t);
 }
 

@@ -1,6 +1,8 @@
 /* transport/http/conditional.c - evaluates preconditions and Range fields. */
-#include <ghostnet/http_server.h>
+#include "transport/http/conditional.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "transport/http/date.h"
@@ -159,4 +161,21 @@ enum gn_range_result gn_conditional_range(struct gn_range *out, struct gn_http_h
 {
     const struct gn_validators v = {.tag = tag};
     return gn_conditional_part(out, GN_HTTP_GET, headers, size, &v);
+}
+
+unsigned gn_conditional_select(struct gn_range *part, char field[GN_CONTENT_RANGE_MAX],
+                               const struct gn_exchange_request *request, uint64_t size, const struct gn_validators *v)
+{
+    const enum gn_range_result result = gn_conditional_part(part, request->method, request->headers, size, v);
+    if (result == GN_RANGE_NONE) {
+        *part = (struct gn_range){.len = size};
+        return 200;
+    }
+    if (result == GN_RANGE_UNMET) {
+        (void)snprintf(field, GN_CONTENT_RANGE_MAX, "bytes */%" PRIu64, size);
+        return 416;
+    }
+    (void)snprintf(field, GN_CONTENT_RANGE_MAX, "bytes %" PRIu64 "-%" PRIu64 "/%" PRIu64, part->first,
+                   part->first + part->len - 1U, size);
+    return 206;
 }

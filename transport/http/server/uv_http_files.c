@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_compat_file.h"
+#include "transport/http/conditional.h"
 #include "transport/http/encode.h"
 #include "transport/http/h1/h1_write.h"
 #include "transport/http/uri.h"
@@ -19,7 +20,6 @@
 #define PIECE 32768U
 #define COMPRESS_MIN 1024 /* Files smaller than this many bytes are not worth compressing. */
 #define FIELDS_MAX 8U
-#define RANGE_MAX 80U
 #define EXTENSION_MAX 16U /* No known file extension is this long. */
 
 struct type {
@@ -398,27 +398,6 @@ static enum gn_encode_coding choose_coding(const struct stat *st, struct gn_http
                : gn_encode_choose(headers);
 }
 
-/* Evaluates Range, and sets the status, *part and Content-Range. `range` is storage for that field's value. */
-static void choose_part(struct response *a, struct gn_range *part, char range[RANGE_MAX], const struct gn_exchange *x,
-                        uint64_t size, const struct gn_validators *v)
-{
-    const struct gn_exchange_request *r = &x->request;
-    enum gn_range_result result = gn_conditional_part(part, r->method, r->headers, size, v);
-    a->status = 200;
-    if (result == GN_RANGE_UNMET) {
-        (void)snprintf(range, RANGE_MAX, "bytes */%llu", (unsigned long long)size);
-        a->status = 416;
-    } else if (result == GN_RANGE_OK) {
-        (void)snprintf(range, RANGE_MAX, "bytes %llu-%llu/%llu", (unsigned long long)part->first,
-                       (unsigned long long)(part->first + part->len - 1), (unsigned long long)size);
-        a->status = 206;
-    } else {
-        *part = (struct gn_range){.first = 0, .len = size};
-    }
-    if (a->status != 200)
-        add_file_field(a, "Content-Range", range);
-}
-
 /* Responds with an opened file. `coding` is the file's existing content coding. Takes ownership of `fd`. */
 static void respond_opened(const struct gn_uv_http_files *files, struct gn_exchange *x, const char *path, int fd,
                            const struct stat *st, enum gn_encode_coding coding)
@@ -432,14 +411,16 @@ static void respond_opened(const struct gn_uv_http_files *files, struct gn_excha
     struct response a = {.pack = packs ? choose_coding(st, r->headers) : GN_ENCODE_NONE};
     struct gn_range part = {.len = size};
     struct validator_fields validator_fields;
-    char range[RANGE_MAX];
+    char range[GN_CONTENT_RANGE_MAX];
     make_validators(&validator_fields, st, a.pack);
     add_file_field(&a, "ETag", validator_fields.tag);
     add_file_field(&a, "Last-Modified", validator_fields.date);
     add_file_field(&a, "Vary", "Accept-Encoding");
     a.status = statuses[gn_conditional_check(r->method, r->headers, &validator_fields.v)];
     if (a.status == 200)
-        choose_part(&a, &part, range, x, size, &validator_fields.v);
+        a.status = gn_conditional_select(&part, range, r, size, &validator_fields.v);
+    if (a.status == 206 || a.status == 416)
+        add_file_field(&a, "Content-Range", range);
     if (a.status >= 300) {
         (void)close(fd);
         respond_plain(x, &a);
