@@ -1,13 +1,13 @@
 /* cli/web/download.c - produces the bytes of a file or an archive from any offset. */
 #include "cli/web/download.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include <zlib.h>
 
 #include "base/check.h"
+#include "base/os_io.h"
 #include "cli/web/names.h"
 #include "cli/web/page.h"
 #include "transport/http/conditional.h"
@@ -50,20 +50,21 @@ static enum gn_err open_entry(struct download *d, struct gn_web_entry *e)
     return gn_web_outbox_open(d->all->outbox, &d->fd, e);
 }
 
-/* Fills `piece` with the bytes of a file from `offset`, and extends the file's CRC-32 if an archive needs it. */
-static enum gn_err read_entry(struct download *d, struct gn_web_entry *e, uint64_t offset)
+/* Reads up to `max` bytes of a file from `offset`, and sets `ready`. Extends the file's CRC-32 if an archive needs it.
+ */
+static enum gn_err read_entry(struct download *d, uint8_t *out, size_t max, struct gn_web_entry *e, uint64_t offset)
 {
     enum gn_err err = open_entry(d, e);
     if (err)
         return err;
-    const ssize_t len = pread(d->fd, d->piece, smaller(e->member.size - offset, PIECE_BYTES), (off_t)offset);
-    err = len < 0 ? gn_err_from_errno(errno) : len == 0 ? GN_E_CHANGED : gn_web_outbox_check(e, d->fd);
+    const size_t len = smaller(e->member.size - offset, max);
+    err = gn_os_io_read_at(d->fd, out, len, &d->ready, offset);
+    err = err ? err : d->ready < len ? GN_E_CHANGED : gn_web_outbox_check(e, d->fd);
     if (err)
         return err;
-    d->ready = (size_t)len;
     if (d->resource.archive && offset <= e->crc_len && e->crc_len < offset + d->ready) {
         const size_t known = (size_t)(e->crc_len - offset);
-        e->member.crc = (uint32_t)crc32(e->member.crc, d->piece + known, (uInt)(d->ready - known));
+        e->member.crc = (uint32_t)crc32(e->member.crc, out + known, (uInt)(d->ready - known));
         e->crc_len = offset + d->ready;
     }
     return GN_OK;
@@ -75,7 +76,7 @@ static enum gn_err complete_crc(struct download *d, struct gn_web_entry *e)
     const uint64_t limit = e->crc_len + CRC_BYTES_PER_TURN;
     enum gn_err err = GN_OK;
     while (!err && e->crc_len < e->member.size)
-        err = e->crc_len < limit ? read_entry(d, e, e->crc_len) : GN_E_AGAIN;
+        err = e->crc_len < limit ? read_entry(d, d->piece, PIECE_BYTES, e, e->crc_len) : GN_E_AGAIN;
     d->ready = 0;
     return err;
 }
@@ -103,6 +104,18 @@ static enum gn_err keep_record(struct download *d, const struct gn_writer *w, ui
     return GN_OK;
 }
 
+/* Fills `piece` with the rest of the block that contains `offset` of the member's framed data. */
+static enum gn_err read_block(struct download *d, struct gn_web_entry *e, uint64_t offset)
+{
+    const uint64_t stride = GN_ZIP_BLOCK_HEADER + GN_ZIP_BLOCK_BYTES, first = offset / stride * GN_ZIP_BLOCK_BYTES;
+    struct gn_writer w;
+    gn_writer_init(&w, d->piece, sizeof d->piece);
+    gn_zip_block_header(&w, &e->member, first);
+    const enum gn_err err = read_entry(d, d->piece + w.len, GN_ZIP_BLOCK_BYTES, e, first);
+    w.len += d->ready;
+    return err ? err : keep_record(d, &w, offset % stride);
+}
+
 static enum gn_err read_archive(struct download *d)
 {
     const struct gn_web_item *archive = d->resource.archive;
@@ -122,9 +135,9 @@ static enum gn_err read_archive(struct download *d)
             const enum gn_err err = e->member.is_folder ? GN_OK : open_entry(d, e);
             return err ? err : keep_record(d, &w, offset);
         }
-        if (offset - w.len < e->member.size)
-            return read_entry(d, e, offset - w.len);
-        offset -= w.len + e->member.size;
+        if (offset - w.len < gn_zip_framed_size(&e->member))
+            return read_block(d, e, offset - w.len);
+        offset -= w.len + gn_zip_framed_size(&e->member);
     }
     const enum gn_err err = complete_crc(d, e);
     gn_writer_init(&w, d->piece, sizeof d->piece);
@@ -158,7 +171,7 @@ static void pump_download(void *data)
         if (d->ready == 0 && send_directly(d))
             return;
         if (d->ready == 0)
-            err = d->resource.file ? read_entry(d, d->resource.file, d->at) : read_archive(d);
+            err = d->resource.file ? read_entry(d, d->piece, PIECE_BYTES, d->resource.file, d->at) : read_archive(d);
         if (err && err != GN_E_AGAIN)
             d->all->on_failed(d->all->data, d->entry, err);
         d->ready = smaller(d->end - d->at, d->ready);

@@ -211,7 +211,7 @@ static int lay_out_archive(const struct gn_web_outbox *o, struct gn_web_item *it
         } else {
             gn_zip_directory_entry(&w, member, at[index]);
         }
-        at[i + 1U] = at[i] + w.len + (member && is_member ? member->size : 0U);
+        at[i + 1U] = at[i] + w.len + (member && is_member ? gn_zip_framed_size(member) : 0U);
     }
     return GN_EXIT_DONE;
 }

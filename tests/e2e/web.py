@@ -32,6 +32,8 @@ def computer(files=None):
 
 def unpack(data):
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        check(all(info.compress_type == zipfile.ZIP_DEFLATED or not info.flag_bits & 8 for info in archive.infolist()),
+              "a stored member has a descriptor, which a streaming reader refuses")
         return {name: archive.read(name) for name in archive.namelist()}
 
 
@@ -178,7 +180,7 @@ def an_archive_unpacks_on_windows_and_can_be_read_from_any_offset():
              "dot.": "dot_", "Ärger/x": "Ärger/x", "ärger/x": "ärger (2)/x", "ärger/y": "ärger (2)/y", "&amp;'": "&amp;'",
              os.fsdecode(b"bad\xff"): "bad_", "\u202egpj.exe": "_gpj.exe", "L" * 251 + ".txt": "L" * 251 + ".txt",
              "l" * 251 + ".txt": "l" * 247 + " (2).txt"}
-    files = {f"top/{name}": random.randbytes(70000 + i) for i, name in enumerate(names)}
+    files = {f"top/{name}": random.randbytes(2 * 61440 - 5 + i) for i, name in enumerate(names)}
     with computer({**files, "top/empty": b"", "other/top": b"file"}) as alice:
         (alice.home / "top/hollow").mkdir()
         (alice.home / "top/link").symlink_to("/etc/passwd")
