@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -37,11 +38,11 @@ struct announcement {
     bool accepts_batches;
 };
 
-static void respond_json(struct gn_exchange *x, unsigned status, const char *json)
+static void respond_json(struct gn_exchange *x, unsigned status, struct gn_slice json)
 {
     struct gn_web_fields fields;
     gn_web_fields_init(&fields, "application/json");
-    gn_web_respond(x, status, &fields, gn_slice_str(json));
+    gn_web_respond(x, status, &fields, json);
 }
 
 /* ---- Batches ---- */
@@ -53,7 +54,7 @@ static void discard_part(const struct gn_web_inbox *in, struct gn_web_batch *b, 
     if (file->has_part)
         (void)unlinkat(in->destination.fd, part, 0);
     b->stored -= file->stored;
-    file->stored = 0;
+    file->stored = file->checksum = 0;
     file->has_part = false;
 }
 
@@ -161,7 +162,7 @@ static void respond_batch(struct gn_exchange *x, const struct gn_web_batch *b)
                                          [GN_WEB_BATCH_ABANDONED] = "abandoned"};
     char json[MESSAGE_MAX];
     (void)snprintf(json, sizeof json, "{\"batch\":%zu,\"state\":\"%s\"}\n", b->number, states[b->state]);
-    respond_json(x, 200, json);
+    respond_json(x, 200, gn_slice_str(json));
 }
 
 /* Returns 0 if the files fit, and otherwise a status and a sentence in `why`. */
@@ -285,14 +286,46 @@ static void collect_list(struct gn_web_inbox *in, const struct gn_web_request *r
         gn_exchange_abort(r->x);
 }
 
+/* Lists the files of which the unfinished batch `b`, which may be NULL, has any bytes. */
+static void respond_stored_files(struct gn_exchange *x, const struct gn_web_batch *b)
+{
+    char item[MESSAGE_MAX];
+    struct gn_buffer json = {.len = 0};
+    bool is_complete = gn_buffer_append(&json, gn_alloc_default(), "[", 1);
+    for (size_t i = 0; is_complete && b && i < b->selection.len; i++) {
+        const struct gn_web_file *file = &b->selection.files[i];
+        if (file->stored == 0)
+            continue;
+        (void)snprintf(item, sizeof item,
+                       "%s{\"url\":\"batches/%zu/%zu\",\"line\":\"%016" PRIx64 "\",\"stored\":%" PRIu64
+                       ",\"checksum\":\"%016" PRIx64 "\"}",
+                       json.len > 1U ? "," : "", b->number, i, file->line, file->stored, file->checksum);
+        is_complete = gn_buffer_append(&json, gn_alloc_default(), item, strlen(item));
+    }
+    if (is_complete && gn_buffer_append(&json, gn_alloc_default(), "]\n", 2))
+        respond_json(x, 200, gn_buffer_slice(&json));
+    else
+        gn_web_respond_text(x, 503, "The other computer is out of memory.");
+    gn_buffer_fini(&json, gn_alloc_default());
+}
+
+/* The next list then starts a new batch, as it does after a file's size or time has changed. */
+static void outdate_file(struct gn_exchange *x, struct gn_web_batch *b, uint64_t number)
+{
+    if (number < b->selection.len)
+        b->selection.files[number].is_outdated = true;
+    memset(&b->digest, 0, sizeof b->digest);
+    respond_batch(x, b);
+}
+
 /* ---- Slices ---- */
 
-static void respond_position(struct gn_exchange *x, unsigned status, uint64_t stored, bool is_done)
+static void respond_position(struct gn_exchange *x, unsigned status, const struct gn_web_file *file)
 {
     char json[MESSAGE_MAX];
-    (void)snprintf(json, sizeof json, "{\"stored\":%llu,\"done\":%s}\n", (unsigned long long)stored,
-                   is_done ? "true" : "false");
-    respond_json(x, status, json);
+    (void)snprintf(json, sizeof json, "{\"stored\":%" PRIu64 ",\"done\":%s,\"checksum\":\"%016" PRIx64 "\"}\n",
+                   file->stored, file->is_done ? "true" : "false", file->checksum);
+    respond_json(x, status, gn_slice_str(json));
 }
 
 static void fail_file(struct gn_web_inbox *in, struct gn_exchange *x, const struct gn_web_file *file, enum gn_err err)
@@ -352,7 +385,7 @@ static void on_committed(struct gn_job *job)
     if (u->err) /* Responding may close the exchange, which must not free `u` yet. */
         fail_file(u->inbox, x, u->file, u->err);
     else if (x)
-        respond_position(x, 200, u->file->size, true);
+        respond_position(x, 200, u->file);
     u->is_committing = false;
     if (!u->x)
         free_upload(u);
@@ -402,7 +435,7 @@ static void on_slice_end(struct gn_exchange *x)
     if (!is_current(u))
         return;
     if (u->file->stored < u->file->size) {
-        respond_position(x, 200, u->file->stored, false);
+        respond_position(x, 200, u->file);
         return;
     }
     const enum gn_err err = choose_target(u);
@@ -426,6 +459,7 @@ static void on_slice_data(struct gn_exchange *x, struct gn_slice data)
             fail_file(u->inbox, x, u->file, len < 0 ? gn_err_from_errno(errno) : GN_E_NO_SPACE);
             return;
         }
+        u->file->checksum = gn_web_selection_checksum(u->file->checksum, gn_slice_of(data.data, (size_t)len));
         u->file->stored += (uint64_t)len;
         u->batch->stored += (uint64_t)len;
         data = gn_slice_of(data.data + len, data.len - (size_t)len);
@@ -487,7 +521,7 @@ static void start_slice(struct gn_web_inbox *in, struct gn_exchange *x, struct g
     x->handler = &handler;
     x->app = u;
     if (offset != file->stored)
-        respond_position(x, 409, file->stored, false);
+        respond_position(x, 409, file);
     else if (gn_exchange_stream(x, file->size - file->stored))
         gn_exchange_abort(x);
 }
@@ -499,13 +533,13 @@ static void respond_file(struct gn_web_inbox *in, struct gn_exchange *x, struct 
     uint64_t offset = 0;
     struct gn_web_file *file = number < b->selection.len ? &b->selection.files[number] : NULL;
     if (b->state == GN_WEB_BATCH_DONE && number < b->files_done)
-        respond_position(x, 200, 0, true);
+        respond_position(x, 200, &(struct gn_web_file){.is_done = true});
     else if (b->state != GN_WEB_BATCH_ACCEPTED)
         gn_web_respond_text(x, 403, "This upload was not accepted, or a newer one has replaced it.");
     else if (!file)
         gn_web_respond_text(x, 404, "The upload has no file with this number.");
     else if (file->is_done || x->request.method != GN_HTTP_PUT)
-        respond_position(x, 200, file->stored, file->is_done);
+        respond_position(x, 200, file);
     else if (gn_router_query(text, &len, sizeof text, x->request.query, "offset") ||
              gn_http_number(&offset, gn_slice_of(text, len)))
         gn_web_respond_text(x, 400, "Expected the parameter offset, with a number.");
@@ -518,7 +552,9 @@ static void respond_file(struct gn_web_inbox *in, struct gn_exchange *x, struct 
 void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *r, bool accepts_batches)
 {
     static const struct gn_route routes[] = {{GN_HTTP_POST, "/batches", 0},
+                                             {GN_HTTP_GET, "/batches", 0},
                                              {GN_HTTP_GET, "/batches/{batch}", 0},
+                                             {GN_HTTP_DELETE, "/batches/{batch}/{file}", 0},
                                              {GN_HTTP_GET, "/batches/{batch}/{file}", 0},
                                              {GN_HTTP_PUT, "/batches/{batch}/{file}", 0}};
     struct gn_router_match match;
@@ -528,12 +564,16 @@ void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *
     for (size_t i = 0; is_valid && i < match.params_len && i < GN_ARRAY_LEN(numbers); i++)
         is_valid = gn_http_number(&numbers[i], match.params[i]) == GN_OK;
     struct gn_web_batch *b = is_valid && numbers[0] < in->len ? in->batches[numbers[0]] : NULL;
-    if (is_valid && match.params_len == 0)
+    if (is_valid && r->x->request.method == GN_HTTP_POST)
         collect_list(in, r, accepts_batches);
+    else if (is_valid && match.params_len == 0)
+        respond_stored_files(r->x, find_unfinished(in, r->visitor));
     else if (!b || !gn_hash_equal(b->visitor, r->visitor, sizeof b->visitor))
         gn_web_respond_text(r->x, 404, "This link is wrong, or has expired.\n");
     else if (match.params_len == 1)
         respond_batch(r->x, b);
+    else if (r->x->request.method == GN_HTTP_DELETE)
+        outdate_file(r->x, b, numbers[1]);
     else
         respond_file(in, r->x, b, numbers[1]);
 }

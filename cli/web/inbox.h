@@ -1,7 +1,7 @@
 /* cli/web/inbox.h - the batches of files that browsers have announced, and the requests that upload them.
  *
  * A visitor has at most one unfinished batch. Announcing the same list again resumes that batch, and announcing another
- * list abandons it, but keeps its unchanged files.
+ * list abandons it, but keeps its unchanged files. The page compares the checksums of all stored bytes first.
  * docs/reference/protocol.md, "Browsers", describes the requests.
  */
 #ifndef GN_CLI_WEB_INBOX_H
@@ -26,7 +26,7 @@ enum gn_web_batch_state {
 struct gn_web_batch {
     size_t number;
     enum gn_web_batch_state state;
-    struct gn_id digest; /* The hash of the list. */
+    struct gn_id digest; /* The hash of the list, or zeros after a file has become outdated. */
     char visitor[GN_WEB_TOKEN_LEN + 1U];
     char address[GN_ADDR_TEXT_MAX];
     struct gn_web_selection selection; /* Is emptied when the batch has ended and no request uses it. */

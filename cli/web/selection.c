@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <zlib.h>
 
 #include <ghostnet/http.h>
 
@@ -14,6 +15,12 @@
 #include "cli/web/names.h"
 
 #define TAIL_BYTES 32U /* The end of a name that is long enough for every extension. */
+
+uint64_t gn_web_selection_checksum(uint64_t checksum, struct gn_slice bytes)
+{
+    return (uint64_t)crc32_z((uint32_t)(checksum >> 32U), bytes.data, bytes.len) << 32U |
+           adler32_z((uint32_t)checksum, bytes.data, bytes.len);
+}
 
 /* Removes the text before the first `separator`, and the separator, from `*rest`. Returns that text. */
 static struct gn_slice split_at(struct gn_slice *rest, char separator)
@@ -93,7 +100,7 @@ static enum gn_err assign_root(struct gn_web_selection *s, struct gn_map *folder
 static enum gn_err decode_line(struct gn_web_selection *s, struct gn_map *folders, struct gn_slice line)
 {
     char path[GN_NAME_PATH_MAX + 1U] = "";
-    struct gn_web_file file = {.path = NULL};
+    struct gn_web_file file = {.line = gn_web_selection_checksum(0, line)};
     if (gn_http_number(&file.size, split_at(&line, ' ')) || gn_http_number(&file.modified_ms, split_at(&line, ' ')) ||
         file.size > GN_WEB_SELECTION_TOTAL_MAX - s->total)
         return GN_E_MALFORMED;
@@ -151,15 +158,18 @@ static void match_stored_files(struct gn_web_selection *s, uint32_t *origins, co
     gn_map_init(&stored, gn_alloc_default(), sizeof(struct gn_id), sizeof(uint32_t), 0);
     for (const struct gn_web_file *file = earlier->files; !err && file < earlier->files + earlier->len; file++) {
         const struct gn_id key = version_key(file);
-        if (file->is_done && file->modified_ms > 0) /* Without a time, a change could go unnoticed. */
-            err = gn_map_set(&stored, &key, &file->root);
+        const uint32_t index = (uint32_t)(file - earlier->files);
+        /* Without a time, a change could go unnoticed by a script that compares no checksums. */
+        if (file->is_done && !file->is_outdated && file->modified_ms > 0)
+            err = gn_map_set(&stored, &key, &index);
     }
     for (struct gn_web_file *file = s->files; !err && file < s->files + s->len; file++) {
         const struct gn_id key = version_key(file);
         const uint32_t *origin = gn_map_get(&stored, &key);
         if (!origin)
             continue;
-        origins[file->root] = *origin;
+        origins[file->root] = earlier->files[*origin].root;
+        file->checksum = earlier->files[*origin].checksum;
         file->is_done = true;
         s->roots[file->root].files_done++;
         (void)gn_map_remove(&stored, &key);
@@ -185,6 +195,7 @@ uint64_t gn_web_selection_continue(struct gn_web_selection *s, const struct gn_w
     for (struct gn_web_file *file = s->files; file < s->files + s->len; file++) {
         file->is_done = file->is_done && s->roots[file->root].files_done > 0;
         file->stored = file->is_done ? file->size : 0U;
+        file->checksum = file->is_done ? file->checksum : 0U;
         bytes += file->stored;
     }
     free(origins);

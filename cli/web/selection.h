@@ -23,9 +23,12 @@ struct gn_web_file {
     char *path;
     uint64_t size, modified_ms;
     uint32_t root; /* The index of the first component in `roots`. */
+    uint64_t line; /* The checksum of the file's line in the list. */
     uint64_t stored;
+    uint64_t checksum;            /* Covers the stored bytes. */
     struct gn_web_upload *upload; /* The request that is writing the file, or NULL. */
     bool has_part, is_done;
+    bool is_outdated; /* The browser has found that its file differs from the stored bytes. */
 };
 
 /* A file or a folder that will appear directly in the destination. */
@@ -45,11 +48,16 @@ struct gn_web_selection {
     uint64_t folders; /* An upper bound for the number of folders. */
 };
 
+/* Extends a checksum, which starts at 0. Its upper half is the CRC-32, and its lower half is an Adler-32 that starts at
+ * 0. The checksum only has to reveal an edited file, and a page on plain HTTP cannot use the browser's hash functions.
+ */
+uint64_t gn_web_selection_checksum(uint64_t checksum, struct gn_slice bytes);
 /* Fills `out`, which the caller passes to gn_web_selection_fini even after an error. Returns GN_E_MALFORMED,
  * GN_E_LIMIT or GN_E_NO_MEMORY, and then points `*why` at a sentence for the visitor. */
 GN_MUST_CHECK enum gn_err gn_web_selection_decode(struct gn_web_selection *out, const char **why, struct gn_slice text);
-/* Marks the files of `s` as done that `earlier` has stored with the same path, size and time, and returns their total
- * size. A folder is continued only if `s` has all of its stored files. Without enough memory, no file is marked. */
+/* Marks the files of `s` as done that `earlier` has stored with the same path, size and time and that are not outdated,
+ * and returns their total size. A folder is continued only if `s` has all of its stored files. Without enough memory,
+ * no file is marked. */
 uint64_t gn_web_selection_continue(struct gn_web_selection *s, const struct gn_web_selection *earlier);
 /* Frees the lists, and zeroes `s`. */
 void gn_web_selection_fini(struct gn_web_selection *s);

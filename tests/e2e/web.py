@@ -13,6 +13,7 @@ import socket
 import ssl
 import subprocess
 import zipfile
+import zlib
 
 from libdays import small_disk
 from libsend import WAIT, Machine
@@ -254,16 +255,16 @@ def an_upload_stays_in_its_folder_and_replaces_nothing():
         visitor = Visitor(url).enter()
         visitor.upload([("photo.jpg", b"1"), ("photo.jpg", b"2"), ("trip/a", b"3"), ("trip/b/c", b""), ("exit/keep", b"4"),
                         ("../up", b"5"), ("/root", b"6"), ("..\\x\x1b[2J😀", b"7")])
-        visitor.upload([("photo.jpg", b"8")])
+        visitor.upload([("photo.jpg", b"8"), (".ssh/.d/key", b"9")])
         for body in ("", "1 2", "-1 0 a\n", "1 0 %zz\n", f"{2 ** 62} 0 a\n"):
             visitor.ask("POST", "batches", body, expect=400)
         visitor.announce([("a/" * 200 + "b", 1)], expect=413)
-        printed = interrupt(alice, process, 0, "received in 9 files").splitlines()
-        check(str(alice.home / "in/trip (2)") in printed and len(printed) == 8, f"stdout: {printed}")
+        printed = interrupt(alice, process, 0, "received in 10 files").splitlines()
+        check(str(alice.home / "in/trip (2)") in printed and len(printed) == 9, f"stdout: {printed}")
         check(read_tree(alice.home / "in") == {
             "photo.jpg": b"mine", "photo (2).jpg": b"1", "photo (3).jpg": b"2", "photo (4).jpg": b"8", "trip/a": b"mine too",
             "trip (2)/a": b"3", "trip (2)/b/c": b"", "exit (2)/keep": b"4", "%2E%2E/up": b"5", "unnamed/root": b"6",
-            "..\\x%1B[2J😀": b"7"}, f"stored: {list(read_tree(alice.home / 'in'))}")
+            "..\\x%1B[2J😀": b"7", "_ssh/.d/key": b"9"}, f"stored: {list(read_tree(alice.home / 'in'))}")
         check(read_tree(alice.home / "outside") == {"keep": b"keep"}, "a file outside has changed")
         check((alice.home / "in/photo (2).jpg").stat().st_mtime == 1500000000, "the modification time was lost")
 
@@ -303,6 +304,23 @@ def choosing_the_files_again_continues_the_upload():
         printed = interrupt(alice, process, 0, "received in 3 files").splitlines()
         check(printed == [str(alice.home / "in" / name) for name in ("note", "trip")], f"stdout: {printed}")
         check(read_tree(alice.home / "in") == {"note": b"note", "trip/a": b"abc", "trip/log": b"1234567890"}, "wrong files")
+
+
+def a_file_that_changed_with_the_same_size_and_time_is_sent_again():
+    with computer() as alice:
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
+        visitor = Visitor(url).enter()
+        batch = visitor.announce([("same", 3), ("done", 3), ("half", 6)])["batch"]
+        for number in range(3):
+            visitor.put(batch, number, b"o")
+            visitor.put(batch, number, b"ld", offset=1)
+        stored = json.loads(visitor.ask("GET", "batches").body)
+        check([file["checksum"] for file in stored] == [f"{zlib.crc32(b'old'):08x}{zlib.adler32(b'old', 0):08x}"] * 3, stored)
+        for file in stored[1:]:
+            visitor.ask("DELETE", file["url"])
+        visitor.upload([("same", b"old"), ("done", b"new"), ("half", b"newnew")])
+        interrupt(alice, process)
+        check(read_tree(alice.home / "in") == {"same": b"old", "done": b"old", "done (2)": b"new", "half": b"newnew"}, "wrong files")
 
 
 def an_incomplete_folder_is_marked_and_leftovers_are_reported():
@@ -426,7 +444,7 @@ def a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_
                 wait_for("the end of the link", lambda: stops_gateway or not gateway.json("GET", "/v1/gateway")["links"])
 
 
-main(the_printed_curl_commands_fetch_the_files,
+main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_same_size_and_time_is_sent_again,
      a_preview_does_not_use_up_the_link_and_a_second_browser_is_refused, a_download_resumes_and_counts_only_when_every_byte_was_sent,
      a_download_counts_only_after_an_acknowledgement_without_a_reset, a_changed_file_leaves_the_other_files_available,
      a_new_name_keeps_its_extension_and_is_explained, silent_connections_do_not_lock_out_the_visitor,

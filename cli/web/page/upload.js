@@ -1,4 +1,4 @@
-// upload.js - sends the chosen files in slices, and continues from the stored length after every interruption.
+// upload.js - sends the chosen files in slices, and verifies the stored bytes before it continues after an interruption.
 "use strict";
 
 const SLICE_BYTES = 8 * 1024 * 1024;
@@ -7,8 +7,9 @@ const STALL_MS = 30000;
 const POLL_MS = 400;
 const RETRY_MAX_MS = 5000;
 const LISTED_MAX = 200;
-// These statuses come from a busy receiver or from a gateway that has lost it. 0 means a network error.
-const TEMPORARY = [0, 404, 408, 502, 503, 504];
+const EMPTY_CHECKSUM = "0".repeat(16);
+// These statuses come from a busy receiver or from a gateway that has lost it. 0 means a network error, and 409 a wrong offset.
+const TEMPORARY = [0, 404, 408, 409, 502, 503, 504];
 
 const element = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -87,30 +88,65 @@ async function persist(method, url, body) {
   }
 }
 
-// A browser reports a file that has changed like a network error, so only reading the file shows the difference.
-function checkReadable(item) {
+const CRC_TABLE = Int32Array.from({ length: 256 }, (_, crc) => {
+  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? 0xedb88320 ^ (crc >>> 1) : crc >>> 1;
+  return crc;
+});
+
+// Works like gn_web_selection_checksum, with a checksum of 16 hexadecimal digits.
+function extendChecksum(checksum, bytes) {
+  const field = (start, end) => parseInt(checksum.slice(start, end), 16) | 0;
+  let crc = ~field(0, 8), high = field(8, 12), low = field(12, 16);
+  for (let i = 0; i < bytes.length; i++) {
+    crc = CRC_TABLE[(crc ^ bytes[i]) & 255] ^ (crc >>> 8);
+    low = (low + bytes[i]) % 65521;
+    high = (high + low) % 65521;
+  }
+  return [~crc, (high << 16) | low].map((half) => (half >>> 0).toString(16).padStart(8, "0")).join("");
+}
+
+const changedError = (item) => new Error(`${item.path} was changed or cannot be read. Choose it again.`);
+
+function readBytes(item, start, end) {
   return new Promise((resolve, reject) => {
     const reader = new FileReader();
-    reader.onload = resolve;
-    reader.onerror = () => reject(new Error(`${item.path} was changed or cannot be read. Choose it again.`));
-    reader.readAsArrayBuffer(item.file.slice(0, 1));
+    reader.onload = () => resolve(new Uint8Array(reader.result));
+    reader.onerror = () => reject(changedError(item));
+    reader.readAsArrayBuffer(item.file.slice(start, end));
   });
 }
 
+// Resolves to true if the file starts with the bytes that the receiver has. An edit can keep a file's size and time.
+async function startsWithStored(item, { stored, checksum }) {
+  if (item.checksum === checksum) return true;
+  item.checksum = EMPTY_CHECKSUM;
+  for (let at = 0; at < stored; at += SLICE_BYTES) {
+    showStatus("Checking the data that was sent before the interruption.");
+    item.checksum = extendChecksum(item.checksum, await readBytes(item, at, Math.min(at + SLICE_BYTES, stored)));
+  }
+  return item.checksum === checksum;
+}
+
+async function requestPosition(item, url) {
+  const state = await persist("GET", url);
+  if (!state.done && !(await startsWithStored(item, state))) throw changedError(item);
+  return state;
+}
+
 async function sendFile(item, url) {
-  // A small file starts at 0 without asking. If the receiver has more, its response says so.
-  let state = item.file.size > SLICE_BYTES / 8 ? await persist("GET", url) : { stored: 0, done: false };
+  // A small file starts at 0 without asking. If the receiver has more, the request fails with 409.
+  let state = item.file.size > SLICE_BYTES / 8 ? await requestPosition(item, url) : { stored: 0, done: false };
   while (!state.done && !upload.error) {
     const offset = state.stored;
     const slice = item.file.slice(offset, offset + SLICE_BYTES);
     showStatus(`Sending ${countFiles(upload.items.length)}. Keep this page open.`);
     state = await request("PUT", `${url}?offset=${offset}`, slice, (sent) => showProgress(item, offset + sent));
     if (!state) {
-      await checkReadable(item);
+      await readBytes(item, 0, 1); // A browser reports a changed file like a network error.
       await sleep(POLL_MS);
-      state = await persist("GET", url);
+      state = await requestPosition(item, url);
     } else if (!state.done && state.stored === offset && slice.size > 0) {
-      throw new Error(`${item.path} was changed or cannot be read. Choose it again.`);
+      throw changedError(item);
     }
   }
   if (!state.done) return;
@@ -122,10 +158,22 @@ async function sendFile(item, url) {
 // encodeURIComponent rejects an unpaired surrogate, which a name on Windows can contain.
 const encodePath = (path) => encodeURIComponent(new TextDecoder().decode(new TextEncoder().encode(path)));
 
+// Reports each file of an interrupted upload that has changed although its line in the list has not.
+async function reportOutdated(lines) {
+  const earlier = new Map();
+  for (const file of await persist("GET", "batches")) earlier.set(file.line, [file, ...(earlier.get(file.line) || [])]);
+  for (let i = 0; earlier.size > 0 && i < lines.length; i++) {
+    for (const file of earlier.get(extendChecksum(EMPTY_CHECKSUM, new TextEncoder().encode(lines[i]))) || []) {
+      if (!(await startsWithStored(upload.items[i], file))) await persist("DELETE", file.url);
+    }
+  }
+}
+
 async function announce() {
   const lines = upload.items.map(
-    ({ file, path }) => `${file.size} ${Math.max(0, Math.floor(file.lastModified || 0))} ${encodePath(path)}\n`);
-  let batch = await persist("POST", "batches", lines.join(""));
+    ({ file, path }) => `${file.size} ${Math.max(0, Math.floor(file.lastModified || 0))} ${encodePath(path)}`);
+  await reportOutdated(lines);
+  let batch = await persist("POST", "batches", `${lines.join("\n")}\n`);
   while (batch.state === "waiting") {
     showStatus("Waiting for the other person to accept the files.");
     await sleep(POLL_MS);

@@ -173,6 +173,24 @@ def chromium_does_the_same_through_a_gateway_that_then_restarts():
             check(read_tree(alice.home / "again") == {"big.bin": scene.files["big.bin"]}, "the upload differs")
 
 
+def a_reloaded_page_keeps_only_unchanged_bytes():
+    with lan(Chromium) as (scene, browser):
+        path = scene.phone / "files/big.bin"
+        for name, data in (("same", scene.files["big.bin"]), ("edited", b"edited" + scene.files["big.bin"][6:])):
+            terminal = scene.start("receive", "-o", name, "--yes")
+            enter_page(browser, terminal.url)
+            before, times = scene.traffic(8), path.stat()
+            browser.choose_files([path])
+            wait_for("half of the file", lambda before=before: scene.traffic(8) - before > BIG / 2, 60)
+            browser.call("open", terminal.url)
+            path.write_bytes(data)
+            os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
+            browser.choose_files([path])
+            wait_for("the upload", lambda: "Sent 1 file" in browser.text("#status"), 120)
+            check(read_tree(scene.alice.home / name) == {"big.bin": data}, f"the {name} file differs")
+            check(name == "edited" or scene.traffic(8) - before < 1.4 * BIG, "the unchanged file was sent again")
+
+
 def the_pages_fit_a_phone_and_pass_axe():
     SHOTS.mkdir(parents=True, exist_ok=True)
     with lan(Chromium) as (scene, browser):
@@ -283,5 +301,5 @@ if __name__ == "__main__":
     enter()
     main(chromium_downloads_and_uploads_with_interruptions, firefox_downloads_and_uploads_with_interruptions,
          chromium_does_the_same_through_a_gateway_that_then_restarts, the_pages_fit_a_phone_and_pass_axe,
-         an_archive_holds_a_file_of_more_than_4_gib, an_archive_holds_50000_and_70000_files,
+         a_reloaded_page_keeps_only_unchanged_bytes, an_archive_holds_a_file_of_more_than_4_gib, an_archive_holds_50000_and_70000_files,
          a_large_upload_needs_little_memory_and_both_commands_end_after_a_minute)
