@@ -10,6 +10,7 @@
 #include "cli/commands/config_edit.h"
 #include "cli/commands/invite.h"
 #include "cli/commands/names.h"
+#include "node/gateway/messages.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(10)
 #define DEFAULT_TICKET "default"
@@ -388,10 +389,9 @@ static int cmd_service_invite(struct gn_cli *cli)
     const char *name = gn_cli_value(cli, "name");
     const int code = print_ticket(cli, stdout, cli->args[0], name ? name : DEFAULT_TICKET);
     if (!code && !cli->json && fflush(stdout) == 0)
-        gn_cli_say(cli,
-                   "%s this ticket can connect to the service. On the other machine, run "
-                   "\"ghostnet forward PORT 'TICKET'\"",
-                   gn_cli_value(cli, "once") ? "Only the first device that uses" : "Anyone who has");
+        gn_cli_say(cli, "%s this ticket can connect to the service. On the other machine, run \"ghostnet %s 'TICKET'\"",
+                   gn_cli_value(cli, "once") ? "Only the first device that uses" : "Anyone who has",
+                   strcmp(cli->args[0], GN_GATEWAY_SERVICE) == 0 ? "send --web PATH --via" : "forward PORT");
     return code;
 }
 

@@ -198,6 +198,7 @@ static bool admit_visitor(struct gn_web_gate *g, struct gn_web_request *r)
     } else if (g->admits_many || !g->visitor[0]) {
         show_first_page(g, r->x);
     } else {
+        g->on_visitor(g->data, r->address, false);
         refuse_visitor(r->x);
     }
     return false;
@@ -211,7 +212,7 @@ bool gn_web_gate_admit(struct gn_web_gate *g, struct gn_web_request *out, struct
     x->handler = &no_handler;
     if (path.len < prefix_len || !gn_hash_equal(path.data + 1, g->secret, GN_WEB_TOKEN_LEN) ||
         (path.len > prefix_len && path.data[prefix_len] != '/')) {
-        gn_web_respond_text(x, 404, "This link is wrong, or has expired.\n");
+        gn_web_respond_ended(x, 404);
         return false;
     }
     g->was_reached = true;

@@ -18,7 +18,7 @@ struct gn_web_gate {
     const char *title, *invitation; /* The markup of the first page. */
     bool admits_many;
     bool is_behind_gateway; /* The X-Forwarded fields describe the browser's request. */
-    /* Reports a visitor who has pressed the button. The address is untrusted text. */
+    /* Reports a visitor who has pressed the button, or who was refused the page. The address is untrusted text. */
     void (*on_visitor)(void *data, const char *address, bool is_admitted);
     void *data;
     char visitor[GN_WEB_TOKEN_LEN + 1U]; /* The cookie of the first visitor, or an empty string. */

@@ -569,7 +569,7 @@ void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *
     else if (is_valid && match.params_len == 0)
         respond_stored_files(r->x, find_unfinished(in, r->visitor));
     else if (!b || !gn_hash_equal(b->visitor, r->visitor, sizeof b->visitor))
-        gn_web_respond_text(r->x, 404, "This link is wrong, or has expired.\n");
+        gn_web_respond_ended(r->x, 404);
     else if (match.params_len == 1)
         respond_batch(r->x, b);
     else if (r->x->request.method == GN_HTTP_DELETE)

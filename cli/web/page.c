@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "node/gateway/messages.h"
 
 #define MARKUP_MAX 1024U
 
@@ -37,6 +38,13 @@ void gn_web_respond_text(struct gn_exchange *x, unsigned status, const char *tex
     struct gn_web_fields fields;
     gn_web_fields_init(&fields, "text/plain; charset=utf-8");
     gn_web_respond(x, status, &fields, gn_slice_str(text));
+}
+
+void gn_web_respond_ended(struct gn_exchange *x, unsigned status)
+{
+    struct gn_web_fields fields;
+    gn_web_fields_init(&fields, "text/html; charset=utf-8");
+    gn_web_respond(x, status, &fields, gn_slice_str(GN_GATEWAY_ENDED_PAGE));
 }
 
 const struct gn_rpc_asset *gn_web_find_asset(struct gn_slice name)

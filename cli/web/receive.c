@@ -32,13 +32,14 @@ static void show_upload_page(const struct gn_web_request *r)
 {
     struct gn_web_page page;
     gn_web_page_init(&page, "Send files");
-    gn_web_page_markup(&page, "%s\n", r->notice);
+    gn_web_page_markup(&page, GN_WEB_LINK_WATCHER "%s\n", r->notice);
     gn_web_page_markup(
         &page,
         "<noscript><p class=\"notice\">Uploading requires JavaScript.</p></noscript>\n"
         "<div id=\"drop\" class=\"drop\">\n<p>Drop files or a folder here, or choose them.</p>\n"
         "<label class=\"button\">Choose files<input id=\"files\" type=\"file\" multiple></label>\n"
         "<label class=\"button second\">Choose a folder<input id=\"folder\" type=\"file\" webkitdirectory></label>\n"
+        "<p class=\"size\">After an upload, the link may close if you choose nothing for ten minutes.</p>\n"
         "</div>\n<p id=\"status\" role=\"status\"></p>\n"
         "<progress id=\"progress\" aria-label=\"Upload\" hidden></progress>\n<p id=\"detail\" class=\"size\"></p>\n"
         "<button id=\"retry\" hidden>Try again</button>\n<ul id=\"sent\" class=\"files\"></ul>\n");
@@ -150,7 +151,9 @@ static void poll_receiving(void *data, struct gn_web_status *out)
     if (out->is_complete && !s->was_complete) {
         gn_progress_end(&s->site.bar);
         gn_cli_say(s->site.cli, "no upload is running. The link stays open %s, or until you press Ctrl-C",
-                   gn_cli_value(s->site.cli, "many") ? "until the timeout" : "for one more minute");
+                   gn_cli_value(s->site.cli, "many") ? "until the timeout"
+                   : s->site.is_page_open            ? "for up to ten minutes while the page is open"
+                                                     : "for one more minute");
     }
     s->was_complete = out->is_complete;
 }
@@ -217,6 +220,7 @@ int gn_web_receive(struct gn_cli *cli)
     static const struct gn_web_app app = {.title = "Send files",
                                           .invitation = "Someone asks you to send files.",
                                           .activity = "receiving",
+                                          .has_chooser = true,
                                           .on_request = on_receive_request,
                                           .poll = poll_receiving};
     static const struct gn_web_inbox_events events = {

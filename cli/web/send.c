@@ -63,8 +63,8 @@ static void show_files(const struct gn_web_outbox *o, const struct gn_web_reques
     size_t budget = LISTED_MAX;
     gn_units_show_size(size, o->items[0].size);
     gn_web_page_init(&page, "Files for you");
-    gn_web_page_markup(&page, "%s\n<p>%zu file%s, %s. Select a name to download it.</p>\n", r->notice,
-                       o->items[0].files, gn_cli_plural((double)o->items[0].files), size);
+    gn_web_page_markup(&page, GN_WEB_LINK_WATCHER "%s\n<p>%zu file%s, %s. Select a name to download it.</p>\n",
+                       r->notice, o->items[0].files, gn_cli_plural((double)o->items[0].files), size);
     if (is_plain_http)
         gn_web_page_markup(
             &page, "<p>If your browser blocks a download as insecure, choose Keep in its list of downloads.</p>\n");
@@ -102,13 +102,13 @@ static void on_send_request(void *data, const struct gn_web_request *r)
     if (has_number && match.route->id == ARCHIVE && n < o->items_len && o->items[n].is_folder)
         resource.archive = &o->items[n];
     if (s->site.has_expired || s->site.interrupted_at)
-        gn_web_respond_text(r->x, 410, "This link has expired.\n");
+        gn_web_respond_ended(r->x, 410);
     else if ((resource.file && resource.file->has_failed) || (resource.archive && resource.archive->has_failed))
         gn_web_respond_text(r->x, 410, "A file was changed or cannot be read. Ask for a new link.\n");
     else if (match.status == 200 && match.route->id == PAGE)
         show_files(o, r, !s->site.via && !s->site.listener.is_encrypted);
     else if (!resource.file && !resource.archive)
-        gn_web_respond_text(r->x, 404, "This link is wrong, or has expired.\n");
+        gn_web_respond_ended(r->x, 404);
     else if (s->downloads.len == GN_WEB_TRANSFERS_MAX || s->downloads.receipts.len >= GN_WEB_RECEIPTS_MAX)
         gn_web_respond_text(r->x, 503, "Too many downloads are running. Try again when one has finished.\n");
     else
@@ -170,6 +170,15 @@ static void on_gateway_delivered(void *data, uint64_t request)
     gn_web_receipts_confirm(&((struct web_sending *)data)->downloads.receipts, request);
 }
 
+static void print_offer(void *data)
+{
+    const struct web_sending *s = data;
+    const struct gn_web_item *all = &s->outbox.items[0];
+    char size[GN_UNITS_TEXT_MAX];
+    gn_units_show_size(size, all->size);
+    gn_cli_say(s->site.cli, "offering %zu file%s (%s)", all->files, gn_cli_plural((double)all->files), size);
+}
+
 static void print_sending_result(const struct web_sending *s, int code)
 {
     char size[GN_UNITS_TEXT_MAX];
@@ -205,6 +214,7 @@ int gn_web_send(struct gn_cli *cli)
                                           .invitation = "Someone wants to send files to you.",
                                           .activity = "sending",
                                           .download_path = find_download_path,
+                                          .on_started = print_offer,
                                           .on_request = on_send_request,
                                           .poll = poll_sending,
                                           .on_delivered = on_gateway_delivered};

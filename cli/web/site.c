@@ -8,6 +8,7 @@
 #include "base/os_clock.h"
 #include "cli/commands/cmd.h"
 #include "cli/term/qr.h"
+#include "cli/web/page.h"
 #include "cli/web/via.h"
 #include "transport/http/receipt.h"
 #include "transport/http/server/admission.h"
@@ -16,7 +17,8 @@
 #define LINK_LIFETIME GN_MINUTES(60)
 /* A browser may ask its user where to save a file, and then request the file again. */
 #define LINGER GN_MINUTES(1)
-#define LINGER_FAILED GN_SECONDS(2)                               /* The page needs this long to learn of a failure. */
+#define LINGER_CHOOSING GN_MINUTES(10) /* A phone suspends the page while its user picks photos. */
+#define LINGER_FAILED GN_SECONDS(2)    /* The page needs this long to learn of a failure. */
 #define CONFIRMATION_WAIT GN_MS(GN_HTTP_RECEIPT_GRACE_MS + 1000U) /* The longest delay of Ctrl-C. */
 #define HINT_DELAY GN_SECONDS(30)
 #define IDLE_TIMEOUT GN_SECONDS(20)
@@ -29,9 +31,15 @@ static void on_site_request(struct gn_exchange *x)
     struct gn_web_request request;
     if (!gn_web_gate_admit(&s->gate, &request, x))
         return;
-    if (!s->status.code)
+    const bool is_watcher = gn_http_slice_is(request.path, "/link"); /* The request is from page/link.js. */
+    if (!s->status.code && (!is_watcher || x->request.method != GN_HTTP_HEAD))
         s->active_at = gn_os_clock_boot();
-    s->app->on_request(s->data, &request);
+    if (is_watcher) {
+        s->is_page_open = x->request.method != GN_HTTP_DELETE;
+        gn_web_respond_text(x, s->has_expired || s->interrupted_at || s->status.code ? 410 : 204, "");
+    } else {
+        s->app->on_request(s->data, &request);
+    }
 }
 
 static void on_visitor(void *data, const char *address, bool is_admitted)
@@ -87,10 +95,11 @@ static void on_site_tick(void *data)
     const bool is_busy = s->status.is_busy || s->status.is_confirming || (s->is_gateway_busy && s->status.is_complete);
     if (!s->interrupted_at && (s->is_interrupted || via == GN_WEB_VIA_INTERRUPTED))
         s->interrupted_at = now;
-    if (is_busy)
+    if (s->status.is_busy || s->status.is_confirming)
         s->active_at = now;
     s->has_expired = now - s->began >= (s->cli->timeout_us ? s->cli->timeout_us : LINK_LIFETIME);
     show_progress(s, now);
+    const gn_time_us linger = s->is_page_open && s->app->has_chooser ? LINGER_CHOOSING : LINGER;
     const bool awaits_result = s->status.is_confirming && !s->status.is_complete && !s->status.code;
     if (s->interrupted_at && (!awaits_result || now - s->interrupted_at >= CONFIRMATION_WAIT))
         end_site(s, GN_EXIT_INTERRUPTED);
@@ -98,9 +107,9 @@ static void on_site_tick(void *data)
         end_site(s, GN_EXIT_REFUSED);
     else if (s->has_expired && !is_busy)
         end_site(s, GN_EXIT_TIMEOUT);
-    else if (s->status.code && now - s->active_at >= LINGER_FAILED)
+    else if (s->status.code && !is_busy && now - s->active_at >= LINGER_FAILED)
         end_site(s, s->status.code);
-    else if (s->status.is_complete && !s->gate.admits_many && now - s->active_at >= LINGER)
+    else if (s->status.is_complete && !s->gate.admits_many && !is_busy && now - s->active_at >= linger)
         end_site(s, GN_EXIT_DONE);
 }
 
@@ -127,6 +136,8 @@ static int print_link(const struct gn_web_site *s)
     (void)printf(cli->json ? "{\"url\":\"%s\"}\n" : "%s\n", url);
     if (fflush(stdout) != 0)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot write the link to stdout: %s", strerror(errno));
+    if (!cli->json && s->app->on_started)
+        s->app->on_started(s->data);
     if (!cli->json)
         gn_cli_say(cli, "open this link in a browser%s, and keep this command running",
                    s->via ? "" : " that can reach this machine, for example in the same LAN");

@@ -26,8 +26,10 @@ struct gn_web_status {
 struct gn_web_app {
     const char *title, *invitation; /* The markup of the first page. */
     const char *activity;           /* The label of the progress bar. */
+    bool has_chooser; /* The visitor can start further transfers, so an open page keeps the link open for longer. */
     /* The path after the link that downloads everything, or NULL if the site has no downloads. */
     const char *(*download_path)(void *data);
+    void (*on_started)(void *data); /* Is called after the link was printed. May be NULL. */
     void (*on_request)(void *data, const struct gn_web_request *r);
     /* Is called ten times per second, and fills the zeroed `out`. */
     void (*poll)(void *data, struct gn_web_status *out);
@@ -57,7 +59,7 @@ struct gn_web_site {
     struct gn_web_status status;
     gn_time_us began, active_at;
     unsigned visitors_shown, closing;
-    bool is_interrupted, has_hinted, has_ended;
+    bool is_interrupted, is_page_open, has_hinted, has_ended;
     int code;
 };
 

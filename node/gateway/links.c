@@ -29,13 +29,18 @@ struct visit {
     struct gn_http_header fields[]; /* The request's fields, with the gateway's GN_GATEWAY_RECEIPT_FIELD. */
 };
 
-static void respond_plain(struct gn_exchange *x, unsigned status, const char *text)
+static void respond_as(struct gn_exchange *x, unsigned status, const char *type, const char *text)
 {
     static const struct gn_exchange_handler no_handler = {.on_close = NULL};
-    const struct gn_http_header fields[] = {gn_http_header_of("Content-Type", "text/plain; charset=utf-8"),
+    const struct gn_http_header fields[] = {gn_http_header_of("Content-Type", type),
                                             gn_http_header_of("Cache-Control", "no-store")};
     x->handler = x->handler ? x->handler : &no_handler;
     gn_exchange_respond(x, status, (struct gn_http_headers){fields, GN_ARRAY_LEN(fields)}, gn_slice_str(text));
+}
+
+static void respond_plain(struct gn_exchange *x, unsigned status, const char *text)
+{
+    respond_as(x, status, "text/plain; charset=utf-8", text);
 }
 
 static void respond_without_sender(struct gn_exchange *x, unsigned status)
@@ -340,7 +345,7 @@ void gn_gateway_links_respond(struct gn_gateway_links *all, struct gn_exchange *
     struct gn_gateway_link *l =
         path.len == len || (path.len > len && path.data[len] == '/') ? find_link(all, path.data + 1) : NULL;
     if (!l)
-        respond_plain(x, 404, "This link is wrong, or has expired.\n");
+        respond_as(x, 404, "text/html; charset=utf-8", GN_GATEWAY_ENDED_PAGE);
     else if (gn_http_headers_find(x->request.headers, "service-worker"))
         /* All links share one origin, so one sender's service worker could intercept the links of other senders. */
         respond_plain(x, 403, "A link cannot install a service worker.\n");

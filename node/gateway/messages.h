@@ -10,6 +10,13 @@
 #include "base/slice.h"
 #include "overlay/sodium_crypto.h"
 
+/* The page that the gateway and the sender show for a link that does not exist. */
+#define GN_GATEWAY_ENDED_PAGE \
+    "<!doctype html>\n<html lang=\"en\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n" \
+    "<meta name=\"color-scheme\" content=\"light dark\">\n<title>This link does not work</title>\n" \
+    "<main>\n<h1>This link is wrong, or has expired</h1>\n" \
+    "<p>A link works only while the other person's computer offers it. Ask that person for a new link.</p>\n</main>\n"
+
 #define GN_GATEWAY_SERVICE "web-gateway"     /* The gateway's service, on which a sender registers. */
 #define GN_GATEWAY_SITE_SERVICE "web"        /* The sender's service, which speaks HTTP/1.1. */
 #define GN_GATEWAY_RECEIPT_FIELD "x-receipt" /* The header field in which the gateway numbers a GET request. */

@@ -56,6 +56,7 @@ def a_preview_does_not_use_up_the_link_and_a_second_browser_is_refused():
         preview.ask("GET", expect=403)
         preview.ask("POST", expect=403)
         first.ask("HEAD", "file/1")
+        first.ask("HEAD", "link", expect=204)
         check(b"not encrypted" in first.ask("GET").body, "the page has no notice")
         interrupt(alice, process, 130, "after 0 of 1 files were sent")
 
@@ -352,7 +353,7 @@ def nothing_is_stored_before_the_user_agrees():
             check("3 B  trip/" in terminal.expect("from 127.0.0.1 into"), "the question does not list the folder")
             visitor.put(0, 0, b"abc", expect=403)
             terminal.expect("[y/N] ")
-            Visitor(terminal.url).ask("POST", expect=403)
+            Visitor(terminal.url).ask("POST" if code else "GET", expect=403)
             check(terminal.expect("[y/N] ").startswith("\r\nrefused a second browser"), "the message does not start a line")
             terminal.type(answer)
             wait_for("the answer", lambda: json.loads(visitor.ask("GET", "batches/0").body)["state"] == state)

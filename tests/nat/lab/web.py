@@ -221,6 +221,9 @@ def the_pages_fit_a_phone_and_pass_axe():
         browser.choose_files(dropped[2:])
         wait_for("the refusal", lambda: "accepts only" in browser.text("#status"), 60)
         browser.inspect(SHOTS / "too-large")
+        receiver.process.terminate()
+        wait_for("the end of the link", lambda: "has ended" in browser.text("#ended"), 60)
+        browser.inspect(SHOTS / "ended")
 
 
 def save_sparse(visitor, target, path):
@@ -277,6 +280,10 @@ def a_large_upload_needs_little_memory_and_both_commands_end_after_a_minute():
         os.truncate(alice.home / "big", size)
         sender, url = alice.host("send", "--web", "note", *LOOPBACK)
         unvisited, _ = alice.host("send", "--web", "note", "--timeout", "35s", *LOOPBACK)
+        patient, chooser_url = alice.host("receive", "--web", "--yes", "-o", "more", *LOOPBACK)
+        chooser = Visitor(chooser_url).enter()
+        chooser.ask("HEAD", "link", expect=204)
+        chooser.upload([("first", b"1")])
         Visitor(url).enter().ask("GET", "file/1")
         sent_at = time.monotonic()
         receiver, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
@@ -284,6 +291,8 @@ def a_large_upload_needs_little_memory_and_both_commands_end_after_a_minute():
         batch = visitor.announce([("big", size)])["batch"]
         for offset in range(0, size, 8 * MIB):
             visitor.put(batch, 0, bytes(8 * MIB), offset)
+        for method in ("HEAD", "DELETE"):  # The visitor closes the page.
+            visitor.ask(method, "link", expect=204)
         memory = peak_memory_mb(receiver)
         check(filecmp.cmp(alice.home / "big", alice.home / "in/big", shallow=False), "the upload differs")
         check(memory < MEMORY_MAX_MB, f"the receiver used {memory:.1f} MB")
@@ -291,6 +300,8 @@ def a_large_upload_needs_little_memory_and_both_commands_end_after_a_minute():
         alice.ends(sender, 0, "4 B sent")
         check(time.monotonic() - sent_at > 59, "the link was closed early")
         alice.ends(receiver, 0, "received in 1 file")
+        chooser.upload([("second", b"2")])
+        interrupt(alice, patient, 0, "received in 2 files")
         return f"{memory:.1f} MB"
 
 
