@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/path.h"
 #include "cli/args/service.h"
 #include "cli/commands/same_path.h"
 #include "cli/term/progress.h"
@@ -41,12 +42,6 @@ static void full_path(const struct sender *s, char out[FULL_PATH_MAX], const cha
     (void)snprintf(out, FULL_PATH_MAX, "%s%s%s", s->walk.root, *relative ? "/" : "", relative);
 }
 
-static bool is_inside(const char *path, const char *folder, size_t folder_len)
-{
-    return folder_len > 0 && strncmp(path, folder, folder_len) == 0 &&
-           (path[folder_len] == '/' || path[folder_len] == '\0');
-}
-
 static size_t parent_len(const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -73,8 +68,10 @@ static int ask_about_entry(struct sender *s, bool *readable, const char **checke
         return GN_EXIT_DONE;
     int code = gn_cli_same_path_readable(s->cli, readable, path);
     char *inside = path + strlen(s->walk.root) + 1U;
-    for (; !code && *readable && len > 0 && !is_inside(previous, relative, len); len = parent_len(inside)) {
+    for (; !code && *readable && len > 0; len = parent_len(inside)) {
         inside[len] = '\0';
+        if (gn_path_below(inside, previous))
+            break;
         code = gn_cli_same_path_readable(s->cli, readable, path);
     }
     return code;
@@ -116,10 +113,10 @@ static void skip_entry(struct sender *s, const char *relative, const char *why)
     char parent[GN_NAME_PATH_MAX + 1U];
     const size_t len = parent_len(relative);
     gn_os_walk_skip(&s->walk, relative, why);
-    if (len == 0 || is_inside(s->last, relative, len) ||
-        (s->next < s->walk.len && is_inside(s->walk.files[s->next].path, relative, len)))
-        return;
     (void)snprintf(parent, sizeof parent, "%.*s", (int)len, relative);
+    if (len == 0 || gn_path_below(parent, s->last) ||
+        (s->next < s->walk.len && gn_path_below(parent, s->walk.files[s->next].path)))
+        return;
     queue_header(s, &(struct gn_bundle_record){.folder = true, .path = parent});
 }
 
@@ -128,10 +125,6 @@ static enum gn_err begin_entry(struct sender *s)
     char path[FULL_PATH_MAX];
     const struct gn_walk_file *entry = &s->walk.files[s->next++];
     full_path(s, path, entry->path);
-    if (is_inside(path, s->node_dir, strlen(s->node_dir)) || is_inside(path, s->own_dir, strlen(s->own_dir))) {
-        gn_os_walk_skip(&s->walk, entry->path, "a node's data folder is never shared");
-        return GN_OK;
-    }
     if (entry->folder) {
         queue_header(s, &(struct gn_bundle_record){.folder = true, .path = entry->path});
         return GN_OK;
@@ -263,7 +256,7 @@ static int walk_and_upload(struct sender *s, json_t **file, const char *path, bo
         err = gn_own_files_add_node(s->walk.guard, s->own_dir);
     if (!err)
         err = gn_os_walk(&s->walk, path, &stop);
-    if (is_inside(s->walk.root, s->node_dir, strlen(s->node_dir)))
+    if (s->node_dir[0] && gn_path_below(s->node_dir, s->walk.root))
         return gn_cli_fail(GN_EXIT_REFUSED, "share: cannot share the data folder or a path inside it, because it holds "
                                             "the node's private keys");
     if (err)

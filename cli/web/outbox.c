@@ -179,7 +179,7 @@ static int walk_path(struct listing *l, const char *path)
     }
     if (!err && walk.skipped > GN_WALK_SKIPS_LISTED)
         gn_cli_say(l->cli, "skipped: %zu more", walk.skipped - GN_WALK_SKIPS_LISTED);
-    const bool is_data_folder = walk.never && err == GN_E_PERMISSION && !walk.root[0] && access(path, F_OK) == 0;
+    const bool is_data_folder = err == GN_E_PERMISSION && !walk.root[0] && access(path, F_OK) == 0;
     int code = GN_EXIT_DONE;
     if (!err)
         code = add_item(l, path, &walk);

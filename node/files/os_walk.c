@@ -12,6 +12,7 @@
 #include "base/array.h"
 #include "base/check.h"
 #include "base/path.h"
+#include "node/system/own_files.h"
 #include "overlay/files/manifest.h"
 #include "overlay/files/manifest_path.h"
 #include "overlay/folder/disk.h"
@@ -154,7 +155,9 @@ static const char *why_left_out(struct gn_walk *w, const struct stat *st, const 
         w->is_synced = true;
         return "the trash and state of a synced folder are not shared";
     }
-    return w->never && strcmp(full, w->never) == 0 ? "the node's data folder is never shared" : NULL;
+    const bool is_data_folder =
+        S_ISDIR(st->st_mode) && ((w->never && strcmp(full, w->never) == 0) || gn_own_files_is_data_folder(full));
+    return is_data_folder ? "the node's data folder is never shared" : NULL;
 }
 
 /* Handles one directory entry. Sets *kept if the entry becomes part of the share. */
@@ -249,7 +252,8 @@ enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *s
     struct stat st;
     if (!realpath(path, real) || stat(real, &st) != 0)
         return fail_walk(w, gn_err_from_errno(errno), path);
-    if (w->never && gn_path_below(w->never, real)) {
+    if ((w->never && gn_path_below(w->never, real)) || gn_own_files_is_data_folder(real) ||
+        gn_own_files_belongs_to_node("", real)) {
         (void)snprintf(w->detail, sizeof w->detail,
                        "cannot share the data folder or a path inside it, because it holds the node's private keys");
         return GN_E_PERMISSION;

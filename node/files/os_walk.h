@@ -1,6 +1,6 @@
 /* node/files/os_walk.h - lists the files of a folder that is to be shared.
  *
- * The walk skips symbolic links, special files, unfinished downloads, the data folder, secret files, unreadable
+ * The walk skips symbolic links, special files, unfinished downloads, any node's data folder, secret files, unreadable
  * folders, and names that are too long for a manifest. Skipped entries are counted, and the first few are described. A
  * file that is deleted during the walk is ignored. A name may contain any bytes (overlay/files/manifest_path.h). The
  * walk blocks, so it runs on a worker thread.

@@ -215,3 +215,32 @@ bool gn_own_files_find_secret(char out[PATH_MAX], const char *data_folder, const
     search.found = out;
     return gn_own_files_each_recorded(data_folder, match_secret, &search) == GN_E_EXISTS;
 }
+
+static bool has_entry(const char *folder, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat st;
+    return gn_datadir_join(path, folder, name) == GN_OK && lstat(path, &st) == 0;
+}
+
+/* An identity alone is not enough, because `ghostnet secrets` writes one that its user may want to send. */
+bool gn_own_files_is_data_folder(const char *path)
+{
+    return has_entry(path, "identity.key") && (has_entry(path, "lock") || has_entry(path, "store/data.mdb"));
+}
+
+bool gn_own_files_belongs_to_node(const char *root, const char *path)
+{
+    char name[GN_NAME_COMPONENT_MAX + 1U], parent[PATH_MAX];
+    for (size_t at = 0, len = 0; path[at]; at += len + (path[at + len] == '/')) {
+        len = strcspn(path + at, "/");
+        if (len >= sizeof name)
+            continue;
+        memcpy(name, path + at, len);
+        name[len] = '\0';
+        if (gn_layout_find(name) && snprintf(parent, sizeof parent, "%s/%.*s", root, (int)at, path) < PATH_MAX &&
+            gn_own_files_is_data_folder(parent))
+            return true;
+    }
+    return false;
+}

@@ -31,4 +31,10 @@ GN_MUST_CHECK enum gn_err gn_own_files_each_recorded(const char *data_folder,
 /* Returns true if a file of secrets.path is under the canonical `folder`, and stores its canonical path in `out`. */
 bool gn_own_files_find_secret(char out[PATH_MAX], const char *data_folder, const char *folder);
 
+/* Returns true if `path` is the data folder of any node, whether or not that node is running. */
+bool gn_own_files_is_data_folder(const char *path);
+/* Returns true if ROOT/PATH is, or is inside, an entry of node/system/layout.h in the data folder of any node. Only the
+ * components of `path` are examined, and most paths need no system call. */
+bool gn_own_files_belongs_to_node(const char *root, const char *path);
+
 #endif

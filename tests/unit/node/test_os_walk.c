@@ -10,12 +10,13 @@
 
 static void the_folder_with_the_keys_is_never_shared(void **state)
 {
-    static const char *const names[] = {"a/x", "a/node/identity.key", "a/node-2/y"};
+    static const char *const names[] = {"a/x",    "a/node/identity.key", "a/node-2/y", "b/identity.key",
+                                        "b/lock", "b/store/data.mdb",    "b/mine"};
     char top[] = "/tmp/gn-walk-XXXXXX", path[256], never[256], command[64];
     const atomic_bool stop = false;
     (void)state;
     assert_non_null(mkdtemp(top));
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         (void)snprintf(path, sizeof path, "%s/%s", top, names[i]);
         *strrchr(path, '/') = '\0';
         assert_int_equal(gn_os_file_mkdirs(path, 0700), GN_OK);
@@ -25,7 +26,7 @@ static void the_folder_with_the_keys_is_never_shared(void **state)
     (void)snprintf(never, sizeof never, "%s/a/node", top);
     struct gn_walk w = {.alloc = gn_alloc_default(), .never = never};
     assert_int_equal(gn_os_walk(&w, top, &stop), GN_OK);
-    assert_true(w.len == 2 && w.skipped == 1);
+    assert_true(w.len == 2 && w.skipped == 2);
     assert_string_equal(w.files[0].path, "a/node-2/y");
     assert_string_equal(w.files[1].path, "a/x");
     gn_os_walk_free(&w);
@@ -33,6 +34,11 @@ static void the_folder_with_the_keys_is_never_shared(void **state)
     assert_int_equal(gn_os_walk(&w, never, &stop), GN_E_PERMISSION);
     assert_int_equal(gn_os_walk(&w, path, &stop), GN_E_PERMISSION);
     assert_non_null(strstr(w.detail, "keys"));
+    for (size_t i = 3; i < sizeof names / sizeof *names; i++) { /* The folder b belongs to another node. */
+        (void)snprintf(path, sizeof path, "%s/%s", top, names[i]);
+        assert_int_equal(gn_os_walk(&w, path, &stop), strcmp(names[i], "b/mine") == 0 ? GN_OK : GN_E_PERMISSION);
+    }
+    gn_os_walk_free(&w);
     (void)snprintf(command, sizeof command, "rm -rf '%s'", top);
     assert_int_equal(system(command), 0); /* NOLINT(cert-env33-c): our own temporary folder */
 }
