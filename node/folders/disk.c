@@ -13,6 +13,7 @@
 
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
+#include "node/system/own_files.h"
 #include "overlay/folder/path.h"
 #include "storage/blob/merkle.h"
 #include "storage/blob/sha256_pair.h"
@@ -98,7 +99,8 @@ static enum gn_err disk_stat(void *ctx, const char *path, struct gn_folder_stat 
     if (!err)
         *out = convert_stat(&st);
     /* The engine's own files are not published, and the guard makes several system calls for each new file. */
-    if (!err && !gn_folder_path_within(path, GN_FOLDER_OWN_DIR) && gn_blob_guard_is_secret(d->guard, &st))
+    if (!err && !gn_folder_path_within(path, GN_FOLDER_OWN_DIR) && S_ISREG(st.st_mode) &&
+        (gn_blob_guard_is_secret(d->guard, &st) || gn_own_files_belongs_to_node(d->tree.root, path)))
         out->kind = GN_FOLDER_SPECIAL;
     if (!err && is_mount)
         out->kind = GN_FOLDER_MOUNT;

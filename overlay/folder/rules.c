@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/path.h"
 #include "overlay/folder/dirty.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
@@ -267,6 +268,8 @@ static bool ignores_entry(const struct gn_folder_rules *r, struct gn_slice path,
 
 bool gn_folder_rules_ignore(struct gn_folder_rules *r, const char *path, enum gn_folder_kind kind)
 {
+    if (kind != GN_FOLDER_DIR && gn_path_is_part(path))
+        return true;
     if (r->files_len == 0 || r->parsed_hash == 0 || gn_folder_path_is_rules(path))
         return false;
     if (!is_selected(r, path, kind == GN_FOLDER_DIR || kind == GN_FOLDER_ABSENT))
