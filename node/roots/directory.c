@@ -15,6 +15,7 @@
 #include "base/os_compat_file.h"
 #include "base/utf8.h"
 #include "rpc/api/roots.h"
+#include "storage/blob/os_blob_folder.h"
 
 struct directory_job {
     struct gn_job job;
@@ -26,17 +27,15 @@ struct directory_job {
     char names[GN_API_DIRECTORY_MAX][NAME_MAX + 1U];
 };
 
-/* Returns a descriptor that only serves as the base of other paths, or -1. Overwrites `path`. */
-static int open_without_links(char *path)
+/* Returns a descriptor that only serves as the base of other paths, or -1. */
+static int open_without_links(const char *path)
 {
-    char *rest = NULL;
-    int at = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    for (const char *name = strtok_r(path, "/", &rest); name && at >= 0; name = strtok_r(NULL, "/", &rest)) {
-        const int next = openat(at, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), error = errno;
-        (void)close(at);
-        at = next;
-        errno = error;
-    }
+    const int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (root < 0)
+        return -1;
+    const int at = gn_blob_folder_descend(root, path, NULL, NULL), error = errno;
+    (void)close(root);
+    errno = error == ELOOP ? ENOTDIR : error;
     return at;
 }
 

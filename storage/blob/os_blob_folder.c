@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
 #include "storage/blob/blob_entry.h"
@@ -27,27 +28,31 @@ const char *gn_blob_folder_name(const char *path)
 
 /* ---- Opening folders ---- */
 
-/* Opens `path` under `root` one component at a time, and follows no symbolic links. This is the fallback for Linux
- * before 5.6 and for sandboxes that block openat2. */
-static int open_step_by_step(int root, const char *path)
+/* Closes `parent` without changing errno, and returns `child`. */
+static int leave_parent(int parent, int child)
 {
-    char name[GN_BLOB_PATH_MAX + 1U];
-    int at = openat(root, ".", FLAGS);
-    while (at >= 0 && *path) {
-        const size_t len = strcspn(path, "/");
-        memcpy(name, path, len);
-        name[len] = '\0';
-        path += path[len] ? len + 1U : len;
-        if (len == 0)
-            continue;
-        int next = strcmp(name, "..") == 0 ? -1 : openat(at, name, FLAGS | O_NOFOLLOW);
-        int error = errno;
+    const int error = errno;
+    (void)close(parent);
+    errno = error;
+    return child;
+}
+
+int gn_blob_folder_descend(int root, const char *path, gn_blob_folder_barrier_fn is_barrier, const void *data)
+{
+    char names[GN_BLOB_PATH_MAX + 1U], *rest = NULL;
+    GN_CHECK(strlen(path) < sizeof names);
+    memcpy(names, path, strlen(path) + 1U);
+    int at = fcntl(root, F_DUPFD_CLOEXEC, 0);
+    for (const char *name = strtok_r(names, "/", &rest); name && at >= 0; name = strtok_r(NULL, "/", &rest)) {
         struct stat st;
-        if (next < 0 && error == ENOTDIR && fstatat(at, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode))
-            error = ELOOP;
-        (void)close(at);
-        at = next;
-        errno = error;
+        const bool is_refused = strcmp(name, "..") == 0 || (is_barrier && is_barrier(data, at, name));
+        const int next = is_refused ? -1 : openat(at, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (is_refused)
+            errno = EXDEV;
+        else if (next < 0 && errno == ENOTDIR && fstatat(at, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+                 S_ISLNK(st.st_mode))
+            errno = ELOOP;
+        at = leave_parent(at, next);
     }
     return at;
 }
@@ -62,9 +67,11 @@ static int open_beneath(int root, const char *path)
         if (fd >= 0 || errno != EAGAIN)
             break;
     }
-    if (fd < 0 && (errno == ENOSYS || errno == EPERM || errno == EINVAL))
-        return open_step_by_step(root, path);
-    return (int)fd;
+    if (fd >= 0 || (errno != ENOSYS && errno != EPERM && errno != EINVAL))
+        return (int)fd;
+    /* Linux before 5.6 has no openat2, and some sandboxes block it. */
+    const int base = gn_blob_folder_descend(root, path, NULL, NULL);
+    return base < 0 ? -1 : leave_parent(base, openat(base, ".", FLAGS));
 }
 
 /* Creates the missing components of `path` under `root`, and opens the folder. Modifies `path` temporarily. */

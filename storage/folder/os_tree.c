@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "storage/blob/os_blob_folder.h"
 
 enum gn_err gn_os_tree_error(int errno_value)
 {
@@ -77,38 +78,24 @@ static int stat_name(const struct gn_os_tree *t, struct stat *out, bool *is_moun
     return 0;
 }
 
-/* Opens a directory one component at a time, and modifies `path`. Returns -1 and sets errno on failure. */
-static int walk_to_directory(const struct gn_os_tree *t, char *path)
+static bool is_mount_point(const void *tree, int parent, const char *name)
 {
-    char *rest = NULL;
-    int fd = fcntl(t->fd, F_DUPFD_CLOEXEC, 0);
-    for (const char *name = strtok_r(path, "/", &rest); name && fd >= 0; name = strtok_r(NULL, "/", &rest)) {
-        struct stat st;
-        bool is_mount = false;
-        int next = -1;
-        if (strcmp(name, "..") == 0 || (stat_name(t, &st, &is_mount, fd, name) == 0 && is_mount))
-            errno = EXDEV;
-        else
-            next = openat(fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        const int saved = errno;
-        (void)close(fd);
-        errno = saved;
-        fd = next;
-    }
-    return fd;
+    struct stat st;
+    bool is_mount = false;
+    return stat_name(tree, &st, &is_mount, parent, name) == 0 && is_mount;
 }
 
-static int open_directory(struct gn_os_tree *t, char *path)
+static int open_directory(struct gn_os_tree *t, const char *path)
 {
     struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
     if (t->walks || !*path)
-        return walk_to_directory(t, path);
+        return gn_blob_folder_descend(t->fd, path, is_mount_point, t);
     const int fd = (int)gn_os_openat2(t->fd, path, &how);
     if (fd >= 0 || (errno != ENOSYS && errno != EPERM && errno != EAGAIN))
         return fd;
     t->walks = errno != EAGAIN; /* openat2 fails with EAGAIN if it races with a rename. */
-    return walk_to_directory(t, path);
+    return gn_blob_folder_descend(t->fd, path, is_mount_point, t);
 }
 
 enum gn_err gn_os_tree_parent(struct gn_os_tree *t, int *fd, const char **name, const char *path)
