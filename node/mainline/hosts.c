@@ -1,4 +1,4 @@
-/* node/mainline/hosts.c - keeps one address per family of each bootstrap host. */
+/* node/mainline/hosts.c - keeps the addresses of each bootstrap host. */
 #include "node/mainline/hosts.h"
 
 #include <stdio.h>
@@ -18,16 +18,20 @@ static void on_host_resolved(void *owner, enum gn_err err, const struct gn_addr 
 {
     struct gn_mainline_host *host = owner;
     const struct gn_mainline_hosts *h = host->all;
-    struct gn_addr all[2U * GN_MAINLINE_HOSTS_MAX];
+    struct gn_addr all[GN_MAINLINE_BOOTSTRAP_MAX];
     size_t all_len = 0;
 
     host->resolve = NULL;
     host->has_failed = err != GN_OK;
-    for (size_t i = len; i-- > 0;)
-        host->addrs[addrs[i].family == GN_ADDR_V6] = addrs[i];
-    for (size_t i = 0; i < 2U * h->len; i++)
-        if (h->hosts[i / 2U].addrs[i % 2U].family != GN_ADDR_NONE)
-            all[all_len++] = h->hosts[i / 2U].addrs[i % 2U];
+    if (!err) {
+        host->addrs_len = len < GN_MAINLINE_HOST_ADDRS_MAX ? len : GN_MAINLINE_HOST_ADDRS_MAX;
+        memcpy(host->addrs, addrs, host->addrs_len * sizeof *addrs);
+    }
+    /* The hosts alternate, so that one host with many dead addresses does not delay the other hosts. */
+    for (size_t rank = 0; rank < GN_MAINLINE_HOST_ADDRS_MAX; rank++)
+        for (size_t i = 0; i < h->len; i++)
+            if (rank < h->hosts[i].addrs_len)
+                all[all_len++] = h->hosts[i].addrs[rank];
     h->resolved(h->owner, all, all_len);
 }
 

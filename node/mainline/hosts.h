@@ -7,14 +7,17 @@
 #include "transport/mainline/mainline.h"
 
 #define GN_MAINLINE_HOSTS_MAX 8U
+/* Further addresses of a host are ignored. */
+#define GN_MAINLINE_HOST_ADDRS_MAX (GN_MAINLINE_BOOTSTRAP_MAX / GN_MAINLINE_HOSTS_MAX)
 
 struct gn_mainline_hosts;
 
 struct gn_mainline_host {
     struct gn_mainline_hosts *all;
     char text[GN_RESOLVE_TEXT_MAX];
-    struct gn_resolve *resolve; /* The running lookup, or NULL. */
-    struct gn_addr addrs[2];    /* The first IPv4 and the first IPv6 address. */
+    struct gn_resolve *resolve;                       /* The running lookup, or NULL. */
+    struct gn_addr addrs[GN_MAINLINE_HOST_ADDRS_MAX]; /* The result of the latest successful lookup. */
+    size_t addrs_len;
     bool has_failed;
 };
 
